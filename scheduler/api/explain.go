@@ -5,24 +5,23 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
-	"github.com/flotillakv/flotilla/scheduler/internal/explain"
 )
 
 // question reads from a request what is to be explained.
-type question func(*explain.Explainer, *http.Request) error
+type question func(*explainer, *http.Request) error
 
 func (h *handler) explain(ask question) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		h.withBoth(w, func(c *cluster.Cluster, coord *coordinator.Coordinator) (any, error) {
-			e := explain.New(coord, c.View(), h.Health)
+			e := newExplainer(coord, c.View(), h.Health)
 			err := ask(e, r)
 			return e.Explanation(), err
 		})
 	}
 }
 
-func byID(ask func(*explain.Explainer, uint64) error) question {
-	return func(e *explain.Explainer, r *http.Request) error {
+func byID(ask func(*explainer, uint64) error) question {
+	return func(e *explainer, r *http.Request) error {
 		id, err := pathID(r)
 		if err != nil {
 			return err
@@ -31,6 +30,6 @@ func byID(ask func(*explain.Explainer, uint64) error) question {
 	}
 }
 
-func explainScheduler(e *explain.Explainer, r *http.Request) error {
+func explainScheduler(e *explainer, r *http.Request) error {
 	return e.Scheduler(r.PathValue("name"))
 }

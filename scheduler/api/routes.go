@@ -6,7 +6,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
-	"github.com/flotillakv/flotilla/scheduler/internal/explain"
 	"github.com/flotillakv/flotilla/scheduler/internal/planner"
 )
 
@@ -265,9 +264,9 @@ func (h *handler) addTransferRoutes(mux *http.ServeMux) {
 // addBalanceRoutes adds the routes for balancing and hot regions.
 func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 	// Explains the scheduling decisions about a region.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain(byID((*explain.Explainer).Region)))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/region/{id}", h.explain(byID((*explainer).Region)))
 	// Explains the scheduling decisions about a store.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain(byID((*explain.Explainer).Store)))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/store/{id}", h.explain(byID((*explainer).Store)))
 	// Explains the last decisions of a scheduler, such as `balance-leader`.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/explain/scheduler/{name}", h.explain(explainScheduler))
 	// Lists the names of the schedulers, such as `balance-leader-scheduler`. `?status=` selects

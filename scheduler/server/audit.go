@@ -6,14 +6,13 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/internal/audit"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-func (s *Server) newAuditor() *audit.Auditor {
-	return &audit.Auditor{
+func (s *Server) newAuditor() *auditor {
+	return &auditor{
 		Member: s.config.Name, Log: s.eventLog,
 		Forwards: func(ctx context.Context, method string) bool { return s.forwardTo(ctx, method) != "" },
 		KV: func() storage.KV {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
-	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
 )
 
 // reportBackup records a backup that has succeeded. Its time is compared with a new timestamp,
@@ -29,7 +28,7 @@ func (s *Server) reportBackup(ctx context.Context, req *pdpb.GetClusterConfigReq
 	if err == nil {
 		err = t.backups.Add(ctx, backupreport.Of(req.XXX_unrecognized), safepoint.Time(now), s.env.Now())
 	}
-	if errors.Is(err, lastbackup.ErrInvalid) {
+	if errors.Is(err, errInvalidBackupReport) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)

@@ -24,9 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
-	"github.com/flotillakv/flotilla/scheduler/internal/audit"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
-	"github.com/flotillakv/flotilla/scheduler/internal/gate"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
@@ -105,7 +103,7 @@ type Server struct {
 	peers     *peers
 	forwarded atomic.Int64 // calls and requests in flight
 	relayed   atomic.Int64 // forwarded streams
-	auditor   *audit.Auditor
+	auditor   *auditor
 	access    *access.Port
 	expiry    vitals.Certificates
 	keys      *keybrowser.Browser // nil if it is turned off
@@ -118,7 +116,7 @@ type Server struct {
 	ctx     context.Context // ends when Close begins
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup
-	calls   *gate.Gate // unary calls
+	calls   *activeCalls // unary calls
 	failure sync.Once
 	done    chan error
 	closing sync.Once
@@ -142,7 +140,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 func newServer(o Options) *Server {
 	s := &Server{
 		config: o.Config, places: o.Places, release: o.Release, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
-		health: newHealthState(), calls: gate.New(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
+		health: newHealthState(), calls: newActiveCalls(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)

@@ -19,7 +19,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
-	"github.com/flotillakv/flotilla/scheduler/internal/lastbackup"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
@@ -45,7 +44,7 @@ type term struct {
 	takeover    *takeover.Takeover
 	copies      *takeover.Distributor
 	catalog     *catalog.Keeper
-	backups     *lastbackup.Record
+	backups     *lastBackups
 	topology    *topology.Feed
 	events      *events.Log
 	stores      *storecall.Pool
@@ -134,7 +133,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.takeover, err = takeover.Open(ctx, copying); err != nil {
 		return nil, err
 	}
-	if t.backups, err = lastbackup.Load(ctx, termKV{kv, ctx}, s.log); err != nil {
+	if t.backups, err = loadLastBackups(ctx, termKV{kv, ctx}, s.log); err != nil {
 		return nil, err
 	}
 	t.copies = takeover.NewDistributor(kv, copying)

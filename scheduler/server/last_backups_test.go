@@ -1,4 +1,4 @@
-package lastbackup
+package server
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 
 var now = time.Date(2026, 12, 29, 2, 0, 0, 0, time.UTC)
 
-func load(t *testing.T, kv storage.KV) *Record {
-	r, err := Load(t.Context(), kv, slog.New(slog.DiscardHandler))
+func load(t *testing.T, kv storage.KV) *lastBackups {
+	r, err := loadLastBackups(t.Context(), kv, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	return r
 }
@@ -26,7 +26,7 @@ func aged(id string, age time.Duration) backupreport.Report {
 	return backupreport.Report{ID: id, Time: now.Add(-age), Keys: 2, Bytes: 3}
 }
 
-func TestTheNewestOfEachKindIsKept(t *testing.T) {
+func TestTheNewestBackupOfEachKindIsKept(t *testing.T) {
 	kv := storage.NewMemory()
 	r := load(t, kv)
 	require.Zero(t, r.Show(now))
@@ -44,13 +44,13 @@ func TestTheNewestOfEachKindIsKept(t *testing.T) {
 	require.Equal(t, `{"id":"new","time":"2026-12-29T01:00:00Z","keys":2,"bytes":3}`, string(item.Value))
 }
 
-func TestInvalidReportsAreRejected(t *testing.T) {
+func TestInvalidBackupReportsAreRejected(t *testing.T) {
 	r := load(t, storage.NewMemory())
 	for _, report := range []backupreport.Report{
 		aged("", 0), aged(strings.Repeat("a", 129), 0), aged("a\x1b[2J", 0), aged("a\n", 0), aged("a", -2*time.Minute),
 		{ID: "a"}, {ID: "a", Time: time.UnixMilli(math.MaxInt64)}, backupreport.Of(nil),
 	} {
-		require.ErrorIs(t, r.Add(t.Context(), report, now, now), ErrInvalid, "%+v", report)
+		require.ErrorIs(t, r.Add(t.Context(), report, now, now), errInvalidBackupReport, "%+v", report)
 	}
 	require.Zero(t, r.Show(now))
 
@@ -88,7 +88,7 @@ func TestAReportThatWasNotStoredIsNotShown(t *testing.T) {
 	require.Zero(t, r.Show(now))
 }
 
-func TestAnInvalidValueIsReplaced(t *testing.T) {
+func TestAnInvalidStoredBackupIsReplaced(t *testing.T) {
 	kv := storage.NewMemory()
 	require.NoError(t, storage.Replace(t.Context(), kv, storage.Put(storage.BackupPath, []byte("{"))))
 	r := load(t, kv)
@@ -106,7 +106,7 @@ func TestBackupsAgeWhileTimestampsStandStill(t *testing.T) {
 	for night, id := range []string{"first", "second"} {
 		clock := now.AddDate(0, 0, night)
 		require.NoError(t, r.Add(t.Context(), backupreport.Report{ID: id, Time: ahead}, ahead, clock))
-		for _, leader := range []*Record{r, load(t, kv)} {
+		for _, leader := range []*lastBackups{r, load(t, kv)} {
 			shown := leader.Show(clock.Add(time.Hour)).Whole
 			require.Equal(t, []string{id, "1h0m0s"}, []string{shown.ID, shown.Age})
 		}
@@ -127,7 +127,7 @@ func TestOnlyTheLastBackupCanBeWithdrawn(t *testing.T) {
 	require.NoError(t, r.Withdraw(t.Context(), withdrawal("a", false)))
 	require.Zero(t, r.Show(now))
 	require.Zero(t, load(t, kv).Show(now))
-	require.ErrorIs(t, r.Add(t.Context(), withdrawal("a", false), now, now), ErrInvalid, "as in an earlier release")
+	require.ErrorIs(t, r.Add(t.Context(), withdrawal("a", false), now, now), errInvalidBackupReport, "as in an earlier release")
 
 	require.NoError(t, r.Add(t.Context(), aged("older", 2*time.Hour), now, now))
 	require.Equal(t, "older", r.Show(now).Whole.ID)

@@ -1,4 +1,4 @@
-package audit
+package server
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ const notRecorded = "the request has taken effect, but its event could not be st
 
 // Handler gives each request that may change something its caller, and holds the response back until
 // the request's events are stored. It comes before forwarding, which passes the caller on.
-func (a *Auditor) Handler(next http.Handler) http.Handler {
+func (a *auditor) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ours := strings.HasPrefix(r.URL.Path, "/pd/api/") || r.URL.Path == "/config" // the others only measure the process
 		if !ours || r.Method == http.MethodGet || r.Method == http.MethodHead {
@@ -25,7 +25,7 @@ func (a *Auditor) Handler(next http.Handler) http.Handler {
 		}
 		caller, err := a.httpCaller(r)
 		if err != nil {
-			unavailable(w, err.Error())
+			auditUnavailable(w, err.Error())
 			return
 		}
 		ctx, request := events.Begin(r.Context(), caller, a.Log)
@@ -35,7 +35,7 @@ func (a *Auditor) Handler(next http.Handler) http.Handler {
 		held := &heldResponse{header: make(http.Header), status: http.StatusOK}
 		next.ServeHTTP(held, r.WithContext(ctx))
 		if held.status == http.StatusOK && !request.Finish(ctx) {
-			unavailable(w, notRecorded)
+			auditUnavailable(w, notRecorded)
 			return
 		}
 		maps.Copy(w.Header(), held.header)
@@ -44,7 +44,7 @@ func (a *Auditor) Handler(next http.Handler) http.Handler {
 	})
 }
 
-func unavailable(w http.ResponseWriter, why string) {
+func auditUnavailable(w http.ResponseWriter, why string) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.Header().Set(errcode.Header, errcode.Unavailable)
 	w.WriteHeader(http.StatusServiceUnavailable)

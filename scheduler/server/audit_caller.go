@@ -1,4 +1,4 @@
-package audit
+package server
 
 import (
 	"context"
@@ -31,8 +31,15 @@ const (
 	tokenTimeout = 3 * time.Second
 )
 
-// Auditor serves one member.
-type Auditor struct {
+// auditor connects a member's ports to the audit log of package events. It finds out who has sent a
+// request, and acknowledges the request only once its events are stored.
+//
+// The leader sees only the certificate of a member that forwards a request, so that member names
+// the caller in a header. The header also carries a token from the database, which only members can
+// read. The member's certificate would not do as proof: there may be none, stores and
+// administrators may share it, and a member of an earlier release passes on any header that a
+// caller has invented.
+type auditor struct {
 	Member   string                                        // its name
 	KV       func() storage.KV                             // nil until the member has joined its cluster
 	Log      func() *events.Log                            // nil while the member does not lead
@@ -42,7 +49,7 @@ type Auditor struct {
 }
 
 // memberToken returns the token that the members share. The first that needs it creates it.
-func (a *Auditor) memberToken(ctx context.Context) (string, error) {
+func (a *auditor) memberToken(ctx context.Context) (string, error) {
 	kv := a.KV()
 	if kv == nil {
 		return "", errors.New("this member has not joined its cluster")
@@ -66,7 +73,7 @@ func (a *Auditor) memberToken(ctx context.Context) (string, error) {
 }
 
 // nameCaller returns the header for a request to another member, or "" if ctx has no caller.
-func (a *Auditor) nameCaller(ctx context.Context) (string, error) {
+func (a *auditor) nameCaller(ctx context.Context) (string, error) {
 	caller, ok := events.CallerOf(ctx)
 	if !ok {
 		return "", nil
@@ -76,7 +83,7 @@ func (a *Auditor) nameCaller(ctx context.Context) (string, error) {
 }
 
 // originalCaller returns the caller that a member has named in header, and otherwise the direct one.
-func (a *Auditor) originalCaller(ctx context.Context, direct admin.Caller, header string) (admin.Caller, error) {
+func (a *auditor) originalCaller(ctx context.Context, direct admin.Caller, header string) (admin.Caller, error) {
 	if header == "" {
 		return direct, nil
 	}
@@ -97,7 +104,7 @@ func namesOf(c *x509.Certificate) (common, user string) {
 	return c.Subject.CommonName, user
 }
 
-func (a *Auditor) httpCaller(r *http.Request) (admin.Caller, error) {
+func (a *auditor) httpCaller(r *http.Request) (admin.Caller, error) {
 	direct := admin.Caller{Cause: "request", Request: r.Method + " " + r.URL.Path}
 	if c := security.HTTPCertificate(r); c != nil {
 		direct.Certificate, direct.User = namesOf(c)
@@ -107,11 +114,11 @@ func (a *Auditor) httpCaller(r *http.Request) (admin.Caller, error) {
 }
 
 // Transport names the caller in the HTTP requests that the member makes for one.
-func (a *Auditor) Transport(t *http.Transport) http.RoundTripper { return namingTransport{t, a} }
+func (a *auditor) Transport(t *http.Transport) http.RoundTripper { return namingTransport{t, a} }
 
 type namingTransport struct {
 	*http.Transport
-	auditor *Auditor
+	auditor *auditor
 }
 
 func (t namingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -135,7 +142,7 @@ var causes = map[string]string{
 }
 
 // Unary gives the calls that lead to events their caller, also if they are forwarded.
-func (a *Auditor) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+func (a *auditor) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	cause := causes[info.FullMethod]
 	if cause == "" {
 		return next(ctx, req)

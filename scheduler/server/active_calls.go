@@ -1,23 +1,24 @@
-package gate
+package server
 
 import (
 	"context"
 	"sync"
 )
 
-// Gate counts the calls in flight, and admits none once it is shut.
-type Gate struct {
+// activeCalls lets a server finish the calls in flight before it closes. Once it is closed, it
+// admits no more. It does not cancel any call.
+type activeCalls struct {
 	mu     sync.Mutex
 	inside int
 	shut   bool
 	empty  chan struct{} // closed when shut and no call is left
 }
 
-// New returns an open gate.
-func New() *Gate { return &Gate{empty: make(chan struct{})} }
+// newActiveCalls returns an open gate.
+func newActiveCalls() *activeCalls { return &activeCalls{empty: make(chan struct{})} }
 
 // Enter reports whether a call is admitted. An admitted call must Leave.
-func (g *Gate) Enter() bool {
+func (g *activeCalls) Enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.shut {
@@ -28,7 +29,7 @@ func (g *Gate) Enter() bool {
 }
 
 // Leave ends a call.
-func (g *Gate) Leave() {
+func (g *activeCalls) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inside--
@@ -38,7 +39,7 @@ func (g *Gate) Leave() {
 }
 
 // Close shuts the gate and waits for the calls in flight.
-func (g *Gate) Close(ctx context.Context) error {
+func (g *activeCalls) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.shut {
 		g.shut = true

@@ -1,4 +1,4 @@
-package explain
+package api
 
 import (
 	"fmt"
@@ -21,28 +21,29 @@ import (
 // An explanation shows at most so many running operators, and as many ended ones.
 const explainedOperators = 5
 
-// Explainer collects an explanation from the coordinator's records.
-type Explainer struct {
+// explainer says why the scheduler has moved, or has not moved, the replicas of a region or a
+// store. It only reads the verdicts and operators that the coordinator has recorded.
+type explainer struct {
 	*coordinator.Coordinator
 	v      *cluster.View
 	health func() *health.Report
 	shown  admin.Explanation
 }
 
-// New returns an Explainer for one question. report may return nil.
-func New(c *coordinator.Coordinator, v *cluster.View, report func() *health.Report) *Explainer {
+// newExplainer returns an Explainer for one question. report may return nil.
+func newExplainer(c *coordinator.Coordinator, v *cluster.View, report func() *health.Report) *explainer {
 	shown := admin.Explanation{State: []string{}, Operators: []*admin.Operator{}, Verdicts: []admin.Verdict{}, Now: v.Now.UTC()}
-	return &Explainer{Coordinator: c, v: v, health: report, shown: shown}
+	return &explainer{Coordinator: c, v: v, health: report, shown: shown}
 }
 
 // Explanation returns what Region, Store or Scheduler has found.
-func (e *Explainer) Explanation() admin.Explanation { return e.shown }
+func (e *explainer) Explanation() admin.Explanation { return e.shown }
 
-func (e *Explainer) state(format string, args ...any) {
+func (e *explainer) state(format string, args ...any) {
 	e.shown.State = append(e.shown.State, fmt.Sprintf(format, args...))
 }
 
-func (e *Explainer) operators(about func(operator.Record) bool) {
+func (e *explainer) operators(about func(operator.Record) bool) {
 	ended := e.Ended()
 	slices.Reverse(ended)
 	for _, list := range [][]operator.Record{e.Running(), ended} {
@@ -51,7 +52,7 @@ func (e *Explainer) operators(about func(operator.Record) bool) {
 	}
 }
 
-func (e *Explainer) verdicts(list []verdict.Verdict, about func(verdict.Verdict) bool) {
+func (e *explainer) verdicts(list []verdict.Verdict, about func(verdict.Verdict) bool) {
 	for _, v := range list {
 		if about(v) {
 			e.shown.Verdicts = append(e.shown.Verdicts, admin.Verdict{By: v.By, At: v.At.UTC(), Region: v.Region, Store: v.Store, Text: v.Text})
@@ -60,18 +61,18 @@ func (e *Explainer) verdicts(list []verdict.Verdict, about func(verdict.Verdict)
 }
 
 // authors returns the checker and the schedulers, without those that have no stores to work for.
-func (e *Explainer) authors() []string {
+func (e *explainer) authors() []string {
 	return slices.DeleteFunc(coordinator.Authors(), func(by string) bool { return settings.ForStores(by) && !e.Settings().Exists(by) })
 }
 
-func (e *Explainer) noteChecker() {
+func (e *explainer) noteChecker() {
 	if !e.Settings().Schedule.EnableReplicaChecker {
 		e.state("nothing is repaired or balanced, because schedule.enable-replica-checker is off")
 	}
 }
 
 // Region shows what was recorded about a region and about its stores.
-func (e *Explainer) Region(id uint64) error {
+func (e *explainer) Region(id uint64) error {
 	r := e.v.Region(id)
 	if r == nil {
 		return &coordinator.RegionNotFound{Region: id}
@@ -105,7 +106,7 @@ func (e *Explainer) Region(id uint64) error {
 }
 
 // Store shows what was recorded about a store, and why its replicas are not repaired.
-func (e *Explainer) Store(id uint64) error {
+func (e *explainer) Store(id uint64) error {
 	s := e.v.Store(id)
 	if s == nil {
 		return &cluster.StoreNotFound{Store: id}
@@ -137,7 +138,7 @@ func (e *Explainer) Store(id uint64) error {
 }
 
 // condition returns what a store is, given PD's name for its state.
-func (e *Explainer) condition(s *cluster.Store, name string) string {
+func (e *explainer) condition(s *cluster.Store, name string) string {
 	if s != nil && s.Health(e.v.Now) == cluster.Up && !s.Answers(e.v.Now) {
 		return "does not answer"
 	}
@@ -145,7 +146,7 @@ func (e *Explainer) condition(s *cluster.Store, name string) string {
 }
 
 // repair shows when the replicas of a store that is down will be replaced.
-func (e *Explainer) repair(id uint64) {
+func (e *explainer) repair(id uint64) {
 	report := e.health()
 	if report == nil {
 		return
@@ -159,7 +160,7 @@ func (e *Explainer) repair(id uint64) {
 
 // storeSize shows the size of a store's files, as the list of stores does, and that of the keys and
 // values, by which it is balanced.
-func (e *Explainer) storeSize(s *cluster.Store) {
+func (e *explainer) storeSize(s *cluster.Store) {
 	if s.Stats != nil {
 		e.state("its files take %s, not counting the Raft log, which has the latest writes", quantity.Size(s.Stats.UsedSize).Rounded())
 	}
@@ -179,7 +180,7 @@ func (e *Explainer) storeSize(s *cluster.Store) {
 }
 
 // Scheduler shows the last turn of a scheduler, or without regions and stores that of all.
-func (e *Explainer) Scheduler(name string) (err error) {
+func (e *explainer) Scheduler(name string) (err error) {
 	if name != "all" && name != checker.Name {
 		if name, err = settings.FullName(name); err != nil {
 			return fmt.Errorf("%w, and %s", err, checker.Name)

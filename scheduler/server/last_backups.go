@@ -1,4 +1,4 @@
-package lastbackup
+package server
 
 import (
 	"context"
@@ -15,34 +15,40 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// maxSkew is how far a job's clock may be ahead of the cluster's. Such a time is replaced by the
+// maxBackupSkew is how far a job's clock may be ahead of the cluster's. Such a time is replaced by the
 // cluster's, because a time in the future would hide the backups after it.
-const maxSkew = time.Minute
+const maxBackupSkew = time.Minute
 
-// validID keeps an id small, and harmless on a terminal.
-var validID = regexp.MustCompile(`^[!-~]{1,128}$`)
+// validBackupID keeps an id small, and harmless on a terminal.
+var validBackupID = regexp.MustCompile(`^[!-~]{1,128}$`)
 
-// ErrInvalid means that a report is rejected.
-var ErrInvalid = errors.New("invalid report of a backup")
+// errInvalidBackupReport means that a report is rejected.
+var errInvalidBackupReport = errors.New("invalid report of a backup")
 
-// Record holds the newest backups during one term of a leader.
-type Record struct {
+// lastBackups keeps the newest backup of all keys, and the newest backup of a prefix, in the
+// scheduler's storage.
+//
+// The reports are only shown to people and to monitoring. The scheduler decides nothing by them,
+// and does not know where the files are. A job that finds them lost withdraws its report.
+//
+// Each term of a leader loads them again.
+type lastBackups struct {
 	kv  storage.KV
 	log *slog.Logger
 
 	mu     sync.Mutex
-	newest map[string]stored // by path; never ahead of the storage
+	newest map[string]storedBackup // by path; never ahead of the storage
 }
 
-// stored is a backup with the revision of its record.
-type stored struct {
+// storedBackup is a backup with the revision of its record.
+type storedBackup struct {
 	health.Backup
 	revision int64
 }
 
-// Load reads the stored backups.
-func Load(ctx context.Context, kv storage.KV, log *slog.Logger) (*Record, error) {
-	r := &Record{kv: kv, log: log, newest: make(map[string]stored)}
+// loadLastBackups reads the stored backups.
+func loadLastBackups(ctx context.Context, kv storage.KV, log *slog.Logger) (*lastBackups, error) {
+	r := &lastBackups{kv: kv, log: log, newest: make(map[string]storedBackup)}
 	for _, path := range []string{storage.BackupPath, storage.PartialBackupPath} {
 		if _, err := r.read(ctx, path); err != nil {
 			return nil, err
@@ -53,21 +59,21 @@ func Load(ctx context.Context, kv storage.KV, log *slog.Logger) (*Record, error)
 
 // read returns a stored backup, and remembers it. An invalid
 // value counts as absent, because it is no reason for a cluster to have no leader.
-func (r *Record) read(ctx context.Context, path string) (stored, error) {
+func (r *lastBackups) read(ctx context.Context, path string) (storedBackup, error) {
 	item, err := r.kv.Get(ctx, path)
 	if item == nil || err != nil {
-		return stored{}, err
+		return storedBackup{}, err
 	}
 	var b health.Backup
 	if err := json.Unmarshal(item.Value, &b); err != nil {
 		r.log.Warn("ignoring an invalid record of a backup", "path", path, "err", err)
-		return stored{revision: item.Revision}, nil
+		return storedBackup{revision: item.Revision}, nil
 	}
-	r.remember(path, stored{b, item.Revision})
-	return stored{b, item.Revision}, nil
+	r.remember(path, storedBackup{b, item.Revision})
+	return storedBackup{b, item.Revision}, nil
 }
 
-func (r *Record) remember(path string, b stored) {
+func (r *lastBackups) remember(path string, b storedBackup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if b.revision > r.newest[path].revision {
@@ -78,15 +84,15 @@ func (r *Record) remember(path string, b stored) {
 // Add stores a report, given the time of a new timestamp and that of the scheduler's clock. A report
 // that is older than the stored one changes nothing and is no error, because jobs may finish in any
 // order.
-func (r *Record) Add(ctx context.Context, report backupreport.Report, now, clock time.Time) error {
+func (r *lastBackups) Add(ctx context.Context, report backupreport.Report, now, clock time.Time) error {
 	switch {
-	case !validID.MatchString(report.ID):
-		return fmt.Errorf("%w: its id must have 1 to 128 visible ASCII characters", ErrInvalid)
+	case !validBackupID.MatchString(report.ID):
+		return fmt.Errorf("%w: its id must have 1 to 128 visible ASCII characters", errInvalidBackupReport)
 	case report.Time.UnixMilli() <= 0:
-		return fmt.Errorf("%w: it has no time", ErrInvalid)
-	case report.Time.Sub(now) > maxSkew:
+		return fmt.Errorf("%w: it has no time", errInvalidBackupReport)
+	case report.Time.Sub(now) > maxBackupSkew:
 		return fmt.Errorf("%w: its time is %v ahead of the cluster's; check the clock of the backup job",
-			ErrInvalid, report.Time.Sub(now).Round(time.Second))
+			errInvalidBackupReport, report.Time.Sub(now).Round(time.Second))
 	case report.Time.After(now):
 		report.Time = now
 	}
@@ -96,12 +102,12 @@ func (r *Record) Add(ctx context.Context, report backupreport.Report, now, clock
 		report.Time = clock.Add(report.Time.Sub(now)).Truncate(time.Millisecond)
 	}
 
-	return r.store(ctx, pathOf(report), health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes}, clock)
+	return r.store(ctx, backupPath(report), health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes}, clock)
 }
 
 // Withdraw forgets a backup, unless another has been reported since.
-func (r *Record) Withdraw(ctx context.Context, report backupreport.Report) error {
-	path := pathOf(report)
+func (r *lastBackups) Withdraw(ctx context.Context, report backupreport.Report) error {
+	path := backupPath(report)
 	for {
 		last, err := r.read(ctx, path)
 		if err != nil || last.ID == "" || last.ID != report.ID {
@@ -114,7 +120,7 @@ func (r *Record) Withdraw(ctx context.Context, report backupreport.Report) error
 		})
 		if err == nil {
 			r.log.Warn("the last backup can no longer be restored", "id", last.ID)
-			r.remember(path, stored{revision: revision})
+			r.remember(path, storedBackup{revision: revision})
 		}
 		if !errors.Is(err, storage.ErrConflict) {
 			return err
@@ -122,18 +128,18 @@ func (r *Record) Withdraw(ctx context.Context, report backupreport.Report) error
 	}
 }
 
-func pathOf(report backupreport.Report) string {
+func backupPath(report backupreport.Report) string {
 	if report.Partial {
 		return storage.PartialBackupPath
 	}
 	return storage.BackupPath
 }
 
-func inFuture(t, clock time.Time) bool { return t.Sub(clock) > maxSkew }
+func inFuture(t, clock time.Time) bool { return t.Sub(clock) > maxBackupSkew }
 
 // store compares with the storage and not with the memory, because a write whose caller has given
 // up may still have taken effect.
-func (r *Record) store(ctx context.Context, path string, b health.Backup, clock time.Time) error {
+func (r *lastBackups) store(ctx context.Context, path string, b health.Backup, clock time.Time) error {
 	value, err := json.Marshal(b)
 	if err != nil {
 		return err
@@ -147,7 +153,7 @@ func (r *Record) store(ctx context.Context, path string, b health.Backup, clock 
 			If: []storage.Cond{{Key: path, Revision: last.revision}}, Then: []storage.Op{storage.Put(path, value)},
 		})
 		if err == nil {
-			r.remember(path, stored{b, revision})
+			r.remember(path, storedBackup{b, revision})
 		}
 		if !errors.Is(err, storage.ErrConflict) {
 			return err
@@ -157,7 +163,7 @@ func (r *Record) store(ctx context.Context, path string, b health.Backup, clock 
 
 // Show returns the newest backups with their ages. One that was recorded while the clock was ahead
 // has no age, and any report replaces it.
-func (r *Record) Show(now time.Time) health.Backups {
+func (r *lastBackups) Show(now time.Time) health.Backups {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	show := func(path string) *health.Backup {
