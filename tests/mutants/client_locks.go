@@ -39,8 +39,8 @@ var ClientLocks = []Mutant{
 		"c.replicas.Rejected(", "c.replicas.Failed("},
 	{"client-stale-needs-leader", "a stale view resolves a lock although it may read before it", "kv/client/view.go",
 		"if before == 0 {", "if true {"},
-	{"client-clock-stands", "a stale view ignores the age of the timestamp that the client keeps", "kv/client/internal/recent/clock.go",
+	{"client-clock-stands", "a stale view ignores the age of the timestamp that the client keeps", "kv/client/stale_clock.go",
 		"max(began.Sub(c.asked), 0)", "time.Duration(0)"},
-	{"client-asks-failed-replica", "every read waits for a replica that has failed", "kv/client/internal/replicas/chooser.go",
+	{"client-asks-failed-replica", "every read waits for a replica that has failed", "kv/client/replica_chooser.go",
 		"s.avoidedUntil = c.Env.Now().Add(avoidFor)", "s.avoidedUntil = c.Env.Now()"},
 }

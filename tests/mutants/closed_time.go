@@ -34,7 +34,7 @@ var ClosedTime = []Mutant{
 		"\tif m.published.View() != v {\n\t\trows", "\tif false {\n\t\trows"},
 	{"closed-removed-serves", "a removed replica serves stale reads", "raftstore/peer/follower_read.go",
 		" && !v.left", ""},
-	{"closed-waits-for-heartbeat", "a follower read waits for the next heartbeat to learn the commit index", "raftstore/internal/readqueue/queue.go",
+	{"closed-waits-for-heartbeat", "a follower read waits for the next heartbeat to learn the commit index", "raftstore/peer/read_queue.go",
 		"r.index <= durable", "false"},
 	{"ask-index-of-another-caller", "all callers that share a call get the indexes of the first", "internal/closedtime/lanes.go",
 		"a.indexes, indexes = indexes[:n], indexes[n:]", "a.indexes = indexes[:n]"},

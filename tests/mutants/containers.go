@@ -3,7 +3,7 @@ package mutants
 // Containers are the mutants of what servers in containers rely on: probes, and names whose
 // addresses change.
 var Containers = []Mutant{
-	{"ready-while-unreached", "an update continues although no store has reached the restarted one", "kv/internal/readiness/tracker.go",
+	{"ready-while-unreached", "an update continues although no store has reached the restarted one", "kv/node/readiness.go",
 		"r.unreached = waited", "r.unreached = 0"},
 	{"ready-any-page", "any web server passes the probe", "cmd/flotilla/internal/ready/prober.go",
 		` && body == "ok"`, ""},

@@ -14,11 +14,11 @@ var Events = []Mutant{
 		`was != "" && s.Stats != nil:`, `was != "":`},
 	{"events-flapping", "a flapping store fills the log", "scheduler/internal/events/flaps.go",
 		"case w.count <= flapAllowance:", "case w.count > 0:"},
-	{"events-acknowledged-early", "a request is acknowledged although its event is not stored", "scheduler/internal/audit/handler.go",
+	{"events-acknowledged-early", "a request is acknowledged although its event is not stored", "scheduler/server/audit_handler.go",
 		"!request.Finish(ctx) {", "!request.Finish(ctx) && ctx == nil {"},
-	{"events-forged-caller", "a caller's own header is believed", "scheduler/internal/audit/caller.go",
+	{"events-forged-caller", "a caller's own header is believed", "scheduler/server/audit_caller.go",
 		"[]byte(token)) == 1 {", "[]byte(token)) >= 0 {"},
-	{"events-member-as-caller", "a forwarded request is attributed to the member", "scheduler/internal/audit/caller.go",
+	{"events-member-as-caller", "a forwarded request is attributed to the member", "scheduler/server/audit_caller.go",
 		"r.Header.Set(callerHeader, header)", "r.Header.Del(callerHeader)"},
 }
 

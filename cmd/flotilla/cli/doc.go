@@ -7,6 +7,7 @@
 //   - admin shows and changes a running cluster.
 //   - offline works on files: data directories and certificates.
 //   - bench measures a cluster.
+//   - access, backups, doctor, keyspaces, plans, ready and webconsole have one topic each.
 //
 // These packages do not import each other. What they share is in package command, including the
 // exit codes. The scripts in testdata/script test them together, as a user types the commands.

@@ -12,14 +12,11 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/doctor"
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/inspect"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/manpage"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/ready"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/serve"
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transfers"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/webconsole"
 )
 
@@ -60,11 +57,11 @@ To see a cluster at work, run flotilla demo. The manual begins at docs/README.md
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
-		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), inspect.Slow(con), plans.Command(con), transfers.Command(con),
-		admin.Member(con), admin.Region(con, inspect.Raft), admin.Operator(con),
+		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), admin.Slow(con), plans.Command(con), admin.Transfers(con),
+		admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
-	root.AddCommand(offline.FsckWorker(con), manpage.Command(b.Version))
+	root.AddCommand(offline.FsckWorker(con), manCommand(b.Version))
 	acceptDays(root)
 	return root
 }

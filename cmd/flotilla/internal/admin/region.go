@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// Region returns the command region. raft creates a subcommand of another package.
-func Region(con *command.Console, raft func(*command.Console, *command.Flags) *cobra.Command) *cobra.Command {
+// Region returns the command region.
+func Region(con *command.Console) *cobra.Command {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "region",
@@ -30,7 +30,7 @@ See docs/operate/regions.md.`,
 	}
 	f.Add(c)
 	c.AddCommand(regionList(con, f), regionShow(con, f), regionSplit(con, f), regionPresplit(con, f), regionScatter(con, f), regionMerge(con, f), regionTransfer(con, f),
-		regionAddPeer(con, f), regionRemovePeer(con, f), regionMovePeer(con, f), raft(con, &f.Flags))
+		regionAddPeer(con, f), regionRemovePeer(con, f), regionMovePeer(con, f), regionRaft(con, &f.Flags))
 	return c
 }
 

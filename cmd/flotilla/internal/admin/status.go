@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/statustext"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -280,10 +279,10 @@ func (s *clusterStatus) print(w io.Writer) error {
 		fmt.Fprintf(w, "; level %d needs an upgrade of these stores: %s", kind.Level, ids(s.Older))
 	}
 	fmt.Fprintln(w, ".")
-	statustext.Backups(w, s.Backups)
+	printBackups(w, s.Backups)
 	if s.list != nil {
-		statustext.Survives(w, s.Survives)
-		statustext.Findings(w, s.list)
+		printSurvives(w, s.Survives)
+		printFindings(w, s.list)
 	} else {
 		s.printWarnings(w)
 	}

@@ -1,4 +1,4 @@
-package transfers
+package admin
 
 import (
 	"errors"
@@ -8,9 +8,9 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// explain turns the scheduler's rejection of a malformed request into a usage error, and that of an
-// unknown route into advice.
-func explain(err error) error {
+// explainTransferError turns the scheduler's rejection of a malformed request into a usage error,
+// and that of an unknown route into advice.
+func explainTransferError(err error) error {
 	if errors.As(err, new(*admin.NoRoute)) {
 		return command.Advise(command.NotMet("the scheduler's release does not know transfers"), "upgrade the schedulers")
 	}

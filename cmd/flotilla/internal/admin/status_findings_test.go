@@ -1,4 +1,4 @@
-package statustext
+package admin
 
 import (
 	"strings"
@@ -18,7 +18,7 @@ func TestSurvives(t *testing.T) {
 		"the cluster does not survive the loss of a store or a zone.\n":       {{Of: "store"}, {Of: "zone"}},
 	} {
 		var text strings.Builder
-		Survives(&text, survives)
+		printSurvives(&text, survives)
 		require.Equal(t, want, text.String())
 	}
 }
@@ -26,7 +26,7 @@ func TestSurvives(t *testing.T) {
 func TestFindings(t *testing.T) {
 	now := time.Unix(1000, 0)
 	var text strings.Builder
-	Findings(&text, &admin.Findings{Now: now, Omitted: 2, Findings: []admin.Finding{{
+	printFindings(&text, &admin.Findings{Now: now, Omitted: 2, Findings: []admin.Finding{{
 		Code: "store-down", Severity: "warning", Since: now.Add(-90200 * time.Millisecond),
 		Text: "Store 3 has stopped.", Command: "flotilla store show 3", Manual: "docs/a.md",
 	}}})

@@ -1,4 +1,4 @@
-package transfers
+package admin
 
 import (
 	"bytes"
@@ -29,8 +29,8 @@ type transfersFlags struct {
 	most        int
 }
 
-// Command returns the command transfers.
-func Command(con *command.Console) *cobra.Command {
+// Transfers returns the command transfers.
+func Transfers(con *command.Console) *cobra.Command {
 	f := &transfersFlags{}
 	c := &cobra.Command{
 		Use:   "transfers",
@@ -72,7 +72,7 @@ docs/operate/transfers.md.`,
 func (f *transfersFlags) fetch(learn bool) (list *admin.Transfers, raw json.RawMessage, err error) {
 	err = f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 		if list, raw, err = api.Transfers(ctx, f.most); err != nil || !learn {
-			return explain(err)
+			return explainTransferError(err)
 		}
 		members, _, err := api.Members(ctx)
 		if err != nil {

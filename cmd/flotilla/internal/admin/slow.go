@@ -1,4 +1,4 @@
-package inspect
+package admin
 
 import (
 	"cmp"
@@ -36,7 +36,7 @@ and -o json has all phases. docs/operate/slow-requests.md says what to do about 
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				list, raw, err := api.SlowRequests(ctx, q)
 				if err != nil {
-					return explain(err, "slow requests")
+					return explainStoreQuery(err, "slow requests")
 				}
 				return con.PrintResult(&f.Format, raw, func() { printSlow(con, list) })
 			})
@@ -55,20 +55,20 @@ func printSlow(con *command.Console, list *admin.SlowRequests) {
 		t := command.NewTable(con.Out, "TIME", "STORE", "REGION", "METHOD", "TOOK", "LONGEST PHASE", "CLIENT", "ERROR")
 		for _, r := range list.Requests {
 			t.AppendRow([]any{
-				r.Time.Local().Format(time.DateTime), r.Store, r.Region, text(r.Method), duration(r.Seconds),
-				longestPhase(r.Phases), text(r.Client), text(r.Error),
+				r.Time.Local().Format(time.DateTime), r.Store, r.Region, command.AsTyped(r.Method), shortDuration(r.Seconds),
+				longestPhase(r.Phases), command.AsTyped(r.Client), command.AsTyped(r.Error),
 			})
 		}
 		t.Render()
 	case list.ThresholdSeconds > 0:
-		con.Printf("No recorded request took longer than %v.\n", duration(list.ThresholdSeconds))
+		con.Printf("No recorded request took longer than %v.\n", shortDuration(list.ThresholdSeconds))
 	case len(list.Missing) > 0:
 		con.Printf("No slow request is known.\n")
 	default:
 		con.Printf("No store records slow requests. See server.slow-request-threshold.\n")
 	}
 	for _, m := range list.Missing {
-		con.Notef("requests of store %d may be missing: %s", m.Store, text(m.Why))
+		con.Notef("requests of store %d may be missing: %s", m.Store, command.AsTyped(m.Why))
 	}
 }
 
@@ -77,11 +77,11 @@ func longestPhase(phases []admin.Phase) string {
 		return ""
 	}
 	p := slices.MaxFunc(phases, func(a, b admin.Phase) int { return cmp.Compare(a.Seconds, b.Seconds) })
-	return fmt.Sprintf("%s %v", text(p.Name), duration(p.Seconds))
+	return fmt.Sprintf("%s %v", command.AsTyped(p.Name), shortDuration(p.Seconds))
 }
 
-// duration rounds seconds to three significant digits.
-func duration(seconds float64) time.Duration {
+// shortDuration rounds seconds to three significant digits.
+func shortDuration(seconds float64) time.Duration {
 	d, unit := time.Duration(seconds*float64(time.Second)), time.Nanosecond
 	for d/unit >= 1000 {
 		unit *= 10
@@ -89,11 +89,8 @@ func duration(seconds float64) time.Duration {
 	return d.Round(unit)
 }
 
-// text keeps what a client or a store has chosen from breaking a row or controlling the terminal.
-func text(s string) string { return command.AsTyped(s) }
-
-// explain adds advice to the error of a scheduler that lacks a route.
-func explain(err error, what string) error {
+// explainStoreQuery adds advice to the error of a scheduler that lacks a route.
+func explainStoreQuery(err error, what string) error {
 	if errors.As(err, new(*admin.NoRoute)) {
 		return command.Advise(command.NotMet("the scheduler's release cannot show "+what), "upgrade the schedulers")
 	}

@@ -1,4 +1,4 @@
-package statustext
+package admin
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-// Backups prints the age of the last backups, and nothing if none was reported.
-func Backups(w io.Writer, b health.Backups) {
+// printBackups prints the age of the last backups, and nothing if none was reported.
+func printBackups(w io.Writer, b health.Backups) {
 	switch {
 	case b.Whole != nil:
 		fmt.Fprintf(w, "the last backup %s.\n", describeBackup(b.Whole))

@@ -1,4 +1,4 @@
-package statustext
+package admin
 
 import (
 	"fmt"
@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// Survives prints which failures the cluster survives, if the scheduler has said so.
-func Survives(w io.Writer, survives []admin.Survival) {
+// printSurvives prints which failures the cluster survives, if the scheduler has said so.
+func printSurvives(w io.Writer, survives []admin.Survival) {
 	var some, none []string
 	for _, x := range survives {
 		switch x.Failures {
@@ -32,8 +32,8 @@ func Survives(w io.Writer, survives []admin.Survival) {
 	}
 }
 
-// Findings prints each finding with its next command and its page of the manual.
-func Findings(w io.Writer, list *admin.Findings) {
+// printFindings prints each finding with its next command and its page of the manual.
+func printFindings(w io.Writer, list *admin.Findings) {
 	for i := range list.Findings {
 		f := &list.Findings[i]
 		fmt.Fprintf(w, "\n%s: %s\n  next: %s\n  %s for %v, see %s\n",

@@ -1,4 +1,4 @@
-package transfers
+package admin
 
 import (
 	"cmp"
@@ -42,7 +42,7 @@ until --reset. They also apply to repairs. See docs/operate/transfers.md.`,
 					list, raw, err = api.TransferLimits(ctx)
 				}
 				if err != nil {
-					return explain(err)
+					return explainTransferError(err)
 				}
 				if req.Store == 0 {
 					return con.PrintResult(&f.Format, raw, func() { printTransferLimits(con.Out, list) })

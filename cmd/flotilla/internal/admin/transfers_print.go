@@ -1,4 +1,4 @@
-package transfers
+package admin
 
 import (
 	"fmt"
@@ -25,7 +25,7 @@ func printTransfers(w io.Writer, list *admin.Transfers) {
 				progress = "unknown: an earlier release"
 			}
 			t.AppendRow(table.Row{x.RegionID, storeOrDash(x.From), x.To, storeOrDash(x.Sender), x.Cause, stage, progress,
-				transferRate(x.BytesPerSecond), timeLeft(x.SecondsLeft), x.WaitsFor})
+				transferRate(x.BytesPerSecond), transferTimeLeft(x.SecondsLeft), x.WaitsFor})
 		}
 		t.Render()
 		if more := list.Total.Replicas - len(list.Transfers); more > 0 {
@@ -47,7 +47,7 @@ func transfersTotal(t admin.TransferTotal) string {
 		text += ", " + transferRate(t.BytesPerSecond)
 	}
 	if t.SecondsLeft > 0 {
-		text += ", " + timeLeft(t.SecondsLeft) + " left"
+		text += ", " + transferTimeLeft(t.SecondsLeft) + " left"
 	}
 	return text
 }
@@ -74,7 +74,7 @@ func transferRate(bytesPerSecond int64) string {
 	return quantity.Size(bytesPerSecond).Rounded() + "/s"
 }
 
-func timeLeft(seconds float64) string {
+func transferTimeLeft(seconds float64) string {
 	if seconds <= 0 {
 		return "-"
 	}

@@ -1,4 +1,4 @@
-package inspect
+package admin
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// Raft returns the subcommand raft of region.
-func Raft(con *command.Console, f *command.Flags) *cobra.Command {
+// regionRaft returns the subcommand raft of region.
+func regionRaft(con *command.Console, f *command.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "raft ID",
 		Short: "Show the Raft state of a region's replicas",
@@ -28,7 +28,7 @@ hibernating region.`,
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				state, raw, err := api.RegionRaft(ctx, ids[0])
 				if err != nil {
-					return explain(err, "the Raft state of a region")
+					return explainStoreQuery(err, "the Raft state of a region")
 				}
 				return con.PrintResult(&f.Format, raw, func() { printRaft(con, state) })
 			})
@@ -44,9 +44,9 @@ func printRaft(con *command.Console, state *admin.RegionRaft) {
 			note = "hibernating"
 		}
 		if r.Error != "" {
-			t.AppendRow([]any{r.Store, r.Peer, "unknown", "", "", "", "", text(r.Error)})
+			t.AppendRow([]any{r.Store, r.Peer, "unknown", "", "", "", "", command.AsTyped(r.Error)})
 		} else {
-			t.AppendRow([]any{r.Store, r.Peer, text(r.Role), r.Term, r.LastIndex, r.Commit, r.Applied, note})
+			t.AppendRow([]any{r.Store, r.Peer, command.AsTyped(r.Role), r.Term, r.LastIndex, r.Commit, r.Applied, note})
 		}
 	}
 	t.Render()

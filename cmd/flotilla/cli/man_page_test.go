@@ -1,4 +1,4 @@
-package manpage
+package cli
 
 import (
 	"os"
@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPagesKeepTheHelpAsItIs(t *testing.T) {
+func TestManPagesKeepTheHelpAsItIs(t *testing.T) {
 	root, dir := &cobra.Command{Use: "tool"}, t.TempDir()
 	root.PersistentFlags().StringP("output", "o", "table", "the format")
-	root.AddCommand(Command("1.2.3"), &cobra.Command{
+	root.AddCommand(manCommand("1.2.3"), &cobra.Command{
 		Use: "get KEY", Short: "Read a key", Long: ".csv files\n\n  get 'a\\x00*'", Run: func(*cobra.Command, []string) {},
 	})
 	root.SetArgs([]string{"man-pages", dir, "2026-01-02"})
