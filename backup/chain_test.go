@@ -19,6 +19,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -56,7 +57,7 @@ func (s *site) destroy(prefix string) {
 	conn, err := grpc.NewClient(stores[0].Address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	require.NoError(s.t, err)
 	defer conn.Close()
-	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix), EndKey: bulk.PrefixEnd([]byte(prefix))}
+	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix), EndKey: base.PrefixEnd([]byte(prefix))}
 	require.Eventually(s.t, func() bool {
 		response, err := tikvpb.NewTikvClient(conn).UnsafeDestroyRange(s.t.Context(), request)
 		return err == nil && response.Error == "" && response.RegionError == nil

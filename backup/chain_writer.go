@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -173,7 +174,7 @@ func (c *chainWriter) catalogAt(ctx context.Context, mark client.Timestamp, now 
 	}
 	for _, k := range now.Keyspaces {
 		if k.State == keyspace.Archived && !k.V2() && k.Ranges()[0].Overlaps(c.watching) { // its keys must not come back outside all keyspaces
-			err = cmp.Or(err, c.layers.Add(ctx, layer.Change{Kind: layer.Reset, Time: uint64(mark), Key: k.Prefix, Value: bulk.PrefixEnd(k.Prefix)}))
+			err = cmp.Or(err, c.layers.Add(ctx, layer.Change{Kind: layer.Reset, Time: uint64(mark), Key: k.Prefix, Value: base.PrefixEnd(k.Prefix)}))
 		}
 	}
 	if !c.whole() {

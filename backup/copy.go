@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 )
@@ -109,7 +110,7 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 		if p.Ends {
 			return nil
 		}
-		from = append(bytes.Clone(p.Last), 0)
+		from = base.NextKey(p.Last)
 	}
 	w := &pieceWriter{sealer: <-k.sealers, piece: piece{Span: i}}
 	defer func() { k.sealers <- w.sealer }()

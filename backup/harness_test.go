@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup/internal/remote"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -104,7 +105,7 @@ func (s *site) split(keys ...string) {
 
 func (s *site) rows(prefix string) (rows []bulk.Row) {
 	s.t.Helper()
-	for row, err := range s.conn.Rows(s.t.Context(), 0, []byte(prefix), bulk.PrefixEnd([]byte(prefix))) {
+	for row, err := range s.conn.Rows(s.t.Context(), 0, []byte(prefix), base.PrefixEnd([]byte(prefix))) {
 		require.NoError(s.t, err)
 		rows = append(rows, row)
 	}

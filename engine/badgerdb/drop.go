@@ -14,6 +14,7 @@ import (
 	"github.com/dgraph-io/badger/v4/y"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // A table in which all rows are deleted can be removed without being read, and without any free
@@ -72,23 +73,13 @@ func shortestPrefix(stored []byte, run engine.Range) []byte {
 	return nil
 }
 
-// prefixEnd returns the first key after all keys with a prefix, or nil if there is none.
-func prefixEnd(prefix []byte) []byte {
-	for n := len(prefix); n > 0; n-- {
-		if prefix[n-1] != 0xff {
-			return append(slices.Clone(prefix[:n-1]), prefix[n-1]+1)
-		}
-	}
-	return nil
-}
-
 // drainTime is for how long new iterators may be held back.
 const drainTime = 500 * time.Millisecond
 
 // dropDead removes the tables within those of the prefixes that are empty for every view.
 func (e *Engine) dropDead(ctx context.Context, prefixes [][]byte) error {
 	for _, prefix := range prefixes {
-		if err := e.verifyRange(prefix, prefixEnd(prefix)); err != nil { // damage may hide live rows
+		if err := e.verifyRange(prefix, base.PrefixEnd(prefix)); err != nil { // damage may hide live rows
 			return err
 		}
 	}
@@ -154,7 +145,7 @@ func (e *Engine) checkDropInput(prefixes [][]byte) error {
 
 // canDrop reports whether dropping a prefix changes nothing for the views as of seq and later.
 func (e *Engine) canDrop(prefix []byte, seq uint64) bool {
-	return e.emptied.covers(engine.CF(prefix[0]), prefix[1:], prefixEnd(prefix[1:]), seq) && !e.extendsKey(prefix)
+	return e.emptied.covers(engine.CF(prefix[0]), prefix[1:], base.PrefixEnd(prefix[1:]), seq) && !e.extendsKey(prefix)
 }
 
 // extendsKey reports whether a proper prefix of a prefix is the key of any entry. DropPrefix
@@ -187,7 +178,7 @@ func (e *Engine) planDrop(prefixes [][]byte) (dropped, edges, top []badger.Table
 			continue
 		}
 		rest = append(rest, t)
-		if t.Level > 0 && slices.ContainsFunc(prefixes, func(p []byte) bool { return overlaps(t, p, prefixEnd(p)) }) {
+		if t.Level > 0 && slices.ContainsFunc(prefixes, func(p []byte) bool { return overlaps(t, p, base.PrefixEnd(p)) }) {
 			edges = append(edges, t)
 		}
 	}

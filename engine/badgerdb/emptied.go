@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // emptied remembers ranges in which all rows are deleted: those that DeleteRange has emptied, and
@@ -92,7 +93,7 @@ func (e *emptied) put(b *engine.Batch) {
 		if list == nil {
 			list = slices.Clone(e.all())
 		}
-		list[i].from = append(bytes.Clone(last.Key), 0)
+		list[i].from = base.NextKey(last.Key)
 		if len(list) < mostEmptied && bytes.Compare(r.from, first.Key) < 0 {
 			r.to = bytes.Clone(first.Key)
 			list = append(list, r)

@@ -12,6 +12,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // A tombstone frees the space of its row only when compactions have carried it down to the last
@@ -182,7 +183,7 @@ func (e *Engine) nextInput(tables []badger.TableInfo) []badger.TableInfo {
 		if t.MaxVersion > oldest.MaxVersion { // Badger takes any of the oldest
 			continue
 		}
-		input, from, to := []badger.TableInfo{t}, y.ParseKey(t.Left), append(bytes.Clone(y.ParseKey(t.Right)), 0)
+		input, from, to := []badger.TableInfo{t}, y.ParseKey(t.Left), base.NextKey(y.ParseKey(t.Right))
 		for _, below := range firstLevel(tables[len(top):], level+1) {
 			if overlaps(below, from, to) {
 				input = append(input, below)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // Every read passes a guard. It verifies a table from before the start when a read first reaches
@@ -107,7 +108,7 @@ func (e *Engine) DamagedRanges() (ranges []engine.Range) {
 				r.From = slices.Clone(d.first[1:])
 			}
 			if byte(cf) == d.last[0] {
-				r.To = append(slices.Clone(d.last[1:]), 0)
+				r.To = base.NextKey(d.last[1:])
 			}
 			ranges = append(ranges, r)
 		}

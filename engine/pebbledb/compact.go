@@ -10,6 +10,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 var _ engine.Compactor = (*Engine)(nil)
@@ -90,14 +91,14 @@ func (e *Engine) compactDown(ctx context.Context, wanted func(levels, int, table
 // compactAt compacts the tables that hold a key into the next level, from level 0 downwards. A
 // wider range would take the same tables of level 0, but far more of the others.
 func (e *Engine) compactAt(ctx context.Context, key []byte) error {
-	return e.use(ctx, "compact", func() error { return e.db.Compact(ctx, key, after(key), false) })
+	return e.use(ctx, "compact", func() error { return e.db.Compact(ctx, key, base.NextKey(key), false) })
 }
 
 // rewrite compacts tables of the last level. Pebble does that on request only if something arrives
 // from above, so each table is sent a deletion of range keys, of which the engine has none.
 func (e *Engine) rewrite(ctx context.Context, tables []table) error {
 	for _, t := range tables {
-		err := e.use(ctx, "mark a table", func() error { return e.db.RangeKeyDelete(t.lower, after(t.lower), pebble.NoSync) })
+		err := e.use(ctx, "mark a table", func() error { return e.db.RangeKeyDelete(t.lower, base.NextKey(t.lower), pebble.NoSync) })
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // deleted summarizes the deletions in one family.
@@ -29,7 +30,7 @@ func (d *deleted) cover(lower, upper []byte) {
 func (d *deleted) span(cf engine.CF) (s span) {
 	var upper []byte
 	if !d.toEnd {
-		upper = after(d.upper)
+		upper = base.NextKey(d.upper)
 	}
 	s.lower, s.upper = bounds(cf, d.lower, upper)
 	return s

@@ -5,6 +5,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // DurableSeq implements engine.Engine.
@@ -43,7 +45,7 @@ func (e *Engine) observe() {
 func flushedSeq(db *pebble.DB) (seq uint64, err error) {
 	it, err := db.NewIter(&pebble.IterOptions{
 		LowerBound:                seqKey,
-		UpperBound:                append(seqKey[:len(seqKey):len(seqKey)], 0),
+		UpperBound:                base.NextKey(seqKey),
 		OnlyReadGuaranteedDurable: true,
 	})
 	if err != nil {

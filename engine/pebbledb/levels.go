@@ -2,10 +2,11 @@ package pebbledb
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // span is the stored keys in [lower, upper).
@@ -14,9 +15,6 @@ type span struct{ lower, upper []byte }
 func (s span) overlaps(o span) bool {
 	return bytes.Compare(s.lower, o.upper) < 0 && bytes.Compare(o.lower, s.upper) < 0
 }
-
-// after returns the next possible key.
-func after(key []byte) []byte { return append(slices.Clip(key), 0) }
 
 // table is what the choice of a compaction needs to know about a table.
 type table struct {
@@ -46,7 +44,7 @@ func tableOf(info *pebble.SSTableInfo) table {
 		measured:     stats.NumEntries > 0 || stats.CompressionType != nil,
 	}
 	if !info.Largest.IsExclusiveSentinel() {
-		t.upper = after(t.upper)
+		t.upper = base.NextKey(t.upper)
 	}
 	return t
 }

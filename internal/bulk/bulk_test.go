@@ -39,9 +39,3 @@ func TestOnlyTemporaryFailuresAreRetried(t *testing.T) {
 		}
 	})
 }
-
-func TestPrefixEnd(t *testing.T) {
-	for prefix, end := range map[string]string{"": "", "a": "b", "a\xff\xff": "b", "\xff": "", "\xffa": "\xffb"} {
-		require.Equal(t, end, string(PrefixEnd([]byte(prefix))))
-	}
-}

@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -25,16 +24,6 @@ type Cluster struct {
 	Scheduler     *scheduler.Client
 	KV            *client.Client
 	Transactional bool
-}
-
-// PrefixEnd returns the first key after all that have a prefix, or nil if there is none.
-func PrefixEnd(prefix []byte) []byte {
-	for i := len(prefix) - 1; i >= 0; i-- {
-		if prefix[i] != 0xff {
-			return append(bytes.Clone(prefix[:i]), prefix[i]+1)
-		}
-	}
-	return nil
 }
 
 const (

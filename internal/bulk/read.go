@@ -1,11 +1,11 @@
 package bulk
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"iter"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -37,7 +37,7 @@ func (c Cluster) rows(ctx context.Context, at client.Timestamp, s client.Scan) i
 				return
 			}
 			if last != nil {
-				rest.From = append(bytes.Clone(last), 0)
+				rest.From = base.NextKey(last)
 			}
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // Outcome is what became of a follower read or a stale read.
@@ -59,13 +61,10 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return m
 }
 
-// logicalBits is the number of a timestamp's bits below its milliseconds.
-const logicalBits = 18
-
 func (m *metrics) show(s *summary) {
 	var lag time.Duration
 	if s.oldest != 0 {
-		lag = max(0, s.at.Sub(time.UnixMilli(int64(s.oldest>>logicalBits))))
+		lag = max(0, s.at.Sub(base.Time(s.oldest)))
 	}
 	m.lag.Set(lag.Seconds())
 	m.unclosed.Set(float64(s.unclosed))

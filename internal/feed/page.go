@@ -5,6 +5,7 @@ import (
 	"cmp"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
@@ -37,7 +38,7 @@ func newPage(p *part, v *view) *page {
 // successor returns the first encoded key after another.
 func successor(encoded []byte) []byte {
 	key, _ := mvcc.DecodeKey(encoded) // Watch.userKey reports a failure
-	return mvcc.EncodeKey(append(key, 0))
+	return mvcc.EncodeKey(base.NextKey(key))
 }
 
 // add takes the next version, unless the page is full and can end before it.

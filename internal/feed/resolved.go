@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -15,7 +16,7 @@ import (
 )
 
 // oldLock is the age from which a lock is named to the client.
-const oldLock = 1000 * millisecond
+const oldLock = 1000 * base.Millisecond
 
 // view is the rows of a replica, with its locks and a time for which it is closed.
 type view struct {

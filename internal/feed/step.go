@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"
@@ -16,11 +17,8 @@ const (
 	// replica, and if it has never had one. A split or a merge takes its replica only for a moment.
 	unclosedTimeout, leftTimeout, absentTimeout = 5 * time.Second, 3 * time.Second, 200 * time.Millisecond
 
-	// millisecond is the difference between two timestamps that are a millisecond apart.
-	millisecond = 1 << 18
-
 	// ahead is above the time by which stores let a read or a commit precede the scheduler's clock.
-	ahead = 100 * millisecond
+	ahead = 100 * base.Millisecond
 )
 
 // step sends what the notes have, then some pages of scans, and then the mark of the whole stream.

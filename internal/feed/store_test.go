@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -65,7 +66,7 @@ func (s *store) sleep(d time.Duration) { _ = s.world.Sleep(context.Background(),
 func (s *store) pass(d time.Duration) { require.NoError(s, s.world.Run(func() { s.sleep(d) })) }
 
 func (s *store) now() uint64 {
-	s.clock = max(s.clock+1, uint64(s.world.Now().UnixMilli())*millisecond)
+	s.clock = max(s.clock+1, uint64(s.world.Now().UnixMilli())*base.Millisecond)
 	return s.clock
 }
 

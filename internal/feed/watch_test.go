@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"
@@ -183,7 +184,7 @@ func TestAccess(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	s := newStore(t, 1, 1<<20, 100, Limits{Watches: 3, RangeBytes: 40 * partBytes})
 	overlapping := s.watch(Watcher{}, &feedpb.Range{End: []byte("c")}, &feedpb.Range{Start: []byte("b")})
-	future, other := s.watch(Watcher{}, &feedpb.Range{After: s.now() + 1000*millisecond}), s.watch(Watcher{})
+	future, other := s.watch(Watcher{}, &feedpb.Range{After: s.now() + 1000*base.Millisecond}), s.watch(Watcher{})
 	_, err := s.feed.Open(Watcher{})
 	require.ErrorIs(t, err, ErrFull)
 	for text, ranges := range map[string][]*feedpb.Range{
@@ -210,7 +211,7 @@ func TestVersionAheadOfTheScheduler(t *testing.T) {
 	s := newStore(t, 1, 1<<20, 100, Limits{})
 	after := s.now()
 	s.write(func(w *mvcc.Writes) {
-		w.CommitUnlocked(encoded("a"), mvcc.Lock{Kind: mvcc.Put, Start: after, Value: []byte("1")}, mvcc.Front{}, after+500*millisecond)
+		w.CommitUnlocked(encoded("a"), mvcc.Lock{Kind: mvcc.Put, Start: after, Value: []byte("1")}, mvcc.Front{}, after+500*base.Millisecond)
 	})
 	c := s.watch(Watcher{}, &feedpb.Range{After: after})
 	s.pass(3 * time.Second)
@@ -219,7 +220,7 @@ func TestVersionAheadOfTheScheduler(t *testing.T) {
 
 func TestWatchBeginsWhileTheSchedulersClockStandsStill(t *testing.T) {
 	s := newStore(t, 1, 1<<20, 100, Limits{})
-	s.clock = s.now() + 3_600_000*millisecond
+	s.clock = s.now() + 3_600_000*base.Millisecond
 	c := s.watch(Watcher{}, &feedpb.Range{})
 	s.pass(time.Second)
 	require.NotZero(t, c.resolved)

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -39,14 +40,7 @@ func (m Mode) Range(id uint32) Range { return Range{m.Prefix(id), m.Prefix(id + 
 func (m Mode) Reserved() Range { return Range{m.Prefix(0), []byte{byte(m), 1}} }
 
 // PrefixRange returns the keys that begin with prefix.
-func PrefixRange(prefix []byte) Range {
-	for i := len(prefix) - 1; i >= 0; i-- {
-		if prefix[i] != 0xff {
-			return Range{prefix, append(prefix[:i:i], prefix[i]+1)}
-		}
-	}
-	return Range{Start: prefix}
-}
+func PrefixRange(prefix []byte) Range { return Range{prefix, base.PrefixEnd(prefix)} }
 
 // Ranges returns the keys of k in order: one range of a prefix keyspace, or the raw and the
 // transactional range of a V2 keyspace.

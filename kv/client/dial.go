@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -106,7 +107,7 @@ func (l locator) Kind(ctx context.Context) (kind.Kind, error) {
 
 func (l locator) Timestamp(ctx context.Context) (uint64, error) {
 	milliseconds, counter, err := l.scheduler.TryTS(ctx)
-	return uint64(milliseconds)<<logicalBits | uint64(counter), lookupError(err)
+	return base.ComposeTS(milliseconds, counter), lookupError(err)
 }
 
 // lookupError converts errors that a retry cannot fix to *Refused.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -182,7 +183,7 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 	}
 	check := checkOf(held[0], 0, now)
 	if check.Expired && now != endOfTime && !check.Pessimistic {
-		check.Expired = physical(now)-physical(start)-held[0].LockTtl > primaryDelay
+		check.Expired = base.Physical(now)-base.Physical(start)-held[0].LockTtl > primaryDelay
 	}
 	status, err := c.txStatus(ctx, check)
 	switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -179,7 +180,7 @@ func (c *Client) pageOfLocks(ctx context.Context, from, to []byte, upTo Timestam
 		return nil, nil, err
 	}
 	if page = response.Locks; len(page) >= lockPage {
-		return page, after(page[len(page)-1].Key), nil
+		return page, base.NextKey(page[len(page)-1].Key), nil
 	}
 	next, err = txEnd(op, r)
 	return page, next, err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
@@ -101,7 +102,7 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 	low, high, _ := p.bounds(r) // find has checked them
 	if len(kvs) >= limit || full && len(kvs) > 0 {
 		last := kvs[len(kvs)-1].Key
-		low, high = bytes.Clone(last), after(last)
+		low, high = bytes.Clone(last), base.NextKey(last)
 	}
 	if err := p.tracePage(ctx, r, high); err != nil {
 		return nil, err
@@ -193,9 +194,6 @@ func (p *pager) command(r *region, limit int) command {
 	}
 	return &cmd
 }
-
-// after returns the smallest key greater than key.
-func after(key []byte) []byte { return append(bytes.Clone(key), 0) }
 
 func maxKey(a, b []byte) []byte {
 	if bytes.Compare(a, b) >= 0 {

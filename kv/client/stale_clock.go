@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 const (
@@ -55,16 +56,14 @@ func (c *staleClock) Learn(timestamp uint64, asked time.Time) {
 // of the scheduler's clock. A timestamp of a millisecond earlier can then be days old. If it keeps
 // pace with the client's clock, that clock is merely behind.
 func (c *staleClock) mayStandStill(timestamp uint64, asked time.Time) bool {
-	advance := timeOf(timestamp).Sub(timeOf(c.known))
+	advance := base.Time(timestamp).Sub(base.Time(c.known))
 	elapsed := asked.Sub(c.asked)
 	if advance == 0 && elapsed > staleMargin {
 		return true
 	}
 	keepsPace := c.known != 0 && advance > 0 && (advance-elapsed).Abs() <= staleMargin
-	return timeOf(timestamp).Sub(asked) > maxLead && !keepsPace
+	return base.Time(timestamp).Sub(asked) > maxLead && !keepsPace
 }
-
-func timeOf(timestamp uint64) time.Time { return time.UnixMilli(int64(timestamp >> logicalBits)) }
 
 // Passed reports whether the scheduler is known to have reached a timestamp.
 func (c *staleClock) Passed(timestamp uint64) bool {
@@ -101,5 +100,5 @@ func (c *staleClock) Choose(began time.Time, staleness time.Duration) (at, oldes
 
 // timestampBefore returns the timestamp that is d earlier, but at least 1.
 func timestampBefore(timestamp uint64, d time.Duration) uint64 {
-	return timestamp - min(uint64(max(d, 0).Milliseconds())<<logicalBits, timestamp-1)
+	return timestamp - min(base.DurationTS(max(d, 0)), timestamp-1)
 }

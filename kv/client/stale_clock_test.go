@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 var noon = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 
-func timestampOf(t time.Time) uint64 { return uint64(t.UnixMilli()) << logicalBits }
+func timestampOf(t time.Time) uint64 { return uint64(t.UnixMilli()) << base.LogicalBits }
 
 func TestAStaleReadStaysRecentWhileTimestampsStandStill(t *testing.T) {
 	var c staleClock

@@ -4,17 +4,16 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // Timestamp is a point in the order of a cluster's transactions. Its high bits are the
 // scheduler's clock in Unix milliseconds, and its low 18 bits are a counter.
 type Timestamp uint64
 
-// logicalBits is the width of a timestamp's counter.
-const logicalBits = 18
-
 // maxMilliseconds is the last millisecond that a timestamp can hold, in the year 4199.
-const maxMilliseconds = 1<<(64-logicalBits) - 1
+const maxMilliseconds = 1<<(64-base.LogicalBits) - 1
 
 // TimestampOf returns the last timestamp of t's millisecond, or 0 for a time before 1970.
 func TimestampOf(t time.Time) Timestamp {
@@ -24,14 +23,11 @@ func TimestampOf(t time.Time) Timestamp {
 	if t.After(time.UnixMilli(maxMilliseconds)) {
 		t = time.UnixMilli(maxMilliseconds)
 	}
-	return Timestamp(t.UnixMilli())<<logicalBits | (1<<logicalBits - 1)
+	return Timestamp(base.ComposeTS(t.UnixMilli(), base.MaxLogical))
 }
 
 // Time returns the time of the scheduler's clock at which t was allocated.
-func (t Timestamp) Time() time.Time { return time.UnixMilli(int64(physical(uint64(t)))) }
-
-// physical returns the milliseconds of a timestamp.
-func physical(timestamp uint64) uint64 { return timestamp >> logicalBits }
+func (t Timestamp) Time() time.Time { return base.Time(uint64(t)) }
 
 // Now returns a new timestamp. It is later than the commit of every transaction that
 // succeeded before the call.

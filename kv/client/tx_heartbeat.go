@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -53,7 +54,7 @@ func (k *renewal) Run(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		ttl := physical(now) - physical(start) + uint64(k.ttl.Milliseconds())
+		ttl := base.Physical(now) - base.Physical(start) + uint64(k.ttl.Milliseconds())
 		// The lock may not be written yet, or be gone. The commit finds out, so no answer matters here.
 		_, _, _ = c.do(ctx, c.atKey(k.primary, &wire.Heartbeat{Primary: k.primary, Start: start, TTL: ttl}))
 	}

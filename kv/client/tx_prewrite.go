@@ -9,6 +9,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -48,7 +49,7 @@ func (k *committer) makePlan(ctx context.Context, oneGroup bool) error {
 		return err
 	}
 	k.plan.minCommit = now + 1
-	k.plan.maxCommit = now + uint64(commitWindow.Milliseconds())<<logicalBits
+	k.plan.maxCommit = now + base.DurationTS(commitWindow)
 	k.plan.age = Timestamp(now).Time().Sub(k.tx.StartTS().Time())
 	return nil
 }

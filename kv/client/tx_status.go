@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -21,7 +22,7 @@ var errNotEnded = errors.New("the store has not ended the transaction")
 
 // expired reports whether a lock's time to live has passed.
 func expired(l *kvrpcpb.LockInfo, now uint64) bool {
-	return now == endOfTime || now > l.LockVersion && physical(now)-physical(l.LockVersion) > l.LockTtl
+	return now == endOfTime || now > l.LockVersion && base.Physical(now)-base.Physical(l.LockVersion) > l.LockTtl
 }
 
 // checkOf returns the request for the status of a lock's transaction.

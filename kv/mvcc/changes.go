@@ -3,9 +3,9 @@ package mvcc
 import (
 	"bytes"
 	"cmp"
-	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // SplitVersionKey returns the encoded key and the commit time of a row in the write family. ok is false
@@ -94,7 +94,7 @@ func (c Changes) readBackward(view engine.Snapshot, key []byte, visit func([]byt
 			return false, err
 		}
 		if found && v.Kind == Put {
-			upper = slices.Concat(versionKey(key, v.Commit), []byte{0})
+			upper = base.NextKey(versionKey(key, v.Commit))
 		}
 	}
 	it := view.Iterator(engine.Write, engine.IterOptions{Lower: versionKey(key, min(c.UpTo, frontTime-1)), Upper: upper, Reverse: true})

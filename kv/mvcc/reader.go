@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // Reader reads the rows of transactions from one view. It keeps an iterator between calls,
@@ -181,7 +182,7 @@ func (r *Reader) VerifyMissing(key []byte, start uint64) error {
 		return err
 	}
 	own := versionKey(key, start)
-	return engine.Verify(r.view, engine.Default, own, append(slices.Clip(own), 0))
+	return engine.Verify(r.view, engine.Default, own, base.NextKey(own))
 }
 
 // Value returns a copy of a version's value.
@@ -205,7 +206,7 @@ func (r *Reader) value(key []byte, start uint64, long bool, inline []byte) ([]by
 	}
 	if !found {
 		// If damage has hidden the row, the view's error sends the client to another replica.
-		if err := engine.Verify(r.view, engine.Default, row, append(slices.Clip(row), 0)); err != nil {
+		if err := engine.Verify(r.view, engine.Default, row, base.NextKey(row)); err != nil {
 			return nil, err
 		}
 		return nil, corrupt(engine.Default, "the long value of transaction %d is missing", start)

@@ -10,6 +10,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -85,7 +86,7 @@ func visitPages(next func(from []byte) ([]raw.Pair, error), from []byte, visit f
 				return err
 			}
 		}
-		from = append(rows[len(rows)-1].Key, 0)
+		from = base.NextKey(rows[len(rows)-1].Key)
 	}
 }
 

@@ -2,9 +2,9 @@ package raw
 
 import (
 	"context"
-	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -117,7 +117,7 @@ func (v *View) eachRow(s *Scan, visit func(key, value []byte, ttl uint64) (more 
 		if stoppedAt != nil && reverse {
 			lower = stoppedAt
 		} else if stoppedAt != nil {
-			upper = append(slices.Clip(stoppedAt), 0)
+			upper = base.NextKey(stoppedAt)
 		}
 		err = engine.Verify(v.snapshot, engine.Raw, lower, upper)
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -256,7 +257,7 @@ func (c *prewrite) waitOrFallBack(late *atomic.Bool) error {
 // would be invisible to its own client. So a commit time is at most mostLift after a timestamp
 // that the scheduler has allocated. A slow request waits confirmTries times for a newer one.
 const (
-	mostLift     = 50 << percolator.LogicalBits
+	mostLift     = 50 * base.Millisecond
 	confirmTries = 3
 )
 

@@ -8,6 +8,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -320,7 +321,7 @@ func (l *lockedKeys) next() (key []byte, err error) {
 	case l.back:
 		l.to = key
 	default:
-		l.from = append(bytes.Clone(key), 0)
+		l.from = base.NextKey(key)
 	}
 	return key, nil
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/phase"
-	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -69,12 +69,12 @@ func (t *times) plausible(at uint64) bool {
 	if at <= known.newest {
 		return true
 	}
-	ahead := at>>percolator.LogicalBits - known.newest>>percolator.LogicalBits // milliseconds
+	ahead := base.Physical(at) - base.Physical(known.newest) // milliseconds
 	age := t.env.Now().Sub(known.at)
 	return age >= 0 && age < trusted && ahead <= uint64((age+allowance).Milliseconds())
 }
 
 // Timestamp combines the physical and logical parts of a timestamp.
 func Timestamp(physical, logical int64) uint64 {
-	return uint64(physical)<<percolator.LogicalBits | uint64(logical)
+	return base.ComposeTS(physical, logical)
 }

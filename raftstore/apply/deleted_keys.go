@@ -1,6 +1,10 @@
 package apply
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/flotillakv/flotilla/internal/base"
+)
 
 // reportDeletions tells OnDeletion which keys the remaining operations of a command will delete.
 // It takes a copy of the command, so the caller still reads them all.
@@ -36,7 +40,7 @@ func (r *Round) reportDeletions(a *Applier, rest command, time uint64) error {
 	}
 
 	if first != nil {
-		r.OnDeletion(first, append(bytes.Clone(last), 0), time)
+		r.OnDeletion(first, base.NextKey(last), time)
 	}
 	return nil
 }

@@ -9,13 +9,12 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // maxBatch limits how many timestamps one request allocates.
 const maxBatch = 10_000
-
-// logicalBits is the width of a timestamp's logical part.
-const logicalBits = 18
 
 // timestamps shares one stream among all callers. Calls that arrive during a request are
 // batched into the next one.
@@ -172,7 +171,7 @@ func (t *timestamps) draw(count uint32) (*pdpb.Timestamp, error) {
 		return nil, err
 	}
 	ts := resp.Timestamp
-	now := uint64(ts.GetPhysical())<<logicalBits | uint64(ts.GetLogical())
+	now := base.ComposeTS(ts.GetPhysical(), ts.GetLogical())
 	switch {
 	case resp.Count != count || ts.GetLogical() < int64(count):
 		return nil, fmt.Errorf("scheduler: received %d timestamps, requested %d", resp.Count, count)

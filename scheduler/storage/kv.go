@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // Errors of a Commit that had no effect.
@@ -138,11 +140,7 @@ func Scan(ctx context.Context, kv KV, prefix string, f func(Item) error) error {
 }
 
 // prefixEnd returns the first key after all that have the prefix.
-func prefixEnd(prefix string) string {
-	b := []byte(prefix)
-	b[len(b)-1]++ // our prefixes end in '/'
-	return string(b)
-}
+func prefixEnd(prefix string) string { return string(base.PrefixEnd([]byte(prefix))) }
 
 func (t *Txn) check() error {
 	if len(t.Then) > MaxTxnOps || len(t.If) >= MaxTxnOps {

@@ -10,15 +10,16 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
 // The shape of a timestamp.
 const (
-	LogicalBits = 18
+	LogicalBits = base.LogicalBits
 
 	// MaxCount is how many timestamps one request may allocate.
-	MaxCount = 1<<LogicalBits - 1
+	MaxCount = base.MaxLogical
 
 	// maxPhysical leaves a bit between the largest timestamp and the sign bit.
 	maxPhysical = 1<<(62-LogicalBits) - 1
@@ -28,7 +29,7 @@ const (
 type Timestamp struct{ Physical, Logical int64 }
 
 // Uint64 returns the timestamp as transactions use it.
-func (t Timestamp) Uint64() uint64 { return uint64(t.Physical)<<LogicalBits | uint64(t.Logical) }
+func (t Timestamp) Uint64() uint64 { return base.ComposeTS(t.Physical, t.Logical) }
 
 // Errors returned by Get.
 var (
@@ -113,7 +114,7 @@ func (o *Oracle) Get(ctx context.Context, count uint32) (Timestamp, error) {
 // Pass makes all timestamps from now on larger than ts, which another scheduler may have
 // allocated.
 func (o *Oracle) Pass(ctx context.Context, ts uint64) error {
-	next := int64(ts>>LogicalBits) + 1
+	next := int64(base.Physical(ts)) + 1
 	if next >= maxPhysical {
 		return ErrClockTooFar
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/backupreport"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -130,7 +130,7 @@ func (m moment) prefix() string { return fmt.Sprint(uint64(m.at), "/") }
 func (s *site) requireRestored(m moment) {
 	s.t.Helper()
 	rows, prefix := map[string]string{}, []byte(m.prefix())
-	for row, err := range s.Rows(s.ctx, s.now(), prefix, bulk.PrefixEnd(prefix)) {
+	for row, err := range s.Rows(s.ctx, s.now(), prefix, base.PrefixEnd(prefix)) {
 		require.NoError(s.t, err)
 		rows[string(row.Key[len(prefix):])] = string(row.Value)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -21,7 +22,7 @@ type contents map[string]string
 // scanPrefix reads the keys with a prefix, which it removes from them.
 func scanPrefix(ctx context.Context, c bulk.Cluster, at client.Timestamp, prefix string) (contents, error) {
 	found := contents{}
-	for row, err := range c.Rows(ctx, at, []byte(prefix), bulk.PrefixEnd([]byte(prefix))) {
+	for row, err := range c.Rows(ctx, at, []byte(prefix), base.PrefixEnd([]byte(prefix))) {
 		if err != nil {
 			return nil, err
 		}

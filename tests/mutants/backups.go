@@ -9,7 +9,7 @@ var Backups = []Mutant{
 	{"backup-keeps-its-hold", "a finished backup leaves its hold", "backup/create.go",
 		"\tc.release(ctx)\n\treturn m.Info", "\treturn m.Info"},
 	{"backup-repeats-a-key", "a continued backup begins at the last key that it has", "backup/copy.go",
-		"append(bytes.Clone(p.Last), 0)", "bytes.Clone(p.Last)"},
+		"base.NextKey(p.Last)", "base.NextKey(p.Last)[:len(p.Last)]"},
 	{"backup-continues-any-age", "tonight's job finishes yesterday's backup", "backup/create.go",
 		"if idle > c.HoldFor {", "if idle < 0 {"},
 	{"backup-page-ends-region", "a page that has reached its bytes counts as the end of its region", "kv/client/scan.go",

@@ -15,5 +15,5 @@ var ConsoleAccess = []Mutant{
 	{"keys-resolve-locks", "the list of keys resolves the locks that it meets", "kv/client/peek.go",
 		"ignoresLocks = true", "ignoresLocks = false"},
 	{"keys-page-skips-a-key", "a key that a lock pushes off the page is lost", "scheduler/internal/keybrowser/list.go",
-		"p.keys[:p.limit], p.keys[p.limit].Key", "p.keys[:p.limit], after(p.keys[p.limit].Key)"},
+		"p.keys[:p.limit], p.keys[p.limit].Key", "p.keys[:p.limit], base.NextKey(p.keys[p.limit].Key)"},
 }

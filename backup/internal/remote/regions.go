@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -14,7 +14,7 @@ import (
 // Regions returns a span for each region that overlaps a prefix, and at least one.
 func (c *Connection) Regions(ctx context.Context, prefix []byte) ([]area.Span, error) {
 	const pageSize = 1000
-	spans, end := []area.Span{{From: prefix}}, bulk.PrefixEnd(prefix)
+	spans, end := []area.Span{{From: prefix}}, base.PrefixEnd(prefix)
 	for from := c.bound(prefix); ; {
 		var page *admin.Regions
 		if err := c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {

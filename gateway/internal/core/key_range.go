@@ -2,8 +2,8 @@ package core
 
 import (
 	"bytes"
-	"slices"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
@@ -39,7 +39,7 @@ func (r keyRange) empty() bool { return len(r.end) > 0 && bytes.Compare(r.start,
 // resumed returns the rest of a scan whose next key is next.
 func (r keyRange) resumed(next []byte, reverse bool) keyRange {
 	if reverse {
-		return r.within(nil, slices.Concat(next, []byte{0}))
+		return r.within(nil, base.NextKey(next))
 	}
 	return r.within(next, nil)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/backend"
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -185,7 +186,7 @@ func remaining(ctx context.Context, c *kv.Client, locks []kv.Lock) (left []kv.Lo
 		held[string(l.Key)] = l.Start
 	}
 
-	for l, err := range c.Locks(ctx, locks[0].Key, after(locks[len(locks)-1].Key), ^kv.Timestamp(0)) {
+	for l, err := range c.Locks(ctx, locks[0].Key, base.NextKey(locks[len(locks)-1].Key), ^kv.Timestamp(0)) {
 		if err != nil {
 			return nil, err
 		}

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 	"sync/atomic"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
@@ -20,9 +20,6 @@ type span struct {
 	from, to []byte
 	ended    atomic.Bool
 }
-
-// after returns the smallest key above a key.
-func after(key []byte) []byte { return slices.Concat(key, []byte{0}) }
 
 // lockList covers all remaining locks of the transactions that commit by some time. A scan of locks
 // counts as a read, so a transaction that locks a key behind it commits later. A complete list does
@@ -99,7 +96,7 @@ func (list *lockList) extend(ctx context.Context, c *kv.Client, end []byte, now 
 			size += spanBytes + len(s.from)
 		}
 		size += len(l.Key) + 1 - len(s.to)
-		s.to = after(l.Key)
+		s.to = base.NextKey(l.Key)
 		if size > maxListBytes {
 			return errManyLocks
 		}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/google/btree"
+
+	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // locks is a set of locks, ordered by key and by transaction, and the range that it does
@@ -60,7 +62,7 @@ func (s *locks) removeRange(from, to []byte) {
 // reach into regions that have few locks.
 func (s *locks) widenGap(latest *Lock) {
 	if s.gap == nil {
-		s.gap = &span{latest.Key, after(latest.Key)}
+		s.gap = &span{latest.Key, base.NextKey(latest.Key)}
 		s.remove(latest.Key)
 		return
 	}
@@ -73,7 +75,7 @@ func (s *locks) widenGap(latest *Lock) {
 		s.gap = &span{below.Key, s.gap.to}
 		s.remove(below.Key)
 	} else {
-		s.gap = &span{s.gap.from, after(above.Key)}
+		s.gap = &span{s.gap.from, base.NextKey(above.Key)}
 		s.remove(above.Key)
 	}
 }
@@ -97,6 +99,3 @@ func (s *span) has(key []byte) bool {
 
 // before reports whether key is below the upper bound to.
 func before(key, to []byte) bool { return len(to) == 0 || bytes.Compare(key, to) < 0 }
-
-// after returns the first key that is larger than key.
-func after(key []byte) []byte { return append(key[:len(key):len(key)], 0) }

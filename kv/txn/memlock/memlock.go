@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -167,7 +168,7 @@ func (t *Table) fill() {
 		return
 	}
 	for _, row := range rows {
-		t.locks.gap = &span{after(row.Key), gap.to}
+		t.locks.gap = &span{base.NextKey(row.Key), gap.to}
 		t.put(row.Key, row.Value)
 	}
 	if len(rows) < room {
@@ -188,7 +189,7 @@ func (t *Table) read(from, to []byte, visit func(key, value []byte) (more bool))
 			return err
 		}
 		if !visit(it.Key(), value) {
-			to = after(it.Key())
+			to = base.NextKey(it.Key())
 			break
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -173,8 +174,8 @@ func TestTableEqualsEngine(t *testing.T) {
 					for _, l := range all {
 						inside := (&span{from, to}).has(l.Key)
 						require.False(rt, inside && table.Lacks(l.Key), "the engine has a lock on %q", l.Key)
-						if inside && v.Complete(l.Key, after(l.Key)) {
-							requireSame(rt, []Lock{l}, v, l.Key, after(l.Key))
+						if inside && v.Complete(l.Key, base.NextKey(l.Key)) {
+							requireSame(rt, []Lock{l}, v, l.Key, base.NextKey(l.Key))
 						}
 					}
 				}
@@ -315,7 +316,7 @@ func TestTableIsSafeForAll(t *testing.T) {
 				}
 				table.Applied(lockAll(e, uint64(n), key))
 				v := table.View()
-				if l, found := v.Get([]byte(key)); v.Complete([]byte(key), after([]byte(key))) && (!found || l.Start != uint64(n)) {
+				if l, found := v.Get([]byte(key)); v.Complete([]byte(key), base.NextKey([]byte(key))) && (!found || l.Start != uint64(n)) {
 					t.Errorf("the lock %d of %s is missing", n, key)
 				}
 				table.RaiseRead(uint64(n*4 + i))

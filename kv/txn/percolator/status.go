@@ -3,6 +3,7 @@ package percolator
 import (
 	"bytes"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -11,12 +12,12 @@ import (
 const Newest = ^uint64(0)
 
 // LogicalBits is the width of a timestamp's counter, below its milliseconds.
-const LogicalBits = 18
+const LogicalBits = base.LogicalBits
 
 // expired reports whether a lock's time to live has passed at now. It compares only
 // timestamps, and never reads the store's clock.
 func expired(l *mvcc.Lock, now uint64) bool {
-	return now == Newest || now > l.Start && now>>LogicalBits-l.Start>>LogicalBits > l.TTL
+	return now == Newest || now > l.Start && base.Physical(now)-base.Physical(l.Start) > l.TTL
 }
 
 // CheckStatus asks for the status of a transaction at its primary key.

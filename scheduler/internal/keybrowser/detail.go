@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -76,4 +77,4 @@ func setValue(d *admin.KeyDetail, value []byte) {
 }
 
 // only returns a scan of one key.
-func only(key []byte) client.Scan { return client.Scan{From: key, To: after(key), Limit: 1} }
+func only(key []byte) client.Scan { return client.Scan{From: key, To: base.NextKey(key), Limit: 1} }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -69,7 +70,7 @@ func (p *page) addRegion(ctx context.Context, r reader) error {
 		key := bytes.Clone(pair.Key)
 		p.keys = append(p.keys, admin.ListedKey{Key: key, Value: beginning(pair.Value, admin.MaxListedValue), Size: len(pair.Value)})
 		if p.bytes += len(pair.Value); p.full() {
-			p.next = after(key)
+			p.next = base.NextKey(key)
 			break
 		}
 	}
@@ -113,6 +114,3 @@ func (r reader) pairs(ctx context.Context, s client.Scan) iter.Seq2[client.Pair,
 		}
 	}
 }
-
-// after returns the smallest key that is greater than key.
-func after(key []byte) []byte { return append(bytes.Clone(key), 0) }

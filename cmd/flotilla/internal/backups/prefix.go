@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -14,7 +14,7 @@ import (
 func (s *source) hasKeys(ctx context.Context, prefix []byte) (found bool, err error) {
 	cluster := s.Cluster
 	cluster.Keyspace = s.options.Keyspace
-	first := client.Scan{From: prefix, To: bulk.PrefixEnd(prefix), Limit: 1, KeyOnly: true}
+	first := client.Scan{From: prefix, To: base.PrefixEnd(prefix), Limit: 1, KeyOnly: true}
 
 	// Like the backup, an administrator's scan reads disabled keyspaces too.
 	err = cluster.Connect(ctx, client.Options{AllKeyspaces: true, NoWatch: true}, func(pd *scheduler.Client, kv *client.Client) error {

@@ -14,6 +14,7 @@ import (
 	"unicode"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/quantity"
 )
@@ -53,7 +54,7 @@ func localZone(local *time.Location, tz string) *time.Location {
 
 // earliestTimestamp lies in the year 2000. A smaller number is a Unix time, a date or a
 // duration without its unit, and a read at it would silently find nothing.
-const earliestTimestamp = 946_684_800_000 << 18
+const earliestTimestamp = 946_684_800_000 * base.Millisecond
 
 func parseMoment(text string, local *time.Location) (Moment, error) {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil {

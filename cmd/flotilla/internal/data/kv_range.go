@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -27,7 +27,7 @@ func parseRange(prefixArg string, boundArgs ...string) (from, to []byte, err err
 	if err != nil {
 		return nil, nil, err
 	}
-	bounds := [2][]byte{prefix, bulk.PrefixEnd(prefix)}
+	bounds := [2][]byte{prefix, base.PrefixEnd(prefix)}
 	for i, bound := range given {
 		if len(bound) == 0 {
 			continue
@@ -43,7 +43,7 @@ func parseRange(prefixArg string, boundArgs ...string) (from, to []byte, err err
 // keyFinder looks for raw keys, or for transactional ones at the time that the command reads.
 func (f *kvFlags) keyFinder(c *client.Client, transactional bool) command.KeyFinder {
 	return func(ctx context.Context, prefix []byte) (found bool, err error) {
-		first := client.Scan{From: prefix, To: bulk.PrefixEnd(prefix), Limit: 1, KeyOnly: true}
+		first := client.Scan{From: prefix, To: base.PrefixEnd(prefix), Limit: 1, KeyOnly: true}
 		switch {
 		case !transactional:
 			return command.AnyKey(c.RangeTTL(ctx, first))

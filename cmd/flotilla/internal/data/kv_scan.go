@@ -1,7 +1,6 @@
 package data
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -102,7 +102,7 @@ func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool
 			if last := pairs[pageSize-1].Key; s.Reverse {
 				page.To = last
 			} else {
-				page.From = append(bytes.Clone(last), 0)
+				page.From = base.NextKey(last)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package etcdsource
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
@@ -44,7 +44,7 @@ func Open(ctx context.Context, o Options, prefix []byte) (*Reader, error) {
 	if err != nil {
 		return nil, command.Usage(err)
 	}
-	r := &Reader{conn: conn, from: prefix, to: bulk.PrefixEnd(prefix), more: true, pageKeys: firstPageKeys, leases: make(map[int64]int64)}
+	r := &Reader{conn: conn, from: prefix, to: base.PrefixEnd(prefix), more: true, pageKeys: firstPageKeys, leases: make(map[int64]int64)}
 	if len(r.from) == 0 {
 		r.from = []byte{0} // the smallest key
 	}
@@ -97,7 +97,7 @@ func (r *Reader) nextPage(ctx context.Context) error {
 		for _, kv := range r.page {
 			size += len(kv.Key) + len(kv.Value)
 		}
-		r.from = append(bytes.Clone(r.page[len(r.page)-1].Key), 0)
+		r.from = base.NextKey(r.page[len(r.page)-1].Key)
 		r.pageKeys = max(min(int64(len(r.page))*pageBytes/int64(size), 4*r.pageKeys, mostPageKeys), 1)
 	}
 	return nil

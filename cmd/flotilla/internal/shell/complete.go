@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/lineedit"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -89,7 +89,7 @@ func verbsWith(prefix string) (verbs [][]byte) {
 // keysWith returns the first keys that have a prefix, and the last one. What these have in common,
 // all have in common.
 func keysWith(prefix []byte, scan scanKeys) ([][]byte, error) {
-	s := client.Scan{From: prefix, To: bulk.PrefixEnd(prefix), Limit: maxChoices + 1, KeyOnly: true}
+	s := client.Scan{From: prefix, To: base.PrefixEnd(prefix), Limit: maxChoices + 1, KeyOnly: true}
 	keys, err := scan(s)
 	if err != nil || len(keys) <= maxChoices {
 		return keys, err

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
@@ -24,7 +25,7 @@ const (
 	firstKey, keyCount = 'a', 12
 	storeCount         = 5
 	fakeID             = 77
-	second             = 1000 << logicalBits
+	second             = 1000 << base.LogicalBits
 )
 
 var errDown = errors.New("the process is down")
@@ -73,7 +74,7 @@ func within(key, start, end []byte) bool {
 func (f *fake) sleep(d time.Duration) { _ = f.world.Sleep(context.Background(), d) }
 
 func (f *fake) timestamp() uint64 {
-	f.last = max(f.last+1, uint64(f.world.Now().UnixMilli())<<logicalBits)
+	f.last = max(f.last+1, uint64(f.world.Now().UnixMilli())<<base.LogicalBits)
 	return f.last
 }
 
@@ -150,7 +151,7 @@ func (f *fake) Locks(_ context.Context, start, end []byte, upTo uint64) (page []
 	for _, l := range f.locks {
 		if within(l.Key, start, end) && l.LockVersion <= upTo {
 			if page = append(page, l); len(page) == 50 {
-				return page, successor(l.Key), nil
+				return page, base.NextKey(l.Key), nil
 			}
 		}
 	}

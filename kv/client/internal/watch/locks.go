@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -62,7 +63,7 @@ func (l *loop) startResolving(ctx context.Context) {
 // resolve ends a lock unless its transaction is alive. A client that has died has often left many
 // locks, and a store names only the oldest. So the other watched keys of the region follow.
 func (c *Config) resolve(ctx context.Context, lock *feedpb.Lock) error {
-	ended, err := c.resolveRange(ctx, lock.Key, successor(lock.Key), lock.Start)
+	ended, err := c.resolveRange(ctx, lock.Key, base.NextKey(lock.Key), lock.Start)
 	if !ended {
 		return err
 	}

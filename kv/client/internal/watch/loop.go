@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
@@ -112,7 +113,7 @@ func (l *loop) needed(now time.Time) (needed uint64, wait time.Duration) {
 		return needed, maxSilence
 	}
 	// A watch that ends tomorrow must not hurry the stores until then.
-	if left := timeOf(l.Until).Sub(timeOf(l.present).Add(now.Sub(l.began))); left > 0 {
+	if left := base.Time(l.Until).Sub(base.Time(l.present).Add(now.Sub(l.began))); left > 0 {
 		return needed, min(left, maxSilence)
 	}
 	return l.Until, maxSilence

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 )
@@ -44,7 +44,7 @@ func Run(ctx context.Context, c Config, yield Yield) error {
 		case err != nil:
 			return err
 		case c.After < safePoint:
-			return tooOld(" of " + timeOf(safePoint).UTC().Format(time.RFC3339))
+			return tooOld(" of " + base.Time(safePoint).UTC().Format(time.RFC3339))
 		}
 	}
 	return newLoop(c, now, yield).run(ctx)
@@ -68,7 +68,7 @@ func (c *Config) check() error {
 // enable watches one key until that watch has begun. A cluster records its range deletions only from
 // its first watch on, so a watch that resumed at an earlier timestamp would begin with resets.
 func (c Config) enable(ctx context.Context) error {
-	c.Options = changes.Options{Start: c.Start, End: successor(c.Start)}
+	c.Options = changes.Options{Start: c.Start, End: base.NextKey(c.Start)}
 	return Run(ctx, c, func(changes.Event, uint64) bool { return false })
 }
 
@@ -79,7 +79,7 @@ func (c *Config) reach(ctx context.Context) (uint64, error) {
 		if err != nil || now >= c.After {
 			return now, err
 		}
-		ahead := timeOf(c.After).Sub(timeOf(now))
+		ahead := base.Time(c.After).Sub(base.Time(now))
 		if ahead > maxAhead {
 			return 0, fmt.Errorf("watch: %w, %v ahead of the scheduler's clock; choose an earlier one", ErrFuturePosition, ahead)
 		}
@@ -88,10 +88,3 @@ func (c *Config) reach(ctx context.Context) (uint64, error) {
 		}
 	}
 }
-
-// logicalBits is the width of a timestamp's counter.
-const logicalBits = 18
-
-func timeOf(timestamp uint64) time.Time { return time.UnixMilli(int64(timestamp >> logicalBits)) }
-
-func successor(key []byte) []byte { return append(slices.Clip(key), 0) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/proto/feedpb"
@@ -47,7 +48,7 @@ func (s *fakeStream) Send(request *feedpb.WatchRequest) error {
 		require.False(s.t, slices.ContainsFunc(s.ranges, overlaps), "ranges overlap")
 		start := r.Start
 		for k := range keyCount {
-			if key := keyOf(k); within(key, successor(start), r.End) {
+			if key := keyOf(k); within(key, base.NextKey(start), r.End) {
 				s.ranges, start = append(s.ranges, &feedpb.Range{Start: start, End: key, After: r.After, Contents: r.Contents}), key
 			}
 		}

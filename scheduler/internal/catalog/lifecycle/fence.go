@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -53,7 +54,7 @@ func boundInside(x *keyspace.Index, r *metapb.Region) []byte {
 			return bound
 		}
 	}
-	if bound := x.Bound(slices.Concat(start, []byte{0})); inside(bound) {
+	if bound := x.Bound(base.NextKey(start)); inside(bound) {
 		return bound
 	}
 	return nil
