@@ -1,8 +1,9 @@
 package engine
 
 import (
-	"context"
 	"errors"
+
+	"github.com/flotillakv/flotilla/internal/enginehook"
 )
 
 // Follower keeps the rows of one column family in memory, beside the engine. Several
@@ -23,82 +24,39 @@ type Follower interface {
 // family returns only after the follower was notified. The follower must already hold
 // the family's existing rows.
 func Follow(e Engine, cf CF, f Follower) Engine {
-	followed := &followed{e, cf, f}
-	if tables, ok := e.(rangeEngine); ok {
-		return &followedTables{followed, tables}
+	n := &notifier{cf, f}
+	hooks := enginehook.Hooks[*Batch, CF]{AfterWrite: n.afterWrite, AfterRange: n.afterRange}
+	if k, ok := f.(knower); ok {
+		hooks.BeforeWrite = func(b *Batch) *Batch { return withoutPassing(b, cf, k) }
 	}
-	return followed
+	return enginehook.Wrap(e, hooks)
 }
 
-// followed is an engine with a follower.
-type followed struct {
-	Engine
+// notifier passes the changes of one family to its follower.
+type notifier struct {
 	cf       CF
 	follower Follower
 }
 
-// Write implements Engine.
-func (e *followed) Write(b *Batch) (seq uint64, err error) {
-	if k, ok := e.follower.(knower); ok {
-		b = withoutPassing(b, e.cf, k)
-	}
-	if seq, err = e.Engine.Write(b); err != nil {
-		return seq, err
-	}
+func (n *notifier) afterWrite(b *Batch) {
 	var ops []Op
 	for i := range b.ops {
-		if b.ops[i].CF == e.cf {
+		if b.ops[i].CF == n.cf {
 			ops = append(ops, b.ops[i])
 		}
 	}
 	if len(ops) > 0 {
-		e.follower.Applied(ops)
+		n.follower.Applied(ops)
 	}
-	return seq, nil
 }
 
-// DeleteRange implements Engine.
-func (e *followed) DeleteRange(cf CF, from, to []byte) (seq uint64, err error) {
-	seq, err = e.Engine.DeleteRange(cf, from, to)
-	return seq, e.replaced(cf, from, to, err)
-}
-
-// Compact implements Compactor. It changes no rows.
-func (e *followed) Compact(ctx context.Context) error { return Compact(ctx, e.Engine) }
-
-// replaced notifies the follower after a range change, even a failed one, which may
-// have had some effect.
-func (e *followed) replaced(cf CF, from, to []byte, err error) error {
-	if cf != e.cf {
+// afterRange notifies the follower even of a failed change, which may have had some effect.
+func (n *notifier) afterRange(cf CF, from, to []byte, err error) error {
+	if cf != n.cf {
 		return err
 	}
-	if unread := e.follower.Replaced(from, to); err == nil && !errors.As(unread, new(*Corrupt)) {
+	if unread := n.follower.Replaced(from, to); err == nil && !errors.As(unread, new(*Corrupt)) {
 		return unread
 	}
 	return err
-}
-
-// rangeEngine is an engine with both optional range interfaces.
-type rangeEngine interface {
-	RangeIngester
-	RangeDiscarder
-}
-
-// followedTables is a followed engine that is a rangeEngine.
-type followedTables struct {
-	*followed
-	tables rangeEngine
-}
-
-// IngestRange implements RangeIngester.
-func (e *followedTables) IngestRange(ctx context.Context, cf CF, from, to []byte,
-	next func() (key, value []byte, err error),
-) (seq uint64, err error) {
-	seq, err = e.tables.IngestRange(ctx, cf, from, to, next)
-	return seq, e.replaced(cf, from, to, err)
-}
-
-// DiscardRange implements RangeDiscarder.
-func (e *followedTables) DiscardRange(cf CF, from, to []byte) error {
-	return e.replaced(cf, from, to, e.tables.DiscardRange(cf, from, to))
 }

@@ -25,13 +25,12 @@ func TestTablesEndTheNotesOfTheirRange(t *testing.T) {
 	n.replace(nil, a, b)
 	complete := func() []bool { return []bool{n.take(a, true), n.take(b, true)} }
 	complete()
-	e, ok := n.Follow(withTables{}).(tables)
-	require.True(t, ok)
+	e := n.Follow(withTables{})
 
-	_, err := e.IngestRange(t.Context(), engine.Write, a.from, a.to, nil)
+	_, err := e.(engine.RangeIngester).IngestRange(t.Context(), engine.Write, a.from, a.to, nil)
 	require.NoError(t, err)
 	require.Equal(t, []bool{false, true}, complete())
 
-	require.NoError(t, e.DiscardRange(engine.Write, b.from, b.to))
+	require.NoError(t, e.(engine.RangeDiscarder).DiscardRange(engine.Write, b.from, b.to))
 	require.Equal(t, []bool{true, false}, complete())
 }

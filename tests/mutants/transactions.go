@@ -91,10 +91,11 @@ var Transactions = slices.Concat([]Mutant{
 	{"T26-first-change", "of several changes of a lock in one batch, the table keeps the first", "engine/follow.go",
 		"ops = append(ops, b.ops[i])", "ops = append([]Op{b.ops[i]}, ops...)"},
 	{"follow-early", "the table shows a change before the engine does", "engine/follow.go",
-		"\tif seq, err = e.Engine.Write(b); err != nil {",
-		"\tfor i := range b.ops {\n\t\tif b.ops[i].CF == e.cf {\n\t\t\te.follower.Applied(b.ops[i : i+1])\n\t\t}\n\t}\n\tif seq, err = e.Engine.Write(b); err != nil {"},
+		"return enginehook.Wrap(e, hooks)",
+		"early := func(b *Batch) *Batch { n.afterWrite(b); return b }\n" +
+			"return enginehook.Wrap(enginehook.Wrap(e, enginehook.Hooks[*Batch, CF]{BeforeWrite: early}), hooks)"},
 	{"follow-failed", "the table keeps the rows of a range whose change has failed half way", "engine/follow.go",
-		"if cf != e.cf {", "if cf != e.cf || err != nil {"},
+		"if cf != n.cf {", "if cf != n.cf || err != nil {"},
 	{"answer-early", "a write is answered before its index counts as applied", "raftstore/apply/round.go",
 		"\tfor _, a := range r.touched {\n\t\tr.applied(", "\tfor i := range r.answers {\n\t\tr.answers[i].give()\n\t}\n\tr.answers = r.answers[:0]\n\tfor _, a := range r.touched {\n\t\tr.applied("},
 
