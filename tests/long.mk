@@ -120,10 +120,6 @@ chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
 gateway-chaos: build ## histories through two gateways under 15 rounds of faults, checked for linearizability and serializability (2 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestGatewaysUnderChaos -gateway-rounds 15 $(CHAOS_FLAGS)
 
-.PHONY: gateway-chaos-mutants
-gateway-chaos-mutants: ## plant bugs in the gateway, and see that those histories fail (2 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestGatewayHistoryMutants ./tests/mutants $(MUTANTS_FLAGS)
-
 .PHONY: txn-chaos
 txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, half of them with collection, checked for snapshot isolation (25 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
@@ -192,153 +188,16 @@ many-keyspaces: ## creates and uses 1,000 keyspaces, replaces the scheduler, dro
 	$(GO) test -count=1 -timeout 60m -v -run TestManyKeyspaces ./tests/keyspaces -keyspaces 1000
 	$(GO) test -count=1 -v -run TestCatalogDropFreesTheDisk ./tests/keyspaces -dropped-mib 600
 
+MUTANTS = $(GO) test -count=1 -vet=off -timeout 4h -v -run 'TestMutants$$' ./tests/mutants
+
 .PHONY: mutants
-mutants: ## plants bugs in the Raft core, runs every rig on each, prints the table (15 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 120m -v -run 'TestMutants$$' ./tests/mutants $(MUTANTS_FLAGS)
+mutants: ## plants bugs, and fails unless the tests catch each (SUITE=raft; SUITE=list names the suites; MUTANTS_FLAGS=-full runs every rig on each bug)
+	$(MUTANTS) -suite '$(or $(SUITE),raft)' $(MUTANTS_FLAGS)
 
-.PHONY: region-mutants
-region-mutants: ## the same for stores full of regions
-	$(GO) test -tags mutants -count=1 -timeout 240m -v -run TestRegionMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: txn-mutants
-txn-mutants: ## the same for transactions (under 40 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 120m -v -run TestTransactionMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: pessimistic-mutants
-pessimistic-mutants: ## the same for pessimistic locks (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPessimisticMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: txn-sim-mutants
-txn-sim-mutants: ## plants bugs of locks and closed times that the simulation must find by itself (10 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSimulatedLockMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: feed-mutants
-feed-mutants: ## plants bugs in the change feed, for its tests and the simulation (4 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestFeedMutants|TestWatchCommandMutants' ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: shell-mutants
-shell-mutants: ## the same for kv shell (2 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestShellMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: catalog-mutants
-catalog-mutants: ## the same for the creation, drop and recovery of keyspaces (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestCatalogMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: level-mutants
-level-mutants: ## the same for feature levels and expired values (a few minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestLevelMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: reset-mutants
-reset-mutants: ## the same for the reset times of range deletions (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestResetTimeMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: feed-service-mutants
-feed-service-mutants: ## the same for the gRPC service of the change feed (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestFeedServiceMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: gate-mutants
-gate-mutants: ## the same for keyspaces and rights on a store (a few minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestGateMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: engine-mutants
-engine-mutants: ## the same for engines that have aged or are damaged (a few minutes)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestEngineMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: gc-mutants
-gc-mutants: ## the same for the safe points of garbage collection (a minute)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestSafePointMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: event-mutants
-event-mutants: ## the same for the audit log and the client's cache (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestEventMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: client-lock-mutants
-client-lock-mutants: ## the same for the client's pessimistic locks, serializable transactions and views (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientLockMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: client-watch-mutants
-client-watch-mutants: ## the same for the client's watches (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientWatchMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: client-keyspace-mutants
-client-keyspace-mutants: ## the same for the client and the commands in a keyspace (2 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClientKeyspaceMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: figure-mutants
-figure-mutants: ## the same for the load and its history (2 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFigureMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: plan-mutants
-plan-mutants: ## the same for plans (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestPlanMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: keyspace-route-mutants
-keyspace-route-mutants: ## the same for the routes and commands of keyspaces (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestKeyspaceRouteMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: watch-mutants
-watch-mutants: ## the same for the watch of the topology (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestWatchMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: rights-mutants
-rights-mutants: ## the same for the rights on the scheduler, and for revoked certificates (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestRightsMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: gateway-server-mutants
-gateway-server-mutants: ## the same for the gateway's server (1 minute)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestGatewayServerMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: forwarding-mutants
-forwarding-mutants: ## the same for the names that gateways forward (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestForwardingMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: http-mutants
-http-mutants: ## the same for the gateway's HTTP routes (1 minute)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestHTTPMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: access-mutants
-access-mutants: ## the same for the console's hosts, sessions and key browser (2 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestAccessMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: wait-mutants
-wait-mutants: ## the same for waits for locks and deadlocks (4 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestLockWaitMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: closed-mutants
-closed-mutants: ## the same for closed times and reads on followers (5 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestClosedTimeMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: slow-mutants
-slow-mutants: ## the same for slow requests (3 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSlowRequestMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: backup-mutants
-backup-mutants: ## the same for backup and restore (8 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run 'TestBackupMutants|TestLayerMutants' ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: container-mutants
-container-mutants: ## the same for probes and outdated DNS records (1 minute)
-	$(GO) test -tags mutants -count=1 -timeout 30m -v -run TestContainerMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: finding-mutants
-finding-mutants: ## the same for the findings (1 minute)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestFindingMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: transfer-mutants
-transfer-mutants: ## the same for the list, the limits and the cancellation of transfers (2 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestTransferMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: notify-mutants
-notify-mutants: ## the same for what the servers report to systemd (1 minute)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestNotifyMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: doctor-mutants
-doctor-mutants: ## the same for flotilla doctor
-	$(GO) test -tags mutants -count=1 -v -run TestDoctorMutants ./tests/mutants $(MUTANTS_FLAGS)
-
-.PHONY: scheduler-mutants
-scheduler-mutants: ## the same for the scheduler: election, timestamps, ids, the model, repair and balance (15 minutes)
-	$(GO) test -tags mutants -count=1 -timeout 60m -v -run TestSchedulerMutants ./tests/mutants $(MUTANTS_FLAGS)
+# make txn-mutants is make mutants SUITE=txn. These names cannot be .PHONY, because make applies no
+# pattern rule to such a target.
+%-mutants:
+	$(MUTANTS) -suite '$*' $(MUTANTS_FLAGS)
 
 # The course.
 

@@ -3,162 +3,117 @@ package mutants
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const root = "../.." // of the repository
 
-// TestListFitsTheSource: every mutant can still be planted, in one place only, and
-// every bug of the list R1 to R17 is planted or accounted for.
-func TestListFitsTheSource(t *testing.T) {
-	bugs := requireFits(t, List)
-	for _, e := range elsewhere {
-		bugs[e.Name] = true
+// TestSuitesFitTheSource finds, without compiling, what a move or a rename has left behind.
+func TestSuitesFitTheSource(t *testing.T) {
+	for i, s := range suites {
+		t.Run(s.name, func(t *testing.T) {
+			assert.True(t, findSuite(s.name) == &suites[i], "two suites have this name")
+			checkMutants(t, &s)
+			for _, r := range s.rigs {
+				checkRig(t, r)
+			}
+		})
 	}
-	requireBugs(t, "R", 16, bugs)
 }
 
-// TestRegionsFitTheSource: the same of the bugs of regions, but for those that wait
-// for their code.
-func TestRegionsFitTheSource(t *testing.T) {
-	bugs := requireFits(t, Regions)
-	for _, e := range regionsElsewhere {
-		bugs[e.Name] = true
-	}
-	requireBugs(t, "S", 16, bugs)
-}
-
-// TestTransactionsFitTheSource: every mutant of transactions can be planted.
-func TestTransactionsFitTheSource(t *testing.T) { requireFits(t, Transactions) }
-
-// TestPessimisticFitsTheSource: every mutant of pessimistic locks can be planted.
-func TestPessimisticFitsTheSource(t *testing.T) { requireFits(t, Pessimistic) }
-
-// TestClientLocksFitTheSource: every mutant of the client's locks and views can be planted.
-func TestClientLocksFitTheSource(t *testing.T) { requireFits(t, ClientLocks) }
-
-// TestClientWatchesFitTheSource: every mutant of the client's watches can be planted.
-func TestClientWatchesFitTheSource(t *testing.T) { requireFits(t, ClientWatches) }
-
-// TestClientKeyspacesFitTheSource: every mutant of the client in a keyspace can be planted.
-func TestClientKeyspacesFitTheSource(t *testing.T) { requireFits(t, ClientKeyspaces) }
-
-// TestSimulatedLocksFitTheSource: every mutant for the simulation of locks can be planted.
-func TestSimulatedLocksFitTheSource(t *testing.T) { requireFits(t, SimulatedLocks) }
-
-// TestLevelsFitTheSource: every mutant of feature levels can be planted.
-func TestFeedServiceFitsTheSource(t *testing.T) { requireFits(t, FeedService) }
-
-func TestGateFitsTheSource(t *testing.T) { requireFits(t, Gate) }
-
-func TestLevelsFitTheSource(t *testing.T) { requireFits(t, Levels) }
-
-// TestResetTimesFitTheSource: every mutant of reset times can be planted.
-func TestResetTimesFitTheSource(t *testing.T) { requireFits(t, ResetTimes) }
-
-// TestCatalogFitsTheSource: every mutant of the catalog can be planted.
-func TestCatalogFitsTheSource(t *testing.T) { requireFits(t, Catalog) }
-
-// TestEnginesFitTheSource: every mutant of the engines can be planted.
-func TestEnginesFitTheSource(t *testing.T) { requireFits(t, Engines) }
-
-// TestSafePointsFitTheSource: every mutant of the safe points can be planted.
-func TestSafePointsFitTheSource(t *testing.T) { requireFits(t, SafePoints) }
-
-// TestKeyspaceRoutesFitTheSource: every mutant of the routes of keyspaces can be planted.
-func TestKeyspaceRoutesFitTheSource(t *testing.T) { requireFits(t, KeyspaceRoutes) }
-
-// TestWatchFitsTheSource: every mutant of the watch can be planted.
-func TestWatchFitsTheSource(t *testing.T) { requireFits(t, Watch) }
-
-// TestWatchCommandFitsTheSource: every mutant of kv watch and the example cache can be planted.
-func TestWatchCommandFitsTheSource(t *testing.T) { requireFits(t, WatchCommand) }
-
-// TestPlansFitTheSource: every mutant of plans can be planted.
-func TestPlansFitTheSource(t *testing.T) { requireFits(t, Plans) }
-
-func TestContainersFitTheSource(t *testing.T) { requireFits(t, Containers) }
-
-// TestFindingsFitTheSource: every mutant of the findings can be planted.
-func TestFindingsFitTheSource(t *testing.T) { requireFits(t, Findings) }
-
-// TestLockWaitsFitTheSource: every mutant of the waits for locks can be planted.
-func TestLockWaitsFitTheSource(t *testing.T) { requireFits(t, LockWaits) }
-
-// TestClosedTimeFitsTheSource: every mutant of the closed time can be planted.
-func TestClosedTimeFitsTheSource(t *testing.T) { requireFits(t, ClosedTime) }
-
-// TestSlowRequestsFitTheSource: every mutant of the slow requests can be planted.
-func TestSlowRequestsFitTheSource(t *testing.T) { requireFits(t, SlowRequests) }
-
-// TestBackupsFitTheSource: every mutant of backup and restore can be planted.
-func TestBackupsFitTheSource(t *testing.T) { requireFits(t, Backups) }
-
-// TestLayersFitTheSource: every mutant of incremental backups can be planted.
-func TestLayersFitTheSource(t *testing.T) { requireFits(t, Layers) }
-
-// TestRightsFitTheSource: every mutant of the rights on the scheduler can be planted.
-func TestGatewayServerFitsTheSource(t *testing.T) { requireFits(t, GatewayServer) }
-
-func TestForwardingFitsTheSource(t *testing.T) { requireFits(t, Forwarding) }
-
-func TestRightsFitTheSource(t *testing.T) { requireFits(t, Rights) }
-
-// TestConsoleAccessFitsTheSource: every mutant of the access to the console can be planted.
-func TestConsoleAccessFitsTheSource(t *testing.T) { requireFits(t, ConsoleAccess) }
-
-// TestEventsFitTheSource: every mutant of the audit log can be planted.
-func TestEventsFitTheSource(t *testing.T) { requireFits(t, Events) }
-
-// TestFiguresFitTheSource: every mutant of the load and its history can be planted.
-func TestFiguresFitTheSource(t *testing.T) { requireFits(t, Figures) }
-
-// TestWatchedCacheFitsTheSource: every mutant of the client's cache can be planted.
-func TestWatchedCacheFitsTheSource(t *testing.T) { requireFits(t, WatchedCache) }
-
-// TestTransfersFitTheSource: every mutant of transfers can be planted.
-func TestTransfersFitTheSource(t *testing.T) { requireFits(t, Transfers) }
-
-// TestSchedulerFitsTheSource: the same of the bugs of the scheduler, P1 to P8.
-func TestSchedulerFitsTheSource(t *testing.T) {
-	bugs := requireFits(t, Scheduler)
-	for _, e := range schedulerElsewhere {
-		bugs[e.Name] = true
-	}
-	requireBugs(t, "P", 8, bugs)
-}
-
-// requireFits plants every mutant of a list that has its code, and returns the bugs that
-// their names begin with.
-func requireFits(t *testing.T, list []Mutant) (bugs map[string]bool) {
+func checkMutants(t *testing.T, s *suite) {
 	t.Helper()
-	names, waiting := map[string]bool{}, 0
-	bugs = map[string]bool{}
-	for _, m := range list {
-		if names[m.Name] {
-			t.Errorf("%s: twice", m.Name)
-		}
+	names := map[string]bool{}
+	for _, m := range s.mutants {
+		assert.False(t, names[m.Name], "two mutants are called %s", m.Name)
 		names[m.Name] = true
-		bug, _, _ := strings.Cut(m.Name, "-")
-		bugs[bug] = true
-		if m.Old == "" {
-			waiting++
-		} else if _, err := m.plant(root); err != nil {
+
+		if _, err := m.plant(root); err != nil {
 			t.Error(err)
 		}
+		if !slices.ContainsFunc(s.rigs, func(r rig) bool { return r.runsOn(&m) }) {
+			t.Errorf("%s: no rig runs on %s", m.Name, m.File)
+		}
 	}
-	t.Logf("%d mutants, %d of them wait for their code", len(list), waiting)
-	return bugs
+
+	for name, reason := range s.survivors {
+		assert.True(t, names[name], "the survivor %s is not a mutant of this suite", name)
+		assert.NotEmpty(t, reason, "the survivor %s needs a reason", name)
+	}
 }
 
-func requireBugs(t *testing.T, letter string, last int, bugs map[string]bool) {
+func checkRig(t *testing.T, r rig) {
 	t.Helper()
-	for i := 1; i <= last; i++ {
-		if bug := letter + strconv.Itoa(i); !bugs[bug] {
-			t.Errorf("%s is neither planted nor accounted for", bug)
+	for _, prefix := range r.below {
+		if found, _ := filepath.Glob(filepath.Join(root, prefix) + "*"); len(found) == 0 {
+			t.Errorf("rig %s: no path begins with %s", r.name, prefix)
 		}
+	}
+
+	// Subtests are known only at run time, so the runner checks the rest of the pattern.
+	pattern, _, _ := strings.Cut(r.run, "/")
+	alternatives := []string{pattern}
+	if !strings.Contains(pattern, "(") {
+		alternatives = strings.Split(pattern, "|")
+	}
+	tests := testsOf(t, r.pkg)
+	for _, r.run = range alternatives {
+		if !slices.ContainsFunc(tests, r.includes) {
+			t.Errorf("rig %s: %s has no test that matches %q", r.name, r.pkg, r.run)
+		}
+	}
+}
+
+// testsOf returns the names of a package's tests.
+func testsOf(t *testing.T, pkg string) (names []string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root, pkg, "*_test.go"))
+	require.NoError(t, err)
+
+	function := regexp.MustCompile(`\nfunc (Test\w*)\(\w+ \*testing\.T\)`)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, match := range function.FindAllSubmatch(text, -1) {
+			names = append(names, string(match[1]))
+		}
+	}
+	return names
+}
+
+func TestKnownBugsArePlantedOrAccountedFor(t *testing.T) {
+	for _, c := range []struct {
+		suite, letter string
+		last          int
+	}{{"raft", "R", 16}, {"region", "S", 16}, {"scheduler", "P", 8}} {
+		s := findSuite(c.suite)
+		bugs := map[string]bool{}
+		for _, m := range s.mutants {
+			bug, _, _ := strings.Cut(m.Name, "-")
+			bugs[bug] = true
+		}
+		for _, e := range s.elsewhere {
+			bugs[e.Name] = true
+		}
+
+		for i := 1; i <= c.last; i++ {
+			if bug := c.letter + strconv.Itoa(i); !bugs[bug] {
+				t.Errorf("%s is neither planted nor accounted for", bug)
+			}
+		}
+	}
+}
+
+func TestSuitesOfTheProofExist(t *testing.T) {
+	for _, match := range regexp.MustCompile(`SUITE=([a-z-]+)`).FindAllStringSubmatch(readProof(t), -1) {
+		assert.NotNil(t, findSuite(match[1]), "no suite is called %s", match[1])
 	}
 }
 

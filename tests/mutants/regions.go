@@ -9,7 +9,7 @@ var regionsElsewhere = []struct{ Name, Why string }{
 
 // Regions are the bugs of stores full of regions: snapshots, membership, split and
 // merge. The list was written before there was anything to plant them in, and
-// before any rig ran on one of them; a bug whose place is empty waits for its code.
+// before any rig ran on one of them.
 // S1 to S16 are bugs that real systems had.
 var Regions = append([]Mutant{
 	// Snapshots.

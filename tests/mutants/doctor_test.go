@@ -1,5 +1,0 @@
-package mutants
-
-import "testing"
-
-func TestDoctorFitsTheSource(t *testing.T) { requireFits(t, Doctor) }

@@ -1,5 +1,0 @@
-package mutants
-
-import "testing"
-
-func TestGatewayHistoriesFitTheSource(t *testing.T) { requireFits(t, GatewayHistories) }

@@ -1,5 +1,0 @@
-package mutants
-
-import "testing"
-
-func TestHTTPFitsTheSource(t *testing.T) { requireFits(t, HTTP) }

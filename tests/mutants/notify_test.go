@@ -1,5 +1,0 @@
-package mutants
-
-import "testing"
-
-func TestNotifyFitsTheSource(t *testing.T) { requireFits(t, Notify) }

@@ -1,0 +1,490 @@
+package mutants
+
+import "slices"
+
+// suite is a list of mutants, and the rigs that must catch them.
+type suite struct {
+	name      string // for make mutants SUITE=name and make name-mutants, so it must not change
+	title     string
+	mutants   []Mutant
+	elsewhere []struct{ Name, Why string } // known bugs that this code cannot have
+	survivors map[string]string            // by a mutant's name, why no test can catch it
+	rigs      []rig                        // the cheapest first
+}
+
+var (
+	brief      = []string{"-test.timeout=1m"}
+	briefRapid = append(brief, "-rapid.nofailfile", "-rapid.shrinktime=1s")
+)
+
+// unit runs all tests of a package on its own mutants, and on those of some other packages.
+func unit(pkg string, others ...string) rig {
+	return rig{name: "unit", pkg: "./" + pkg, run: ".", args: brief, below: append(others, pkg)}
+}
+
+var suites = []suite{
+	// Raft and storage.
+	{
+		name:      "raft",
+		title:     "the Raft core",
+		mutants:   List,
+		elsewhere: elsewhere,
+		rigs: []rig{
+			{name: "unit", pkg: "./raft", run: ".", skipTests: "Stories|Random|SmallWorld|Oracle"},
+			{name: "parts", pkg: "./raft/tracker", run: "."},
+			{name: "parts", pkg: "./raft/quorum", run: "."},
+			{name: "parts", pkg: "./raft/confchange", run: "."},
+			{name: "stories", pkg: "./raft", run: "Stories"},
+			{name: "world", pkg: "./raft", run: "SmallWorld", long: []string{"-world"}},
+			{name: "oracle", pkg: "./raft", run: "Oracle"},
+			{name: "random", pkg: "./raft", run: "Random", args: []string{"-seeds=999"}, long: []string{"-seeds=20000"}},
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$", args: []string{"-seeds=60"},
+				long: []string{"-seeds=1000"}},
+		},
+	},
+	{
+		name:      "region",
+		title:     "stores full of regions",
+		mutants:   Regions,
+		elsewhere: regionsElsewhere,
+		rigs: []rig{
+			{name: "core", pkg: "./raft", run: "Stories"},
+			{name: "core", pkg: "./raft", run: "LogAgainstModel", args: briefRapid, below: []string{"raft/"}},
+			{name: "unit", pkg: "./raftstore/admission", run: ".", below: []string{"raftstore/admission/"}},
+			{name: "unit", pkg: "./raftstore/internal/backlog", run: ".", below: []string{"raftstore/internal/backlog/"}},
+			{name: "unit", pkg: "./raftstore/apply", run: "."},
+			{name: "unit", pkg: "./raftstore/peer", run: "."},
+			{name: "stores", pkg: "./raftstore", run: ".", skipTests: "Simulation"},
+			{name: "random", pkg: "./raftstore", run: "Simulation", long: []string{"-seeds=100"}},
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^stores$", args: []string{"-seeds=60", "-shrink=1"},
+				long: []string{"-seeds=1000", "-shrink=1"}},
+		},
+	},
+	{
+		name:    "engine",
+		title:   "engines that have aged or are damaged",
+		mutants: Engines,
+		rigs: []rig{
+			{name: "unit", pkg: "./engine/badgerdb", args: []string{"-test.timeout=3m", "-test.failfast"},
+				below: []string{"engine"},
+				run:   "Level0|Restart|OpenView|Dropping|FullDisk|Verify|OfDamage|TableLost|ValueFileStays|AScanVerifies|DamageBeside"},
+			{name: "unit", pkg: "./engine/pebbledb", run: "IsDropped|DoesNotFill|AfterASnapshot|LeftLevel0|EarlierCompaction|IdleEngine", args: brief,
+				below: []string{"engine/pebbledb"}},
+			{name: "unit", pkg: "./kv/txn", run: "DamagedLeader", args: brief, below: []string{"kv"}},
+			{name: "unit", pkg: "./snap", run: "DamageHides", args: brief, below: []string{"snap"}},
+			{name: "aging", pkg: "./tests/aging", run: "/badger", args: []string{"-duration=1m"},
+				below: []string{"engine/badgerdb/write.go"}},
+		},
+	},
+	{
+		name:    "level",
+		title:   "feature levels and expired values",
+		mutants: Levels,
+		rigs: []rig{
+			{name: "raw", pkg: "./kv/raw", run: "Sweep", args: briefRapid, below: []string{"kv/raw"}},
+			{name: "scheduler", pkg: "./scheduler/cluster", run: "Level", args: brief, below: []string{"scheduler"}},
+			{name: "store", pkg: "./kv/internal/level", run: ".", args: brief, below: []string{"kv/internal"}},
+			{name: "store", pkg: "./kv/node", run: "Level", args: brief, below: []string{"kv/node"}},
+		},
+	},
+	{
+		name:    "transfer",
+		title:   "the list, the limits and the cancellation of transfers",
+		mutants: Transfers,
+		rigs: []rig{
+			{name: "unit", pkg: "./snap", run: "BothSides|SlowLimit", args: brief, below: []string{"snap"}},
+			{name: "unit", pkg: "./scheduler/internal/transfer", run: ".", args: brief,
+				below: []string{"scheduler/internal/transfer"}},
+			{name: "unit", pkg: "./scheduler/coordinator", run: "Transfer|Copy", args: brief,
+				below: []string{"scheduler"}},
+			{name: "stores", pkg: "./tests/transfers", run: "Restarts", args: brief, below: []string{"kv/node"}},
+		},
+	},
+
+	// Transactions.
+	{
+		name:    "txn",
+		title:   "transactions",
+		mutants: Transactions,
+		rigs: []rig{
+			{name: "parts", pkg: "./kv/latch", run: ".", args: brief},
+			{name: "parts", pkg: "./kv/request", run: ".", args: brief},
+			{name: "parts", pkg: "./kv/mvcc", run: ".", args: briefRapid},
+			{name: "parts", pkg: "./kv/txn/memlock", run: ".", args: briefRapid},
+			{name: "parts", pkg: "./engine", run: ".", args: brief},
+			{name: "unit", pkg: "./kv/txn", run: ".", skipTests: "AgreeWithModel|Bank", args: briefRapid},
+			{name: "model", pkg: "./kv/txn", run: "AgreeWithModel", args: briefRapid},
+			{name: "bank", pkg: "./kv/txn", run: "Bank", args: briefRapid},
+			{name: "store", pkg: "./kv/backend/replicated", run: ".", args: brief},
+			{name: "store", pkg: "./raftstore", run: "Followed|AcknowledgedWriteIsRead", args: brief},
+			{name: "store", pkg: "./kv/server", run: "UnknownOutcome", args: brief, below: []string{"kv/server"}},
+			{name: "client", pkg: "./kv/client", run: "."},
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=200", "-shrink=1"},
+				long: []string{"-seeds=1000", "-shrink=1"}},
+		},
+	},
+	{
+		name:    "pessimistic",
+		title:   "pessimistic locks",
+		mutants: Pessimistic,
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/txn", run: "TestPessimistic|AgreeWithModel", args: briefRapid,
+				below: []string{"kv/mvcc", "kv/txn"}},
+			{name: "unit", pkg: "./kv/txn/memlock", run: "TableEqualsEngine", args: briefRapid,
+				below: []string{"kv/txn/memlock"}},
+			{name: "unit", pkg: "./kv/internal/level", run: "Require", args: brief, below: []string{"kv/internal/level"}},
+			{name: "server", pkg: "./kv/server", run: "TestPessimistic", args: brief,
+				below: []string{"kv/server", "kv/internal/txnwire"}},
+		},
+	},
+	{
+		name:    "txn-sim",
+		title:   "locks and closed times in the simulation",
+		mutants: SimulatedLocks,
+		rigs: []rig{
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=490", "-shrink=1"}},
+		},
+	},
+	{
+		name:    "wait",
+		title:   "waits for locks and deadlocks",
+		mutants: LockWaits,
+		rigs: []rig{
+			{name: "model", pkg: "./kv/internal/lockwait", run: ".", args: brief,
+				below: []string{"kv/internal/lockwait"}},
+			{name: "model", pkg: "./internal/waitgraph", run: ".", args: brief, below: []string{"internal/waitgraph"}},
+			{name: "unit", pkg: "./kv/server", run: "Waiter", args: brief, below: []string{"kv/server", "kv/txn"}},
+			{name: "stores", pkg: "./tests/lockwaits", run: "TestRings", args: brief,
+				below: []string{"kv/internal/txnwire"}},
+			{name: "unit", pkg: "./kv/internal/detector", run: ".", args: brief, below: []string{"kv/internal/detector"}},
+		},
+	},
+	{
+		name:    "closed",
+		title:   "closed times and reads on followers",
+		mutants: ClosedTime,
+		rigs: []rig{
+			{name: "model", pkg: "./internal/closedtime", run: ".", args: brief, below: []string{"internal/closedtime"}},
+			{name: "story", pkg: "./raftstore", run: "ClosedTime", args: brief},
+			{name: "unit", pkg: "./kv/server", run: "Follower", args: brief,
+				below: []string{"kv/server", "kv/txn/replica_read.go"}},
+			{name: "unit", pkg: "./kv/internal/closedrpc", run: ".", args: brief,
+				below: []string{"kv/internal/closedrpc"}},
+		},
+	},
+	{
+		name:    "gc",
+		title:   "the safe points of garbage collection",
+		mutants: SafePoints,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/gc", run: ".", skipTests: "Model", args: brief},
+			{name: "model", pkg: "./scheduler/gc", run: "Model", args: brief, long: []string{"-seeds=1000"}},
+		},
+	},
+	{
+		name:    "client-lock",
+		title:   "the client's locks, serializable transactions and views",
+		mutants: ClientLocks,
+		rigs: []rig{
+			{name: "client", pkg: "./kv/client", run: "Pessimistic|Serializable|View", args: []string{"-test.timeout=3m"}}, // longer than the tests wait
+		},
+	},
+
+	// The change feed and backups.
+	{
+		name:    "feed",
+		title:   "the change feed and kv watch",
+		mutants: slices.Concat(Feed, WatchCommand),
+		rigs: []rig{
+			{name: "unit", pkg: "./internal/feed", run: ".", args: brief},
+			{name: "sim", pkg: "./tests/sim", run: "TestWatches$", args: []string{"-last=100", "-shrink=1"},
+				long: []string{"-last=1000", "-shrink=1"}},
+			{name: "seed", pkg: "./tests/sim", run: "TestSeed$", args: []string{"-tenant=watches", "-seed=233"}},
+			{name: "seed", pkg: "./tests/sim", run: "TestSeed$", args: []string{"-tenant=watches", "-seed=1504"}},
+			{name: "unit", pkg: "./cmd/flotilla/internal/data", run: "TestWatch", args: brief, below: []string{"cmd"}},
+			{name: "unit", pkg: "./examples/cache", run: ".", args: brief, below: []string{"examples"}},
+		},
+	},
+	{
+		name:    "feed-service",
+		title:   "the gRPC service of the change feed",
+		mutants: FeedService,
+		rigs: []rig{
+			{name: "cluster", pkg: "./tests/watches", run: "^TestProtocol", args: brief,
+				below: []string{"kv/internal/feedrpc"}},
+		},
+	},
+	{
+		name:    "reset",
+		title:   "the reset times of range deletions",
+		mutants: ResetTimes,
+		rigs: []rig{
+			{name: "story", pkg: "./raftstore", run: "Floor|ResetTime", args: brief, below: []string{"raftstore"}},
+			{name: "unit", pkg: "./kv/txn", run: "ResetTime", args: brief, below: []string{"kv/txn"}},
+			{name: "unit", pkg: "./kv/internal/level", run: "Check|Since", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./scheduler/server", run: "FeedsBegin", args: brief,
+				below: []string{"scheduler/server"}},
+			{name: "cluster", pkg: "./kv/node", run: "OlderDisksAreAccepted", args: brief,
+				below: []string{"scheduler/coordinator"}},
+		},
+	},
+	{
+		name:    "client-watch",
+		title:   "the client's watches",
+		mutants: ClientWatches,
+		rigs: []rig{
+			{name: "sequence", pkg: "./kv/client/internal/changes", run: ".", args: brief,
+				below: []string{"kv/client/internal/changes"}},
+			{name: "model", pkg: "./kv/client/internal/watch", run: ".", args: brief, below: []string{"kv/client"}},
+			{name: "stories", pkg: "./tests/watches", run: "TestClient(Sees|InKeyspaces|Checks)", args: brief,
+				below: []string{"kv/client/internal/watch/start.go", "kv/client/internal/scope"}},
+		},
+	},
+	{
+		name:    "backup",
+		title:   "full and incremental backups, and restore",
+		mutants: slices.Concat(Backups, Layers),
+		rigs: []rig{
+			{name: "unit", pkg: "./backup", run: "."},
+		},
+	},
+
+	// Keyspaces and rights.
+	{
+		name:    "gate",
+		title:   "keyspaces and rights on a store",
+		mutants: Gate,
+		rigs: []rig{
+			{name: "table", pkg: "./kv/server", run: "Keyspace", args: brief,
+				below: []string{"kv/server/groups.go", "kv/internal/gate"}},
+			{name: "rules", pkg: "./kv/internal/gate", run: "Keyspace", args: brief, below: []string{gateRules}},
+			{name: "unit", pkg: "./kv/internal/keptcatalog", run: ".", args: brief, below: []string{keptCatalog}},
+			{name: "cluster", pkg: "./tests/keyspaces", run: "^TestStore", args: brief,
+				below: []string{"kv/node", "kv/server/split_region.go", "kv/internal/contexts"}},
+		},
+	},
+	{
+		name:    "rights",
+		title:   "the rights on the scheduler, and for revoked certificates",
+		mutants: Rights,
+		rigs: []rig{
+			{name: "table", pkg: "./tests/roles", run: "TestRights", args: brief},
+			{name: "stories", pkg: "./tests/keyspaces", run: "TestAccess", args: brief,
+				below: []string{"scheduler/internal/access/port.go", "scheduler/internal/access/describe.go"}},
+		},
+	},
+	{
+		name:    "forwarding",
+		title:   "the names that gateways forward",
+		mutants: Forwarding,
+		rigs: []rig{
+			{name: "stories", pkg: "./tests/gateway", run: "TestRightsThroughAGateway", args: brief},
+		},
+	},
+	{
+		name:    "access",
+		title:   "the console's hosts, sessions and key browser",
+		mutants: ConsoleAccess,
+		rigs: []rig{
+			{name: "unit", pkg: "./internal/browser", run: ".", args: brief, below: []string{"security"}},
+			{name: "unit", pkg: "./cmd/flotilla/internal/webconsole", run: ".", skipTests: "Frozen", args: brief,
+				below: []string{"cmd"}},
+			{name: "unit", pkg: "./scheduler/internal/keybrowser", run: "Pages|BadRequests", args: brief,
+				below: []string{"scheduler", "kv"}},
+		},
+	},
+	{
+		name:    "catalog",
+		title:   "the creation, drop and recovery of keyspaces",
+		mutants: Catalog,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/internal/catalog", run: ".", args: []string{"-test.failfast"},
+				below: []string{"scheduler"}},
+			{name: "cluster", pkg: "./tests/keyspaces", run: "TestCatalog",
+				below: []string{"raftstore", "scheduler/internal/catalog/storedata"}},
+		},
+	},
+	{
+		name:    "keyspace-route",
+		title:   "the routes and commands of keyspaces",
+		mutants: KeyspaceRoutes,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/internal/keyspaceapi", run: ".",
+				below: []string{"scheduler/internal/keyspaceapi"}},
+			{name: "cluster", pkg: "./tests/keyspaces", run: "TestRoutesOver", below: []string{"scheduler"}},
+			{name: "script", pkg: "./cmd/flotilla/cli", run: "TestScripts/^keyspace$", below: []string{"cmd"}},
+		},
+	},
+	{
+		name:    "client-keyspace",
+		title:   "the client and the commands in a keyspace",
+		mutants: ClientKeyspaces,
+		rigs: []rig{
+			{name: "client", pkg: "./kv/client", run: "Keyspace", args: brief, below: []string{"kv/client"}},
+			{name: "commands", pkg: "./cmd/flotilla/internal/data", run: "Keyspace", args: brief, below: []string{"cmd"}},
+			{name: "stories", pkg: "./tests/keyspaces", run: "DeadClient", args: brief, below: []string{"scheduler"}},
+		},
+	},
+
+	// The scheduler.
+	{
+		name:      "scheduler",
+		title:     "the scheduler's election, allocators, repair and balancing",
+		mutants:   Scheduler,
+		elsewhere: schedulerElsewhere,
+		rigs: []rig{
+			unit("scheduler/election"),
+			unit("scheduler/tso"),
+			unit("scheduler/id", "scheduler/storage"),
+			unit("scheduler/cluster", "scheduler/storage"),
+			unit("scheduler/checker", "scheduler/placement"),
+			unit("scheduler/operator"),
+			unit("scheduler/coordinator"),
+			unit("raftstore/peer"),
+			{name: "unit", pkg: "./scheduler/server", run: "Replacement|Confirms", args: brief,
+				below: []string{"scheduler/internal/takeover", "scheduler/server", "scheduler/gc"}},
+			{name: "placement", pkg: "./tests/placement", run: ".", args: []string{"-test.timeout=5m", "-test.failfast"},
+				below: []string{"scheduler/placement", "scheduler/checker", "scheduler/schedulers", "scheduler/coordinator"}},
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^scheduler$",
+				args: []string{"-seeds=1500", "-shrink=0"}, long: []string{"-seeds=12000", "-shrink=0"}},
+		},
+	},
+	{
+		name:    "plan",
+		title:   "plans",
+		mutants: Plans,
+		rigs: []rig{
+			{name: "model", pkg: "./tests/placement", run: "TestPlan", args: brief, below: []string{"scheduler"}},
+		},
+	},
+	{
+		name:    "watch",
+		title:   "the watch of the topology",
+		mutants: Watch,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/internal/topology", run: ".", args: brief,
+				below: []string{"scheduler/internal/topology", "scheduler/cluster", "scheduler/operator"}},
+			{name: "server", pkg: "./scheduler/server", run: "LongPoll|StalledWatchers|MeetsADemand",
+				below: []string{"scheduler/api", "scheduler/server"}},
+		},
+	},
+	{
+		name:    "event",
+		title:   "the audit log and the client's cache",
+		mutants: slices.Concat(Events, WatchedCache),
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/client/internal/cache", run: ".", args: brief, below: []string{"kv/client"}},
+			{name: "unit", pkg: "./scheduler/internal/events", run: ".", args: brief,
+				below: []string{"scheduler/internal/events"}},
+			{name: "unit", pkg: "./scheduler/server", run: "TestEvents", args: brief,
+				below: []string{"scheduler/internal/audit"}},
+		},
+	},
+	{
+		name:    "figure",
+		title:   "the load and its history",
+		mutants: Figures,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/internal/figures", run: ".", skipTests: "16MiB", args: brief,
+				below: []string{"scheduler/internal/figures"}},
+			{name: "unit", pkg: "./scheduler/internal/heat", run: ".", args: brief,
+				below: []string{"scheduler/internal/heat"}},
+			{name: "unit", pkg: "./kv/server", run: "TestFigures", args: brief, below: []string{"kv/server"}},
+		},
+	},
+	{
+		name:    "finding",
+		title:   "the findings",
+		mutants: Findings,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/internal/finding", run: ".", args: brief,
+				below: []string{"scheduler/internal/finding"}},
+			{name: "unit", pkg: "./scheduler/internal/inspector", run: ".", args: brief,
+				below: []string{"scheduler/internal/inspector"}},
+			{name: "unit", pkg: "./scheduler/internal/plan", run: "Survives", args: brief,
+				below: []string{"scheduler/internal/plan"}},
+		},
+	},
+
+	// The gateway.
+	{
+		name:    "gateway-server",
+		title:   "the gateway's server",
+		mutants: GatewayServer,
+		rigs: []rig{
+			{name: "stories", pkg: "./tests/gateway", run: "TestGRPCCounts|TestServerLets", args: brief},
+		},
+	},
+	{
+		name:    "gateway-chaos",
+		title:   "the gateway, for the checkers of histories",
+		mutants: GatewayHistories,
+		rigs: []rig{
+			{name: "histories", pkg: "./tests/cluster", run: "TestGatewaysUnderChaos",
+				long: []string{"-gateway-rounds=15"}, processes: true},
+		},
+	},
+	{
+		name:    "http",
+		title:   "the gateway's HTTP routes",
+		mutants: HTTP,
+		rigs: []rig{
+			{name: "unit", pkg: "./internal/gateway/httpapi", run: "Conditions|IncompleteBody|ForeignPages", args: brief},
+		},
+	},
+
+	// Commands and operation.
+	{
+		name:    "shell",
+		title:   "kv shell",
+		mutants: Shell,
+		rigs: []rig{
+			{name: "unit", pkg: "./cmd/flotilla/internal/shell", run: ".", args: brief,
+				below: []string{"cmd/flotilla/internal/shell"}},
+			{name: "unit", pkg: "./cmd/flotilla/internal/lineedit", run: ".", args: brief,
+				below: []string{"cmd/flotilla/internal/lineedit/decoder.go"}},
+			{name: "terminal", pkg: "./cmd/flotilla/internal/data", run: "TestShell", args: brief,
+				below: []string{"cmd/flotilla/internal/lineedit/terminal.go"}},
+		},
+	},
+	{
+		name:    "doctor",
+		title:   "flotilla doctor",
+		mutants: Doctor,
+		rigs: []rig{
+			{name: "unit", pkg: "./cmd/flotilla/internal/doctor", run: ".", args: brief},
+		},
+	},
+	{
+		name:    "slow",
+		title:   "slow requests",
+		mutants: SlowRequests,
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/server", run: "Recorded|InThePhase", args: brief,
+				below: []string{"kv/server", "kv/latch"}},
+			{name: "unit", pkg: "./kv/backend/replicated", run: "Traces", args: brief, below: []string{"kv/raw"}},
+			{name: "unit", pkg: "./kv/internal/slowlog", run: ".", args: brief, below: []string{"kv/internal/slowlog"}},
+			{name: "unit", pkg: "./raftstore", run: "InThePhase", args: brief, below: []string{"raftstore"}},
+			{name: "unit", pkg: "./scheduler/internal/storequery", run: ".", args: brief, below: []string{"scheduler"}},
+		},
+	},
+	{
+		name:    "container",
+		title:   "probes and outdated DNS records",
+		mutants: Containers,
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/internal/readiness", run: ".", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./cmd/flotilla/internal/ready", run: ".", args: brief, below: []string{"cmd"}},
+			{name: "unit", pkg: "./kv/client", run: "DialledAgain", args: brief, below: []string{"kv/client"}},
+			{name: "unit", pkg: "./scheduler/internal/storecall", run: ".", args: brief, below: []string{"scheduler"}},
+		},
+	},
+	{
+		name:    "notify",
+		title:   "what the servers report to systemd",
+		mutants: Notify,
+		rigs: []rig{
+			{name: "process", pkg: "./tests/packages", run: "TestServersNotifySystemd"},
+		},
+	},
+}
