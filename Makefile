@@ -22,20 +22,21 @@ CHECK_PKGS = $(PRODUCT) ./tests/layout/... ./tests/mutants ./tests/reference
 # The Raft core has no goroutines, and so no races.
 RACE_PKGS ?= $(shell $(GO) list ./... | grep -vE '/(tests|examples|raft)(/|$$)')
 
-# list prints the targets of some makefiles with their descriptions.
-list = awk -F ':.*\#\# ' '/^[a-z-]+:.*\#\# / { printf "  make %-18s %s\n", $$1, $$2 }' $(1)
-
 .PHONY: help
 help:
-	@$(call list,Makefile)
+	@awk -f tools/targets.awk -v show=all Makefile
+
+##@ build
 
 .PHONY: build
 build: ## build the binary, bin/flotilla
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/flotilla
 
 .PHONY: packages
-packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64 builds only one)
+packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64)
 	$(GO) -C tools/packages run . -source ../.. $(PLATFORMS)
+
+##@ test
 
 .PHONY: check
 check: lint ## run the linters and the short tests (90 seconds on two cores)
@@ -60,6 +61,8 @@ lint: ## run gofmt, go vet, our analyzers and staticcheck, and check the module 
 .PHONY: race
 race: ## run the short tests under the race detector (needs a C compiler)
 	@CGO_ENABLED=1 $(GO) test -race -short -vet=off -p $(TEST_JOBS) -timeout 15m $(RACE_FLAGS) $(RACE_PKGS)
+
+##@ generate
 
 .PHONY: reference
 reference: ## generate the pages in docs/reference from the code
@@ -91,8 +94,10 @@ console-scripts: console/node_modules
 console: console-scripts ## build the console's page from console/src (needs Node.js)
 	cd console && node out/build.js ../$(CONSOLE_DIST)
 
+##@ test
+
 .PHONY: console-lint
-console-lint: console-scripts ## lint and type-check the console, and compare its build with the committed one
+console-lint: console-scripts ## lint and type-check the console, and check its committed build
 	$(NPM) run lint
 	cd console && node out/build.js out/dist
 	@diff -rq console/out/dist $(CONSOLE_DIST) || { echo "run make console, and commit the result"; exit 1; }
@@ -108,6 +113,8 @@ LABS_ROOT   := ./tests/labs
 GRADE_FLAGS := -dir tests/labs/solutions -submission tests/labs/$(SOLUTION) -results bin/results $(if $(filter-out tests/labs/reference,$(value SUBMISSION)),,-keep lab9)
 include tests/labs/labs.mk
 
+##@ other
+
 .PHONY: starter
 starter: ## write a student's module for the course (DIR=../my-course)
 	@$(GO) run ./tests/labs/starter $(call option,solution,SOLUTION) "$$DIR"
@@ -116,7 +123,10 @@ include tests/long.mk
 
 .PHONY: campaigns
 campaigns: ## list the other targets: simulations, faults, real clients, benchmarks
-	@$(call list,tests/long.mk tests/labs/labs.mk)
+	@awk -f tools/targets.awk -v show='$(TOPIC)' tests/long.mk topic=course tests/labs/labs.mk
+	@$(if $(TOPIC),,printf '\n%s\n%s\n' \
+		'make campaigns TOPIC=faults describes the targets of one topic, and TOPIC=all of every topic.' \
+		'make mutants SUITE=list names the suites of mutants.')
 
 .PHONY: clean
 clean: ## remove what the other targets have built

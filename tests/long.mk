@@ -1,12 +1,13 @@
 # The campaigns, and the other targets that answer one question each. The Makefile includes this
-# file, and `make campaigns` lists it. CI runs the short forms of some; see .ci/run.
+# file, and `make campaigns` lists it by the topics that ##@ marks. CI runs the short forms of some;
+# see .ci/run.
 
 LAST_RELEASE := bbd5f9f
 PLATFORMS    := linux/amd64 linux/arm64 linux/riscv64 darwin/arm64 windows/amd64 freebsd/amd64
 SEEDS        ?= 20
 PARTS        ?= raw,txn,rights,neighbour
 
-# The source and the manual.
+##@ source
 
 .PHONY: layout
 layout: ## the layering table, the deterministic core, package comments, links
@@ -41,8 +42,6 @@ packages-test: packages ## builds the packages twice, and installs them in empty
 go-install-test: ## go install from a local git URL, which compiles the product once more
 	$(GO) test -count=1 -timeout 30m -v ./tests/packages -run TestGoInstall -install
 
-# Simulations and models.
-
 # Most tests of the engines write until tables are compacted, which takes ten minutes of CPU under the
 # race detector.
 ENGINES = ./engine/badgerdb ./engine/pebbledb
@@ -51,6 +50,19 @@ ENGINES = ./engine/badgerdb ./engine/pebbledb
 race-short: ## like make race, but of the engines' tests only the common suite and those of concurrent calls
 	@$(MAKE) -s race RACE_PKGS="$(filter-out $(addprefix %,$(ENGINES:.%=%)),$(RACE_PKGS))"
 	@$(MAKE) -s race RACE_PKGS="$(ENGINES)" RACE_FLAGS="-run 'Suite|Beside|Concurren|Context|Stopped' -skip TestSuite/apart=1"
+
+FUZZ_DIR ?= .
+# With a time limit, Go's fuzzer sometimes reports its own deadline as a failure.
+FUZZ_INPUTS ?= 10000
+
+.PHONY: fuzz
+fuzz: ## run each fuzz test below FUZZ_DIR with FUZZ_INPUTS inputs (10,000)
+	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '$(FUZZ_DIR)/*_test.go' | while IFS=': ' read -r file _ name; do \
+		echo "$$name in $$file"; \
+		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 10x || exit 1; \
+	done
+
+##@ simulations
 
 .PHONY: sim
 sim: ## clusters in a simulated world, whole stores by hand, Raft on random schedules, power cuts (SEEDS=20)
@@ -71,6 +83,10 @@ LAST_SEED ?= 10000
 watch-sim: ## watches in the simulated world (FIRST_SEED=1 LAST_SEED=10000; 17 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestWatches$$' -first $(FIRST_SEED) -last $(LAST_SEED) $(SIM_FLAGS)
 
+.PHONY: catalog-sim
+catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers
+	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000
+
 .PHONY: placement
 placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock, with a plan (50 minutes)
 	$(GO) test -count=1 -timeout 2h -v ./tests/placement -run TestLargeCluster -stores 1000 -regions 1000000 $(PLACEMENT_FLAGS)
@@ -88,7 +104,7 @@ small-world: ## every interleaving of small Raft groups (16 seconds)
 aging: ## both engines against a model, through thousands of compactions (an hour)
 	$(GO) test -count=1 -timeout 0 -v ./tests/aging -duration 1h $(AGING_FLAGS)
 
-# Real processes.
+##@ releases
 
 .PHONY: compat
 compat: build ## real clients of several releases, and go-ycsb, against the built binary (COMPAT_FLAGS=-short for less; PD_CTL=/path/to/pd-ctl for more)
@@ -98,6 +114,8 @@ compat: build ## real clients of several releases, and go-ycsb, against the buil
 .PHONY: upgrade
 upgrade: build ## rolling upgrades under load from every release, and to the next feature level (needs git's history; UPGRADE_FLAGS=-short for less)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
+
+##@ faults
 
 .PHONY: chaos
 chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions; two backups; watches and backup follow for 60 s
@@ -132,6 +150,12 @@ crash: ## power cuts on a file system that forgets what was not synced (needs /d
 .PHONY: failover
 failover: build ## the leader of three schedulers is killed, paused and cut off 200 times under load; a member loses its disk (20 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/failover -faults 200 -gap 6s -strangers cgv207 $(FAILOVER_FLAGS)
+
+.PHONY: keyspace-faults
+keyspace-faults: build ## kills the scheduler's leader during creations and drops, and recovers keyspaces that have no replica left (2 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v -run TestProcesses ./tests/keyspaces -fault-rounds 8
+
+##@ clusters
 
 .PHONY: certificates
 certificates: ## every role tries every call; 100 changes of all certificates and one of the authority under load (a minute)
@@ -173,20 +197,12 @@ gc-disk: build ## both engines under steady updates of 100,000 keys: the disk st
 queue: build ## both engines under a queue that is appended to, consumed and collected: CPU per message and disk stay flat (20 minutes; QUEUE_FLAGS="-queue 2m")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestQueue -queue 20m -stores 1 $(QUEUE_FLAGS)
 
-# Planted bugs, which the tests must find.
-
-.PHONY: catalog-sim
-catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers
-	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000
-
-.PHONY: keyspace-faults
-keyspace-faults: build ## kills the scheduler's leader during creations and drops, and recovers keyspaces that have no replica left (2 minutes)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v -run TestProcesses ./tests/keyspaces -fault-rounds 8
-
 .PHONY: many-keyspaces
 many-keyspaces: ## creates and uses 1,000 keyspaces, replaces the scheduler, drops them, and checks that a drop frees the disk
 	$(GO) test -count=1 -timeout 60m -v -run TestManyKeyspaces ./tests/keyspaces -keyspaces 1000
 	$(GO) test -count=1 -v -run TestCatalogDropFreesTheDisk ./tests/keyspaces -dropped-mib 600
+
+##@ mutants
 
 MUTANTS = $(GO) test -count=1 -vet=off -timeout 4h -v -run 'TestMutants$$' ./tests/mutants
 
@@ -199,7 +215,7 @@ mutants: ## plants bugs, and fails unless the tests catch each (SUITE=raft; SUIT
 %-mutants:
 	$(MUTANTS) -suite '$*' $(MUTANTS_FLAGS)
 
-# The course.
+##@ course
 
 .PHONY: course
 course: ## makes a student's module from a packaged source: every step fails with the gaps, and passes with the reference
@@ -214,7 +230,7 @@ client-go: grader ## the steps of lab 9e, with an unmodified client-go among the
 	$(GO) build -modfile tests/compat/_course/client.mod -o bin/client-go ./tests/compat/_course
 	@LAB_CLIENT_GO="$$PWD/bin/client-go" $(GRADE) lab9e
 
-# Measurements.
+##@ measurements
 
 .PHONY: figures
 figures: build ## first put from exec, idle memory, size of the binary; FIGURES_FLAGS asks for others
@@ -279,17 +295,6 @@ bench-slow: ## what the trace of a write costs, and a list of the slow requests 
 bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, installed and durable
 	$(GO) test ./snap -run '^$$' -bench Snapshot -benchtime 2x $(BENCH_FLAGS)
 
-FUZZ_DIR ?= .
-# With a time limit, Go's fuzzer sometimes reports its own deadline as a failure.
-FUZZ_INPUTS ?= 10000
-
-.PHONY: fuzz
-fuzz: ## run each fuzz test below FUZZ_DIR with FUZZ_INPUTS inputs (10,000)
-	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '$(FUZZ_DIR)/*_test.go' | while IFS=': ' read -r file _ name; do \
-		echo "$$name in $$file"; \
-		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 10x || exit 1; \
-	done
-
 .PHONY: bench-raft
 bench-raft: ## a proposal in our Raft core and in etcd's, one process, and what an idle group keeps
 	$(GO) test ./raft -run IdleGroups -v -bench Propose -benchtime 1s -count 3 $(BENCH_FLAGS)
@@ -298,16 +303,18 @@ bench-raft: ## a proposal in our Raft core and in etcd's, one process, and what 
 gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (4 minutes for each engine)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
 
+.PHONY: gateway-memory
+gateway-memory: build ## measure a gateway's memory with 300 clients and values of 6 MiB (Linux, 1 minute)
+	FLOTILLA_BIN=$(CURDIR)/bin/flotilla $(GO) test -count=1 -v -run TestMemoryUnderACrowd ./tests/gateway -crowd 300
+
+##@ console
+
 # The console in Chromium, which is taken from $CHROMIUM or the PATH. These targets need Node.js.
 CONSOLE_RUN = cd console && FLOTILLA_BIN=$(abspath $(BIN)) node
 
 .PHONY: console-test
 console-test: build console-scripts ## test the console in Chromium against real processes (2 minutes)
 	$(CONSOLE_RUN) --test --test-concurrency=1 --test-reporter=spec $(CONSOLE_FLAGS) out/*.test.js
-
-.PHONY: gateway-memory
-gateway-memory: build ## measure a gateway's memory with 300 clients and values of 6 MiB (Linux, 1 minute)
-	FLOTILLA_BIN=$(CURDIR)/bin/flotilla $(GO) test -count=1 -v -run TestMemoryUnderACrowd ./tests/gateway -crowd 300
 
 .PHONY: console-mutants
 console-mutants: console-scripts ## plant bugs in the console's page, and see that its tests fail (6 minutes)
