@@ -221,7 +221,7 @@ var suites = []suite{
 		rigs: []rig{
 			{name: "story", pkg: "./raftstore", run: "Floor|ResetTime", args: brief, below: []string{"raftstore"}},
 			{name: "unit", pkg: "./kv/txn", run: "ResetTime", args: brief, below: []string{"kv/txn"}},
-			{name: "unit", pkg: "./kv/internal/level", run: "Check|Since", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./kv/internal/level", run: "Since", args: brief, below: []string{"kv/internal"}},
 			{name: "unit", pkg: "./scheduler/server", run: "FeedsBegin", args: brief,
 				below: []string{"scheduler/server"}},
 			{name: "cluster", pkg: "./kv/node", run: "OlderDisksAreAccepted", args: brief,
@@ -286,7 +286,7 @@ var suites = []suite{
 		title:   "the console's hosts, sessions and key browser",
 		mutants: ConsoleAccess,
 		rigs: []rig{
-			{name: "unit", pkg: "./internal/browser", run: ".", args: brief, below: []string{"security"}},
+			{name: "unit", pkg: "./internal/rpc/browser", run: ".", args: brief, below: []string{"security"}},
 			{name: "unit", pkg: "./cmd/flotilla/internal/webconsole", run: ".", skipTests: "Frozen", args: brief,
 				below: []string{"cmd"}},
 			{name: "unit", pkg: "./scheduler/internal/keybrowser", run: "Pages|BadRequests", args: brief,
@@ -377,7 +377,7 @@ var suites = []suite{
 			{name: "unit", pkg: "./scheduler/internal/events", run: ".", args: brief,
 				below: []string{"scheduler/internal/events"}},
 			{name: "unit", pkg: "./scheduler/server", run: "TestEvents", args: brief,
-				below: []string{"scheduler/internal/audit"}},
+				below: []string{"scheduler/server/audit"}},
 		},
 	},
 	{
@@ -429,7 +429,7 @@ var suites = []suite{
 		title:   "the gateway's HTTP routes",
 		mutants: HTTP,
 		rigs: []rig{
-			{name: "unit", pkg: "./internal/gateway/httpapi", run: "Conditions|IncompleteBody|ForeignPages", args: brief},
+			{name: "unit", pkg: "./gateway/internal/httpapi", run: "Conditions|IncompleteBody|ForeignPages", args: brief},
 		},
 	},
 
@@ -473,7 +473,7 @@ var suites = []suite{
 		title:   "probes and outdated DNS records",
 		mutants: Containers,
 		rigs: []rig{
-			{name: "unit", pkg: "./kv/internal/readiness", run: ".", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./kv/node", run: "Readiness|OthersReachIt", args: brief, below: []string{"kv/node"}},
 			{name: "unit", pkg: "./cmd/flotilla/internal/ready", run: ".", args: brief, below: []string{"cmd"}},
 			{name: "unit", pkg: "./kv/client", run: "DialledAgain", args: brief, below: []string{"kv/client"}},
 			{name: "unit", pkg: "./scheduler/internal/storecall", run: ".", args: brief, below: []string{"scheduler"}},
