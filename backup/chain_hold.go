@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -32,7 +32,7 @@ type brokenChain struct{ id, why string }
 
 func (e *brokenChain) Error() string { return "chain " + e.id + " " + e.why }
 
-func (c *chainWriter) holdName() string { return backupreport.HoldName(c.full.ID, c.frequent) }
+func (c *chainWriter) holdName() string { return extpb.HoldName(c.full.ID, c.frequent) }
 
 // checkHolds returns the cluster's holds if they show that it has the history that the job has read.
 func (c *chainWriter) checkHolds(ctx context.Context) (map[string]uint64, error) {

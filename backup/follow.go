@@ -13,8 +13,8 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // DefaultInterval is the time between the layers of Follow, unless FollowOptions say otherwise.
@@ -50,7 +50,7 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 	}
 	defer j.close()
 	f := following{chainJob: j, interval: cmp.Or(max(o.Interval, 0), DefaultInterval), announce: serialized(j.callbacks, o.Added)}
-	j.follower, j.frequent = fmt.Sprintf("%016x", rand.Uint64()), f.interval <= backupreport.MaxFollowInterval
+	j.follower, j.frequent = fmt.Sprintf("%016x", rand.Uint64()), f.interval <= extpb.MaxFollowInterval
 	for {
 		switch err = f.attempt(ctx, err); {
 		case errors.As(err, new(*lastLayerError)):

@@ -7,7 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/remote"
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // fullHoldName returns the name of a full backup's hold. A chain uses it again for its second hold.
@@ -15,7 +15,7 @@ func fullHoldName(id string) string { return plan{Random: id[len(idTime)+1:]}.ho
 
 // holdNames returns the names that the holds of a chain can have.
 func holdNames(id string) []string {
-	return []string{fullHoldName(id), backupreport.HoldName(id, false), backupreport.HoldName(id, true)}
+	return []string{fullHoldName(id), extpb.HoldName(id, false), extpb.HoldName(id, true)}
 }
 
 // heldAt returns the latest time of a chain's holds, or 0.
@@ -28,7 +28,7 @@ func heldAt(holds map[string]uint64, id string) (at uint64) {
 
 // heldEnd returns the time of a chain's own hold, which is the end of a durable layer, or 0.
 func heldEnd(holds map[string]uint64, id string) uint64 {
-	return max(holds[backupreport.HoldName(id, false)], holds[backupreport.HoldName(id, true)])
+	return max(holds[extpb.HoldName(id, false)], holds[extpb.HoldName(id, true)])
 }
 
 // releaseChains ends the holds of those chains that are selected by their manifest, or by the reason

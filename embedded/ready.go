@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -61,7 +62,7 @@ func (c *Cluster) readOnce(ctx context.Context) error {
 	}
 	defer kv.Close()
 	key := []byte("flotilla")
-	if kind.Of(cluster.XXX_unrecognized) == kind.Transactional {
+	if kind.Kind(extpb.Cluster(cluster).Kind()) == kind.Transactional {
 		return kv.View(ctx, func(tx *client.Tx) error {
 			_, _, err := tx.Get(ctx, key)
 			return err

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -98,7 +98,7 @@ func TestAReplicaThatDiffersIsReplaced(t *testing.T) {
 				}
 				return last
 			}
-			require.EqualValues(t, 1, vitals.Of(nextHeartbeat().XXX_unrecognized).Quarantined, "this outlasts a quick repair")
+			require.EqualValues(t, 1, extpb.StoreStats(nextHeartbeat()).Vitals().Quarantined, "this outlasts a quick repair")
 			m.reopen(damaged)
 			require.Contains(t, damaged.status().Quarantined, "not those of the other replicas", "a restart heals nothing")
 			require.Equal(t, []uint64{1}, nextHeartbeat().DamagedRegionsId, "the scheduler is told")

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine/memdb"
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
@@ -129,10 +129,10 @@ func TestAStoreReportsItsKeptReplicasAndItsHighestID(t *testing.T) {
 	m.await("the fork is found", func() bool { return third.status().Kept })
 	m.tick(2)
 
-	last := map[uint64]oldcopywire.Replicas{}
+	last := map[uint64]extpb.Replicas{}
 	for _, s := range m.ids.stores {
-		last[s.StoreId] = oldcopywire.ReplicasOf(s.XXX_unrecognized)
+		last[s.StoreId] = extpb.StoreStats(s).Replicas()
 	}
-	require.Equal(t, oldcopywire.Replicas{HighestID: 103, Kept: []uint64{103}}, last[3])
+	require.Equal(t, extpb.Replicas{HighestID: 103, Kept: []uint64{103}}, last[3])
 	require.Empty(t, last[1].Kept)
 }

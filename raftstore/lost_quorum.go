@@ -11,7 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -23,7 +23,12 @@ import (
 
 // StoreReport returns this store's report for a step of a recovery.
 func (s *Store) StoreReport(step uint64) *pdpb.StoreReport {
-	return &pdpb.StoreReport{PeerReports: s.PeerReports(), Step: step, XXX_unrecognized: oldcopy.MarkReport(s.options.Restored)}
+	report := &pdpb.StoreReport{PeerReports: s.PeerReports(), Step: step}
+	extpb.StoreReport(report).AddComplete(true)
+	if s.options.Restored {
+		extpb.StoreReport(report).AddRestored(true)
+	}
+	return report
 }
 
 // PeerReports describes the replicas of this store that have a log. The term in a report's hard
@@ -66,9 +71,9 @@ func (s *Store) peerReport(m *member) *pdpb.PeerReport {
 	}
 	switch {
 	case v.OldCopy:
-		report.XXX_unrecognized = oldcopy.Mark()
+		extpb.PeerReport(report).AddOldCopy(true)
 	case v.Silent:
-		report.XXX_unrecognized = oldcopy.MarkSilent()
+		extpb.PeerReport(report).AddSilent(true)
 	}
 	return report
 }

@@ -39,7 +39,7 @@ func (s *Store) carryOut(out *peer.Output, began time.Duration) {
 		}
 		s.logger.Error(what, "region", q.Region, "err", q.Err)
 		s.metrics.quarantined.Inc()
-		s.reporter.damage.Note(q.Region, s.reporter.now())
+		s.reporter.damage.note(q.Region, s.reporter.now())
 	}
 	for _, c := range out.Checked {
 		s.consistency.onChecked(c)

@@ -7,9 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
-	"github.com/flotillakv/flotilla/internal/vitals"
-	"github.com/flotillakv/flotilla/proto/storefacts"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -22,9 +20,9 @@ import (
 // reporterOptions connect a reporter to its store.
 type reporterOptions struct {
 	storeID  uint64
-	interval time.Duration    // between two store heartbeats
-	election time.Duration    // the election time-out
-	facts    storefacts.Facts // what every store heartbeat says about the settings
+	interval time.Duration // between two store heartbeats
+	election time.Duration // the election time-out
+	facts    extpb.Facts   // what every store heartbeat says about the settings
 
 	queue *loop.Worker[worker.Report] // nil without a scheduler
 
@@ -44,7 +42,7 @@ type reporter struct {
 	counted time.Duration // when the last store heartbeat was made, since the origin; owned by the ticker
 	wanted  atomic.Bool   // a store heartbeat is due at the next tick
 	slow    atomic.Uint64 // the score of the last store heartbeat; 0 before the first
-	damage  vitals.LastQuarantine
+	damage  lastQuarantine
 }
 
 // ReportRegions makes every leader send a heartbeat at the next tick, for a scheduler that
@@ -112,7 +110,7 @@ func (rp *reporter) reportStore() {
 	}
 	rp.endInterval(stats)
 	var report traffic.Report
-	found := vitals.Vitals{Quarantined: rp.damage.Region(rp.now())}
+	found := extpb.Vitals{Quarantined: rp.damage.recent(rp.now())}
 	for m := range rp.router.all() {
 		if v := m.published.View(); v.Quarantined != "" {
 			stats.DamagedRegionsId = append(stats.DamagedRegionsId, m.region)
@@ -125,8 +123,8 @@ func (rp *reporter) reportStore() {
 		}
 	}
 	report.FillStore(stats)
-	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, found)
-	stats.XXX_unrecognized = rp.replicas().Append(stats.XXX_unrecognized)
+	extpb.StoreStats(stats).AddVitals(found)
+	extpb.StoreStats(stats).AddReplicas(rp.replicas())
 	slices.Sort(stats.DamagedRegionsId)
 	if m := rp.snapshots; m != nil {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))
@@ -136,7 +134,7 @@ func (rp *reporter) reportStore() {
 }
 
 // replicas returns the facts from which the scheduler learns of older copies of disks.
-func (rp *reporter) replicas() (r oldcopywire.Replicas) {
+func (rp *reporter) replicas() (r extpb.Replicas) {
 	for m := range rp.router.all() {
 		v := m.published.View()
 		r.HighestID = max(r.HighestID, m.region)
@@ -157,5 +155,5 @@ func (rp *reporter) endInterval(stats *pdpb.StoreStats) {
 	rp.counted = rp.now().Sub(rp.origin)
 	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(rp.origin.Add(from).Unix()), EndTimestamp: uint64(rp.origin.Add(rp.counted).Unix())}
 	facts.Interval = rp.counted - from
-	stats.XXX_unrecognized = storefacts.Append(nil, facts)
+	extpb.StoreStats(stats).AddFacts(facts)
 }

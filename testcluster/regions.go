@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore"
@@ -169,7 +170,7 @@ func (c *Cluster) learnKind(ctx context.Context) error {
 	defer s.Close()
 	config, err := s.GetClusterConfig(ctx)
 	if err == nil {
-		c.kind = kind.Of(config.XXX_unrecognized)
+		c.kind = kind.Kind(extpb.Cluster(config).Kind())
 	}
 	return err
 }

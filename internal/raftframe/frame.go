@@ -10,11 +10,8 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/flotillakv/flotilla/proto/unknown"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
-
-// recordsField is the field of a BatchRaftMessage that holds the records.
-const recordsField = 1000
 
 // The kinds of records.
 const (
@@ -70,8 +67,8 @@ func (w *Writer) put(numbers ...uint64) {
 // can read it.
 func (w *Writer) Frame() *tikvpb.BatchRaftMessage {
 	if w.compact {
-		field := protowire.AppendTag(w.frame.XXX_unrecognized[:0], recordsField, protowire.BytesType)
-		w.frame.XXX_unrecognized = protowire.AppendBytes(field, w.records)
+		w.frame.XXX_unrecognized = w.frame.XXX_unrecognized[:0]
+		extpb.BatchRaftMessage(&w.frame).AddRecords(w.records)
 	}
 	return &w.frame
 }
@@ -82,7 +79,7 @@ var ErrMalformed = errors.New("malformed frame of raft messages")
 // Read passes the messages of a frame to general and compact, in order, until one of them returns
 // an error. from and to are the stores of the stream. The functions own the messages.
 func Read(frame *tikvpb.BatchRaftMessage, from, to uint64, general func(*raft_serverpb.RaftMessage) error, compact func(*Message) error) error {
-	_, records, _ := unknown.Find(frame.XXX_unrecognized, recordsField)
+	records := extpb.BatchRaftMessage(frame).Records()
 	r, rest := reader{data: records}, frame.Msgs
 	for len(r.data) > 0 || len(rest) > 0 {
 		kind := uint64(kindGeneral)

@@ -11,6 +11,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 const fromStore, toStore = 1, 2
@@ -134,7 +136,9 @@ func TestNoFieldIsLost(t *testing.T) {
 }
 
 func frameOf(records []byte) []byte {
-	return protowire.AppendBytes(protowire.AppendTag(nil, recordsField, protowire.BytesType), records)
+	var f extpb.BatchRaftMessageFields
+	f.AddRecords(records)
+	return f
 }
 
 func TestMalformedRecordsAreRejected(t *testing.T) {

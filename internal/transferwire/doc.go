@@ -1,4 +1,4 @@
 // Package transferwire is what stores and the scheduler tell each other about transfers of replicas.
 //
-// It travels in the unknown fields of PD's messages, which other programs and older releases ignore.
+// It travels as JSON in fields of package extpb, which other programs and older releases ignore.
 package transferwire

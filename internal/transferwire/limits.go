@@ -3,9 +3,9 @@ package transferwire
 import (
 	"encoding/json"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/proto/unknown"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // Limit bounds the snapshots of one store in one direction.
@@ -26,30 +26,15 @@ func DefaultLimits() Limits {
 	return Limits{Send: l, Receive: l}
 }
 
-// Our field numbers, far above kvproto's.
-const (
-	ownLimitsField protowire.Number = iota + 50_110
-	reportField
-	wantedField
-)
+// AddOwnLimits adds the limits of a store's configuration to its heartbeat.
+func AddOwnLimits(stats *pdpb.StoreStats, l Limits) {
+	body, _ := json.Marshal(l) // it has only whole numbers
+	extpb.StoreStats(stats).AddTransferLimits(body)
+}
 
-// AppendOwnLimits adds the limits of a store's configuration to the unknown fields of a
-// pdpb.StoreStats.
-func AppendOwnLimits(fields []byte, l Limits) []byte { return appendJSON(fields, ownLimitsField, l) }
-
-// OwnLimits returns the limits in the unknown fields of a pdpb.StoreStats. A store of an older
-// release sends none.
-func OwnLimits(fields []byte) (l Limits, found bool) {
-	found = findJSON(fields, ownLimitsField, &l)
+// OwnLimits returns the limits in a heartbeat. A store of an older release sends none.
+func OwnLimits(stats *pdpb.StoreStats) (l Limits, found bool) {
+	body := extpb.StoreStats(stats).TransferLimits()
+	found = body != nil && json.Unmarshal(body, &l) == nil
 	return l, found && min(l.Send.AtOnce, l.Receive.AtOnce) >= 0 && min(l.Send.BytesPerSecond, l.Receive.BytesPerSecond) >= 0
-}
-
-func appendJSON(fields []byte, field protowire.Number, value any) []byte {
-	body, _ := json.Marshal(value) // our types have only whole numbers and strings
-	return protowire.AppendBytes(protowire.AppendTag(fields, field, protowire.BytesType), body)
-}
-
-func findJSON(fields []byte, field protowire.Number, value any) bool {
-	_, body, found := unknown.Find(fields, field)
-	return found && json.Unmarshal(body, value) == nil
 }

@@ -1,12 +1,13 @@
 package transferwire
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/proto/unknown"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // ReportEvery is how often a store reports while it works on snapshots.
@@ -54,15 +55,22 @@ type Work struct {
 // Waits reports whether the work is not under way.
 func (w Work) Waits() bool { return w.Busy || w.Why != "" }
 
-// AppendReport adds a report to the unknown fields of a pdpb.RegionHeartbeatRequest.
-func AppendReport(fields []byte, r Report) []byte { return appendJSON(fields, reportField, r) }
+// Request returns the message that carries a report.
+func Request(r Report) *pdpb.RegionHeartbeatRequest {
+	body, _ := json.Marshal(r) // it has only whole numbers and strings
+	req := new(pdpb.RegionHeartbeatRequest)
+	extpb.RegionHeartbeatRequest(req).AddTransferReport(body)
+	return req
+}
 
-// ReportOf returns the report in the unknown fields of a pdpb.RegionHeartbeatRequest, cut to the
-// limits of a report.
-func ReportOf(fields []byte) (r Report, found bool) {
-	if len(fields) > maxReportBytes || !findJSON(fields, reportField, &r) {
+// ReportOf returns the report in a request, cut to the limits of a report.
+func ReportOf(req *pdpb.RegionHeartbeatRequest) (r Report, found bool) {
+	fields := extpb.RegionHeartbeatRequest(req)
+	body := fields.TransferReport()
+	if body == nil || len(*fields) > maxReportBytes || json.Unmarshal(body, &r) != nil {
 		return Report{}, false
 	}
+
 	sane := func(n int64) int64 { return min(max(n, 0), 1<<40) } // so that sums do not overflow
 	r.ReceiveRate, r.Work = sane(r.ReceiveRate), slices.Clone(r.Work[:min(len(r.Work), MaxWork)])
 	for i := range r.Work {
@@ -70,20 +78,4 @@ func ReportOf(fields []byte) (r Report, found bool) {
 		w.Bytes, w.Total, w.Rate, w.Why = sane(w.Bytes), sane(w.Total), sane(w.Rate), w.Why[:min(len(w.Why), MaxWhyBytes)]
 	}
 	return r, true
-}
-
-// AnswerHeartbeat returns the unknown fields of the response to a store heartbeat. If the store can
-// report its transfers, they say that the scheduler wants that. It does not write to response.
-func AnswerHeartbeat(stats, response []byte) []byte {
-	if _, _, reports := unknown.Find(stats, ownLimitsField); !reports {
-		return response
-	}
-	return protowire.AppendVarint(protowire.AppendTag(slices.Clip(response), wantedField, protowire.VarintType), 1)
-}
-
-// Wanted reports whether the response to a store heartbeat comes from a scheduler that takes reports
-// and stores limits.
-func Wanted(response []byte) bool {
-	_, _, found := unknown.Find(response, wantedField)
-	return found
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 )
 
@@ -11,17 +12,15 @@ import (
 func TestFieldsArePinned(t *testing.T) {
 	const limits = `{"send":{"at_once":1,"bytes_per_second":2},"receive":{"at_once":3,"bytes_per_second":4}}`
 	l := Limits{Limit{1, 2}, Limit{3, 4}}
-	stats := AppendOwnLimits(nil, l)
-	require.Equal(t, "\xf2\xbb\x18\x58"+limits, string(stats))
-	require.Equal(t, "\x80\xbc\x18\x01", string(AnswerHeartbeat(stats, nil)))
-	require.True(t, Wanted(AnswerHeartbeat(stats, nil)))
-	require.Empty(t, AnswerHeartbeat(nil, nil), "a store of an earlier release")
+	stats := new(pdpb.StoreStats)
+	AddOwnLimits(stats, l)
+	require.Equal(t, "\xf2\xbb\x18\x58"+limits, string(stats.XXX_unrecognized))
 
 	report := Report{Store: 5, Limits: l, ReceiveRate: 6, Work: []Work{{Sending, 7, 8, 9, 10, 11, 12, true, "why"}}}
-	fields := AppendReport(nil, report)
+	req := Request(report)
 	require.Equal(t, "\xfa\xbb\x18\xf1\x01"+`{"store":5,"limits":`+limits+`,"receive_rate":6,"work":[{"kind":"sending","region":7,`+
-		`"store":8,"index":9,"bytes":10,"total":11,"rate":12,"busy":true,"why":"why"}]}`, string(fields))
-	read, found := ReportOf(fields)
+		`"store":8,"index":9,"bytes":10,"total":11,"rate":12,"busy":true,"why":"why"}]}`, string(req.XXX_unrecognized))
+	read, found := ReportOf(req)
 	require.True(t, found)
 	require.Equal(t, report, read)
 
@@ -32,11 +31,11 @@ func TestFieldsArePinned(t *testing.T) {
 func TestAReportIsCutToItsLimits(t *testing.T) {
 	work := make([]Work, MaxWork+1)
 	work[0] = Work{Bytes: -1, Total: 1 << 62, Why: strings.Repeat("x", 1000)}
-	r, found := ReportOf(AppendReport(nil, Report{Work: work}))
+	r, found := ReportOf(Request(Report{Work: work}))
 	require.True(t, found)
 	require.Len(t, r.Work, MaxWork)
 	require.Equal(t, Work{Total: 1 << 40, Why: strings.Repeat("x", MaxWhyBytes)}, r.Work[0])
 
-	_, found = ReportOf(AppendReport(nil, Report{Work: []Work{{Why: strings.Repeat("x", maxReportBytes)}}}))
+	_, found = ReportOf(Request(Report{Work: []Work{{Why: strings.Repeat("x", maxReportBytes)}}}))
 	require.False(t, found)
 }

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/internal/newerfields"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -58,7 +58,7 @@ func (l *leveled) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
 func TestCompareAndDeleteIsNotSentToTheFirstRelease(t *testing.T) {
 	var deletes []bool
 	record := grpc.WithUnaryInterceptor(func(_ context.Context, _ string, req, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
-		deletes = append(deletes, newerfields.Deletes(req.(*kvrpcpb.RawCASRequest)))
+		deletes = append(deletes, extpb.RawCASRequest(req.(*kvrpcpb.RawCASRequest)).Delete())
 		return nil
 	})
 	ctx, key, l := withTimeout(t), []byte("a"), &leveled{fakeCluster: newFake(t, 1)}

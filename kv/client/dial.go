@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -102,7 +103,7 @@ func (l locator) Kind(ctx context.Context) (kind.Kind, error) {
 	if err != nil || cluster == nil {
 		return kind.Undecided, err
 	}
-	return kind.Of(cluster.XXX_unrecognized), nil
+	return kind.Kind(extpb.Cluster(cluster).Kind()), nil
 }
 
 func (l locator) Timestamp(ctx context.Context) (uint64, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -110,7 +110,7 @@ func (c *Client) RangeTTL(ctx context.Context, s Scan) iter.Seq2[PairTTL, error]
 }
 
 func (c *Client) withTTLs(ctx context.Context, page []Pair, answer *kvrpcpb.RawScanResponse) ([]PairTTL, error) {
-	seconds, now, ok := kvfields.TTLs(answer)
+	seconds, now, ok := extpb.TTLs(answer)
 	if !ok {
 		return c.fetchTTLs(ctx, page)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -81,10 +81,7 @@ func (c *Client) history(ctx context.Context, key []byte, limit int) (History, e
 	if err != nil {
 		return History{}, err
 	}
-	cmd := &wire.History{Key: in.Whole(key)}
-	if limit > 0 {
-		cmd.Fields = kvfields.LimitPage(nil, limit)
-	}
+	cmd := &wire.History{Key: in.Whole(key), Bytes: limit}
 	a, _, err := c.do(ctx, c.atKey(cmd.Key, cmd))
 	if err != nil {
 		return History{}, err
@@ -94,7 +91,7 @@ func (c *Client) history(ctx context.Context, key []byte, limit int) (History, e
 		return History{}, err
 	}
 	h := historyOf(in, cmd.Key, response.Info)
-	h.Truncated = kvfields.Full(response.XXX_unrecognized)
+	h.Truncated = extpb.MvccGetByKeyResponse(response).PageFull()
 	return h, nil
 }
 

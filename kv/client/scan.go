@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -127,7 +127,7 @@ func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full 
 			return nil, false, nil, err
 		}
 		p.txnAnswer = a.(*kvrpcpb.ScanResponse)
-		return p.txnAnswer.Pairs, kvfields.Full(p.txnAnswer.XXX_unrecognized), r, nil
+		return p.txnAnswer.Pairs, extpb.ScanResponse(p.txnAnswer).PageFull(), r, nil
 	}
 	a, r, err := p.client.do(ctx, t)
 	if err != nil {
@@ -140,7 +140,7 @@ func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full 
 			return nil, false, nil, &Refused{Op: "scan", Reason: kv.Error.GetAbort()}
 		}
 	}
-	return kvs, kvfields.Full(p.rawAnswer.XXX_unrecognized), r, nil
+	return kvs, extpb.RawScanResponse(p.rawAnswer).PageFull(), r, nil
 }
 
 // afterRefusal reduces the page size. A store rejects a page with too many bytes, because

@@ -7,7 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 )
 
@@ -17,7 +17,8 @@ func (p *pager) tracePage(ctx context.Context, r *region, end []byte) error {
 	if trace == nil || p.tx == nil || p.scan.Reverse {
 		return nil
 	}
-	deletedAt, reported := kvfields.DeletedAt(p.txnAnswer)
+	fields := extpb.ScanResponse(p.txnAnswer)
+	deletedAt, reported := fields.DeletedAt(), fields.HasDeletedAt()
 	return trace.Page(scantrace.Page{
 		From: p.from, To: minEnd(p.to, end), Store: r.Peer.StoreId, DeletedAt: deletedAt,
 		OldStore: !reported && len(p.txnAnswer.Pairs) > 0, // no store scans a range that it hides

@@ -2,10 +2,10 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/level"
@@ -68,6 +68,8 @@ func (n *Node) feedsSince(ctx context.Context) (uint64, error) {
 func (n *Node) withKindAndLevel(self *metapb.Store) (*metapb.Store, error) {
 	k, err := n.kind.Learn()
 	described := *self
-	described.XXX_unrecognized = kind.Append(kind.AppendLevel(slices.Clone(self.XXX_unrecognized), feature.Newest), k)
+	fields := extpb.Unshare(extpb.Store(&described))
+	fields.AddLevel(feature.Newest)
+	fields.AddKind(string(k))
 	return &described, err
 }

@@ -14,14 +14,10 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
-	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
-	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -37,7 +33,7 @@ type reporter struct {
 	logger    *slog.Logger
 	settings  *keptSettings
 	transfers *transferAgent
-	vitals    func() vitals.Vitals
+	vitals    func() extpb.Vitals
 
 	fail             func(error)                   // ends the store
 	noteRegions      func(still func() bool) error // marks that the store has regions, to detect an emptied log
@@ -101,15 +97,19 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	}
 	stats.StartTime = uint32(r.started.Unix())
 	stats.IsStopping = r.stopping.Load()
-	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
-	stats.XXX_unrecognized = settingscopy.AppendStamp(stats.XXX_unrecognized, r.settings.Stamp())
-	stats.XXX_unrecognized = transferwire.AppendOwnLimits(stats.XXX_unrecognized, r.transfers.OwnLimits())
-	stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, r.vitals())
-	stats.XXX_unrecognized = r.since.Round().Append(stats.XXX_unrecognized)
+
+	fields := extpb.StoreStats(stats)
+	fields.SetPosition(r.reportedPosition())
+	fields.AddSettingsStamp(r.settings.Stamp())
+	transferwire.AddOwnLimits(stats, r.transfers.OwnLimits())
+	fields.AddVitals(r.vitals())
+	fields.AddResetRound(uint64(r.since.Round()))
+
 	resp, err := r.scheduler.StoreHeartbeat(ctx, stats, nil)
 	if err == nil {
-		r.settings.Receive(resp.XXX_unrecognized)
-		r.transfers.Answered(transferwire.Wanted(resp.XXX_unrecognized), r.settings.Current())
+		received := extpb.StoreHeartbeatResponse(resp)
+		r.settings.Receive(extpb.SettingsOf(received))
+		r.transfers.Answered(received.HasTransfersWanted(), r.settings.Current())
 		r.latest.Store(withoutTraffic(*stats))
 		r.accepted.Store(new(time.Now()))
 		r.followRound(resp)
@@ -130,7 +130,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 
 // followRound acknowledges at once that the scheduler has announced a reset of all watches.
 func (r *reporter) followRound(resp *pdpb.StoreHeartbeatResponse) {
-	round, _ := oldcopywire.RoundOf(resp.XXX_unrecognized)
+	round := extpb.ResetRound(extpb.StoreHeartbeatResponse(resp).ResetRound())
 	changed := r.since.SetRound(round)
 	if store := r.store.Load(); store != nil && changed && round.Announced() {
 		store.ReportStore()
@@ -138,20 +138,25 @@ func (r *reporter) followRound(resp *pdpb.StoreHeartbeatResponse) {
 }
 
 // vitals returns what the scheduler's findings need to know of this process.
-func (n *Node) vitals() vitals.Vitals {
-	return vitals.At(cmp.Or(n.host.Clock, env.Real()).Now(), n.expiry)
+func (n *Node) vitals() extpb.Vitals {
+	return extpb.VitalsAt(cmp.Or(n.host.Clock, env.Real()).Now(), n.expiry)
 }
 
 // withoutTraffic returns a heartbeat that may be repeated: it counts nothing, in an empty interval.
 func withoutTraffic(s pdpb.StoreStats) *pdpb.StoreStats {
 	s.BytesWritten, s.KeysWritten, s.BytesRead, s.KeysRead, s.QueryStats, s.PeerStats = 0, 0, 0, 0, nil, nil
 	s.Interval = &pdpb.TimeInterval{StartTimestamp: s.Interval.GetEndTimestamp(), EndTimestamp: s.Interval.GetEndTimestamp()}
-	facts := storefacts.Of(s.XXX_unrecognized)
+
+	fields := extpb.StoreStats(&s)
+	facts, position := fields.Facts(), fields.Position()
 	facts.Interval = 0
-	own, limited := transferwire.OwnLimits(s.XXX_unrecognized)
-	s.XXX_unrecognized = oldcopy.WithPosition(storefacts.Append(nil, facts), oldcopy.Position(s.XXX_unrecognized))
+	own, limited := transferwire.OwnLimits(&s)
+
+	*fields = nil
+	fields.AddFacts(facts)
+	fields.AddPosition(position)
 	if limited {
-		s.XXX_unrecognized = transferwire.AppendOwnLimits(s.XXX_unrecognized, own)
+		transferwire.AddOwnLimits(&s, own)
 	}
 	return &s
 }
@@ -183,7 +188,7 @@ func (r *reporter) reportStopping(ctx context.Context) {
 	}
 	stats := *latest
 	stats.IsStopping = true
-	stats.XXX_unrecognized = oldcopy.WithPosition(stats.XXX_unrecognized, r.reportedPosition())
+	extpb.StoreStats(&stats).SetPosition(r.reportedPosition())
 	ctx, cancel := context.WithTimeout(ctx, stoppingTimeout)
 	defer cancel()
 	if _, err := r.scheduler.StoreHeartbeat(ctx, &stats, nil); err != nil {
@@ -210,7 +215,7 @@ func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 		r.logger.Log(context.Background(), level, "region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())
 		return
 	}
-	if r.settings.Receive(resp.XXX_unrecognized) {
+	if r.settings.Receive(extpb.SettingsOf(extpb.RegionHeartbeatResponse(resp))) {
 		r.transfers.Follow(r.settings.Current())
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -81,10 +82,10 @@ func identify(ctx context.Context, s Scheduler, d *dataDir, engine, addr string)
 		return ident{}, errors.WithMessage(err, "allocate a store id")
 	}
 	fresh := ident{cluster: s.ClusterID(), store: id, engine: engine, kind: kind.Raw}
-	if level := kind.InForce(cluster.XXX_unrecognized); level >= feature.FirstRecorded {
+	if level := extpb.Cluster(cluster).LevelInForce(); level >= feature.FirstRecorded {
 		fresh.level = min(level, feature.Newest) // the scheduler will reject a store below the level
 	}
-	if k := kind.Of(cluster.XXX_unrecognized); k.Valid() { // older schedulers have raw clusters
+	if k := kind.Kind(extpb.Cluster(cluster).Kind()); k.Valid() { // older schedulers have raw clusters
 		fresh.kind = k
 	}
 	return fresh, d.claim(fresh)

@@ -17,9 +17,9 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/feed"
-	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
@@ -35,7 +35,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/probe"
-	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -76,7 +75,7 @@ type Node struct {
 	config   Config // of the start
 	newRaft  peer.NewRaft
 	host     Host
-	expiry   vitals.Certificates
+	expiry   extpb.Certificates
 	base     *slog.Logger // without the store id: for use before it is known, and for raftstore, which adds it
 	log      *slog.Logger // with the store id; nil until that is known
 	registry *prometheus.Registry
@@ -388,7 +387,7 @@ func (n *Node) storeDialOptions() []grpc.DialOption {
 
 // describe returns the description with which this store registers.
 func (n *Node) describe(gitHash, release string) *metapb.Store {
-	return &metapb.Store{
+	self := &metapb.Store{
 		Id:             n.ident.store,
 		Address:        n.Addr(),
 		StatusAddress:  n.advertisedStatus(),
@@ -397,9 +396,9 @@ func (n *Node) describe(gitHash, release string) *metapb.Store {
 		StartTimestamp: n.started.Unix(),
 		GitHash:        gitHash,
 		DeployPath:     n.dir.Path(),
-
-		XXX_unrecognized: storefacts.AppendRelease(nil, release),
 	}
+	extpb.Store(self).AddRelease(release)
+	return self
 }
 
 // join runs until the store has joined the first region. It retries after errors of the

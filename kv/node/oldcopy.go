@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -106,7 +106,7 @@ func (n *Node) compareLate(stores []*metapb.Store) error {
 	if own < 0 || n.registered.Load() {
 		return nil
 	}
-	had := oldcopy.Position(stores[own].XXX_unrecognized)
+	had := extpb.Store(stores[own]).Position()
 	if had <= n.began {
 		return nil
 	}
@@ -125,7 +125,7 @@ func (n *Node) schedulerPosition(ctx context.Context) (uint64, error) {
 	case err != nil: // a new store, or an error that registration reports
 		return 0, nil
 	}
-	return oldcopy.Position(s.XXX_unrecognized), nil
+	return extpb.Store(s).Position(), nil
 }
 
 // OldDisk ends a store that has served from an older copy of its disk, because it could not

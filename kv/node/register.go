@@ -9,8 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/stagedstore"
-	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -73,14 +72,14 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	if err != nil {
 		return err
 	}
-	stagedstore.Set(self, n.config.Server.Staged && n.dir.isEmpty()) // a replacement of a lost scheduler believes it
+	extpb.Store(self).SetStaged(n.config.Server.Staged && n.dir.isEmpty()) // a replacement of a lost scheduler believes it
 	bound, err := n.dir.timestamp()
 	if err != nil {
 		n.log.Warn("the newest timestamp is not known, a recovered scheduler may repeat some", "err", err)
 	}
-	self.XXX_unrecognized = kind.AppendTimestamp(self.XXX_unrecognized, bound)
+	extpb.Store(self).AddTimestamp(bound)
 	if level := n.level.InForce(); level != 0 {
-		self.XXX_unrecognized = kind.AppendInForce(self.XXX_unrecognized, level)
+		extpb.Store(self).AddLevelInForce(level)
 	}
 	stores, err := listStores(ctx, n.scheduler, n.dir)
 	if err != nil {
@@ -92,7 +91,7 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	if err := n.compareLate(stores); err != nil {
 		return err
 	}
-	if self.XXX_unrecognized, err = n.reports.settings.Offer(ctx, n.scheduler.GetClusterConfig, self.XXX_unrecognized); err != nil {
+	if err := n.reports.settings.Offer(ctx, n.scheduler.GetClusterConfig, self); err != nil {
 		return err
 	}
 	return register(ctx, n.scheduler, n.addresses, self, stores)

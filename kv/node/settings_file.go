@@ -10,7 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 
@@ -27,8 +27,8 @@ type keptSettings struct {
 	wake  chan struct{} // capacity 1: newest should be written
 
 	mu      sync.Mutex
-	newest  settingscopy.Copy
-	written settingscopy.Stamp // of the file
+	newest  extpb.SettingsCopy
+	written extpb.SettingsStamp // of the file
 }
 
 // settingsDir is the store's data directory.
@@ -52,23 +52,22 @@ func openKeptSettings(d settingsDir, file string, log *slog.Logger) *keptSetting
 }
 
 // Stamp describes the file, so the scheduler repeats a copy that could not be written.
-func (k *keptSettings) Stamp() settingscopy.Stamp {
+func (k *keptSettings) Stamp() extpb.SettingsStamp {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.written
 }
 
 // Current returns the newest copy, which may not be written yet.
-func (k *keptSettings) Current() settingscopy.Copy {
+func (k *keptSettings) Current() extpb.SettingsCopy {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.newest
 }
 
-// Receive takes the copy from the unknown fields of a response, and reports whether they had one.
-// It does not wait for the disk.
-func (k *keptSettings) Receive(fields []byte) bool {
-	c := settingscopy.Of(fields)
+// Receive takes the copy from a response, and reports whether there was one. It does not wait for
+// the disk.
+func (k *keptSettings) Receive(c extpb.SettingsCopy) bool {
 	if c.Revision == 0 {
 		return false
 	}
@@ -110,30 +109,31 @@ func (k *keptSettings) save() {
 	k.written = stamp
 }
 
-// Offer adds the copy to the unknown fields of a registration, if the scheduler wants it.
-func (k *keptSettings) Offer(ctx context.Context, getConfig func(context.Context) (*metapb.Cluster, error), fields []byte) ([]byte, error) {
+// Offer adds the copy to a registration, if the scheduler wants it.
+func (k *keptSettings) Offer(ctx context.Context, getConfig func(context.Context) (*metapb.Cluster, error), self *metapb.Store) error {
 	c := k.Current()
 	if c.Revision == 0 {
-		return fields, nil
+		return nil
 	}
+
 	config, err := getConfig(ctx)
 	if err != nil {
-		return nil, errors.WithMessage(err, "ask for the cluster's configuration")
+		return errors.WithMessage(err, "ask for the cluster's configuration")
 	}
-	if config == nil || !settingscopy.Wanted(config.XXX_unrecognized) {
-		return fields, nil
+	if extpb.Cluster(config).HasSettingsWanted() {
+		c.AddTo(extpb.Store(self))
 	}
-	return settingscopy.Append(fields, c), nil
+	return nil
 }
 
 const settingsHead = "flotilla settings, format 1\nrevision %d\n"
 
 // encodeSettings returns the file that kv/node/FORMAT.md describes.
-func encodeSettings(c settingscopy.Copy) []byte {
+func encodeSettings(c extpb.SettingsCopy) []byte {
 	return textsum.Append(fmt.Appendf(nil, settingsHead+"%s\n", c.Revision, c.Body))
 }
 
-func decodeSettings(text []byte) (c settingscopy.Copy, err error) {
+func decodeSettings(text []byte) (c extpb.SettingsCopy, err error) {
 	lines, _ := textsum.Cut(text)
 	if _, err := fmt.Fscanf(bytes.NewReader(lines), settingsHead, &c.Revision); err == nil {
 		if start, end := len(fmt.Sprintf(settingsHead, c.Revision)), len(lines)-len("\n"); start < end {
@@ -141,7 +141,7 @@ func decodeSettings(text []byte) (c settingscopy.Copy, err error) {
 		}
 	}
 	if !bytes.Equal(encodeSettings(c), text) {
-		return settingscopy.Copy{}, errors.New("it is damaged, or of another release")
+		return extpb.SettingsCopy{}, errors.New("it is damaged, or of another release")
 	}
 	return c, nil
 }

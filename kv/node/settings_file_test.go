@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // files is a Dir in memory.
@@ -23,11 +23,11 @@ func (f files) Write(name string, text []byte) error {
 
 func TestAStoreKeepsTheNewestCopyOfTheSettings(t *testing.T) {
 	d, log := files{}, slog.New(slog.DiscardHandler)
-	older, newer := settingscopy.Copy{Revision: 7, Body: []byte("{}")}, settingscopy.Copy{Revision: 8, Body: []byte(" \n\x00")}
+	older, newer := extpb.SettingsCopy{Revision: 7, Body: []byte("{}")}, extpb.SettingsCopy{Revision: 8, Body: []byte(" \n\x00")}
 	k := openKeptSettings(d, "SETTINGS", log)
-	require.False(t, k.Receive(nil))
-	require.True(t, k.Receive(settingscopy.Append(nil, newer)))
-	require.True(t, k.Receive(settingscopy.Append(nil, older)))
+	require.False(t, k.Receive(extpb.SettingsCopy{}))
+	require.True(t, k.Receive(newer))
+	require.True(t, k.Receive(older))
 
 	write := k.write
 	k.write = func([]byte) error { return errors.New("disk full") }
@@ -50,7 +50,7 @@ func TestAStoreKeepsTheNewestCopyOfTheSettings(t *testing.T) {
 }
 
 func FuzzDecodeSettings(f *testing.F) {
-	f.Add(encodeSettings(settingscopy.Copy{Revision: 7, Body: []byte("{}")}))
+	f.Add(encodeSettings(extpb.SettingsCopy{Revision: 7, Body: []byte("{}")}))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if c, err := decodeSettings(text); err == nil {
 			require.Equal(t, text, encodeSettings(c))

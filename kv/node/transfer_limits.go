@@ -3,7 +3,7 @@ package node
 import (
 	"reflect"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -28,7 +28,7 @@ func (a *transferAgent) SetOwnLimits(own snap.Limits) error {
 }
 
 // Follow puts the limits in a copy of the scheduler's settings in force.
-func (a *transferAgent) Follow(c settingscopy.Copy) {
+func (a *transferAgent) Follow(c extpb.SettingsCopy) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	stamp := c.Stamp()

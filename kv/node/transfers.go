@@ -9,7 +9,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/snap"
 )
@@ -32,7 +32,7 @@ type transferAgent struct {
 
 	mu       sync.Mutex
 	own      snap.Limits
-	followed settingscopy.Stamp
+	followed extpb.SettingsStamp
 	stored   transferwire.Stored
 }
 
@@ -57,9 +57,9 @@ func (a *transferAgent) Pause() { a.wanted.Store(false) }
 
 // Answered is called after each heartbeat. The stored limits do not apply under a scheduler of an
 // earlier release, because nobody could see or change them.
-func (a *transferAgent) Answered(wanted bool, c settingscopy.Copy) {
+func (a *transferAgent) Answered(wanted bool, c extpb.SettingsCopy) {
 	if !wanted {
-		c = settingscopy.Copy{}
+		c = extpb.SettingsCopy{}
 	}
 	a.Follow(c)
 	if was := a.wanted.Swap(wanted); wanted && !was {
@@ -85,7 +85,7 @@ func (a *transferAgent) Run(ctx context.Context, send func(*pdpb.RegionHeartbeat
 			continue
 		}
 		report := transferReport(a.store, a.snapshots.Status())
-		send(&pdpb.RegionHeartbeatRequest{XXX_unrecognized: transferwire.AppendReport(nil, report)})
+		send(transferwire.Request(report))
 		if len(report.Work) == 0 && report.ReceiveRate == 0 {
 			continue
 		}

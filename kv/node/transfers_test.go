@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/snap"
@@ -29,7 +29,7 @@ func TestAnIdleStoreReportsOnlyChanges(t *testing.T) {
 		defer cancel()
 		reports := make(chan transferwire.Limits, 100)
 		go r.Run(ctx, func(req *pdpb.RegionHeartbeatRequest) {
-			report, _ := transferwire.ReportOf(req.XXX_unrecognized)
+			report, _ := transferwire.ReportOf(req)
 			reports <- report.Limits
 		}, func() {})
 		reported := func() (list []transferwire.Limits) {
@@ -41,8 +41,8 @@ func TestAnIdleStoreReportsOnlyChanges(t *testing.T) {
 		}
 		own, paused := r.OwnLimits(), r.OwnLimits()
 		paused.Send.AtOnce = 0
-		none := settingscopy.Copy{Revision: 1, Body: []byte(`{}`)}
-		pause := settingscopy.Copy{Revision: 2, Body: []byte(`{"changes":{"transfer_limits":{"4":{"send":{"at_once":0}}}}}`)}
+		none := extpb.SettingsCopy{Revision: 1, Body: []byte(`{}`)}
+		pause := extpb.SettingsCopy{Revision: 2, Body: []byte(`{"changes":{"transfer_limits":{"4":{"send":{"at_once":0}}}}}`)}
 
 		r.Answered(true, none)
 		require.Equal(t, []transferwire.Limits{own}, reported())

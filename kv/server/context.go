@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/kv/internal/newerfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -46,7 +46,7 @@ func (s *Server) open(c *kvrpcpb.Context, txn bool) (call, error) {
 	if v := c.GetApiVersion(); v != kvrpcpb.APIVersion_V1 && v != kvrpcpb.APIVersion_V1TTL && (!isV2(c) || s.o.Gate == nil) {
 		return call{}, &unsupported{what: "api version " + v.String()}
 	}
-	if newerfields.InKeyspace(c) {
+	if extpb.Context(c).HasKeyspaceIdentity() {
 		return call{}, &unsupported{what: "a keyspace of api version V3"}
 	}
 	if txn && s.o.Txn == nil {

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -164,7 +164,7 @@ func keyIn(r keyspace.Range, name string) []byte { return slices.Concat(r.Start,
 // fill stores two keys. In a transactional range, the second is locked.
 func (b *table) fill(t *testing.T, r keyspace.Range) {
 	c := b.contextOf(r.Start, v1)
-	kvfields.MarkAllKeyspaces(c)
+	extpb.Context(c).AddAllKeyspaces(true)
 	secret := fmt.Sprintf("secret-%d-", c.RegionId)
 	for i, key := range [][]byte{keyIn(r, "k"), keyIn(r, secret)} {
 		if isRaw := b.Index().Kind == kind.Raw; isRaw || r.Start[0] == 'r' {
@@ -226,7 +226,7 @@ func (b *table) check(t *testing.T, s situation, r keyspace.Range, v kvrpcpb.API
 	c := b.contextOf(r.Start, v)
 	c.KeyspaceId = b.Index().LastID // which stores must not believe
 	if s.all {
-		kvfields.MarkAllKeyspaces(c)
+		extpb.Context(c).AddAllKeyspaces(true)
 	}
 	if strings.Contains(s.outcomes, "N") {
 		c.MaxExecutionDurationMs = 1 // shortens the wait for a newer catalog

@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -38,7 +38,7 @@ func (s *Server) deleteRange(ctx context.Context, ref region.Ref, req *kvrpcpb.D
 
 	// The scheduler marks the requests that drop a keyspace, and has ended the transactions itself.
 	empty := len(req.EndKey) > 0 && bytes.Equal(req.StartKey, req.EndKey)
-	if s.o.BeforeDeleteRange != nil && !empty && !kvfields.AllKeyspaces(req.Context) {
+	if s.o.BeforeDeleteRange != nil && !empty && !extpb.Context(req.Context).AllKeyspaces() {
 		if err := s.o.BeforeDeleteRange(ctx, ref, req.StartKey, req.EndKey); err != nil {
 			return err
 		}

@@ -6,8 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
-	"github.com/flotillakv/flotilla/kv/internal/newerfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -85,7 +84,7 @@ var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBat
 		for i, p := range req.Pairs {
 			w.Entries[i] = raw.Entry{Key: p.GetKey(), Value: p.GetValue(), TTL: ttl(i)}
 		}
-		for i, expiry := range kvfields.Expiries(req) {
+		for i, expiry := range extpb.RawBatchPutRequest(req).Expiries().Exactly(len(req.Pairs)) {
 			w.Entries[i].Expiry = expiry
 		}
 		return &kvrpcpb.RawBatchPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, w)
@@ -162,16 +161,16 @@ var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanRespons
 	method: "RawScan", name: "raw_scan", query: traffic.Scan, access: security.Client,
 	unwrap: (*fromClient).GetRawScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawScanRequest) (*kvrpcpb.RawScanResponse, error) {
-		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
+		page := scanPage{limit: extpb.PageLimit(extpb.RawScanRequest(req).PageBytes())}
 		scan := raw.Scan{CF: req.Cf, Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Bytes: page.limit}
-		scan.Verify = kvfields.AsksVerify(req.XXX_unrecognized)
-		if !kvfields.AsksTTLs(req) {
+		scan.Verify = extpb.RawScanRequest(req).Verify()
+		if !extpb.RawScanRequest(req).TTLsWanted() {
 			pairs, err := s.rawOf(req.Context).Scan(ctx, ref, scan)
 			return page.rawResponse(pairs), err
 		}
 		pairs, seconds, now, err := s.rawOf(req.Context).ScanTTL(ctx, ref, scan)
 		answer := page.rawResponse(pairs)
-		kvfields.SetTTLs(answer, seconds, now)
+		extpb.SetTTLs(answer, seconds, now)
 		return answer, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawScanResponse {
@@ -253,7 +252,7 @@ var rawCompareAndSwap = register(&command[*kvrpcpb.RawCASRequest, *kvrpcpb.RawCA
 	method: "RawCompareAndSwap", name: "raw_compare_and_swap", query: traffic.Put, access: security.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawCASRequest) (*kvrpcpb.RawCASResponse, error) {
 		swapped, err := s.rawOf(req.Context).CompareAndSwap(ctx, ref, raw.Swap{
-			CF: req.Cf, Key: req.Key, Value: req.Value, TTL: req.Ttl, Delete: newerfields.Deletes(req),
+			CF: req.Cf, Key: req.Key, Value: req.Value, TTL: req.Ttl, Delete: extpb.RawCASRequest(req).Delete(),
 			Previous: req.PreviousValue, PreviousMissing: req.PreviousNotExist,
 		})
 		return &kvrpcpb.RawCASResponse{

@@ -14,7 +14,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -219,10 +219,10 @@ func TestUnaryOnlyCommands(t *testing.T) {
 	scan, err := r.RawScan(ctx, req)
 	require.NoError(t, err)
 	require.Empty(t, scan.XXX_unrecognized, "other clients get TiKV's answer")
-	kvfields.AskTTLs(req)
+	extpb.RawScanRequest(req).AddTTLsWanted(true)
 	scan, err = r.RawScan(ctx, req)
 	require.NoError(t, err)
-	seconds, _, ok := kvfields.TTLs(scan)
+	seconds, _, ok := extpb.TTLs(scan)
 	require.True(t, ok)
 	require.InDeltaSlice(t, []uint64{0, 1000}, seconds, 100)
 

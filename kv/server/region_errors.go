@@ -2,25 +2,16 @@ package server
 
 import (
 	"context"
-	"encoding/binary"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
-)
-
-// fieldUndetermined is errorpb.Error's field for an unknown outcome, which is
-// newer than the generated code: length-delimited field 22, a message whose
-// field 1 is a text. Clients that do not know it see the message alone and try
-// again.
-const (
-	fieldUndetermined     = 22<<3 | 2
-	fieldUndeterminedText = 1<<3 | 2
 )
 
 // refusal is how an error travels: as a region error, or, when no other peer could do
@@ -130,7 +121,10 @@ func translate(err error) (r refusal, kind string) {
 	case errors.As(err, &entry):
 		e.RaftEntryTooLarge, kind = &errorpb.RaftEntryTooLarge{RegionId: entry.Region, EntrySize: entry.Size}, "raft_entry_too_large"
 	case errors.As(err, &undetermined):
-		e.XXX_unrecognized, kind = undeterminedField(undetermined.Why), "undetermined"
+		var result extpb.UndeterminedResultFields
+		result.AddMessage(undetermined.Why)
+		extpb.Error(e).AddUndeterminedResult(result)
+		kind = "undetermined"
 	case errors.As(err, &stopping):
 		kind = "stopping" // the message alone: the client tries another store
 	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, new(*txnwire.Unsupported)),
@@ -163,7 +157,7 @@ func (r refusal) hard() *errorpb.Error {
 }
 
 // undetermined reports whether the request may still take effect.
-func (r refusal) undetermined() bool { return r.region != nil && len(r.region.XXX_unrecognized) > 0 }
+func (r refusal) undetermined() bool { return extpb.Error(r.region).HasUndeterminedResult() }
 
 // final returns the refusal of a request that must not be repeated by itself: an
 // unknown outcome becomes a text, which clients hand to the user.
@@ -172,13 +166,4 @@ func (r refusal) final() refusal {
 		return refusal{text: r.region.Message}
 	}
 	return r
-}
-
-func undeterminedField(why string) []byte {
-	text := binary.AppendUvarint(nil, fieldUndeterminedText)
-	text = binary.AppendUvarint(text, uint64(len(why)))
-	text = append(text, why...)
-	field := binary.AppendUvarint(nil, fieldUndetermined)
-	field = binary.AppendUvarint(field, uint64(len(text)))
-	return append(field, text...)
 }

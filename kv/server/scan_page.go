@@ -3,7 +3,7 @@ package server
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/raw"
 )
 
@@ -12,17 +12,16 @@ type scanPage struct{ limit, bytes int }
 
 func (p *scanPage) add(key, value []byte) { p.bytes += len(key) + len(value) }
 
-// mark returns the unknown fields of the response.
-func (p *scanPage) mark() []byte {
-	if p.limit == 0 || p.bytes < p.limit {
-		return nil
-	}
-	return kvfields.MarkFull(nil)
-}
+func (p *scanPage) full() bool { return p.limit != 0 && p.bytes >= p.limit }
 
 func (p *scanPage) rawResponse(pairs []raw.Pair) *kvrpcpb.RawScanResponse {
 	for _, pair := range pairs {
 		p.add(pair.Key, pair.Value)
 	}
-	return &kvrpcpb.RawScanResponse{Kvs: rows(pairs), XXX_unrecognized: p.mark()}
+
+	response := &kvrpcpb.RawScanResponse{Kvs: rows(pairs)}
+	if p.full() {
+		extpb.RawScanResponse(response).AddPageFull(true)
+	}
+	return response
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -175,6 +175,6 @@ func TestATruncatedHistoryIsMarked(t *testing.T) {
 
 		got := ask[kvrpcpb.MvccGetByKeyResponse](t, call, &kvrpcpb.MvccGetByKeyRequest{Context: kctx(), Key: key})
 		require.Len(t, got.Info.Writes, min(i+1, 2))
-		require.Equal(t, truncated, kvfields.Full(got.XXX_unrecognized))
+		require.Equal(t, truncated, extpb.MvccGetByKeyResponse(got).PageFull())
 	}
 }

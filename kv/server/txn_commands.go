@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/decided"
@@ -60,8 +60,8 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	method: "KvScan", name: "kv_scan", query: traffic.Scan, access: security.Client, txn: true,
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
-		page := scanPage{limit: kvfields.PageLimit(req.XXX_unrecognized)}
-		verify := kvfields.AsksVerify(req.XXX_unrecognized)
+		page := scanPage{limit: extpb.PageLimit(extpb.ScanRequest(req).PageBytes())}
+		verify := extpb.ScanRequest(req).Verify()
 		found, err := s.o.Txn.ScanPage(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
 			Bytes: page.limit, Verify: verify,
@@ -70,9 +70,12 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 			page.add(found.Pairs[i].Key, found.Pairs[i].Value)
 		}
 
-		response := &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(found.Pairs, false), XXX_unrecognized: page.mark()}
+		response := &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(found.Pairs, false)}
+		if page.full() {
+			extpb.ScanResponse(response).AddPageFull(true)
+		}
 		if verify {
-			kvfields.SetDeletedAt(response, found.DeletedAt)
+			extpb.ScanResponse(response).AddDeletedAt(found.DeletedAt)
 		}
 		return response, err
 	},
@@ -294,10 +297,11 @@ func (s *Server) KvScanLock(ctx context.Context, req *kvrpcpb.ScanLockRequest) (
 var mvccGetByKey = register(&command[*kvrpcpb.MvccGetByKeyRequest, *kvrpcpb.MvccGetByKeyResponse]{
 	method: "MvccGetByKey", name: "mvcc_get_by_key", access: security.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.MvccGetByKeyRequest) (*kvrpcpb.MvccGetByKeyResponse, error) {
-		history, err := s.o.Txn.HistoryUpTo(ctx, ref, req.Key, kvfields.PageLimit(req.XXX_unrecognized))
+		limit := extpb.PageLimit(extpb.MvccGetByKeyRequest(req).PageBytes())
+		history, err := s.o.Txn.HistoryUpTo(ctx, ref, req.Key, limit)
 		response := &kvrpcpb.MvccGetByKeyResponse{Info: txnwire.MvccInfo(history)}
 		if history.Truncated {
-			response.XXX_unrecognized = kvfields.MarkFull(nil)
+			extpb.MvccGetByKeyResponse(response).AddPageFull(true)
 		}
 		return response, err
 	},

@@ -14,10 +14,12 @@
 // and other programs ignore. DecideKind and RaiseLevel are methods of our own with PD's messages.
 package kind
 
+import "github.com/flotillakv/flotilla/internal/extpb"
+
 // DecideKind and RaiseLevel are the full names of the methods. They take a
 // pdpb.GetClusterConfigRequest with a kind or a level, and return a pdpb.GetClusterConfigResponse.
 const (
-	Service    = "flotilla.Scheduler"
+	Service    = extpb.SchedulerService
 	DecideKind = "/" + Service + "/DecideKind"
 	RaiseLevel = "/" + Service + "/RaiseLevel"
 

@@ -1,81 +1,60 @@
 package oldcopy
 
-import (
-	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/flotillakv/flotilla/proto/unknown"
-)
-
-// Our field numbers, far above kvproto's.
-const (
-	positionField protowire.Number = iota + 50_005
-	markField
-	silentField
-	completeField
-	restoredField
-)
+import "github.com/flotillakv/flotilla/internal/extpb"
 
 // WithPosition returns the unknown fields of a pdpb.StoreStats or a metapb.Store with the
 // position of the store's log in the place of an earlier one.
 func WithPosition(fields []byte, position uint64) []byte {
-	var others []byte
-	for len(fields) > 0 {
-		n, _, size := protowire.ConsumeField(fields)
-		if size < 0 {
-			break
-		}
-		if n != positionField {
-			others = append(others, fields[:size]...)
-		}
-		fields = fields[size:]
-	}
-	return appendNumber(others, positionField, position)
+	f := extpb.StoreFields(fields)
+	f.SetPosition(position)
+	return f
 }
 
 // Position returns the position in the unknown fields of a message, 0 if there is none.
 func Position(fields []byte) uint64 {
-	position, _, _ := unknown.Find(fields, positionField)
-	return position
+	return (*extpb.StoreFields)(&fields).Position()
 }
 
 // Mark returns the unknown fields of a pdpb.PeerReport about a replica of an older copy.
-func Mark() []byte { return appendNumber(nil, markField, 1) }
+func Mark() []byte {
+	var f extpb.PeerReportFields
+	f.AddOldCopy(true)
+	return f
+}
 
 // IsMarked reports whether a pdpb.PeerReport has the Mark.
 func IsMarked(fields []byte) bool {
-	mark, _, _ := unknown.Find(fields, markField)
-	return mark != 0
+	return (*extpb.PeerReportFields)(&fields).OldCopy()
 }
 
 // MarkSilent returns the unknown fields of a pdpb.PeerReport about a replica that is quarantined for
 // another reason, and so does not vote. The report's state cannot tell: a replica that installs a
 // snapshot or has damaged rows is unavailable too, but votes.
-func MarkSilent() []byte { return appendNumber(nil, silentField, 1) }
+func MarkSilent() []byte {
+	var f extpb.PeerReportFields
+	f.AddSilent(true)
+	return f
+}
 
 // IsSilent reports whether a pdpb.PeerReport has the fields of MarkSilent.
 func IsSilent(fields []byte) bool {
-	mark, _, _ := unknown.Find(fields, silentField)
-	return mark != 0
+	return (*extpb.PeerReportFields)(&fields).Silent()
 }
 
 // MarkReport returns the unknown fields of a pdpb.StoreReport that lists every replica with a log.
 // restored says that the store's disk was once restored from an older copy.
 func MarkReport(restored bool) []byte {
-	fields := appendNumber(nil, completeField, 1)
+	var f extpb.StoreReportFields
+	f.AddComplete(true)
 	if restored {
-		fields = appendNumber(fields, restoredField, 1)
+		f.AddRestored(true)
 	}
-	return fields
+	return f
 }
 
 // ReportMarks reads the fields of MarkReport. The reports of earlier releases are not complete: they
 // omit a replica that installs its first snapshot, or whose log was just replaced.
 func ReportMarks(fields []byte) (complete, restored bool) {
-	c, _, _ := unknown.Find(fields, completeField)
-	r, _, _ := unknown.Find(fields, restoredField)
-	return c != 0, r != 0
-}
-
-func appendNumber(fields []byte, field protowire.Number, value uint64) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(fields, field, protowire.VarintType), value)
+	f := extpb.StoreReportFields(fields)
+	return f.Complete(), f.Restored()
 }

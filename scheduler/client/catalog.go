@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
@@ -15,33 +15,33 @@ const noCatalogPause = 2 * time.Second
 // Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
 // its own grants. The catalog is empty if the scheduler's release has none.
 func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
-	fields, err := c.agree(ctx, catalogwire.Get, nil)
+	fields, err := c.agree(ctx, extpb.GetCatalog, nil)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(fields) == 0:
 		return new(keyspace.Catalog), nil
 	}
-	return keyspace.Decode(catalogwire.DecodeUpdate(fields).Catalog)
+	return keyspace.Decode(fields.Catalog())
 }
 
 // SyncCatalog confirms a store's catalog, and waits about two seconds for another. It returns the
 // zero update if there is none, also if the scheduler's release has no catalog.
 func (c *Client) SyncCatalog(ctx context.Context, r keyspace.Report) (keyspace.Update, error) {
-	fields, err := c.agree(ctx, catalogwire.Sync, catalogwire.EncodeReport(r))
+	fields, err := c.agree(ctx, extpb.SyncCatalog, keyspace.EncodeReport(r))
 	if err == nil && len(fields) == 0 {
 		ctx, cancel := c.limit(ctx)
 		defer cancel()
 		err = c.o.Env.Sleep(ctx, noCatalogPause)
 	}
-	return catalogwire.DecodeUpdate(fields), err
+	return keyspace.DecodeUpdate(&fields), err
 }
 
 // EnsureDefaultKeyspace returns when the keyspace DEFAULT exists, for a store that has received a
 // write to it. It makes an undecided cluster transactional and creates the keyspace, or joins a
 // creation in progress. Otherwise it returns a *keyspace.Refusal. The creation outlasts ctx.
 func (c *Client) EnsureDefaultKeyspace(ctx context.Context) error {
-	fields, err := c.agree(ctx, catalogwire.EnsureDefault, nil)
+	fields, err := c.agree(ctx, extpb.EnsureDefaultKeyspace, nil)
 	if err == nil && len(fields) == 0 {
 		return keyspace.NotFound.Errorf("the scheduler's release has no keyspaces: upgrade it")
 	}

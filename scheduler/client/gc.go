@@ -7,7 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/proto/gcpb"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // CollectPoint returns the time up to which stores may delete old versions: the GC safe point,
@@ -22,7 +22,7 @@ func (c *Client) CollectPoint(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return gcpb.CollectPointOf(resp.XXX_unrecognized), headerError(resp.Header)
+	return extpb.GetGCSafePointResponse(resp).CollectPoint(), headerError(resp.Header)
 }
 
 // UpdateServiceSafePoint keeps the versions that a read at safePoint needs, until ttl has passed. A

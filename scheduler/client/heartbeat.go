@@ -8,7 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // HeartbeatStream carries the reports of one store's leaders to the scheduler, and the
@@ -159,7 +159,7 @@ func (h *HeartbeatStream) receive(stream pdpb.PD_RegionHeartbeatClient) error {
 		if err != nil {
 			return err
 		}
-		if resp.RegionId != 0 || settingscopy.Of(resp.XXX_unrecognized).Revision != 0 {
+		if resp.RegionId != 0 || extpb.SettingsOf(extpb.RegionHeartbeatResponse(resp)).Revision != 0 {
 			h.handle(resp)
 		}
 	}

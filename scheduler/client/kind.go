@@ -7,21 +7,26 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // DecideKind returns the kind of data that the cluster holds from now on: the wanted one if
 // it was undecided. The kind is empty when the scheduler's release has no kinds.
 func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error) {
-	fields, err := c.agree(ctx, kind.DecideKind, kind.Append(nil, wanted))
-	return kind.Of(fields), err
+	var args extpb.GetClusterConfigRequestFields
+	args.AddKind(string(wanted))
+	fields, err := c.agree(ctx, kind.DecideKind, args)
+	return kind.Kind(fields.Kind()), err
 }
 
 // RaiseLevel returns the feature level in force: at least the wanted one if every store has it.
 // The level is 0 when the scheduler's release cannot raise it.
 func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error) {
-	fields, err := c.agree(ctx, kind.RaiseLevel, kind.AppendLevel(nil, wanted))
-	return kind.InForce(fields), err
+	var args extpb.GetClusterConfigRequestFields
+	args.AddLevel(wanted)
+	fields, err := c.agree(ctx, kind.RaiseLevel, args)
+	return fields.LevelInForce(), err
 }
 
 // EnableFeeds puts the feature level of watches in force, for a store. It returns a time after which
@@ -29,15 +34,17 @@ func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64,
 // 0 while a store or a scheduler of an older release holds the level back.
 func (c *Client) EnableFeeds(ctx context.Context) (since uint64, err error) {
 	fields, err := c.agree(ctx, kind.EnableFeeds, nil)
-	return kind.TimestampOf(fields), err
+	return fields.Timestamp(), err
 }
 
 // agree calls a method of our own service. It returns the unknown fields of the cluster's
 // configuration, and none if the scheduler does not have the method.
-func (c *Client) agree(ctx context.Context, method string, wanted []byte) ([]byte, error) {
+func (c *Client) agree(ctx context.Context, method string, args extpb.GetClusterConfigRequestFields) (extpb.ClusterFields, error) {
 	resp := new(pdpb.GetClusterConfigResponse)
 	err := c.callMember(ctx, func(ctx context.Context, m *member) error {
-		err := m.conn.Invoke(ctx, method, &pdpb.GetClusterConfigRequest{Header: c.header(), XXX_unrecognized: wanted}, resp)
+		req := &pdpb.GetClusterConfigRequest{Header: c.header()}
+		*extpb.GetClusterConfigRequest(req) = args
+		err := m.conn.Invoke(ctx, method, req, resp)
 		if status.Code(err) == codes.Unimplemented {
 			return nil
 		}
@@ -49,5 +56,5 @@ func (c *Client) agree(ctx context.Context, method string, wanted []byte) ([]byt
 	case resp.Cluster == nil:
 		return nil, headerError(resp.Header)
 	}
-	return resp.Cluster.XXX_unrecognized, nil
+	return *extpb.Cluster(resp.Cluster), nil
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -157,8 +157,10 @@ func (c *Cluster) ID() uint64 { return c.o.ID }
 
 // Meta returns the cluster's configuration as stores see it, with its kind and level.
 func (c *Cluster) Meta() *metapb.Cluster {
-	own := kind.AppendInForce(kind.Append(nil, c.Kind()), c.Level())
-	return &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.replicas.Load(), XXX_unrecognized: own}
+	meta := &metapb.Cluster{Id: c.o.ID, MaxPeerCount: c.replicas.Load()}
+	extpb.Cluster(meta).AddKind(string(c.Kind()))
+	extpb.Cluster(meta).AddLevelInForce(c.Level())
+	return meta
 }
 
 // Replicas returns the configured number of voters of a region.

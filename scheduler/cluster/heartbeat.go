@@ -6,6 +6,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // RegionHeartbeat records a leader's report of its region. A rejected report changes nothing.
@@ -129,7 +131,7 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	now := c.o.Env.Now()
 	meta := *s.Meta
 	meta.LastHeartbeat = now.UnixNano()
-	meta.XXX_unrecognized = withPosition(s.Meta, stats.XXX_unrecognized)
+	raisePosition(&meta, extpb.StoreStats(stats).Position())
 	s = &Store{Meta: &meta, Stats: stats, Seen: now, Silent: s.silentAfterHeartbeat(now), Damaged: c.damaged(s, stats), written: s.written}
 	s.Led = c.regions.byStore.tally(meta.Id).Leaders
 	c.putStore(s)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -98,7 +99,7 @@ func (c *Cluster) writeKind(ctx context.Context, k kind.Kind, others ...storage.
 // kindOf returns the kind of data that a store can hold. A release without kinds holds raw
 // keys only.
 func kindOf(s *metapb.Store) kind.Kind {
-	if k := kind.Of(s.XXX_unrecognized); k.Valid() && feature.Transactions.In(kind.LevelOf(s.XXX_unrecognized)) {
+	if k := kind.Kind(extpb.Store(s).Kind()); k.Valid() && feature.Transactions.In(extpb.Store(s).Level()) {
 		return k
 	}
 	return kind.Raw

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -46,7 +47,7 @@ func (c *Cluster) RaiseLevel(ctx context.Context, wanted uint64) error {
 		return nil
 	}
 	for _, s := range c.Stores() {
-		if !s.Removed() && kind.LevelOf(s.Meta.XXX_unrecognized) < wanted {
+		if !s.Removed() && extpb.Store(s.Meta).Level() < wanted {
 			return nil
 		}
 	}
@@ -77,7 +78,7 @@ func (c *Cluster) admitLevel(ctx context.Context, s *metapb.Store) error {
 	if err := c.settleLevel(ctx); err != nil {
 		return err
 	}
-	own, known := kind.LevelOf(s.XXX_unrecognized), kind.InForce(s.XXX_unrecognized)
+	own, known := extpb.Store(s).Level(), extpb.Store(s).LevelInForce()
 	switch {
 	case own < c.level:
 		return &BadStore{Store: s.Id, Why: fmt.Sprintf("its release has feature level %d, and this cluster writes data of level %d: "+

@@ -1,7 +1,7 @@
 package cluster
 
-import "github.com/flotillakv/flotilla/proto/storefacts"
+import "github.com/flotillakv/flotilla/internal/extpb"
 
 // Release returns the release of Flotilla with which the store registered last, or "" if it
 // reported none.
-func (s *Store) Release() string { return storefacts.Release(s.Meta.XXX_unrecognized) }
+func (s *Store) Release() string { return extpb.Store(s.Meta).Release() }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -189,7 +190,8 @@ func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	changed := *c.stores.get(id) // a heartbeat may have come meanwhile
-	meta.LastHeartbeat, meta.XXX_unrecognized = changed.Meta.LastHeartbeat, withPosition(&meta, changed.Meta.XXX_unrecognized)
+	meta.LastHeartbeat = changed.Meta.LastHeartbeat
+	raisePosition(&meta, extpb.Store(changed.Meta).Position())
 	changed.Meta, changed.written = &meta, known.Meta.LastHeartbeat
 	c.putStore(&changed)
 	return nil

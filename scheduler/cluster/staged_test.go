@@ -6,7 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/stagedstore"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -17,7 +17,7 @@ func TestAStoreIsStagedUntilItIsAdmitted(t *testing.T) {
 	c := bootstrapped(t, kv)
 	start := func(id uint64, flag bool) {
 		s := store(id)
-		stagedstore.Set(s, flag)
+		extpb.Store(s).SetStaged(flag)
 		require.NoError(t, c.PutStore(t.Context(), s))
 		_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: id, XXX_unrecognized: oldcopy.WithPosition(nil, 9)})
 		require.NoError(t, err)

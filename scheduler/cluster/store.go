@@ -10,7 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/stagedstore"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 )
 
@@ -69,10 +69,7 @@ func (s *Store) Health(now time.Time) Health {
 
 // Facts returns what the store's last heartbeat said about its configuration.
 func (s *Store) Facts() storefacts.Facts {
-	if s.Stats == nil {
-		return storefacts.Facts{}
-	}
-	return storefacts.Of(s.Stats.XXX_unrecognized)
+	return storefacts.Facts(extpb.StoreStats(s.Stats).Facts())
 }
 
 // Registered reports whether the store has registered an address.
@@ -105,9 +102,9 @@ func registered(sent *metapb.Store, known *Store) (*metapb.Store, error) {
 		m.State, m.NodeState = known.Meta.State, known.Meta.NodeState
 		m.LastHeartbeat = known.Meta.LastHeartbeat
 		m.Labels = mergeLabels(known.Meta.Labels, sent.Labels)
-		m.XXX_unrecognized = withPosition(sent, known.Meta.XXX_unrecognized)
+		raisePosition(&m, extpb.Store(known.Meta).Position())
 		if known.Registered() && !known.Staged() { // a store that was admitted stays so
-			stagedstore.Set(&m, false)
+			extpb.Store(&m).SetStaged(false)
 		}
 	}
 	return &m, nil

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -48,7 +48,7 @@ func (c *Collector) overdueBehindChains(r safepoint.Round) uint64 {
 
 	upTo, oldestChain := s.Overdue(r), uint64(safepoint.Never)
 	for _, h := range s.Holds {
-		if chain, _ := backupreport.ParseHoldName(h.Name); chain != "" && h.Kind == safepoint.Service {
+		if chain, _ := extpb.ParseHoldName(h.Name); chain != "" && h.Kind == safepoint.Service {
 			oldestChain = min(oldestChain, h.At)
 		} else {
 			upTo = min(upTo, max(h.At, 1)-1)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -29,7 +29,7 @@ func TestAChainHoldsTheSafePointButProtectsNoOverdueTransaction(t *testing.T) {
 			w.settings.Enabled, w.chained = false, true
 			w.lead()
 			old := w.lock(true)
-			w.holdService(backupreport.HoldName("id", followed), old)
+			w.holdService(extpb.HoldName("id", followed), old)
 			w.step += 20 * time.Minute
 			young := w.lock(true)
 
@@ -56,7 +56,7 @@ func TestOtherHoldsProtectATransactionBehindAChain(t *testing.T) {
 		inWorld(t, 1, func(w *world) {
 			w.settings.Enabled, w.chained = false, true
 			w.lead()
-			w.holdService(backupreport.HoldName("id", true), w.now())
+			w.holdService(extpb.HoldName("id", true), w.now())
 			w.lock(true)
 			protected := w.lock(true)
 			w.roundAfter(life + time.Minute)

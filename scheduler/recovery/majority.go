@@ -6,7 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // voterSets returns the stores of a region's incoming and outgoing voters. The two sets differ only
@@ -65,8 +65,8 @@ type storeMark struct {
 
 // note records the marks of a store's report, in place of those of an earlier one.
 func (m storeMarks) note(store uint64, report *pdpb.StoreReport) {
-	complete, restored := oldcopy.ReportMarks(report.XXX_unrecognized)
-	m[store] = storeMark{earlier: !complete, restored: restored}
+	fields := extpb.StoreReport(report)
+	m[store] = storeMark{earlier: !fields.Complete(), restored: fields.Restored()}
 }
 
 // mayOmit returns those of the stores that hold a voter of the region, and may not have reported it.
@@ -89,7 +89,7 @@ func (m storeMarks) mayGetReplica(leader *replica, left []*replica, reports map[
 		return stores
 	}
 	hasCandidate := slices.ContainsFunc(left, func(r *replica) bool { return !r.isSilent() })
-	isOld := func(report *pdpb.PeerReport) bool { return oldcopy.IsMarked(report.XXX_unrecognized) }
+	isOld := func(report *pdpb.PeerReport) bool { return extpb.PeerReport(report).OldCopy() }
 	maySplit := func(report *pdpb.PeerReport) bool {
 		other := report.GetRegionState().GetRegion()
 		return other != nil && !isOld(report) && overlap(other, leader.meta())

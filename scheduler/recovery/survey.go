@@ -13,7 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // Survey classifies the regions after the loss of some stores.
@@ -57,10 +57,10 @@ type replica struct {
 
 func (r *replica) meta() *metapb.Region { return r.report.GetRegionState().GetRegion() }
 
-func (r *replica) isOld() bool { return oldcopy.IsMarked(r.report.XXX_unrecognized) }
+func (r *replica) isOld() bool { return extpb.PeerReport(r.report).OldCopy() }
 
 // isSilent reports whether the replica is quarantined, so that it does not vote.
-func (r *replica) isSilent() bool { return r.isOld() || oldcopy.IsSilent(r.report.XXX_unrecognized) }
+func (r *replica) isSilent() bool { return r.isOld() || extpb.PeerReport(r.report).Silent() }
 
 func (r *replica) isForced() bool { return r.report.IsForceLeader }
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -19,14 +19,14 @@ func (s *Server) reportBackup(ctx context.Context, req *pdpb.GetClusterConfigReq
 	if err != nil {
 		return nil, err
 	}
-	if backupreport.IsWithdrawal(req.XXX_unrecognized) {
-		err := t.backups.Withdraw(ctx, backupreport.Of(req.XXX_unrecognized))
+	if extpb.GetClusterConfigRequest(req).BackupWithdrawn() {
+		err := t.backups.Withdraw(ctx, extpb.GetClusterConfigRequest(req).BackupReport())
 		return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)
 	}
 
 	now, err := t.timestamp(ctx)
 	if err == nil {
-		err = t.backups.Add(ctx, backupreport.Of(req.XXX_unrecognized), safepoint.Time(now), s.env.Now())
+		err = t.backups.Add(ctx, extpb.GetClusterConfigRequest(req).BackupReport(), safepoint.Time(now), s.env.Now())
 	}
 	if errors.Is(err, errInvalidBackupReport) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())

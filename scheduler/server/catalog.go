@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog/storedata"
@@ -41,7 +41,7 @@ func (s *Server) catalogIndex() (*keyspace.Index, error) {
 
 func (s *Server) syncCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) {
-		return k.Sync(ctx, catalogwire.DecodeReport(req.XXX_unrecognized))
+		return k.Sync(ctx, keyspace.DecodeReport(extpb.GetClusterConfigRequest(req)))
 	})
 }
 
@@ -63,7 +63,7 @@ func (s *Server) ensureDefaultKeyspace(ctx context.Context, req *pdpb.GetCluster
 	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) { return keyspace.Update{}, k.EnsureDefault(ctx) })
 }
 
-// serveCatalog serves a method of package catalogwire.
+// serveCatalog serves a method that returns a keyspace.Update.
 func (s *Server) serveCatalog(req *pdpb.GetClusterConfigRequest, do func(*catalog.Keeper) (keyspace.Update, error)) (*pdpb.GetClusterConfigResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
@@ -78,7 +78,8 @@ func (s *Server) serveCatalog(req *pdpb.GetClusterConfigRequest, do func(*catalo
 	case t.ctx.Err() != nil:
 		return nil, errNotLeader
 	default:
-		resp.Cluster = &metapb.Cluster{XXX_unrecognized: catalogwire.EncodeUpdate(u)}
+		resp.Cluster = new(metapb.Cluster)
+		*extpb.Cluster(resp.Cluster) = keyspace.EncodeUpdate(u)
 	}
 	return resp, nil
 }

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -32,7 +32,7 @@ func (s *Server) enableFeeds(ctx context.Context, req *pdpb.GetClusterConfigRequ
 		return &pdpb.GetClusterConfigResponse{Header: header}, err
 	}
 	meta := t.cluster.Meta()
-	meta.XXX_unrecognized = kind.AppendTimestamp(meta.XXX_unrecognized, since)
+	extpb.Cluster(meta).AddTimestamp(since)
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
@@ -19,8 +19,8 @@ func (s *Server) newInspector(t *term) *inspector.Inspector {
 	})
 }
 
-func (s *Server) vitals(now time.Time) vitals.Vitals {
-	v := vitals.At(now, s.expiry)
+func (s *Server) vitals(now time.Time) extpb.Vitals {
+	v := extpb.VitalsAt(now, s.expiry)
 	v.Unsecured = s.access.Unsecured()
 	return v
 }

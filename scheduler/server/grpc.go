@@ -17,8 +17,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
-	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -78,7 +77,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
 			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
-			"/meta_storagepb.MetaStorage/Get", backupreport.Method, catalogwire.Get, topologypb.Watch,
+			"/meta_storagepb.MetaStorage/Get", extpb.ReportBackup, extpb.GetCatalog, topologypb.Watch,
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 			"/keyspacepb.Keyspace/LoadKeyspace", "/keyspacepb.Keyspace/GetAllKeyspaces",
 		},
@@ -87,7 +86,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
-			kind.DecideKind, kind.RaiseLevel, kind.EnableFeeds, catalogwire.Sync, catalogwire.EnsureDefault,
+			kind.DecideKind, kind.RaiseLevel, kind.EnableFeeds, extpb.SyncCatalog, extpb.EnsureDefaultKeyspace,
 		},
 	} {
 		for _, m := range methods {

@@ -77,7 +77,7 @@ func (s *pdService) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error 
 func (s *pdService) report(
 	t *term, stream pdpb.PD_RegionHeartbeatServer, commands chan *pdpb.RegionHeartbeatResponse, req *pdpb.RegionHeartbeatRequest,
 ) error {
-	if report, is := transferwire.ReportOf(req.XXX_unrecognized); is && req.Region == nil {
+	if report, is := transferwire.ReportOf(req); is && req.Region == nil {
 		if t.cluster.Registered(report.Store) {
 			s.streams.bind(report.Store, commands) // so that new limits reach a store without leaders at once
 			t.coordinator.ObserveTransfers(report)

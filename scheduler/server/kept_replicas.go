@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -32,7 +32,7 @@ type keptReplicas struct {
 }
 
 // current returns the round for the response to a heartbeat.
-func (k *keptReplicas) current() oldcopywire.Round { return oldcopywire.Round(k.round.Load()) }
+func (k *keptReplicas) current() extpb.ResetRound { return extpb.ResetRound(k.round.Load()) }
 
 // load reads the round, and returns the condition that it has not changed.
 func (k *keptReplicas) load(ctx context.Context) (storage.Cond, error) {
@@ -74,7 +74,8 @@ func (k *keptReplicas) observe(ctx context.Context, now time.Time, store uint64,
 		if !round.Announced() {
 			round++
 		}
-		record := oldcopywire.Replicas{Kept: kept}.Append(nil)
+		var record extpb.StoreStatsFields
+		record.AddReplicas(extpb.Replicas{Kept: kept})
 		return k.commit(ctx, unchanged, round, storage.Put(storage.KeptPath(store), record))
 	case round.Announced() && k.acknowledged(now):
 		return k.commit(ctx, unchanged, round+1, storage.Delete(storage.FeedsSincePath))
@@ -89,7 +90,8 @@ func (k *keptReplicas) recorded(ctx context.Context, store uint64, kept []uint64
 		return len(kept) == 0, err
 	}
 
-	known := oldcopywire.ReplicasOf(item.Value).Kept
+	record := extpb.StoreStatsFields(item.Value)
+	known := record.Replicas().Kept
 	slices.Sort(known)
 	for _, peer := range kept {
 		if _, found := slices.BinarySearch(known, peer); !found {
@@ -109,14 +111,14 @@ func (k *keptReplicas) acknowledged(now time.Time) bool {
 		if s.Stats == nil {
 			return false
 		}
-		if round, found := oldcopywire.RoundOf(s.Stats.XXX_unrecognized); found && round != k.current() {
+		if f := extpb.StoreStats(s.Stats); f.HasResetRound() && extpb.ResetRound(f.ResetRound()) != k.current() {
 			return false
 		}
 	}
 	return true
 }
 
-func (k *keptReplicas) commit(ctx context.Context, unchanged storage.Cond, round oldcopywire.Round, op storage.Op) error {
+func (k *keptReplicas) commit(ctx context.Context, unchanged storage.Cond, round extpb.ResetRound, op storage.Op) error {
 	_, err := k.kv.Commit(ctx, storage.Txn{
 		If:   []storage.Cond{unchanged},
 		Then: []storage.Op{op, storage.Put(storage.FeedsRoundPath, storage.EncodeNumber(uint64(round)))},

@@ -9,8 +9,7 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
-	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -24,10 +23,10 @@ var kindService = grpc.ServiceDesc{
 		configMethod(kind.DecideKind, (*Server).decideKind),
 		configMethod(kind.RaiseLevel, (*Server).raiseLevel),
 		configMethod(kind.EnableFeeds, (*Server).enableFeeds),
-		configMethod(backupreport.Method, (*Server).reportBackup),
-		configMethod(catalogwire.Sync, (*Server).syncCatalog),
-		configMethod(catalogwire.Get, (*Server).getCatalog),
-		configMethod(catalogwire.EnsureDefault, (*Server).ensureDefaultKeyspace),
+		configMethod(extpb.ReportBackup, (*Server).reportBackup),
+		configMethod(extpb.SyncCatalog, (*Server).syncCatalog),
+		configMethod(extpb.GetCatalog, (*Server).getCatalog),
+		configMethod(extpb.EnsureDefaultKeyspace, (*Server).ensureDefaultKeyspace),
 	},
 }
 
@@ -52,7 +51,7 @@ func (s *Server) decideKind(ctx context.Context, req *pdpb.GetClusterConfigReque
 		return nil, err
 	}
 	before := t.cluster.Kind()
-	now, err := t.cluster.DecideKind(ctx, kind.Of(req.XXX_unrecognized))
+	now, err := t.cluster.DecideKind(ctx, kind.Kind(extpb.GetClusterConfigRequest(req).Kind()))
 	if err != nil {
 		header, err := s.refusal(err)
 		return &pdpb.GetClusterConfigResponse{Header: header}, err

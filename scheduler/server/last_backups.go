@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -84,7 +84,7 @@ func (r *lastBackups) remember(path string, b storedBackup) {
 // Add stores a report, given the time of a new timestamp and that of the scheduler's clock. A report
 // that is older than the stored one changes nothing and is no error, because jobs may finish in any
 // order.
-func (r *lastBackups) Add(ctx context.Context, report backupreport.Report, now, clock time.Time) error {
+func (r *lastBackups) Add(ctx context.Context, report extpb.BackupReport, now, clock time.Time) error {
 	switch {
 	case !validBackupID.MatchString(report.ID):
 		return fmt.Errorf("%w: its id must have 1 to 128 visible ASCII characters", errInvalidBackupReport)
@@ -106,7 +106,7 @@ func (r *lastBackups) Add(ctx context.Context, report backupreport.Report, now, 
 }
 
 // Withdraw forgets a backup, unless another has been reported since.
-func (r *lastBackups) Withdraw(ctx context.Context, report backupreport.Report) error {
+func (r *lastBackups) Withdraw(ctx context.Context, report extpb.BackupReport) error {
 	path := backupPath(report)
 	for {
 		last, err := r.read(ctx, path)
@@ -128,7 +128,7 @@ func (r *lastBackups) Withdraw(ctx context.Context, report backupreport.Report) 
 	}
 }
 
-func backupPath(report backupreport.Report) string {
+func backupPath(report extpb.BackupReport) string {
 	if report.Partial {
 		return storage.PartialBackupPath
 	}

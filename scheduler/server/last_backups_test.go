@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -22,8 +22,8 @@ func load(t *testing.T, kv storage.KV) *lastBackups {
 	return r
 }
 
-func aged(id string, age time.Duration) backupreport.Report {
-	return backupreport.Report{ID: id, Time: now.Add(-age), Keys: 2, Bytes: 3}
+func aged(id string, age time.Duration) extpb.BackupReport {
+	return extpb.BackupReport{ID: id, Time: now.Add(-age), Keys: 2, Bytes: 3}
 }
 
 func TestTheNewestBackupOfEachKindIsKept(t *testing.T) {
@@ -32,7 +32,7 @@ func TestTheNewestBackupOfEachKindIsKept(t *testing.T) {
 	require.Zero(t, r.Show(now))
 	partial := aged("prefix", time.Minute)
 	partial.Partial = true
-	for _, report := range []backupreport.Report{aged("old", 9*time.Hour), partial, aged("new", time.Hour), aged("late", 2*time.Hour)} {
+	for _, report := range []extpb.BackupReport{aged("old", 9*time.Hour), partial, aged("new", time.Hour), aged("late", 2*time.Hour)} {
 		require.NoError(t, r.Add(t.Context(), report, now, now))
 	}
 	shown := r.Show(now)
@@ -46,9 +46,9 @@ func TestTheNewestBackupOfEachKindIsKept(t *testing.T) {
 
 func TestInvalidBackupReportsAreRejected(t *testing.T) {
 	r := load(t, storage.NewMemory())
-	for _, report := range []backupreport.Report{
+	for _, report := range []extpb.BackupReport{
 		aged("", 0), aged(strings.Repeat("a", 129), 0), aged("a\x1b[2J", 0), aged("a\n", 0), aged("a", -2*time.Minute),
-		{ID: "a"}, {ID: "a", Time: time.UnixMilli(math.MaxInt64)}, backupreport.Of(nil),
+		{ID: "a"}, {ID: "a", Time: time.UnixMilli(math.MaxInt64)}, extpb.GetClusterConfigRequest(nil).BackupReport(),
 	} {
 		require.ErrorIs(t, r.Add(t.Context(), report, now, now), errInvalidBackupReport, "%+v", report)
 	}
@@ -100,12 +100,12 @@ func TestAnInvalidStoredBackupIsReplaced(t *testing.T) {
 func TestBackupsAgeWhileTimestampsStandStill(t *testing.T) {
 	kv := storage.NewMemory()
 	r, ahead := load(t, kv), now.AddDate(0, 0, 30)
-	require.NoError(t, r.Add(t.Context(), backupreport.Report{ID: "wrong-clock", Time: ahead}, ahead, ahead))
+	require.NoError(t, r.Add(t.Context(), extpb.BackupReport{ID: "wrong-clock", Time: ahead}, ahead, ahead))
 	require.Empty(t, r.Show(now).Whole.Age)
 
 	for night, id := range []string{"first", "second"} {
 		clock := now.AddDate(0, 0, night)
-		require.NoError(t, r.Add(t.Context(), backupreport.Report{ID: id, Time: ahead}, ahead, clock))
+		require.NoError(t, r.Add(t.Context(), extpb.BackupReport{ID: id, Time: ahead}, ahead, clock))
 		for _, leader := range []*lastBackups{r, load(t, kv)} {
 			shown := leader.Show(clock.Add(time.Hour)).Whole
 			require.Equal(t, []string{id, "1h0m0s"}, []string{shown.ID, shown.Age})
@@ -116,8 +116,9 @@ func TestBackupsAgeWhileTimestampsStandStill(t *testing.T) {
 func TestOnlyTheLastBackupCanBeWithdrawn(t *testing.T) {
 	kv := storage.NewMemory()
 	r := load(t, kv)
-	withdrawal := func(id string, partial bool) backupreport.Report {
-		return backupreport.Of(backupreport.Withdrawal(id, partial))
+	withdrawal := func(id string, partial bool) extpb.BackupReport {
+		fields := extpb.BackupWithdrawal(id, partial)
+		return fields.BackupReport()
 	}
 	require.NoError(t, r.Add(t.Context(), aged("a", time.Hour), now, now))
 	require.NoError(t, r.Withdraw(t.Context(), withdrawal("b", false)))

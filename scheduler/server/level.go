@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
@@ -21,7 +22,7 @@ func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigReque
 	if err != nil {
 		return nil, err
 	}
-	if err := s.tryLevel(ctx, t, kind.LevelOf(req.XXX_unrecognized)); err != nil {
+	if err := s.tryLevel(ctx, t, extpb.GetClusterConfigRequest(req).Level()); err != nil {
 		header, err := s.refusal(err)
 		return &pdpb.GetClusterConfigResponse{Header: header}, err
 	}
@@ -56,7 +57,7 @@ func (s *Server) olderMember(ctx context.Context, level uint64) string {
 		})
 		if level > feature.FirstRecorded { // members of later levels name theirs
 			probes.Go(func() {
-				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list != nil && kind.LevelOf(list.XXX_unrecognized) < level {
+				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list != nil && extpb.GetMembersResponse(list).Level() < level {
 					older.Store(&x.Name)
 				}
 			})

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
@@ -52,7 +53,8 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	if !slices.Contains(resp.Members, resp.Leader) {
 		return nil, errNoLeader // it has just left the cluster
 	}
-	resp.XXX_unrecognized = kind.AppendLevel(releaseFields(s.release), kind.Level)
+	extpb.GetMembersResponse(resp).AddRelease(s.release)
+	extpb.GetMembersResponse(resp).AddLevel(kind.Level)
 	return resp, nil
 }
 
@@ -79,7 +81,7 @@ func (s *Server) ownReport() member.Report {
 // reportOf is like ownReport for the member at a client URL.
 func (s *Server) reportOf(ctx context.Context, url string) member.Report {
 	list := s.membersKnownTo(ctx, url)
-	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: releaseOf(list)}
+	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: extpb.GetMembersResponse(list).Release()}
 }
 
 // membersKnownTo returns this cluster's members according to the member at a client URL, or nil. It

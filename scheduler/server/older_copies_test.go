@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -23,7 +23,7 @@ func TestASchedulerSkipsTheIDsThatItHasForgotten(t *testing.T) {
 			region := r.bootstrap(t)
 			beat := func(highest uint64) {
 				stats := &pdpb.StoreStats{StoreId: region.Peers[0].StoreId}
-				stats.XXX_unrecognized = oldcopywire.Replicas{HighestID: highest}.Append(nil)
+				extpb.StoreStats(stats).AddHighestID(highest)
 				_, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: stats})
 				require.NoError(t, err)
 			}
@@ -76,12 +76,13 @@ func TestAKeptReplicaResetsWatchesOnce(t *testing.T) {
 	require.Len(t, stores.Stores, 3)
 	keeper, other, third := stores.Stores[0].Id, stores.Stores[1].Id, stores.Stores[2].Id
 
-	beat := func(store uint64, round oldcopywire.Round, kept ...uint64) int {
-		fields := round.Append(oldcopywire.Replicas{Kept: kept}.Append(nil))
+	beat := func(store, round uint64, kept ...uint64) int {
+		var fields extpb.StoreStatsFields
+		fields.AddReplicas(extpb.Replicas{Kept: kept})
+		fields.AddResetRound(round)
 		resp, err := c.StoreHeartbeat(t.Context(), &pdpb.StoreStats{StoreId: store, XXX_unrecognized: fields}, nil)
 		require.NoError(t, err)
-		round, _ = oldcopywire.RoundOf(resp.XXX_unrecognized)
-		return int(round)
+		return int(extpb.StoreHeartbeatResponse(resp).ResetRound())
 	}
 	since := func() uint64 {
 		since, err := c.EnableFeeds(t.Context())
@@ -119,4 +120,13 @@ func TestAKeptReplicaResetsWatchesOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, resp.XXX_unrecognized)
 	require.Greater(t, since(), second, "a store of an earlier release holds nothing back")
+
+	// The response has what the heartbeat shows the store to understand, in the released order.
+	stats := &pdpb.StoreStats{StoreId: other}
+	extpb.StoreStats(stats).AddResetRound(4)
+	extpb.StoreStats(stats).AddTransferLimits([]byte("{}"))
+	resp, err = c.StoreHeartbeat(t.Context(), stats, nil)
+	require.NoError(t, err)
+	const transfersWanted, round4 = "\x80\xbc\x18\x01", "\xb0\xd4\x18\x04"
+	require.Equal(t, transfersWanted+round4, string(resp.XXX_unrecognized))
 }

@@ -2,18 +2,11 @@ package server
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
-	"github.com/flotillakv/flotilla/internal/settingscopy"
-	"github.com/flotillakv/flotilla/internal/transferwire"
-	"github.com/flotillakv/flotilla/internal/vitals"
-	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/proto/unknown"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/gcservice"
 )
 
@@ -27,7 +20,7 @@ func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (
 	s.logForeignStore(req.GetHeader().GetClusterId())
 	list, err := s.members()
 	if err == nil {
-		list.XXX_unrecognized = vitals.Append(list.XXX_unrecognized, s.vitals(s.env.Now()))
+		extpb.GetMembersResponse(list).AddVitals(s.vitals(s.env.Now()))
 	}
 	return list, err
 }
@@ -53,27 +46,20 @@ func (s *pdService) GetClusterInfo(context.Context, *pdpb.GetClusterInfoRequest)
 	}, nil
 }
 
-// The fields with which newer clients ask for several ids. The id of the answer is the last one.
-const (
-	fieldAskedIDs protowire.Number = 2 // AllocIDRequest.count
-	fieldGivenIDs protowire.Number = 3 // AllocIDResponse.count
-)
-
 func (s *pdService) AllocID(ctx context.Context, req *pdpb.AllocIDRequest) (*pdpb.AllocIDResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
 		return nil, err
 	}
-	asked, _, _ := unknown.Find(req.XXX_unrecognized, fieldAskedIDs)
-	count := max(uint32(asked), 1)
+	count := max(extpb.AllocIDRequest(req).Count(), 1)
 	first, err := t.ids.Alloc(ctx, count)
 	if err != nil {
 		return nil, callError(err)
 	}
-	return &pdpb.AllocIDResponse{
-		Header: s.header(), Id: first + uint64(count) - 1,
-		XXX_unrecognized: protowire.AppendVarint(protowire.AppendTag(nil, fieldGivenIDs, protowire.VarintType), uint64(count)),
-	}, nil
+
+	resp := &pdpb.AllocIDResponse{Header: s.header(), Id: first + uint64(count) - 1}
+	extpb.AllocIDResponse(resp).AddCount(count)
+	return resp, nil
 }
 
 func (s *pdService) IsBootstrapped(_ context.Context, req *pdpb.IsBootstrappedRequest) (*pdpb.IsBootstrappedResponse, error) {
@@ -107,7 +93,7 @@ func (s *pdService) GetClusterConfig(_ context.Context, req *pdpb.GetClusterConf
 	}
 	meta := t.cluster.Meta()
 	if t.takeover.Unconfirmed() != "" {
-		meta.XXX_unrecognized = settingscopy.AppendWanted(meta.XXX_unrecognized)
+		extpb.Cluster(meta).AddSettingsWanted(true)
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
 }
@@ -140,7 +126,7 @@ func (t *term) passTimestamps(ctx context.Context, s *metapb.Store) error {
 	if s == nil || t.cluster.Registered(s.Id) {
 		return nil
 	}
-	return t.oracle.Pass(ctx, kind.TimestampOf(s.XXX_unrecognized))
+	return t.oracle.Pass(ctx, extpb.Store(s).Timestamp())
 }
 
 func (s *pdService) GetStore(_ context.Context, req *pdpb.GetStoreRequest) (*pdpb.GetStoreResponse, error) {
@@ -178,10 +164,8 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		return nil, err
 	}
 
-	var replicas oldcopywire.Replicas
-	if req.Stats != nil {
-		replicas = oldcopywire.ReplicasOf(req.Stats.XXX_unrecognized)
-	}
+	received := extpb.StoreStats(req.Stats)
+	replicas := received.Replicas()
 	if err := s.skipUsedID(t, replicas.HighestID); err != nil { // before splits see this heartbeat
 		return nil, callError(err)
 	}
@@ -197,14 +181,20 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		s.log.Warn("watches could not be reset for a kept replica; the next heartbeat retries", "err", err)
 	}
 
-	fields := transferwire.AnswerHeartbeat(req.Stats.XXX_unrecognized, t.copies.Answer(req.Stats))
-	if _, understood := oldcopywire.RoundOf(req.Stats.XXX_unrecognized); understood {
-		fields = t.kept.current().Append(slices.Clip(fields)) // other responses may share the bytes
+	// A store gets only the fields that its heartbeat shows it to understand.
+	fields := t.copies.Answer(req.Stats)
+	extpb.Unshare(&fields) // other responses have the same copy of the settings
+	if received.HasTransferLimits() {
+		fields.AddTransfersWanted(true)
 	}
-	return &pdpb.StoreHeartbeatResponse{
+	if received.HasResetRound() {
+		fields.AddResetRound(uint64(t.kept.current()))
+	}
+
+	resp := &pdpb.StoreHeartbeatResponse{
 		Header: s.header(), ClusterVersion: Version, State: store.Meta.NodeState,
 		RecoveryPlan: t.coordinator.HandleStoreReport(ctx, store.Meta.Id, req.StoreReport),
-
-		XXX_unrecognized: fields,
-	}, nil
+	}
+	*extpb.StoreHeartbeatResponse(resp) = fields
+	return resp, nil
 }

@@ -17,9 +17,9 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/demohook"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
-	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
@@ -105,7 +105,7 @@ type Server struct {
 	relayed   atomic.Int64 // forwarded streams
 	auditor   *auditor
 	access    *access.Port
-	expiry    vitals.Certificates
+	expiry    extpb.Certificates
 	keys      *keybrowser.Browser // nil if it is turned off
 
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -23,21 +23,21 @@ import (
 )
 
 // beat sends the heartbeat of a store that keeps a copy, and returns the copy in the response.
-func (r *rig) beat(t *testing.T, store uint64, has settingscopy.Copy) settingscopy.Copy {
+func (r *rig) beat(t *testing.T, store uint64, has extpb.SettingsCopy) extpb.SettingsCopy {
 	t.Helper()
-	resp, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: &pdpb.StoreStats{
-		StoreId: store, XXX_unrecognized: settingscopy.AppendStamp(nil, has.Stamp()),
-	}})
+	stats := &pdpb.StoreStats{StoreId: store}
+	extpb.StoreStats(stats).AddSettingsStamp(has.Stamp())
+	resp, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: stats})
 	require.NoError(t, err)
 	require.Nil(t, resp.Header.Error)
-	return settingscopy.Of(resp.XXX_unrecognized)
+	return extpb.SettingsOf(extpb.StoreHeartbeatResponse(resp))
 }
 
 // awaitCopy returns the first copy that contains all the texts.
-func (r *rig) awaitCopy(t *testing.T, store uint64, texts ...string) (c settingscopy.Copy) {
+func (r *rig) awaitCopy(t *testing.T, store uint64, texts ...string) (c extpb.SettingsCopy) {
 	t.Helper()
 	eventually(t, func(collect *assert.CollectT) {
-		c = r.beat(t, store, settingscopy.Copy{})
+		c = r.beat(t, store, extpb.SettingsCopy{})
 		assert.NotZero(collect, c.Revision)
 		for _, text := range texts {
 			assert.Contains(collect, string(c.Body), text)
@@ -47,11 +47,11 @@ func (r *rig) awaitCopy(t *testing.T, store uint64, texts ...string) (c settings
 }
 
 // comeBack registers a transactional store that has run since the second started.
-func (r *rig) comeBack(t *testing.T, store uint64, started int64, has settingscopy.Copy, labels ...*metapb.StoreLabel) {
+func (r *rig) comeBack(t *testing.T, store uint64, started int64, has extpb.SettingsCopy, labels ...*metapb.StoreLabel) {
 	t.Helper()
 	fields := kind.Append(kind.AppendLevel(nil, kind.Level), kind.Transactional)
 	if has.Revision != 0 {
-		fields = settingscopy.Append(fields, has)
+		has.AddTo((*extpb.StoreFields)(&fields))
 	}
 	r.register(t, store, started, fields, labels...)
 }
@@ -89,7 +89,7 @@ func (r *rig) labelsOf(t *testing.T, store uint64) map[string]string {
 	t.Helper()
 	resp, err := r.pd.GetStore(t.Context(), &pdpb.GetStoreRequest{Header: r.header, StoreId: store})
 	require.NoError(t, err)
-	require.Zero(t, settingscopy.Of(resp.Store.XXX_unrecognized), "clients are not shown the copy")
+	require.Zero(t, extpb.SettingsOf(extpb.Store(resp.Store)), "clients are not shown the copy")
 	labels := make(map[string]string)
 	for _, l := range resp.Store.Labels {
 		labels[l.Key] = l.Value
@@ -153,7 +153,7 @@ func TestStoresGetEachChangeOfTheSettings(t *testing.T) {
 
 	resp, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: &pdpb.StoreStats{StoreId: older}})
 	require.NoError(t, err)
-	require.Zero(t, settingscopy.Of(resp.XXX_unrecognized), "a store of an older release keeps none")
+	require.Zero(t, extpb.SettingsOf(extpb.StoreHeartbeatResponse(resp)), "a store of an older release keeps none")
 
 	// The answer to a rejected report shows that the report before it has bound the stream.
 	stream := r.report(t, region, &metapb.Region{Peers: region.Peers})
@@ -162,14 +162,14 @@ func TestStoresGetEachChangeOfTheSettings(t *testing.T) {
 	r.set(t, "merge-schedule-limit", 77)
 	command, err := stream.Recv()
 	require.NoError(t, err)
-	second := settingscopy.Of(command.XXX_unrecognized)
+	second := extpb.SettingsOf(extpb.RegionHeartbeatResponse(command))
 	require.Contains(t, string(second.Body), `"schedule.merge-schedule-limit":77`, "it does not wait for a heartbeat")
 	require.Greater(t, second.Revision, first.Revision)
 
-	ahead := settingscopy.Copy{Revision: second.Revision + uint64(time.Hour.Milliseconds()), Body: first.Body}
+	ahead := extpb.SettingsCopy{Revision: second.Revision + uint64(time.Hour.Milliseconds()), Body: first.Body}
 	third := r.beat(t, store, ahead)
-	require.Equal(t, settingscopy.Copy{Revision: ahead.Revision + 1, Body: second.Body}, third, "an earlier leader's clock was ahead")
-	require.Greater(t, r.beat(t, store, settingscopy.Copy{Revision: third.Revision, Body: first.Body}).Revision, third.Revision)
+	require.Equal(t, extpb.SettingsCopy{Revision: ahead.Revision + 1, Body: second.Body}, third, "an earlier leader's clock was ahead")
+	require.Greater(t, r.beat(t, store, extpb.SettingsCopy{Revision: third.Revision, Body: first.Body}).Revision, third.Revision)
 }
 
 func TestAReplacementAdoptsTheNewestCopy(t *testing.T) {
@@ -275,11 +275,11 @@ func TestAReplacementWaitsForStoresForAWhile(t *testing.T) {
 
 func TestAnAdministratorConfirmsWhatNoCopyDoes(t *testing.T) {
 	t.Parallel()
-	for want, change := range map[string]func(c *server.Config, kept *settingscopy.Copy){
-		"no store has a copy.*flotilla config confirm": func(_ *server.Config, kept *settingscopy.Copy) { *kept = settingscopy.Copy{} },
-		"no store has a copy of them":                  func(_ *server.Config, kept *settingscopy.Copy) { kept.Body = []byte(`{"changes":7}`) },
-		"kept 3 replicas.*config set max-replicas=3":   func(*server.Config, *settingscopy.Copy) {},
-		"kept old versions for 3h0m0s.*for 1m0s": func(c *server.Config, _ *settingscopy.Copy) {
+	for want, change := range map[string]func(c *server.Config, kept *extpb.SettingsCopy){
+		"no store has a copy.*flotilla config confirm": func(_ *server.Config, kept *extpb.SettingsCopy) { *kept = extpb.SettingsCopy{} },
+		"no store has a copy of them":                  func(_ *server.Config, kept *extpb.SettingsCopy) { kept.Body = []byte(`{"changes":7}`) },
+		"kept 3 replicas.*config set max-replicas=3":   func(*server.Config, *extpb.SettingsCopy) {},
+		"kept old versions for 3h0m0s.*for 1m0s": func(c *server.Config, _ *extpb.SettingsCopy) {
 			c.GC.LifeTime, c.Replication.MaxReplicas = quantity.Minute, 3
 		},
 	} {

@@ -20,8 +20,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -293,7 +293,7 @@ func TestAKilledFollowIsReportedAlsoByARestartedScheduler(t *testing.T) {
 		require.Less(t, life, time.Minute, "no finding has appeared")
 		p := s.start(append(follow, fmt.Sprint("--chain-hold=", life))...)
 		last := s.awaitLayer(p, 0)
-		require.Equal(t, backupreport.HoldName(last.Backup.ID, true), last.Hold)
+		require.Equal(t, extpb.HoldName(last.Backup.ID, true), last.Hold)
 		require.NoError(t, p.Kill())
 		expires := time.Now().Add(life)
 		require.NoError(t, s.cluster.Scheduler.Kill())

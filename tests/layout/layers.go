@@ -78,7 +78,7 @@ var prohibitions = []prohibition{
 		"scheduler/server assembles a scheduler"},
 
 	// Clients, and the programs that join everything.
-	{clients + " backup/...", servers + " -kv/internal/newerfields",
+	{clients + " backup/...", servers,
 		"a client does not link a server"},
 	{"gateway/...", servers + " -kv/raw",
 		"the gateway is a client of the cluster"},

@@ -3,7 +3,7 @@ package mutants
 // Levels are the mutants of feature levels and of the sweep of expired values.
 var Levels = []Mutant{
 	{"L1-older-store-ignored", "the level rises although a store of an older release is registered", "scheduler/cluster/level.go",
-		"XXX_unrecognized) < wanted {", "XXX_unrecognized) < 1 {"},
+		"Level() < wanted {", "Level() < 1 {"},
 	{"L1-unknown-stores", "a recovered scheduler raises the level before it knows all stores", "scheduler/cluster/level.go",
 		" || !c.KnowsAllStores()", ""},
 	{"L1-lost-answer", "an older store registers after a write of the level whose answer was lost", "scheduler/cluster/level.go",
@@ -33,7 +33,7 @@ var Levels = []Mutant{
 	{"L5-requests-newest", "a store requests the newest level instead of the one that it needs", "kv/internal/level/gate.go",
 		"g.o.Raise(ctx, level)", "g.o.Raise(ctx, g.newest)"},
 	{"L5-announces-newest", "a store announces the newest level instead of the one in force", "kv/internal/level/streams.go",
-		"kind.AppendInForce(nil, level)", "kind.AppendInForce(nil, s.gate.newest)"},
+		"AddLevelInForce(level)", "AddLevelInForce(s.gate.newest)"},
 	{"L5-grants-newest", "the scheduler puts its newest level in force instead of the requested one", "scheduler/cluster/level.go",
 		"c.writeLevel(ctx, wanted)", "c.writeLevel(ctx, c.newest)"},
 }

@@ -11,7 +11,7 @@ var Watch = []Mutant{
 	{"watch-misses-silence", "a store's health does not change with time", "scheduler/internal/topology/feed.go",
 		"\tf.checkStores()\n\tf.snapshots", "\tf.snapshots"},
 	{"watch-counts-statistics", "every heartbeat of a store makes a revision", "scheduler/internal/topology/change.go",
-		"meta.LastHeartbeat, meta.XXX_unrecognized = 0, nil", "meta.XXX_unrecognized = nil"},
+		"meta.LastHeartbeat, *extpb.Store(&meta) = 0, nil", "*extpb.Store(&meta) = nil"},
 	{"watch-skips-a-gap", "a slow watcher continues after a change that the ring has dropped", "scheduler/internal/topology/ring.go",
 		"anyAfter(&r.dropped, after, kinds)", "anyAfter(&r.dropped, after+1, kinds)"},
 	{"watch-trusts-old-terms", "a revision of an earlier leader gets no snapshot", "scheduler/internal/topology/ring.go",

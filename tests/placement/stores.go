@@ -11,7 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/stagedstore"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
@@ -40,7 +40,7 @@ type store struct {
 
 func (s *store) meta() *metapb.Store {
 	m := &metapb.Store{Id: s.id, Address: fmt.Sprintf("host:%d", s.id), Labels: []*metapb.StoreLabel{{Key: "zone", Value: s.zone}}}
-	stagedstore.Set(m, s.staged)
+	extpb.Store(m).SetStaged(s.staged)
 	return m
 }
 

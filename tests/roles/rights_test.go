@@ -24,7 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/security/securitytest"
@@ -75,7 +75,7 @@ func (c *shared) requestFor(method string) any {
 	case "ScatterRegion":
 		return &pdpb.ScatterRegionRequest{Header: h, RegionsId: []uint64{c.region}}
 	case "ReportBackup":
-		return &pdpb.GetClusterConfigRequest{Header: h, XXX_unrecognized: backupreport.Report{ID: "b"}.Fields()}
+		return &pdpb.GetClusterConfigRequest{Header: h, XXX_unrecognized: extpb.BackupReport{ID: "b"}.Fields()}
 	}
 	switch {
 	case method == etcdserverpb.KV_Range_FullMethodName:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
@@ -52,7 +53,7 @@ func Connect(ctx context.Context, endpoints []string, tls *security.TLS, timeout
 		s.Close()
 		return nil, err
 	}
-	conn := &Connection{Kind: kind.Of(described.XXX_unrecognized), HTTP: network.HTTPClient(config), scheme: "http"}
+	conn := &Connection{Kind: kind.Kind(extpb.Cluster(described).Kind()), HTTP: network.HTTPClient(config), scheme: "http"}
 	if config != nil {
 		conn.scheme = "https"
 	}

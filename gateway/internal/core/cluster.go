@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -50,7 +51,7 @@ func (c *cluster) kind(ctx context.Context) (kind.Kind, error) {
 	if err != nil {
 		return kind.Undecided, err
 	}
-	is := kind.Of(config.XXX_unrecognized)
+	is := kind.Kind(extpb.Cluster(config).Kind())
 	if is != kind.Undecided {
 		c.decided.Store(&is)
 	}

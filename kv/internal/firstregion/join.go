@@ -11,7 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/internal/stagedstore"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -119,7 +119,7 @@ func (j *Joiner) founders(ctx context.Context) ([]uint64, error) {
 	replicas := max(1, int(cluster.GetMaxPeerCount()))
 	var ids []uint64
 	for _, s := range stores {
-		if s.State == metapb.StoreState_Up && !stagedstore.Is(s) {
+		if s.State == metapb.StoreState_Up && !extpb.Store(s).Staged() {
 			ids = append(ids, s.Id)
 		}
 	}

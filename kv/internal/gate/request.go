@@ -5,9 +5,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/kvfields"
-	"github.com/flotillakv/flotilla/kv/internal/newerfields"
 )
 
 // Op is what a command does, as far as the rules distinguish it.
@@ -29,9 +28,9 @@ type Request struct {
 	Op   Op
 	Mode keyspace.Mode // 0 if the command has both modes
 	V2   bool
-	All  bool // it has the mark of kvfields.MarkAllKeyspaces
+	All  bool // it has the field all_keyspaces of package extpb
 
-	// Keyspace is the id of kvfields.MarkKeyspace, or 0.
+	// Keyspace is the id of the keyspace that the request is meant for, or 0.
 	Keyspace uint32
 
 	// Primary and Secondaries are the keys that its locks name. They may be in other regions.
@@ -49,7 +48,7 @@ type Message interface {
 func NewRequest(c *kvrpcpb.Context, op Op, mode keyspace.Mode) Request {
 	return Request{
 		Op: op, Mode: mode, V2: c.GetApiVersion() == kvrpcpb.APIVersion_V2,
-		All: kvfields.AllKeyspaces(c), Keyspace: kvfields.Keyspace(c),
+		All: extpb.Context(c).AllKeyspaces(), Keyspace: extpb.Context(c).Keyspace(),
 	}
 }
 
@@ -102,7 +101,7 @@ func rawOp(m Message) Op {
 	case *kvrpcpb.RawPutRequest, *kvrpcpb.RawBatchPutRequest:
 		return Put
 	case *kvrpcpb.RawCASRequest:
-		if newerfields.Deletes(m) {
+		if extpb.RawCASRequest(m).Delete() {
 			return Change
 		}
 		return Put

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/internal/oldcopywire"
 )
 
 // sinceTimeout ends a watch that waits for the scheduler, before its client finds it silent.
@@ -21,7 +21,7 @@ type Since struct {
 	mu         sync.Mutex
 	time       uint64 // 0 if the scheduler must be asked
 	recovering bool
-	round      oldcopywire.Round
+	round      extpb.ResetRound
 	changes    int // of recovering and round
 }
 
@@ -52,14 +52,14 @@ func (s *Since) Get(ctx context.Context, g *Gate, enable func(context.Context) (
 }
 
 // Round returns the round that the next heartbeat acknowledges.
-func (s *Since) Round() oldcopywire.Round {
+func (s *Since) Round() extpb.ResetRound {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.round
 }
 
 // SetRound records the round of the scheduler's last response, and reports whether it has changed.
-func (s *Since) SetRound(round oldcopywire.Round) bool {
+func (s *Since) SetRound(round extpb.ResetRound) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.round == round {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -45,9 +46,10 @@ func (s *announcing) SendMsg(next any) error {
 	level := s.gate.InForce()
 	if k := s.gate.announcedKind(level); k != s.kind || level > s.announced {
 		s.announced, s.kind = level, k
-		m := &raft_serverpb.RaftMessage{XXX_unrecognized: kind.AppendInForce(nil, level)}
+		m := new(raft_serverpb.RaftMessage)
+		extpb.RaftMessage(m).AddLevelInForce(level)
 		if k != "" {
-			m.XXX_unrecognized = kind.Append(m.XXX_unrecognized, k)
+			extpb.RaftMessage(m).AddKind(string(k))
 		}
 		var frame any = &tikvpb.BatchRaftMessage{Msgs: []*raft_serverpb.RaftMessage{m}}
 		if _, is := next.(*raft_serverpb.SnapshotChunk); is {
@@ -82,7 +84,7 @@ func (s listening) RecvMsg(frame any) error {
 			return err
 		}
 		fields := announcement(frame)
-		level := kind.InForce(fields)
+		level := fields.LevelInForce()
 		switch {
 		case level == 0:
 			return nil
@@ -90,14 +92,14 @@ func (s listening) RecvMsg(frame any) error {
 			return status.Errorf(codes.FailedPrecondition, "raft stream: the sender writes data of feature level %d, "+
 				"and this store has level %d: upgrade it", level, s.gate.newest)
 		}
-		if err := s.gate.Adopt(level, kind.Of(fields)); err != nil {
+		if err := s.gate.Adopt(level, kind.Kind(fields.Kind())); err != nil {
 			return status.Error(codes.Unavailable, err.Error())
 		}
 	}
 }
 
 // announcement returns the fields of an announcement, and nil for any other frame or chunk.
-func announcement(frame any) []byte {
+func announcement(frame any) *extpb.RaftMessageFields {
 	var m *raft_serverpb.RaftMessage
 	switch f := frame.(type) {
 	case *tikvpb.BatchRaftMessage:
@@ -110,5 +112,5 @@ func announcement(frame any) []byte {
 	if m == nil || m.ToPeer != nil {
 		return nil
 	}
-	return m.XXX_unrecognized
+	return extpb.RaftMessage(m)
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/catalogwire"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -22,10 +22,10 @@ func SerialOf(t *security.TLS) string {
 // noteStore remembers the certificate with which a store of the cluster asks for the catalog.
 func (p *Port) noteStore(who keyspace.Caller, method string, req any) {
 	poll, is := req.(*pdpb.GetClusterConfigRequest)
-	if !is || method != catalogwire.Sync {
+	if !is || method != extpb.SyncCatalog {
 		return
 	}
-	if c, id := p.Cluster(), catalogwire.DecodeReport(poll.XXX_unrecognized).Store; c != nil {
+	if c, id := p.Cluster(), extpb.GetClusterConfigRequest(poll).StoreID(); c != nil {
 		if _, err := c.Store(id); err == nil {
 			p.storeSerials.Store(id, who.Serial)
 		}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -27,8 +27,8 @@ func (p *Port) checkCall(who keyspace.Caller, method string, req any) error {
 	case *pdpb.ScatterRegionRequest:
 		return p.checkScatter(x, who, append([]uint64{req.RegionId, req.Region.GetId()}, req.RegionsId...))
 	case *pdpb.GetClusterConfigRequest:
-		if method == backupreport.Method {
-			return checkBackup(x, who, backupreport.Of(req.XXX_unrecognized).Partial)
+		if method == extpb.ReportBackup {
+			return checkBackup(x, who, extpb.GetClusterConfigRequest(req).BackupPartial())
 		}
 	}
 	return nil

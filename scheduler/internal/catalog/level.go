@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -44,7 +45,7 @@ func (k *Keeper) raiseLevel(ctx context.Context) error {
 	}
 	var older []string
 	for _, s := range model.Stores() {
-		if !s.Removed() && kind.LevelOf(s.Meta.XXX_unrecognized) < level {
+		if !s.Removed() && extpb.Store(s.Meta).Level() < level {
 			older = append(older, fmt.Sprintf("store %d", s.Meta.Id))
 		}
 	}

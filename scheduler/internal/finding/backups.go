@@ -3,7 +3,7 @@ package finding
 import (
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -12,7 +12,7 @@ const (
 	maxBackupAge = 26 * time.Hour
 
 	// maxFollowLag outlasts elections, and a restart of the command.
-	maxFollowLag = 5 * backupreport.MaxFollowInterval
+	maxFollowLag = 5 * extpb.MaxFollowInterval
 
 	// overdueShare is the part of its hold's life after which a chain needs a layer. Of the default
 	// life, it is maxBackupAge.
@@ -34,7 +34,7 @@ func (o *observer) backups() {
 
 // keepsChain reports whether a hold keeps the last time of a chain of backups.
 func (o *observer) keepsChain(h safepoint.Hold) bool {
-	chain, _ := backupreport.ParseHoldName(h.Name)
+	chain, _ := extpb.ParseHoldName(h.Name)
 	return chain != "" && h.Kind == safepoint.Service && h.Expires != safepoint.Never && o.View.Now.Before(safepoint.Time(h.Expires))
 }
 
@@ -47,7 +47,7 @@ func (o *observer) chains() {
 		// A new hold is as old as the full backup has taken, which is no fault.
 		now, moved, expires := o.View.Now, safepoint.Time(max(h.At, h.Since)), safepoint.Time(h.Expires)
 		limit, command := time.Duration(overdueShare*float64(expires.Sub(moved))), "flotilla backup create URL --incremental"
-		chain, followed := backupreport.ParseHoldName(h.Name)
+		chain, followed := extpb.ParseHoldName(h.Name)
 		if followed {
 			limit, command = min(limit, maxFollowLag), "flotilla backup follow URL"
 		}

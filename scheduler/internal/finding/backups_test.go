@@ -6,14 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/backupreport"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
 // holdChain adds the hold of a chain whose last layer has an age.
 func (w *world) holdChain(followed bool, age, life time.Duration) *safepoint.Hold {
 	w.state.Holds = append(w.state.Holds, safepoint.Hold{
-		Kind: safepoint.Service, Name: backupreport.HoldName("20260131T023000.000Z-6ad8f45c", followed), From: "10.0.0.9",
+		Kind: safepoint.Service, Name: extpb.HoldName("20260131T023000.000Z-6ad8f45c", followed), From: "10.0.0.9",
 		At: safepoint.Timestamp(dawn.Add(-age)), Expires: safepoint.Timestamp(dawn.Add(life - age)),
 	})
 	return &w.state.Holds[len(w.state.Holds)-1]

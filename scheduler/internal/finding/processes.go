@@ -3,7 +3,7 @@ package finding
 import (
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -19,7 +19,7 @@ func (o *observer) members() {
 // process is a store or a scheduler that answers.
 type process struct {
 	admin.Subject
-	vitals.Vitals
+	extpb.Vitals
 	leads bool
 	ahead time.Duration // of the leader's clock; negative if it is behind
 }
@@ -40,7 +40,7 @@ func (o *observer) processes() (all []process) {
 		if s.Stats == nil || !s.Answers(o.View.Now) {
 			continue
 		}
-		if v := vitals.Of(s.Stats.XXX_unrecognized); !v.Clock.IsZero() {
+		if v := extpb.StoreStats(s.Stats).Vitals(); !v.Clock.IsZero() {
 			all = append(all, process{Subject: theStore(s.Meta.Id), Vitals: v, ahead: v.Clock.Sub(time.Unix(0, s.Meta.LastHeartbeat))})
 		}
 	}

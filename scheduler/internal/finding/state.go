@@ -3,7 +3,7 @@ package finding
 import (
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -38,7 +38,7 @@ type Member struct {
 	Name   string
 	Leads  bool
 	Up     bool
-	Vitals vitals.Vitals
+	Vitals extpb.Vitals
 
 	// Asked and Answered are by the leader's clock. The member has read its own in between.
 	Asked, Answered time.Time

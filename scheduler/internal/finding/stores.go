@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -16,7 +16,7 @@ import (
 
 // stores observes each store. What a store last reported counts only while it is up.
 func (o *observer) stores() {
-	var worst vitals.Vitals // every replica of an inconsistent region reports it
+	var worst extpb.Vitals // every replica of an inconsistent region reports it
 	var low []*cluster.Store
 	for i := range o.Health.Stores {
 		judged := &o.Health.Stores[i]
@@ -29,7 +29,7 @@ func (o *observer) stores() {
 			if !judged.DiskFull && float64(s.Stats.Available) < placement.LowSpace*float64(s.Stats.Capacity) {
 				low = append(low, s)
 			}
-			if v := vitals.Of(s.Stats.XXX_unrecognized); v.Inconsistent > worst.Inconsistent {
+			if v := extpb.StoreStats(s.Stats).Vitals(); v.Inconsistent > worst.Inconsistent {
 				worst = v
 			}
 		}
@@ -84,7 +84,7 @@ func Damaged(s *cluster.Store) []uint64 {
 	if s.Stats == nil || len(s.Stats.DamagedRegionsId) > 0 {
 		return s.Stats.GetDamagedRegionsId()
 	}
-	if region := vitals.Of(s.Stats.XXX_unrecognized).Quarantined; region != 0 {
+	if region := extpb.StoreStats(s.Stats).Vitals().Quarantined; region != 0 {
 		return []uint64{region}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -36,7 +36,7 @@ type world struct {
 type store struct {
 	labels []*metapb.StoreLabel
 	stats  pdpb.StoreStats
-	vitals vitals.Vitals
+	vitals extpb.Vitals
 	ahead  time.Duration
 	dead   bool
 	old    bool // it sends no vitals
@@ -85,7 +85,7 @@ func (w *world) look(after time.Duration) *admin.Findings {
 		id, stats, v := uint64(i+1), s.stats, s.vitals
 		stats.StoreId, v.Clock = id, w.now.Add(s.ahead)
 		if stats.XXX_unrecognized = storefacts.Append(nil, storefacts.Facts{Interval: heartbeat}); !s.old {
-			stats.XXX_unrecognized = vitals.Append(stats.XXX_unrecognized, v)
+			extpb.StoreStats(&stats).AddVitals(v)
 		}
 		meta := &metapb.Store{Id: id, Address: fmt.Sprintf("10.0.0.%d:20160", id), Labels: s.labels, LastHeartbeat: w.now.UnixNano()}
 		stores = append(stores, &cluster.Store{Meta: meta, Stats: &stats, Seen: w.now})

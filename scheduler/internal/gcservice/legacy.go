@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/proto/gcpb"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -28,7 +28,9 @@ func (s *Service) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRequ
 		return &pdpb.GetGCSafePointResponse{Header: header}, err
 	}
 	p := c.Points()
-	return &pdpb.GetGCSafePointResponse{Header: s.Header(), SafePoint: p.GC, XXX_unrecognized: gcpb.AppendCollectPoint(nil, p.CollectPoint())}, nil
+	resp := &pdpb.GetGCSafePointResponse{Header: s.Header(), SafePoint: p.GC}
+	extpb.GetGCSafePointResponse(resp).AddCollectPoint(p.CollectPoint())
+	return resp, nil
 }
 
 // UpdateGCSafePoint moves both safe points as far as the holds allow.

@@ -10,8 +10,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/vitals"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -49,7 +49,7 @@ type Options struct {
 	TimestampsAhead func() time.Duration // of the clock
 
 	Self    uint64 // this member's id
-	Vitals  func(now time.Time) vitals.Vitals
+	Vitals  func(now time.Time) extpb.Vitals
 	Members func() []member.Info
 
 	// Ask returns the list of members from the member at a client URL, or nil.

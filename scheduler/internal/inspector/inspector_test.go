@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
@@ -56,7 +56,7 @@ func startTerm(t *testing.T) *term {
 	x.Inspector = New(Options{
 		Cluster: c, Coordinator: coord, GC: collector, Self: 1, Env: env.Real(),
 		TimestampsAhead: func() time.Duration { return 0 },
-		Vitals:          func(now time.Time) vitals.Vitals { return vitals.At(now, nil) }, Unsecured: func() []uint64 { return nil },
+		Vitals:          func(now time.Time) extpb.Vitals { return extpb.VitalsAt(now, nil) }, Unsecured: func() []uint64 { return nil },
 		Backups: func(now time.Time) health.Backups { return health.Backups{Whole: &health.Backup{Time: now}} },
 		Health: func(*settings.Settings) *health.Report {
 			x.inspections.Add(1)
@@ -121,10 +121,9 @@ func TestTheMembersAreProbed(t *testing.T) {
 		require.Empty(t, x.find("scheduler-down"), "a member that is joining does not count")
 		require.Empty(t, x.find("clocks-differ"), "a member of an earlier release sends no clock")
 
-		x.peer.Store(&pdpb.GetMembersResponse{
-			Leader:           &pdpb.Member{MemberId: 1},
-			XXX_unrecognized: vitals.Append(nil, vitals.Vitals{Clock: time.Now().Add(time.Hour), Certificate: time.Now().Add(time.Hour)}),
-		})
+		list := &pdpb.GetMembersResponse{Leader: &pdpb.Member{MemberId: 1}}
+		extpb.GetMembersResponse(list).AddVitals(extpb.Vitals{Clock: time.Now().Add(time.Hour), Certificate: time.Now().Add(time.Hour)})
+		x.peer.Store(list)
 		x.pass(30)
 		for _, code := range []string{"clocks-differ", "certificate-expiring"} {
 			require.Len(t, x.find(code), 1, code)

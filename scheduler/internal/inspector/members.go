@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/flotillakv/flotilla/internal/vitals"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )
 
@@ -37,7 +37,7 @@ func (in *Inspector) probeMembers(ctx context.Context) []finding.Member {
 		case len(x.ClientURLs) > 0:
 			probes.Go(func() {
 				if list := in.o.Ask(ctx, x.ClientURLs[0]); list.GetLeader().GetMemberId() != 0 {
-					m.Up, m.Vitals, m.Answered = true, vitals.Of(list.XXX_unrecognized), in.o.Env.Now()
+					m.Up, m.Vitals, m.Answered = true, extpb.GetMembersResponse(list).Vitals(), in.o.Env.Now()
 				}
 			})
 		}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -102,7 +103,7 @@ func (b *Browser) read(ctx context.Context, do func(context.Context, reader) err
 	dial := append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, b.DialOptions...)
 	kv := client.New(client.Scheduler(s), client.Options{ClusterID: s.ClusterID(), NoWatch: true, AllKeyspaces: true, DialOptions: dial})
 	defer kv.Close()
-	return do(ctx, reader{s, kv, kind.Of(cluster.XXX_unrecognized), catalog.Reservation == keyspace.Reserved})
+	return do(ctx, reader{s, kv, kind.Kind(extpb.Cluster(cluster).Kind()), catalog.Reservation == keyspace.Reserved})
 }
 
 var errNoRegion = errcode.New(errcode.Unavailable, "the scheduler knows no region for this key yet: check the stores with flotilla status")

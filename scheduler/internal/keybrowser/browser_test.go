@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/kvfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
@@ -187,7 +187,8 @@ func TestDetailShowsTheNewestVersions(t *testing.T) {
 	}
 
 	r.atStore("many", func(t require.TestingT, store tikvpb.TikvClient, region *kvrpcpb.Context) {
-		limited := &kvrpcpb.MvccGetByKeyRequest{Context: region, Key: []byte("many"), XXX_unrecognized: kvfields.LimitPage(nil, 12_000)}
+		limited := &kvrpcpb.MvccGetByKeyRequest{Context: region, Key: []byte("many")}
+		extpb.MvccGetByKeyRequest(limited).AddPageBytes(12_000)
 		resp, err := store.MvccGetByKey(r.t.Context(), limited)
 		require.NoError(t, err)
 		require.Len(t, resp.GetInfo().GetWrites(), 3, "the store stops at the limit")

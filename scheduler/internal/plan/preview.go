@@ -7,7 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/stagedstore"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -72,7 +72,7 @@ func (s *simulation) apply(c admin.PlanChange) error {
 		if store.Stats == nil || store.Health(s.draft.Now) != cluster.Up {
 			return fmt.Errorf("store %d sends no heartbeats; start it, or wait for its first one", store.Meta.Id)
 		}
-		stagedstore.Set(store.Meta, false)
+		extpb.Store(store.Meta).SetStaged(false)
 	}
 	if store := s.draft.Store(Drained(c)); store != nil {
 		store.Meta.State, store.Meta.NodeState = metapb.StoreState_Offline, metapb.NodeState_Removing

@@ -13,7 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -113,9 +113,9 @@ type Distributor struct {
 	kv WatchedKV
 
 	mu     sync.Mutex
-	newest settingscopy.Copy // none until Run has read the decisions
-	stamp  settingscopy.Stamp
-	fields []byte // newest, encoded for a response
+	newest extpb.SettingsCopy // none until Run has read the decisions
+	stamp  extpb.SettingsStamp
+	fields []byte // newest, encoded once for all responses of both kinds
 }
 
 // NewDistributor returns a distributor of the decisions in kv.
@@ -150,8 +150,8 @@ func (d *Distributor) refresh(ctx context.Context, above uint64) error {
 	if err != nil {
 		return err
 	}
-	if len(body) > settingscopy.MaxBytes {
-		return errors.Errorf("settings, labels and barriers have %d bytes, and the limit is %d: delete some labels", len(body), settingscopy.MaxBytes)
+	if len(body) > extpb.MaxSettingsBytes {
+		return errors.Errorf("settings, labels and barriers have %d bytes, and the limit is %d: delete some labels", len(body), extpb.MaxSettingsBytes)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -163,8 +163,10 @@ func (d *Distributor) refresh(ctx context.Context, above uint64) error {
 		if s.Stats == nil {
 			continue
 		}
-		if _, keeps := settingscopy.StampOf(s.Stats.XXX_unrecognized); keeps {
-			d.o.Send(&pdpb.RegionHeartbeatResponse{TargetPeer: &metapb.Peer{StoreId: s.Meta.Id}, XXX_unrecognized: d.fields})
+		if _, keeps := extpb.StoreStats(s.Stats).SettingsStamp(); keeps {
+			resp := &pdpb.RegionHeartbeatResponse{TargetPeer: &metapb.Peer{StoreId: s.Meta.Id}}
+			*extpb.RegionHeartbeatResponse(resp) = d.fields
+			d.o.Send(resp)
 		}
 	}
 	return nil
@@ -172,14 +174,17 @@ func (d *Distributor) refresh(ctx context.Context, above uint64) error {
 
 // revise gives body a new revision. REQUIRES: d.mu.
 func (d *Distributor) revise(body []byte, above uint64) {
-	d.newest = settingscopy.Copy{Revision: max(uint64(max(d.o.Env.Now().UnixMilli(), 0)), d.newest.Revision+1, above+1), Body: body}
-	d.stamp, d.fields = d.newest.Stamp(), settingscopy.Append(nil, d.newest)
+	d.newest = extpb.SettingsCopy{Revision: max(uint64(max(d.o.Env.Now().UnixMilli(), 0)), d.newest.Revision+1, above+1), Body: body}
+
+	var fields extpb.StoreHeartbeatResponseFields
+	d.newest.AddTo(&fields)
+	d.stamp, d.fields = d.newest.Stamp(), fields
 }
 
 // Answer returns the unknown fields of the response to a store heartbeat: the newest copy, unless
 // the store has it or keeps none.
-func (d *Distributor) Answer(stats *pdpb.StoreStats) []byte {
-	has, keeps := settingscopy.StampOf(stats.XXX_unrecognized)
+func (d *Distributor) Answer(stats *pdpb.StoreStats) extpb.StoreHeartbeatResponseFields {
+	has, keeps := extpb.StoreStats(stats).SettingsStamp()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !keeps || d.newest.Revision == 0 || has == d.stamp || has.Revision > maxRevision {

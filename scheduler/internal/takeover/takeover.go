@@ -15,7 +15,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/settingscopy"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
@@ -117,8 +117,8 @@ func (o *Takeover) Receive(ctx context.Context, s *metapb.Store) error {
 	if s == nil {
 		return nil
 	}
-	offered := settingscopy.Of(s.XXX_unrecognized)
-	s.XXX_unrecognized = settingscopy.Without(s.XXX_unrecognized)
+	offered := extpb.SettingsOf(extpb.Store(s))
+	extpb.Store(s).RemoveSettings()
 	if o.Unconfirmed() == "" {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/display"
@@ -53,7 +54,7 @@ func storeObject(id uint64, s *cluster.Store, now time.Time) object {
 	o := object{kind: topologypb.Kind_STORE, id: id, removed: s == nil, size: overhead}
 	if s != nil {
 		meta := *s.Meta
-		meta.LastHeartbeat, meta.XXX_unrecognized = 0, nil // both change with every heartbeat
+		meta.LastHeartbeat, *extpb.Store(&meta) = 0, nil // both change with every heartbeat
 		o.store = &topologypb.Store{
 			Meta: &meta, Health: string(s.Health(now)), Answers: s.Answers(now), DamagedPeerIds: slices.Sorted(slices.Values(s.Damaged)),
 			Staged: s.Staged(),

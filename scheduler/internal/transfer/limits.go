@@ -21,7 +21,7 @@ func LimitsOf(set *settings.Settings, s *cluster.Store) Limits {
 		stored = set.TransferLimit(s.Meta.GetId())
 	}
 	if s != nil && s.Stats != nil {
-		if own, found := transferwire.OwnLimits(s.Stats.XXX_unrecognized); found {
+		if own, found := transferwire.OwnLimits(s.Stats); found {
 			l = own
 		}
 	}
@@ -44,7 +44,7 @@ func ofOlderRelease(s *cluster.Store) bool {
 	if s == nil || s.Stats == nil {
 		return false
 	}
-	_, found := transferwire.OwnLimits(s.Stats.XXX_unrecognized)
+	_, found := transferwire.OwnLimits(s.Stats)
 	return !found
 }
 

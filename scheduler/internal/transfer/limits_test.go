@@ -19,7 +19,8 @@ func TestStoredLimitsGoBeforeAStoresOwn(t *testing.T) {
 	require.Equal(t, transferwire.DefaultLimits(), LimitsOf(set, nil))
 	require.Equal(t, transferwire.DefaultLimits(), LimitsOf(set, s))
 
-	s.Stats = &pdpb.StoreStats{XXX_unrecognized: transferwire.AppendOwnLimits(nil, own)}
+	s.Stats = new(pdpb.StoreStats)
+	transferwire.AddOwnLimits(s.Stats, own)
 	require.Equal(t, own, LimitsOf(set, s))
 
 	set.TransferLimits = map[uint64]settings.TransferLimits{

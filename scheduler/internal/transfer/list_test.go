@@ -29,7 +29,8 @@ func newScene() *scene {
 	s := &scene{now: time.Unix(1000, 0)}
 	meta := &metapb.Region{Id: 10, RegionEpoch: &metapb.RegionEpoch{ConfVer: 2, Version: 1}}
 	for id := uint64(1); id <= 4; id++ {
-		stats := &pdpb.StoreStats{XXX_unrecognized: wire.AppendOwnLimits(nil, wire.DefaultLimits())}
+		stats := new(pdpb.StoreStats)
+		wire.AddOwnLimits(stats, wire.DefaultLimits())
 		s.stores = append(s.stores, &cluster.Store{Meta: &metapb.Store{Id: id}, Seen: s.now, Stats: stats})
 		meta.Peers = append(meta.Peers, &metapb.Peer{Id: 10 + id, StoreId: id})
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -236,7 +236,7 @@ func (s *clusterStatus) addReleases(registered []*metapb.Store) {
 	}
 	for i := range s.Stores {
 		if x, m := &s.Stores[i], byID[s.Stores[i].ID]; m != nil {
-			x.Release, x.commit = storefacts.Release(m.XXX_unrecognized), m.GitHash
+			x.Release, x.commit = extpb.Store(m).Release(), m.GitHash
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -17,7 +18,7 @@ func KindOf(ctx context.Context, s *scheduler.Client) (is kind.Kind, level uint6
 	if err != nil || cluster == nil {
 		return "", 0, err
 	}
-	return kind.Of(cluster.XXX_unrecognized), kind.InForce(cluster.XXX_unrecognized), nil
+	return kind.Kind(extpb.Cluster(cluster).Kind()), extpb.Cluster(cluster).LevelInForce(), nil
 }
 
 // WrongKind reports whether a store rejected a request because the cluster holds the other kind

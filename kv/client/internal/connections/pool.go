@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
-	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // addressAge is the minimum age of a cached address before a failure triggers a new look-up.
@@ -132,7 +132,7 @@ func (p *Pool) resolve(ctx context.Context, id uint64, reconnect bool) (*Store, 
 	if p.closed {
 		return nil, p.ErrClosed
 	}
-	level := kind.LevelOf(meta.XXX_unrecognized)
+	level := extpb.Store(meta).Level()
 	k, ok := p.byID[id]
 	if ok && k.store.Addr == meta.Address && !reconnect {
 		k.asked, k.level = p.Env.Now(), level

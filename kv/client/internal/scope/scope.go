@@ -2,15 +2,14 @@ package scope
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -172,10 +171,9 @@ func (s *Scope) Context(ctx context.Context, r *cache.Region, cmd wire.Command) 
 		return c
 	}
 
-	if id := kvfields.KeyspaceFrom(ctx); id != 0 {
+	if id := keyspace.IDFrom(ctx); id != 0 {
 		c = new(*c)
-		c.XXX_unrecognized = slices.Clone(c.XXX_unrecognized) // other requests share the original
-		kvfields.MarkKeyspace(c, id)
+		extpb.Unshare(extpb.Context(c)).AddKeyspace(id) // other requests share the original
 	}
 	return c
 }
@@ -191,8 +189,10 @@ func (s *Scope) Mark(c *kvrpcpb.Context) {
 	if k := s.found.Load(); k != nil && k.V2() {
 		c.ApiVersion, c.KeyspaceId = kvrpcpb.APIVersion_V2, k.ID
 	}
-	kvfields.MarkKeyspace(c, s.ID())
+	if id := s.ID(); id != 0 {
+		extpb.Context(c).AddKeyspace(id)
+	}
 	if s.all {
-		kvfields.MarkAllKeyspaces(c)
+		extpb.Context(c).AddAllKeyspaces(true)
 	}
 }

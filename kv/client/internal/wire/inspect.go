@@ -6,16 +6,25 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // History reads the lock and the records of a key.
-type History struct{ Key, Fields []byte }
+type History struct {
+	Key   []byte
+	Bytes int // limits the versions, if it is positive
+}
 
 func (*History) Name() string { return "history" }
 func (*History) writes() bool { return false }
 
 func (c *History) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.Context, o ...grpc.CallOption) (answer, error) {
-	return rpc.MvccGetByKey(ctx, &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.Key, XXX_unrecognized: c.Fields}, o...)
+	req := &kvrpcpb.MvccGetByKeyRequest{Context: kv, Key: c.Key}
+	if c.Bytes > 0 {
+		extpb.MvccGetByKeyRequest(req).AddPageBytes(uint64(c.Bytes))
+	}
+	return rpc.MvccGetByKey(ctx, req, o...)
 }
 
 // ScanLocks reads a page of locks.

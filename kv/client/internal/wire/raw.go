@@ -8,8 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/internal/kvfields"
-	"github.com/flotillakv/flotilla/kv/internal/newerfields"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // PageBytes is the size at which a store of this release ends a page of a scan.
@@ -115,7 +114,7 @@ func (c *RawBatchPut) bytes() int { return c.Size }
 func (c *RawBatchPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.Pairs, Ttls: c.TTLs, ForCas: c.Atomic}
 	if c.Expiries != nil {
-		kvfields.SetExpiries(body, c.Expiries)
+		extpb.RawBatchPutRequest(body).AddExpiries(c.Expiries)
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawBatchPut{RawBatchPut: body}}
 }
@@ -137,7 +136,10 @@ func (c *RawBatchDelete) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequ
 }
 
 // pageLimit is the unknown field of every scan. It is shared, so it has no spare capacity.
-var pageLimit = slices.Clip(kvfields.LimitPage(nil, PageBytes))
+var pageLimit = func() (f extpb.RawScanRequestFields) {
+	f.AddPageBytes(PageBytes)
+	return slices.Clip(f)
+}()
 
 // RawScan reads a page of raw keys.
 type RawScan struct {
@@ -151,10 +153,11 @@ type RawScan struct {
 
 // fields returns the unknown fields that raw and transactional scans share.
 func (c *RawScan) fields() []byte {
+	f := pageLimit
 	if c.Verify {
-		return kvfields.AskVerify(pageLimit)
+		f.AddVerify(true)
 	}
-	return pageLimit
+	return f
 }
 
 func (*RawScan) Name() string { return "scan" }
@@ -163,9 +166,10 @@ func (c *RawScan) bytes() int { return Overhead + len(c.Start) + len(c.End) }
 
 func (c *RawScan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.RawScanRequest{Context: ctx, StartKey: c.Start, EndKey: c.End,
-		Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly, XXX_unrecognized: c.fields()}
+		Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly}
+	*extpb.RawScanRequest(body) = c.fields()
 	if c.AskTTL {
-		kvfields.AskTTLs(body)
+		extpb.RawScanRequest(body).AddTTLsWanted(true)
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawScan{RawScan: body}}
 }
@@ -212,7 +216,7 @@ func (c *RawSwap) call(ctx context.Context, rpc tikvpb.TikvClient, kv *kvrpcpb.C
 	req := &kvrpcpb.RawCASRequest{Context: kv, Key: c.Key, Value: c.Value,
 		PreviousNotExist: c.Previous == nil, PreviousValue: c.Previous, Ttl: c.TTL}
 	if c.Delete {
-		newerfields.SetDelete(req)
+		extpb.RawCASRequest(req).AddDelete(true)
 	}
 	return rpc.RawCompareAndSwap(ctx, req, o...)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/decided"
 )
 
@@ -69,8 +70,8 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 	body := &kvrpcpb.ScanRequest{
 		Context: passing(ctx, c.Passed), Version: c.At,
 		StartKey: c.Start, EndKey: c.End, Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly,
-		XXX_unrecognized: c.fields(),
 	}
+	*extpb.ScanRequest(body) = c.fields()
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
 }
 

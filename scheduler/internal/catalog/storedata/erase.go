@@ -9,8 +9,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/kvfields"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -104,7 +104,7 @@ func (w *Worker) deleteFirst(ctx context.Context, j *lifecycle.Job, rest *keyspa
 		part.End = end
 	}
 	header := &kvrpcpb.Context{ClusterId: w.Cluster.ID(), RegionId: r.ID(), RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader}
-	kvfields.MarkAllKeyspaces(header)
+	extpb.Context(header).AddAllKeyspaces(true)
 	result := storecall.Some(ctx, w.Stores, []uint64{r.Leader.StoreId}, deleteTimeout, func(ctx context.Context, _ uint64, conn storecall.Conn) (bool, error) {
 		return deleteRange(ctx, conn, header, j, part)
 	})[0]

@@ -1,11 +1,13 @@
-package backupreport
+package extpb
 
 import (
 	"strings"
 	"time"
 )
 
-// The beginnings of the names of a chain's hold. Schedulers and jobs of different releases rely on them.
+// The scheduler recognizes the hold of a chain of backups by these prefixes of its name. It stores
+// holds anyway, so it needs no further field or record to notice that a chain has stalled.
+// Schedulers and jobs of different releases rely on the names.
 const (
 	incrementalPrefix = "backup-chain-"
 	followPrefix      = "backup-follow-"
