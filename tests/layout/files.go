@@ -59,6 +59,17 @@ func checkStdout(name string, fset *token.FileSet, file *ast.File) (findings []s
 	})
 }
 
+// checkUnknownFields finds direct uses of a message's unknown fields.
+func checkUnknownFields(fset *token.FileSet, file *ast.File) (findings []string) {
+	for n := range ast.Preorder(file) {
+		if id, ok := n.(*ast.Ident); ok && id.Name == "XXX_unrecognized" {
+			findings = append(findings, fmt.Sprintf("%s: uses %s; declare the field in internal/extpb/ext.proto",
+				fset.Position(id.Pos()), id.Name))
+		}
+	}
+	return findings
+}
+
 // sleepAllowance lets one line of a test wait on the wall clock, with the reason.
 const sleepAllowance = "//sleep:"
 

@@ -116,6 +116,9 @@ func TestSourceRules(t *testing.T) {
 		if !matchesAny(fileAccess, pkg) {
 			reportAll(t, checkFileAccess(pkg, fset, file))
 		}
+		if !matchesAny(unknownFieldUsers, pkg) {
+			reportAll(t, checkUnknownFields(fset, file))
+		}
 		if !matchesAny(dialers, pkg) {
 			reportAll(t, checkDials(pkg, fset, file))
 		}

@@ -47,6 +47,13 @@ var dialers = []string{
 	"backup/internal/bucket", // S3 is outside the cluster, and may lie behind the proxy
 }
 
+// unknownFieldUsers lists who may touch the unknown fields of kvproto's messages. Everybody else
+// uses the accessors of internal/extpb, so that its schema is complete.
+var unknownFieldUsers = []string{
+	"internal/extpb", "tests/...",
+	"internal/raftframe", // a message with any unknown field has no compact form
+}
+
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{

@@ -84,6 +84,9 @@ func TestSourceOffendersAreFound(t *testing.T) {
 	check(`import "net/http"; var c *http.Client`, dials, "")
 	check(`import "net/http"; var c = &http.Client{}`, dials, "net/http.Client")
 	check(`import "net/http"; var c = *http.DefaultClient`, dials, "net/http.DefaultClient")
+	check(`var b = m.XXX_unrecognized`, checkUnknownFields, "ext.proto")
+	check(`var m = Store{XXX_unrecognized: b}`, checkUnknownFields, "ext.proto")
+	check(`var n = extpb.Store(m).Level()`, checkUnknownFields, "")
 	stdout := func(fset *token.FileSet, f *ast.File) []string { return checkStdout("kv/raw", fset, f) }
 	check(`import "fmt"; func f() { fmt.Println() }`, stdout, "prints")
 	check(`import "fmt"; var s = fmt.Sprint()`, stdout, "")
