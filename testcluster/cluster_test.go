@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // patience limits the wait for something that must happen.
@@ -117,11 +118,9 @@ func BenchmarkStart(b *testing.B) {
 				c.Close()
 				starts, closes = append(starts, ready.Sub(began).Seconds()), append(closes, time.Since(ready).Seconds())
 			}
-			slices.Sort(starts)
-			slices.Sort(closes)
-			b.ReportMetric(1000*starts[len(starts)/2], "median-start-ms")
-			b.ReportMetric(1000*starts[len(starts)-1], "longest-start-ms")
-			b.ReportMetric(1000*closes[len(closes)/2], "median-close-ms")
+			b.ReportMetric(1000*measure.Median(starts), "median-start-ms")
+			b.ReportMetric(1000*slices.Max(starts), "longest-start-ms")
+			b.ReportMetric(1000*measure.Median(closes), "median-close-ms")
 		})
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/topologypb"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 var (
@@ -97,7 +98,7 @@ func measureWatch(t *testing.T, changes int, every time.Duration) (p99 time.Dura
 		delays[i] = time.Unix(0, at).Sub(sent[i%changes])
 	}
 	t.Logf("a change, at %d watchers: %s", *watchers, quantiles(t, delays))
-	return delays[len(delays)*99/100]
+	return measure.Percentile(delays, 99)
 }
 
 // moveLeader reports another leader n times, and returns when it did.
@@ -125,12 +126,11 @@ func (r *rig) timeTimestamps(ctx context.Context) (took []time.Duration) {
 	return took
 }
 
-// quantiles sorts times, and describes them.
+// quantiles describes times.
 func quantiles(t *testing.T, times []time.Duration) string {
 	require.NotEmpty(t, times)
-	slices.Sort(times)
 	at := func(percent int) time.Duration {
-		return times[(len(times)-1)*percent/100].Round(100 * time.Microsecond)
+		return measure.Percentile(times, percent).Round(100 * time.Microsecond)
 	}
 	return fmt.Sprintf("p50 %v, p99 %v, max %v", at(50), at(99), at(100))
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -113,23 +114,29 @@ func (s *site) cost(dir string, backup func()) (seconds, bytes float64) {
 }
 
 func (s *site) measureIncrementals(chain string) {
-	var times, sizes []float64
-	for range *figurePairs {
-		changed := random.Perm(*figureKeys)[:*figureKeys/100]
-		s.commit(slices.Collect(slices.Chunk(changed, 1)), 64) // their times compress less than those of one transaction
-		seconds, bytes := s.cost(chain, func() { require.Equal(s.t, len(changed), s.incremental(chain, "--rate-limit=0").Changes) })
-		full := s.t.TempDir()
-		fullSeconds, fullBytes := s.cost(full, func() { s.run("backup", "create", full, "--rate-limit=0") })
-		s.t.Logf("incremental: %.2f s, %.0f bytes; full: %.2f s, %.0f bytes", seconds, bytes, fullSeconds, fullBytes)
-		times, sizes = append(times, seconds/fullSeconds), append(sizes, bytes/fullBytes)
-	}
-	s.logFigure("time with 1 % changed, against a full backup (goal 0.5)", times)
-	s.logFigure("bytes with 1 % changed, against a full backup (goal 0.02)", sizes)
+	var sizes [2][]float64
+	times, err := measure.Alternate(*figurePairs, func(side int) (float64, error) {
+		var seconds, bytes float64
+		if side == 0 {
+			changed := random.Perm(*figureKeys)[:*figureKeys/100]
+			s.commit(slices.Collect(slices.Chunk(changed, 1)), 64) // their times compress less than those of one transaction
+			seconds, bytes = s.cost(chain, func() { require.Equal(s.t, len(changed), s.incremental(chain, "--rate-limit=0").Changes) })
+		} else {
+			full := s.t.TempDir()
+			seconds, bytes = s.cost(full, func() { s.run("backup", "create", full, "--rate-limit=0") })
+		}
+		sizes[side] = append(sizes[side], bytes)
+		return seconds, nil
+	})
+	require.NoError(s.t, err)
+
+	s.t.Logf("incremental: %.2f s, %.0f bytes; full: %.2f s, %.0f bytes", times[0], sizes[0], times[1], sizes[1])
+	s.logFigure("time with 1 % changed, against a full backup (goal 0.5)", measure.Ratio(times[0], times[1]))
+	s.logFigure("bytes with 1 % changed, against a full backup (goal 0.02)", measure.Ratio(sizes[0], sizes[1]))
 }
 
-func (s *site) logFigure(name string, values []float64) {
-	slices.Sort(values)
-	s.t.Logf("%s: %.3g [%.3g, %.3g]", name, values[len(values)/2], values[0], values[len(values)-1])
+func (s *site) logFigure(name string, figure measure.Spread) {
+	s.t.Logf("%s: %.3g [%.3g, %.3g]", name, figure.Median, figure.Low, figure.High)
 }
 
 // measureDataAtRisk runs backup follow with its defaults, while 64 writers commit as fast as they can.
@@ -157,5 +164,5 @@ func (s *site) measureDataAtRisk(chain string) {
 	}
 	stop()
 	require.NoError(s.t, writers.Wait())
-	s.logFigure(fmt.Sprintf("seconds of data at risk at %.0f commits a second (goal 15 for the highest)", float64(commits.Load())/time.Since(began).Seconds()), risks)
+	s.logFigure(fmt.Sprintf("seconds of data at risk at %.0f commits a second (goal 15 for the highest)", float64(commits.Load())/time.Since(began).Seconds()), measure.SpreadOf(risks))
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -64,8 +65,8 @@ func (f filling) alternate(ctx context.Context, filled, empty side, writers []*w
 // alone loads s and adds the result to sum. It pauses the stores of the other side, which would
 // otherwise compact at the expense of s.
 func (f filling) alone(ctx context.Context, s, other side, writers []*writer, sum *minute) (err error) {
-	defer func() { err = errors.Join(err, each(other.stores(), (*process.Process).Resume)) }()
-	if err := each(other.stores(), (*process.Process).Pause); err != nil {
+	defer func() { err = errors.Join(err, measure.Each(other.stores(), (*process.Process).Resume)) }()
+	if err := measure.Each(other.stores(), (*process.Process).Pause); err != nil {
 		return err
 	}
 	result, err := f.stretch(ctx, s, writers, 0, "")

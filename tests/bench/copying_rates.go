@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 const copyingRegions = 16
@@ -41,7 +42,7 @@ func (c copying) rates(ctx context.Context, engine string) (err error) {
 	}
 	both := []*copied{{c, ctx, raw, raw.(*flotilla), 0}, {c, ctx, txn, txn.flotilla, 0}}
 	puts := func() (result, error) { return c.load("put", 256).measure(ctx, raw) }
-	measure := func(s *copied, name string, of func(result) float64, ours, theirs attempt) {
+	compare := func(s *copied, name string, of func(result) float64, ours, theirs attempt) {
 		name = fmt.Sprintf("%s, %s, %s", engine, s.side.name(), name)
 		if err == nil && strings.Contains(name, c.only) {
 			err = c.alternate(name, of, ours, theirs, func() error {
@@ -50,14 +51,14 @@ func (c copying) rates(ctx context.Context, engine string) (err error) {
 		}
 	}
 	for _, s := range both {
-		measure(s, "backup against a parallel scan", rate, s.backup, s.fastestScan)
+		compare(s, "backup against a parallel scan", rate, s.backup, s.fastestScan)
 		var half float64
-		measure(s, "p99 with and without a backup", func(r result) float64 { return float64(r.P99) },
+		compare(s, "p99 with and without a backup", func(r result) float64 { return float64(r.P99) },
 			func() (result, error) { return s.halfLoad(&half, true) }, func() (result, error) { return s.halfLoad(&half, false) })
 	}
 	for _, s := range both {
-		measure(s, "restore against raw puts", rate, s.restore, puts)
-		measure(s, "import against raw puts", rate, func() (result, error) {
+		compare(s, "restore against raw puts", rate, s.restore, puts)
+		compare(s, "import against raw puts", rate, func() (result, error) {
 			return s.perKey("kv", "import", file, "--key", s.freshPrefix()+"{key}")
 		}, puts)
 	}
@@ -66,22 +67,25 @@ func (c copying) rates(ctx context.Context, engine string) (err error) {
 
 // alternate runs both sides in turn, each after a rest, and prints the ratios of adjacent runs.
 func (c copying) alternate(name string, of func(result) float64, ours, theirs attempt, rest func() error) error {
-	var runs [2][]result
-	for range c.pairs {
-		for i, side := range []attempt{ours, theirs} {
-			began := time.Now()
-			if err := rest(); err != nil {
-				return err
-			}
-			rested := time.Since(began)
-			r, err := side()
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			runs[i] = append(runs[i], r)
-			fmt.Fprintf(os.Stderr, "  after a rest of %v: %.0f/s, p99 %v, %v in all\n", short(rested), r.Rate, r.P99, short(time.Since(began)))
+	sides := [2]attempt{ours, theirs}
+	runs, err := measure.Alternate(c.pairs, func(i int) (result, error) {
+		began := time.Now()
+		if err := rest(); err != nil {
+			return result{}, err
 		}
+		rested := time.Since(began)
+
+		r, err := sides[i]()
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", name, err)
+		}
+		fmt.Fprintf(os.Stderr, "  after a rest of %v: %.0f/s, p99 %v, %v in all\n", short(rested), r.Rate, r.P99, short(time.Since(began)))
+		return r, nil
+	})
+	if err != nil {
+		return err
 	}
+
 	fmt.Printf("%s: %v", name, row{Ours: runs[0], Theirs: runs[1]}.ratio(of))
 	for _, side := range runs {
 		fmt.Printf("; %.0f/s", median(side, rate))

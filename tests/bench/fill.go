@@ -7,6 +7,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // A bulkWriter is a side that can put many keys in one request.
@@ -25,7 +26,7 @@ func (l load) fillInBulk(ctx context.Context, s bulkWriter) error {
 	for i := range workers {
 		workers[i] = newWorker(i)
 	}
-	return each(workers, func(w *worker) error {
+	return measure.Each(workers, func(w *worker) error {
 		for i := w.id; i < len(requests); i += len(workers) {
 			var pairs []client.Pair
 			for k := requests[i] * bulkKeys; k < l.keys && len(pairs) < bulkKeys; k++ {

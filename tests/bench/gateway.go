@@ -123,7 +123,7 @@ func printGatewayGoal(w io.Writer, rows []row) {
 	fmt.Fprintf(w, "\nthe goal is %d times the rate of etcd's JSON gateway:\n", gatewayGoal)
 	for _, r := range rows {
 		verdict := "met"
-		if r.ratio(rate).median < gatewayGoal {
+		if r.ratio(rate).Median < gatewayGoal {
 			verdict = "MISSED"
 		}
 		fmt.Fprintf(w, "  %s: %v, %s\n", r.title(), r.ratio(rate), verdict)

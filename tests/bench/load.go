@@ -15,6 +15,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // load is one kind of work, closed loop: each worker sends its next request when
@@ -152,26 +153,26 @@ func (w *worker) write(ctx context.Context, l load, s side, stamp uint64, number
 	return nil
 }
 
-func (w *worker) run(ctx context.Context, l load, s side, p *pace) error {
+func (w *worker) run(ctx context.Context, l load, s side, p *measure.Pace) error {
 	if v, ok := s.(viewer); ok && l.op == "get" {
 		return v.view(ctx, func(get reader) error { return w.repeat(ctx, l, s, get, p) })
 	}
 	return w.repeat(ctx, l, s, s.get, p)
 }
 
-func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *pace) error {
-	for stamp := uint64(time.Now().UnixNano()); ; stamp++ {
-		begin, ok := p.next()
-		if !ok {
-			return nil
-		}
+func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *measure.Pace) error {
+	stamp := uint64(time.Now().UnixNano())
+	return p.Repeat(func(due time.Time) error {
+		stamp++
 		ops, err := w.once(ctx, l, s, get, stamp)
 		if err != nil {
 			return err
 		}
+
 		w.ops += int64(ops)
-		_ = w.latency.RecordValue(max(1, time.Since(begin).Microseconds())) // beyond a minute the run has failed anyway
-	}
+		_ = w.latency.RecordValue(max(1, time.Since(due).Microseconds())) // beyond a minute the run has failed anyway
+		return nil
+	})
 }
 
 // prepare makes the writes that must precede a run.
@@ -198,8 +199,8 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	p := &pace{begin: before.at, end: before.at.Add(l.duration), rate: l.rate}
-	if err := each(workers, func(w *worker) error { return w.run(ctx, l, s, p) }); err != nil {
+	p := &measure.Pace{Begin: before.at, End: before.at.Add(l.duration), Rate: l.rate}
+	if err := measure.Each(workers, func(w *worker) error { return w.run(ctx, l, s, p) }); err != nil {
 		return r, err
 	}
 	after, err := takeMeter(ctx, s)
@@ -284,7 +285,7 @@ func (l load) fill(ctx context.Context, s side) error {
 	for i := range workers {
 		workers[i] = newWorker(i)
 	}
-	return each(workers, func(w *worker) error {
+	return measure.Each(workers, func(w *worker) error {
 		for k := l.first + w.id; k < l.first+l.keys; k += len(workers) {
 			if err := s.put(ctx, w.id, key(k), value(l.valueSize, k, 0, w.rand)); err != nil {
 				return err
@@ -292,20 +293,4 @@ func (l load) fill(ctx context.Context, s side) error {
 		}
 		return nil
 	})
-}
-
-// each runs all workers at once and gives their errors.
-func each[W any](workers []W, run func(W) error) error {
-	failed := make([]error, len(workers))
-	var wg sync.WaitGroup
-	for i, w := range workers {
-		wg.Go(func() { failed[i] = run(w) })
-	}
-	wg.Wait()
-	for _, err := range failed {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // plan is what to measure.
@@ -135,19 +136,19 @@ func run(ctx context.Context, p plan) (err error) {
 	p.dir = dir
 	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // the regions stay as they are
 	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, ReadKeys: p.readKeys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
-	measure := measureRaw
+	rowsOf := measureRaw
 	switch {
 	case p.against != "":
-		measure = measureAgainst
+		rowsOf = measureAgainst
 	case p.ops[0] == "txn":
-		measure = measureTransactions
+		rowsOf = measureTransactions
 	case p.ops[0] == "ycsb":
-		measure = measureYCSB
+		rowsOf = measureYCSB
 	case p.ops[0] == "gateway":
-		measure, r.ReadKeys = measureGateway, p.keys
+		rowsOf, r.ReadKeys = measureGateway, p.keys
 	}
 	for _, engine := range p.engines {
-		rows, err := measure(ctx, p, engine)
+		rows, err := rowsOf(ctx, p, engine)
 		if err != nil {
 			return fmt.Errorf("engine %s: %w", engine, err)
 		}
@@ -201,20 +202,22 @@ type entrant struct {
 // compare lets both sides find their best, then runs them in turn.
 func (p plan) compare(ctx context.Context, ours, theirs entrant) (row, error) {
 	both := [2]entrant{ours, theirs}
-	var runs [2][]result
 	for _, e := range both {
 		if err := e.tune(ctx, e.load); err != nil {
 			return row{}, fmt.Errorf("%s: tune: %w", e.name(), err)
 		}
 	}
-	for range p.pairs {
-		for i, e := range both {
-			r, err := e.measure(ctx, e.side)
-			if err != nil {
-				return row{}, fmt.Errorf("%s: %w", e.name(), err)
-			}
-			runs[i] = append(runs[i], r)
+
+	runs, err := measure.Alternate(p.pairs, func(i int) (result, error) {
+		e := both[i]
+		r, err := e.measure(ctx, e.side)
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", e.name(), err)
 		}
+		return r, nil
+	})
+	if err != nil {
+		return row{}, err
 	}
 	return row{
 		Op: ours.op, InFlight: ours.inFlight, Ours: runs[0], measured: ours,

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
+
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // report is everything one run of the command found.
@@ -41,36 +42,13 @@ type row struct {
 	measured entrant // our side and its load, unless another program has sent that
 }
 
-// spread is a median with its extremes.
-type spread struct{ median, low, high float64 }
-
-func (s spread) String() string { return fmt.Sprintf("%.2f [%.2f, %.2f]", s.median, s.low, s.high) }
-
 // ratio compares neighbouring runs.
-func (r row) ratio(of func(result) float64) spread {
-	var all []float64
-	for i := range r.Ours {
-		all = append(all, of(r.Ours[i])/of(r.Theirs[i]))
-	}
-	return spreadOf(all)
+func (r row) ratio(of func(result) float64) measure.Spread {
+	return measure.Ratio(measure.Column(r.Ours, of), measure.Column(r.Theirs, of))
 }
 
-func spreadOf(all []float64) spread {
-	slices.Sort(all)
-	middle := all[len(all)/2]
-	if len(all)%2 == 0 {
-		middle = (middle + all[len(all)/2-1]) / 2
-	}
-	return spread{middle, all[0], all[len(all)-1]}
-}
-
-func median[T cmp.Ordered](results []result, of func(result) T) T {
-	var all []T
-	for _, r := range results {
-		all = append(all, of(r))
-	}
-	slices.Sort(all)
-	return all[len(all)/2]
+func median[T measure.Number](results []result, of func(result) T) T {
+	return measure.Median(measure.Column(results, of))
 }
 
 func rate(r result) float64      { return r.Rate }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // turn is what one side did with values of one size.
@@ -101,8 +103,8 @@ func (f filling) stretch(ctx context.Context, s side, writers []*writer, rate fl
 	probe.Go(func() { stop(probeDisk(ctx, f.dir, m.diskStalled)) })
 	begin, done := m.begin.at, make(chan error, 1)
 	end := begin.Add(f.duration)
-	p := &pace{begin: begin, end: end, rate: rate}
-	go func() { done <- each(writers, func(w *writer) error { return w.run(ctx, s, p, m) }) }()
+	p := &measure.Pace{Begin: begin, End: end, Rate: rate}
+	go func() { done <- measure.Each(writers, func(w *writer) error { return w.run(ctx, s, p, m) }) }()
 
 	result := &stretch{Offered: rate, Whole: newMinute()}
 	tick := time.NewTicker(f.minute / 60)

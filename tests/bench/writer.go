@@ -5,8 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"sync/atomic"
 	"time"
+
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 const (
@@ -54,18 +55,15 @@ func (w *writer) next() int {
 	return i
 }
 
-func (w *writer) run(ctx context.Context, s side, p *pace, m *monitor) error {
-	for {
-		begin, ok := p.next()
-		if !ok {
-			return nil
-		}
+func (w *writer) run(ctx context.Context, s side, p *measure.Pace, m *monitor) error {
+	return p.Repeat(func(due time.Time) error {
 		i := w.next()
 		if err := w.put(ctx, s, key(w.key(i)), w.value(i), m); err != nil {
 			return err
 		}
-		m.answered(begin, time.Now())
-	}
+		m.answered(due, time.Now())
+		return nil
+	})
 }
 
 // put tries until it is answered, as users do.
@@ -100,27 +98,4 @@ func readBackSome(ctx context.Context, s side, writers []*writer) (checked int, 
 		}
 	}
 	return checked, nil
-}
-
-// pace says when puts begin: at once, or so many a second whether others were answered or
-// not.
-type pace struct {
-	begin, end time.Time
-	rate       float64 // 0: at once
-	given      atomic.Int64
-}
-
-// next waits for the time of the next put and returns it, unless the end comes first. When
-// all writers are late the time lies in the past: what they did not begin counts.
-func (p *pace) next() (begin time.Time, ok bool) {
-	if p.rate == 0 {
-		begin = time.Now()
-		return begin, begin.Before(p.end)
-	}
-	begin = p.begin.Add(time.Duration(float64(p.given.Add(1)-1) / p.rate * float64(time.Second)))
-	if !begin.Before(p.end) {
-		return begin, false
-	}
-	time.Sleep(time.Until(begin))
-	return begin, true
 }

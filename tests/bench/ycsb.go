@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // ycsbModule is the module that has go-ycsb as a tool.
@@ -89,20 +91,20 @@ func measureYCSB(ctx context.Context, p plan, engine string) (rows []row, err er
 // finds out how many take the plan's duration.
 func (y ycsb) compare(ctx context.Context, sides [2]ycsbSide, workload string) (row, error) {
 	threads := slices.Max(y.plan.inFlight)
-	var runs [2][]result
-	operations := [2]int{40 * threads, 40 * threads}
-	for pair := range 1 + y.plan.pairs {
-		for i, s := range sides {
-			r, err := y.run(ctx, s, "run", workload, operations[i])
-			if err != nil {
-				return row{}, err
-			}
-			if pair == 0 {
-				operations[i] = threads * max(1, int(r.Rate*y.plan.duration.Seconds())/threads)
-			} else {
-				runs[i] = append(runs[i], r)
-			}
+	var operations [2]int
+	for i, s := range sides {
+		r, err := y.run(ctx, s, "run", workload, 40*threads)
+		if err != nil {
+			return row{}, err
 		}
+		operations[i] = threads * max(1, int(r.Rate*y.plan.duration.Seconds())/threads)
+	}
+
+	runs, err := measure.Alternate(y.plan.pairs, func(i int) (result, error) {
+		return y.run(ctx, sides[i], "run", workload, operations[i])
+	})
+	if err != nil {
+		return row{}, err
 	}
 	return row{InFlight: threads, Ours: runs[0], Against: sides[1].name(), Connections: 1, Theirs: runs[1]}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -42,8 +43,7 @@ func TestFailoverGap(t *testing.T) {
 		check(t, leader.WaitReady(within(t, 30*time.Second)))
 		check(t, c.WaitCaughtUp(within(t, 30*time.Second)))
 	}
-	slices.Sort(measured)
-	median, p99, longest := measured[len(measured)/2], measured[len(measured)*99/100], measured[len(measured)-1]
+	median, p99, longest := measure.Median(measured), measure.Percentile(measured, 99), slices.Max(measured)
 	t.Logf("%d failovers: p50 %v, p99 %v, max %v", len(measured), median.Round(time.Millisecond), p99.Round(time.Millisecond), longest.Round(time.Millisecond))
 	if median > medianGap || longest > longestGap {
 		t.Logf("GOAL MISSED: at most %v in the middle and %v at most", medianGap, longestGap)

@@ -1,14 +1,12 @@
 package collection_test
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"net/http"
 	"slices"
 	"sort"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,10 +14,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/gc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 var (
@@ -67,7 +65,7 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	for range 5 {
 		rates = append(rates, float64(len(l.run(0)))/window.Seconds())
 	}
-	capacity := median(rates)
+	capacity := measure.Median(rates)
 	t.Logf("%s: capacity %.0f updates a second, the median of %.0f", engine, capacity, rates)
 	setRate := func(rate int) {
 		for _, s := range c.Stores {
@@ -79,8 +77,7 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	}
 	p99 := func(rate int) time.Duration {
 		setRate(rate)
-		took := l.run(capacity / 2)
-		return took[len(took)*99/100]
+		return measure.Percentile(l.run(capacity/2), 99)
 	}
 	waits := func(i int) bool { // keys are collected in order
 		h, err := db.History(t.Context(), key(i))
@@ -91,15 +88,14 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	require.NoError(t, err)
 	require.Eventually(t, func() bool { return !waits(0) }, patience, 50*time.Millisecond, "collection does not begin")
 	var without, during []time.Duration
-	var ratios []float64
 	for i := 0; i < *pairs && waits(*keyCount-1); i++ {
 		without, during = append(without, p99(pausedRate)), append(during, p99(gc.DefaultRate))
-		ratios = append(ratios, float64(during[i])/float64(without[i]))
 	}
+	ratio := measure.Ratio(during, without)
 	t.Logf("%s: p99 without collection %v, with it %v", engine, without, during)
-	t.Logf("%s: median p99 %v without, %v with; ratio %.2f [%.2f, %.2f]", engine, median(without), median(during), median(ratios), slices.Min(ratios), slices.Max(ratios))
+	t.Logf("%s: median p99 %v without, %v with; ratio %.2f [%.2f, %.2f]", engine, measure.Median(without), measure.Median(during), ratio.Median, ratio.Low, ratio.High)
 	t.Logf("%s: %d of %d keys were collected meanwhile", engine, sort.Search(*keyCount, waits), *keyCount)
-	assert.LessOrEqual(t, median(ratios), 1.3)
+	assert.LessOrEqual(t, ratio.Median, 1.3)
 
 	setRate(0)
 	require.Eventually(t, func() bool { return !waits(*keyCount - 1) }, 10*time.Minute, 50*time.Millisecond, "collection does not end")
@@ -115,8 +111,6 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	}, patience, 100*time.Millisecond)
 }
 
-func median[T cmp.Ordered](all []T) T { return slices.Sorted(slices.Values(all))[len(all)/2] }
-
 // load updates one key in each transaction.
 type load struct {
 	t       *testing.T
@@ -125,32 +119,15 @@ type load struct {
 }
 
 // run sends updates for one window, at a rate or, if that is 0, at full speed. It returns their
-// sorted latencies, which count from the time at which each was due.
+// latencies, which count from the time at which each was due.
 func (l *load) run(rate float64) []time.Duration {
-	var (
-		workers sync.WaitGroup
-		sent    atomic.Int64
-		took    [inFlight][]time.Duration
-	)
-	began, ctx := time.Now(), l.t.Context()
-	for i := range inFlight {
-		workers.Go(func() {
-			for {
-				due := time.Now()
-				if rate > 0 {
-					due = began.Add(time.Duration(float64(sent.Add(1)) / rate * float64(time.Second)))
-				}
-				if due.Sub(began) > *window || env.Real().Sleep(ctx, time.Until(due)) != nil {
-					return
-				}
-				k := key(int(l.updates.Add(1)) * stride % *keyCount)
-				if !assert.NoError(l.t, l.db.Update(ctx, func(tx *client.Tx) error { return tx.Put(k, make([]byte, 100)) })) {
-					return
-				}
-				took[i] = append(took[i], time.Since(due).Round(10*time.Microsecond))
-			}
-		})
-	}
-	workers.Wait()
-	return slices.Sorted(slices.Values(slices.Concat(took[:]...)))
+	var took [inFlight][]time.Duration
+	_, err := measure.Load{Workers: inFlight, Duration: *window, Rate: rate}.Run(func(i int, due time.Time) error {
+		k := key(int(l.updates.Add(1)) * stride % *keyCount)
+		err := l.db.Update(l.t.Context(), func(tx *client.Tx) error { return tx.Put(k, make([]byte, 100)) })
+		took[i] = append(took[i], time.Since(due).Round(10*time.Microsecond))
+		return err
+	})
+	require.NoError(l.t, err)
+	return slices.Concat(took[:]...)
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -95,12 +95,7 @@ func TestLeaderFails(t *testing.T) {
 }
 
 func percentile(outcomes []outcome, p int, of func(outcome) time.Duration) time.Duration {
-	var all []time.Duration
-	for _, o := range outcomes {
-		all = append(all, of(o))
-	}
-	slices.Sort(all)
-	return all[(len(all)*p+99)/100-1].Round(time.Millisecond)
+	return measure.Percentile(measure.Column(outcomes, of), p).Round(time.Millisecond)
 }
 
 func TestMemberLosesItsDisk(t *testing.T) {

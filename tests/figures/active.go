@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -27,13 +28,9 @@ func measureActive(binary string, engines []string, pairs int) error {
 	missed := false
 	for _, engine := range engines {
 		err := activeRows(binary, engine, pairs, func(inflight int, one, many []float64) {
-			var ratios []float64
-			for i := range one {
-				ratios = append(ratios, many[i]/one[i])
-			}
-			ratio := spreadOf(ratios)
-			t.AppendRow([]any{fmt.Sprintf("%s, %d in flight", engine, inflight), activeGoal, ratio, spreadOf(one).String() + " us", spreadOf(many).String() + " us"})
-			missed = missed || ratio.median > activeGoal
+			ratio := measure.Ratio(many, one)
+			t.AppendRow([]any{fmt.Sprintf("%s, %d in flight", engine, inflight), activeGoal, ratio, measure.SpreadOf(one).String() + " us", measure.SpreadOf(many).String() + " us"})
+			missed = missed || ratio.Median > activeGoal
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", engine, err)
@@ -67,17 +64,11 @@ func activeRows(binary, engine string, pairs int, row func(inflight int, one, ma
 		return err
 	}
 	for _, inflight := range []int{64, 256} {
-		var costs [2][]float64
-		for pair := range pairs + 1 {
-			for i, side := range sides {
-				cost, err := putCost(ctx, binary, side, inflight)
-				if err != nil {
-					return err
-				}
-				if pair > 0 { // the first is to warm up
-					costs[i] = append(costs[i], cost)
-				}
-			}
+		costs, err := measure.AlternateWarm(pairs, func(i int) (float64, error) {
+			return putCost(ctx, binary, sides[i], inflight)
+		})
+		if err != nil {
+			return err
 		}
 		row(inflight, costs[0], costs[1])
 	}

@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -109,34 +108,22 @@ func (t *trial) compare(ctx context.Context, sides [2]*application, names [2]str
 		name string
 		call func(*application, context.Context, int) error
 	}{{"get", (*application).get}, {"put", (*application).put}} {
-		var costs [2][]float64
-		for range t.pairs + 1 {
-			for i, a := range sides {
-				if err := prepare(i); err != nil {
-					return err
-				}
-				cost, err := requestCost(a.cluster, func(client int) error { return op.call(a, ctx, client) })
-				if err != nil {
-					return err
-				}
-				costs[i] = append(costs[i], cost)
+		costs, err := measure.AlternateWarm(t.pairs, func(i int) (float64, error) {
+			if err := prepare(i); err != nil {
+				return 0, err
 			}
+			return requestCost(sides[i].cluster, func(client int) error { return op.call(sides[i], ctx, client) })
+		})
+		if err != nil {
+			return err
 		}
-		ratio, a, b := ofPairs(costs)
-		table.AppendRow([]any{kind + op.name, goal, fmt.Sprintf("%.3f [%.3f, %.3f]", ratio.median, ratio.low, ratio.high), a.String() + " us", b.String() + " us"})
-		missed = missed || ratio.median > goal
+
+		ratio, a, b := measure.Ratio(costs[1], costs[0]), measure.SpreadOf(costs[0]), measure.SpreadOf(costs[1])
+		table.AppendRow([]any{kind + op.name, goal, fmt.Sprintf("%.3f [%.3f, %.3f]", ratio.Median, ratio.Low, ratio.High), a.String() + " us", b.String() + " us"})
+		missed = missed || ratio.Median > goal
 	}
 	table.Render()
 	return missedGoal(missed)
-}
-
-// ofPairs sums up the runs of two sides without the first pair, which is to warm up.
-func ofPairs(runs [2][]float64) (ratio, a, b spread) {
-	var ratios []float64
-	for i := 1; i < len(runs[0]); i++ {
-		ratios = append(ratios, runs[1][i]/runs[0][i])
-	}
-	return spreadOf(ratios), spreadOf(runs[0][1:]), spreadOf(runs[1][1:])
 }
 
 // requestCost returns the microseconds of CPU that a cluster and this process take for a request.
@@ -145,19 +132,15 @@ func requestCost(c *process.Cluster, request func(client int) error) (float64, e
 	if err != nil {
 		return 0, err
 	}
-	var done atomic.Int64
-	var clients sync.WaitGroup
-	failures, end := make([]error, costClients), time.Now().Add(costRun)
-	for i := range failures {
-		clients.Go(func() {
-			for ; failures[i] == nil && time.Now().Before(end); done.Add(1) {
-				failures[i] = request(i)
-			}
-		})
+
+	load := measure.Load{Workers: costClients, Duration: costRun}
+	done, err := load.Run(func(client int, _ time.Time) error { return request(client) })
+	if err != nil {
+		return 0, err
 	}
-	clients.Wait()
+
 	after, err := allCPU(c)
-	return float64((after - before).Microseconds()) / float64(done.Load()), errors.Join(append(failures, err)...)
+	return float64((after - before).Microseconds()) / float64(done.Requests), err
 }
 
 // allCPU returns the time that a cluster and this process have used so far.

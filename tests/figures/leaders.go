@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -100,26 +101,25 @@ func loadWhileMoving(ctx context.Context, address string, o client.Options, stea
 	}
 	run.regionErrors.Store(0)
 	tasks, ctx := errgroup.WithContext(ctx)
-	began := time.Now()
-	end := began.Add(length)
+	end := time.Now().Add(length)
 	tasks.Go(func() error { return run.moveLeaders(ctx, address, end) })
-	var tickets atomic.Int64
-	for range movingWorkers {
-		tasks.Go(func() (err error) {
-			for err == nil && time.Now().Before(end) {
-				if steady {
-					time.Sleep(time.Until(began.Add(time.Duration(tickets.Add(1)) * steadyEvery)))
-				}
-				if key := movingKey(rand.IntN(movingRegions)); rand.IntN(2) == 0 {
-					_, _, err = kv.Get(ctx, key)
-				} else if err = kv.Put(ctx, key, make([]byte, 100)); client.IsOutcomeUnknown(err) {
-					err = nil // the leader has changed during the write
-				}
-				run.requests.Add(1)
+
+	load := measure.Load{Workers: movingWorkers, Duration: length}
+	if steady {
+		load.Rate = 1 / steadyEvery.Seconds()
+	}
+	tasks.Go(func() error {
+		_, err := load.Run(func(int, time.Time) (err error) {
+			if key := movingKey(rand.IntN(movingRegions)); rand.IntN(2) == 0 {
+				_, _, err = kv.Get(ctx, key)
+			} else if err = kv.Put(ctx, key, make([]byte, 100)); client.IsOutcomeUnknown(err) {
+				err = nil // the leader has changed during the write
 			}
+			run.requests.Add(1)
 			return err
 		})
-	}
+		return err
+	})
 	return run, tasks.Wait()
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -78,7 +79,7 @@ func main() {
 	case *timestamps > 0:
 		err = measureTimestamps(*binary, *timestamps)
 	default:
-		err = measure(*binary, *starts, *settle, *engine)
+		err = measureDev(*binary, *starts, *settle, *engine)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "figures:", err)
@@ -103,18 +104,7 @@ func missedGoal(missed bool) error {
 	return nil
 }
 
-// spread is a median with its extremes.
-type spread struct{ median, low, high float64 }
-
-func (s spread) String() string { return fmt.Sprintf("%.2f [%.2f, %.2f]", s.median, s.low, s.high) }
-
-func spreadOf(all []float64) spread {
-	slices.Sort(all)
-	middle := (all[len(all)/2] + all[(len(all)-1)/2]) / 2
-	return spread{middle, all[0], all[len(all)-1]}
-}
-
-func measure(binary string, starts int, settle time.Duration, engine string) error {
+func measureDev(binary string, starts int, settle time.Duration, engine string) error {
 	binary, err := filepath.Abs(binary)
 	if err != nil {
 		return err
@@ -131,12 +121,11 @@ func measure(binary string, starts int, settle time.Duration, engine string) err
 	if err != nil {
 		return err
 	}
-	slices.Sort(puts)
-	worst := puts[(len(puts)*95+99)/100-1]
+	worst := measure.Percentile(puts, 95)
 
 	t := newTable("what", "goal", "measured")
 	t.AppendRow(table.Row{fmt.Sprintf("first acknowledged three-replica put, from exec, 95th of %d", starts), firstPutGoal,
-		fmt.Sprintf("%v (median %v, best %v)", worst.Round(time.Millisecond), puts[len(puts)/2].Round(time.Millisecond), puts[0].Round(time.Millisecond))})
+		fmt.Sprintf("%v (median %v, best %v)", worst.Round(time.Millisecond), measure.Median(puts).Round(time.Millisecond), slices.Min(puts).Round(time.Millisecond))})
 	t.AppendRow(table.Row{"idle memory of three stores and scheduler in one process", mib(memoryGoal), mib(memory)})
 	t.AppendRow(table.Row{"idle CPU of the same", "", fmt.Sprintf("%.1f %% of a core", 100*cpu)})
 	t.AppendRow(table.Row{"stripped binary", megabytes(binaryGoal), megabytes(size.Size())})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // The goal of quotas: an application's p99 beside a flood, against its p99 alone.
@@ -101,13 +102,14 @@ func reportNeighbour(loads []*neighbourLoad, quota float64) error {
 	table := newTable(fmt.Sprintf("%d requests a second beside a neighbour that", steadyRate), "goal", "ratio", "p99 alone, ms", "p99 beside it, ms", "offered", "admitted")
 	missed := false
 	for i, l := range loads {
-		ratio, alone, beside := ofPairs(l.p99)
-		goal, offered, admitted := "", spreadOf(l.offered[1:]).median, spreadOf(l.admitted[1:]).median
+		alone, beside := l.p99[0][1:], l.p99[1][1:] // the first pair is to warm up
+		ratio := measure.Ratio(beside, alone)
+		goal, offered, admitted := "", measure.Median(l.offered[1:]), measure.Median(l.admitted[1:])
 		if i == 0 {
 			goal = fmt.Sprint(neighbourGoal)
-			missed = ratio.median > neighbourGoal || offered < 0.95*floodFactor*quota || admitted < 0.9*quota || admitted > 1.1*quota
+			missed = ratio.Median > neighbourGoal || offered < 0.95*floodFactor*quota || admitted < 0.9*quota || admitted > 1.1*quota
 		}
-		table.AppendRow([]any{l.name, goal, ratio, alone, beside, fmt.Sprintf("%.0f/s", offered), fmt.Sprintf("%.0f/s", admitted)})
+		table.AppendRow([]any{l.name, goal, ratio, measure.SpreadOf(alone), measure.SpreadOf(beside), fmt.Sprintf("%.0f/s", offered), fmt.Sprintf("%.0f/s", admitted)})
 	}
 	table.Render()
 	return missedGoal(missed)

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 const latencyRun = 3 * time.Second
@@ -23,8 +23,7 @@ type offering struct {
 
 // p99 is in milliseconds.
 func (o *offering) p99() float64 {
-	slices.Sort(o.latencies)
-	return 1000 * o.latencies[len(o.latencies)*99/100].Seconds()
+	return 1000 * measure.Percentile(o.latencies, 99).Seconds()
 }
 
 // offer sends gets and puts in turns at a fixed rate, whether or not earlier ones are answered. The

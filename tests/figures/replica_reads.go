@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -92,23 +91,22 @@ func measureReplicaReads(binary, engine string, pairs int) error {
 			{"follower read", "asked", 0, 64, followerReadGoal},
 			{"follower read", "asked", 0, 256, followerReadGoal}, // more reads share a call between stores
 		} {
-			var ratios, leader, follower, shares []float64
-			for pair := range pairs + 1 {
-				a, _, err := getCost(ctx, c, kv, kind.clients, client.ViewOptions{At: kind.at}, kind.outcome)
-				if err != nil {
-					return err
-				}
-				b, share, err := getCost(ctx, c, kv, kind.clients, client.ViewOptions{At: kind.at, Replica: client.Follower}, kind.outcome)
-				if err != nil {
-					return err
-				}
-				if pair > 0 { // the first is to warm up
-					ratios, leader, follower, shares = append(ratios, b/a), append(leader, a), append(follower, b), append(shares, share)
-				}
+			views := [2]client.ViewOptions{{At: kind.at}, {At: kind.at, Replica: client.Follower}}
+			var shares [2][]float64
+			costs, err := measure.AlternateWarm(pairs, func(i int) (float64, error) {
+				cost, share, err := getCost(ctx, c, kv, kind.clients, views[i], kind.outcome)
+				shares[i] = append(shares[i], share)
+				return cost, err
+			})
+			if err != nil {
+				return err
 			}
-			ratio, share := spreadOf(ratios), spreadOf(shares)
-			t.AppendRow([]any{kind.name, kind.clients, kind.goal, ratio, spreadOf(leader).String() + " us", spreadOf(follower).String() + " us", share})
-			missed = missed || ratio.median > kind.goal || share.median < 0.95
+
+			leader, follower := costs[0], costs[1]
+			ratio := measure.Ratio(follower, leader)
+			share := measure.SpreadOf(shares[1][1:]) // without the warm-up
+			t.AppendRow([]any{kind.name, kind.clients, kind.goal, ratio, measure.SpreadOf(leader).String() + " us", measure.SpreadOf(follower).String() + " us", share})
+			missed = missed || ratio.Median > kind.goal || share.Median < 0.95
 		}
 		return nil
 	})
@@ -134,24 +132,21 @@ func getCost(ctx context.Context, c *process.Cluster, kv *client.Client, readers
 	if err != nil {
 		return 0, 0, err
 	}
-	var gets atomic.Int64
-	var clients sync.WaitGroup
-	failures, end := make([]error, readers), time.Now().Add(readRun)
-	for i := range failures {
-		clients.Go(func() {
-			for ; failures[i] == nil && time.Now().Before(end); gets.Add(1) {
-				failures[i] = kv.ViewWith(ctx, o, func(tx *client.Tx) error {
-					_, found, err := tx.Get(ctx, readKey(rand.IntN(readKeys), readKeys))
-					if err == nil && !found {
-						err = errors.New("a key is missing")
-					}
-					return err
-				})
+
+	gets, err := measure.Load{Workers: readers, Duration: readRun}.Run(func(int, time.Time) error {
+		return kv.ViewWith(ctx, o, func(tx *client.Tx) error {
+			_, found, err := tx.Get(ctx, readKey(rand.IntN(readKeys), readKeys))
+			if err == nil && !found {
+				err = errors.New("a key is missing")
 			}
+			return err
 		})
+	})
+	if err != nil {
+		return 0, 0, err
 	}
-	clients.Wait()
+
 	cpu, served, err := sample()
-	n := float64(gets.Load())
-	return float64((cpu - cpuBefore).Microseconds()) / n, (served - servedBefore) / n, errors.Join(append(failures, err)...)
+	n := float64(gets.Requests)
+	return float64((cpu - cpuBefore).Microseconds()) / n, (served - servedBefore) / n, err
 }

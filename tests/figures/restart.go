@@ -17,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -51,9 +52,9 @@ func measureRestarts(binary string, engines []string, times int) error {
 			return fmt.Errorf("%s: %w", engine, err)
 		}
 		for _, kind := range kinds {
-			took := spreadOf(kind.took)
-			t.AppendRow([]any{engine + ", " + kind.how, restartGoal, took.String() + " s", spreadOf(kind.cpu).String() + " s"})
-			missed = missed || took.median > restartGoal.Seconds()
+			took := measure.SpreadOf(kind.took)
+			t.AppendRow([]any{engine + ", " + kind.how, restartGoal, took.String() + " s", measure.SpreadOf(kind.cpu).String() + " s"})
+			missed = missed || took.Median > restartGoal.Seconds()
 		}
 	}
 	t.Render()

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -30,70 +28,54 @@ func measureWatchUnderLoad(binary, engine string, regions, pairs int) error {
 		if err := c.SpreadLeaders(ctx, regions); err != nil {
 			return err
 		}
-		var ratios, alone []float64
-		for pair := range pairs + 1 {
-			a, err := commit(ctx, kv, commitRun, 0)
-			if err != nil {
-				return err
+		rates, err := measure.AlternateWarm(pairs, func(side int) (float64, error) {
+			if side == 0 {
+				alone, err := commit(ctx, kv, commitRun, 0)
+				return alone.Rate(), err
 			}
-			b, _, err := commitWatched(ctx, kv, commitRun, 0)
-			if err != nil {
-				return err
-			}
-			if pair > 0 { // the first is to warm up
-				ratios, alone = append(ratios, b.rate/a.rate), append(alone, a.rate)
-			}
-		}
-		ratio, full := spreadOf(ratios), spreadOf(alone)
-		half, delays, err := commitWatched(ctx, kv, time.Duration(pairs)*commitRun, time.Duration(2*float64(time.Second)/full.median))
+			watched, _, err := commitWatched(ctx, kv, commitRun, 0)
+			return watched.Rate(), err
+		})
 		if err != nil {
 			return err
 		}
-		slices.Sort(delays)
-		percentile := func(p int) time.Duration { return delays[(len(delays)-1)*p/100].Round(time.Millisecond) }
+
+		ratio, full := measure.Ratio(rates[1], rates[0]), measure.SpreadOf(rates[0])
+		half, delays, err := commitWatched(ctx, kv, time.Duration(pairs)*commitRun, full.Median/2)
+		if err != nil {
+			return err
+		}
+
+		percentile := func(p int) time.Duration { return measure.Percentile(delays, p).Round(time.Millisecond) }
 		t := newTable(fmt.Sprintf("a watch of all keys, %d regions x 3", regions), "goal", "measured")
 		t.AppendRow([]any{"commits a second without it", "", full})
 		t.AppendRow([]any{"rate with it, against that", watchedRateGoal, ratio})
-		t.AppendRow([]any{"commits a second at half load", "", int(half.rate)})
+		t.AppendRow([]any{"commits a second at half load", "", int(half.Rate())})
 		t.AppendRow([]any{"from the start of a commit to its event, p99", eventDelayGoal,
 			fmt.Sprintf("%v (median %v, worst %v)", percentile(99), percentile(50), percentile(100))})
 		t.Render()
-		return missedGoal(ratio.median < watchedRateGoal || percentile(99) > eventDelayGoal)
+		return missedGoal(ratio.Median < watchedRateGoal || percentile(99) > eventDelayGoal)
 	})
 }
 
-// commits is the result of a run.
-type commits struct {
-	count int
-	rate  float64
-}
-
-// commit runs transactions of one put, whose value has the time at which its commit began. One begins
-// in each interval, or as many as possible if that is 0.
-func commit(ctx context.Context, kv *client.Client, run, interval time.Duration) (commits, error) {
+// commit runs transactions of one put, whose value has the time at which its commit began. A rate
+// of 0 means as many as possible.
+func commit(ctx context.Context, kv *client.Client, run time.Duration, rate float64) (measure.Result, error) {
 	const stride = 7919 // a prime, so that successive puts go to different regions
 	var count atomic.Int64
-	var clients sync.WaitGroup
-	failures, began := make([]error, committers), time.Now()
-	for i := range failures {
-		clients.Go(func() {
-			for failures[i] == nil && time.Since(began) < run {
-				n := count.Add(1)
-				time.Sleep(time.Duration(n)*interval - time.Since(began))
-				failures[i] = kv.Update(ctx, func(tx *client.Tx) error {
-					value := make([]byte, 128)
-					binary.BigEndian.PutUint64(value, uint64(time.Now().UnixNano()))
-					return tx.Put(readKey(int(n*stride%readKeys), readKeys), value)
-				})
-			}
+	load := measure.Load{Workers: committers, Duration: run, Rate: rate}
+	return load.Run(func(int, time.Time) error {
+		n := count.Add(1)
+		return kv.Update(ctx, func(tx *client.Tx) error {
+			value := make([]byte, 128)
+			binary.BigEndian.PutUint64(value, uint64(time.Now().UnixNano()))
+			return tx.Put(readKey(int(n*stride%readKeys), readKeys), value)
 		})
-	}
-	clients.Wait()
-	return commits{int(count.Load()), float64(count.Load()) / time.Since(began).Seconds()}, cmp.Or(failures...)
+	})
 }
 
 // commitWatched is commit with a watcher on all keys. It also returns the delay of each event.
-func commitWatched(ctx context.Context, kv *client.Client, run, interval time.Duration) (done commits, delays []time.Duration, err error) {
+func commitWatched(ctx context.Context, kv *client.Client, run time.Duration, rate float64) (done measure.Result, delays []time.Duration, err error) {
 	now, err := kv.Now(ctx)
 	if err != nil {
 		return done, nil, err
@@ -103,9 +85,9 @@ func commitWatched(ctx context.Context, kv *client.Client, run, interval time.Du
 			delays = append(delays, time.Since(time.Unix(0, int64(binary.BigEndian.Uint64(e.Value)))))
 		}
 	})
-	done, err = commit(ctx, kv, run, interval)
-	if err = errors.Join(err, w.finish()); err == nil && len(delays) != done.count {
-		err = fmt.Errorf("%d commits have caused %d events", done.count, len(delays))
+	done, err = commit(ctx, kv, run, rate)
+	if err = errors.Join(err, w.finish()); err == nil && len(delays) != done.Requests {
+		err = fmt.Errorf("%d commits have caused %d events", done.Requests, len(delays))
 	}
 	return done, delays, err
 }

@@ -2,18 +2,17 @@ package lockwaits_test
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -40,10 +39,6 @@ func TestFigures(t *testing.T) {
 	t.Run("hot", func(t *testing.T) { measureHotKey(t, running.Endpoints()) })
 }
 
-func median[T time.Duration | float64](values []T) T {
-	return slices.Sorted(slices.Values(values))[len(values)/2]
-}
-
 func measureRings(t *testing.T, c *cluster) {
 	for size := 2; size <= 10; size++ {
 		var took []time.Duration
@@ -51,7 +46,7 @@ func measureRings(t *testing.T, c *cluster) {
 			members, closed := c.ring(size)
 			took = append(took, members[victim(t, members)].ended.Sub(closed).Round(time.Millisecond))
 		}
-		t.Logf("ring of %2d: reported to one member after %v, at most %v", size, median(took), slices.Max(took))
+		t.Logf("ring of %2d: reported to one member after %v, at most %v", size, measure.Median(took), slices.Max(took))
 		if slices.Max(took) > 200*time.Millisecond {
 			t.Error("the goal is 200 ms")
 		}
@@ -70,7 +65,7 @@ func measureTimeouts(t *testing.T, c *cluster) {
 			require.Len(t, r.Errors, 1)
 			require.NotNil(t, r.Errors[0].Locked)
 		}
-		t.Logf("time-out of %v: late by %v, at most %v", timeout, median(late), slices.Max(late))
+		t.Logf("time-out of %v: late by %v, at most %v", timeout, measure.Median(late), slices.Max(late))
 		if slices.Min(late) < 0 || slices.Max(late) > 100*time.Millisecond {
 			t.Error("the goal is 0 to 100 ms")
 		}
@@ -81,13 +76,17 @@ func measureHotKey(t *testing.T, endpoints []string) {
 	db, err := client.Dial(t.Context(), endpoints, nil, client.Options{})
 	require.NoError(t, err)
 	defer db.Close()
-	var ratios []float64
-	for pair := range *pairs {
-		one := addUp(t, db, fmt.Sprint("1/alone/", pair), 1)
-		ratios = append(ratios, addUp(t, db, fmt.Sprint("1/hot/", pair), *clients)/one)
-	}
-	t.Logf("%d clients reach %.2f of the rate of one (%.2f to %.2f)", *clients, median(ratios), slices.Min(ratios), slices.Max(ratios))
-	if median(ratios) < 0.7 {
+
+	workers, runs := [2]int{1, *clients}, 0
+	rates, err := measure.Alternate(*pairs, func(side int) (float64, error) {
+		runs++
+		return addUp(t, db, fmt.Sprint("1/hot/", runs), workers[side]), nil
+	})
+	require.NoError(t, err)
+
+	ratio := measure.Ratio(rates[1], rates[0])
+	t.Logf("%d clients reach %.2f of the rate of one (%.2f to %.2f)", *clients, ratio.Median, ratio.Low, ratio.High)
+	if ratio.Median < 0.7 {
 		t.Error("the goal is 0.7")
 	}
 }
@@ -95,28 +94,19 @@ func measureHotKey(t *testing.T, endpoints []string) {
 // addUp lets n clients add to a key, and returns the commits per second. The time includes the
 // transactions that are still waiting when no more begin.
 func addUp(t *testing.T, db *client.Client, key string, n int) float64 {
-	commits, longest, failures := make([]int, n), make([]time.Duration, n), make([]error, n)
-	var running sync.WaitGroup
-	began := time.Now()
-	for i := range n {
-		running.Go(func() {
-			for time.Since(began) < *run && failures[i] == nil {
-				asked := time.Now()
-				_, failures[i] = add(t.Context(), db, key)
-				commits[i], longest[i] = commits[i]+1, max(longest[i], time.Since(asked))
-			}
-		})
-	}
-	running.Wait()
-	took, total := time.Since(began), 0
-	require.NoError(t, errors.Join(failures...))
-	for _, c := range commits {
-		total += c
-	}
+	commits, longest := make([]int, n), make([]time.Duration, n)
+	done, err := measure.Load{Workers: n, Duration: *run}.Run(func(i int, due time.Time) error {
+		_, err := add(t.Context(), db, key)
+		commits[i]++
+		longest[i] = max(longest[i], time.Since(due))
+		return err
+	})
+	require.NoError(t, err)
+
 	counted, err := add(t.Context(), db, key)
 	require.NoError(t, err)
-	require.Equal(t, total, counted)
-	rate := float64(total) / took.Seconds()
+	require.Equal(t, done.Requests, counted)
+	rate := done.Rate()
 	t.Logf("%4d clients: %.0f commits a second, %d to %d of each client, the longest took %v",
 		n, rate, slices.Min(commits), slices.Max(commits), slices.Max(longest).Round(time.Millisecond))
 	return rate

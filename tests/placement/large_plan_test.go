@@ -3,7 +3,6 @@ package placement
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // TestLargePlan is the plan of TestLargeCluster alone, from random places.
@@ -96,7 +96,6 @@ func (w *World) timePreview() {
 }
 
 func percentiles(d []time.Duration) string {
-	slices.Sort(d)
-	at := func(part float64) time.Duration { return d[int(part*float64(len(d)-1))].Round(10 * time.Microsecond) }
-	return fmt.Sprintf("p50 %v, p99 %v, at most %v", at(0.5), at(0.99), at(1))
+	at := func(p int) time.Duration { return measure.Percentile(d, p).Round(10 * time.Microsecond) }
+	return fmt.Sprintf("p50 %v, p99 %v, at most %v", at(50), at(99), at(100))
 }
