@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // follower is a call of Follow on a machine of its own.
@@ -60,11 +61,11 @@ func (s *site) followEvery(interval time.Duration, url string, o ChainOptions) *
 
 func (f *follower) await(wanted func(Added) bool) (found Added) {
 	f.t.Helper()
-	require.Eventually(f.t, func() bool {
+	wait.Until(f.t, "the layer is added", func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return slices.ContainsFunc(f.added, func(a Added) bool { found = a; return wanted(a) })
-	}, time.Minute, time.Millisecond)
+	})
 	return found
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -45,10 +46,10 @@ func makeSmall(c *node.Config) {
 
 func awaitHealth(t *testing.T, c *embedded.Cluster, what string, is func(*health.Report) bool) {
 	t.Helper()
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		r := c.Scheduler().Health()
-		require.True(t, is(r), "%+v", r)
-	}, time.Minute, 10*time.Millisecond, what)
+		require.True(t, is(r), "%s: %+v", what, r)
+	})
 }
 
 // Some states last for one tick of a store, so the test polls more often than a monitor would.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
@@ -208,18 +209,6 @@ func (c *cluster) bootstrap() *cluster {
 	return c
 }
 
-// eventually waits for a condition, with a deadline.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 10 s: %s", what)
-		}
-		time.Sleep(time.Millisecond) //sleep: polls the condition above
-	}
-}
-
 // leader is the store that leads the region, as it says itself; 0 if none does.
 func (c *cluster) leader() uint64 {
 	var leader, term uint64
@@ -241,7 +230,7 @@ func (c *cluster) leader() uint64 {
 func (c *cluster) waitLeader() *raftstore.Store {
 	c.t.Helper()
 	var id uint64
-	eventually(c.t, "a leader", func() bool { id = c.leader(); return id != 0 })
+	wait.Until(c.t, "a leader", func() bool { id = c.leader(); return id != 0 })
 	return c.nodes[id].store
 }
 
@@ -280,7 +269,7 @@ func (c *cluster) get(key string) (string, bool) {
 	c.t.Helper()
 	var value []byte
 	var found bool
-	eventually(c.t, "a read of "+key, func() bool {
+	wait.Until(c.t, "a read of "+key, func() bool {
 		s := c.leaderStore()
 		if s == nil {
 			return false
@@ -302,7 +291,7 @@ func (c *cluster) get(key string) (string, bool) {
 // settled waits until every running store has applied what the leader has committed.
 func (c *cluster) settled() {
 	c.t.Helper()
-	eventually(c.t, "all replicas caught up", func() bool {
+	wait.Until(c.t, "all replicas caught up", func() bool {
 		leader := c.leaderStore()
 		if leader == nil {
 			return false

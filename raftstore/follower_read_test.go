@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -84,7 +85,7 @@ func TestALeaseReadShowsWhatAFollowerHasShown(t *testing.T) {
 	c.nodes[leader].store.Submit(firstRef, &raftstore.Write{Ops: []engine.Op{{CF: engine.Raw, Key: []byte("a"), Value: []byte("new")}}},
 		func(err error) { written <- err })
 	follower := c.nodes[leader%3+1].store
-	eventually(t, "the follower shows the write", func() bool {
+	wait.Until(t, "the follower shows the write", func() bool {
 		value, err := readAt(follower, replicaRef, "a")
 		return err == nil && value == "new"
 	})
@@ -158,7 +159,7 @@ func TestAFollowerReadEndsWithItsLeader(t *testing.T) {
 	err := <-answered
 	var notLeader *region.NotLeader
 	require.ErrorAs(t, err, &notLeader)
-	eventually(t, "the follower reads under the next leader", func() bool {
+	wait.Until(t, "the follower reads under the next leader", func() bool {
 		value, err := readAt(follower.store, replicaRef, "a")
 		return err == nil && value == "1"
 	})
@@ -211,7 +212,7 @@ func TestReplicaReadsNeverGoBack(t *testing.T) {
 		mu.Lock()
 		at = seen
 		mu.Unlock()
-		eventually(t, "progress", func() bool { mu.Lock(); defer mu.Unlock(); return seen > at+50 })
+		wait.Until(t, "progress", func() bool { mu.Lock(); defer mu.Unlock(); return seen > at+50 })
 		cut := uint64(random.IntN(3) + 1)
 		c.network.mu.Lock()
 		clear(c.network.isolated)
@@ -221,7 +222,7 @@ func TestReplicaReadsNeverGoBack(t *testing.T) {
 	c.network.mu.Lock()
 	clear(c.network.isolated)
 	c.network.mu.Unlock()
-	eventually(t, "reads on every replica", func() bool {
+	wait.Until(t, "reads on every replica", func() bool {
 		all := uint64(0)
 		for _, n := range c.nodes {
 			if n.store.Status().Counters.ReplicaReads > 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/apply"
@@ -376,7 +377,7 @@ func TestSnapshotsBetweenRunningStores(t *testing.T) {
 		c.network.isolated[behind] = true
 		c.network.mu.Unlock()
 		had := c.nodes[behind].store.Status().Regions[0].Last
-		eventually(t, "the others have cut their logs", func() bool {
+		wait.Until(t, "the others have cut their logs", func() bool {
 			c.put(key(written), strings.Repeat("v", 200))
 			written++
 			for id, n := range c.nodes {
@@ -390,14 +391,14 @@ func TestSnapshotsBetweenRunningStores(t *testing.T) {
 		c.network.mu.Lock()
 		c.network.isolated[behind] = false
 		c.network.mu.Unlock()
-		eventually(t, "a snapshot is installed", func() bool {
+		wait.Until(t, "a snapshot is installed", func() bool {
 			c.put(key(written), "v")
 			written++
 			return c.nodes[behind].store.Status().Counters.Installs > before
 		})
 		c.settled()
 	}
-	eventually(t, "equal rows", func() bool {
+	wait.Until(t, "equal rows", func() bool {
 		c.settled()
 		rows := dumpRegion(t, c.nodes[1].engine)
 		return len(rows) == written && maps.Equal(rows, dumpRegion(t, c.nodes[2].engine)) && maps.Equal(rows, dumpRegion(t, c.nodes[3].engine))

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -99,7 +100,7 @@ func TestPowerCutsUnderLoadLoseNothing(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 0))
 	progress := func() {
 		before := c.nodes[c.waitLeader().StoreID()].engine.LastSeq()
-		eventually(t, "writes go on", func() bool {
+		wait.Until(t, "writes go on", func() bool {
 			leader := c.leader()
 			return leader != 0 && c.nodes[leader].engine.LastSeq() > before+20
 		})
@@ -254,7 +255,7 @@ func TestTheSchedulerIsTold(t *testing.T) {
 	c.waitLeader()
 	last := func(of func(*recorder) bool) {
 		t.Helper()
-		eventually(t, "a report", func() bool {
+		wait.Until(t, "a report", func() bool {
 			r := told[c.leader()]
 			if r == nil {
 				return false
@@ -297,7 +298,7 @@ func TestDrainEndsWithoutAMajority(t *testing.T) {
 	c := newCluster(t, 3).start().bootstrap()
 	answer := make(chan error, 1)
 	var last *raftstore.Store
-	eventually(t, "a proposal in the leader's log", func() bool {
+	wait.Until(t, "a proposal in the leader's log", func() bool {
 		c.put("a", "1")
 		last = c.waitLeader()
 		before := last.Status().Counters.Proposals
@@ -308,7 +309,7 @@ func TestDrainEndsWithoutAMajority(t *testing.T) {
 		}
 		isolate(true)
 		last.Submit(firstRef, put("a", "2"), func(err error) { answer <- err })
-		eventually(t, "the leader steps down", func() bool { return !last.Status().Regions[0].Leads })
+		wait.Until(t, "the leader steps down", func() bool { return !last.Status().Regions[0].Leads })
 		if len(answer) == 0 && last.Status().Counters.Proposals > before {
 			return true
 		}

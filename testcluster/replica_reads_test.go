@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -91,33 +92,24 @@ func (c *collected) minResolved(suffix string) (r minResolved, status int) {
 	return r, response.StatusCode
 }
 
-// poll calls holds on the test's goroutine until it returns true.
-func poll(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); {
-		require.True(t, time.Now().Before(deadline), "not within a minute: %s", what)
-		time.Sleep(10 * time.Millisecond) //sleep: polls the condition above
-	}
-}
-
 func TestEveryReplicaServesReads(t *testing.T) {
 	c, ctx := startCollected(t), t.Context()
 	written := uint64(c.write("k", "v"))
 	const hour = 3600_000 << 18
 	replicas, refused := c.replicas(), 0
 	for _, r := range replicas {
-		poll(t, "a follower read", func() bool { return string(r.gets(t, false, written)[0].Value) == "v" })
-		poll(t, "a scan", func() bool {
+		wait.Until(t, "a follower read", func() bool { return string(r.gets(t, false, written)[0].Value) == "v" })
+		wait.Until(t, "a scan", func() bool {
 			a, err := r.KvScan(ctx, &kvrpcpb.ScanRequest{Context: r.context(false), Limit: 9, Version: written})
 			return err == nil && len(a.Pairs) == 1 && string(a.Pairs[0].Value) == "v"
 		})
 	}
 	for _, r := range replicas {
-		poll(t, "a safe time", func() bool {
+		wait.Until(t, "a safe time", func() bool {
 			a, err := r.GetStoreSafeTS(ctx, &kvrpcpb.StoreSafeTSRequest{})
 			return err == nil && a.SafeTs >= written
 		})
-		poll(t, "a stale read beside one that is not ready", func() bool {
+		wait.Until(t, "a stale read beside one that is not ready", func() bool {
 			both := r.gets(t, true, written, written+hour)
 			require.Empty(t, both[1].Value)
 			if notReady := both[1].RegionError.GetDataIsNotReady(); notReady != nil {
@@ -129,14 +121,14 @@ func TestEveryReplicaServesReads(t *testing.T) {
 	}
 	require.NotZero(t, refused)
 
-	poll(t, "a resolved time", func() bool {
+	wait.Until(t, "a resolved time", func() bool {
 		r, _ := c.minResolved("")
 		return r.RealTime && r.Time >= written && r.Stores == nil
 	})
 	locked, _ := c.lock(time.Hour, "l")
 	store := replicas[0].peer.StoreId
 	for suffix, stores := range map[string]int{"?scope=cluster": 3, fmt.Sprintf("?scope=%d,999", store): 2, fmt.Sprint("/", store): 1} {
-		poll(t, "the start of the lock in "+suffix, func() bool {
+		wait.Until(t, "the start of the lock in "+suffix, func() bool {
 			r, _ := c.minResolved(suffix)
 			return len(r.Stores) == stores && r.Stores[store] == uint64(locked) && r.Time >= uint64(locked)
 		})

@@ -21,6 +21,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -506,14 +507,11 @@ func TestClosedClient(t *testing.T) {
 	c := f.client(client.Options{})
 	outcome := make(chan error, 1)
 	go func() { _, _, err := c.Get(ctx, []byte("a")); outcome <- err }()
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	wait.Until(t, "the store has the request", func() bool {
 		f.mu.Lock()
-		frames := f.stores[1].frames
-		f.mu.Unlock()
-		if frames > 0 || time.Now().After(deadline) {
-			break
-		}
-	}
+		defer f.mu.Unlock()
+		return f.stores[1].frames > 0
+	})
 	c.Close()
 	require.ErrorIs(t, <-outcome, client.ErrClosed)
 	if err := c.Put(ctx, []byte("a"), nil); !errors.Is(err, client.ErrClosed) {

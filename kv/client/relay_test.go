@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -162,32 +163,22 @@ func (s *realStore) locks(t *testing.T, prefix string) (locks []client.Lock) {
 
 func (s *realStore) awaitNoLocks(t *testing.T, prefix string) {
 	t.Helper()
-	await(t, "the locks are gone", func() bool { return len(s.locks(t, prefix)) == 0 })
+	wait.Until(t, "the locks are gone", func() bool { return len(s.locks(t, prefix)) == 0 })
 }
 
 // awaitWaiter returns when a transaction waits on the store for a key.
-func (s *realStore) awaitWaiter(t *testing.T, key string) (wait client.LockWait) {
+func (s *realStore) awaitWaiter(t *testing.T, key string) (found client.LockWait) {
 	t.Helper()
-	await(t, "a transaction waits", func() bool {
+	wait.Until(t, "a transaction waits", func() bool {
 		waits, _ := s.Client().LockWaits(t.Context()) // a slow store is asked again
-		for _, wait = range waits {
-			if string(wait.Key) == key {
+		for _, found = range waits {
+			if string(found.Key) == key {
 				return true
 			}
 		}
 		return false
 	})
-	return wait
-}
-
-// await polls in the test's own goroutine, so that condition may end the test.
-func await(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	poll, deadline := time.NewTicker(2*time.Millisecond), time.Now().Add(time.Minute)
-	defer poll.Stop()
-	for ; !condition(); <-poll.C {
-		require.True(t, time.Now().Before(deadline), "not within a minute: %s", what)
-	}
+	return found
 }
 
 func bytesOf(keys ...string) (all [][]byte) {

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -301,7 +302,7 @@ func (s *realStore) abandon(t *testing.T, keys ...string) client.Timestamp {
 		lock(t, tx, key)
 	}
 	c.Close()
-	await(t, "the locks have expired", func() bool {
+	wait.Until(t, "the locks have expired", func() bool {
 		now, err := s.Client().Now(t.Context())
 		return err == nil && now.Time().Sub(tx.StartTS().Time()) > 2*time.Millisecond
 	})
@@ -366,7 +367,7 @@ func (r *relay) lockInDoubt(t *testing.T, tx *client.Tx, key string, arrives boo
 
 // deliver sends a copy of a request, and returns the response once it has no region error.
 func (s *realStore) deliver(t *testing.T, q *request) (a *response) {
-	await(t, "the store serves the request", func() bool {
+	wait.Until(t, "the store serves the request", func() bool {
 		var err error
 		a, err = s.call(t.Context(), q)
 		require.NoError(t, err)
@@ -418,7 +419,7 @@ func lateLock(t *testing.T, s *realStore) {
 	c := s.relay(t, client.Options{})
 	tx := c.begin(t, pessimistic)
 	q := c.lockInDoubt(t, tx, "late/a", false)
-	await(t, "the canceled call has rolled back in the background", func() bool {
+	wait.Until(t, "the canceled call has rolled back in the background", func() bool {
 		h, err := s.Client().History(t.Context(), []byte("late/a"))
 		require.NoError(t, err)
 		return len(h.Records) > 0
@@ -620,7 +621,7 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 	t.Run("the safe point passes a dead transaction", func(t *testing.T) {
 		start := s.abandon(t, "old/b", "old/a", "zold")
 		s.Advance(4 * time.Hour)
-		await(t, "the safe point advances", func() bool { return s.RunGC() > start })
+		wait.Until(t, "the safe point advances", func() bool { return s.RunGC() > start })
 		require.Empty(t, s.locks(t, ""))
 	})
 }

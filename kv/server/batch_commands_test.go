@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/server"
 )
@@ -359,9 +360,7 @@ func TestLargeAnswersShareRoom(t *testing.T) {
 		}
 	}
 	require.NotZero(t, served)
-	for deadline := time.Now().Add(time.Minute); busy(); {
-		require.True(t, time.Now().Before(deadline), "what was read makes room")
-	}
+	wait.Until(t, "the responses that were read free their memory", func() bool { return !busy() })
 }
 
 // Writes that share a group are answered each for itself.

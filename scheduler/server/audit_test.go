@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/quantity"
@@ -147,7 +148,7 @@ func TestEventsNameTheOriginalCaller(t *testing.T) {
 	expect := func(text, via string) {
 		t.Helper()
 		var page *admin.Events
-		eventually(t, func(c *assert.CollectT) {
+		wait.Passes(t, func(c *assert.CollectT) {
 			page, _, err = at(follower).Events(t.Context(), admin.EventQuery{Certificate: "alice", Limit: 1})
 			require.NoError(c, err)
 		})
@@ -156,9 +157,9 @@ func TestEventsNameTheOriginalCaller(t *testing.T) {
 		require.Contains(t, e.Text, text)
 		require.Equal(t, []string{"127.0.0.1", via}, []string{e.Address, e.Via})
 	}
-	eventually(t, func(c *assert.CollectT) { require.NoError(c, second(at(leader).SetPriority(t.Context(), "s0", 1))) })
+	wait.Passes(t, func(c *assert.CollectT) { require.NoError(c, second(at(leader).SetPriority(t.Context(), "s0", 1))) })
 	expect("to 1", "")
-	eventually(t, func(c *assert.CollectT) { require.NoError(c, second(at(follower).SetPriority(t.Context(), "s0", 0))) })
+	wait.Passes(t, func(c *assert.CollectT) { require.NoError(c, second(at(follower).SetPriority(t.Context(), "s0", 0))) })
 	expect("to 0", "s1")
 
 	creds, err := files.Credentials(nil)
@@ -168,7 +169,7 @@ func TestEventsNameTheOriginalCaller(t *testing.T) {
 	defer conn.Close()
 	pd, header := pdpb.NewPDClient(conn), &pdpb.RequestHeader{ClusterId: leader.ClusterID()}
 	forwarded := metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", leader.Addr(), "flotilla-caller", invented)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		id, err := pd.AllocID(forwarded, &pdpb.AllocIDRequest{Header: header})
 		require.NoError(c, err)
 		store := &metapb.Store{Id: id.Id, Address: fmt.Sprint(inventedStore, id.Id)}
@@ -177,7 +178,7 @@ func TestEventsNameTheOriginalCaller(t *testing.T) {
 	expect("registered at", "s1")
 
 	remove := func() error { return second(at(leader).RemoveMember(t.Context(), "s0")) } // it asks its successor
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		if remove() != nil {
 			members, _, err := at(follower).Members(t.Context())
 			require.NoError(c, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -51,7 +52,7 @@ func TestEveryPortRejectsForeignWebPages(t *testing.T) {
 		rejects(cs[i].PeerURLs)
 		for _, url := range []string{"http://" + s.Addr(), "http://" + s.StatusAddr()} {
 			rejects(url)
-			eventually(t, func(c *assert.CollectT) { // the leader is another origin than a follower
+			wait.Passes(t, func(c *assert.CollectT) { // the leader is another origin than a follower
 				require.Equal(c, http.StatusOK, statusFor(c, "POST", url+"/pd/api/v1/config", `{"replication.max-replicas": 5}`, "Origin", url))
 			})
 		}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
@@ -148,7 +149,7 @@ func metricsOf(t require.TestingT, s *server.Server) string {
 func (r *rig) awaitHealthMetric(t *testing.T, region *metapb.Region, want string) {
 	beats, err := r.pd.RegionHeartbeat(t.Context())
 	require.NoError(t, err)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		require.NoError(c, beats.Send(&pdpb.RegionHeartbeatRequest{Header: r.header, Region: region, Leader: region.Peers[1], Term: 6}))
 		for _, p := range region.Peers {
 			stats := &pdpb.StoreStats{StoreId: p.StoreId, Capacity: 1 << 40, Available: 1 << 39}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
@@ -28,17 +29,11 @@ func apiOf(t *testing.T, s *server.Server) *admin.Client {
 	return admin.NewClient("http://"+s.Addr(), web.Do)
 }
 
-// eventually repeats a check, because on a slow machine the leader may change at any time.
-func eventually(t *testing.T, check func(c *assert.CollectT)) {
-	t.Helper()
-	require.EventuallyWithT(t, check, time.Minute, 10*time.Millisecond)
-}
-
 // awaitMembers waits until s lists exactly these members, and all are healthy.
 func awaitMembers(t *testing.T, s *server.Server, names ...string) {
 	t.Helper()
 	api := apiOf(t, s)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		list, err := api.MemberHealth(t.Context())
 		require.NoError(c, err)
 		var got []string
@@ -53,7 +48,7 @@ func awaitMembers(t *testing.T, s *server.Server, names ...string) {
 func remove(t *testing.T, through *server.Server, name string) {
 	t.Helper()
 	api, tried := apiOf(t, through), false
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_, err := api.RemoveMember(t.Context(), name)
 		var refused *admin.Error
 		gone := tried && errors.As(err, &refused) && refused.StatusCode == http.StatusNotFound
@@ -65,7 +60,7 @@ func remove(t *testing.T, through *server.Server, name string) {
 
 func rejected(t *testing.T, status int, text string, call func() error) {
 	t.Helper()
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		var refused *admin.Error
 		require.ErrorAs(c, call(), &refused)
 		require.Equal(c, status, refused.StatusCode, refused.Message)
@@ -127,7 +122,7 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 	ask := func() error { _, err := api.Join(t.Context(), request); return err }
 	rejected(t, http.StatusConflict, "run the newer release", ask)
 	request.Format = 2
-	eventually(t, func(c *assert.CollectT) { require.NoError(c, ask()) })
+	wait.Passes(t, func(c *assert.CollectT) { require.NoError(c, ask()) })
 	_, err = server.Database(first).Put(t.Context(), "/probe", "")
 	require.NoError(t, err)
 	request.Name, request.PeerURL = "s2", cs[2].PeerURLs
@@ -140,7 +135,7 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 	require.Equal(t, id, third.ClusterID())
 	require.Equal(t, "flotilla scheduler, format 2\n", ident(t, cs[2].DataDir))
 	require.NoFileExists(t, filepath.Join(cs[2].DataDir, "JOINING"))
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		list, _, err := apiOf(t, third).Members(t.Context())
 		require.NoError(c, err)
 		i := slices.IndexFunc(list.Members, func(m *admin.Member) bool { return m.Name == "s0" })
@@ -181,7 +176,7 @@ func TestAMajorityBeginsWithoutTheOthers(t *testing.T) {
 	t.Parallel()
 	cs := three(t)
 	a, b := start(t, cs[0]), start(t, cs[1])
-	eventually(t, func(c *assert.CollectT) { require.True(c, a.Leading() || b.Leading()) })
+	wait.Passes(t, func(c *assert.CollectT) { require.True(c, a.Leading() || b.Leading()) })
 	c := start(t, cs[2])
 	awaitMembers(t, c, "s0", "s1", "s2")
 	stopAll(a, b, c)

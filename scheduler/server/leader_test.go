@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
@@ -57,7 +58,7 @@ func elect(t *testing.T, servers []*server.Server) {
 	lead(t, servers[0], "s0")
 	for _, s := range servers {
 		pd := pdpb.NewPDClient(dial(t, s.Addr()))
-		eventually(t, func(c *assert.CollectT) {
+		wait.Passes(t, func(c *assert.CollectT) {
 			members, err := pd.GetMembers(t.Context(), &pdpb.GetMembersRequest{})
 			require.NoError(c, err)
 			require.Equal(c, "s0", members.GetLeader().GetName())
@@ -68,7 +69,7 @@ func elect(t *testing.T, servers []*server.Server) {
 func lead(t *testing.T, s *server.Server, name string) {
 	t.Helper()
 	api := apiOf(t, s)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_, err := api.TransferLeader(t.Context(), name)
 		require.NoError(c, err)
 		require.True(c, s.Leading())
@@ -134,7 +135,7 @@ func TestHighestPriorityLeads(t *testing.T) {
 	t.Parallel()
 	servers, _ := startAll(t, three(t))
 	elect(t, servers)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_, err := apiOf(t, servers[1]).SetPriority(t.Context(), "s2", 7)
 		require.NoError(c, err)
 	})

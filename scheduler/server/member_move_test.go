@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -34,7 +35,7 @@ func awaitPeerURLs(t *testing.T, s *server.Server, cs []server.Config) {
 	for _, c := range cs {
 		want[c.Name] = c.PeerURLs
 	}
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		list, _, err := api.Members(t.Context())
 		require.NoError(c, err)
 		got := make(map[string]string)
@@ -166,7 +167,7 @@ func TestTheLastMemberKnowsNoLeader(t *testing.T) {
 	servers, _ := startAll(t, three(t))
 	awaitMembers(t, servers[0], "s0", "s1", "s2")
 	var follower *server.Server
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		i := slices.IndexFunc(servers, (*server.Server).Leading)
 		require.GreaterOrEqual(c, i, 0)
 		follower = servers[(i+1)%3]
@@ -177,7 +178,7 @@ func TestTheLastMemberKnowsNoLeader(t *testing.T) {
 		}
 	}
 	pd, api := dialPD(t, follower.Addr()), apiOf(t, follower)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_, err := pd.GetMembers(t.Context(), &pdpb.GetMembersRequest{})
 		require.ErrorContains(c, err, "no leader")
 	})

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -99,7 +100,7 @@ func TestThreeMembers(t *testing.T) {
 
 	var leader *server.Server
 	pds := []pdpb.PDClient{dialPD(t, endpoints[0]), dialPD(t, endpoints[1]), dialPD(t, endpoints[2])}
-	eventually(t, func(t *assert.CollectT) { // on a slow machine the leader may change meanwhile
+	wait.Passes(t, func(t *assert.CollectT) { // on a slow machine the leader may change meanwhile
 		leader = nil
 		for i, s := range servers {
 			if s.Leading() {

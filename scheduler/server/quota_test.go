@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -82,7 +83,7 @@ func TestTheAlarmOfALostMemberIsCleared(t *testing.T) {
 	testlength.SkipIfShort(t)
 	t.Parallel()
 	servers, _ := startAll(t, three(t))
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		for _, s := range servers {
 			require.NotZero(c, s.ClusterID())
 		}
@@ -97,7 +98,7 @@ func TestTheAlarmOfALostMemberIsCleared(t *testing.T) {
 	lost := uint64(server.Etcd(servers[2]).MemberID())
 	stop(t, servers[2])
 	for _, member := range []uint64{lost, removed} {
-		eventually(t, func(c *assert.CollectT) {
+		wait.Passes(t, func(c *assert.CollectT) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			_, err := server.Etcd(servers[0]).Alarm(ctx, &etcdserverpb.AlarmRequest{
@@ -106,7 +107,7 @@ func TestTheAlarmOfALostMemberIsCleared(t *testing.T) {
 			require.NoError(c, err)
 		})
 	}
-	eventually(t, put)
+	wait.Passes(t, put)
 	require.Empty(t, server.Etcd(servers[0]).Alarms())
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -36,7 +37,7 @@ func (r *rig) beat(t *testing.T, store uint64, has extpb.SettingsCopy) extpb.Set
 // awaitCopy returns the first copy that contains all the texts.
 func (r *rig) awaitCopy(t *testing.T, store uint64, texts ...string) (c extpb.SettingsCopy) {
 	t.Helper()
-	eventually(t, func(collect *assert.CollectT) {
+	wait.Passes(t, func(collect *assert.CollectT) {
 		c = r.beat(t, store, extpb.SettingsCopy{})
 		assert.NotZero(collect, c.Revision)
 		for _, text := range texts {
@@ -77,7 +78,7 @@ func (r *rig) report(t *testing.T, regions ...*metapb.Region) pdpb.PD_RegionHear
 
 func (r *rig) awaitUnconfirmed(t *testing.T, want string) {
 	t.Helper()
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		if report := r.Health(); assert.NotNil(c, report) {
 			assert.Regexp(c, want, report.Unconfirmed)
 			assert.Contains(c, report.Summary, report.Unconfirmed)
@@ -119,7 +120,7 @@ func (r *rig) confirm(t *testing.T) error {
 func (r *rig) operators(t *testing.T, wanted uint64) (names map[uint64]string) {
 	t.Helper()
 	api := apiOf(t, r.Server)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		list, _, err := api.Operators(t.Context())
 		assert.NoError(c, err)
 		names = make(map[uint64]string)
@@ -225,7 +226,7 @@ func TestAReplacementAdoptsTheNewestCopy(t *testing.T) {
 	_, err = r.pd.UpdateGCSafePoint(t.Context(), &pdpb.UpdateGCSafePointRequest{Header: r.header, SafePoint: draw(t, r, 1)})
 	require.ErrorContains(t, err, "does not advance")
 	api = apiOf(t, r.Server)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_, raw, _ := api.Explain(t.Context(), "scheduler", settings.MergeRegion)
 		assert.Contains(c, string(raw), "the settings are not confirmed")
 	})

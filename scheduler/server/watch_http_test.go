@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -69,7 +70,7 @@ func (e sentEvents) next(t *testing.T) (event admin.Topology) {
 
 func awaitWatchers(t *testing.T, s *server.Server, n int) {
 	t.Helper()
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		require.Contains(c, metricsOf(c, s), fmt.Sprintf("\nflotilla_scheduler_topology_watchers %d\n", n))
 	})
 }
@@ -163,7 +164,7 @@ func TestRevisionsAndWatchesThroughFollowers(t *testing.T) {
 		require.NoError(c, err)
 		require.Equal(c, "b", shown.Store.Labels["zone"])
 	}
-	eventually(t, expectLabel)
+	wait.Passes(t, expectLabel)
 	require.NoError(t, second(reader.Do(t.Context(), http.MethodGet, "/pd/api/v1/members", nil, nil)), "a follower answers this itself")
 	future := revision + 1<<40
 	_, _, err := apiOf(t, servers[2]).Tracking(&future).Store(t.Context(), store)
@@ -172,9 +173,9 @@ func TestRevisionsAndWatchesThroughFollowers(t *testing.T) {
 	before := revision
 	lead(t, servers[2], "s2")
 	require.NoError(t, second(io.Copy(io.Discard, events)), "the stream ends with the term")
-	eventually(t, expectLabel)
+	wait.Passes(t, expectLabel)
 	require.Greater(t, revision, before)
-	eventually(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		next, _, err := writer.Topology(t.Context(), admin.TopologyQuery{After: before, Wait: time.Minute})
 		require.NoError(c, err)
 		require.True(c, next.Snapshot, "the revision belongs to an earlier leader")
@@ -214,7 +215,7 @@ func TestStalledWatchersEndWithTheTerm(t *testing.T) {
 	poll, watchers := stall(), server.WatchersOfThisTerm(r.Server)
 	r.putStore(t) // the scheduler is not held up
 	require.NoError(t, second(server.Database(r.Server).Delete(t.Context(), "/flotilla/leader")))
-	eventually(t, func(c *assert.CollectT) { require.True(c, watchers() == 0 && r.Leading()) })
+	wait.Passes(t, func(c *assert.CollectT) { require.True(c, watchers() == 0 && r.Leading()) })
 	require.Error(t, second(io.Copy(io.Discard, poll.Body)), "an incomplete snapshot does not look complete")
 	stall()
 	stop(t, r.Server)

@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -71,9 +72,7 @@ func (s *site) awaitLayer(follow *process.Process, at client.Timestamp) added {
 
 func (s *site) await(condition func() error) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, 2*time.Minute)
-	defer cancel()
-	require.NoError(s.t, process.Poll(ctx, 50*time.Millisecond, condition))
+	wait.NoError(s.t, "the progress of the backup or the cluster", condition)
 }
 
 // fails returns all that a command prints before it ends with an exit code.

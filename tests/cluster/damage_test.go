@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -59,20 +60,17 @@ func tellFlippedBits(t *testing.T, engine string) {
 	check(t, damaged.WaitReady(within(t, 30*time.Second)))
 
 	healed := func(r *process.Region) bool { return r.Quarantined == "" && r.Peer != before.Regions[0].Peer }
-	for deadline := time.Now().Add(90 * time.Second); ; {
+	wait.NoError(t, "the replica is replaced", func() error {
 		requireAll()
 		status, err := damaged.StoreStatus(within(t, 10*time.Second))
 		if err != nil {
 			t.Fatalf("%v\n%s", err, damaged.Tail(40))
 		}
-		if len(status.Regions) == 1 && healed(&status.Regions[0]) {
-			break
+		if len(status.Regions) != 1 || !healed(&status.Regions[0]) {
+			return fmt.Errorf("%+v\n%s", status.Regions, damaged.Tail(20))
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the replica is not replaced: %+v\n%s", status.Regions, damaged.Tail(20))
-		}
-		time.Sleep(50 * time.Millisecond) //sleep: between two looks, until the deadline
-	}
+		return nil
+	})
 	if log := damaged.Tail(1 << 20); !bytes.Contains(log, []byte("replica quarantined")) {
 		t.Errorf("the log does not say why:\n%s", log)
 	}
@@ -118,15 +116,12 @@ func lead(t *testing.T, c *process.Cluster, region, store uint64) {
 	t.Helper()
 	binary, err := process.Binary()
 	check(t, err)
-	for deadline := time.Now().Add(30 * time.Second); ; {
+	wait.NoError(t, "the leader is transferred", func() error {
 		out, err := exec.CommandContext(within(t, 30*time.Second), binary, "region", "transfer",
 			strconv.FormatUint(region, 10), strconv.FormatUint(store, 10), "--scheduler", c.Scheduler.Address).CombinedOutput()
-		if err == nil {
-			return
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, out)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%v: %s", err, out)
-		}
-		time.Sleep(100 * time.Millisecond) //sleep: between two tries, until the deadline
-	}
+		return nil
+	})
 }

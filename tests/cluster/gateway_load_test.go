@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/tests/isolation"
-	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // gatewayLoad is what the clients of the gateways share.
@@ -123,7 +123,7 @@ func (l *gatewayLoad) successes(name string) int {
 
 func (l *gatewayLoad) until(succeeds func() error) {
 	l.t.Helper()
-	check(l.t, process.Poll(within(l.t, 30*time.Second), 20*time.Millisecond, succeeds))
+	wait.NoError(l.t, "the load through the gateways", succeeds)
 }
 
 // logCalls may be called once the workers have stopped.

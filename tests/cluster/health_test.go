@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -46,9 +47,9 @@ func (o *operated) judged() (j judged) {
 }
 
 // healthy waits until the command that a script would use says so.
-func (o *operated) healthy(limit time.Duration) {
+func (o *operated) healthy() {
 	o.t.Helper()
-	waitFor(o.t, limit, "healthy", func() error {
+	wait.NoError(o.t, "healthy", func() error {
 		if out, code := o.command("status", "--check"); code != 0 {
 			return fmt.Errorf("status --check ended with %d: %s", code, out)
 		}
@@ -71,7 +72,7 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 	if _, code := o.command("store", "remove", fmt.Sprint(leaves)); code != 0 {
 		t.Fatalf("store remove ended with %d", code)
 	}
-	waitFor(t, time.Minute, "receiving", func() error {
+	wait.NoError(t, "receiving", func() error {
 		for _, s := range o.Stores {
 			status, err := s.StoreStatus(within(t, 5*time.Second))
 			if err != nil || slices.ContainsFunc(status.Regions, func(r process.Region) bool { return r.Replicas == 0 }) {
@@ -95,7 +96,7 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 				t.Errorf("%s is not ready after the restart of %s: %v", other.Name, s.Name, err)
 			}
 		}
-		o.healthy(30 * time.Second)
+		o.healthy()
 	}
 	t.Logf("all restarted %v after the start of the test", time.Since(began).Round(time.Second))
 	if j := o.judged(); j.Counts.Leaving != 1 || !strings.Contains(j.Summary, fmt.Sprintf("leaving: store %d", leaves)) {
@@ -111,7 +112,7 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 		check(t, err)
 		check(t, answer.Body.Close())
 	}
-	waitFor(t, 2*time.Minute, "empty", func() error {
+	wait.NoError(t, "empty", func() error {
 		if j := o.judged(); len(j.Stores) != len(left) {
 			return errors.New(j.Summary)
 		}
@@ -128,7 +129,7 @@ func TestHealthIsToldTruly(t *testing.T) {
 	o := newOperated(t, process.ClusterOptions{Stores: 3})
 	check(t, o.ledger.WaitFor(within(t, 30*time.Second), 200))
 	check(t, o.stop())
-	o.healthy(30 * time.Second)
+	o.healthy()
 
 	check(t, o.Scheduler.Kill())
 	check(t, o.Scheduler.Restart())
@@ -153,7 +154,7 @@ func TestHealthIsToldTruly(t *testing.T) {
 		check(t, s.Restart())
 		check(t, s.WaitReady(within(t, 20*time.Second)))
 	}
-	waitFor(t, 30*time.Second, "told of full disks", func() error {
+	wait.NoError(t, "told of full disks", func() error {
 		if j := o.judged(); j.Healthy || j.Counts.Full != 3 || !strings.Contains(j.Summary, "disk full") {
 			return errors.New(j.Summary)
 		}
@@ -163,7 +164,7 @@ func TestHealthIsToldTruly(t *testing.T) {
 	dead := []uint64{o.storeID(0), o.storeID(1)}
 	check(t, o.Stores[0].Kill())
 	check(t, o.Stores[1].Kill())
-	waitFor(t, time.Minute, "told of dead stores", func() error {
+	wait.NoError(t, "told of dead stores", func() error {
 		j := o.judged()
 		if j.Healthy || j.Counts.Down != 2 || j.Counts.Leaderless != 1 || slices.Contains(dead, j.Regions[0].Leader) {
 			return fmt.Errorf("%s, led by %d", j.Summary, j.Regions[0].Leader)

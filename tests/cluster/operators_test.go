@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -129,7 +130,7 @@ func (o *operated) storeID(n int) uint64 {
 // others, and all of them have what their leader has committed.
 func (o *operated) settle(stores []*process.Role) {
 	o.t.Helper()
-	waitFor(o.t, 2*time.Minute, "settled", func() error {
+	wait.NoError(o.t, "settled", func() error {
 		regions, goal := o.regions(), map[uint64]uint64{}
 		held := map[uint64]map[uint64]process.Region{} // by store, by region
 		for _, s := range stores {
@@ -232,7 +233,7 @@ func TestALostStoreIsRepaired(t *testing.T) {
 	check(t, err)
 	check(t, victim.Kill())
 	left := slices.DeleteFunc(slices.Clone(o.Stores), func(r *process.Role) bool { return r == victim })
-	waitFor(t, time.Minute, "repaired", func() error {
+	wait.NoError(t, "repaired", func() error {
 		for _, r := range o.regions() {
 			if r.on(status.StoreID) || len(r.Peers) != 3 {
 				return fmt.Errorf("region %d: %v", r.ID, r.Peers)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -45,13 +46,13 @@ func TestRegionsRecoverFromALostMajority(t *testing.T) {
 	if _, code := o.command("recover", "quorum", "--lost-stores", name(lost[0], on[2].Store), "--yes"); code != 4 {
 		t.Fatalf("a store that lives was given up: %d", code)
 	}
-	waitFor(t, time.Minute, "silent", func() error {
+	wait.NoError(t, "silent", func() error {
 		if out, _ := o.command("status"); strings.Count(string(out), `"state":"disconnected"`) < 2 {
 			return fmt.Errorf("%s", out)
 		}
 		return nil
 	})
-	waitFor(t, time.Minute, "a plan", func() error {
+	wait.NoError(t, "a plan", func() error {
 		if out, code := o.command("recover", "quorum", "--lost-stores", name(lost...)); code != 0 || !strings.Contains(string(out), `"stage":"planned"`) {
 			return fmt.Errorf("%d: %s", code, out)
 		}
@@ -74,7 +75,7 @@ func TestRegionsRecoverFromALostMajority(t *testing.T) {
 	// new members were quicker and have told its replicas to go. It does not start again.
 	// The other comes with an empty disk, as another store.
 	check(t, gone[1].Resume())
-	waitFor(t, 30*time.Second, "harmless", func() error {
+	wait.NoError(t, "harmless", func() error {
 		select {
 		case <-gone[1].Ended():
 			return nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -75,7 +76,7 @@ func TestOneRegionBecomesHundredsUnderLoad(t *testing.T) {
 		check(t, err)
 		return len(status.Regions)
 	}
-	waitFor(t, time.Minute, "hundreds of regions", func() error {
+	wait.NoError(t, "hundreds of regions", func() error {
 		if n := regions(); n < atLeast {
 			return fmt.Errorf("%d regions", n)
 		}
@@ -119,22 +120,4 @@ func scanAll(t *testing.T, kv *client.Client, reverse bool) map[string]bool {
 		seen[string(p.Key)] = true
 	}
 	return seen
-}
-
-// waitFor waits until a condition holds.
-func waitFor(t *testing.T, limit time.Duration, what string, condition func() error) {
-	t.Helper()
-	ended, tick := time.After(limit), time.NewTicker(50*time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := condition()
-		if err == nil {
-			return
-		}
-		select {
-		case <-ended:
-			t.Fatalf("%s: %v", what, err)
-		case <-tick.C:
-		}
-	}
 }

@@ -88,8 +88,8 @@ func measureTimestamps(binary string, lasts time.Duration) error {
 	})
 }
 
-// drawTimestamps does not use measure.Load, whose reading of the clock for each call would count
-// as CPU of the client.
+// drawTimestamps does not use measure.Load, because calls are so cheap that reading the clock for
+// each would slow the callers down.
 func drawTimestamps(ctx context.Context, c *client.Client, callers, count int, lasts time.Duration) (int64, error) {
 	var drawn atomic.Int64
 	var over atomic.Bool

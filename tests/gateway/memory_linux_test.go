@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -85,7 +85,7 @@ func measureCrowd(t *testing.T, binary, scheduler string, call func(t *testing.T
 	p, err := process.Start(process.Command{Name: "gateway", Dir: t.TempDir(), Path: binary, Args: []string{"gateway", "--addr", addr, "--scheduler", scheduler}})
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, p.Kill()) }()
-	require.Eventually(t, func() bool { return largeRequest("GET", addr, "") == nil }, patience, 10*time.Millisecond)
+	wait.Until(t, "the gateway serves", func() bool { return largeRequest("GET", addr, "") == nil })
 
 	var clients sync.WaitGroup
 	var served atomic.Int64

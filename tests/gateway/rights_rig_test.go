@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -119,9 +120,9 @@ func (c *securedCluster) certificate(t *testing.T, name string) accessadmin.Requ
 func (c *securedCluster) change(t *testing.T, do func(context.Context, accessadmin.Request) (*accessadmin.Access, json.RawMessage, error), r accessadmin.Request) {
 	_, _, err := do(c.ctx, r)
 	require.NoError(t, err)
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		a, _, err := c.access.Show(c.ctx)
 		require.NoError(t, err)
 		require.Empty(t, a.Unconfirmed)
-	}, patience, 10*time.Millisecond)
+	})
 }

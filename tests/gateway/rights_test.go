@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -77,9 +77,9 @@ func (c *securedCluster) aRevokedCallerLearnsNothing(t *testing.T) {
 	c.user(t, c.gateway, "shop", "orders").expect("", "")
 
 	awaitLookUp := func(want string) { // it reaches no store
-		require.EventuallyWithT(t, func(t *assert.CollectT) {
+		wait.Passes(t, func(t *assert.CollectT) {
 			assert.ErrorContains(t, errorOnly(u.kv.Scan(u.ctx, &gatewaypb.ScanRequest{Keyspace: "missing"})), want)
-		}, patience, 50*time.Millisecond)
+		})
 	}
 	awaitLookUp(why)
 	u.expect(why, why)
@@ -105,10 +105,10 @@ func (c *securedCluster) aQuotaLimitsTheCaller(t *testing.T) {
 	_, _, err := c.keyspaces.SetQuota(c.ctx, "orders", keyspaceadmin.QuotaRequest{Requests: new(uint64(2))})
 	require.NoError(t, err)
 	u := c.user(t, c.gateway, "shop", "orders")
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		require.NoError(t, errorOnly(u.kv.Scan(u.ctx, &gatewaypb.ScanRequest{Keyspace: "orders"})))
 		metrics, err := c.storeMetrics.Gather()
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(metrics), "flotilla_server_quota_requests_total") // it appears with the first delay
-	}, patience, time.Millisecond)
+	})
 }

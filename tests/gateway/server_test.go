@@ -18,6 +18,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/security/securitytest"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -25,10 +26,10 @@ import (
 
 func (g *testGateway) awaitMetric(text string) {
 	g.t.Helper()
-	require.EventuallyWithT(g.t, func(t *assert.CollectT) {
+	wait.Passes(g.t, func(t *assert.CollectT) {
 		_, metrics := g.do("GET", "/metrics", "")
 		assert.Contains(t, metrics, text)
-	}, patience, 10*time.Millisecond)
+	})
 }
 
 // silentScheduler returns the address of a port that never responds.

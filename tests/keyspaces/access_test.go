@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -71,7 +72,7 @@ func startAccessStory(t *testing.T) *accessStory {
 	s.api = admin.NewClient(m.ClientURLs, web.Do)
 	s.access = accessadmin.New(s.api)
 	pd := pdpb.NewPDClient(s.dial("admin", s.member.Addr()))
-	s.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		r, err := pd.GetRegion(ctx, &pdpb.GetRegionRequest{Header: &pdpb.RequestHeader{ClusterId: s.member.ClusterID()}})
 		require.NoError(t, err)
 		require.NotZero(t, r.GetLeader().GetId())
@@ -115,16 +116,11 @@ func (c cuttableConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (s *accessStory) await(condition func(*assert.CollectT)) {
-	s.t.Helper()
-	require.EventuallyWithT(s.t, condition, time.Minute, 10*time.Millisecond)
-}
-
 // confirmed takes the result of a change, and waits until every process enforces it.
 func (s *accessStory) confirmed(_ *accessadmin.Access, _ []byte, err error) {
 	s.t.Helper()
 	require.NoError(s.t, err)
-	s.await(func(t *assert.CollectT) {
+	wait.Passes(s.t, func(t *assert.CollectT) {
 		a, _, err := s.access.Show(s.ctx)
 		require.NoError(t, err)
 		require.Empty(t, a.Unconfirmed)
@@ -153,7 +149,7 @@ func (s *accessStory) open(user string) func() string {
 	require.NoError(s.t, err)
 	get := &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawGet{RawGet: &kvrpcpb.RawGetRequest{Context: s.region, Key: []byte("k")}}}
 	return func() (refusal string) {
-		s.await(func(t *assert.CollectT) {
+		wait.Passes(s.t, func(t *assert.CollectT) {
 			require.NoError(t, stream.Send(&tikvpb.BatchCommandsRequest{RequestIds: []uint64{1}, Requests: []*tikvpb.BatchCommandsRequest_Request{get}}))
 			answer, err := stream.Recv()
 			require.NoError(t, err)
@@ -186,7 +182,7 @@ func TestAccessIsRevokedOnAnOpenStream(t *testing.T) {
 	store := s.certificate("store")
 	store.Force = true
 	go func() { _, _, _ = s.access.Revoke(hurried, store) }() // it waits in vain for the store
-	s.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		a, _, err := s.access.Show(s.ctx)
 		require.NoError(t, err)
 		require.NotEmpty(t, a.Revoked)
@@ -215,7 +211,7 @@ func TestAccessOutlivesTheScheduler(t *testing.T) {
 	_, err = shop.GetMembers(s.ctx, new(pdpb.GetMembersRequest))
 	require.ErrorContains(t, err, "does not know the rights")
 	s.cut.Store(false)
-	s.await(func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_, err := shop.GetMembers(s.ctx, new(pdpb.GetMembersRequest))
 		assert.Error(t, err, "the replacement serves a revoked certificate")
 		require.ErrorContains(c, err, "is revoked")
@@ -237,7 +233,7 @@ func TestAccessNamesAStoreThatIsCutOffOrUnsecured(t *testing.T) {
 	require.NoError(t, s.store.Kill(s.ctx))
 	s.storeConfig.Security.PeerCN = nil
 	s.startStore()
-	s.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		_, findings, err := s.api.Findings(s.ctx)
 		require.NoError(t, err)
 		require.Contains(t, string(findings), name+" lacks TLS or a list of names")

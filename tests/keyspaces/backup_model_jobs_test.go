@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -106,7 +107,7 @@ func (m *backupModel) follow(j *modelJob, cluster backup.Cluster, o backup.Chain
 		}()
 	}
 
-	m.await(func(t *assert.CollectT) { require.True(t, j.running.Err() != nil || j.last.Load().Timestamp >= now) })
+	wait.Passes(m.t, func(t *assert.CollectT) { require.True(t, j.running.Err() != nil || j.last.Load().Timestamp >= now) })
 	err := context.Cause(j.running)
 	if err != nil {
 		j.stop()

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -188,7 +189,7 @@ func (m *backupModel) deleteRange() {
 	m.t.Log("delete the range", prefix)
 	m.change(func(keys map[place]string) {
 		store := tikvpb.NewTikvClient(m.dial("admin", m.storeConfig.Server.Addr))
-		m.await(func(t *assert.CollectT) {
+		wait.Passes(m.t, func(t *assert.CollectT) {
 			r, err := store.UnsafeDestroyRange(m.ctx, &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix + "/"), EndKey: []byte(prefix + "0")})
 			require.NoError(t, err)
 			require.Empty(t, r.Error)
@@ -219,7 +220,7 @@ func (m *backupModel) dropOrCreate() {
 		keyspaces := keyspaceadmin.New(m.api)
 		_, _, err := keyspaces.Drop(m.ctx, name, keyspaceadmin.DropRequest{Now: true})
 		require.NoError(m.t, err)
-		m.await(func(t *assert.CollectT) {
+		wait.Passes(m.t, func(t *assert.CollectT) {
 			_, _, err := keyspaces.Show(m.ctx, name)
 			require.Error(t, err)
 		})
@@ -252,7 +253,7 @@ func (m *backupModel) loseRight() {
 	m.mayRead = false
 	for _, j := range m.jobs {
 		if j.keyspace != "" && j.running != nil {
-			m.await(func(t *assert.CollectT) { require.Error(t, j.running.Err()) })
+			wait.Passes(m.t, func(t *assert.CollectT) { require.Error(t, j.running.Err()) })
 			j.stop()
 		}
 	}

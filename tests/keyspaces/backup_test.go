@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -109,7 +110,7 @@ func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 	require.NoError(t, err)
 	s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "orders"}}}))
 	awaitFull := sync.OnceFunc(func() {
-		s.await(func(t *assert.CollectT) {
+		wait.Passes(t, func(t *assert.CollectT) {
 			k, _, err := keyspaces.Show(s.ctx, "orders")
 			require.NoError(t, err)
 			require.True(t, k.Full)

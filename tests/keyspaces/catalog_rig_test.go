@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -67,7 +68,7 @@ func startCatalogRig(t *testing.T, stores int, adjust func(*node.Config)) *catal
 		c.stores = append(c.stores, n)
 	}
 	for _, n := range c.stores {
-		c.await("the store is ready", n.Ready)
+		wait.Until(t, "the store is ready", n.Ready)
 	}
 	return c
 }
@@ -85,17 +86,12 @@ func (c *catalogRig) replaceScheduler() (list *keyspaceadmin.List) {
 	c.config.RecoverClusterID = c.scheduler.ClusterID()
 	require.NoError(c.t, c.scheduler.Close(c.t.Context()))
 	c.startScheduler()
-	c.await("the scheduler knows the keyspaces", func() bool {
+	wait.Until(c.t, "the scheduler knows the keyspaces", func() bool {
 		var err error
 		list, _, err = c.spaces.List(c.t.Context())
 		return err == nil
 	})
 	return list
-}
-
-func (c *catalogRig) await(what string, holds func() bool) {
-	c.t.Helper()
-	require.Eventually(c.t, holds, time.Minute, 20*time.Millisecond, what)
 }
 
 func (c *catalogRig) dial(name string) *client.Client {
@@ -118,13 +114,13 @@ func (c *catalogRig) drop(name string) {
 }
 
 func (c *catalogRig) awaitDeletion(name string) {
-	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+	wait.Passes(c.t, func(t *assert.CollectT) {
 		k, _, err := c.spaces.Show(c.t.Context(), name)
 		require.ErrorContains(t, err, "not found", "%+v", k)
 		list, _, err := c.spaces.List(c.t.Context())
 		require.NoError(t, err)
 		require.Empty(t, list.Unconfirmed)
-	}, time.Minute, 20*time.Millisecond)
+	})
 }
 
 func (c *catalogRig) commit(kv *client.Client, key string) {
@@ -154,7 +150,7 @@ func (c *catalogRig) atStore(key string, call func(tikvpb.TikvClient, *kvrpcpb.C
 	conn, err := network.Dial(c.stores[0].Addr(), grpc.WithTransportCredentials(security.Plaintext()))
 	require.NoError(c.t, err)
 	defer conn.Close()
-	c.await("the store serves the call", func() bool {
+	wait.Until(c.t, "the store serves the call", func() bool {
 		r := c.regionAt([]byte(key))
 		return call(tikvpb.NewTikvClient(conn), &kvrpcpb.Context{RegionId: r.GetId(), RegionEpoch: r.GetRegionEpoch()})
 	})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -30,7 +31,7 @@ var (
 func TestManyKeyspacesSurviveTheLossOfTheScheduler(t *testing.T) {
 	c, began := startCatalogRig(t, 3, nil), time.Now()
 	each := func(what string, do func(name string)) {
-		c.await("all regions hibernate", func() bool {
+		wait.Until(t, "all regions hibernate", func() bool {
 			awake := func(r raftstore.RegionStatus) bool { return !r.Asleep }
 			return *manyKeyspaces > 10 || !slices.ContainsFunc(c.stores[0].Store().Status().Regions, awake) // balancing many takes long
 		})
@@ -90,11 +91,11 @@ func TestCatalogFullKeyspaceRecoversAfterFewDeletes(t *testing.T) {
 		pairs = append(pairs, client.Pair{Key: fmt.Append(nil, i), Value: value})
 	}
 	require.NoError(t, kv.BatchPut(t.Context(), pairs, 0))
-	c.await("it is full", func() bool { return errors.Is(kv.Put(t.Context(), []byte("k"), []byte("v")), client.ErrKeyspaceFull) })
+	wait.Until(t, "it is full", func() bool { return errors.Is(kv.Put(t.Context(), []byte("k"), []byte("v")), client.ErrKeyspaceFull) })
 	for _, p := range pairs[:25] {
 		require.NoError(t, kv.Delete(t.Context(), p.Key))
 	}
-	c.await("it has room", func() bool { return kv.Put(t.Context(), []byte("k"), []byte("v")) == nil })
+	wait.Until(t, "it has room", func() bool { return kv.Put(t.Context(), []byte("k"), []byte("v")) == nil })
 }
 
 func TestCatalogDropDeletesRowsAndLetsRegionsMerge(t *testing.T) {
@@ -127,7 +128,7 @@ func TestCatalogDropDeletesRowsAndLetsRegionsMerge(t *testing.T) {
 
 	_, err = c.api.ChangeSettings(t.Context(), map[string]any{"schedule.split-merge-interval": "1s"})
 	require.NoError(t, err)
-	c.await("only the bounds of the reservation and of DEFAULT remain", func() bool { return len(c.stores[0].Store().Regions()) == 7 })
+	wait.Until(t, "only the bounds of the reservation and of DEFAULT remain", func() bool { return len(c.stores[0].Store().Regions()) == 7 })
 }
 
 // A client dies after it has committed a primary key in the keyspace.

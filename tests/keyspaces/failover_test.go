@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -38,7 +39,7 @@ func startProcesses(t *testing.T, o process.ClusterOptions) (*process.Cluster, *
 func killLeaderDuring(p *process.Cluster, c *catalogRig, changes uint64, request func(context.Context)) {
 	var leader *process.Member
 	var before *keyspaceadmin.List
-	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+	wait.Passes(c.t, func(t *assert.CollectT) {
 		members, _, err := c.api.Members(c.t.Context())
 		require.NoError(t, err)
 		require.NotNil(t, members.Leader)
@@ -49,7 +50,7 @@ func killLeaderDuring(p *process.Cluster, c *catalogRig, changes uint64, request
 		}
 		before, _, err = c.spaces.List(c.t.Context())
 		require.NoError(t, err)
-	}, time.Minute, 20*time.Millisecond)
+	})
 	go request(c.t.Context())
 	require.Eventually(c.t, func() bool {
 		list, _, err := c.spaces.List(c.t.Context())
@@ -80,7 +81,7 @@ func TestProcessesLoseTheirLeader(t *testing.T) {
 		}
 		// The requests may fail, but the next leader must finish what they have begun.
 		killLeaderDuring(p, c, changes, func(ctx context.Context) { _, _, _ = c.spaces.Create(ctx, req) })
-		c.await("it is enabled", func() bool {
+		wait.Until(t, "it is enabled", func() bool {
 			k, _, err := c.spaces.Show(t.Context(), req.Name)
 			return err == nil && k.State == keyspaceadmin.Enabled && len(k.Unconfirmed) == 0
 		})
@@ -111,11 +112,11 @@ func TestProcessesLoseEveryReplica(t *testing.T) {
 		}
 	}
 	require.Len(t, lost, 1)
-	c.await("the store counts as lost", func() bool {
+	wait.Until(t, "the store counts as lost", func() bool {
 		_, _, err := c.api.Recover(t.Context(), admin.RecoveryRequest{Stores: lost, PlanOnly: true})
 		return err == nil
 	})
-	c.await("the plan is executed", func() bool {
+	wait.Until(t, "the plan is executed", func() bool {
 		r, _, err := c.api.Recovery(t.Context())
 		if err == nil {
 			_, _, err = c.api.Recover(t.Context(), admin.RecoveryRequest{Plan: r.Plan.ID})

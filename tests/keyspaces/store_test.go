@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -54,11 +55,6 @@ func (c openStores) use(name string) *client.Client {
 	require.NoError(c.t, err)
 	c.t.Cleanup(kv.Close)
 	return kv
-}
-
-func (c openStores) await(what string, holds func() bool) {
-	c.t.Helper()
-	require.Eventually(c.t, holds, time.Minute, 5*time.Millisecond, what)
 }
 
 func (c openStores) dial(store int) tikvpb.TikvClient {
@@ -135,13 +131,13 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 		}
 	})
 	addr = c.Store(2).Addr()
-	c.await("the store can restart without the scheduler", func() bool {
+	wait.Until(t, "the store can restart without the scheduler", func() bool {
 		known, _ := os.ReadFile(filepath.Join(c.dir, "store-3", "ADDRESSES"))
 		_, err := os.Stat(filepath.Join(c.dir, "store-3", "REGIONS"))
 		return err == nil && strings.Count(string(known), "store ") == 3
 	})
 	// Otherwise only missing heartbeats show that the store is down, and the creation waits for 20 seconds.
-	c.await("the scheduler probes the store", func() bool { return probes.Load() >= 2 })
+	wait.Until(t, "the scheduler probes the store", func() bool { return probes.Load() >= 2 })
 	require.NoError(t, c.KillStore(t.Context(), 2))
 	require.NoError(t, c.use("shop").Put(t.Context(), []byte("k"), []byte("v")))
 	cut.Store(c.Endpoint())
@@ -149,7 +145,7 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	defer cancel()
 	require.NoError(t, c.StartStore(ctx, 2))
 	key, store := rawKeyOf(1, "k"), c.dial(2)
-	c.await("the store catches up", func() bool { return c.hasRawRow(2, key) })
+	wait.Until(t, "the store catches up", func() bool { return c.hasRawRow(2, key) })
 	identity, err := os.ReadFile(filepath.Join(c.dir, "store-3", "STORE"))
 	require.NoError(t, err)
 	require.Contains(t, string(identity), "kind transactional")
@@ -160,7 +156,7 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, response.RegionError.GetMessage(), "waits for the scheduler's catalog", "%v", response)
 	cut.Store("")
-	c.await("the store serves the keyspace", func() bool {
+	wait.Until(t, "the store serves the keyspace", func() bool {
 		response, _ := store.RawGet(t.Context(), get)
 		return string(response.GetValue()) == "v"
 	})
@@ -171,7 +167,7 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	require.NoError(t, kv.Put(ctx, []byte("k"), []byte("raw")))
 	cut.Store(c.Endpoint())
 	require.NoError(t, c.StartStore(ctx, 2))
-	c.await("the store leads the keyspace", func() bool {
+	wait.Until(t, "the store leads the keyspace", func() bool {
 		for i := range 2 {
 			c.Store(i).Store().TransferLeaders(ctx, c.Store(1-i).StoreID())
 		}
@@ -213,7 +209,7 @@ func TestStoreSplitsRawKeyspacesAtEncodedKeys(t *testing.T) {
 		}},
 	} {
 		kv, id := c.use(way.name), uint32(id+1)
-		c.await("a split by "+way.name, func() bool {
+		wait.Until(t, "a split by "+way.name, func() bool {
 			return way.act(kv, id) == nil && c.contextOf(0, rawKeyOf(id, "")).RegionId != c.contextOf(0, rawKeyOf(id, "z")).RegionId
 		})
 	}
@@ -228,7 +224,7 @@ func TestStoreExpiresAndRescuesRawRowsOfAKeyspace(t *testing.T) {
 	require.NoError(t, kv.Put(t.Context(), []byte("lasting"), []byte("v")))
 	require.NoError(t, kv.PutTTL(t.Context(), []byte("brief"), []byte("v"), time.Second))
 	require.True(t, c.hasRawRow(0, rawKeyOf(1, "lasting")))
-	c.await("the expired row is deleted", func() bool { return !c.hasRawRow(0, rawKeyOf(1, "brief")) })
+	wait.Until(t, "the expired row is deleted", func() bool { return !c.hasRawRow(0, rawKeyOf(1, "brief")) })
 
 	o := node.FsckOptions{Dir: filepath.Join(c.dir, "store-1"), Scratch: t.TempDir(), Region: c.contextOf(0, rawKeyOf(1, "")).RegionId}
 	require.NoError(t, c.Close(t.Context()))

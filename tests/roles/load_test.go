@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -68,7 +69,7 @@ func (l *load) renewClient() {
 func (l *load) awaitProgress() {
 	for w := range l.written {
 		goal := l.written[w].Load() + 2
-		require.Eventually(l.c.t, func() bool { return l.written[w].Load() >= goal || l.c.t.Failed() }, patience, time.Millisecond)
+		wait.Until(l.c.t, "a writer makes progress", func() bool { return l.written[w].Load() >= goal || l.c.t.Failed() })
 	}
 	require.False(l.c.t, l.c.t.Failed())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -32,14 +33,14 @@ func TestAStoreEndsLocksThatNameEachOther(t *testing.T) {
 
 	// atLeader repeats a request to the leader of the only region until it has no error.
 	atLeader := func(send func(tikvpb.TikvClient, *kvrpcpb.Context) error) {
-		require.EventuallyWithT(t, func(t *assert.CollectT) {
+		wait.Passes(t, func(t *assert.CollectT) {
 			r, err := s.GetRegion(ctx, nil)
 			require.NoError(t, err)
 			require.True(t, r != nil && r.Leader != nil, "the region has no leader")
 			store, err := s.GetStore(ctx, r.Leader.StoreId)
 			require.NoError(t, err)
 			require.NoError(t, send(stores[store.Address], &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader}))
-		}, patience, 10*time.Millisecond)
+		})
 	}
 
 	kv, err := c.dial(ctx)

@@ -8,9 +8,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // requireMembersDial stands in for a stopped member. The others must reach it under the new
@@ -24,12 +25,12 @@ func (c *cluster) requireMembersDial(stopped int, old *tls.Config) {
 	}
 	own := c.standIn(stopped, c.tlsOf(memberName(stopped)))
 	for _, path := range paths {
-		require.Eventually(c.t, func() bool { _, ok := own.paths.Load(path); return ok }, patience, time.Millisecond, "no member requests %s", path)
+		wait.Until(c.t, "a member requests "+path, func() bool { _, ok := own.paths.Load(path); return ok })
 	}
 	own.close()
 	for name, config := range map[string]*tls.Config{"the old authority": old, "a store's certificate": c.tlsOf("store")} {
 		wrong := c.standIn(stopped, config)
-		require.Eventually(c.t, func() bool { return wrong.hellos.Load() >= 10 }, patience, time.Millisecond, name)
+		wait.Until(c.t, "the members dial a server with "+name, func() bool { return wrong.hellos.Load() >= 10 })
 		wrong.close()
 		for path := range wrong.paths.Range {
 			require.Failf(c.t, "a member accepts "+name, "it requests %s", path)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -42,11 +43,11 @@ func (c *shared) keepSecretsInUse(t *testing.T) {
 			}
 		})
 	}
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		waits, _, err := c.api.LockWaits(ctx)
 		require.NoError(t, err)
 		require.NotEmpty(t, waits.Locks)
-	}, patience, 10*time.Millisecond)
+	})
 }
 
 func (c *shared) everyReplicaFollowsAGrant(t *testing.T) {
@@ -55,13 +56,13 @@ func (c *shared) everyReplicaFollowsAGrant(t *testing.T) {
 		for i := range size {
 			store := tikvpb.NewTikvClient(c.as("neighbour").dial(t, c.addr(storePort, i)))
 			var text string
-			require.EventuallyWithT(t, func(t *assert.CollectT) {
+			wait.Passes(t, func(t *assert.CollectT) {
 				scan := &kvrpcpb.ScanRequest{Context: c.secretContext(i), StartKey: []byte(prefix), Limit: 9, Version: c.now}
 				scan.Context.ReplicaRead = true
 				answer, err := store.KvScan(c.t.Context(), scan)
 				require.NoError(t, failure(err, answer.GetRegionError()))
 				text = answer.String()
-			}, patience, 10*time.Millisecond)
+			})
 			require.Equal(t, reads, showsSecret(text), "store %d: %s", i, text)
 		}
 	}

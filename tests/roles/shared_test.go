@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/gcpb"
@@ -95,7 +96,7 @@ func (c *shared) lockSecret() {
 	require.NoError(c.t, err)
 	defer s.Close()
 	c.now = uint64(time.Now().UnixMilli()) << 18
-	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+	wait.Passes(c.t, func(t *assert.CollectT) {
 		r, err := s.GetRegion(ctx, mvcc.EncodeKey(key))
 		require.NoError(t, err)
 		require.True(t, r != nil && r.Leader != nil, "the region has no leader")
@@ -108,7 +109,7 @@ func (c *shared) lockSecret() {
 		})
 		require.NoError(t, failure(err, answer.GetRegionError(), answer.GetErrors()...))
 		c.region = r.Meta.Id
-	}, patience, 10*time.Millisecond)
+	})
 	state, _, err := c.api.RunGC(ctx)
 	require.NoError(c.t, err)
 	require.EqualValues(c.t, key, state.HeldKey)
@@ -121,10 +122,10 @@ func (c *shared) header() *pdpb.RequestHeader {
 }
 
 func (c *shared) leaderAndFollower() (leader, follower int) {
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "a scheduler leads", func() bool {
 		leader = slices.IndexFunc(c.members[:], (*server.Server).Leading)
 		return leader >= 0
-	}, patience, 10*time.Millisecond)
+	})
 	return leader, (leader + 1) % size
 }
 
@@ -148,11 +149,11 @@ func (c *shared) certificate(name string) accessadmin.Request {
 }
 
 func (c *shared) awaitConfirmed(t *testing.T) {
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		a, _, err := c.access.Show(c.t.Context())
 		require.NoError(t, err)
 		require.Empty(t, a.Unconfirmed)
-	}, patience, 10*time.Millisecond)
+	})
 }
 
 // forward makes a call through a follower.
@@ -283,11 +284,11 @@ func (c *shared) anUnsecuredMemberIsReported(t *testing.T) {
 	require.ErrorContains(t, err, memberName(other))
 
 	c.startMember(other, func(s *security.TLS) { s.AdminCN = nil })
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		_, findings, err := c.api.Findings(c.t.Context())
 		require.NoError(t, err)
 		require.Contains(t, string(findings), "scheduler "+memberName(other)+" lacks TLS or a list of names")
 		_, _, err = c.access.Enable(c.t.Context())
 		require.ErrorContains(t, err, "set them on scheduler "+memberName(other))
-	}, patience, 50*time.Millisecond)
+	})
 }

@@ -2,11 +2,11 @@ package roles
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -19,7 +19,6 @@ func TestStoresReportTransfersToEveryLeader(t *testing.T) {
 	web := network.HTTPClient(c.tlsOf("admin"))
 	t.Cleanup(web.CloseIdleConnections)
 	api := admin.NewClient("https://"+c.addr(memberPort, 0), web.Do)
-	await := func(do func(*assert.CollectT)) { require.EventuallyWithT(t, do, patience, 20*time.Millisecond) }
 	confirmed := func(collect *assert.CollectT) {
 		list, _, err := api.TransferLimits(t.Context())
 		require.NoError(collect, err)
@@ -28,14 +27,14 @@ func TestStoresReportTransfersToEveryLeader(t *testing.T) {
 			require.Equal(collect, []any{3, ""}, []any{l.Send.AtOnce, l.Note})
 		}
 	}
-	await(func(collect *assert.CollectT) {
+	wait.Passes(t, func(collect *assert.CollectT) {
 		_, _, err := api.LimitTransfers(t.Context(), admin.TransferLimitRequest{AtOnce: new(3)})
 		require.NoError(collect, err)
 	})
-	await(confirmed)
-	await(func(collect *assert.CollectT) {
+	wait.Passes(t, confirmed)
+	wait.Passes(t, func(collect *assert.CollectT) {
 		_, err := api.Do(t.Context(), "POST", "/pd/api/v1/leader/resign", nil, nil)
 		require.NoError(collect, err)
 	})
-	await(confirmed)
+	wait.Passes(t, confirmed)
 }

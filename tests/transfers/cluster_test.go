@@ -8,19 +8,17 @@ import (
 	"net/http"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/snap"
 )
-
-const patience = time.Minute
 
 // cluster has three stores with all regions, and a spare one. It does not balance.
 type cluster struct {
@@ -59,7 +57,7 @@ func start(t *testing.T, regions, bytes int, adjust func(*node.Config)) *cluster
 		_, err := c.api.Do(t.Context(), http.MethodPost, "/pd/api/v1/regions/split", map[string]any{"split_keys": keys[1:]}, nil)
 		require.NoError(t, err)
 	}
-	c.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		list, _, err := c.api.Regions(c.t.Context(), nil, admin.MaxRegions)
 		require.NoError(t, err)
 		require.Len(t, list.Regions, regions)
@@ -80,11 +78,6 @@ func noise(bytes int) []byte {
 	b := make([]byte, bytes)
 	_, _ = rand.Read(b) // never fails
 	return b
-}
-
-func (c *cluster) await(condition func(*assert.CollectT)) {
-	c.t.Helper()
-	require.EventuallyWithT(c.t, condition, patience, 20*time.Millisecond)
 }
 
 func (c *cluster) region(t require.TestingT, id uint64) (r admin.Region) {
@@ -114,7 +107,7 @@ func (c *cluster) limit(req admin.TransferLimitRequest) {
 	c.t.Helper()
 	_, _, err := c.api.LimitTransfers(c.t.Context(), req)
 	require.NoError(c.t, err)
-	c.await(func(t *assert.CollectT) {
+	wait.Passes(c.t, func(t *assert.CollectT) {
 		list, _, err := c.api.TransferLimits(c.t.Context())
 		require.NoError(t, err)
 		for _, l := range list {
@@ -132,7 +125,7 @@ func (c *cluster) list(t require.TestingT) *admin.Transfers {
 // awaitTransfer returns the only transfer once it meets a condition.
 func (c *cluster) awaitTransfer(met func(admin.Transfer) bool) (x admin.Transfer) {
 	c.t.Helper()
-	c.await(func(t *assert.CollectT) {
+	wait.Passes(c.t, func(t *assert.CollectT) {
 		list := c.list(t).Transfers
 		require.Len(t, list, 1)
 		x = list[0]
@@ -143,7 +136,7 @@ func (c *cluster) awaitTransfer(met func(admin.Transfer) bool) (x admin.Transfer
 
 func (c *cluster) awaitNoTransfer() {
 	c.t.Helper()
-	c.await(func(t *assert.CollectT) { require.Empty(t, c.list(t).Transfers) })
+	wait.Passes(c.t, func(t *assert.CollectT) { require.Empty(t, c.list(t).Transfers) })
 }
 
 // snapshots returns what a store itself says about its snapshots.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -33,7 +34,7 @@ func TestFigures(t *testing.T) {
 			t.Logf("all stores have confirmed the limit after %v", time.Since(began).Round(time.Millisecond))
 			began = time.Now()
 			for _, region := range c.regions {
-				c.await(func(t *assert.CollectT) {
+				wait.Passes(t, func(t *assert.CollectT) {
 					copying := 0
 					for _, x := range c.list(t).Transfers {
 						if x.Stage != admin.StageFinishing { // as the scheduler counts incoming replicas

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -19,7 +20,7 @@ import (
 
 const (
 	regionBytes = 8 << 20
-	slow        = 16 << 10 // bytes a second; a region then takes longer than the test's patience
+	slow        = 16 << 10 // bytes a second; a region then takes longer than wait.Deadline
 )
 
 // A transfer waits while its receiver is paused, advances at its limit, follows a new limit, ends
@@ -59,7 +60,7 @@ func TestATransferIsWatchedLimitedAndCanceled(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []uint64{c.spare}, done.Stores)
 	require.Equal(t, "SUCCESS", done.Removal.Status)
-	c.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		require.ElementsMatch(t, before, c.storesOf(t, region))
 		for _, n := range c.Stores() {
 			require.Empty(t, snapshots(n).Transfers)
@@ -92,7 +93,7 @@ func TestLimitsOutlastRestartsAndApplyToALaggingReplica(t *testing.T) {
 	addr = c.Store(at).Addr()
 	c.limit(admin.TransferLimitRequest{BytesPerSecond: new(int64(slow))})
 
-	c.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		files, _ := filepath.Glob(filepath.Join(c.dir, "*", "SETTINGS")) // the pattern is valid
 		require.Len(t, files, 4)
 		for _, name := range files {
@@ -109,7 +110,7 @@ func TestLimitsOutlastRestartsAndApplyToALaggingReplica(t *testing.T) {
 	for i := range 16 {
 		require.NoError(t, db.Put(t.Context(), fmt.Append(nil, i), noise(256<<10)))
 	}
-	c.await(func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		for _, n := range c.Stores() {
 			for _, r := range n.Store().Status().Regions {
 				require.Greater(t, r.First, had+3, "the log is not compacted")

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
@@ -74,7 +75,7 @@ func (s *clientStory) region(key string) *admin.Region {
 
 // operate repeats an operator until it has had its effect on the region of a key.
 func (s *clientStory) operate(op admin.OperatorRequest, key string, done func(*admin.Region) bool) {
-	require.Eventually(s.t, func() bool {
+	wait.Until(s.t, op.Name, func() bool {
 		if r, _, err := s.api.RegionByKey(s.ctx, mvcc.EncodeKey([]byte(key))); err == nil && done(r) {
 			return true
 		}
@@ -82,7 +83,7 @@ func (s *clientStory) operate(op admin.OperatorRequest, key string, done func(*a
 			s.t.Log(err)
 		}
 		return false
-	}, time.Minute, 100*time.Millisecond, op.Name)
+	})
 }
 
 func (s *clientStory) scheduler() *scheduler.Client {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/network"
@@ -54,7 +55,7 @@ func startPlain(t *testing.T, stores int) *plainCluster {
 	c.keyspaces = keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), http.DefaultClient.Do))
 	for i := range stores { // a store is briefly unavailable for watches while the first one raises the level
 		conn := c.dial(i)
-		c.await("the store serves watches", func() bool {
+		wait.Until(t, "the store serves watches", func() bool {
 			s := c.open(conn, &feedpb.WatchRequest{Ranges: feedRange("", "")})
 			for {
 				if r, err := s.next(); err != nil || r.Resolved != 0 {
@@ -95,11 +96,6 @@ func (c *plainCluster) metric(name, label string) (sum float64) {
 		}
 	}
 	return sum
-}
-
-func (c *plainCluster) await(what string, holds func() bool) {
-	c.t.Helper()
-	require.Eventually(c.t, holds, time.Minute, 20*time.Millisecond, what)
 }
 
 func feedRange(start, end string) []*feedpb.Range {

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -84,7 +85,7 @@ func TestProtocolRefusesBadRequests(t *testing.T) {
 		_ = later.SendMsg(req)
 		later.awaitEnd(codes.InvalidArgument, bad.text)
 	}
-	c.await("all watches are released", func() bool { return c.metric("flotilla_feed_watches", "") == 0 })
+	wait.Until(t, "all watches are released", func() bool { return c.metric("flotilla_feed_watches", "") == 0 })
 }
 
 func TestProtocolLeavesTheKindToTheFirstWrite(t *testing.T) {
@@ -136,7 +137,7 @@ func TestProtocolInAKeyspace(t *testing.T) {
 
 	_, _, err = c.keyspaces.SetQuota(c.ctx, "app", keyspaceadmin.QuotaRequest{Requests: new(uint64(1))})
 	require.NoError(t, err)
-	c.await("the quota refuses a watch", func() bool {
+	wait.Until(t, "the quota refuses a watch", func() bool {
 		open(true, rawKeys)
 		return c.metric("flotilla_feed_ended_total", "ResourceExhausted") > 0
 	})
@@ -180,7 +181,7 @@ func TestProtocolDropsClientsThatDoNotRead(t *testing.T) {
 		c.put(false, fmt.Sprint("small", i), nil)
 		live.awaitKey(fmt.Sprint("small", i))
 	}
-	c.await("their memory is free", func() bool { return c.metric("flotilla_feed_watches", "") == 1 && c.unreadBytes() == 0 })
+	wait.Until(t, "their memory is free", func() bool { return c.metric("flotilla_feed_watches", "") == 1 && c.unreadBytes() == 0 })
 	unread[0].awaitEnd(codes.Unavailable, "")
 	c.open(reading, large).awaitKey("large/2")
 }
@@ -189,7 +190,7 @@ func TestProtocolManyStreamsUntilTheStoreStops(t *testing.T) {
 	c := startPlain(t, 1)
 	conn := c.dial(0)
 	c.open(conn, c.fill())
-	c.await("a stream is stuck", func() bool { return c.unreadBytes() > 512<<10 })
+	wait.Until(t, "a stream is stuck", func() bool { return c.unreadBytes() > 512<<10 })
 	var streams []plainStream
 	for range 300 {
 		streams = append(streams, c.open(conn, &feedpb.WatchRequest{Ranges: feedRange("small", "")}))

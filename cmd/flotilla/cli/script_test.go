@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -144,18 +145,17 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 // answer that they are not.
 func awaitReady(ts *testscript.TestScript, neg bool, args []string) {
 	for _, addr := range args {
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) { //sleep: polls until the deadline
+		wait.NoError(ts, "the readiness of "+addr, func() error {
 			response, err := http.Get("http://" + addr + "/readyz")
-			if err == nil {
-				_ = response.Body.Close()
-				if (response.StatusCode == http.StatusOK) != neg {
-					break
-				}
+			if err != nil {
+				return err
 			}
-			if time.Now().After(deadline) {
-				ts.Fatalf("%s: %v %v", addr, response, err)
+			_ = response.Body.Close()
+			if (response.StatusCode == http.StatusOK) == neg {
+				return errors.New(response.Status)
 			}
-		}
+			return nil
+		})
 	}
 }
 
@@ -243,15 +243,13 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: await file text")
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) { //sleep: polls until the deadline
+	wait.NoError(ts, fmt.Sprintf("%s holds %q", args[0], args[1]), func() error {
 		text, err := os.ReadFile(ts.MkAbs(args[0]))
-		if err == nil && strings.Contains(string(text), args[1]) {
-			return
+		if err == nil && !strings.Contains(string(text), args[1]) {
+			return fmt.Errorf("it holds: %s", text)
 		}
-		if time.Now().After(deadline) {
-			ts.Fatalf("%s does not hold %q: %s %v", args[0], args[1], text, err)
-		}
-	}
+		return err
+	})
 }
 
 // until REGEXP COMMAND... runs a command until its output matches.
@@ -260,15 +258,13 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: until regexp command...")
 	}
 	want := regexp.MustCompile(args[0])
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) { //sleep: polls until the deadline
+	wait.NoError(ts, fmt.Sprintf("the output matches %q", args[0]), func() error {
 		err := ts.Exec(args[1], args[2:]...)
-		if err == nil && want.MatchString(ts.ReadFile("stdout")) {
-			return
+		if err == nil && !want.MatchString(ts.ReadFile("stdout")) {
+			return errors.New("no match")
 		}
-		if time.Now().After(deadline) {
-			ts.Fatalf("no match for %q: %v", args[0], err)
-		}
-	}
+		return err
+	})
 }
 
 // capture VARIABLE REGEXP takes the first group of the match in the last output.
