@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/tests/process"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // machine is the clock and the disk of one store.
@@ -39,7 +40,7 @@ func aMachineIsFaulty(t *testing.T) {
 	faulty := &machine{Env: env.Real()}
 	offset, err := process.FreeOffset(3)
 	require.NoError(t, err)
-	c, err := embedded.Start(t.Context(), embedded.Options{
+	c := rig.StartEmbedded(t, embedded.Options{
 		Dir: t.TempDir(), Engine: "pebble", FixedPorts: true, PortOffset: offset,
 		AdjustStore: func(i int, o *node.Options) {
 			o.Config.RaftStore.ConsistencyCheckCycle = quantity.Duration(2 * time.Second)
@@ -49,9 +50,6 @@ func aMachineIsFaulty(t *testing.T) {
 			}
 		},
 	})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.Close(context.Background())) })
-	require.NoError(t, c.WaitReady(t.Context()))
 	targets := []string{process.Loopback(process.SchedulerPort + 2 + offset)}
 	for _, s := range c.Stores() {
 		targets = append(targets, s.StatusAddr())

@@ -12,14 +12,11 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/network"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 const patience = time.Minute
@@ -102,28 +99,21 @@ func TestOldVersionsGoThroughSplitsAndNewLeaders(t *testing.T) {
 // followerOf returns a client of a store that has a replica of a key's region and does not lead it.
 func followerOf(t *testing.T, c *testcluster.Cluster, key []byte) tikvpb.TikvClient {
 	t.Helper()
-	s, err := scheduler.New(t.Context(), []string{c.Endpoint()}, scheduler.Options{})
-	require.NoError(t, err)
-	defer s.Close()
-	var id uint64
-	require.Eventually(t, func() bool {
-		r, err := s.GetRegion(t.Context(), mvcc.EncodeKey(key))
-		if err != nil || r == nil || r.Leader == nil {
-			return false
+	router := rig.Plaintext(t, c.Endpoint()).Router()
+	var follower tikvpb.TikvClient
+	wait.NoError(t, "the region has a leader", func() error {
+		r, err := router.Region(string(key))
+		if err != nil {
+			return err
 		}
 		for _, p := range r.Meta.Peers {
 			if p.Id != r.Leader.Id {
-				id = p.StoreId
+				follower = router.Stores[p.StoreId]
 			}
 		}
-		return true
-	}, patience, 10*time.Millisecond)
-	store, err := s.GetStore(t.Context(), id)
-	require.NoError(t, err)
-	conn, err := network.Dial(store.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = conn.Close() })
-	return tikvpb.NewTikvClient(conn)
+		return nil
+	})
+	return follower
 }
 
 func destroy(ctx context.Context, t require.TestingT, store tikvpb.TikvClient, start, end []byte) (refusal string) {

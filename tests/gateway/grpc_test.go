@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/codec"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
@@ -28,7 +29,7 @@ const (
 
 // rpcContext limits the calls of a test.
 func rpcContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -15,9 +14,6 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
-
-// patience limits a wait for something that must happen.
-const patience = time.Minute
 
 // testGateway is a gateway in this process, with plaintext clients for both protocols.
 type testGateway struct {

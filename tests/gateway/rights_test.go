@@ -32,8 +32,8 @@ func TestRightsThroughAGateway(t *testing.T) {
 }
 
 func (c *securedCluster) concurrentUsersKeepTheirOwnRights(t *testing.T) {
-	c.issue(t, "stranger", "stranger")
-	c.issue(t, "namesake", "client", "admin")
+	c.issue("stranger", "stranger")
+	c.issue("namesake", "client", "admin")
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, want := range []struct{ name, keyspace, reading, writing string }{
@@ -54,7 +54,7 @@ func (c *securedCluster) concurrentUsersKeepTheirOwnRights(t *testing.T) {
 
 // Retries would end with the code unavailable.
 func (c *securedCluster) anUnlistedGatewayIsToldWhatToConfigure(t *testing.T) {
-	c.issue(t, "unlisted", "unlisted")
+	c.issue("unlisted", "unlisted")
 	c.user(t, c.startGateway(t, "unlisted"), "admin", "orders").expect("cert-gateway-cn", "cert-gateway-cn")
 }
 
@@ -67,8 +67,8 @@ func (c *securedCluster) aRevokedRightEndsWatches(t *testing.T) {
 }
 
 func (c *securedCluster) aRevokedCallerLearnsNothing(t *testing.T) {
-	c.issue(t, "lost", "client", "shop")
-	u, lost := c.user(t, c.gateway, "lost", "orders"), c.certificate(t, "lost")
+	c.issue("lost", "client", "shop")
+	u, lost := c.user(t, c.gateway, "lost", "orders"), c.BySerial("lost")
 	u.expect("", "")
 	denied, why := u.openWatches(), lost.Serials[0]+" is revoked"
 	c.change(t, c.access.Revoke, lost)
@@ -89,8 +89,8 @@ func (c *securedCluster) aRevokedCallerLearnsNothing(t *testing.T) {
 }
 
 func (c *securedCluster) aRevokedGatewayServesNobody(t *testing.T) {
-	c.issue(t, "retired", "gateway")
-	addr, retired := c.startGateway(t, "retired"), c.certificate(t, "retired")
+	c.issue("retired", "gateway")
+	addr, retired := c.startGateway(t, "retired"), c.BySerial("retired")
 	u := c.user(t, addr, "admin", "orders")
 	u.expect("", "")
 	denied, why := u.openWatches(), retired.Serials[0]+" is revoked"

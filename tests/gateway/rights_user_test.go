@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
@@ -32,13 +33,13 @@ type certifiedUser struct {
 }
 
 func (c *securedCluster) user(t *testing.T, gateway, name, keyspace string) *certifiedUser {
-	files := c.certs.Config(name)
+	files := c.Certs.Config(name)
 	web, err := files.HTTPClient(nil)
 	require.NoError(t, err)
 	t.Cleanup(web.CloseIdleConnections)
 	creds, err := files.Credentials(nil)
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(c.ctx, adminClaim...), patience)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(c.ctx, adminClaim...), wait.Deadline)
 	t.Cleanup(cancel)
 	return &certifiedUser{t, ctx, "https://" + gateway, web, gatewaypb.NewKVClient(dialGateway(t, gateway, grpc.WithTransportCredentials(creds))), keyspace}
 }

@@ -45,7 +45,7 @@ func sendText(t *testing.T, addr, text string) (net.Conn, *bufio.Reader) {
 	conn, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(wait.Deadline)))
 	_, _ = io.WriteString(conn, text) // a read reports the error
 	return conn, bufio.NewReader(conn)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 var (
@@ -114,7 +115,7 @@ func startBackupModel(t *testing.T, seed uint64) *backupModel {
 }
 
 func (m *backupModel) as(user string) backup.Cluster {
-	return backup.Cluster{Endpoints: m.storeConfig.PD.Endpoints, TLS: new(m.certs.Config(user))}
+	return backup.Cluster{Endpoints: m.Endpoints(), TLS: new(m.Certs.Config(user))}
 }
 
 func (m *backupModel) connect(name string) {
@@ -188,7 +189,7 @@ func (m *backupModel) deleteRange() {
 	prefix := pick(m, "a", "b", "z")
 	m.t.Log("delete the range", prefix)
 	m.change(func(keys map[place]string) {
-		store := tikvpb.NewTikvClient(m.dial("admin", m.storeConfig.Server.Addr))
+		store := tikvpb.NewTikvClient(m.As("admin").Dial(m.Addr(rig.StorePort, 0)))
 		wait.Passes(m.t, func(t *assert.CollectT) {
 			r, err := store.UnsafeDestroyRange(m.ctx, &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix + "/"), EndKey: []byte(prefix + "0")})
 			require.NoError(t, err)
@@ -264,11 +265,11 @@ func (m *backupModel) restart() {
 	m.t.Log("restart the", what)
 	switch what {
 	case "store":
-		require.NoError(m.t, m.store.Kill(m.ctx))
-		m.startStore()
+		require.NoError(m.t, m.Stores[0].Kill(m.ctx))
+		m.StartStore(0)
 	case "scheduler":
-		require.NoError(m.t, m.member.Close(m.ctx))
-		m.startMember()
+		require.NoError(m.t, m.Schedulers[0].Close(m.ctx))
+		m.StartScheduler(0)
 	case "job": // its next step starts it again
 		for _, j := range m.jobs {
 			j.stop()

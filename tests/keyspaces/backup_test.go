@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -20,7 +21,7 @@ import (
 func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	s, plain := startAccessStory(t), testcluster.Start(t, testcluster.Stores(1))
 	as := func(user string) backup.Cluster {
-		return backup.Cluster{Endpoints: []string{s.member.Addr()}, TLS: new(s.certs.Config(user))}
+		return backup.Cluster{Endpoints: s.Endpoints(), TLS: new(s.Certs.Config(user))}
 	}
 	grant := func(right, name string) {
 		s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: right, Keyspace: name}}}))
@@ -96,9 +97,8 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 
 func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 	s, plain, dir := startAccessStory(t), testcluster.Start(t, testcluster.Stores(1)), t.TempDir()
-	require.NoError(t, s.store.Kill(s.ctx))
-	s.storeConfig.RaftStore.SplitCheckInterval = quantity.Second / 5
-	s.startStore()
+	require.NoError(t, s.Stores[0].Kill(s.ctx))
+	s.StartStore(0, func(c *node.Config) { c.RaftStore.SplitCheckInterval = quantity.Second / 5 })
 	kv, o := plain.Keyspace("orders"), backup.Options{StateDir: t.TempDir(), Parallel: 1}
 	require.NoError(t, kv.Put(s.ctx, []byte("first file"), make([]byte, 1<<20)))
 	require.NoError(t, kv.Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte("second file"), nil) }))
@@ -124,7 +124,7 @@ func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 			awaitFull()
 		}
 	}
-	shop := backup.Cluster{Endpoints: []string{s.member.Addr()}, TLS: new(s.certs.Config("shop"))}
+	shop := backup.Cluster{Endpoints: s.Endpoints(), TLS: new(s.Certs.Config("shop"))}
 	_, err = backup.Restore(s.ctx, shop, dir, backup.RestoreOptions{Options: o})
 	require.ErrorIs(t, err, client.ErrKeyspaceFull)
 	require.Contains(t, notes.String(), "exceed the quota")

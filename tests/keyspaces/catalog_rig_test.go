@@ -1,11 +1,6 @@
 package keyspaces
 
 import (
-	"context"
-	"fmt"
-	"math/rand/v2"
-	"net/http"
-	"runtime"
 	"testing"
 	"time"
 
@@ -14,28 +9,25 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/server"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // catalogRig is a cluster with short intervals, whose scheduler can be lost.
 type catalogRig struct {
+	*rig.Cluster // nil if the cluster consists of processes
+
 	t         *testing.T
-	config    server.Config
-	scheduler *server.Server
 	endpoints []string
-	stores    []*node.Node
 	api       *admin.Client
 	spaces    *keyspaceadmin.Client
 }
@@ -43,49 +35,27 @@ type catalogRig struct {
 func startCatalogRig(t *testing.T, stores int, adjust func(*node.Config)) *catalogRig {
 	testlength.SkipIfShort(t)
 	t.Parallel()
-	c := &catalogRig{t: t, config: server.DefaultConfig()}
-	host := "127.0.0.1"
-	if runtime.GOOS == "linux" { // no other socket takes a port of this host while the scheduler is away
-		host = fmt.Sprintf("127.41.%d.%d", rand.IntN(255), 1+rand.IntN(254))
-	}
-	c.config.ClientURLs, c.config.StatusAddr, c.config.Replication.MaxReplicas = "http://"+host+":0", "", uint64(stores)
-	c.config.GC.Enable = false
-	c.startScheduler()
-	c.api = admin.NewClient(c.config.ClientURLs, (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do)
-	c.spaces = keyspaceadmin.New(c.api)
-	for range stores {
-		config := node.DefaultConfig()
-		config.Storage.DataDir, config.Storage.Engine, config.Storage.ReserveSpace = t.TempDir(), node.Pebble, 0
-		config.Server.Addr, config.Server.StatusAddr, config.PD.Endpoints = "127.0.0.1:0", "", []string{c.scheduler.Addr()}
-		config.RaftStore.SplitCheckInterval, config.RaftStore.StoreHeartbeatInterval = quantity.Second/5, quantity.Second
-		config.RaftStore.HibernateAfter = quantity.Second / 5
-		if adjust != nil {
-			adjust(&config)
-		}
-		n, err := node.Start(t.Context(), node.Options{Config: config})
-		require.NoError(t, err)
-		t.Cleanup(func() { require.NoError(t, n.Kill(context.Background())) })
-		c.stores = append(c.stores, n)
-	}
-	for _, n := range c.stores {
-		wait.Until(t, "the store is ready", n.Ready)
-	}
-	return c
-}
+	c := rig.Start(t, rig.Options{
+		Stores:          stores,
+		AdjustScheduler: func(o *server.Options) { o.Config.GC.Enable = false },
+		AdjustStore: func(_ int, o *node.Options) {
+			o.Config.Storage.Engine = node.Pebble
+			o.Config.RaftStore.SplitCheckInterval = quantity.Second / 5
+			o.Config.RaftStore.StoreHeartbeatInterval = quantity.Second
+			o.Config.RaftStore.HibernateAfter = quantity.Second / 5
+			if adjust != nil {
+				adjust(&o.Config)
+			}
+		},
+	})
 
-func (c *catalogRig) startScheduler() {
-	c.config.DataDir = c.t.TempDir()
-	s, err := server.Start(c.t.Context(), server.Options{Config: c.config, Host: server.Host{NoSync: true}})
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { require.NoError(c.t, s.Close(context.Background())) })
-	c.scheduler, c.endpoints, c.config.ClientURLs = s, []string{s.Addr()}, "http://"+s.Addr()
+	api := rig.Plaintext(t, c.Endpoints()...).Admin()
+	return &catalogRig{Cluster: c, t: t, endpoints: c.Endpoints(), api: api, spaces: keyspaceadmin.New(api)}
 }
 
 // replaceScheduler returns the first list of keyspaces that the replacement shows.
 func (c *catalogRig) replaceScheduler() (list *keyspaceadmin.List) {
-	c.config.RecoverClusterID = c.scheduler.ClusterID()
-	require.NoError(c.t, c.scheduler.Close(c.t.Context()))
-	c.startScheduler()
+	c.ReplaceScheduler()
 	wait.Until(c.t, "the scheduler knows the keyspaces", func() bool {
 		var err error
 		list, _, err = c.spaces.List(c.t.Context())
@@ -95,10 +65,7 @@ func (c *catalogRig) replaceScheduler() (list *keyspaceadmin.List) {
 }
 
 func (c *catalogRig) dial(name string) *client.Client {
-	kv, err := client.Dial(c.t.Context(), c.endpoints, nil, client.Options{Keyspace: name, Budget: time.Minute})
-	require.NoError(c.t, err)
-	c.t.Cleanup(kv.Close)
-	return kv
+	return rig.Plaintext(c.t, c.endpoints...).KV(client.Options{Keyspace: name, Budget: time.Minute})
 }
 
 func (c *catalogRig) create(req keyspaceadmin.CreateRequest) *client.Client {
@@ -142,14 +109,12 @@ func (c *catalogRig) committed(kv *client.Client) (keys []string) {
 
 // regionAt returns the region of a key on the first store.
 func (c *catalogRig) regionAt(key []byte) *metapb.Region {
-	return c.stores[0].Store().RegionFor(mvcc.EncodeKey(key))
+	return c.Stores[0].Store().RegionFor(mvcc.EncodeKey(key))
 }
 
 // atStore repeats a call of the first store until it succeeds.
 func (c *catalogRig) atStore(key string, call func(tikvpb.TikvClient, *kvrpcpb.Context) bool) {
-	conn, err := network.Dial(c.stores[0].Addr(), grpc.WithTransportCredentials(security.Plaintext()))
-	require.NoError(c.t, err)
-	defer conn.Close()
+	conn := rig.Plaintext(c.t).Dial(c.Stores[0].Addr())
 	wait.Until(c.t, "the store serves the call", func() bool {
 		r := c.regionAt([]byte(key))
 		return call(tikvpb.NewTikvClient(conn), &kvrpcpb.Context{RegionId: r.GetId(), RegionEpoch: r.GetRegionEpoch()})

@@ -33,7 +33,7 @@ func TestManyKeyspacesSurviveTheLossOfTheScheduler(t *testing.T) {
 	each := func(what string, do func(name string)) {
 		wait.Until(t, "all regions hibernate", func() bool {
 			awake := func(r raftstore.RegionStatus) bool { return !r.Asleep }
-			return *manyKeyspaces > 10 || !slices.ContainsFunc(c.stores[0].Store().Status().Regions, awake) // balancing many takes long
+			return *manyKeyspaces > 10 || !slices.ContainsFunc(c.Stores[0].Store().Status().Regions, awake) // balancing many takes long
 		})
 		for i := range *manyKeyspaces {
 			do(fmt.Sprint("app", i))
@@ -108,7 +108,7 @@ func TestCatalogDropDeletesRowsAndLetsRegionsMerge(t *testing.T) {
 	inside := append(keyspace.Raw.Prefix(1), 'k')
 	_, _, err := c.api.SplitRegions(t.Context(), []string{hex.EncodeToString(append(keyspace.Raw.Prefix(0), 'k'))})
 	require.NoError(t, err)
-	for _, r := range c.stores[0].Store().Regions() {
+	for _, r := range c.Stores[0].Store().Regions() {
 		_, decodes := mvcc.DecodeKey(r.StartKey)
 		require.True(t, decodes || len(r.StartKey) == 0, "%q", r.StartKey)
 	}
@@ -116,19 +116,19 @@ func TestCatalogDropDeletesRowsAndLetsRegionsMerge(t *testing.T) {
 	require.ErrorContains(t, err, "a keyspace begins or ends between them")
 
 	c.drop("shop")
-	view := c.stores[0].Engine().Snapshot()
+	view := c.Stores[0].Engine().Snapshot()
 	defer view.Close()
 	_, found, err := view.Get(engine.Raw, mvcc.EncodeKey(inside))
 	require.NoError(t, err)
 	require.False(t, found)
-	all, err := client.Dial(t.Context(), []string{c.scheduler.Addr()}, nil, client.Options{AllKeyspaces: true})
+	all, err := client.Dial(t.Context(), c.Endpoints(), nil, client.Options{AllKeyspaces: true})
 	require.NoError(t, err)
 	defer all.Close()
 	require.Equal(t, []string{"x\x00\x00\x00stays"}, c.committed(all))
 
 	_, err = c.api.ChangeSettings(t.Context(), map[string]any{"schedule.split-merge-interval": "1s"})
 	require.NoError(t, err)
-	wait.Until(t, "only the bounds of the reservation and of DEFAULT remain", func() bool { return len(c.stores[0].Store().Regions()) == 7 })
+	wait.Until(t, "only the bounds of the reservation and of DEFAULT remain", func() bool { return len(c.Stores[0].Store().Regions()) == 7 })
 }
 
 // A client dies after it has committed a primary key in the keyspace.
@@ -173,7 +173,7 @@ func TestCatalogDropFreesTheDisk(t *testing.T) {
 				}
 				require.NoError(t, kv.BatchPut(t.Context(), pairs, 0))
 			}
-			used := func() int { return int(c.stores[0].Engine().Stats().DiskBytes >> 20) }
+			used := func() int { return int(c.Stores[0].Engine().Stats().DiskBytes >> 20) }
 			before, began := used(), time.Now()
 			defer func() { t.Logf("%d MiB before the drop, and %d MiB after %v", before, used(), time.Since(began)) }()
 			c.drop("shop")

@@ -18,9 +18,7 @@ func TestTheGoClientReportsMissingRights(t *testing.T) {
 	require.NoError(t, err)
 	s.confirmed(s.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "app"}}}))
 	for user, want := range map[string]error{"shop": nil, "blog": client.ErrPermissionDenied} {
-		c, err := client.Dial(ctx, []string{s.member.Addr()}, new(s.certs.Config(user)), client.Options{Keyspace: "app"})
-		require.NoError(t, err)
-		defer c.Close()
+		c := s.As(user).KV(client.Options{Keyspace: "app"})
 		check := func(results ...any) {
 			t.Helper()
 			err, _ := results[len(results)-1].(error)

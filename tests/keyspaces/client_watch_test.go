@@ -21,9 +21,7 @@ func TestAWatchWithTheReadRightResolvesDeadTransactions(t *testing.T) {
 	require.NoError(t, err)
 	s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Read, Keyspace: "app"}}}))
 	dial := func(user string) *client.Client {
-		c, err := client.Dial(s.ctx, []string{s.member.Addr()}, new(s.certs.Config(user)), client.Options{Keyspace: "app"})
-		require.NoError(t, err)
-		t.Cleanup(c.Close)
+		c := s.As(user).KV(client.Options{Keyspace: "app"})
 		return c
 	}
 	for _, err = range dial("blog").Watch(s.ctx, client.Watch{Until: 1}) {
@@ -40,7 +38,7 @@ func TestAWatchWithTheReadRightResolvesDeadTransactions(t *testing.T) {
 	require.NoError(t, dial("admin").Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte("first"), nil) }))
 	space, err := reader.Keyspace(s.ctx)
 	require.NoError(t, err)
-	r, store := s.store.Store().RegionFor(mvcc.EncodeKey(space.TxnPrefix)), tikvpb.NewTikvClient(s.dial("admin", s.store.Addr()))
+	r, store := s.Stores[0].Store().RegionFor(mvcc.EncodeKey(space.TxnPrefix)), tikvpb.NewTikvClient(s.As("admin").Dial(s.Stores[0].Addr()))
 	header := &kvrpcpb.Context{RegionId: r.Id, RegionEpoch: r.RegionEpoch, ApiVersion: kvrpcpb.APIVersion_V2, KeyspaceId: space.ID}
 	now := func() uint64 {
 		now, err := reader.Now(s.ctx)

@@ -14,7 +14,7 @@ import (
 func TestAccessIsRevokedOnAnOpenFeed(t *testing.T) {
 	s := startAccessStory(t)
 	watch := func(user string) (next func() error) {
-		stream, err := s.dial(user, s.store.Addr()).NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, feedpb.Watch)
+		stream, err := s.As(user).Dial(s.Stores[0].Addr()).NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, feedpb.Watch)
 		require.NoError(t, err)
 		_ = stream.SendMsg(&feedpb.WatchRequest{Raw: true, AllKeyspaces: true, Ranges: []*feedpb.Range{{}}}) // RecvMsg reports the status
 		return func() error {

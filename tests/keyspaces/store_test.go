@@ -26,10 +26,9 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/quantity"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // openStores is a cluster whose stores a test looks into.
@@ -43,10 +42,7 @@ func startOpenStores(t *testing.T, count int, adjust func(int, *node.Options)) o
 	testlength.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
-	c, err := embedded.Start(t.Context(), embedded.Options{Dir: dir, Stores: count, Engine: node.Pebble, AdjustStore: adjust})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.Close(context.Background())) })
-	require.NoError(t, c.WaitReady(t.Context()))
+	c := rig.StartEmbedded(t, embedded.Options{Dir: dir, Stores: count, Engine: node.Pebble, AdjustStore: adjust})
 	return openStores{c, t, dir}
 }
 
@@ -58,9 +54,7 @@ func (c openStores) use(name string) *client.Client {
 }
 
 func (c openStores) dial(store int) tikvpb.TikvClient {
-	conn, err := network.Dial(c.Store(store).Addr(), grpc.WithTransportCredentials(security.Plaintext()), grpc.WithDefaultCallOptions(codec.CallOption()))
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { require.NoError(c.t, conn.Close()) })
+	conn := rig.Plaintext(c.t).Dial(c.Store(store).Addr(), grpc.WithDefaultCallOptions(codec.CallOption()))
 	return tikvpb.NewTikvClient(conn)
 }
 

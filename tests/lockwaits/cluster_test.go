@@ -4,140 +4,63 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
-	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/txn"
-	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/tests/process"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
-
-const patience = time.Minute
 
 // cluster talks to three stores in TiKV's protocol. Each leads the keys that begin with one of the
 // digits 0, 1 and 2.
 type cluster struct {
-	t         *testing.T
-	ctx       context.Context
-	scheduler *client.Client
-	api       *admin.Client
-	stores    map[uint64]tikvpb.TikvClient
-	ids       []uint64 // by digit
+	*rig.Router
+	t   *testing.T
+	ctx context.Context
+	ids []uint64 // by digit
 }
 
 func connect(t *testing.T, endpoint string) *cluster {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
-	t.Cleanup(cancel)
-	scheduler, err := client.New(ctx, []string{endpoint}, client.Options{})
+	c := &cluster{Router: rig.Plaintext(t, endpoint).Router(), t: t, ctx: rig.Context(t)}
+	c.ids = slices.Sorted(maps.Keys(c.Stores))
+	_, err := c.Scheduler.DecideKind(c.ctx, kind.Transactional)
 	require.NoError(t, err)
-	t.Cleanup(scheduler.Close)
-	c := &cluster{
-		t: t, ctx: ctx, scheduler: scheduler, api: admin.NewClient("http://"+endpoint, http.DefaultClient.Do), stores: map[uint64]tikvpb.TikvClient{},
-	}
-	_, err = scheduler.DecideKind(ctx, kind.Transactional)
-	require.NoError(t, err)
-	stores, err := scheduler.GetAllStores(ctx)
-	require.NoError(t, err)
-	for _, s := range stores {
-		conn, err := grpc.NewClient(s.Address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(codec.CallOption()))
-		require.NoError(t, err)
-		t.Cleanup(func() { require.NoError(t, conn.Close()) })
-		c.stores[s.Id], c.ids = tikvpb.NewTikvClient(conn), append(c.ids, s.Id)
-	}
-	c.split("1")
-	c.split("2")
+
+	c.Split("1")
+	c.Split("2")
 	for digit, store := range c.ids {
-		c.lead(fmt.Sprint(digit), store)
+		c.TransferLeader(fmt.Sprint(digit), store)
 	}
 	return c
 }
 
-// until repeats an attempt until it succeeds.
+// until repeats an attempt until it succeeds. Its pause is fixed, because it is a part of the
+// measured time to report a deadlock.
 func (c *cluster) until(attempt func() error) error {
-	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	ctx, cancel := context.WithTimeout(c.ctx, wait.Deadline)
 	defer cancel()
 	return process.Poll(ctx, 5*time.Millisecond, attempt)
 }
 
-func (c *cluster) region(key string) (*client.Region, error) {
-	r, err := c.scheduler.GetRegion(c.ctx, mvcc.EncodeKey([]byte(key)))
-	if err == nil && (r == nil || r.Leader == nil) {
-		err = errors.New("no leader")
-	}
-	return r, err
-}
-
-// route returns the leader of a key, and the context of a request to it.
-func (c *cluster) route(key string) (tikvpb.TikvClient, *kvrpcpb.Context, error) {
-	r, err := c.region(key)
-	if err != nil {
-		return nil, nil, err
-	}
-	return c.stores[r.Leader.StoreId], &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader}, nil
-}
-
-func (c *cluster) split(key string) {
-	require.NoError(c.t, c.until(func() error {
-		if r, err := c.region(key); err != nil || string(r.Meta.StartKey) == string(mvcc.EncodeKey([]byte(key))) {
-			return err
-		}
-		store, in, err := c.route(key)
-		if err == nil {
-			_, err = store.SplitRegion(c.ctx, &kvrpcpb.SplitRegionRequest{Context: in, SplitKeys: [][]byte{[]byte(key)}})
-		}
-		return errors.Join(errors.New("not split"), err)
-	}))
-}
-
-func (c *cluster) lead(key string, store uint64) {
-	require.NoError(c.t, c.until(func() error {
-		r, err := c.region(key)
-		if err != nil || r.Leader.StoreId == store {
-			return err
-		}
-		_, _, err = c.api.AddOperator(c.ctx, admin.OperatorRequest{Name: "transfer-leader", Region: r.Meta.Id, ToStore: store})
-		return errors.Join(errors.New("not the leader"), err)
-	}))
-}
-
-// merge merges the region of one key into that of another.
-func (c *cluster) merge(key, into string) {
-	require.NoError(c.t, c.until(func() error {
-		source, err := c.region(key)
-		if err != nil {
-			return err
-		}
-		target, err := c.region(into)
-		if err != nil || source.Meta.Id == target.Meta.Id {
-			return err
-		}
-		_, _, err = c.api.AddOperator(c.ctx, admin.OperatorRequest{Name: "merge-region", Source: source.Meta.Id, Target: target.Meta.Id})
-		return errors.Join(errors.New("not merged"), err)
-	}))
-}
-
 func (c *cluster) begin() uint64 {
-	physical, logical, err := c.scheduler.GetTS(c.ctx)
+	physical, logical, err := c.Scheduler.GetTS(c.ctx)
 	require.NoError(c.t, err)
 	return txn.Timestamp(physical, logical)
 }
 
 // ask sends one request for a lock. timeout is its wait_timeout.
 func (c *cluster) ask(start uint64, key string, timeout int64) (*kvrpcpb.PessimisticLockResponse, error) {
-	store, in, err := c.route(key)
+	store, in, err := c.Route(key)
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +97,7 @@ func (c *cluster) hold(key string) (start uint64) {
 
 func (c *cluster) release(start uint64, key string) error {
 	return c.until(func() error {
-		store, in, err := c.route(key)
+		store, in, err := c.Route(key)
 		if err != nil {
 			return err
 		}
@@ -190,7 +113,7 @@ func (c *cluster) release(start uint64, key string) error {
 
 // waits returns nil if the leader of a key lists a transaction as waiting.
 func (c *cluster) waits(start uint64, key string) error {
-	store, _, err := c.route(key)
+	store, _, err := c.Route(key)
 	if err != nil {
 		return err
 	}

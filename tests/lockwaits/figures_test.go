@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -114,7 +115,7 @@ func addUp(t *testing.T, db *client.Client, key string, n int) float64 {
 
 // add adds 1 to a key under its lock, and returns the number before.
 func add(ctx context.Context, db *client.Client, key string) (before int, err error) {
-	err = db.UpdateWith(ctx, client.TxOptions{Pessimistic: true, LockWait: patience}, func(tx *client.Tx) error {
+	err = db.UpdateWith(ctx, client.TxOptions{Pessimistic: true, LockWait: wait.Deadline}, func(tx *client.Tx) error {
 		value, found, err := tx.GetForUpdate(ctx, []byte(key))
 		if before = 0; found {
 			before, err = strconv.Atoi(string(value))

@@ -1,7 +1,6 @@
 package lockwaits_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -14,15 +13,13 @@ import (
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 func start(t *testing.T) (*cluster, *embedded.Cluster) {
-	running, err := embedded.Start(t.Context(), embedded.Options{
+	running := rig.StartEmbedded(t, embedded.Options{
 		Dir: t.TempDir(), Stores: 3, Engine: node.Pebble, AdjustScheduler: func(o *server.Options) { o.Config.Schedule.NoBalancing() },
 	})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, running.Close(context.Background())) })
-	require.NoError(t, running.WaitReady(t.Context()))
 	return connect(t, running.Endpoint()), running
 }
 
@@ -50,11 +47,11 @@ func TestRingsAcrossStores(t *testing.T) {
 	}
 
 	t.Log("the detector moves")
-	c.lead("0", c.ids[1])
+	c.TransferLeader("0", c.ids[1])
 	requireRingIsBroken(t, c, 3)
 
 	t.Log("the detector's store stops")
-	c.lead("1", c.ids[0])
+	c.TransferLeader("1", c.ids[0])
 	for _, s := range running.Stores() {
 		if s.StoreID() == c.ids[1] {
 			require.NoError(t, s.Close(t.Context()))
@@ -96,16 +93,16 @@ func interrupted(t *testing.T, c *cluster, key string, change func(attempt int))
 func TestWaitsEndWhenTheirRegionChanges(t *testing.T) {
 	t.Parallel()
 	c, _ := start(t)
-	failure := interrupted(t, c, "2/key", func(attempt int) { c.split(fmt.Sprintf("2/%05d", attempt)) })
+	failure := interrupted(t, c, "2/key", func(attempt int) { c.Split(fmt.Sprintf("2/%05d", attempt)) })
 	require.NotEmpty(t, failure.Message)
-	failure = interrupted(t, c, "1/key", func(attempt int) { c.lead("1", c.ids[(attempt+1)%3]) })
+	failure = interrupted(t, c, "1/key", func(attempt int) { c.TransferLeader("1", c.ids[(attempt+1)%3]) })
 	require.NotEmpty(t, failure.Message)
-	c.split("2/m")
+	c.Split("2/m")
 	failure = interrupted(t, c, "2/merged", func(attempt int) {
 		if attempt > 1 {
-			c.split("2/m")
+			c.Split("2/m")
 		}
-		c.merge("2/m", "2/l")
+		c.Merge("2/m", "2/l")
 	})
 	require.NotEmpty(t, failure.Message)
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
-	"github.com/flotillakv/flotilla/security/securitytest"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // metric is a family of metrics. Its kind is empty while it is unknown.
@@ -116,23 +116,20 @@ func namesInSource(t *testing.T) (names []string) {
 // TLS, because some metrics have no sample without it.
 func runCluster(t *testing.T) (ofScheduler, ofStores, ofGateway metrics) {
 	ctx := context.WithoutCancel(t.Context())
-	tls := securitytest.New(t).Write(t, t.TempDir(), "member", -time.Hour, time.Hour)
-	config, registry := server.DefaultConfig(), prometheus.NewRegistry()
-	config.DataDir, config.ClientURLs, config.StatusAddr, config.Security = t.TempDir(), "https://127.0.0.1:0", "", tls
-	scheduler, err := server.Start(ctx, server.Options{Config: config, Registry: registry})
-	require.NoError(t, err)
-	defer func() { assert.NoError(t, scheduler.Close(ctx)) }()
-
+	registry := prometheus.NewRegistry()
+	engines := []string{node.Badger, node.Pebble}
 	var stores []*prometheus.Registry
-	for _, engine := range []string{node.Badger, node.Pebble} {
-		c, r := node.DefaultConfig(), prometheus.NewRegistry()
-		c.Storage.DataDir, c.Storage.Engine, c.Storage.ReserveSpace, c.RaftLog.TargetFileSize = t.TempDir(), engine, 0, 1<<20
-		c.Server.Addr, c.Server.StatusAddr, c.PD.Endpoints, c.Security = "127.0.0.1:0", "", []string{scheduler.Addr()}, tls
-		store, err := node.Start(ctx, node.Options{Config: c, Registry: r})
-		require.NoError(t, err)
-		defer func() { assert.NoError(t, store.Kill(ctx)) }()
-		stores = append(stores, r)
-	}
+	c := rig.Start(t, rig.Options{
+		Stores: len(engines), TLS: true,
+		AdjustScheduler: func(o *server.Options) { o.Registry = registry },
+		AdjustStore: func(i int, o *node.Options) {
+			stores = append(stores, prometheus.NewRegistry())
+			o.Registry = stores[i]
+			o.Config.Storage.Engine = engines[i]
+			o.Config.RaftLog.TargetFileSize = 1 << 20
+		},
+	})
+	scheduler, tls := c.Schedulers[0], c.Certs.Config("gateway")
 
 	ofGateway = metrics{}
 	o := gateway.Options{Addr: "127.0.0.1:0", Schedulers: []string{scheduler.Addr()}, TLS: &tls, Registry: prometheus.NewRegistry()}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // load writes new keys. All writers but the first share one client; the first dials for each key.
@@ -43,7 +44,7 @@ func startLoad(c *cluster) *load {
 }
 
 func (l *load) write(w int) (err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Deadline)
 	defer cancel()
 	kv := l.kv
 	if w == 0 {
@@ -62,7 +63,7 @@ func (l *load) write(w int) (err error) {
 func (l *load) renewClient() {
 	l.files.Lock()
 	defer l.files.Unlock()
-	require.NoError(l.c.t, l.c.certs.Renew([]string{"client", "admin", "store"}, life))
+	require.NoError(l.c.t, l.c.Certs.Renew([]string{"client", "admin", "store"}, rig.CertificateLife))
 }
 
 // awaitProgress returns when every writer has begun and ended a write.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // requireMembersDial stands in for a stopped member. The others must reach it under the new
@@ -23,7 +24,7 @@ func (c *cluster) requireMembersDial(stopped int, old *tls.Config) {
 	if long() {
 		paths = append(paths, "/version") // the leader asks every four seconds
 	}
-	own := c.standIn(stopped, c.tlsOf(memberName(stopped)))
+	own := c.standIn(stopped, c.tlsOf(rig.SchedulerName(stopped)))
 	for _, path := range paths {
 		wait.Until(c.t, "a member requests "+path, func() bool { _, ok := own.paths.Load(path); return ok })
 	}
@@ -47,7 +48,7 @@ type standIn struct {
 
 func (c *cluster) standIn(i int, files *tls.Config) *standIn {
 	s := new(standIn)
-	l, err := tls.Listen("tcp", c.addr(peerPort, i), &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	l, err := tls.Listen("tcp", c.Addr(rig.PeerPort, i), &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		s.hellos.Add(1)
 		return &files.Certificates[0], nil
 	}})

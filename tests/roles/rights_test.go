@@ -25,9 +25,11 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/security/securitytest"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // admitted lists the users that each right of testdata/rights.txt admits.
@@ -91,7 +93,7 @@ func (c *shared) requestFor(method string) any {
 
 // exchange returns the first message or the error of a method of any kind.
 func exchange(ctx context.Context, conn *grpc.ClientConn, method string, req any) (codes.Code, string) {
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, claim[:]...), patience)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, claim[:]...), wait.Deadline)
 	defer cancel()
 	answer := new(emptypb.Empty)
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -128,7 +130,7 @@ func showsSecret(text string) bool {
 }
 
 func (c *shared) everyUserTriesEverything(t *testing.T) {
-	rights, methods := readRights(t), c.members[0].Methods()
+	rights, methods := readRights(t), c.Schedulers[0].Methods()
 	storeRoutes, memberRoutes := securitytest.Routes(t, "../../probe", "../../kv/server"), securitytest.Routes(t, "../../probe", "../../scheduler/api")
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(methods, storeRoutes, memberRoutes))))
 	for _, name := range all {
@@ -138,9 +140,9 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 
 	c.keepSecretsInUse(t)
 	leader, follower := c.leaderAndFollower()
-	addrs := map[string][]string{c.addr(memberStatus, leader): memberRoutes, c.addr(memberPort, follower): memberRoutes}
+	addrs := map[string][]string{c.Addr(rig.SchedulerStatusPort, leader): memberRoutes, c.Addr(rig.SchedulerPort, follower): memberRoutes}
 	for i := range size {
-		addrs[c.addr(storeStatus, i)] = storeRoutes
+		addrs[c.Addr(rig.StoreStatusPort, i)] = storeRoutes
 	}
 	for _, user := range []string{"neighbour", "reader", "writer", "holder", "gateway", "revoked"} {
 		reads := user == "reader" || user == "writer"
@@ -148,9 +150,9 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 			assert.Equal(t, !slices.Contains(admitted[rights[name]], user), refused, "%s sends %s to %s: %.200q", user, name, addr, answer)
 			assert.Equal(t, reads && name == "GET /pd/api/v1/flotilla/gc", showsSecret(answer), "%s sends %s to %s, and looks for the secret", user, name, addr)
 		}
-		ctx := metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", c.addr(memberPort, leader))
-		for _, addr := range []string{c.addr(memberPort, leader), c.addr(memberPort, follower)} {
-			conn := c.as(user).dial(t, addr)
+		ctx := metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", c.Addr(rig.SchedulerPort, leader))
+		for _, addr := range []string{c.Addr(rig.SchedulerPort, leader), c.Addr(rig.SchedulerPort, follower)} {
+			conn := c.As(user).Dial(addr)
 			for _, method := range methods {
 				code, answer := exchange(ctx, conn, method, c.requestFor(method))
 				check(method, addr, code == codes.PermissionDenied, answer)
@@ -159,7 +161,7 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 				}
 			}
 		}
-		web := c.web(user)
+		web := c.As(user).HTTP()
 		for addr, routes := range addrs {
 			for _, route := range routes {
 				code, body := c.fetch(t, web, addr, route)
@@ -170,14 +172,14 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 }
 
 func (c *shared) otherPortsRefuseARevokedCertificate(t *testing.T) {
-	conn := c.as("revoked").dial(t, c.addr(storePort, 0))
-	for _, method := range c.stores[0].Methods() {
+	conn := c.As("revoked").Dial(c.Addr(rig.StorePort, 0))
+	for _, method := range c.Stores[0].Methods() {
 		_, answer := exchange(t.Context(), conn, method, new(emptypb.Empty))
 		assert.Contains(t, answer, "is revoked", method)
 	}
-	web := c.web("revoked")
+	web := c.As("revoked").HTTP()
 	for _, route := range etcdRoutes {
-		_, body := c.fetch(t, web, c.addr(peerPort, 0), route)
+		_, body := c.fetch(t, web, c.Addr(rig.PeerPort, 0), route)
 		assert.Contains(t, body, "is revoked", route)
 	}
 }

@@ -27,10 +27,13 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/security/securitytest"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // The outcomes of a request. One that passes may still fail, because it is empty or malformed.
@@ -53,25 +56,18 @@ func (c *cluster) callers() []caller {
 		require.NoError(t, err)
 		return config
 	}
-	signer, err := c.certs.Load()
-	require.NoError(t, err)
-	issued := func(name string, to time.Duration) *tls.Config {
-		dir, now := t.TempDir(), time.Now()
-		require.NoError(t, signer.Issue(dir, authority.Request{
-			Subject: pkix.Name{CommonName: name}, Hosts: []string{"127.0.0.1"}, From: now.Add(-time.Hour), To: now.Add(to),
-		}))
-		return config(authority.Files(dir))
-	}
-	bare := config(c.certs.Config("client"))
+	c.Issue("stranger", pkix.Name{CommonName: "stranger"}, time.Hour)
+	c.Issue("expired", pkix.Name{CommonName: "scheduler"}, -time.Minute)
+	bare := config(c.Certs.Config("client"))
 	bare.Certificates = nil
 	foreign, theirs := bare.Clone(), config(securitytest.New(t).Write(t, t.TempDir(), "scheduler", -time.Hour, time.Hour))
 	foreign.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &theirs.Certificates[0], nil }
 	all := []caller{
 		{"plaintext", "others", nil}, {"no certificate", "others", bare}, {"foreign authority", "others", foreign},
-		{"unlisted name", "others", issued("stranger", time.Hour)}, {"expired", "others", issued("scheduler", -time.Minute)},
+		{"unlisted name", "others", c.tlsOf("stranger")}, {"expired", "others", c.tlsOf("expired")},
 	}
 	for _, role := range authority.Roles {
-		all = append(all, caller{string(role), string(role), config(c.certs.Config(string(role)))})
+		all = append(all, caller{string(role), string(role), config(c.Certs.Config(string(role)))})
 	}
 	return all
 }
@@ -89,12 +85,12 @@ func (who caller) wants(t *testing.T, r *row) string {
 	return denied
 }
 
-func (who caller) dial(t *testing.T, addr string, options ...grpc.DialOption) *grpc.ClientConn {
+func (who caller) dial(t *testing.T, addr string) *grpc.ClientConn {
 	creds := insecure.NewCredentials()
 	if who.tls != nil {
 		creds = credentials.NewTLS(who.tls)
 	}
-	conn, err := network.Dial(addr, append(options, grpc.WithTransportCredentials(creds))...)
+	conn, err := network.Dial(addr, grpc.WithTransportCredentials(creds))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
@@ -102,7 +98,7 @@ func (who caller) dial(t *testing.T, addr string, options ...grpc.DialOption) *g
 
 // call sends an empty message to a method of any kind.
 func call(ctx context.Context, conn *grpc.ClientConn, method string) (outcome string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, wait.Deadline)
 	defer cancel()
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	if ctx.Err() != nil {
@@ -126,7 +122,7 @@ var wildcard = regexp.MustCompile(`\{.*?\}`)
 
 // request sends a malformed body to a route, for an object that does not exist.
 func (who caller) request(ctx context.Context, web *http.Client, addr, route string) (outcome string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, wait.Deadline)
 	defer cancel()
 	method, target, _ := strings.Cut(wildcard.ReplaceAllString(route, "999999"), " ")
 	scheme := "https://"
@@ -170,15 +166,16 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 	c, rows := startCluster(t), readTable(t)
 	storeRoutes, memberRoutes := securitytest.Routes(t, "../../probe", "../../kv/server"), securitytest.Routes(t, "../../probe", "../../scheduler/api")
 	ports := []struct {
-		kind, of        int    // how many of them are tried
+		kind            rig.Port
+		of              int    // how many of them are tried
 		name            string // in the table, for gRPC
 		methods, routes []string
 	}{
-		{storePort, 1, "store", c.stores[0].Methods(), nil},
-		{storeStatus, 1, "", nil, storeRoutes},
-		{memberPort, size, "scheduler", c.members[0].Methods(), memberRoutes}, // the leader's and the followers'
-		{memberStatus, size, "", nil, memberRoutes},
-		{peerPort, size, "peer", nil, etcdRoutes},
+		{rig.StorePort, 1, "store", c.Stores[0].Methods(), nil},
+		{rig.StoreStatusPort, 1, "", nil, storeRoutes},
+		{rig.SchedulerPort, size, "scheduler", c.Schedulers[0].Methods(), memberRoutes}, // the leader's and the followers'
+		{rig.SchedulerStatusPort, size, "", nil, memberRoutes},
+		{rig.PeerPort, size, "peer", nil, etcdRoutes},
 	}
 	tried := 0
 	var profiles sync.WaitGroup
@@ -188,14 +185,14 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 		t.Cleanup(web.CloseIdleConnections)
 		for _, p := range ports {
 			for i := range p.of {
-				addr := c.addr(p.kind, i)
+				addr := c.Addr(p.kind, i)
 				conn := who.dial(t, addr)
 				for _, method := range p.methods {
 					want := who.wants(t, rows.find(t, p.name, path.Base(method)))
 					got, err := call(t.Context(), conn, method)
 					assert.Equal(t, want, got, "%s calls %s on %s: %v", who.name, method, holder(p.kind, i), err)
-					if p.kind == memberPort { // the next member sees this one's certificate
-						got, err = call(metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", c.addr(memberPort, (i+1)%size)), conn, method)
+					if p.kind == rig.SchedulerPort { // the next member sees this one's certificate
+						got, err = call(metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", c.Addr(rig.SchedulerPort, (i+1)%size)), conn, method)
 						assert.Equal(t, want, got, "%s has %s forward %s: %v", who.name, holder(p.kind, i), method, err)
 						tried++
 					}
@@ -203,7 +200,7 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 				refused := false
 				for _, route := range p.routes {
 					port, method := "HTTP", strings.Fields(route)[0]
-					if p.kind == peerPort {
+					if p.kind == rig.PeerPort {
 						port = p.name
 					}
 					if strings.Contains(route+"/", "/flotilla/keys/") {
@@ -226,7 +223,7 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 						try()
 					}
 				}
-				if p.kind == peerPort { // it has no gRPC, for any role
+				if p.kind == rig.PeerPort { // it has no gRPC, for any role
 					got, err := call(t.Context(), conn, "/etcdserverpb.KV/Range")
 					assert.Equal(t, noConnection, got, "%s calls etcd on the peer port: %v", who.name, err)
 				}
@@ -243,18 +240,13 @@ func TestEveryRoleTriesEverything(t *testing.T) {
 func TestStoresDestroyARangeWhileTheirKeysAreBroken(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	kv, err := c.dial(t.Context())
-	require.NoError(t, err)
-	defer kv.Close()
-	files := c.certs.Config("client")
-	config, err := files.HTTPClientConfig()
-	require.NoError(t, err)
+	kv := c.As("client").KV(client.Options{})
 	for i := range size {
 		require.NoError(t, put(t.Context(), kv, fmt.Sprint("key", i)))
-		c.breakPair(storeName(i), 0)
+		c.breakPair(rig.StoreName(i), 0)
 	}
 	for i := range size { // two of them do not lead
-		store := tikvpb.NewTikvClient(caller{tls: config}.dial(t, c.addr(storePort, i)))
+		store := tikvpb.NewTikvClient(c.As("client").Dial(c.Addr(rig.StorePort, i)))
 		answer, err := store.UnsafeDestroyRange(c.context(), &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: fmt.Append(nil, "key", i), EndKey: fmt.Append(nil, "key", i+1)})
 		require.NoError(t, err)
 		require.Empty(t, answer.Error)

@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/server"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 var swaps = flag.Int("swaps", 4, "how often all certificates are replaced; the third of every ten times with broken ones")
@@ -24,11 +26,11 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	c := startCluster(t)
 	var servers []string
 	for i := range size {
-		servers = append(servers, memberName(i), storeName(i))
+		servers = append(servers, rig.SchedulerName(i), rig.StoreName(i))
 	}
 	l := startLoad(c)
 	renew := func() {
-		require.NoError(t, c.certs.Renew(append(servers, "scheduler", "gateway"), life))
+		require.NoError(t, c.Certs.Renew(append(servers, "scheduler", "gateway"), rig.CertificateLife))
 		l.renewClient()
 	}
 	shown := c.certificates(servers)
@@ -47,7 +49,7 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 
 	old := c.tlsOf("scheduler")
 	for _, step := range []func(){
-		func() { require.NoError(t, c.certs.Rotate()) }, renew, func() { require.NoError(t, c.certs.Retire()) },
+		func() { require.NoError(t, c.Certs.Rotate()) }, renew, func() { require.NoError(t, c.Certs.Retire()) },
 	} {
 		step()
 		c.requireShown(c.certificates(servers))
@@ -61,23 +63,23 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	})
 
 	// The processes that have run since the old authority must make new connections to these two.
-	i := slices.IndexFunc(c.members[:], func(m *server.Server) bool { return !m.Leading() })
-	require.NoError(t, c.members[i].Close(c.context()))
+	i := slices.IndexFunc(c.Schedulers, func(m *server.Server) bool { return !m.Leading() })
+	require.NoError(t, c.Schedulers[i].Close(c.context()))
 	c.requireMembersDial(i, old)
-	c.startMember(i)
-	require.NoError(t, c.stores[0].Close(c.context()))
+	c.StartScheduler(i)
+	require.NoError(t, c.Stores[0].Close(c.context()))
 	l.awaitProgress()
-	c.startStore(0)
-	c.awaitReady()
-	require.NoError(t, c.stores[1].Close(c.context())) // now no write commits without store 0
+	c.StartStore(0)
+	c.WaitReady()
+	require.NoError(t, c.Stores[1].Close(c.context())) // now no write commits without store 0
 	l.awaitProgress()
 	l.verify()
 }
 
 // breakPair damages a certificate's files in one of three ways. Renew still works after it.
 func (c *cluster) breakPair(name string, how int) {
-	path := c.certs.Config(name).KeyPath
-	other, err := os.ReadFile(c.certs.Config("admin").KeyPath)
+	path := c.Certs.Config(name).KeyPath
+	other, err := os.ReadFile(c.Certs.Config("admin").KeyPath)
 	require.NoError(c.t, err)
 	switch how % 3 {
 	case 0:
@@ -91,7 +93,7 @@ func (c *cluster) breakPair(name string, how int) {
 }
 
 func (c *cluster) tlsOf(name string) *tls.Config {
-	files := c.certs.Config(name)
+	files := c.Certs.Config(name)
 	config, err := files.HTTPClientConfig()
 	require.NoError(c.t, err)
 	return config
@@ -102,16 +104,16 @@ func (c *cluster) certificates(names []string) map[string]*x509.Certificate {
 	all := make(map[string]*x509.Certificate)
 	for _, name := range names {
 		var err error
-		all[name], err = c.certs.Certificate(name)
+		all[name], err = c.Certs.Certificate(name)
 		require.NoError(c.t, err)
 	}
 	return all
 }
 
 func (c *cluster) eachPort(do func(addr, name string)) {
-	for kind := range peerPort + 1 {
+	for _, kind := range rig.Ports {
 		for i := range size {
-			do(c.addr(kind, i), holder(kind, i))
+			do(c.Addr(kind, i), holder(kind, i))
 		}
 	}
 }
@@ -131,7 +133,7 @@ func (c *cluster) requireShown(certificates map[string]*x509.Certificate) {
 func handshake(addr string, config *tls.Config) (*x509.Certificate, error) {
 	config = config.Clone()
 	config.MaxVersion = tls.VersionTLS12
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", addr, config)
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: wait.Deadline}, "tcp", addr, config)
 	if err != nil {
 		return nil, err
 	}

@@ -14,18 +14,19 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // secretContext addresses the secret's region on a store.
 func (c *shared) secretContext(store int) *kvrpcpb.Context {
-	r := c.stores[store].Store().RegionFor(mvcc.EncodeKey([]byte(prefix + secret)))
+	r := c.Stores[store].Store().RegionFor(mvcc.EncodeKey([]byte(prefix + secret)))
 	return &kvrpcpb.Context{RegionId: r.GetId(), RegionEpoch: r.GetRegionEpoch(), ResourceGroupTag: []byte(secret)}
 }
 
 // keepSecretsInUse commits a secret key and value, and lets a request wait for the locked one until the test ends.
 func (c *shared) keepSecretsInUse(t *testing.T) {
-	ctx, key, files := t.Context(), []byte(prefix+secret), c.certs.Config("writer")
-	kv, err := client.Dial(ctx, c.endpoints(), &files, client.Options{})
+	ctx, key, files := t.Context(), []byte(prefix+secret), c.Certs.Config("writer")
+	kv, err := client.Dial(ctx, c.Endpoints(), &files, client.Options{})
 	require.NoError(t, err)
 	defer kv.Close()
 	require.NoError(t, kv.Update(ctx, func(tx *client.Tx) error { return tx.Put([]byte(prefix+secret+"2"), key) }))
@@ -33,7 +34,7 @@ func (c *shared) keepSecretsInUse(t *testing.T) {
 	var waiters sync.WaitGroup
 	t.Cleanup(waiters.Wait)
 	for i := range size { // one of them leads
-		store := tikvpb.NewTikvClient(c.as("writer").dial(t, c.addr(storePort, i)))
+		store := tikvpb.NewTikvClient(c.As("writer").Dial(c.Addr(rig.StorePort, i)))
 		waiters.Go(func() {
 			for again := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-again {
 				_, _ = store.KvPessimisticLock(ctx, &kvrpcpb.PessimisticLockRequest{ // it times out
@@ -52,9 +53,9 @@ func (c *shared) keepSecretsInUse(t *testing.T) {
 
 func (c *shared) everyReplicaFollowsAGrant(t *testing.T) {
 	check := func(reads bool) {
-		c.awaitConfirmed(t)
+		rig.WaitEnforced(t, c.access)
 		for i := range size {
-			store := tikvpb.NewTikvClient(c.as("neighbour").dial(t, c.addr(storePort, i)))
+			store := tikvpb.NewTikvClient(c.As("neighbour").Dial(c.Addr(rig.StorePort, i)))
 			var text string
 			wait.Passes(t, func(t *assert.CollectT) {
 				scan := &kvrpcpb.ScanRequest{Context: c.secretContext(i), StartKey: []byte(prefix), Limit: 9, Version: c.now}

@@ -18,16 +18,13 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
-	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
-	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // The keyspace has a locked key. With its prefix it fills one group of the encoding of bounds.
@@ -65,10 +62,10 @@ func startShared(t *testing.T) *shared {
 		"neighbour": authority.Client, "reader": authority.Client, "writer": authority.Client, "holder": authority.Client,
 		"alice": authority.Admin, "revoked": authority.Scheduler,
 	} {
-		require.NoError(t, c.certs.Add(name, role, nil, life))
+		c.AddCertificate(name, role)
 	}
 	_, follower := c.leaderAndFollower()
-	c.api = admin.NewClient("https://"+c.addr(memberPort, follower), c.web("alice").Do)
+	c.api = admin.NewClient("https://"+c.Addr(rig.SchedulerPort, follower), c.As("alice").HTTP().Do)
 	c.access = accessadmin.New(c.api)
 	ctx := c.context()
 	_, _, err := keyspaceadmin.New(c.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "a", Prefix: []byte(prefix)})
@@ -79,36 +76,27 @@ func startShared(t *testing.T) *shared {
 		{User: "reader", Right: "read", Outside: true}, {User: "reader", Right: "read", Keyspace: "a"}, {User: "client", Right: "hold"},
 	}})
 	require.NoError(t, err)
-	_, _, err = c.access.Revoke(ctx, c.certificate("revoked"))
+	_, _, err = c.access.Revoke(ctx, c.BySerial("revoked"))
 	require.NoError(t, err)
-	c.awaitConfirmed(t)
+	rig.WaitEnforced(t, c.access)
 	a, _, err := c.access.Enable(ctx)
 	require.NoError(t, err)
 	require.Equal(t, []string{"client"}, a.LockedOut)
-	c.awaitConfirmed(t)
+	rig.WaitEnforced(t, c.access)
 	return c
 }
 
 // lockSecret leaves a live transaction that holds the safe point, so that the scheduler knows its key.
 func (c *shared) lockSecret() {
-	ctx, files, key := c.context(), c.certs.Config("client"), []byte(prefix+secret)
-	s, err := scheduler.New(ctx, c.endpoints(), scheduler.Options{TLS: &files})
-	require.NoError(c.t, err)
-	defer s.Close()
+	ctx, key := c.context(), []byte(prefix+secret)
 	c.now = uint64(time.Now().UnixMilli()) << 18
-	wait.Passes(c.t, func(t *assert.CollectT) {
-		r, err := s.GetRegion(ctx, mvcc.EncodeKey(key))
-		require.NoError(t, err)
-		require.True(t, r != nil && r.Leader != nil, "the region has no leader")
-		store, err := s.GetStore(ctx, r.Leader.StoreId)
-		require.NoError(t, err)
-		answer, err := tikvpb.NewTikvClient(c.as("client").dial(c.t, store.Address)).KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
-			Context:   &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader},
-			Mutations: []*kvrpcpb.Mutation{{Key: key, Value: key}}, PrimaryLock: key,
+	c.As("client").Router().AtLeader(string(key), func(store tikvpb.TikvClient, to *kvrpcpb.Context) error {
+		answer, err := store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
+			Context: to, Mutations: []*kvrpcpb.Mutation{{Key: key, Value: key}}, PrimaryLock: key,
 			StartVersion: c.ago(190 * time.Minute), LockTtl: uint64((4 * time.Hour).Milliseconds()),
 		})
-		require.NoError(t, failure(err, answer.GetRegionError(), answer.GetErrors()...))
-		c.region = r.Meta.Id
+		c.region = to.RegionId
+		return failure(err, answer.GetRegionError(), answer.GetErrors()...)
 	})
 	state, _, err := c.api.RunGC(ctx)
 	require.NoError(c.t, err)
@@ -118,49 +106,22 @@ func (c *shared) lockSecret() {
 func (c *shared) ago(d time.Duration) uint64 { return c.now - uint64(d.Milliseconds())<<18 }
 
 func (c *shared) header() *pdpb.RequestHeader {
-	return &pdpb.RequestHeader{ClusterId: c.members[0].ClusterID()}
+	return &pdpb.RequestHeader{ClusterId: c.Schedulers[0].ClusterID()}
 }
 
 func (c *shared) leaderAndFollower() (leader, follower int) {
 	wait.Until(c.t, "a scheduler leads", func() bool {
-		leader = slices.IndexFunc(c.members[:], (*server.Server).Leading)
+		leader = slices.IndexFunc(c.Schedulers, (*server.Server).Leading)
 		return leader >= 0
 	})
 	return leader, (leader + 1) % size
 }
 
-func (c *shared) as(user string) caller {
-	files := c.certs.Config(user)
-	config, err := files.HTTPClientConfig()
-	require.NoError(c.t, err)
-	return caller{tls: config}
-}
-
-func (c *shared) web(user string) *http.Client {
-	web := network.HTTPClient(c.as(user).tls)
-	c.t.Cleanup(web.CloseIdleConnections)
-	return web
-}
-
-func (c *shared) certificate(name string) accessadmin.Request {
-	all, err := security.ReadCertificates(c.certs.Config(name).CertPath)
-	require.NoError(c.t, err)
-	return accessadmin.Request{Serials: []string{all[0].SerialNumber.Text(16)}}
-}
-
-func (c *shared) awaitConfirmed(t *testing.T) {
-	wait.Passes(t, func(t *assert.CollectT) {
-		a, _, err := c.access.Show(c.t.Context())
-		require.NoError(t, err)
-		require.Empty(t, a.Unconfirmed)
-	})
-}
-
 // forward makes a call through a follower.
 func (c *shared) forward(user, method string, req, resp any) error {
 	leader, follower := c.leaderAndFollower()
-	ctx := metadata.AppendToOutgoingContext(c.context(), "pd-forwarded-host", c.addr(memberPort, leader))
-	return c.as(user).dial(c.t, c.addr(memberPort, follower)).Invoke(ctx, method, req, resp)
+	ctx := metadata.AppendToOutgoingContext(c.context(), "pd-forwarded-host", c.Addr(rig.SchedulerPort, leader))
+	return c.As(user).Dial(c.Addr(rig.SchedulerPort, follower)).Invoke(ctx, method, req, resp)
 }
 
 func (c *shared) holdsBelongToTheirUsers(t *testing.T) {
@@ -213,10 +174,10 @@ func (c *shared) noCallEndsSnapshots(t *testing.T) {
 
 func (c *shared) aRevocationEndsStreams(t *testing.T) {
 	leader, follower := c.leaderAndFollower()
-	ctx := metadata.AppendToOutgoingContext(c.context(), "pd-forwarded-host", c.addr(memberPort, leader))
+	ctx := metadata.AppendToOutgoingContext(c.context(), "pd-forwarded-host", c.Addr(rig.SchedulerPort, leader))
 	var ends []func()
 	for _, i := range []int{leader, follower} {
-		stream, err := pdpb.NewPDClient(c.as("writer").dial(t, c.addr(memberPort, i))).Tso(ctx)
+		stream, err := pdpb.NewPDClient(c.As("writer").Dial(c.Addr(rig.SchedulerPort, i))).Tso(ctx)
 		require.NoError(t, err)
 		timestamp := func() error {
 			_ = stream.Send(&pdpb.TsoRequest{Header: c.header(), Count: 1}) // Recv has the status
@@ -224,9 +185,9 @@ func (c *shared) aRevocationEndsStreams(t *testing.T) {
 			return err
 		}
 		require.NoError(t, timestamp())
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+c.addr(memberPort, i)+"/pd/api/v1/flotilla/topology/stream", nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+c.Addr(rig.SchedulerPort, i)+"/pd/api/v1/flotilla/topology/stream", nil)
 		require.NoError(t, err)
-		watch, err := c.web("writer").Do(req)
+		watch, err := c.As("writer").HTTP().Do(req)
 		require.NoError(t, err)
 		defer watch.Body.Close()
 		require.Equal(t, http.StatusOK, watch.StatusCode)
@@ -236,9 +197,9 @@ func (c *shared) aRevocationEndsStreams(t *testing.T) {
 			require.NoError(t, ctx.Err(), "the watch does not end")
 		})
 	}
-	_, _, err := c.access.Revoke(ctx, c.certificate("writer"))
+	_, _, err := c.access.Revoke(ctx, c.BySerial("writer"))
 	require.NoError(t, err)
-	c.awaitConfirmed(t)
+	rig.WaitEnforced(t, c.access)
 	_, err = c.api.Do(ctx, http.MethodPost, "/pd/api/v1/config", map[string]int{"schedule.leader-schedule-limit": 7}, nil) // news for the watchers
 	require.NoError(t, err)
 	for _, end := range ends {
@@ -247,7 +208,7 @@ func (c *shared) aRevocationEndsStreams(t *testing.T) {
 
 	log, _, err := c.api.Events(ctx, admin.EventQuery{Kinds: []string{"access"}, Limit: 1})
 	require.NoError(t, err)
-	require.Equal(t, "certificate "+c.certificate("writer").Serials[0]+" is revoked", log.Events[0].Text)
+	require.Equal(t, "certificate "+c.BySerial("writer").Serials[0]+" is revoked", log.Events[0].Text)
 	require.Equal(t, "alice", log.Events[0].User)
 }
 
@@ -262,33 +223,33 @@ func (c *shared) aCallIsRecordedWithItsUser(t *testing.T) {
 }
 
 func (c *shared) neededCertificatesStay(t *testing.T) {
-	_, _, err := c.access.Revoke(t.Context(), c.certificate("alice"))
+	_, _, err := c.access.Revoke(t.Context(), c.BySerial("alice"))
 	require.ErrorContains(t, err, "is your own")
 	for i := range size {
-		_, _, err = c.access.Revoke(t.Context(), c.certificate(memberName(i)))
-		require.ErrorContains(t, err, memberName(i)+" uses certificate")
-		_, _, err = c.access.Revoke(t.Context(), c.certificate(storeName(i)))
+		_, _, err = c.access.Revoke(t.Context(), c.BySerial(rig.SchedulerName(i)))
+		require.ErrorContains(t, err, rig.SchedulerName(i)+" uses certificate")
+		_, _, err = c.access.Revoke(t.Context(), c.BySerial(rig.StoreName(i)))
 		require.Regexp(t, `would cut off store \d+: `, err)
 	}
-	old := c.certificate(memberName(0))
-	require.NoError(t, c.certs.Renew([]string{memberName(0)}, life))
+	old := c.BySerial(rig.SchedulerName(0))
+	require.NoError(t, c.Certs.Renew([]string{rig.SchedulerName(0)}, rig.CertificateLife))
 	_, _, err = c.access.Revoke(t.Context(), old)
-	require.ErrorContains(t, err, "would cut off scheduler "+memberName(0))
+	require.ErrorContains(t, err, "would cut off scheduler "+rig.SchedulerName(0))
 }
 
 func (c *shared) anUnsecuredMemberIsReported(t *testing.T) {
 	_, follower := c.leaderAndFollower()
 	other := (follower + 1) % size
-	require.NoError(t, c.members[other].Close(c.context()))
+	require.NoError(t, c.Schedulers[other].Close(c.context()))
 	_, _, err := c.access.Enable(t.Context())
-	require.ErrorContains(t, err, memberName(other))
+	require.ErrorContains(t, err, rig.SchedulerName(other))
 
-	c.startMember(other, func(s *security.TLS) { s.AdminCN = nil })
+	c.StartScheduler(other, func(config *server.Config) { config.Security.AdminCN = nil })
 	wait.Passes(t, func(t *assert.CollectT) {
 		_, findings, err := c.api.Findings(c.t.Context())
 		require.NoError(t, err)
-		require.Contains(t, string(findings), "scheduler "+memberName(other)+" lacks TLS or a list of names")
+		require.Contains(t, string(findings), "scheduler "+rig.SchedulerName(other)+" lacks TLS or a list of names")
 		_, _, err = c.access.Enable(c.t.Context())
-		require.ErrorContains(t, err, "set them on scheduler "+memberName(other))
+		require.ErrorContains(t, err, "set them on scheduler "+rig.SchedulerName(other))
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -16,9 +15,7 @@ import (
 func TestStoresReportTransfersToEveryLeader(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	web := network.HTTPClient(c.tlsOf("admin"))
-	t.Cleanup(web.CloseIdleConnections)
-	api := admin.NewClient("https://"+c.addr(memberPort, 0), web.Do)
+	api := c.As("admin").Admin()
 	confirmed := func(collect *assert.CollectT) {
 		list, _, err := api.TransferLimits(t.Context())
 		require.NoError(collect, err)

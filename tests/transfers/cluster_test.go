@@ -1,7 +1,6 @@
 package transfers_test
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/snap"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // cluster has three stores with all regions, and a spare one. It does not balance.
@@ -34,15 +34,12 @@ type cluster struct {
 // start returns a cluster with regions of the given size, whose values cannot be compressed.
 func start(t *testing.T, regions, bytes int, adjust func(*node.Config)) *cluster {
 	dir := t.TempDir()
-	running, err := embedded.Start(t.Context(), embedded.Options{
+	running := rig.StartEmbedded(t, embedded.Options{
 		Dir: dir, Stores: 4, Engine: node.Pebble,
 		AdjustScheduler: func(o *server.Options) { o.Config.Schedule.NoBalancing() },
 		AdjustStore:     func(_ int, o *node.Options) { adjust(&o.Config) },
 	})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, running.Close(context.Background())) })
-	require.NoError(t, running.WaitReady(t.Context()))
-	c := &cluster{Cluster: running, t: t, dir: dir, api: admin.NewClient("http://"+running.Endpoint(), http.DefaultClient.Do)}
+	c := &cluster{Cluster: running, t: t, dir: dir, api: rig.Plaintext(t, running.Endpoint()).Admin()}
 	db, err := running.Client(t.Context())
 	require.NoError(t, err)
 	defer db.Close()

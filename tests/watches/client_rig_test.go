@@ -6,41 +6,35 @@ import (
 	"iter"
 	"maps"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
-	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/testcluster"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // clientStory is a cluster that is watched through kv/client.
 type clientStory struct {
 	*testcluster.Cluster
-	t   *testing.T
-	ctx context.Context
-	kv  *client.Client
-	api *admin.Client
+	t      *testing.T
+	ctx    context.Context
+	kv     *client.Client
+	api    *admin.Client
+	router *rig.Router
 
 	written []string // by commit, in the form of clientWatch.changes
 }
 
 func startClientStory(t *testing.T, stores int) *clientStory {
 	t.Parallel()
-	c, web := testcluster.Start(t, testcluster.Stores(stores)), network.HTTPClient(nil)
-	t.Cleanup(web.CloseIdleConnections)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	t.Cleanup(cancel)
-	return &clientStory{Cluster: c, t: t, ctx: ctx, kv: c.Client(), api: admin.NewClient("http://"+c.Endpoint(), web.Do)}
+	c := testcluster.Start(t, testcluster.Stores(stores))
+	user := rig.Plaintext(t, c.Endpoint())
+	return &clientStory{Cluster: c, t: t, ctx: rig.Context(t), kv: c.Client(), api: user.Admin(), router: user.Router()}
 }
 
 // commit sets keys to a value in one transaction, or deletes them if it is empty.
@@ -86,29 +80,9 @@ func (s *clientStory) operate(op admin.OperatorRequest, key string, done func(*a
 	})
 }
 
-func (s *clientStory) scheduler() *scheduler.Client {
-	pd, err := scheduler.New(s.ctx, []string{s.Endpoint()}, scheduler.Options{})
-	require.NoError(s.t, err)
-	s.t.Cleanup(pd.Close)
-	return pd
-}
-
-// stores returns the addresses by id.
-func (s *clientStory) stores() map[uint64]string {
-	all, err := s.scheduler().GetAllStores(s.ctx)
-	require.NoError(s.t, err)
-	addresses := map[uint64]string{}
-	for _, store := range all {
-		addresses[store.Id] = store.Address
-	}
-	return addresses
-}
-
 func (s *clientStory) destroy(from, to string) {
-	conn, err := network.Dial(s.stores()[s.region(from).Leader.StoreID], grpc.WithTransportCredentials(security.Plaintext()))
-	require.NoError(s.t, err)
-	defer conn.Close()
-	response, err := tikvpb.NewTikvClient(conn).UnsafeDestroyRange(s.ctx, &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(from), EndKey: []byte(to)})
+	leader := s.router.Stores[s.region(from).Leader.StoreID]
+	response, err := leader.UnsafeDestroyRange(s.ctx, &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(from), EndKey: []byte(to)})
 	require.NoError(s.t, err)
 	require.Empty(s.t, response.Error)
 }

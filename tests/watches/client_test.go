@@ -26,10 +26,10 @@ func TestClientFollowsSplitsMergesAndMoves(t *testing.T) {
 	s.SplitTxn([]byte("g"))
 	s.commit("2", "a", "h", "z")
 	target := s.region("z").ID
-	s.operate(admin.OperatorRequest{Name: "merge-region", Source: s.region("h").ID, Target: target}, "h", func(r *admin.Region) bool { return r.ID == target })
+	s.router.Merge("h", "z")
 	s.commit("", "a", "h")
 
-	others, left := s.stores(), s.region("a").Leader.StoreID
+	others, left := maps.Clone(s.router.Stores), s.region("a").Leader.StoreID
 	delete(others, left)
 	s.operate(admin.OperatorRequest{Name: "transfer-region", Region: target, ToStores: slices.Collect(maps.Keys(others))}, "z", func(r *admin.Region) bool {
 		return !slices.ContainsFunc(r.Peers, func(p *admin.Peer) bool { return p.StoreID == left })
@@ -163,7 +163,7 @@ func TestClientChecksItsPosition(t *testing.T) {
 		return client.Watch{After: client.Position{Cluster: cluster, Time: at}}
 	}
 	held := s.now()
-	_, err := s.scheduler().UpdateServiceSafePoint(s.ctx, "story", uint64(held), 24*time.Hour)
+	_, err := s.router.Scheduler.UpdateServiceSafePoint(s.ctx, "story", uint64(held), 24*time.Hour)
 	require.NoError(t, err)
 	s.commit("", "a")
 	s.Advance(4 * time.Hour)
@@ -179,7 +179,7 @@ func TestClientChecksItsPosition(t *testing.T) {
 	require.ErrorIs(t, s.refusal(after(client.TimestampOf(s.Now().Add(time.Hour)))), client.ErrFuturePosition)
 	other := client.Watch{After: client.Position{Cluster: cluster + 1, Time: floor}}
 	require.ErrorIs(t, s.refusal(other), client.ErrOtherCluster)
-	s.kv = client.New(client.Scheduler(s.scheduler()), client.Options{}) // it does not know its cluster's id
+	s.kv = client.New(client.Scheduler(s.router.Scheduler), client.Options{}) // it does not know its cluster's id
 	defer s.kv.Close()
 	require.ErrorIs(t, s.refusal(other), client.ErrOtherCluster)
 	require.Equal(t, cluster, s.watch(client.Watch{}).begin().position.Cluster)

@@ -2,9 +2,7 @@ package watches
 
 import (
 	"context"
-	"net/http"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
@@ -17,11 +15,9 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/feedpb"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // plainCluster is a cluster that a test watches with plain gRPC. Its stores have the least memory.
@@ -37,22 +33,16 @@ type plainCluster struct {
 func startPlain(t *testing.T, stores int) *plainCluster {
 	testlength.SkipIfShort(t)
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	t.Cleanup(cancel)
-	c := &plainCluster{t: t, ctx: ctx, metrics: prometheus.NewRegistry()}
-	var err error
-	c.Cluster, err = embedded.Start(ctx, embedded.Options{Dir: t.TempDir(), Stores: stores, Engine: node.Pebble, AdjustStore: func(i int, o *node.Options) {
-		if o.Config.Storage.MemoryLimit = 280 << 20; i == 0 {
+	c := &plainCluster{t: t, ctx: rig.Context(t), metrics: prometheus.NewRegistry()}
+	c.Cluster = rig.StartEmbedded(t, embedded.Options{Dir: t.TempDir(), Stores: stores, Engine: node.Pebble, AdjustStore: func(i int, o *node.Options) {
+		o.Config.Storage.MemoryLimit = 280 << 20
+		if i == 0 {
 			o.Registry = c.metrics
 		}
 	}})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.Close(context.Background())) })
-	require.NoError(t, c.WaitReady(ctx))
-	c.kv, err = c.Client(ctx)
-	require.NoError(t, err)
-	t.Cleanup(c.kv.Close)
-	c.keyspaces = keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), http.DefaultClient.Do))
+	user := rig.Plaintext(t, c.Endpoint())
+	c.kv, c.keyspaces = user.KV(client.Options{}), keyspaceadmin.New(user.Admin())
+
 	for i := range stores { // a store is briefly unavailable for watches while the first one raises the level
 		conn := c.dial(i)
 		wait.Until(t, "the store serves watches", func() bool {
@@ -70,10 +60,7 @@ func startPlain(t *testing.T, stores int) *plainCluster {
 
 // dial returns a connection on which a stream takes only 64 KiB that the test has not read.
 func (c *plainCluster) dial(store int) *grpc.ClientConn {
-	conn, err := network.Dial(c.Store(store).Addr(), grpc.WithTransportCredentials(security.Plaintext()), grpc.WithStaticStreamWindowSize(64<<10))
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = conn.Close() })
-	return conn
+	return rig.Plaintext(c.t).Dial(c.Store(store).Addr(), grpc.WithStaticStreamWindowSize(64<<10))
 }
 
 func (c *plainCluster) put(raw bool, key string, value []byte) {

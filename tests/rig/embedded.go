@@ -1,0 +1,22 @@
+package rig
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/embedded"
+)
+
+// StartEmbedded starts an embedded cluster, and waits until it is ready.
+func StartEmbedded(t testing.TB, o embedded.Options) *embedded.Cluster {
+	t.Helper()
+	ctx := Context(t)
+	c, err := embedded.Start(ctx, o)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Close(context.Background())) })
+
+	require.NoError(t, c.WaitReady(ctx))
+	return c
+}
