@@ -2,8 +2,8 @@ package node
 
 import (
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/feed"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 )

@@ -81,7 +81,7 @@ func compare(t *testing.T, before, after string) string {
 }
 
 var (
-	notPromised  = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(tests|examples)/`)
+	notPromised  = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(tests|kv/tests|examples)/`)
 	changedValue = regexp.MustCompile(`^(\S+): value changed from `)
 	addedPackage = regexp.MustCompile(`^package ` + regexp.QuoteMeta(module) + `/(\S+): added$`)
 )

@@ -86,6 +86,6 @@ var prohibitions = []prohibition{
 		"the cluster does not depend on its clients"},
 	{"... -testcluster -cmd/... -examples/... -tests/...", "embedded testcluster cmd/...",
 		"only programs and tests run whole clusters"},
-	{"... -internal/testkit/... -tests/...", "internal/testkit/... tests/...",
+	{"... -internal/testkit/... -tests/...", "internal/testkit/... kv/tests/... tests/...",
 		"the product does not contain its tests"},
 }

@@ -196,7 +196,7 @@ var suites = []suite{
 		title:   "the change feed and kv watch",
 		mutants: slices.Concat(Feed, WatchCommand),
 		rigs: []rig{
-			{name: "unit", pkg: "./internal/feed", run: ".", args: brief},
+			{name: "unit", pkg: "./kv/internal/feed", run: ".", args: brief},
 			{name: "sim", pkg: "./tests/sim", run: "TestWatches$", args: []string{"-last=100", "-shrink=1"},
 				long: []string{"-last=1000", "-shrink=1"}},
 			{name: "seed", pkg: "./tests/sim", run: "TestSeed$", args: []string{"-tenant=watches", "-seed=233"}},

@@ -6,8 +6,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"google.golang.org/grpc/codes"
 
-	"github.com/flotillakv/flotilla/internal/feed"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"

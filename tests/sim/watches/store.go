@@ -5,9 +5,9 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/closedtime"
-	"github.com/flotillakv/flotilla/internal/feed"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/raw"
+	"github.com/flotillakv/flotilla/kv/tests/feed"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/raftstore"
