@@ -5,7 +5,7 @@
 // of the region's closed time and the start of the part's oldest lock. A pass sends the versions
 // between the two, page by page, from one of two sources:
 //
-//   - Notes copies the versions of watched keys when apply writes them (notes.go, follow.go).
+//   - Notes copies the versions of watched keys when apply writes them (buffer.go, follow.go).
 //   - A scan reads them from the engine, if the notes do not reach back to the mark (scan.go).
 //
 // A part that begins to take notes gets a timestamp afterwards. Every version that it has missed was
