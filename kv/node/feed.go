@@ -8,10 +8,10 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 )
 
-// followChanges returns the engine for raftstore, whose writes are noted for watches.
+// followChanges returns the engine for raftstore, whose writes are buffered for watches.
 func (n *Node) followChanges(e engine.Engine) engine.Engine {
-	n.notes = feed.NewNotes(n.memory.watches())
-	return n.notes.Follow(e)
+	n.changes = feed.NewChangeBuffer(n.memory.watches())
+	return n.changes.Follow(e)
 }
 
 // newFeed returns the service of the change feed.
@@ -19,8 +19,8 @@ func (n *Node) newFeed(b backend.Backend, g *gate.Gate) *feedrpc.Service {
 	return feedrpc.New(feedrpc.Options{
 		ClusterID: n.ident.cluster, Gate: g, Kind: n.kind.Learn, UnsentBytes: int(n.memory.watches()), Logger: n.log,
 		Feed: feed.Options{
-			Notes: n.notes, Backend: b, Closed: n.txn.Closed(), Replicas: n.store, Locks: n.locks,
-			Now: n.timestamp, Since: n.feedsSince, Env: n.host.Clock, Metrics: n.registry,
+			Buffer: n.changes, Backend: b, Closed: n.txn.Closed(), Replicas: n.store, Locks: n.locks,
+			Now: n.timestamp, TrackDeletions: n.feedsSince, Env: n.host.Clock, Metrics: n.registry,
 		},
 	})
 }

@@ -47,7 +47,7 @@ func (m memoryMetrics) Collect(to chan<- prometheus.Metric) {
 		{"raftstore-messages", messages, share.messages},
 		{"server-requests", n.server.RequestBytes(), share.requests},
 		{"server-answers", m.room.Bytes(), share.answers},
-		{"feed-notes", n.notes.Bytes(), share.watches()},
+		{"feed-notes", n.changes.Bytes(), share.watches()},
 		{"feed-responses", n.feed.UnsentBytes(), share.watches()},
 		{"txn-locks", int64(n.locks.View().Len()) * lockBytes, share.locks},
 	} {

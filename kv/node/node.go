@@ -92,9 +92,9 @@ type Node struct {
 	catalog   keptcatalog.Keeper
 	ident     ident
 	engine    engine.Engine
-	locks     *memlock.Table // of transactions, in the engine
-	expiries  *raw.Expiries  // of raw values, in the engine
-	notes     *feed.Notes    // of changes in the engine
+	locks     *memlock.Table     // of transactions, in the engine
+	expiries  *raw.Expiries      // of raw values, in the engine
+	changes   *feed.ChangeBuffer // of watched keys
 	raftLog   *logstore.Store
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64

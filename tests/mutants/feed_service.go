@@ -13,5 +13,5 @@ var FeedService = []Mutant{
 	{"feed-compressed-queue", "compressed responses wait in gRPC without being counted", feedStream,
 		"encoding.Identity)", `cmp.Or(wireOf(s.rpc).RecvCompress(), encoding.Identity))`},
 	{"feed-without-room", "pages are built however many are unread", "kv/internal/feedrpc/service.go",
-		"return s.outbox.makeRoom(scan, time.Now())", "return s.outbox.makeRoom(scan, time.Now()) || true"},
+		"return s.outbox.reclaim(scan, time.Now())", "return s.outbox.reclaim(scan, time.Now()) || true"},
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestAUserLeavesRangesToOthers(t *testing.T) {
-	f := New(Options{Notes: NewNotes(1), Limits: Limits{RangeBytes: 16 * partBytes}})
+	f := New(Options{Buffer: NewChangeBuffer(1), Limits: Limits{RangeBytes: 16 * spanBytes}})
 	ended, end := context.WithCancel(t.Context())
 	end()
 	takeAll := func(user string) (taken int) {

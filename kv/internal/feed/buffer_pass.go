@@ -2,6 +2,7 @@ package feed
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -9,121 +10,150 @@ import (
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
-// sendNotes advances a part by its notes.
-func (w *Watch) sendNotes(ctx context.Context, p *part) error {
-	if p.pass.upTo == 0 {
-		if err := w.beginNotes(ctx, p); err != nil {
+// sendBuffered advances a span from the buffer. If a page cannot be built now, a later step
+// continues the pass.
+// REQUIRES: !s.needsScan().
+func (w *Watch) sendBuffered(ctx context.Context, s *span) error {
+	if !s.inPass() {
+		if err := w.beginBufferPass(ctx, s); err != nil {
 			return err
 		}
 	}
-	for p.pass.upTo != 0 {
+
+	for s.inPass() {
 		if err := w.flushIfFull(); err != nil {
 			return err
 		}
-		if advanced, err := w.pageOfNotes(ctx, p); !advanced || err != nil {
+		if advanced, err := w.bufferPage(ctx, s); !advanced || err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// beginNotes begins a pass up to the resolved time. If nothing has changed, it only raises the mark.
-func (w *Watch) beginNotes(ctx context.Context, p *part) error {
-	r, found := w.feed.replica(p)
+// beginBufferPass begins a pass up to the resolved time. If nothing has changed, it only raises the
+// checkpoint.
+func (w *Watch) beginBufferPass(ctx context.Context, s *span) error {
+	r, found := w.feed.replica(s)
 	if !found {
 		return nil
 	}
-	upTo, err := w.resolved(ctx, p, r)
+
+	// Read the locks before the queue. Whatever removed a lock has reached the queue by then.
+	resolved, err := w.resolvedTime(ctx, s, r)
 	if err != nil {
 		return err
 	}
-	if w.feed.o.Notes.unlocked(p) && w.mayBeDeleted(ctx, p) {
-		w.feed.o.Notes.take(p, false)
+	if w.buffer.takeLockRemoved(s) && w.mayBeDeleted(ctx, s) {
+		w.buffer.setActive(s, false)
 	}
-	upTo = max(upTo, p.mark)
-	due, next, complete := w.feed.o.Notes.cut(p, upTo)
-	if next != 0 {
-		w.await(r, next)
+
+	// The resolved time falls when an old transaction locks a key. The earlier value still holds,
+	// because that transaction commits above the closed times that preceded its lock.
+	upTo := max(resolved, s.checkpoint)
+	changes, nextCommit, active := w.buffer.takeResolved(s, upTo)
+	if nextCommit != 0 {
+		w.requestClosedTime(r, nextCommit)
 	}
-	switch {
-	case !complete:
+	if !active {
+		return nil // the next step restarts the buffering
+	}
+	if len(changes) == 0 {
+		s.checkpoint = upTo
+		s.justScanned = false
 		return nil
-	case len(due) == 0:
-		p.mark, p.scanned = upTo, false
-		return nil
-	case !w.Raw || p.scanned:
-		due = lastOfEach(due)
 	}
-	p.pass = pass{upTo: upTo, next: p.from}
-	w.feed.o.Notes.keep(p, due)
+
+	// Versions are sent in the order of a scan, so that a scan can finish the pass. Raw changes
+	// keep the order of apply, except after a scan, which may have sent a newer value than some of
+	// them.
+	if !w.Raw || s.justScanned {
+		changes = sortAndDeduplicate(changes)
+	}
+	s.pass = pass{upTo: upTo, nextKey: s.from}
+	w.buffer.setUnsent(s, changes)
 	return nil
 }
 
-// mayBeDeleted reports whether the deletion of a range may have begun in a part. That removes the locks
-// first, also those of committed transactions.
-func (w *Watch) mayBeDeleted(ctx context.Context, p *part) bool {
-	v, _ := w.view(ctx, p) // the next step meets the error again
+// mayBeDeleted reports whether a range deletion may have begun in a span. It removes the locks
+// first, also those of committed transactions, whose versions then never appear.
+func (w *Watch) mayBeDeleted(ctx context.Context, s *span) bool {
+	v, _ := w.openView(ctx, s) // the next step meets the error again
 	if v == nil {
 		return true
 	}
 	defer v.Close()
-	return p.mark < v.resetTime()
+
+	return s.checkpoint < v.resetTime()
 }
 
-// lastOfEach sorts notes, and keeps the last one of each row. After a scan of raw rows, the earlier ones
-// could take a key back to an older value than the scan has sent.
-func lastOfEach(notes []*note) []*note {
-	slices.SortFunc(notes, compareNotes)
-	kept := notes[:0]
-	for i, n := range notes {
-		if i+1 == len(notes) || !bytes.Equal(n.row, notes[i+1].row) {
-			kept = append(kept, n)
+// sortAndDeduplicate sorts changes by key and commit time, and keeps the last write of each row.
+func sortAndDeduplicate(changes []*change) []*change {
+	slices.SortFunc(changes, func(a, b *change) int {
+		return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(a.commit, b.commit), cmp.Compare(a.offset, b.offset))
+	})
+
+	kept := changes[:0]
+	for i, c := range changes {
+		if i+1 == len(changes) || !bytes.Equal(c.row, changes[i+1].row) {
+			kept = append(kept, c)
 		}
 	}
 	return kept
 }
 
-// pageOfNotes takes the view before it checks the notes, so no deletion of a range has removed their
-// long values from it.
-func (w *Watch) pageOfNotes(ctx context.Context, p *part) (advanced bool, _ error) {
-	if w.soon(); !w.feed.o.Room(false) {
+// bufferPage adds the next page of a pass from the buffer to the response.
+func (w *Watch) bufferPage(ctx context.Context, s *span) (advanced bool, _ error) {
+	w.retrySoon()
+	if !w.feed.opts.HasCapacity(false) {
 		return false, nil
 	}
-	v, err := w.view(ctx, p)
+
+	// Long values are not buffered, and come from a view. Open it before reading the queue: if that
+	// is still active afterwards, no range deletion has removed the values from the view.
+	v, err := w.openView(ctx, s)
 	if v == nil {
 		return false, err
 	}
 	defer v.Close()
-	due, complete := w.feed.o.Notes.kept(p)
-	if !complete {
+
+	changes, active := w.buffer.unsent(s)
+	if !active {
 		return false, nil
 	}
+
 	if w.Raw {
-		due, err = w.addRawNotes(p, due)
+		changes, err = w.addBufferedRaw(s, changes)
 	} else {
-		due, err = w.addVersionNotes(p, v, due)
+		changes, err = addBufferedVersions(s, v, changes)
 	}
-	w.feed.o.Notes.keep(p, due)
+	w.buffer.setUnsent(s, changes)
 	return true, err
 }
 
-func (w *Watch) addVersionNotes(p *part, v *view, due []*note) (rest []*note, _ error) {
-	g := newPage(p, v)
-	for ; len(due) > 0 && before(due[0].key, g.to); due = due[1:] {
-		n := due[0]
-		version, err := mvcc.DecodeVersion(n.row, n.commit, n.value)
+// addBufferedVersions adds as many changes to the response as fit, and returns the others.
+func addBufferedVersions(s *span, v *view, changes []*change) (rest []*change, _ error) {
+	p := newPage(s, v)
+	for len(changes) > 0 && beforeEnd(changes[0].key, p.to) {
+		c := changes[0]
+		version, err := mvcc.DecodeVersion(c.row, c.commit, c.value)
 		if err != nil {
 			return nil, err
 		}
-		if version.Long && n.commit < v.Floor() {
-			return nil, &request.TooOld{Asked: g.after, Floor: v.Floor()}
+		if version.Long && c.commit < v.Floor() { // garbage collection may have removed the value
+			return nil, &request.TooOld{Asked: p.after, Floor: v.Floor()}
 		}
-		if added, err := g.add(n.key, version); err != nil {
+
+		added, err := p.add(c.key, version)
+		if err != nil {
 			return nil, err
-		} else if !added {
+		}
+		if !added {
 			break
 		}
+		changes = changes[1:]
 	}
-	g.finish()
-	return due, nil
+
+	p.finish()
+	return changes, nil
 }

@@ -7,7 +7,7 @@ type metrics struct {
 	changes, scans, resets prometheus.Counter
 }
 
-// newMetrics makes and registers the metrics; r may be nil.
+// newMetrics creates and registers the metrics; r may be nil.
 func newMetrics(r prometheus.Registerer) *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})

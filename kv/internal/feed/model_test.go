@@ -22,7 +22,7 @@ var modelKeys = []string{"a", "a\x00", "b", "c", "cccccccc", "d", "e", "f"}
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 func covers(s *feedpb.Slice, key string) bool {
-	return key >= string(s.Start) && before([]byte(key), s.End)
+	return key >= string(s.Start) && beforeEnd([]byte(key), s.End)
 }
 
 // forSeeds runs a model on stores with small and large limits.
@@ -46,37 +46,39 @@ type record struct {
 	gone     int                   // the number of those
 	goneAt   uint64
 
-	mark  uint64
-	value string
+	checkpoint uint64
+	value      string
 }
 
-// advance checks that changes are the versions from the key's mark up to a time.
+// advance checks that changes are the versions from the key's checkpoint up to a time.
 func (k *record) advance(t *testing.T, upTo uint64, changes []*feedpb.Change) {
 	for i, v := range k.versions {
-		if len(changes) > 0 && changes[0].Commit == v.Commit && v.Commit > k.mark && v.Commit <= upTo {
+		if len(changes) > 0 && changes[0].Commit == v.Commit && v.Commit > k.checkpoint && v.Commit <= upTo {
 			require.Equal(t, []any{string(v.Value), v.Start, v.Delete}, []any{string(changes[0].Value), changes[0].Start, changes[0].Delete})
 			k.value, changes = string(v.Value), changes[1:]
-		} else if i >= k.gone && v.Commit > k.mark && v.Commit <= upTo {
+		} else if i >= k.gone && v.Commit > k.checkpoint && v.Commit <= upTo {
 			t.Fatalf("a version of %q is missing", v.Key)
 		}
 	}
 	require.Empty(t, changes, "repeated, early or out of order")
-	if k.mark = max(k.mark, upTo); k.mark >= k.goneAt {
+	k.checkpoint = max(k.checkpoint, upTo)
+	if k.checkpoint >= k.goneAt {
 		want := ""
 		for _, v := range k.versions[k.gone:] {
-			if v.Commit <= k.mark {
+			if v.Commit <= k.checkpoint {
 				want = string(v.Value)
 			}
 		}
-		require.Equal(t, want, k.value, "the copy differs from a read at its mark")
+		require.Equal(t, want, k.value, "the copy differs from a read at its checkpoint")
 	}
 }
 
 func (k *record) takeSlice(t *testing.T, key string, s *feedpb.Slice) {
-	require.GreaterOrEqual(t, s.After, k.mark)
+	require.GreaterOrEqual(t, s.After, k.checkpoint)
 	changes := slices.DeleteFunc(slices.Clone(s.Changes), func(c *feedpb.Change) bool { return string(c.Key) != key })
 	if s.IsReset {
-		if k.value = ""; len(changes) > 0 && changes[0].Commit <= s.After {
+		k.value = ""
+		if len(changes) > 0 && changes[0].Commit <= s.After {
 			k.value, changes = string(changes[0].Value), changes[1:]
 		}
 	}
@@ -91,7 +93,7 @@ func TestWatchEqualsTheRecord(t *testing.T) {
 				k.commit = s.lock(modelKeys[i], strings.Repeat(fmt.Sprint(s.now()), pick(r, 0, 1, 1, 60)))
 			} else {
 				v := k.commit()
-				require.Greater(s, v.Commit, k.mark, "a version appears below a mark")
+				require.Greater(s, v.Commit, k.checkpoint, "a version appears below a checkpoint")
 				k.versions, k.commit = append(k.versions, v), nil
 			}
 		}
@@ -121,7 +123,7 @@ func TestWatchEqualsTheRecord(t *testing.T) {
 		act(20)
 		after := s.now()
 		for i := range records {
-			records[i].mark = after
+			records[i].checkpoint = after
 		}
 		act(20)
 		c := s.watch(Watcher{}, &feedpb.Range{After: after, Contents: true})
@@ -160,7 +162,8 @@ func TestRawCopyNeverGoesBack(t *testing.T) {
 				}
 				for _, change := range slice.Changes {
 					key := string(change.Key)
-					if delete(copied, key); !change.Delete {
+					delete(copied, key)
+					if !change.Delete {
 						copied[key], _ = strconv.ParseUint(string(change.Value), 10, 64)
 						require.GreaterOrEqual(s, copied[key], seen[key])
 						seen[key] = copied[key]
@@ -168,7 +171,7 @@ func TestRawCopyNeverGoesBack(t *testing.T) {
 				}
 			}
 			for key, at := range rows {
-				require.False(s, at < response.Resolved && copied[key] != at, "a mark has passed a write")
+				require.False(s, at < response.Resolved && copied[key] != at, "a checkpoint has passed a write")
 			}
 			s.sleep(pick(r, 0, 0, 50*time.Millisecond))
 		}
@@ -200,22 +203,22 @@ func TestTreeFindsWhatAListFinds(t *testing.T) {
 		first := byte(r.IntN(100))
 		return []byte{first}[:min(1, r.IntN(30))], []byte{first + 1 + byte(r.IntN(9))}[:min(1, r.IntN(30))]
 	}
-	var all *tree
-	var list []*part
-	for serial := range uint64(3000) {
+	var all *spanTree
+	var list []*span
+	for id := range uint64(3000) {
 		if i := r.IntN(100); i < len(list) {
 			all = all.remove(list[i])
 			list = slices.Delete(list, i, i+1)
 		} else {
-			p := &part{serial: serial}
+			p := &span{id: id}
 			p.from, p.to = bounds()
 			all, list = all.insert(p), append(list, p)
 		}
 		first, last := bounds()
-		var found []*part
-		all.touching(first, last, func(p *part) { found = append(found, p) })
-		slices.SortFunc(found, func(a, b *part) int { return cmp.Compare(a.serial, b.serial) })
-		want := slices.DeleteFunc(slices.Clone(list), func(p *part) bool { return !before(first, p.to) || len(last) > 0 && string(p.from) > string(last) })
+		var found []*span
+		all.overlapping(first, last, func(p *span) { found = append(found, p) })
+		slices.SortFunc(found, func(a, b *span) int { return cmp.Compare(a.id, b.id) })
+		want := slices.DeleteFunc(slices.Clone(list), func(p *span) bool { return !beforeEnd(first, p.to) || len(last) > 0 && string(p.from) > string(last) })
 		require.True(t, slices.Equal(want, found))
 	}
 }

@@ -10,99 +10,157 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// regions finds the store's replicas by key. Its answers may be a step old.
-type regions struct {
+// A span is returned to the client if its closed time has not risen for one of these times.
+const (
+	stalledReplicaTimeout = 5 * time.Second        // the store has its replica
+	lostReplicaTimeout    = 3 * time.Second        // it had one, which a split or merge hides briefly
+	noReplicaTimeout      = 200 * time.Millisecond // it never had one
+)
+
+// regionIndex finds the store's replicas by key. Its results may be a step old, which is safe,
+// because Feed.replica checks the bounds before each use.
+type regionIndex struct {
 	replicas closedtime.Replicas
 
-	mu     sync.Mutex
-	sorted []*metapb.Region
-	at     time.Time
+	mu      sync.Mutex
+	sorted  []*metapb.Region
+	builtAt time.Time
 }
 
-// from returns the region that has a key, or else the next one, or nil.
-func (s *regions) from(key []byte, now time.Time) *metapb.Region {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.search(key)
-	if current, _ := s.replicas.Progress(r.GetId()); r != nil && current.Region == r && current.Applied != 0 && region.Contains(r, key) {
+// seek returns the region that contains a key, or else the next one, or nil.
+func (x *regionIndex) seek(key []byte, now time.Time) *metapb.Region {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	r := x.search(key)
+	current, _ := x.replicas.Progress(r.GetId())
+	if r != nil && current.Region == r && current.Applied != 0 && region.Contains(r, key) {
 		return r
 	}
-	if now.Sub(s.at).Abs() >= busyStep {
-		s.sorted, s.at = s.sorted[:0], now
-		for p := range s.replicas.AllProgress() {
-			if p.Applied != 0 { // not the source of a merge, which its target may overlap
-				s.sorted = append(s.sorted, p.Region)
-			}
+
+	// Rebuilding visits every replica, so all watches share the result for a step.
+	if now.Sub(x.builtAt).Abs() >= busyInterval {
+		x.rebuild()
+		x.builtAt = now
+	}
+	return x.search(key)
+}
+
+func (x *regionIndex) rebuild() {
+	x.sorted = x.sorted[:0]
+	for p := range x.replicas.AllProgress() {
+		if p.Applied != 0 { // not the source of a merge, which its target may overlap
+			x.sorted = append(x.sorted, p.Region)
 		}
-		slices.SortFunc(s.sorted, func(a, b *metapb.Region) int { return bytes.Compare(a.StartKey, b.StartKey) })
 	}
-	return s.search(key)
+	slices.SortFunc(x.sorted, func(a, b *metapb.Region) int { return bytes.Compare(a.StartKey, b.StartKey) })
 }
 
-func (s *regions) search(key []byte) *metapb.Region {
-	if i := sort.Search(len(s.sorted), func(i int) bool { return before(key, s.sorted[i].EndKey) }); i < len(s.sorted) {
-		return s.sorted[i]
+func (x *regionIndex) search(key []byte) *metapb.Region {
+	i := sort.Search(len(x.sorted), func(i int) bool { return beforeEnd(key, x.sorted[i].EndKey) })
+	if i == len(x.sorted) {
+		return nil
 	}
-	return nil
+	return x.sorted[i]
 }
 
-// replica returns the replica that has all keys of a part.
-func (f *Feed) replica(p *part) (r closedtime.Replica, found bool) {
-	r, found = f.o.Closed.Replica(p.region)
-	return r, found && region.Contains(r.Region, p.from) && region.ContainsEnd(r.Region, p.to)
+// replica returns the replica of a span's region, if that still contains the whole span.
+func (f *Feed) replica(s *span) (r closedtime.Replica, found bool) {
+	r, found = f.opts.Closed.Replica(s.region)
+	return r, found && region.Contains(r.Region, s.from) && region.ContainsEnd(r.Region, s.to)
 }
 
-// locate divides the parts at the bounds of the store's replicas, and gives each its region.
-func (w *Watch) locate(now time.Time) error {
-	for i := 0; i < len(w.parts); i++ {
-		p := w.parts[i]
-		if r, found := w.feed.replica(p); found && r.Applied != 0 {
+// assignRegions splits the spans at the bounds of the store's replicas, and gives each its region.
+// Keys without a replica get a span of their own, which endIfStalled returns to the client.
+func (w *Watch) assignRegions(now time.Time) error {
+	for i := 0; i < len(w.spans); i++ { // a split inserts the span that the next iteration visits
+		s := w.spans[i]
+		if r, found := w.feed.replica(s); found && r.Applied != 0 {
 			continue
 		}
-		r := w.feed.regions.from(p.from, now)
+		r := w.feed.regions.seek(s.from, now)
 		if r == nil {
 			continue
 		}
-		bound, inside := r.StartKey, region.Contains(r, p.from)
+
+		// The span begins either within r, or in a gap before it.
+		inside := region.Contains(r, s.from)
+		bound := r.StartKey
 		if inside {
 			bound = r.EndKey
 		}
-		if len(bound) > 0 && before(bound, p.to) {
-			left, right := p.halves(bound)
-			if err := w.charge(left.size() + right.size() - p.size()); err != nil {
+
+		if len(bound) > 0 && beforeEnd(bound, s.to) {
+			left, right := s.splitAt(bound)
+			if err := w.charge(left.size() + right.size() - s.size()); err != nil {
 				return err
 			}
-			w.feed.o.Notes.replace(p, left, right)
-			w.parts, p = slices.Replace(w.parts, i, i+1, left, right), left
+			w.buffer.splitSpan(s, left, right)
+			w.spans = slices.Replace(w.spans, i, i+1, left, right)
+			s = left
 		}
 		if inside {
-			p.region = r.Id
+			s.region = r.Id
 		}
 	}
 	return nil
 }
 
-// joinParts makes one part of neighbours that are in the same region and have come equally far.
-func (w *Watch) joinParts() {
-	live := func(p *part) bool { return p.pass.upTo == 0 && !p.needsScan() && !p.scanned }
-	var last *part
-	w.parts = slices.DeleteFunc(w.parts, func(p *part) bool {
-		if last == nil || last.region != p.region || last.mark != p.mark || !live(last) || !live(p) || !bytes.Equal(last.to, p.from) || !w.located(last, p) {
-			last = p
+// mergeNeighbours joins spans whose regions have merged, so that a long watch does not collect
+// them.
+func (w *Watch) mergeNeighbours() {
+	var left *span
+	w.spans = slices.DeleteFunc(w.spans, func(s *span) bool {
+		if left == nil || !w.canMerge(left, s) {
+			left = s
 			return false
 		}
-		both := last.size() + p.size()
-		w.feed.o.Notes.absorb(last, p)
-		_ = w.charge(last.size() - both) // only growth fails
+
+		oldSize := left.size() + s.size()
+		w.buffer.mergeSpans(left, s)
+		_ = w.charge(left.size() - oldSize) // only growth fails
 		return true
 	})
 }
 
-// located reports whether a region still has all keys of two parts that name it.
-func (w *Watch) located(first, second *part) bool {
-	r, found := w.feed.replica(first)
-	return found && region.ContainsEnd(r.Region, second.to)
+// canMerge reports whether two spans are adjacent in one region, and the progress of the left one
+// describes both.
+func (w *Watch) canMerge(left, right *span) bool {
+	if left.region != right.region || !bytes.Equal(left.to, right.from) {
+		return false
+	}
+
+	settled := func(s *span) bool { return !s.inPass() && !s.needsScan() && !s.justScanned }
+	if left.checkpoint != right.checkpoint || !settled(left) || !settled(right) {
+		return false
+	}
+
+	r, found := w.feed.replica(left)
+	return found && region.ContainsEnd(r.Region, right.to)
+}
+
+// endIfStalled returns a span to the client if this store cannot advance it. The client continues
+// on another replica, and the caller removes the span from w.spans.
+func (w *Watch) endIfStalled(s *span, now time.Time) (ended bool) {
+	timeout := noReplicaTimeout
+	if _, found := w.feed.replica(s); found {
+		timeout = stalledReplicaTimeout
+	} else if s.region != 0 {
+		timeout = lostReplicaTimeout
+	}
+	if now.Sub(s.closedAt) <= timeout || w.responseFull() {
+		return false
+	}
+
+	r := &feedpb.Range{Start: w.userKey(s.from), End: w.userKey(s.to)}
+	w.out.response.Ended = append(w.out.response.Ended, r)
+	w.out.size += itemBytes + len(r.Start) + len(r.End)
+
+	w.buffer.removeSpan(s)
+	_ = w.charge(-s.size()) // only growth fails
+	return true
 }

@@ -8,96 +8,87 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/closedtime"
-	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/proto/feedpb"
-	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// oldLock is the age from which a lock is named to the client.
-const oldLock = 1000 * base.Millisecond
+// reportLockAge is the age from which a lock is reported to the client.
+const reportLockAge = 1000 * base.Millisecond
 
-// view is the rows of a replica, with its locks and a time for which it is closed.
-type view struct {
-	backend.Snapshot
-	locks  memlock.View
-	closed uint64
-}
-
-// view returns nil if a part cannot be read at the moment. It wakes no region.
-func (w *Watch) view(ctx context.Context, p *part) (*view, error) {
-	w.soon()
-	r, found := w.feed.replica(p)
-	if least := max(p.pass.upTo, 1); !found || r.Closed < least {
-		w.await(r, least)
-		return nil, nil
-	}
-	if access, err := w.Admit(r.Region); err != nil || access != Readable {
-		return nil, err
-	}
-	v := &view{closed: r.Closed}
-	ref := region.Ref{Region: r.Region.Id, Epoch: region.EpochOf(r.Region), Stale: true}
-	rows, err := w.feed.o.Backend.Snapshot(ctx, ref, backend.Read{Index: r.Index, Fresh: func() { v.locks = w.feed.o.Locks.View() }})
-	if err != nil {
-		return nil, ctx.Err() // the replica has just changed
-	}
-	v.Snapshot = rows
-	return v, nil
-}
-
-// resolved returns a time at or before which no version will appear in a part any more, or 0. It reads
-// the closed time first: a transaction that commits by then has its version or its lock here, and commits
-// after its start.
+// resolvedTime returns a time at or below which no more versions will appear in a span, or 0 if it
+// cannot tell now. It usually reads only memory, so an idle watch costs the engine nothing.
 //
-// A snapshot that has just begun may have removed a lock. The result is therefore valid only if the
-// part's notes are complete afterwards, and resolvedInView is for callers that do not check this.
-func (w *Watch) resolved(ctx context.Context, p *part, r closedtime.Replica) (uint64, error) {
+// The closed time in r must be read before the locks. A transaction that commits by that time then
+// has its version or its lock on this replica. If it has the lock, it commits above the lock's
+// start. The smaller of the closed time and the oldest start is therefore resolved (invariant 1).
+//
+// A Raft snapshot that has just begun may have removed a lock without its version. It drops the
+// queue first, so the result is valid only if the span's queue is active afterwards. Callers that
+// do not check this must use resolvedTimeInView.
+func (w *Watch) resolvedTime(ctx context.Context, s *span, r closedtime.Replica) (uint64, error) {
 	if w.Raw {
 		return r.Closed, nil
 	}
-	if locks := w.feed.o.Locks.View(); locks.Complete(p.from, p.to) {
-		return w.below(r.Closed, oldestInMemory(locks, p)), nil
+	if locks := w.feed.opts.Locks.View(); locks.Complete(s.from, s.to) {
+		return w.limitByLock(r.Closed, oldestLockInMemory(locks, s)), nil
 	}
-	return w.resolvedInView(ctx, p)
+	return w.resolvedTimeInView(ctx, s)
 }
 
-func (w *Watch) resolvedInView(ctx context.Context, p *part) (uint64, error) {
-	v, err := w.view(ctx, p)
+// resolvedTimeInView calculates the resolved time from a view, which never shows half a snapshot.
+func (w *Watch) resolvedTimeInView(ctx context.Context, s *span) (uint64, error) {
+	v, err := w.openView(ctx, s)
 	if v == nil {
 		return 0, err
 	}
 	defer v.Close()
-	switch {
-	case w.Raw:
+
+	if w.Raw {
 		return v.closed, nil
-	case v.locks.Complete(p.from, p.to):
-		return w.below(v.closed, oldestInMemory(v.locks, p)), nil
 	}
-	oldest, err := oldestInEngine(v, p)
-	return w.below(v.closed, oldest), err
+	if v.locks.Complete(s.from, s.to) {
+		return w.limitByLock(v.closed, oldestLockInMemory(v.locks, s)), nil
+	}
+
+	// The lock table does not hold all locks of the span.
+	oldest, err := oldestLockInEngine(v, s)
+	return w.limitByLock(v.closed, oldest), err
 }
 
-// below returns the resolved time for a closed time and the oldest lock. It names old locks once a second.
-func (w *Watch) below(closed uint64, oldest memlock.Lock) uint64 {
+// limitByLock returns the resolved time for a closed time and a span's oldest lock, whose key is
+// nil if there is none. It also reports an old lock.
+func (w *Watch) limitByLock(closed uint64, oldest memlock.Lock) uint64 {
 	if oldest.Key == nil {
 		return closed
 	}
-	if o := &w.out; oldest.Start+oldLock < closed && w.feed.o.Env.Now().Sub(o.lockedAt).Abs() > idleStep-busyStep {
-		o.response.Locks = append(o.response.Locks, &feedpb.Lock{Key: w.userKey(oldest.Key), Start: oldest.Start})
-		o.size, o.namesLocks = o.size+itemBytes+len(oldest.Key), true
+	if oldest.Start+reportLockAge < closed {
+		w.reportLock(oldest)
 	}
 	return min(closed, oldest.Start)
 }
 
-// oldestInMemory returns a part's oldest lock, or none. Pessimistic locks do not count, because a commit
-// time is chosen only after the prewrite has replaced them.
-func oldestInMemory(locks memlock.View, p *part) (oldest memlock.Lock) {
+// reportLock adds a lock to the response, about once a second. Its owner may have died, and the
+// span then cannot advance until a client resolves the lock.
+func (w *Watch) reportLock(l memlock.Lock) {
+	out := &w.out
+	if w.feed.opts.Env.Now().Sub(out.locksReportedAt).Abs() <= idleInterval-busyInterval {
+		return
+	}
+
+	out.response.Locks = append(out.response.Locks, &feedpb.Lock{Key: w.userKey(l.Key), Start: l.Start})
+	out.size += itemBytes + len(l.Key)
+	out.reportsLocks = true
+}
+
+// oldestLockInMemory returns a span's oldest lock, or the zero value. Pessimistic locks do not
+// count, because a commit time is chosen only after the prewrite has replaced them.
+func oldestLockInMemory(locks memlock.View, s *span) (oldest memlock.Lock) {
 	if locks.Len() == 0 {
 		return oldest
 	}
-	if start, found := locks.Oldest(p.from, p.to); found {
-		locks.OfTransaction(start, p.from, p.to, func(l memlock.Lock) bool {
+	if start, found := locks.Oldest(s.from, s.to); found {
+		locks.OfTransaction(start, s.from, s.to, func(l memlock.Lock) (more bool) {
 			oldest = l
 			return l.Kind == mvcc.Pessimistic
 		})
@@ -105,9 +96,11 @@ func oldestInMemory(locks memlock.View, p *part) (oldest memlock.Lock) {
 	return oldest
 }
 
-func oldestInEngine(rows engine.Snapshot, p *part) (oldest memlock.Lock, err error) {
-	it := rows.Iterator(engine.Lock, engine.IterOptions{Lower: p.from, Upper: p.to, Verify: true})
+// oldestLockInEngine is like oldestLockInMemory, but sets only the lock's key and start.
+func oldestLockInEngine(rows engine.Snapshot, s *span) (oldest memlock.Lock, err error) {
+	it := rows.Iterator(engine.Lock, engine.IterOptions{Lower: s.from, Upper: s.to, Verify: true})
 	defer func() { err = cmp.Or(err, it.Close()) }()
+
 	for ok := it.First(); ok; ok = it.Next() {
 		stored, err := it.Value()
 		if err != nil {
@@ -117,6 +110,7 @@ func oldestInEngine(rows engine.Snapshot, p *part) (oldest memlock.Lock, err err
 		if err != nil {
 			return oldest, err
 		}
+
 		if l.Kind != mvcc.Pessimistic && (oldest.Key == nil || l.Start < oldest.Start) {
 			oldest = memlock.Lock{Key: bytes.Clone(it.Key()), Start: l.Start}
 		}

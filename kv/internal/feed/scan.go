@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -11,142 +10,147 @@ import (
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
-// scanPatience is how long a scan waits until it can reach the notes. An earlier one must be followed by
-// another, but lets a part advance that has an old lock or keeps losing its notes.
-const scanPatience = time.Second
+// maxScanDelay is how long a scan waits for the resolved time to reach the buffer start. A scan
+// that ends earlier must be followed by another. But it lets a span advance that has an old lock,
+// or that keeps losing its queue.
+const maxScanDelay = time.Second
 
-// catchUp scans for the length of a short pause, so that the other parts keep their pace. The oldest mark
-// goes first, so every part has its turn.
-func (w *Watch) catchUp(ctx context.Context, behind []*part) error {
-	slices.SortStableFunc(behind, func(a, b *part) int { return cmp.Compare(a.mark, b.mark) })
-	e := w.feed.o.Env
-	began := e.Now()
-	for _, p := range behind {
-		if p.pass.upTo == 0 {
-			if err := w.beginScan(ctx, p); err != nil {
+// catchUp scans for the spans that the buffer cannot serve. It stops after busyInterval, so that
+// the live spans keep their pace. The oldest checkpoint goes first, so every span has its turn.
+func (w *Watch) catchUp(ctx context.Context, behind []*span) error {
+	slices.SortStableFunc(behind, func(a, b *span) int { return cmp.Compare(a.checkpoint, b.checkpoint) })
+	clock := w.feed.opts.Env
+	began := clock.Now()
+
+	for _, s := range behind {
+		if !s.inPass() {
+			if err := w.beginScan(ctx, s); err != nil {
 				return err
 			}
 		}
-		for advanced := true; advanced; {
-			err := w.flushIfFull()
-			if err == nil {
-				advanced, err = w.scanPage(ctx, p)
-			}
-			if err != nil || advanced && e.Now().Sub(began) > busyStep {
-				w.pause = 0
+
+		for {
+			if err := w.flushIfFull(); err != nil {
 				return err
+			}
+			advanced, err := w.scanPage(ctx, s)
+			if err != nil {
+				return err
+			}
+			if !advanced {
+				break
+			}
+			if clock.Now().Sub(began) > busyInterval {
+				w.pause = 0 // the next step continues at once
+				return nil
 			}
 		}
 	}
 	return nil
 }
 
-// beginScan begins a pass if the time has come.
-func (w *Watch) beginScan(ctx context.Context, p *part) error {
-	r, found := w.feed.replica(p)
-	if w.await(r, p.notedAfter); !found || r.Closed < p.fellBehind {
+// beginScan begins a pass from the engine, unless the span should wait or needs none.
+func (w *Watch) beginScan(ctx context.Context, s *span) error {
+	r, found := w.feed.replica(s)
+	w.requestClosedTime(r, s.bufferStart)
+	if !found || r.Closed < s.catchUpTarget {
 		return nil
 	}
-	if p.mark == 0 && !w.Raw {
-		if p.mark = p.fellBehind; !p.contents {
-			w.announce(p, p.mark, false)
+
+	// A watch from the present begins where the buffer does, which spares it the scan.
+	if s.checkpoint == 0 && !w.Raw {
+		s.checkpoint = s.catchUpTarget
+		if !s.needsContents {
+			w.addEmptySlice(s, s.checkpoint, false)
 			return nil
 		}
 	}
-	upTo, err := w.resolvedInView(ctx, p)
-	upTo = min(upTo, max(w.until, p.mark))
-	useful := upTo > p.mark || upTo == p.mark && upTo != 0 && p.contents
-	if err == nil && useful && (upTo >= min(p.notedAfter, w.until) || w.feed.o.Env.Now().Sub(p.waitsSince).Abs() > scanPatience) {
-		p.pass = pass{upTo: upTo, scans: true, next: p.from}
-		w.feed.metrics.scans.Inc()
+
+	resolved, err := w.resolvedTimeInView(ctx, s)
+	if err != nil {
+		return err
 	}
-	return err
+	upTo := min(resolved, max(w.until, s.checkpoint))
+
+	// An empty interval is worth a scan only for the contents.
+	if upTo == 0 || upTo < s.checkpoint || upTo == s.checkpoint && !s.needsContents {
+		return nil
+	}
+	needsAnother := upTo < min(s.bufferStart, w.until)
+	if needsAnother && w.feed.opts.Env.Now().Sub(s.waitingSince).Abs() <= maxScanDelay {
+		return nil
+	}
+
+	s.pass = pass{upTo: upTo, scan: true, nextKey: s.from}
+	w.feed.metrics.scans.Inc()
+	return nil
 }
 
-// scanPage reads the next page of a pass. It does not wait for its turn, so the stream keeps responding.
-func (w *Watch) scanPage(ctx context.Context, p *part) (advanced bool, _ error) {
-	if p.pass.upTo == 0 {
+// scanPage adds the next page of a scan to the response. If the store is at a limit, it returns
+// instead of waiting, so the stream keeps responding.
+func (w *Watch) scanPage(ctx context.Context, s *span) (advanced bool, _ error) {
+	if !s.inPass() {
 		return false, nil
 	}
-	defer w.feed.scanning.Add(-1)
-	if w.soon(); w.feed.scanning.Add(1) > int64(w.feed.o.Limits.Scans) {
+	w.retrySoon()
+
+	scans := w.feed.scans.Add(1)
+	defer w.feed.scans.Add(-1)
+	if scans > int64(w.feed.opts.Limits.Scans) || !w.feed.opts.HasCapacity(true) {
 		return false, nil
 	}
-	if !w.feed.o.Room(true) {
-		return false, nil
-	}
-	v, err := w.view(ctx, p)
+
+	v, err := w.openView(ctx, s)
 	if v == nil {
 		return false, err
 	}
 	defer v.Close()
-	if p.waitsSince = w.feed.o.Env.Now(); w.Raw {
-		return true, w.scanRaw(p, v)
+
+	s.waitingSince = w.feed.opts.Env.Now()
+	if w.Raw {
+		return true, w.scanRaw(s, v)
 	}
-	return true, w.scanVersions(p, v)
+	return true, w.scanVersions(s, v)
 }
 
-// scanVersions checks the floor and the reset time in the view of each page, because both can rise
-// during a pass.
-func (w *Watch) scanVersions(p *part, v *view) error {
-	g := newPage(p, v)
-	if floor := v.Floor(); g.after < floor {
-		return &request.TooOld{Asked: g.after, Floor: floor}
+// scanVersions reads one page of versions. Each page has a new view, in which the versions up to a
+// resolved time are the same unless they were collected or deleted as a range. So each page checks
+// the floor and the reset time again (invariant 5).
+func (w *Watch) scanVersions(s *span, v *view) error {
+	p := newPage(s, v)
+	if floor := v.Floor(); p.after < floor {
+		return &request.TooOld{Asked: p.after, Floor: floor}
 	}
 
-	// The page ends with the keys that share their last deletion, so a reset spares their neighbours.
-	keysDeletedAt, end := v.deletedAfter(g.from, g.after)
-	if len(end) > 0 && before(end, g.to) {
-		g.to = end
+	// The page ends with the keys that share their last deletion, so a reset spares their
+	// neighbours.
+	keysDeletedAt, end := v.deletedAfter(p.from, p.after)
+	if len(end) > 0 && beforeEnd(end, p.to) {
+		p.to = end
 	}
-	if deletedAt := max(w.resetTime, keysDeletedAt); g.after < deletedAt {
-		g.deletedAt = deletedAt
+	if deletedAt := max(w.resetTime, keysDeletedAt); p.after < deletedAt {
+		p.deletedAt = deletedAt
 	}
-	g.reset = g.deletedAt != 0 || p.contents && p.pass.after == 0
-	changes := mvcc.Changes{Lower: g.from, Upper: g.to, After: g.after, UpTo: p.pass.upTo, Existing: g.reset, Keys: w.feed.o.Limits.PageKeys}
-	next, err := changes.Read(v, g.add)
+
+	// If the page continues within a key, the previous one has sent that key's contents.
+	p.reset = p.deletedAt != 0 || s.needsContents && s.pass.keySentUpTo == 0
+
+	changes := mvcc.Changes{
+		Lower: p.from, Upper: p.to,
+		After: p.after, UpTo: s.pass.upTo,
+		Existing: p.reset, Keys: w.feed.opts.Limits.PageKeys,
+	}
+	next, err := changes.Read(v, p.add)
 	if err != nil {
 		return err
 	}
 	if next != nil {
-		g.to = next
+		p.to = next
 	}
-	if err := g.verify(v); err != nil {
+
+	if err := p.verify(v); err != nil {
 		return err
 	}
-	g.finish()
+	p.finish()
 	return nil
-}
-
-// resetTime returns the time of the last deletion of a range in the view's region.
-func (v *view) resetTime() uint64 {
-	if rows, ok := v.Snapshot.(interface{ ResetTime() uint64 }); ok {
-		return rows.ResetTime()
-	}
-	return 0
-}
-
-// deletedAfter is like resetTime for the keys in [key, end), where an empty end is no bound. It may
-// ignore the deletions up to some time.
-func (v *view) deletedAfter(key []byte, after uint64) (at uint64, end []byte) {
-	rows, ok := v.Snapshot.(interface {
-		DeletedAfter(key []byte, after uint64) (uint64, []byte)
-	})
-	if !ok {
-		return v.resetTime(), nil
-	}
-
-	at, end = rows.DeletedAfter(key, after)
-	if len(end) == 0 {
-		return at, nil
-	}
-
-	// A slice must end at a key. The bound of deleted locks lies just after one.
-	switch decoded, ok := mvcc.DecodeKey(end); {
-	case !ok:
-		return v.resetTime(), nil
-	case !bytes.Equal(mvcc.EncodeKey(decoded), end):
-		return at, successor(end)
-	}
-	return at, end
 }

@@ -5,79 +5,82 @@ import (
 	"cmp"
 )
 
-// before reports whether a key precedes the end of a range. An empty end follows all keys.
-func before(key, end []byte) bool { return len(end) == 0 || bytes.Compare(key, end) < 0 }
-
-// tree is an interval tree of parts: a treap in the order of their first keys. nil is the empty tree.
-// A part's bounds must not change while it is in the tree.
-type tree struct {
-	part        *part
-	left, right *tree
-	end         []byte // the last end of this subtree's parts
+// spanTree is an interval tree, in which apply finds the spans of a key. Spans of different watches
+// may overlap. It is a treap: a search tree by first key and id, and a heap by priority. nil is the
+// empty tree. A span's bounds must not change while it is in the tree.
+type spanTree struct {
+	span        *span
+	left, right *spanTree
+	maxEnd      []byte // the largest end in this subtree; empty is the end of all keys
 }
 
-// priority scatters the parts' serial numbers, which keeps the tree balanced.
-func (t *tree) priority() uint64 {
-	x := t.part.serial * 0x9e3779b97f4a7c15
+// priority hashes the span's id, which balances the tree without a source of randomness.
+func (t *spanTree) priority() uint64 {
+	x := t.span.id * 0x9e3779b97f4a7c15
 	return (x ^ x>>32) * 0x9e3779b97f4a7c15
 }
 
-func (t *tree) precedes(p *part) bool {
-	return cmp.Or(bytes.Compare(t.part.from, p.from), cmp.Compare(t.part.serial, p.serial)) < 0
+func (t *spanTree) precedes(s *span) bool {
+	return cmp.Or(bytes.Compare(t.span.from, s.from), cmp.Compare(t.span.id, s.id)) < 0
 }
 
-func (t *tree) with(left, right *tree) *tree {
-	t.left, t.right, t.end = left, right, t.part.to
-	for _, child := range [...]*tree{left, right} {
-		if child != nil && len(t.end) > 0 && before(t.end, child.end) {
-			t.end = child.end
+// setChildren replaces the children, updates maxEnd, and returns t.
+func (t *spanTree) setChildren(left, right *spanTree) *spanTree {
+	t.left, t.right = left, right
+	t.maxEnd = t.span.to
+	for _, child := range [...]*spanTree{left, right} {
+		if child != nil && len(t.maxEnd) > 0 && beforeEnd(t.maxEnd, child.maxEnd) {
+			t.maxEnd = child.maxEnd
 		}
 	}
 	return t
 }
 
-// divide returns the parts that precede p, and those that follow it.
-func (t *tree) divide(p *part) (left, right *tree) {
+// split returns the spans that precede s, and those that follow it. Neither result contains s.
+func (t *spanTree) split(s *span) (left, right *spanTree) {
 	switch {
 	case t == nil:
 		return nil, nil
-	case t.part == p:
+	case t.span == s:
 		return t.left, t.right
-	case t.precedes(p):
-		left, right = t.right.divide(p)
-		return t.with(t.left, left), right
+	case t.precedes(s):
+		left, right = t.right.split(s)
+		return t.setChildren(t.left, left), right
+	default:
+		left, right = t.left.split(s)
+		return left, t.setChildren(right, t.right)
 	}
-	left, right = t.left.divide(p)
-	return left, t.with(right, t.right)
 }
 
-func join(left, right *tree) *tree {
+// joinTrees returns the union of two trees. All spans of left must precede those of right.
+func joinTrees(left, right *spanTree) *spanTree {
 	switch {
 	case left == nil || right == nil:
 		return cmp.Or(left, right)
 	case left.priority() > right.priority():
-		return left.with(left.left, join(left.right, right))
+		return left.setChildren(left.left, joinTrees(left.right, right))
+	default:
+		return right.setChildren(joinTrees(left, right.left), right.right)
 	}
-	return right.with(join(left, right.left), right.right)
 }
 
-func (t *tree) insert(p *part) *tree {
-	left, right := t.divide(p)
-	return join(join(left, &tree{part: p, end: p.to}), right)
+func (t *spanTree) insert(s *span) *spanTree {
+	left, right := t.split(s)
+	return joinTrees(joinTrees(left, &spanTree{span: s, maxEnd: s.to}), right)
 }
 
-func (t *tree) remove(p *part) *tree { return join(t.divide(p)) }
+func (t *spanTree) remove(s *span) *spanTree { return joinTrees(t.split(s)) }
 
-// touching calls visit with the parts that have a key from first to last, both included. An empty last
-// follows all keys.
-func (t *tree) touching(first, last []byte, visit func(*part)) {
-	for ; t != nil && before(first, t.end); t = t.right {
-		t.left.touching(first, last, visit)
-		if len(last) > 0 && bytes.Compare(t.part.from, last) > 0 {
+// overlapping calls visit with the spans that have a key from first to last, both included. An
+// empty last follows all keys.
+func (t *spanTree) overlapping(first, last []byte, visit func(*span)) {
+	for ; t != nil && beforeEnd(first, t.maxEnd); t = t.right {
+		t.left.overlapping(first, last, visit)
+		if len(last) > 0 && bytes.Compare(t.span.from, last) > 0 {
 			return
 		}
-		if before(first, t.part.to) {
-			visit(t.part)
+		if beforeEnd(first, t.span.to) {
+			visit(t.span)
 		}
 	}
 }

@@ -9,152 +9,199 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/request"
-	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
 const (
-	// A part ends if its closed time stands still for so long: with a replica, after it has lost its
-	// replica, and if it has never had one. A split or a merge takes its replica only for a moment.
-	unclosedTimeout, leftTimeout, absentTimeout = 5 * time.Second, 3 * time.Second, 200 * time.Millisecond
+	// maxClockLead is more than stores let a read or a commit run ahead of the scheduler's clock.
+	maxClockLead = 100 * base.Millisecond
 
-	// ahead is above the time by which stores let a read or a commit precede the scheduler's clock.
-	ahead = 100 * base.Millisecond
+	// schedulerTimeout bounds the wait for a timestamp.
+	schedulerTimeout = 2 * time.Second
 )
 
-// step sends what the notes have, then some pages of scans, and then the mark of the whole stream.
+// step is one iteration of a watch. It never waits for a closed time, a lock or memory: a span that
+// cannot advance asks for an early retry, and the others go on.
 func (w *Watch) step(ctx context.Context) error {
-	if err := w.learnSince(ctx); err != nil {
+	if err := w.updateResetTime(ctx); err != nil {
 		return err
 	}
-	now := w.feed.o.Env.Now()
-	w.pause, w.hurried = idleStep, w.hurried[:0]
-	if err := w.accept(now); err != nil {
+	now := w.feed.opts.Env.Now()
+	w.pause = idleInterval
+	w.awaitedStores = w.awaitedStores[:0]
+
+	// Bring the spans into line with the client's requests and the store's regions.
+	if err := w.acceptRequests(now); err != nil {
 		return err
 	}
-	if err := w.locate(now); err != nil {
+	if err := w.assignRegions(now); err != nil {
 		return err
 	}
-	w.joinParts()
-	var behind []*part
-	var stalled bool
-	for _, p := range w.parts {
-		readable, err := w.review(p, now)
-		if readable && !p.needsScan() {
-			err = w.sendNotes(ctx, p)
-		} else if readable {
-			behind = append(behind, p)
-		}
-		if err != nil {
-			return err
-		}
-		if err := w.flushIfFull(); err != nil {
-			return err
-		}
-		stalled = stalled || now.Sub(p.closedAt) > absentTimeout
+	w.mergeNeighbours()
+
+	// The live spans go first, because they are cheap. This also activates the queues of the
+	// others, which must precede the timestamp for their buffer start.
+	behind, err := w.advanceLiveSpans(ctx, now)
+	if err != nil {
+		return err
 	}
-	if err := w.dateNotes(ctx, behind); err != nil {
+	if err := w.setBufferStart(ctx, behind); err != nil {
 		return err
 	}
 	if err := w.catchUp(ctx, behind); err != nil {
 		return err
 	}
-	if stalled {
-		w.parts = slices.DeleteFunc(w.parts, func(p *part) bool { return w.endIfStalled(p, now) })
+
+	mayBeStalled := func(s *span) bool { return now.Sub(s.closedAt) > noReplicaTimeout }
+	if slices.ContainsFunc(w.spans, mayBeStalled) {
+		w.spans = slices.DeleteFunc(w.spans, func(s *span) bool { return w.endIfStalled(s, now) })
 	}
-	for _, store := range w.hurried {
-		w.feed.o.Closed.Hurry(store)
+
+	for _, store := range w.awaitedStores {
+		w.feed.opts.Closed.Hurry(store)
 	}
-	return w.sendMark(now)
+	return w.sendProgress(now)
 }
 
-// review reports whether the client may and wants to read a part now, and makes such a part take notes.
-func (w *Watch) review(p *part, now time.Time) (readable bool, _ error) {
-	r, found := w.feed.replica(p)
-	if !found {
-		w.soon()
-		return false, nil
-	}
-	access, err := w.Admit(r.Region)
-	if err != nil || access == Later {
-		w.soon()
-		return false, err
-	}
-	if r.Closed > p.closed {
-		p.closed, p.closedAt = r.Closed, now
-	}
-	readable = access == Readable && (p.mark < w.until || p.contents)
-	if !w.feed.o.Notes.take(p, readable) {
-		p.restartNotes(now)
-	}
-	if p.mark < w.needed {
-		w.await(r, w.needed)
-	}
-	if access == Empty {
-		w.passEmpty(p, r)
-	}
-	return readable, nil
-}
-
-// passEmpty advances a part that appears to have no keys.
-func (w *Watch) passEmpty(p *part, r closedtime.Replica) {
-	if least := max(p.mark, w.since, 1); r.Closed < least {
-		w.await(r, least)
-		return
-	}
-	if p.mark == 0 || p.contents {
-		w.announce(p, r.Closed, p.contents)
-	}
-	p.pass = pass{upTo: r.Closed}
-	p.finishPass()
-}
-
-// dateNotes gets a timestamp for the parts that have begun to take notes. Without the scheduler it
-// leaves that to a later step.
-func (w *Watch) dateNotes(ctx context.Context, parts []*part) error {
-	if !slices.ContainsFunc(parts, func(p *part) bool { return p.notedAfter == unknown }) {
+// updateResetTime learns since when the cluster records range deletions. Any key may have been
+// deleted unnoticed before that time, so it counts as a reset time of all regions.
+func (w *Watch) updateResetTime(ctx context.Context) error {
+	if w.Raw {
 		return nil
 	}
-	call, cancel := env.WithTimeout(ctx, w.feed.o.Env, schedulerTimeout)
-	defer cancel()
-	now, err := w.feed.o.Now(call)
+	since, err := w.feed.opts.TrackDeletions(ctx)
 	if err != nil {
-		return ctx.Err()
+		return err
 	}
-	missed := max(now, w.feed.o.Notes.latest.Load())
-	for _, p := range parts {
-		if p.mark > now+ahead {
-			return request.Invalidf("the watch begins after %d, which is in the future: the cluster's time is %d", p.mark, now)
-		}
-		p.notedAfter, p.fellBehind = min(p.notedAfter, missed), min(p.fellBehind, missed)
+	if since == 0 {
+		return ErrNotUpgraded
+	}
+	if since <= w.trackedSince {
+		return nil
+	}
+
+	// If the time rises during a watch, the cluster has lost data. Every span then needs a reset,
+	// even one that has passed that time, and only a scan sends one.
+	w.trackedSince, w.resetTime = since, since
+	for _, s := range w.spans {
+		w.resetTime = max(w.resetTime, s.checkpoint+1, s.pass.upTo+1)
+		w.buffer.setActive(s, false)
 	}
 	return nil
 }
 
-// soon asks for a short pause after this step.
-func (w *Watch) soon() { w.pause = min(w.pause, busyStep) }
+// advanceLiveSpans sends what the buffer has, and returns the spans that need a scan instead.
+func (w *Watch) advanceLiveSpans(ctx context.Context, now time.Time) (behind []*span, _ error) {
+	for _, s := range w.spans {
+		readable, err := w.prepareSpan(s, now)
+		if err != nil {
+			return nil, err
+		}
 
-// await is soon for a part that waits until a time is resolved.
-func (w *Watch) await(r closedtime.Replica, at uint64) {
-	if w.soon(); r.Closed < at && r.Leader != nil && !slices.Contains(w.hurried, r.Leader.StoreId) {
-		w.hurried = append(w.hurried, r.Leader.StoreId)
+		if readable && s.needsScan() {
+			behind = append(behind, s)
+		} else if readable {
+			if err := w.sendBuffered(ctx, s); err != nil {
+				return nil, err
+			}
+		}
+
+		if err := w.flushIfFull(); err != nil {
+			return nil, err
+		}
 	}
+	return behind, nil
 }
 
-// endIfStalled gives a part back to the client if this store cannot advance it.
-func (w *Watch) endIfStalled(p *part, now time.Time) (ended bool) {
-	timeout := absentTimeout
-	if _, found := w.feed.replica(p); found {
-		timeout = unclosedTimeout
-	} else if p.region != 0 {
-		timeout = leftTimeout
+// prepareSpan reports whether the client may and wants to read a span now, and activates the queue
+// of such a span.
+func (w *Watch) prepareSpan(s *span, now time.Time) (readable bool, _ error) {
+	r, found := w.feed.replica(s)
+	if !found {
+		w.retrySoon()
+		return false, nil
 	}
-	if now.Sub(p.closedAt) <= timeout || w.full() {
-		return false
+	access, err := w.Admit(r.Region)
+	if err != nil || access == Undecided {
+		w.retrySoon()
+		return false, err
 	}
-	r := &feedpb.Range{Start: w.userKey(p.from), End: w.userKey(p.to)}
-	w.out.response.Ended = append(w.out.response.Ended, r)
-	w.out.size += itemBytes + len(r.Start) + len(r.End)
-	w.feed.o.Notes.replace(p)
-	_ = w.charge(-p.size()) // only growth fails
-	return true
+
+	if r.Closed > s.closed {
+		s.closed, s.closedAt = r.Closed, now
+	}
+
+	// Only this call activates a queue, so every loss of changes leads to a new buffer start.
+	readable = access == Readable && (s.checkpoint < w.until || s.needsContents)
+	if wasActive := w.buffer.setActive(s, readable); !wasActive {
+		s.clearBufferStart(now)
+	}
+
+	if s.checkpoint < w.needed {
+		w.requestClosedTime(r, w.needed)
+	}
+	if access == Empty {
+		w.advanceEmptySpan(s, r)
+	}
+	return readable, nil
+}
+
+// advanceEmptySpan raises the checkpoint of a span whose keys are hidden from the client. It has no
+// changes to send, so its locks do not matter.
+func (w *Watch) advanceEmptySpan(s *span, r closedtime.Replica) {
+	if minClosed := max(s.checkpoint, w.trackedSince, 1); r.Closed < minClosed {
+		w.requestClosedTime(r, minClosed)
+		return
+	}
+
+	if s.checkpoint == 0 || s.needsContents {
+		w.addEmptySlice(s, r.Closed, s.needsContents)
+	}
+	s.pass = pass{upTo: r.Closed}
+	s.finishPass()
+}
+
+// setBufferStart gives a buffer start to the spans that lack one. If the scheduler does not
+// respond, it leaves that to a later step.
+//
+// The buffer start must be at or above every version that was applied before the queue became
+// active (invariant 3). A timestamp taken afterwards covers the commit times that the scheduler has
+// allocated. With async commit and one-phase commit, stores calculate commit times, which can be a
+// little ahead of the scheduler. maxCommit covers those. It is not stored, so the scheduler's time
+// must have passed the ones from before the store's last restart.
+//
+// REQUIRES: the spans' queues were activated before the call.
+func (w *Watch) setBufferStart(ctx context.Context, spans []*span) error {
+	if !slices.ContainsFunc(spans, func(s *span) bool { return s.bufferStart == infinity }) {
+		return nil
+	}
+
+	call, cancel := env.WithTimeout(ctx, w.feed.opts.Env, schedulerTimeout)
+	defer cancel()
+	now, err := w.feed.opts.Now(call)
+	if err != nil {
+		return ctx.Err()
+	}
+
+	start := max(now, w.buffer.maxCommit.Load())
+	for _, s := range spans {
+		if s.checkpoint > now+maxClockLead {
+			return request.Invalidf("the watch begins after %d, which is in the future: the cluster's time is %d",
+				s.checkpoint, now)
+		}
+		s.bufferStart = min(s.bufferStart, start)
+		s.catchUpTarget = min(s.catchUpTarget, start)
+	}
+	return nil
+}
+
+// retrySoon shortens the pause after this step.
+func (w *Watch) retrySoon() { w.pause = min(w.pause, busyInterval) }
+
+// requestClosedTime schedules an early retry. If the replica is not closed at ts, the step also
+// asks the leader's store to advance its closed time.
+func (w *Watch) requestClosedTime(r closedtime.Replica, ts uint64) {
+	w.retrySoon()
+	if r.Closed < ts && r.Leader != nil && !slices.Contains(w.awaitedStores, r.Leader.StoreId) {
+		w.awaitedStores = append(w.awaitedStores, r.Leader.StoreId)
+	}
 }

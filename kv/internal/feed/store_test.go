@@ -39,16 +39,16 @@ type store struct {
 	views, hurries                  int
 }
 
-func newStore(t *testing.T, seed uint64, notesBytes int64, lockCount int, limits Limits) *store {
+func newStore(t *testing.T, seed uint64, bufferBytes int64, lockCount int, limits Limits) *store {
 	s := &store{T: t, world: env.NewCoroutines(time.Unix(1e9, 0), seed), since: 1}
 	t.Cleanup(s.world.Close)
-	rows, notes, locks := memdb.New(memdb.Options{}), NewNotes(notesBytes), memlock.NewTable(lockCount)
+	rows, buffer, locks := memdb.New(memdb.Options{}), NewChangeBuffer(bufferBytes), memlock.NewTable(lockCount)
 	require.NoError(t, locks.Load(rows))
-	s.engine = engine.Follow(notes.Follow(rows), engine.Lock, locks)
+	s.engine = engine.Follow(buffer.Follow(rows), engine.Lock, locks)
 	s.feed = New(Options{
-		Notes: notes, Backend: s, Closed: s, Replicas: s, Locks: locks, Env: s.world, Limits: limits,
-		Now:   func(context.Context) (uint64, error) { return s.now(), nil },
-		Since: func(context.Context) (uint64, error) { return s.since, nil },
+		Buffer: buffer, Backend: s, Closed: s, Replicas: s, Locks: locks, Env: s.world, Limits: limits,
+		Now:            func(context.Context) (uint64, error) { return s.now(), nil },
+		TrackDeletions: func(context.Context) (uint64, error) { return s.since, nil },
 	})
 	s.divide()
 	s.world.Go(func() {

@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -12,123 +11,127 @@ import (
 )
 
 const (
-	// The time between two steps of a watch that waits for a mark, and of one that has nothing to send.
-	busyStep, idleStep = 30 * time.Millisecond, time.Second
+	// busyInterval is the time between the steps of a watch that has work or waits for something.
+	busyInterval = 30 * time.Millisecond
 
-	// After quietAfter idle steps in a row, a watch steps only half as often.
-	quietAfter = 5
+	// idleInterval is the time between the steps of a watch that has nothing to send.
+	idleInterval = time.Second
 
-	// schedulerTimeout bounds the wait for a timestamp.
-	schedulerTimeout = 2 * time.Second
+	// slowDownAfter is the number of idle steps in a row after which that interval doubles.
+	slowDownAfter = 5
 )
 
 // Watch serves one stream.
 type Watch struct {
 	Watcher
-	feed *Feed
-	cf   engine.CF
+	feed   *Feed
+	buffer *ChangeBuffer
+	cf     engine.CF // the family of the watched rows
 
+	// mu guards what Add shares with Run.
 	mu      sync.Mutex
-	added   requests
-	charged int64 // to Feed.rangeBytes
+	inbox   inbox
+	charged int64 // this watch's share of Feed.rangeBytes
 	ended   bool
 
-	// Notes.mu guards these two.
-	woken    bool
-	sleeping env.Event
+	// buffer.mu guards these, because apply holds it already when it wakes a watch.
+	woken  bool      // wake was called since the last pause began
+	wakeUp env.Event // ends an idle pause; may be nil
 
-	// The rest belongs to Run.
-	parts       []*part // sorted
-	requests    uint64  // whose ranges are in parts
-	since       uint64  // the last result of Options.Since
-	resetTime   uint64  // of all regions
-	until       uint64
-	needed      uint64
-	neededUntil time.Time
-	pause       time.Duration // before the next step
-	idleSteps   int           // in a row
-	hurried     []uint64      // the stores whose closed times this step waits for
-	out         output
+	// The remaining fields belong to Run's goroutine.
+	spans []*span // sorted and disjoint
+	out   output
+
+	requests      uint64 // the number of requests that were accepted
+	until         uint64 // the client wants no changes after this time
+	needed        uint64 // the client waits for this checkpoint, or 0
+	neededExpires time.Time
+
+	trackedSince uint64 // the largest result of Options.TrackDeletions
+	resetTime    uint64 // a scan from an earlier time sends a reset, in any region
+
+	pause         time.Duration // before the next step: 0, busyInterval or idleInterval
+	idleSteps     int           // in a row
+	awaitedStores []uint64      // the stores whose closed times this step has found too old
 }
 
-// Run passes responses to send until that fails, ctx ends or the watch cannot continue. It holds no view
-// of the engine and no lock while send blocks. Its result is never nil.
+// Run passes responses to send until that fails, ctx ends or the watch cannot continue. It holds no
+// view of the engine and no mutex while send blocks. Its result is never nil.
 func (w *Watch) Run(ctx context.Context, send func(*feedpb.WatchResponse) error) error {
 	defer w.release()
+
 	w.out = output{send: send, response: new(feedpb.WatchResponse)}
-	for ; ctx.Err() == nil; w.rest(ctx) {
+	for ctx.Err() == nil {
 		if err := w.step(ctx); err != nil {
 			return err
 		}
+		w.waitForNextStep(ctx)
 	}
 	return ctx.Err()
 }
 
-// learnSince resets all parts when the time rises, also those that have passed it already.
-func (w *Watch) learnSince(ctx context.Context) error {
-	if w.Raw {
-		return nil
-	}
-	since, err := w.feed.o.Since(ctx)
-	if err != nil || since == 0 {
-		return cmp.Or(err, ErrHeldBack)
-	}
-	if since > w.since {
-		w.since, w.resetTime = since, since
-		for _, p := range w.parts {
-			w.resetTime = max(w.resetTime, p.mark+1, p.pass.upTo+1)
-			w.feed.o.Notes.take(p, false)
-		}
-	}
-	return nil
-}
-
+// release frees all that the watch counts against the limits of its feed.
 func (w *Watch) release() {
-	for _, p := range w.parts {
-		w.feed.o.Notes.replace(p)
+	for _, s := range w.spans {
+		w.buffer.removeSpan(s)
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.ended = true
 	w.feed.rangeBytes.add(w.User, -w.charged)
 	w.feed.watches.Add(-1)
 	w.feed.metrics.watches.Dec()
 }
 
-// rest waits for the next step. Watches step at the same moments, so that their responses share packets.
-// A note or a request ends the long pause, but not the short one, in which changes gather.
-func (w *Watch) rest(ctx context.Context) {
+// waitForNextStep pauses as the last step has asked. A change or a request ends an idle pause. It
+// does not end a busy one, which gathers changes into one response.
+func (w *Watch) waitForNextStep(ctx context.Context) {
 	if w.pause == 0 {
 		return
 	}
-	e, notes := w.feed.o.Env, w.feed.o.Notes
-	until := func(step time.Duration) time.Duration { return step - time.Duration(e.Now().UnixNano())%step }
-	var woken env.Event
-	notes.mu.Lock()
-	if w.pause == idleStep && !w.woken {
-		woken = env.NewEvent(e)
+	clock := w.feed.opts.Env
+
+	// The step may have missed a change that arrived while it ran, so a woken watch is not idle.
+	var wakeUp env.Event
+	w.buffer.mu.Lock()
+	idle := w.pause == idleInterval && !w.woken
+	if idle {
+		wakeUp = env.NewEvent(clock)
 	}
-	w.woken, w.sleeping = false, woken
-	notes.mu.Unlock()
-	if woken == nil {
+	w.woken = false
+	w.wakeUp = wakeUp
+	w.buffer.mu.Unlock()
+
+	if !idle {
 		w.idleSteps = 0
-		_ = e.Sleep(ctx, until(busyStep)) // Run checks ctx
+		_ = clock.Sleep(ctx, untilNextTick(clock.Now(), busyInterval)) // Run checks ctx
 		return
 	}
-	step := idleStep
-	if w.idleSteps++; w.idleSteps > quietAfter {
-		step *= 2
+
+	w.idleSteps++
+	interval := idleInterval
+	if w.idleSteps > slowDownAfter {
+		interval *= 2
 	}
-	ctx, cancel := env.WithTimeout(ctx, e, until(step))
+	ctx, cancel := env.WithTimeout(ctx, clock, untilNextTick(clock.Now(), interval))
 	defer cancel()
-	_ = woken.Wait(ctx)
+	_ = wakeUp.Wait(ctx) // the timeout is the normal end
 }
 
-// wake ends or prevents a long pause.
-// REQUIRES: Notes.mu is held.
+// untilNextTick returns the time until the next multiple of an interval. All watches thus step at
+// the same moments, and their responses share packets.
+func untilNextTick(now time.Time, interval time.Duration) time.Duration {
+	return interval - time.Duration(now.UnixNano())%interval
+}
+
+// wake ends or prevents an idle pause.
+// REQUIRES: w.buffer.mu is held.
 func (w *Watch) wake() {
-	if w.woken = true; w.sleeping != nil {
-		w.sleeping.Wake()
-		w.sleeping = nil
+	w.woken = true
+	if w.wakeUp != nil {
+		w.wakeUp.Wake()
+		w.wakeUp = nil
 	}
 }

@@ -34,7 +34,7 @@ func TestIdleWatchReadsNothing(t *testing.T) {
 	require.Equal(t, hurries, s.hurries)
 	require.Zero(t, s.views)
 
-	s.pass(quietAfter * idleStep)
+	s.pass(slowDownAfter * idleInterval)
 	responses := 0
 	c.receive = func(*feedpb.WatchResponse) { responses++ }
 	s.pass(20 * time.Second)
@@ -45,18 +45,18 @@ func TestChangesAndNeededTimesDoNotWaitForTheNextRound(t *testing.T) {
 	s, c := watching(t)
 	s.pass(100 * time.Millisecond)
 	s.lock("a", "1")()
-	s.pass(2 * busyStep)
+	s.pass(2 * busyInterval)
 	require.Equal(t, []string{"a=1"}, c.changes)
 
 	needed := s.now()
 	require.NoError(t, c.Add(&feedpb.WatchRequest{Needed: needed}))
-	s.pass(3 * busyStep)
+	s.pass(3 * busyInterval)
 	require.GreaterOrEqual(t, c.resolved, needed)
 }
 
 func TestSplitsAndMergesNeedNoScan(t *testing.T) {
 	s, c := watching(t)
-	s.feed.scanning.Add(1) // none is possible
+	s.feed.scans.Add(1) // none is possible
 	for _, bounds := range [][]string{{"b"}, nil} {
 		s.lock("a", "1")()
 		s.lock("c", "1")()
@@ -64,7 +64,7 @@ func TestSplitsAndMergesNeedNoScan(t *testing.T) {
 		s.pass(time.Second)
 	}
 	require.Len(t, c.changes, 4)
-	require.Len(t, c.parts, 1)
+	require.Len(t, c.spans, 1)
 }
 
 func TestLockHoldsBackOnlyItsRegion(t *testing.T) {
@@ -93,7 +93,7 @@ func TestWatchBelowTheFloorFails(t *testing.T) {
 	s.lock("a", strings.Repeat("long", 1000))()
 	s.floor = s.now()
 	s.pass(time.Second)
-	require.ErrorAs(t, live.err, new(*request.TooOld), "a note does not have a long value")
+	require.ErrorAs(t, live.err, new(*request.TooOld), "the buffer does not hold long values")
 }
 
 func TestResets(t *testing.T) {
@@ -104,7 +104,7 @@ func TestResets(t *testing.T) {
 	s.pass(time.Second)
 	require.Equal(t, []int{1, 0}, []int{c.resets, neighbour.resets})
 
-	s.since++ // the marks have passed it
+	s.since++ // the checkpoints have passed it
 	s.pass(2 * time.Second)
 	require.Equal(t, []int{2, 1}, []int{c.resets, neighbour.resets})
 }
@@ -127,14 +127,14 @@ func TestRangesEndThatTheStoreCannotAdvance(t *testing.T) {
 	late := s.watch(Watcher{}, &feedpb.Range{})
 	s.pass(time.Second)
 	require.Len(t, late.ended, 1)
-	s.pass(leftTimeout)
+	s.pass(lostReplicaTimeout)
 	require.Len(t, c.ended, 1)
 	require.Equal(t, "g m", fmt.Sprintf("%s %s", c.ended[0].Start, c.ended[0].End))
 
 	s.frozen = true
-	s.pass(unclosedTimeout + 3*idleStep)
+	s.pass(stalledReplicaTimeout + 3*idleInterval)
 	require.Len(t, c.ended, 3)
-	require.Zero(t, s.feed.rangeBytes.all)
+	require.Zero(t, s.feed.rangeBytes.total)
 }
 
 func TestSlowWatcherAdvancesInBoundedMemory(t *testing.T) {
@@ -146,7 +146,7 @@ func TestSlowWatcherAdvancesInBoundedMemory(t *testing.T) {
 	for i := range 2000 {
 		s.lock(fmt.Sprint(i%10), "value")()
 		s.pass(10 * time.Millisecond)
-		require.LessOrEqual(t, s.feed.o.Notes.Bytes(), int64(limit))
+		require.LessOrEqual(t, s.feed.opts.Buffer.Bytes(), int64(limit))
 	}
 	require.Greater(t, len(fast.changes), 1800)
 	require.Greater(t, len(slow.changes), 1500)
@@ -158,7 +158,7 @@ func TestAccess(t *testing.T) {
 	s.lock("a", "1")()
 	s.lock("y", "1")()
 	var refusal error
-	access := Later
+	access := Undecided
 	c := s.watch(Watcher{Admit: func(r *metapb.Region) (Access, error) {
 		if len(r.StartKey) > 0 {
 			return Empty, nil
@@ -182,14 +182,14 @@ func TestAccess(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	s := newStore(t, 1, 1<<20, 100, Limits{Watches: 3, RangeBytes: 40 * partBytes})
+	s := newStore(t, 1, 1<<20, 100, Limits{Watches: 3, RangeBytes: 40 * spanBytes})
 	overlapping := s.watch(Watcher{}, &feedpb.Range{End: []byte("c")}, &feedpb.Range{Start: []byte("b")})
 	future, other := s.watch(Watcher{}, &feedpb.Range{After: s.now() + 1000*base.Millisecond}), s.watch(Watcher{})
 	_, err := s.feed.Open(Watcher{})
 	require.ErrorIs(t, err, ErrFull)
 	for text, ranges := range map[string][]*feedpb.Range{
 		"does not end after": {{Start: []byte("b"), End: []byte("b")}},
-		"is longer than":     {{Start: make([]byte, longestBound+1)}},
+		"is longer than":     {{Start: make([]byte, maxBoundBytes+1)}},
 		"too many ranges":    make([]*feedpb.Range, 11),
 	} {
 		require.ErrorContains(t, other.Add(&feedpb.WatchRequest{Ranges: ranges}), text)
@@ -202,9 +202,9 @@ func TestRefusals(t *testing.T) {
 	s.since = 0
 	early := s.watch(Watcher{})
 	s.pass(time.Second)
-	require.ErrorIs(t, early.err, ErrHeldBack)
-	require.Zero(t, s.feed.rangeBytes.all+s.feed.watches.Load())
-	require.Nil(t, s.feed.o.Notes.parts)
+	require.ErrorIs(t, early.err, ErrNotUpgraded)
+	require.Zero(t, s.feed.rangeBytes.total+s.feed.watches.Load())
+	require.Nil(t, s.feed.opts.Buffer.spans)
 }
 
 func TestVersionAheadOfTheScheduler(t *testing.T) {
@@ -230,7 +230,8 @@ func TestWatchBeginsWhileTheSchedulersClockStandsStill(t *testing.T) {
 func TestDeletedLockIsAReset(t *testing.T) {
 	s, c := watching(t)
 	for resets := range 2 {
-		if s.lock("a", "1"); resets > 0 {
+		s.lock("a", "1")
+		if resets > 0 {
 			s.deletedAt = s.now()
 		}
 		s.write(func(w *mvcc.Writes) { w.Unlock(encoded("a")) })
@@ -241,13 +242,13 @@ func TestDeletedLockIsAReset(t *testing.T) {
 
 func TestWatchRespondsWhileItWaitsForAScan(t *testing.T) {
 	s, _ := watching(t)
-	s.feed.scanning.Add(1)
+	s.feed.scans.Add(1)
 	c, responses := s.watch(Watcher{}, &feedpb.Range{Contents: true}), 0
 	c.receive = func(*feedpb.WatchResponse) { responses++ }
 	s.pass(10 * time.Second)
 	require.GreaterOrEqual(t, responses, 9)
 	require.Zero(t, c.resets)
-	s.feed.scanning.Add(-1)
+	s.feed.scans.Add(-1)
 	s.pass(time.Second)
 	require.Equal(t, 1, c.resets)
 }

@@ -17,17 +17,20 @@ import (
 // admitFirst admits the request that says what kind of watch the stream is.
 func (s *stream) admitFirst(ctx context.Context, req *feedpb.WatchRequest) error {
 	if id := req.ClusterId; id != 0 && id != s.o.ClusterID {
-		return endf(codes.FailedPrecondition, "the watch is for another cluster, %d, and this is cluster %d: "+
+		return statusErrorf(codes.FailedPrecondition, "the watch is for another cluster, %d, and this is cluster %d: "+
 			"check the address, or watch again from the present", id, s.o.ClusterID)
 	}
 	if len(req.Ranges) == 0 { // or a caller without any right could raise the feature level
-		return endf(codes.InvalidArgument, "the first request has no range: add one, with empty bounds for all keys")
+		return statusErrorf(codes.InvalidArgument, "the first request has no range: add one, with empty bounds for all keys")
 	}
+
 	r := gate.Request{Mode: keyspace.Txn, V2: req.ApiV2, All: req.AllKeyspaces, Keyspace: req.KeyspaceId}
 	if req.Raw {
 		r.Mode = keyspace.Raw
 	}
-	s.rights, s.transactional = s.o.Gate.Watch(s.who, r), !req.Raw || req.ApiV2
+	s.rights = s.o.Gate.Watch(s.who, r)
+	s.transactional = !req.Raw || req.ApiV2
+
 	if err := s.admit(ctx, req); err != nil {
 		return err
 	}
@@ -44,7 +47,7 @@ func (s *stream) admit(ctx context.Context, req *feedpb.WatchRequest) error {
 
 func (s *stream) charge(ctx context.Context, ranges []keyspace.Range) error {
 	if err := s.rights.Charge(ctx, ranges); err != nil {
-		return endf(codes.ResourceExhausted, "%v; try again, or raise it with flotilla keyspace quota", err)
+		return statusErrorf(codes.ResourceExhausted, "%v; try again, or raise it with flotilla keyspace quota", err)
 	}
 	return nil
 }
@@ -57,9 +60,9 @@ func (s *stream) admitRegion(r *metapb.Region) (feed.Access, error) {
 	case gate.ErrEmpty:
 		return feed.Empty, nil
 	case gate.ErrLater:
-		return feed.Later, nil
+		return feed.Undecided, nil
 	default:
-		return feed.Later, err
+		return feed.Undecided, err
 	}
 }
 

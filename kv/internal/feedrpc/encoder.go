@@ -5,8 +5,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// encoder encodes the responses of one stream, one at a time. It is the pool of their buffers, and so
-// learns when gRPC has written one.
+// encoder encodes the responses of one stream, one at a time. It is the pool of their buffers, and
+// so learns when gRPC has written one.
 type encoder struct {
 	small   []byte // reused
 	written chan struct{}
@@ -14,7 +14,7 @@ type encoder struct {
 
 func newEncoder() *encoder {
 	size := 256
-	for mem.IsBelowBufferPoolingThreshold(size) { // gRPC would not give it back
+	for mem.IsBelowBufferPoolingThreshold(size) { // gRPC would not return it to the pool
 		size += 256
 	}
 	return &encoder{small: make([]byte, 0, size), written: make(chan struct{}, 1)}

@@ -20,16 +20,16 @@ import (
 // The tests of whole streams are in tests/watches and tests/keyspaces.
 
 func TestAUserLeavesStreamsToOthers(t *testing.T) {
-	s := seats{limit: 16, byUser: map[string]int{}}
+	s := streamLimiter{limit: 16, byUser: map[string]int{}}
 	takeAll := func(user string) (taken int) {
-		for s.take(user) == nil {
+		for s.acquire(user) == nil {
 			taken++
 		}
-		require.Equal(t, codes.ResourceExhausted, status.Code(s.take(user)))
+		require.Equal(t, codes.ResourceExhausted, status.Code(s.acquire(user)))
 		return taken
 	}
 	require.Equal(t, []int{8, 4, 4, 0}, []int{takeAll("shop"), takeAll("blog"), takeAll(""), takeAll("wiki")})
-	s.give("shop")
+	s.release("shop")
 	require.Equal(t, []int{0, 1}, []int{takeAll("shop"), takeAll("wiki")})
 }
 
@@ -43,16 +43,16 @@ func TestOutboxDropsTheOldestWhenMemoryIsShort(t *testing.T) {
 		}
 	}
 	fill(3)
-	require.True(t, o.makeRoom(true, began.Add(time.Hour)))
+	require.True(t, o.reclaim(true, began.Add(time.Hour)))
 	fill(4)
-	require.False(t, o.makeRoom(true, began))
-	require.True(t, o.makeRoom(false, began))
+	require.False(t, o.reclaim(true, began))
+	require.True(t, o.reclaim(false, began))
 	fill(8)
-	require.False(t, o.makeRoom(false, began.Add(patience-1)))
+	require.False(t, o.reclaim(false, began.Add(maxUnreadTime-1)))
 	require.Empty(t, dropped)
 
 	removals[1]()
-	require.True(t, o.makeRoom(true, began.Add(patience)))
+	require.True(t, o.reclaim(true, began.Add(maxUnreadTime)))
 	require.Equal(t, []int{0, 2, 3, 4}, dropped)
 	for _, remove := range removals {
 		remove()
@@ -73,9 +73,9 @@ func TestFirstRequestNeverComes(t *testing.T) {
 func TestStatusCodes(t *testing.T) {
 	for err, want := range map[error]codes.Code{
 		&request.TooOld{Asked: 1, Floor: 2}:                      codes.OutOfRange,
-		feed.ErrHeldBack:                                         codes.FailedPrecondition,
+		feed.ErrNotUpgraded:                                      codes.FailedPrecondition,
 		context.DeadlineExceeded:                                 codes.Unavailable,
-		feed.ErrKind:                                             codes.FailedPrecondition,
+		feed.ErrWrongKind:                                        codes.FailedPrecondition,
 		fmt.Errorf("%w: ranges", feed.ErrFull):                   codes.ResourceExhausted,
 		status.Error(codes.PermissionDenied, "by the scheduler"): codes.Unavailable,
 	} {

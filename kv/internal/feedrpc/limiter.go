@@ -6,8 +6,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// seats counts the open streams.
-type seats struct {
+// streamLimiter limits the open streams, in total and for each user.
+type streamLimiter struct {
 	limit int
 
 	mu      sync.Mutex
@@ -17,20 +17,21 @@ type seats struct {
 	serving sync.WaitGroup
 }
 
-// take counts a stream. A user gets another one only while more are free than it has, which leaves room
-// for the others. Without certificates there are no users, and the name is empty.
-func (s *seats) take(user string) error {
+// acquire counts a stream. A user gets another one only while more are free than it has, which
+// leaves capacity for the others. Without certificates there are no users, and the name is empty.
+func (s *streamLimiter) acquire(user string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch free := s.limit - s.total; {
 	case s.closed:
 		return errStopping
 	case free == 0:
-		return endf(codes.ResourceExhausted, "this store has reached its limit of %d watches: %s", s.limit, fewerWatches)
+		return statusErrorf(codes.ResourceExhausted, "this store has reached its limit of %d watches: %s", s.limit, fewerWatches)
 	case user != "" && s.byUser[user] >= free:
-		return endf(codes.ResourceExhausted, "user %q has %d watches on this store, which keeps the rest for other users: %s",
+		return statusErrorf(codes.ResourceExhausted, "user %q has %d watches on this store, which keeps the rest for other users: %s",
 			user, s.byUser[user], fewerWatches)
 	}
+
 	s.total++
 	s.byUser[user]++
 	s.serving.Add(1)
@@ -39,19 +40,20 @@ func (s *seats) take(user string) error {
 
 const fewerWatches = "use another replica, or fewer watches with wider ranges"
 
-// give undoes a successful take.
-func (s *seats) give(user string) {
+// release undoes a successful acquire.
+func (s *streamLimiter) release(user string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.total--
-	if s.byUser[user]--; s.byUser[user] == 0 {
+	s.byUser[user]--
+	if s.byUser[user] == 0 {
 		delete(s.byUser, user)
 	}
 	s.serving.Done()
 }
 
-// close refuses further streams, and waits for the open ones.
-func (s *seats) close() {
+// close rejects further streams, and waits for the open ones.
+func (s *streamLimiter) close() {
 	s.mu.Lock()
 	s.closed = true
 	s.mu.Unlock()

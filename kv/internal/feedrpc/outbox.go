@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// patience is how long a response may stay unread while its memory is needed.
-const patience = 2 * time.Second
+// maxUnreadTime is how long a response may stay unread while its memory is needed.
+const maxUnreadTime = 2 * time.Second
 
 // outbox counts the responses that gRPC has not written yet.
 type outbox struct {
@@ -43,18 +43,19 @@ func (o *outbox) add(bytes int, now time.Time, drop func()) (remove func()) {
 // remove may be repeated. REQUIRES: mu is held.
 func (o *outbox) remove(e *list.Element) {
 	u := o.unsent.Remove(e).(*unsent)
-	o.bytes, u.bytes = o.bytes-u.bytes, 0
+	o.bytes -= u.bytes
+	u.bytes = 0
 }
 
-// makeRoom drops overdue responses while half of the limit is in use, and reports whether a page may be
-// built. Scans get only that half, so they cannot hold up the watchers that have caught up.
-func (o *outbox) makeRoom(scan bool, now time.Time) bool {
+// reclaim drops overdue responses while half of the limit is in use, and reports whether a page may
+// be built. Scans get only that half, so they cannot hold up the watchers that have caught up.
+func (o *outbox) reclaim(scan bool, now time.Time) (hasCapacity bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for o.bytes >= o.limit/2 {
 		oldest := o.unsent.Front()
 		u := oldest.Value.(*unsent)
-		if now.Sub(u.since) < patience {
+		if now.Sub(u.since) < maxUnreadTime {
 			return !scan && o.bytes < o.limit
 		}
 		o.remove(oldest)

@@ -16,12 +16,12 @@ import (
 
 // The limits of one request.
 const (
-	requestBytes  = 1 << 20
-	requestRanges = 16 << 10
+	maxRequestBytes  = 1 << 20
+	maxRequestRanges = 16 << 10
 )
 
-var errTooLarge = endf(codes.InvalidArgument,
-	"a request may have %d bytes and %d ranges: add the ranges in several requests", requestBytes, requestRanges)
+var errTooLarge = statusErrorf(codes.InvalidArgument,
+	"a request may have %d bytes and %d ranges: add the ranges in several requests", maxRequestBytes, maxRequestRanges)
 
 // wireOf returns the wire under a stream, if this version of gRPC allows that.
 func wireOf(rpc grpc.ServerStream) arrival.Wire {
@@ -31,25 +31,25 @@ func wireOf(rpc grpc.ServerStream) arrival.Wire {
 	return wholemessages.New(rpc)
 }
 
-// readRequest returns the next request, or io.EOF after the last one. It checks each limit before it
-// spends the memory.
+// readRequest returns the next request, or io.EOF after the last one. It checks each limit before
+// it spends the memory.
 func readRequest(w arrival.Wire) (*feedpb.WatchRequest, error) {
 	m, err := arrival.Next(w, math.MaxInt)
 	if err != nil {
 		return nil, err
 	}
-	if m.Left > requestBytes {
+	if m.Left > maxRequestBytes {
 		return nil, errTooLarge
 	}
 	content, err := m.Content()
 	if err != nil {
 		return nil, malformed(err)
 	}
-	data, err := io.ReadAll(io.LimitReader(content, requestBytes+1))
+	data, err := io.ReadAll(io.LimitReader(content, maxRequestBytes+1))
 	switch {
 	case err != nil:
 		return nil, malformed(err)
-	case len(data) > requestBytes || countRanges(data) > requestRanges:
+	case len(data) > maxRequestBytes || countRanges(data) > maxRequestRanges:
 		return nil, errTooLarge
 	case m.Left > 0:
 		return nil, malformed(io.ErrUnexpectedEOF)
@@ -62,10 +62,11 @@ func readRequest(w arrival.Wire) (*feedpb.WatchRequest, error) {
 }
 
 func malformed(err error) error {
-	return endf(codes.InvalidArgument, "the message is not a WatchRequest of feed.proto: %v", err)
+	return statusErrorf(codes.InvalidArgument, "the message is not a WatchRequest of feed.proto: %v", err)
 }
 
-// countRanges counts the ranges of an encoded request. Decoding makes an empty one 50 times as large.
+// countRanges counts the ranges of an encoded request. Decoding makes an empty one 50 times as
+// large.
 func countRanges(data []byte) (ranges int) {
 	const rangesField = 5
 	for {
@@ -73,7 +74,8 @@ func countRanges(data []byte) (ranges int) {
 		if length < 0 {
 			return ranges
 		}
-		if data = data[length:]; field == rangesField {
+		data = data[length:]
+		if field == rangesField {
 			ranges++
 		}
 	}

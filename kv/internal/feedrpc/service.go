@@ -22,7 +22,7 @@ const maxStreams = 4096
 // Options configure a Service. All are required.
 type Options struct {
 	ClusterID uint64
-	Feed      feed.Options // the service sets Room, and shares Metrics
+	Feed      feed.Options // the service sets HasCapacity, and shares Metrics
 	Gate      *gate.Gate
 
 	// Kind returns the cluster's kind as far as the store knows it, and does not decide it.
@@ -34,10 +34,10 @@ type Options struct {
 
 // Service is the service of feed.proto on one store.
 type Service struct {
-	o      Options
-	feed   *feed.Feed
-	seats  seats
-	outbox outbox
+	o       Options
+	feed    *feed.Feed
+	streams streamLimiter
+	outbox  outbox
 
 	running context.Context
 	stop    context.CancelFunc
@@ -48,9 +48,9 @@ type Service struct {
 
 // New returns a Service, and registers its metrics.
 func New(o Options) *Service {
-	s := &Service{o: o, seats: seats{limit: maxStreams, byUser: map[string]int{}}, outbox: outbox{limit: o.UnsentBytes}}
+	s := &Service{o: o, streams: streamLimiter{limit: maxStreams, byUser: map[string]int{}}, outbox: outbox{limit: o.UnsentBytes}}
 	s.running, s.stop = context.WithCancel(context.Background())
-	o.Feed.Room = func(scan bool) bool { return s.outbox.makeRoom(scan, time.Now()) }
+	o.Feed.HasCapacity = func(scan bool) bool { return s.outbox.reclaim(scan, time.Now()) }
 	s.feed = feed.New(o.Feed)
 	s.ended = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_feed_ended_total", Help: "Streams of the change feed that have ended or were refused, by gRPC status code.",
@@ -70,10 +70,10 @@ func (s *Service) Register(g grpc.ServiceRegistrar) {
 	}, s)
 }
 
-// Close ends all streams, and refuses new ones. When it returns, none uses the backend.
+// Close ends all streams, and rejects new ones. When it returns, none uses the backend.
 func (s *Service) Close() {
 	s.stop()
-	s.seats.close()
+	s.streams.close()
 }
 
 // UnsentBytes returns how much of Options.UnsentBytes is in use.
@@ -81,9 +81,9 @@ func (s *Service) UnsentBytes() int64 { return int64(s.outbox.size()) }
 
 func (s *Service) watch(_ any, rpc grpc.ServerStream) error {
 	who := s.o.Gate.Caller(rpc.Context())
-	err := s.seats.take(who.User)
+	err := s.streams.acquire(who.User)
 	if err == nil {
-		defer s.seats.give(who.User)
+		defer s.streams.release(who.User)
 		err = statusOf((&stream{Service: s, rpc: rpc, who: who, encoder: newEncoder()}).serve())
 	}
 	s.ended.WithLabelValues(status.Code(err).String()).Inc()

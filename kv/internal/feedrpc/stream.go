@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	// firstRequestTimeout is how long a stream may count against the limits without watching anything.
+	// firstRequestTimeout is how long a stream may count against the limits without watching
+	// anything.
 	firstRequestTimeout = 10 * time.Second
 
 	// chargedBytes is the size from which a response counts as a request against a quota.
 	chargedBytes = 32 << 10
 )
 
-var errNoRequest = endf(codes.InvalidArgument, "the stream has no request: send a WatchRequest within %v", firstRequestTimeout)
+var errNoRequest = statusErrorf(codes.InvalidArgument, "the stream has no request: send a WatchRequest within %v", firstRequestTimeout)
 
 // stream is one call of Watch.
 type stream struct {
@@ -40,18 +41,20 @@ type stream struct {
 	responded bool
 }
 
-// serve returns the reason why the stream has ended. Only the handler's return interrupts a read, so
-// another goroutine receives the requests.
+// serve returns the reason why the stream has ended. Only the handler's return interrupts a read,
+// so another goroutine receives the requests.
 func (s *stream) serve() error {
 	// gRPC would queue a compressed copy, and free the buffer at once.
 	if err := grpc.SetSendCompressor(s.rpc.Context(), encoding.Identity); err != nil {
 		return err
 	}
+
 	ctx, end := context.WithCancelCause(s.rpc.Context())
 	defer context.AfterFunc(s.running, func() { end(errStopping) })()
+
 	end(s.run(ctx, end))
 	if call := s.rpc.Context(); call.Err() != nil {
-		return gone(call)
+		return endedByClient(call)
 	}
 	return context.Cause(ctx)
 }
@@ -66,6 +69,7 @@ func (s *stream) run(ctx context.Context, end context.CancelCauseFunc) error {
 	if err := s.admitFirst(ctx, first); err != nil {
 		return err
 	}
+
 	w, err := s.feed.Open(feed.Watcher{Raw: first.Raw, Encoded: first.ApiV2, Admit: s.admitRegion, User: s.who.User})
 	if err != nil {
 		return err
@@ -73,6 +77,7 @@ func (s *stream) run(ctx context.Context, end context.CancelCauseFunc) error {
 	if err := w.Add(first); err != nil {
 		end(err) // Run still has to release the watch
 	}
+
 	go func() {
 		if err := s.receive(ctx, w, next); err != io.EOF {
 			end(err)
@@ -124,8 +129,10 @@ func (s *stream) send(ctx context.Context, r *feedpb.WatchResponse) error {
 		return err
 	}
 	if !s.responded {
-		r.ClusterId, s.responded = s.o.ClusterID, true
+		r.ClusterId = s.o.ClusterID
+		s.responded = true
 	}
+
 	read := boundsOf(r.Slices)
 	bytes, err := s.write(r)
 	if err != nil || bytes < chargedBytes {
@@ -142,11 +149,15 @@ func (s *stream) write(r *feedpb.WatchResponse) (bytes int, _ error) {
 		return 0, err
 	}
 	bytes = message.Len()
-	call, dropped := s.rpc.Context(), make(chan struct{})
-	defer s.outbox.add(bytes, time.Now(), func() { close(dropped) })()
+
+	call := s.rpc.Context()
+	dropped := make(chan struct{})
+	remove := s.outbox.add(bytes, time.Now(), func() { close(dropped) })
+	defer remove()
 	if err := s.rpc.SendMsg(message); err != nil {
 		return 0, err
 	}
+
 	select {
 	case <-s.encoder.written:
 		return bytes, nil

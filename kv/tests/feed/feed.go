@@ -6,17 +6,17 @@ import "github.com/flotillakv/flotilla/kv/internal/feed"
 
 // The types that the simulation uses.
 type (
-	Notes       = feed.Notes
-	ClosedTimes = feed.ClosedTimes
-	Feed        = feed.Feed
-	Limits      = feed.Limits
-	Options     = feed.Options
-	Watch       = feed.Watch
-	Watcher     = feed.Watcher
+	ChangeBuffer = feed.ChangeBuffer
+	ClosedTimes  = feed.ClosedTimes
+	Feed         = feed.Feed
+	Limits       = feed.Limits
+	Options      = feed.Options
+	Watch        = feed.Watch
+	Watcher      = feed.Watcher
 )
 
 // Their constructors.
 var (
-	New      = feed.New
-	NewNotes = feed.NewNotes
+	New             = feed.New
+	NewChangeBuffer = feed.NewChangeBuffer
 )

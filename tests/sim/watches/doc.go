@@ -14,7 +14,7 @@
 //   - A raw key never goes back, except by a reset. At a mark it reflects all acknowledged writes.
 //
 // When the faults have ended, every watcher must catch up, although writes continue and it stays slow.
-// The feeds must then release their watches and notes.
+// The feeds must then release their watches and buffered changes.
 //
 // Deleting a range breaks the rules of transactions. So the first third of the keys belongs to this
 // package, which changes them by one-phase commits, raw writes and deletions of ranges (writes.go).

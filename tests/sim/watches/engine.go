@@ -32,8 +32,8 @@ func (e recordedEngine) Write(b *engine.Batch) (uint64, error) {
 			r.World.Fail("machine %d: row %q: %v", s.machine.ID, op.Key, err)
 		}
 	}
-	if held := s.notes.Bytes(); held > r.options.noteBytes {
-		r.World.Fail("machine %d has %d bytes of notes, and may have %d", s.machine.ID, held, r.options.noteBytes)
+	if held := s.buffer.Bytes(); held > r.options.bufferBytes {
+		r.World.Fail("machine %d has %d bytes of buffered changes, and may have %d", s.machine.ID, held, r.options.bufferBytes)
 	}
 	return seq, nil
 }
@@ -49,7 +49,7 @@ func (e recordedEngine) DeleteRange(cf engine.CF, from, to []byte) (uint64, erro
 	return e.Engine.DeleteRange(cf, from, to)
 }
 
-// ingestingEngine takes snapshots as Pebble does, so that the notes do not see their rows.
+// ingestingEngine takes snapshots as Pebble does, so that the buffer does not see their rows.
 type ingestingEngine struct{ recordedEngine }
 
 // IngestRange implements engine.RangeIngester.

@@ -16,7 +16,7 @@ import (
 // Options describes the feeds and watchers of a run.
 type Options struct {
 	limits         feed.Limits
-	noteBytes      int64
+	bufferBytes    int64
 	window         int           // unread responses of a stream
 	preemption     time.Duration // the longest pause of a feed within a step
 	crampedPercent int           // of the pages find no room, and wait for a later step
@@ -33,15 +33,15 @@ type Options struct {
 	isolateGap    time.Duration // between two isolations of a store with a stream, on average
 }
 
-// tenNotes is the memory of about ten notes.
-const tenNotes = 1600
+// tenChanges is the memory of about ten buffered changes.
+const tenChanges = 1600
 
 // Draw draws the options of a run.
 func Draw(r *rand.Rand) *Options {
 	const ms = time.Millisecond
 	return &Options{
-		limits:    feed.Limits{PageBytes: oneOf(r, 1, 1, 600, 0), PageKeys: oneOf(r, 1, 3, 0), Scans: 1 + r.IntN(2)},
-		noteBytes: oneOf[int64](r, tenNotes/5, tenNotes, 1<<20, 1<<20), window: oneOf(r, 1, 4, 100),
+		limits:      feed.Limits{PageBytes: oneOf(r, 1, 1, 600, 0), PageKeys: oneOf(r, 1, 3, 0), Scans: 1 + r.IntN(2)},
+		bufferBytes: oneOf[int64](r, tenChanges/5, tenChanges, 1<<20, 1<<20), window: oneOf(r, 1, 4, 100),
 		preemption: oneOf(r, 0, 10*ms, 100*ms), crampedPercent: oneOf(r, 0, 0, 50), ingests: r.IntN(2) == 0,
 		watchers: 2 + r.IntN(2), raw: r.IntN(4) == 0, beginAt: oneOf(r, 1000*ms, 1500*ms, 3500*ms), life: oneOf(r, 1500*ms, 4000*ms, time.Minute),
 		keys: oneOf(r, 2, 4, 8), writeGap: oneOf(r, 50*ms, 100*ms, 300*ms), deletePercent: oneOf(r, 0, 4, 15), isolateGap: oneOf(r, 3000*ms, time.Minute),
@@ -127,8 +127,8 @@ func (r *Run) Behind() error {
 		}
 	}
 	for i, s := range r.stores[1:] {
-		if !s.up() || s.streams > 0 || s.notes.Bytes() > 0 {
-			return fmt.Errorf("machine %d is down, or has streams or notes without a watcher", i+1)
+		if !s.up() || s.streams > 0 || s.buffer.Bytes() > 0 {
+			return fmt.Errorf("machine %d is down, or has streams or buffered changes without a watcher", i+1)
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ type Store struct {
 	parts   Parts
 	machine *sim.Machine
 	life    uint64
-	notes   *feed.Notes
+	buffer  *feed.ChangeBuffer
 	feed    *feed.Feed
 	raw     *raw.KV
 
@@ -41,11 +41,11 @@ type Store struct {
 
 // NewStore returns the feed of a starting store, and the engine that the store must use.
 func (r *Run) NewStore(m *sim.Machine, e engine.Engine) (*Store, engine.Engine) {
-	s := &Store{run: r, machine: m, life: m.Life(), notes: feed.NewNotes(r.options.noteBytes)}
+	s := &Store{run: r, machine: m, life: m.Life(), buffer: feed.NewChangeBuffer(r.options.bufferBytes)}
 	if r.options.ingests {
-		return s, s.notes.Follow(ingestingEngine{recordedEngine{e, s}})
+		return s, s.buffer.Follow(ingestingEngine{recordedEngine{e, s}})
 	}
-	return s, s.notes.Follow(recordedEngine{e, s})
+	return s, s.buffer.Follow(recordedEngine{e, s})
 }
 
 // Start begins to serve.
@@ -55,9 +55,9 @@ func (s *Store) Start(p Parts) {
 	s.raw = raw.New(p.Backend, raw.Options{Env: p.Tasks})
 	slow := preempted{p.Backend, p.Executor.Closed(), s}
 	s.feed = feed.New(feed.Options{
-		Notes: s.notes, Backend: slow, Closed: slow, Replicas: p.Store, Locks: p.Locks,
-		Env: p.Tasks, Limits: r.options.limits, Since: s.enable, Now: s.dateNotes,
-		Room: func(bool) bool { return r.Rand.IntN(100) >= r.options.crampedPercent },
+		Buffer: s.buffer, Backend: slow, Closed: slow, Replicas: p.Store, Locks: p.Locks,
+		Env: p.Tasks, Limits: r.options.limits, TrackDeletions: s.enable, Now: s.bufferStart,
+		HasCapacity: func(bool) bool { return r.Rand.IntN(100) >= r.options.crampedPercent },
 	})
 }
 
@@ -82,7 +82,7 @@ func (s *Store) ResetTimes(ctx context.Context) (inForce bool, err error) {
 	return since != 0, err
 }
 
-// enable is feed.Options.Since.
+// enable is feed.Options.TrackDeletions.
 func (s *Store) enable(ctx context.Context) (uint64, error) {
 	if s.since != 0 {
 		return s.since, nil
@@ -101,9 +101,9 @@ func (s *Store) enable(ctx context.Context) (uint64, error) {
 	return since, nil
 }
 
-// dateNotes is feed.Options.Now. A watch asks when it begins to take notes, and then scans up to that time.
-// So it has lost notes if it asks again without a new range.
-func (s *Store) dateNotes(ctx context.Context) (uint64, error) {
+// bufferStart is feed.Options.Now. A watch asks when it begins to buffer, and then scans up to that time.
+// So it has lost buffered changes if it asks again without a new range.
+func (s *Store) bufferStart(ctx context.Context) (uint64, error) {
 	now, err := s.run.Ask(ctx, s.parts.Tasks, s.run.Now)
 	if t, ok := ctx.Value(streamKey{}).(*stream); ok && err == nil && t.established {
 		s.run.count(sim.Rescans)
