@@ -70,11 +70,13 @@ reference: ## generate the pages in docs/reference from the code
 
 .PHONY: proto
 proto: ## generate the Go code of our .proto files (needs protoc)
+	$(GO) build -o bin/protoc-gen-ext ./internal/extpb/generator
+	protoc --plugin=bin/protoc-gen-ext --ext_out=paths=source_relative:. internal/extpb/ext.proto
 	$(GO) build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
 	kvproto=$$($(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto) && \
 	protoc --plugin=bin/protoc-gen-go -I . -I $$kvproto/proto -I $$kvproto/include --go_out=paths=source_relative:. \
 		$(foreach p,metapb encryptionpb,--go_opt=M$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
-		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) proto/*/*.proto internal/*/*.proto
+		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) $(filter-out internal/extpb/%,$(wildcard proto/*/*.proto internal/*/*.proto))
 	GOBIN=$(CURDIR)/bin $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
 	protoc --plugin=bin/protoc-gen-go-grpc --go-grpc_out=paths=source_relative:. proto/gatewaypb/gateway.proto
 
