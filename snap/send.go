@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 )
 
 // SendStream is one stream of chunks to a receiver. Its calls end with the
@@ -48,6 +50,8 @@ func (m *Manager) Send(ctx context.Context, h *Handle, to uint64, open OpenStrea
 	if err := t.watch(ctx); err != nil {
 		return err
 	}
+
+	pause := backoff.Backoff{First: m.opts.Config.RetryAfter, Max: m.opts.Config.RetryAfter << mostDoublings}
 	for best, fruitless := int64(0), 0; ; {
 		have, err := m.sendOnce(ctx, t, h, open)
 		switch {
@@ -60,13 +64,13 @@ func (m *Manager) Send(ctx context.Context, h *Handle, to uint64, open OpenStrea
 		}
 		if have > best {
 			best, fruitless = have, 0
+			pause.Reset()
 		}
 		if fruitless++; fruitless >= m.opts.Config.SendAttempts {
 			return errors.Wrapf(err, "send snapshot of %s to store %d: %d streams broke", h.f.header.Key, to, fruitless)
 		}
 		m.failed(Sending, h.f.header.Region, to, err)
-		pause := m.opts.Config.RetryAfter << min(fruitless-1, mostDoublings)
-		if err := m.pause(ctx, pause); err != nil {
+		if err := m.pause(ctx, pause.Next()); err != nil {
 			return err
 		}
 	}

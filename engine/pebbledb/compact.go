@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 )
 
 var _ engine.Compactor = (*Engine)(nil)
@@ -193,7 +194,8 @@ func (e *Engine) use(ctx context.Context, what string, f func() error) error {
 
 // until polls a condition of the database.
 func (e *Engine) until(ctx context.Context, what string, holds func() (bool, error)) error {
-	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+	pause := backoff.Backoff{First: time.Millisecond, Max: 100 * time.Millisecond}
+	for {
 		var done bool
 		err := e.use(ctx, what, func() (err error) {
 			done, err = holds()
@@ -202,7 +204,7 @@ func (e *Engine) until(ctx context.Context, what string, holds func() (bool, err
 		if done || err != nil {
 			return err
 		}
-		sleep(ctx, pause)
+		sleep(ctx, pause.Next())
 	}
 }
 

@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"io"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,10 +11,12 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
+	grpcbackoff "google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/raftframe"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 )
@@ -39,7 +40,8 @@ type link struct {
 // time of the next one.
 func (l *link) run() {
 	o, ctx := &l.transport.o, l.transport.ctx
-	pause, reported := time.Duration(0), false
+	pause := backoff.Backoff{First: o.BackoffMin, Max: o.BackoffMax}
+	reported := false
 	for l.await(ctx) {
 		start := time.Now()
 		err := l.connection(ctx)
@@ -52,12 +54,12 @@ func (l *link) run() {
 		l.dropped(len(l.take()))
 		o.Unreachable(l.store)
 		if time.Since(start) > o.ConnectTimeout { // it worked for a while
-			pause, reported = 0, false
+			pause.Reset()
+			reported = false
 		} else {
 			reported = true
 		}
-		pause = min(max(2*pause, o.BackoffMin), o.BackoffMax)
-		if !sleep(ctx, pause/2+rand.N(pause/2+1)) {
+		if pause.Sleep(ctx, env.Real()) != nil {
 			return
 		}
 	}
@@ -76,17 +78,6 @@ func (l *link) await(ctx context.Context) bool {
 		}
 	}
 	return false
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // connection dials the store and sends until the stream ends.
@@ -172,7 +163,7 @@ func (t *Transport) dialOptions() []grpc.DialOption {
 		grpc.WithReadBufferSize(64 << 10),
 		grpc.WithWriteBufferSize(64 << 10),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: t.o.ConnectTimeout}),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: grpcbackoff.DefaultConfig, MinConnectTimeout: t.o.ConnectTimeout}),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -128,7 +129,7 @@ func (c *Collector) step(ctx context.Context, s *schedule, requested bool) error
 		s.last, s.owed = now, false
 	}
 	s.tried, s.gc = c.o.Env.Now(), points.GC
-	s.pause = min(max(2*s.pause, tick), maxPause, c.o.Interval)
+	s.pause = backoff.Double(s.pause, tick, min(maxPause, c.o.Interval))
 	if err == nil && !c.Points().AwaitsLocks() {
 		s.pause = 0
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -49,18 +50,17 @@ func (m *Mux) Run() error {
 	var deciding sync.WaitGroup
 	defer deciding.Wait()
 	defer m.Close() // unblocks the goroutines in route
-	pause := 5 * time.Millisecond
+	pause := backoff.Backoff{First: 5 * time.Millisecond, Max: time.Second}
 	for {
 		conn, err := m.inner.Accept()
 		if err != nil {
 			if temporary(err) { // no file descriptors, for one
-				time.Sleep(pause)
-				pause = min(2*pause, time.Second)
+				time.Sleep(pause.Next())
 				continue
 			}
 			return err
 		}
-		pause = 5 * time.Millisecond
+		pause.Reset()
 		if m.enter(conn) {
 			deciding.Go(func() { m.route(conn) })
 		}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -73,22 +74,23 @@ type call struct {
 // destroy deletes the encoded range [from, to). It retries until ctx ends, and then returns the last
 // reason.
 func (c *call) destroy(ctx context.Context, from, to []byte) (reason error) {
-	for pause := destroyPauseFirst; bytes.Compare(from, to) < 0; {
+	pause := backoff.Backoff{First: destroyPauseFirst, Max: destroyPauseLast}
+	for bytes.Compare(from, to) < 0 {
 		if c.Stopping() {
 			return errors.New("the store is stopping")
 		}
 		next, err := c.deleteFirst(ctx, from, to)
 		if err == nil {
-			from, pause, reason = next, destroyPauseFirst, nil
+			from, reason = next, nil
+			pause.Reset()
 			continue
 		}
 		if reason == nil || ctx.Err() == nil {
 			reason = err
 		}
-		if env.Real().Sleep(ctx, pause) != nil {
+		if pause.Sleep(ctx, env.Real()) != nil {
 			return reason
 		}
-		pause = min(2*pause, destroyPauseLast)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -114,15 +115,17 @@ const pauseFirst, pauseLast = 10 * time.Millisecond, time.Second
 
 // Run follows the scheduler's catalog until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
-	for offer, pause := false, pauseFirst; ctx.Err() == nil; {
+	pause := backoff.Backoff{First: pauseFirst, Max: pauseLast}
+	for offer := false; ctx.Err() == nil; {
 		began := time.Now()
 		u, err := k.exchange(ctx, offer)
-		switch offer = u.Wanted; {
+		offer = u.Wanted
+
+		switch {
 		case err == nil && u.Catalog != nil, time.Since(began) > pauseLast:
-			pause = pauseFirst
+			pause.Reset()
 		default:
-			_ = env.Real().Sleep(ctx, pause)
-			pause = min(2*pause, pauseLast)
+			_ = pause.Sleep(ctx, env.Real()) // the loop checks the context
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -88,7 +89,8 @@ func (g *Gate) need(level uint64) bool {
 // Run requests the levels that are needed, until ctx ends.
 func (g *Gate) Run(ctx context.Context) {
 	var logged time.Time
-	for pause := pauseFirst; ; {
+	pause := backoff.Backoff{First: pauseFirst, Max: pauseLast}
+	for {
 		select {
 		case <-ctx.Done():
 			return
@@ -96,15 +98,14 @@ func (g *Gate) Run(ctx context.Context) {
 		}
 		heldBack, err := g.request(ctx)
 		if heldBack == 0 {
-			pause = pauseFirst
+			pause.Reset()
 			continue
 		}
-		if pause == pauseLast && time.Since(logged) > heldBackInterval {
+		if pause.AtMax() && time.Since(logged) > heldBackInterval {
 			g.warn(heldBack, err)
 			logged = time.Now()
 		}
-		_ = env.Real().Sleep(ctx, pause)
-		pause = min(2*pause, pauseLast)
+		_ = pause.Sleep(ctx, env.Real()) // the loop checks the context
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/internal/waitgraph"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 )
@@ -13,8 +14,8 @@ const (
 	// The pause between two reports grows with their size, which bounds the detector's work.
 	reportPause, reportPausePerEdge = 20 * time.Millisecond, 10 * time.Microsecond
 
-	// After each failure in a row the pause doubles, so many times.
-	reportBackoffs = 4
+	// After each failure in a row the pause doubles, up to maxRetryPause.
+	maxRetryPause = 16 * reportPause
 
 	// reportTimeout is less than waitgraph.Expiry.
 	reportTimeout = 500 * time.Millisecond
@@ -56,7 +57,7 @@ func (t *Table) startReports() {
 // report runs until no waiter can be part of a deadlock, and the detector has been told so.
 func (t *Table) report(ctx context.Context) {
 	var reply *waitpb.Reply
-	failures := 0
+	retry := backoff.Backoff{First: reportPause, Max: maxRetryPause}
 	for pause, known := reportPause, false; t.o.Env.Sleep(ctx, pause) == nil; {
 		report, more := t.exchange(reply, known)
 		if !more {
@@ -68,11 +69,10 @@ func (t *Table) report(ctx context.Context) {
 		}
 		known = len(report.Edges) > 0 // if an empty report is lost, the edges expire
 		if reply = t.send(ctx, report); reply == nil {
-			pause = max(pause, reportPause<<min(failures, reportBackoffs))
-			failures++
+			pause = max(pause, retry.Next())
 			continue
 		}
-		failures = 0
+		retry.Reset()
 		if len(reply.Deadlocks) > 0 || len(reply.Questions) > 0 && len(report.Confirmations) == 0 {
 			pause = time.Millisecond // a ring waits for the next report
 		}

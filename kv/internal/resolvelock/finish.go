@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/backend"
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -159,13 +160,14 @@ func endLocks(ctx context.Context, c *kv.Client, s *span, upTo kv.Timestamp) err
 
 // awaitEnd resolves locks until none belongs to a live transaction.
 func awaitEnd(ctx context.Context, c *kv.Client, locks []kv.Lock) error {
-	for pause := firstPause; len(locks) > 0; pause = min(2*pause, lastPause) {
+	pause := backoff.Backoff{First: firstPause, Max: lastPause}
+	for len(locks) > 0 {
 		alive, err := c.ResolveLocks(ctx, locks)
 		if err == nil && alive == 0 {
 			break
 		}
 		if err == nil {
-			err = env.Real().Sleep(ctx, pause)
+			err = pause.Sleep(ctx, env.Real())
 		}
 		if err == nil {
 			locks, err = remaining(ctx, c, locks)

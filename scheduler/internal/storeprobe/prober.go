@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
@@ -96,7 +97,7 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 				p.log.Warn("store does not answer", "store", id, "address", s.Meta.Address, "err", err)
 			}
 		case s.Silent.IsZero():
-			pause = min(max(2*pause, probeEvery), maxProbePause)
+			pause = backoff.Double(pause, probeEvery, maxProbePause)
 		}
 		expected = err == nil
 	}
