@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"io"
 	"os"
 	"path/filepath"
@@ -9,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // Role is the kind of process that owns a directory.
@@ -87,14 +88,8 @@ func (d *Dir) Read(name string) (text []byte, found bool, err error) {
 func (d *Dir) Write(name string, text []byte) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	temp := d.Join(d.role.tempFile())
-	err := writeSynced(temp, text, d.role.fileMode())
-	if err == nil {
-		err = os.Rename(temp, d.Join(name))
-	}
-	if err == nil {
-		err = syncDir(d.path)
-	}
+
+	err := atomicfile.WriteVia(d.Join(name), d.Join(d.role.tempFile()), text, d.role.fileMode())
 	return d.wrap(errors.WithMessage(err, "write "+name))
 }
 
@@ -103,7 +98,7 @@ func (d *Dir) WriteIdentity(text []byte) error {
 	if err := d.Write(d.role.identityFile(), text); err != nil {
 		return err
 	}
-	return d.wrap(syncDir(filepath.Dir(d.path)))
+	return d.wrap(atomicfile.SyncDir(filepath.Dir(d.path)))
 }
 
 // Remove removes a file durably.
@@ -111,18 +106,7 @@ func (d *Dir) Remove(name string) error {
 	if err := os.Remove(d.Join(name)); err != nil {
 		return d.wrap(err)
 	}
-	return d.wrap(syncDir(d.path))
+	return d.wrap(atomicfile.SyncDir(d.path))
 }
 
 func (d *Dir) wrap(err error) error { return errors.Wrapf(err, "data directory %s", d.path) }
-
-func writeSynced(path string, text []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(text); err == nil {
-		err = f.Sync()
-	}
-	return cmp.Or(err, f.Close())
-}

@@ -22,6 +22,3 @@ func lock(f *os.File) error {
 	}
 	return err
 }
-
-// syncDir has nothing to do: the file system keeps names durable by itself.
-func syncDir(string) error { return nil }

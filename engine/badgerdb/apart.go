@@ -7,6 +7,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine/badgerdb/blob"
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // Values of at least apartBytes are separated: they are stored in value files, and the
@@ -31,7 +32,7 @@ func keepsApart(dir string, readOnly bool) (bool, error) {
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		return false, errors.Wrap(err, "mark the engine's directory")
 	}
-	return true, errors.Wrap(syncDir(dir), "mark the engine's directory")
+	return true, errors.Wrap(atomicfile.SyncDir(dir), "mark the engine's directory")
 }
 
 // putApart writes a value to the value files, in its envelope.

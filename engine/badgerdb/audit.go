@@ -11,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // audit detects compactions that lose a table. In Badger 4.9.6 a compaction that cannot
@@ -165,7 +166,7 @@ func markDamaged(dir string, why error) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
 
 func refuseDamaged(dir string) error {

@@ -5,9 +5,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dgraph-io/badger/v4"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // watchInterval is how often watch looks for a finished table.
@@ -56,7 +57,7 @@ func (e *Engine) observe() error {
 		return nil
 	}
 	// Badger syncs the table and its manifest, but not the table's name.
-	if err := syncDir(e.dir); err != nil {
+	if err := atomicfile.SyncDir(e.dir); err != nil {
 		return errors.Wrap(err, "sync the engine's directory")
 	}
 	e.durable.Store(newest)
@@ -167,16 +168,4 @@ func (e *Engine) writeMemtables(ctx context.Context) (uint64, error) {
 		err = cmp.Or(ctx.Err(), e.rest(watchInterval/20))
 	}
 	return last, err
-}
-
-func syncDir(dir string) error {
-	d, err := vfs.Default.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	if err := d.Sync(); err != nil {
-		_ = d.Close()
-		return err
-	}
-	return d.Close()
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // Badger's manifest is a header and records, each appended and synced under one lock;
@@ -66,7 +68,7 @@ func settle(dir string) error {
 	if err != nil {
 		return errors.Wrap(err, "sync the manifest")
 	}
-	return errors.Wrap(syncDir(dir), "sync the engine's directory")
+	return errors.Wrap(atomicfile.SyncDir(dir), "sync the engine's directory")
 }
 
 // soundLength returns the offset of the first record that is not intact. Zeroes are a

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb/blob"
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // Engine keeps its data in a Badger database. Make one with Open.
@@ -250,7 +251,7 @@ func makeDir(dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return syncDir(above)
+	return atomicfile.SyncDir(above)
 }
 
 // refuseForeign looks for files that only pebble makes.

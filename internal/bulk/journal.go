@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
@@ -84,20 +85,12 @@ func (j *Journal[T]) load() (records []T, err error) {
 	if err := j.truncate(int64(whole)); err != nil {
 		return nil, err
 	}
-	return records, syncDir(j.Dir())
+	return records, atomicfile.SyncDir(j.Dir())
 }
 
 func pathOf(dir, subject string, identity []byte) string {
 	sum := sha256.Sum256(identity)
 	return filepath.Join(dir, fmt.Sprintf("%s-%x", subject, sum[:8]))
-}
-
-func syncDir(name string) error {
-	dir, err := vfs.Default.OpenDir(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func (j *Journal[T]) truncate(size int64) error {

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // Memo is a short text that outlasts a job, for its next run.
@@ -34,5 +36,5 @@ func (m Memo) Store(text string) error {
 		return unusable(err)
 	}
 	_, err = f.WriteString(text)
-	return unusable(errors.Join(err, f.Sync(), f.Close(), syncDir(filepath.Dir(m.path))))
+	return unusable(errors.Join(err, f.Sync(), f.Close(), atomicfile.SyncDir(filepath.Dir(m.path))))
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // An object is written to a temporary file at the top of the bucket, and then gets its name.
@@ -130,4 +132,13 @@ func makeDirs(dir string) error {
 		return err
 	}
 	return syncDir(parent)
+}
+
+// syncDir makes the names in a directory durable. Some network file systems reject the call,
+// because their server does so by itself.
+func syncDir(path string) error {
+	if err := atomicfile.SyncDir(path); !atomicfile.SyncUnsupported(err) {
+		return err
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 // badFile is the file of bad rows. It is created with the first of them.
@@ -72,7 +73,7 @@ func (b *badFile) append(rows []byte) (err error) {
 	}
 	if b.file == nil {
 		b.file, err = os.OpenFile(b.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-		syncDirOf(b.path)
+		_ = atomicfile.SyncDir(filepath.Dir(b.path)) // not every directory can be synced
 	}
 	if err == nil {
 		_, err = b.file.Write(rows)

@@ -1,7 +1,6 @@
 package lineedit
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 )
 
 const (
@@ -99,18 +99,10 @@ func (h *History) save() error {
 	if err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(filepath.Dir(h.path), filepath.Base(h.path)+".*.partial") // has mode 0600
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteString(strings.Join(appendLines(lines, h.unsaved...), "\n") + "\n")
-	if err = cmp.Or(err, file.Close()); err == nil {
-		err = os.Rename(file.Name(), h.path)
-	}
-	if h.unsaved = nil; err != nil {
-		_ = os.Remove(file.Name()) // err says more
-	}
-	return err
+
+	text := strings.Join(appendLines(lines, h.unsaved...), "\n") + "\n"
+	h.unsaved = nil
+	return atomicfile.Write(h.path, []byte(text), 0o600)
 }
 
 func lock(path string) (io.Closer, error) {
