@@ -1,6 +1,9 @@
 package node
 
-import "github.com/flotillakv/flotilla/kv/internal/detector"
+import (
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/kv/internal/detector"
+)
 
 // newDetector returns the store's part in the detection of deadlocks.
 func (n *Node) newDetector() *detector.Client {
@@ -8,5 +11,5 @@ func (n *Node) newDetector() *detector.Client {
 		first, _ := n.store.RegionStatus(n.store.RegionFor(nil).GetId())
 		return first.Leads
 	}}
-	return &detector.Client{StoreID: n.ident.store, Own: own, Locate: n.scheduler.GetRegion, Resolve: n.resolve, DialOptions: n.storeDialOptions()}
+	return &detector.Client{StoreID: n.ident.store, Own: own, Locate: n.scheduler.GetRegion, Conns: storeconn.New(n.storeConnOptions())}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
@@ -325,7 +326,7 @@ func (n *Node) serve() error {
 	n.txn = n.transactions(regions, room)
 	destroyer := &destroyrange.Destroyer{
 		ClusterID: n.ident.cluster, Regions: n.store.Regions, Stopping: n.stopping.Load,
-		Locate: n.scheduler.GetRegion, Resolve: n.resolve, DialOptions: n.storeDialOptions(),
+		Locate: n.scheduler.GetRegion, Stores: n.storeConnOptions(),
 	}
 	resolving := resolvelock.Options{
 		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
@@ -383,6 +384,11 @@ func (n *Node) serve() error {
 // capacity, so concurrent callers may append to it.
 func (n *Node) storeDialOptions() []grpc.DialOption {
 	return slices.Clip(append(n.host.dialOptions(), grpc.WithTransportCredentials(n.dialing)))
+}
+
+// storeConnOptions returns the options of a pool of connections to other stores.
+func (n *Node) storeConnOptions() storeconn.Options {
+	return storeconn.Options{Resolve: n.resolve, Dial: n.storeDialOptions()}
 }
 
 // describe returns the description with which this store registers.

@@ -40,7 +40,7 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 		Room: room, AnswerBytes: n.memory.largestAnswer(), ReportWaits: n.detector.Detect, Metrics: n.registry,
 		Closed: &closedtime.Options{
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,
-			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.resolve, n.storeDialOptions()),
+			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.storeConnOptions()),
 		},
 		Pessimistic: func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.PessimisticLocks) },
 		ResetTimes:  func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.ResetTimes) },

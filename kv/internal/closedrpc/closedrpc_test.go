@@ -15,13 +15,22 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 )
+
+type manualClock struct {
+	env.Env
+	now time.Time
+}
+
+func (c *manualClock) Now() time.Time { return c.now }
 
 // The address of store 1 leads to one server after another.
 func TestCallsFollowAStoreToItsAddress(t *testing.T) {
@@ -47,8 +56,10 @@ func TestCallsFollowAStoreToItsAddress(t *testing.T) {
 		t.Cleanup(g.Stop)
 	}
 	var addr string
+	resolve := func(context.Context, uint64) (string, error) { return addr, nil }
+	clock := new(manualClock)
 	newStores := func() *Stores {
-		return NewStores(t.Context(), cluster, func(context.Context, uint64) (string, error) { return addr, nil }, []grpc.DialOption{
+		return NewStores(t.Context(), cluster, storeconn.Options{Resolve: resolve, Env: clock, Dial: []grpc.DialOption{
 			grpc.WithTransportCredentials(insecure.NewCredentials()),
 			grpc.WithContextDialer(func(ctx context.Context, name string) (net.Conn, error) {
 				if l := listeners[name]; l != nil {
@@ -56,19 +67,18 @@ func TestCallsFollowAStoreToItsAddress(t *testing.T) {
 				}
 				return nil, net.ErrClosed
 			}),
-		})
+		}})
 	}
 	ask := func(s *Stores, at string, wait bool) codes.Code {
 		addr = at
-		clear(s.lost) // as after redialPause
+		clock.now = clock.now.Add(redialPause)
 		_, err := s.Ask(t.Context(), 1, &closedpb.AskRequest{Wait: wait})
 		return status.Code(err)
 	}
 	stores := newStores()
 	require.Equal(t, codes.Unavailable, ask(stores, "dead", false))
-	stores.lost[1] = stores.lost[1].Add(time.Hour)
 	_, err := stores.Pull(t.Context(), 1, &closedpb.PullRequest{})
-	require.ErrorIs(t, err, errUnreachable)
+	require.ErrorIs(t, err, storeconn.ErrPaused)
 	require.Equal(t, codes.FailedPrecondition, ask(stores, "another store", false))
 	require.Equal(t, codes.FailedPrecondition, ask(stores, "another cluster", false))
 	require.Equal(t, codes.OK, ask(stores, "right", false))

@@ -4,60 +4,85 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync/atomic"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/closedpb"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 )
 
-// askStreams keeps a connection's stream of AskInTurn between two calls.
+// askStreams keeps one stream of AskInTurn to each store between two calls.
 //
-// INVARIANT: every request on the idle stream has had its response. Responses have no ids, so a late
+// INVARIANT: every request on an idle stream has had its response. Responses have no ids, so a late
 // one would give a later read an index that is too old.
-type askStreams struct{ idle atomic.Pointer[askStream] }
+type askStreams struct {
+	mu   sync.Mutex
+	idle map[uint64]*askStream // by store
+}
 
 type askStream struct {
+	store  uint64
+	conn   *storeconn.Conn
 	rpc    grpc.ClientStream // nil before the first request
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
 // exchange sends one request and receives its response, like a unary call.
-func (a *askStreams) exchange(ctx context.Context, conn *grpc.ClientConn, req, response any) error {
-	if s := a.idle.Swap(nil); s != nil {
-		if err := a.use(ctx, s, conn, req, response); err == nil || ctx.Err() != nil {
-			return err
+func (a *askStreams) exchange(ctx context.Context, store uint64, conn *storeconn.Conn, req *closedpb.AskRequest) (*closedpb.AskResponse, error) {
+	if s := a.swap(store, nil); s != nil && s.conn == conn {
+		if response, err := a.use(ctx, s, req); err == nil || ctx.Err() != nil {
+			return response, err
 		}
 		// The stream may have ended while it was idle, which says nothing about the store now.
+	} else if s != nil {
+		s.cancel() // it belongs to a connection that was dropped
 	}
-	s := new(askStream)
+
+	s := &askStream{store: store, conn: conn}
 	s.ctx, s.cancel = context.WithCancel(context.Background()) // it also ends with the connection
-	return a.use(ctx, s, conn, req, response)
+	return a.use(ctx, s, req)
 }
 
 // use makes an exchange on a stream, and then keeps or ends the stream.
-func (a *askStreams) use(ctx context.Context, s *askStream, conn *grpc.ClientConn, req, response any) error {
+func (a *askStreams) use(ctx context.Context, s *askStream, req *closedpb.AskRequest) (*closedpb.AskResponse, error) {
 	stop := context.AfterFunc(ctx, s.cancel)
-	err := s.exchange(conn, req, response)
+	response, err := s.exchange(req)
 	if !stop() {
-		return status.FromContextError(ctx.Err()).Err()
+		return nil, status.FromContextError(ctx.Err()).Err()
 	}
-	if err != nil || !a.idle.CompareAndSwap(nil, s) {
+	if err != nil {
 		s.cancel()
+		return nil, err
 	}
-	return err
+
+	if surplus := a.swap(s.store, s); surplus != nil {
+		surplus.cancel()
+	}
+	return response, nil
 }
 
-func (s *askStream) exchange(conn *grpc.ClientConn, req, response any) (err error) {
+// swap replaces the idle stream to a store, and returns the previous one. Both may be nil.
+func (a *askStreams) swap(store uint64, s *askStream) *askStream {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	previous := a.idle[store]
+	a.idle[store] = s
+	return previous
+}
+
+func (s *askStream) exchange(req *closedpb.AskRequest) (_ *closedpb.AskResponse, err error) {
 	if s.rpc == nil {
-		if s.rpc, err = conn.NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, closedpb.AskInTurn); err != nil {
-			return err
+		if s.rpc, err = s.conn.NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, closedpb.AskInTurn); err != nil {
+			return nil, err
 		}
 	}
 	if err := s.rpc.SendMsg(req); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, RecvMsg has the cause
-		return err
+		return nil, err
 	}
-	return s.rpc.RecvMsg(response)
+	response := new(closedpb.AskResponse)
+	return response, s.rpc.RecvMsg(response)
 }

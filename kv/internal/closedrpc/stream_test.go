@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/flotillakv/flotilla/internal/closedpb"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 )
 
 // echo is a store that answers a question with its time, unless before fails.
@@ -41,10 +42,11 @@ func startEcho(t *testing.T, before func(at uint64) error) *echo {
 	}))
 	go func() { _ = g.Serve(l) }()
 	t.Cleanup(g.Stop)
-	e.stores = NewStores(t.Context(), 7, func(context.Context, uint64) (string, error) { return "echo", nil }, []grpc.DialOption{
+	resolve := func(context.Context, uint64) (string, error) { return "echo", nil }
+	e.stores = NewStores(t.Context(), 7, storeconn.Options{Resolve: resolve, Dial: []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }),
-	})
+	}})
 	return e
 }
 
@@ -90,5 +92,18 @@ func TestAStreamThatHasEndedIsReplaced(t *testing.T) {
 		return nil
 	})
 	e.requireAnswers(t, 1, 2, 3)
+	require.EqualValues(t, 2, e.streams.Load())
+}
+
+// A dropped connection stays open while another call waits on it.
+func TestAStreamOfADroppedConnectionIsNotUsedAgain(t *testing.T) {
+	e := startEcho(t, func(uint64) error { return nil })
+	e.requireAnswers(t, 1)
+	waiting, err := e.stores.conns.Acquire(t.Context(), 1)
+	require.NoError(t, err)
+	defer waiting.Release(false)
+
+	e.stores.conns.Retain(func(uint64, string) bool { return false })
+	e.requireAnswers(t, 2, 3)
 	require.EqualValues(t, 2, e.streams.Load())
 }

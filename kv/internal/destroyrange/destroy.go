@@ -9,14 +9,13 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -38,9 +37,8 @@ type Destroyer struct {
 	Regions  func() []*metapb.Region // of this store
 	Stopping func() bool             // reports whether this store is stopping
 
-	Locate      func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
-	Resolve     func(ctx context.Context, store uint64) (addr string, err error)
-	DialOptions []grpc.DialOption
+	Locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
+	Stores storeconn.Options
 }
 
 // Destroy implements server.DestroyFunc.
@@ -51,12 +49,15 @@ func (d *Destroyer) Destroy(ctx context.Context, start, end []byte) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c := &call{Destroyer: d, conns: map[uint64]*grpc.ClientConn{}}
-	defer c.close()
+
+	// Ranges are rarely destroyed, so the connections last only for one call.
+	conns := storeconn.New(d.Stores)
+	defer conns.Close()
+
 	lower, upper := mvcc.EncodeKey(start), mvcc.EncodeKey(end)
 	for _, r := range d.Regions() {
 		if from, to, empty := request.Clip(r, lower, upper); !empty {
-			if err := c.destroy(ctx, from, to); err != nil {
+			if err := d.destroy(ctx, conns, from, to); err != nil {
 				return errors.Errorf("the range is only partly destroyed: region %d is not done (limit %v): %v; repeat the call to continue",
 					r.Id, timeout.Round(time.Millisecond), err)
 			}
@@ -65,21 +66,15 @@ func (d *Destroyer) Destroy(ctx context.Context, start, end []byte) error {
 	return nil
 }
 
-// call is one call of Destroy.
-type call struct {
-	*Destroyer
-	conns map[uint64]*grpc.ClientConn // by store
-}
-
 // destroy deletes the encoded range [from, to). It retries until ctx ends, and then returns the last
 // reason.
-func (c *call) destroy(ctx context.Context, from, to []byte) (reason error) {
+func (d *Destroyer) destroy(ctx context.Context, conns *storeconn.Pool, from, to []byte) (reason error) {
 	pause := backoff.Backoff{First: destroyPauseFirst, Max: destroyPauseLast}
 	for bytes.Compare(from, to) < 0 {
-		if c.Stopping() {
+		if d.Stopping() {
 			return errors.New("the store is stopping")
 		}
-		next, err := c.deleteFirst(ctx, from, to)
+		next, err := d.deleteFirst(ctx, conns, from, to)
 		if err == nil {
 			from, reason = next, nil
 			pause.Reset()
@@ -96,10 +91,10 @@ func (c *call) destroy(ctx context.Context, from, to []byte) (reason error) {
 }
 
 // deleteFirst deletes the part of [from, to) that is in the region of from, and returns its end.
-func (c *call) deleteFirst(ctx context.Context, from, to []byte) (next []byte, err error) {
+func (d *Destroyer) deleteFirst(ctx context.Context, conns *storeconn.Pool, from, to []byte) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, destroyAttempt)
 	defer cancel()
-	r, err := c.Locate(ctx, from)
+	r, err := d.Locate(ctx, from)
 	if err != nil {
 		return nil, errors.WithMessage(err, "ask the scheduler for the leader")
 	}
@@ -112,16 +107,19 @@ func (c *call) deleteFirst(ctx context.Context, from, to []byte) (next []byte, e
 	if empty || !startOK || !endOK {
 		return nil, errors.Errorf("the bounds of region %d are not transactional keys around the range", r.Meta.Id)
 	}
-	leader, err := c.dial(ctx, r.Leader.StoreId)
+
+	leader, err := conns.Acquire(ctx, r.Leader.StoreId)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := leader.KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
+	answer, err := tikvpb.NewTikvClient(leader.ClientConn).KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
 		Context: &kvrpcpb.Context{
-			ClusterId: c.ClusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: contexts.Version(ctx),
+			ClusterId: d.ClusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: contexts.Version(ctx),
 		},
 		StartKey: start, EndKey: end,
 	})
+	leader.Release(storeconn.Unreachable(err))
+
 	switch {
 	case err != nil:
 	case answer.RegionError != nil:
@@ -130,25 +128,4 @@ func (c *call) deleteFirst(ctx context.Context, from, to []byte) (next []byte, e
 		err = errors.New(answer.Error)
 	}
 	return to, errors.WithMessagef(err, "leader on store %d", r.Leader.StoreId)
-}
-
-func (c *call) dial(ctx context.Context, store uint64) (tikvpb.TikvClient, error) {
-	if c.conns[store] == nil {
-		addr, err := c.Resolve(ctx, store)
-		if err != nil {
-			return nil, err
-		}
-		conn, err := network.Dial(addr, c.DialOptions...)
-		if err != nil {
-			return nil, err
-		}
-		c.conns[store] = conn
-	}
-	return tikvpb.NewTikvClient(c.conns[store]), nil
-}
-
-func (c *call) close() {
-	for _, conn := range c.conns {
-		_ = conn.Close() // all calls have returned
-	}
 }

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/internal/waitpb"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -24,13 +24,12 @@ type Client struct {
 	StoreID uint64
 	Own     *Service // of this store
 
-	Locate      func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
-	Resolve     func(ctx context.Context, store uint64) (addr string, err error)
-	DialOptions []grpc.DialOption
+	Locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
+	Conns  *storeconn.Pool
 
-	mu       sync.Mutex       // held during a report
-	conn     *grpc.ClientConn // to the detector; nil while that is unknown
-	patience int              // time-outs that conn may still have; 0 after its first reply
+	mu       sync.Mutex      // held during a report
+	conn     *storeconn.Conn // to the detector; nil while that is unknown
+	patience int             // time-outs that conn may still have; 0 after its first reply
 }
 
 // Detect sends a report and returns the reply. After an error the next call looks for the detector
@@ -50,8 +49,10 @@ func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, e
 	reply := new(waitpb.Reply)
 	// waitgraph.MostSuspects limits the reply.
 	if err := c.conn.Invoke(ctx, waitpb.Detect, r, reply, grpc.MaxCallRecvMsgSize(math.MaxInt32)); err != nil {
-		if c.patience--; c.patience < 0 || status.Code(err) != codes.DeadlineExceeded {
-			c.disconnect()
+		c.patience--
+		if c.patience < 0 || status.Code(err) != codes.DeadlineExceeded {
+			c.conn.Release(true)
+			c.conn = nil
 		}
 		return nil, err
 	}
@@ -67,25 +68,11 @@ func (c *Client) connect(ctx context.Context) error {
 	if first == nil || first.Leader == nil {
 		return errors.New("the scheduler knows no leader of the first region")
 	}
-	addr, err := c.Resolve(ctx, first.Leader.StoreId)
-	if err != nil {
-		return err
-	}
+
 	c.patience = slowStarts
-	c.conn, err = network.Dial(addr, c.DialOptions...)
+	c.conn, err = c.Conns.Acquire(ctx, first.Leader.StoreId)
 	return err
 }
 
-func (c *Client) disconnect() {
-	if c.conn != nil {
-		_ = c.conn.Close() // no call is in progress
-		c.conn = nil
-	}
-}
-
-// Close releases the connection. REQUIRES: no further report is sent.
-func (c *Client) Close() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.disconnect()
-}
+// Close closes the connection. Later reports to other stores fail.
+func (c *Client) Close() { c.Conns.Close() }

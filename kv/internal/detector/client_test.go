@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -30,8 +31,10 @@ func TestOnlyANewConnectionOutlastsTimeouts(t *testing.T) {
 			searches++
 			return &client.Region{Leader: new(metapb.Peer)}, nil
 		},
-		Resolve:     func(context.Context, uint64) (string, error) { return listener.Addr().String(), nil },
-		DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(answer)},
+		Conns: storeconn.New(storeconn.Options{
+			Resolve: func(context.Context, uint64) (string, error) { return listener.Addr().String(), nil },
+			Dial:    []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(answer)},
+		}),
 	}
 	defer c.Close()
 	const late, moved = codes.DeadlineExceeded, codes.FailedPrecondition

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 )
 
 // maxParallel limits the running calls of one All or Some. It is high, because the stores that do
@@ -63,19 +64,18 @@ func call[T any](ctx context.Context, p *Pool, id uint64, addr string, f Func[T]
 	if addr == "" {
 		return Result[T]{Store: id, Err: ErrNoStore}
 	}
-	l, err := p.acquire(id, addr)
+
+	conn, err := p.conns.AcquireAt(id, addr)
+	if errors.Is(err, storeconn.ErrClosed) {
+		err = errTermEnded
+	}
 	if err != nil {
 		return Result[T]{Store: id, Err: err}
 	}
-	value, err := f(ctx, id, l.conn)
-	p.release(id, l, !noResponse(err))
-	return Result[T]{Store: id, Value: value, Err: err}
-}
 
-// noResponse reports whether the store has not responded. FailedPrecondition comes from another store.
-func noResponse(err error) bool {
-	code := status.Code(err)
-	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.FailedPrecondition
+	value, err := f(ctx, id, conn.ClientConn)
+	conn.Release(storeconn.Unreachable(err))
+	return Result[T]{Store: id, Value: value, Err: err}
 }
 
 // OlderRelease reports whether a call failed because the store does not have the method.

@@ -10,15 +10,14 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -137,7 +136,7 @@ func TestAConnectionToAnotherStoreIsDropped(t *testing.T) {
 	var w world
 	w.add("a")
 	results := All(t.Context(), w.pool(t.Context()), time.Minute, func(_ context.Context, _ uint64, conn Conn) (*grpc.ClientConn, error) {
-		return conn.(*grpc.ClientConn), status.Error(codes.FailedPrecondition, "the request is for store 1, this is store 2")
+		return conn.(*grpc.ClientConn), storeconn.Identity{ClusterID: 7, StoreID: 2}.Check(7, 1)
 	})
 	require.Equal(t, connectivity.Shutdown, results[0].Value.GetState())
 }

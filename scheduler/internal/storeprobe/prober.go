@@ -14,7 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
-	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -37,7 +37,7 @@ var probeWaits = []time.Duration{2500 * time.Millisecond, time.Second}
 // prober probes the stores during one term.
 type prober struct {
 	cluster *cluster.Cluster
-	options []grpc.DialOption
+	conns   *storeconn.Pool
 	waits   []time.Duration // probeWaits, except in tests
 	env     env.Env
 	log     *slog.Logger
@@ -47,7 +47,12 @@ type prober struct {
 
 // Run probes the stores of c, and records in c which of them answer, until ctx ends.
 func Run(ctx context.Context, c *cluster.Cluster, options []grpc.DialOption, e env.Env, log *slog.Logger) {
-	(&prober{cluster: c, options: options, waits: probeWaits, env: e, log: log}).run(ctx)
+	// The probes have their own connections, so that they never wait behind a large response.
+	conns := storeconn.New(storeconn.Options{Dial: options})
+	defer conns.Close()
+
+	p := &prober{cluster: c, conns: conns, waits: probeWaits, env: e, log: log}
+	p.run(ctx)
 }
 
 // run follows each store from its first heartbeat until it is removed, or ctx ends. A store may have
@@ -72,8 +77,8 @@ func (p *prober) run(ctx context.Context) {
 // probe had one. A firewall or a certificate may keep the scheduler from reaching a store that works,
 // and then its heartbeats decide.
 func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
-	var link storeLink
-	defer link.close()
+	defer p.conns.Retain(func(store uint64, _ string) bool { return store != id })
+
 	for pause := time.Duration(0); p.env.Sleep(ctx, pause) == nil; {
 		s, err := p.cluster.Store(id)
 		if err != nil || s.Removed() {
@@ -83,7 +88,7 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 			expected, pause = false, probeEvery // its next heartbeat shows that it is back
 			continue
 		}
-		err = link.probe(ctx, p, s.Meta.Address)
+		err = p.probe(ctx, id, s.Meta.Address)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -103,37 +108,21 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 	}
 }
 
-// storeLink is the connection for the probes of one store.
-type storeLink struct {
-	addr string
-	conn *grpc.ClientConn
-}
-
-// probe returns an error if the store does not answer. After that it drops the connection, so that
-// neither gRPC's nor TCP's back-off delays the next answer.
-func (l *storeLink) probe(ctx context.Context, p *prober, addr string) (err error) {
-	if l.conn == nil || l.addr != addr {
-		l.close()
-		if l.conn, err = network.Dial(addr, p.options...); err != nil {
-			return err
-		}
-		l.addr = addr
+// probe returns an error if the store does not answer.
+func (p *prober) probe(ctx context.Context, id uint64, addr string) (err error) {
+	conn, err := p.conns.AcquireAt(id, addr)
+	if err != nil {
+		return err
 	}
+	defer func() { conn.Release(err != nil) }()
+
 	for _, wait := range p.waits {
 		call, cancel := env.WithTimeout(ctx, p.env, wait)
-		_, err = healthpb.NewHealthClient(l.conn).Check(call, new(healthpb.HealthCheckRequest))
+		_, err = healthpb.NewHealthClient(conn).Check(call, new(healthpb.HealthCheckRequest))
 		cancel()
 		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && c != codes.Canceled {
 			return nil // a rejection is an answer, too
 		}
 	}
-	l.close()
 	return err
-}
-
-func (l *storeLink) close() {
-	if l.conn != nil {
-		_ = l.conn.Close() // fails only if it is closed
-		l.conn = nil
-	}
 }

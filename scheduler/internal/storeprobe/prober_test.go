@@ -18,6 +18,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -45,15 +46,20 @@ func serveSlowStore(t *testing.T) (*grpc.Server, string) {
 	return g, l.Addr().String()
 }
 
+func probeConns(t *testing.T, options ...grpc.DialOption) *storeconn.Pool {
+	options = append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conns := storeconn.New(storeconn.Options{Dial: options})
+	t.Cleanup(conns.Close)
+	return conns
+}
+
 func TestAProbeFailsOnlyAfterTwoCalls(t *testing.T) {
 	_, addr := serveSlowStore(t)
-	p := &prober{env: env.Real(), options: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}}
-	var link storeLink
-	defer link.close()
+	p := &prober{env: env.Real(), conns: probeConns(t)}
 	p.waits = []time.Duration{time.Millisecond, time.Minute}
-	require.NoError(t, link.probe(t.Context(), p, addr), "a busy store")
+	require.NoError(t, p.probe(t.Context(), 1, addr), "a busy store")
 	p.waits = []time.Duration{time.Millisecond, time.Millisecond}
-	require.Error(t, link.probe(t.Context(), p, addr), "a paused store")
+	require.Error(t, p.probe(t.Context(), 1, addr), "a paused store")
 	require.Less(t, probeEvery+probeWaits[0]+probeWaits[1], 5*time.Second, "the manual promises this")
 }
 
@@ -99,7 +105,7 @@ func TestWhichStoresCountAsSilent(t *testing.T) {
 	}
 	p := &prober{
 		cluster: model, env: world, log: slog.New(slog.DiscardHandler), waits: []time.Duration{time.Minute, time.Minute},
-		options: []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial)},
+		conns: probeConns(t, grpc.WithContextDialer(dial)),
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
