@@ -68,17 +68,23 @@ race: ## run the short tests under the race detector (needs a C compiler)
 reference: ## generate the pages in docs/reference from the code
 	$(GO) test -count=1 ./tests/reference -update
 
+MODULE         = github.com/flotillakv/flotilla
+KVPROTO        = $(shell $(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto)
+PROTO_FILES    = $(filter-out internal/extpb/%,$(wildcard proto/*/*.proto internal/*/*.proto))
+PROTO_IMPORTS  = -I . -I $(KVPROTO)/proto -I $(KVPROTO)/include
+PROTO_PACKAGES = $(foreach p,metapb encryptionpb,$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
+	$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,$(p).proto=unused/$(p))
+
+# The stubs of feedpb and topologypb go to internal packages, whose comments give the reason.
 .PHONY: proto
 proto: ## generate the Go code of our .proto files (needs protoc)
 	$(GO) build -o bin/protoc-gen-ext ./internal/extpb/generator
 	protoc --plugin=bin/protoc-gen-ext --ext_out=paths=source_relative:. internal/extpb/ext.proto
 	$(GO) build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
-	kvproto=$$($(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto) && \
-	protoc --plugin=bin/protoc-gen-go -I . -I $$kvproto/proto -I $$kvproto/include --go_out=paths=source_relative:. \
-		$(foreach p,metapb encryptionpb,--go_opt=M$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
-		$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,--go_opt=M$(p).proto=unused/$(p)) $(filter-out internal/extpb/%,$(wildcard proto/*/*.proto internal/*/*.proto))
+	protoc --plugin=bin/protoc-gen-go $(PROTO_IMPORTS) --go_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go_opt=M%) $(PROTO_FILES)
 	GOBIN=$(CURDIR)/bin $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
-	protoc --plugin=bin/protoc-gen-go-grpc --go-grpc_out=paths=source_relative:. proto/gatewaypb/gateway.proto
+	protoc --plugin=bin/protoc-gen-go-grpc $(PROTO_IMPORTS) --go-grpc_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go-grpc_opt=M%) \
+		$(foreach p,feed topology,--go-grpc_opt='Mproto/$(p)pb/$(p).proto=$(MODULE)/internal/$(p)grpc;$(p)grpc') $(PROTO_FILES)
 
 # The console's built files are committed, so only these targets need Node.js.
 CONSOLE_DIST := scheduler/internal/console/dist

@@ -22,8 +22,8 @@ func storeCounts(t *testing.T, f *admin.Figures) (written uint64, regions map[ui
 	for _, s := range f.Stores {
 		conn, err := network.Dial(s.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 		require.NoError(t, err)
-		r := new(figurespb.Response)
-		require.NoError(t, conn.Invoke(t.Context(), figurespb.Get, &figurespb.Request{ClusterId: f.ClusterID, StoreId: s.ID, Regions: true}, r))
+		r, err := figurespb.NewFiguresClient(conn).GetFigures(t.Context(), &figurespb.Request{ClusterId: f.ClusterID, StoreId: s.ID, Regions: true})
+		require.NoError(t, err)
 		require.NoError(t, conn.Close())
 		written += r.WrittenBytes
 		for _, region := range r.Regions {

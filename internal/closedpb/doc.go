@@ -3,12 +3,3 @@
 //
 // After a change of closed.proto, `make proto` generates this package again.
 package closedpb
-
-// The full names of the service and of its methods.
-const (
-	Service     = "flotilla.closed.ClosedTime"
-	Pull        = "/" + Service + "/Pull"
-	Ask         = "/" + Service + "/Ask"
-	AskInTurn   = "/" + Service + "/AskInTurn"
-	GetResolved = "/" + Service + "/GetResolved"
-)

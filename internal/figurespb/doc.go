@@ -2,9 +2,3 @@
 //
 // After a change of figures.proto, `make proto` generates this package again.
 package figurespb
-
-// The full names of the service and of its method.
-const (
-	Service = "flotilla.figures.Figures"
-	Get     = "/" + Service + "/GetFigures"
-)

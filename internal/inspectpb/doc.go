@@ -3,12 +3,5 @@
 // package again.
 package inspectpb
 
-// The full names of the service and of its methods.
-const (
-	Service      = "flotilla.inspect.Inspect"
-	SlowRequests = "/" + Service + "/SlowRequests"
-	Replica      = "/" + Service + "/Replica"
-)
-
 // Kept is the number of slow requests that a store keeps.
 const Kept = 1000

@@ -2,9 +2,3 @@
 //
 // After a change of wait.proto, `make proto` generates this package again.
 package waitpb
-
-// The full names of the service and of its method.
-const (
-	Service = "flotilla.wait.Detector"
-	Detect  = "/" + Service + "/Detect"
-)

@@ -7,9 +7,10 @@ import (
 
 // newDetector returns the store's part in the detection of deadlocks.
 func (n *Node) newDetector() *detector.Client {
-	own := &detector.Service{ClusterID: n.ident.cluster, Leads: func() bool {
+	id := storeconn.Identity{ClusterID: n.ident.cluster, StoreID: n.ident.store}
+	own := &detector.Service{ID: id, Leads: func() bool {
 		first, _ := n.store.RegionStatus(n.store.RegionFor(nil).GetId())
 		return first.Leads
 	}}
-	return &detector.Client{StoreID: n.ident.store, Own: own, Locate: n.scheduler.GetRegion, Conns: storeconn.New(n.storeConnOptions())}
+	return &detector.Client{Own: own, Locate: n.scheduler.GetRegion, Conns: storeconn.New(n.storeConnOptions())}
 }

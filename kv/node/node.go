@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
@@ -369,7 +370,7 @@ func (n *Node) serve() error {
 		return err
 	}
 	n.grpc = grpc.NewServer(append(options, grpc.ChainUnaryInterceptor(n.guard().StoreUnary), grpc.ChainStreamInterceptor(n.guard().StoreStream, n.level.Listen))...)
-	n.detector.Own.Register(n.grpc)
+	waitpb.RegisterDetectorServer(n.grpc, n.detector.Own)
 	n.feed.Register(n.grpc)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {

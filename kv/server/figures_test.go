@@ -18,8 +18,8 @@ import (
 
 func (r *rig) figures(t *testing.T) *figurespb.Response {
 	t.Helper()
-	figures := new(figurespb.Response)
-	require.NoError(t, r.conn.Invoke(t.Context(), figurespb.Get, &figurespb.Request{ClusterId: cluster, StoreId: storeID}, figures))
+	figures, err := figurespb.NewFiguresClient(r.conn).GetFigures(t.Context(), &figurespb.Request{ClusterId: cluster, StoreId: storeID})
+	require.NoError(t, err)
 	return figures
 }
 
@@ -99,7 +99,7 @@ func TestFiguresIncludeTheWaitOfARequest(t *testing.T) {
 func TestFiguresAreNotGivenForAnotherStore(t *testing.T) {
 	r := start(t, nil)
 	for _, req := range []*figurespb.Request{{ClusterId: cluster, StoreId: storeID + 1}, {ClusterId: cluster + 1, StoreId: storeID}} {
-		err := r.conn.Invoke(t.Context(), figurespb.Get, req, new(figurespb.Response))
+		_, err := figurespb.NewFiguresClient(r.conn).GetFigures(t.Context(), req)
 		require.Equal(t, codes.FailedPrecondition, status.Code(err))
 	}
 }

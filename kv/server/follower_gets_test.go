@@ -12,7 +12,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/closedtime"
@@ -140,7 +139,7 @@ func TestFollowerGetsShareThePhaseOfTheirWait(t *testing.T) {
 
 func TestAFollowersStreamEndsWhenTheStoreStops(t *testing.T) {
 	f := startFollowing(t)
-	stream, err := f.conn.NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, closedpb.AskInTurn)
+	stream, err := closedpb.NewClosedTimeClient(f.conn).AskInTurn(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.SendMsg(&closedpb.AskRequest{Target: &closedpb.Target{ClusterId: cluster, StoreId: storeID}}))
 	require.NoError(t, stream.RecvMsg(new(closedpb.AskResponse)))

@@ -13,11 +13,14 @@ import (
 // is rejected; a test compares the table with the service.
 func methods() map[string]security.Access {
 	table := security.CommonMethods()
-	table[inspectpb.SlowRequests], table[inspectpb.Replica] = security.Admin, security.Admin
-	table[figurespb.Get] = security.Admin
-	table[waitpb.Detect] = security.Peer
-	table[closedpb.Pull], table[closedpb.Ask], table[closedpb.AskInTurn] = security.Peer, security.Peer, security.Peer
-	table[closedpb.GetResolved] = security.Admin
+	table[inspectpb.Inspect_SlowRequests_FullMethodName] = security.Admin
+	table[inspectpb.Inspect_Replica_FullMethodName] = security.Admin
+	table[figurespb.Figures_GetFigures_FullMethodName] = security.Admin
+	table[waitpb.Detector_Detect_FullMethodName] = security.Peer
+	table[closedpb.ClosedTime_Pull_FullMethodName] = security.Peer
+	table[closedpb.ClosedTime_Ask_FullMethodName] = security.Peer
+	table[closedpb.ClosedTime_AskInTurn_FullMethodName] = security.Peer
+	table[closedpb.ClosedTime_GetResolved_FullMethodName] = security.Admin
 	table[feedpb.Watch] = security.Client
 	for _, c := range commands {
 		method, access := c.policy()

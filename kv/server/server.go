@@ -15,7 +15,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/figures"
@@ -195,9 +197,14 @@ func New(o Options) *Server {
 func (s *Server) Register(g *grpc.Server) {
 	tikvpb.RegisterTikvServer(g, s)
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
-	inspect.Service{StoreID: s.o.StoreID, Slow: s.slow, Replica: s.o.Replica}.Register(g)
-	figures.Register(g, s.o.ClusterID, s.o.StoreID, &s.metrics.requests, s.o.Traffic)
-	closedrpc.Service{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done()}.Register(g)
+
+	id := storeconn.Identity{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID}
+	inspectpb.RegisterInspectServer(g, &inspect.Service{ID: id, Slow: s.slow, FindReplica: s.o.Replica})
+	figures.Register(g, id, &s.metrics.requests, s.o.Traffic)
+	closedpb.RegisterClosedTimeServer(g, &closedrpc.Service{
+		ID: id, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done(),
+	})
+
 	reflection.Register(g)
 	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
 		s.log.Warn(security.UnknownMethods, "methods", missing)

@@ -82,8 +82,8 @@ func (r *traced) holdOnce(condition func() bool) {
 }
 
 func (r *traced) recorded() (requests []*inspectpb.SlowRequest) {
-	response := new(inspectpb.SlowRequestsResponse)
-	require.NoError(r.t, r.conn.Invoke(r.t.Context(), inspectpb.SlowRequests, &inspectpb.SlowRequestsRequest{StoreId: storeID}, response))
+	response, err := inspectpb.NewInspectClient(r.conn).SlowRequests(r.t.Context(), &inspectpb.SlowRequestsRequest{StoreId: storeID})
+	require.NoError(r.t, err)
 	for _, data := range response.Requests {
 		require.False(r.t, bytes.Contains(data, []byte("secret")), "a key or a value in %q", data)
 		request := new(inspectpb.SlowRequest)
@@ -162,9 +162,9 @@ func TestFastRequestsAreNotRecorded(t *testing.T) {
 
 func TestOnlyTheNamedStoreIsInspected(t *testing.T) {
 	conn := start(t, nil).conn
-	err := conn.Invoke(t.Context(), inspectpb.SlowRequests, &inspectpb.SlowRequestsRequest{StoreId: storeID + 1}, new(inspectpb.SlowRequestsResponse))
+	_, err := inspectpb.NewInspectClient(conn).SlowRequests(t.Context(), &inspectpb.SlowRequestsRequest{StoreId: storeID + 1})
 	require.Equal(t, codes.FailedPrecondition, status.Code(err))
-	err = conn.Invoke(t.Context(), inspectpb.Replica, &inspectpb.ReplicaRequest{StoreId: storeID, RegionId: 5}, new(inspectpb.ReplicaResponse))
+	_, err = inspectpb.NewInspectClient(conn).Replica(t.Context(), &inspectpb.ReplicaRequest{StoreId: storeID, RegionId: 5})
 	require.Equal(t, codes.NotFound, status.Code(err))
 }
 

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/pkg/errors"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 )
 
@@ -76,13 +76,10 @@ func (c *Client) watchLeader(ctx context.Context, req *topologypb.WatchRequest, 
 	defer end()
 	defer context.AfterFunc(l.ctx, end)()
 	req.ClusterId = c.ClusterID()
-	stream, err := l.conn.NewStream(limited, &grpc.StreamDesc{ServerStreams: true}, topologypb.Watch)
-	if err == nil {
-		err = stream.SendMsg(req) // if the stream has ended, this succeeds and RecvMsg says why
-	}
+	stream, err := topologygrpc.NewTopologyClient(l.conn).Watch(limited, req)
 	for err == nil {
-		resp := new(topologypb.WatchResponse)
-		if err = stream.RecvMsg(resp); err == nil {
+		var resp *topologypb.WatchResponse
+		if resp, err = stream.Recv(); err == nil {
 			handle(resp)
 		}
 	}

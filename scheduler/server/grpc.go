@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -50,7 +51,7 @@ func (s *Server) newGRPC() *grpc.Server {
 	)...)
 	pdpb.RegisterPDServer(g, &pdService{s.gcService(), s})
 	g.RegisterService(&kindService, s)
-	g.RegisterService(&topologyService, s)
+	topologygrpc.RegisterTopologyServer(g, topologyService{Server: s})
 	keyspacepb.RegisterKeyspaceServer(g, &keyspaceapi.Server{Leading: s.keyspaces, Outcome: s.outcome})
 	meta_storagepb.RegisterMetaStorageServer(g, &metaStorage{Server: s})
 	etcdserverpb.RegisterKVServer(g, &etcdKV{Server: s})

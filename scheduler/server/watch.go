@@ -1,27 +1,21 @@
 package server
 
 import (
-	"path"
-
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 	"github.com/prometheus/client_golang/prometheus"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 )
 
-// topologyService describes the service of topology.proto.
-var topologyService = grpc.ServiceDesc{
-	ServiceName: topologypb.Service,
-	HandlerType: (*any)(nil),
-	Streams: []grpc.StreamDesc{{
-		StreamName: path.Base(topologypb.Watch), ServerStreams: true,
-		Handler: func(s any, stream grpc.ServerStream) error { return s.(*Server).watch(stream) },
-	}},
+// topologyService is the service of topology.proto.
+type topologyService struct {
+	topologygrpc.UnimplementedTopologyServer
+	*Server
 }
 
 // topology implements api.Options.Topology.
@@ -36,12 +30,8 @@ func (s *Server) topology(atLeast uint64) *topology.Feed {
 	return t.topology
 }
 
-// watch serves one watcher until the term ends.
-func (s *Server) watch(stream grpc.ServerStream) error {
-	req := new(topologypb.WatchRequest)
-	if err := stream.RecvMsg(req); err != nil {
-		return err
-	}
+// Watch serves one watcher until the term ends.
+func (s topologyService) Watch(req *topologypb.WatchRequest, stream topologygrpc.Topology_WatchServer) error {
 	if req.ClusterId == 0 {
 		req.ClusterId = s.ClusterID()
 	}

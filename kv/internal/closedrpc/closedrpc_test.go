@@ -40,17 +40,17 @@ func TestCallsFollowAStoreToItsAddress(t *testing.T) {
 	})
 	admit := func(bool) error { return nil }
 	services := map[string]*Service{
-		"another store":   {ClusterID: cluster, StoreID: 2, Txn: kv, Admit: admit},
-		"another cluster": {ClusterID: cluster + 1, StoreID: 1, Txn: kv, Admit: admit},
+		"another store":   {ID: storeconn.Identity{ClusterID: cluster, StoreID: 2}, Txn: kv, Admit: admit},
+		"another cluster": {ID: storeconn.Identity{ClusterID: cluster + 1, StoreID: 1}, Txn: kv, Admit: admit},
 		"older":           nil,
-		"raw":             {ClusterID: cluster, StoreID: 1, Txn: kv, Admit: func(bool) error { return errors.New("raw keys") }},
-		"right":           {ClusterID: cluster, StoreID: 1, Txn: kv, Admit: admit, Load: new(intake.Load)},
+		"raw":             {ID: storeconn.Identity{ClusterID: cluster, StoreID: 1}, Txn: kv, Admit: func(bool) error { return errors.New("raw keys") }},
+		"right":           {ID: storeconn.Identity{ClusterID: cluster, StoreID: 1}, Txn: kv, Admit: admit, Load: new(intake.Load)},
 	}
 	listeners := map[string]*bufconn.Listener{}
 	for name, s := range services {
 		l, g := bufconn.Listen(1<<16), grpc.NewServer()
 		if listeners[name] = l; s != nil {
-			s.Register(g)
+			closedpb.RegisterClosedTimeServer(g, s)
 		}
 		go func() { _ = g.Serve(l) }()
 		t.Cleanup(g.Stop)

@@ -47,8 +47,7 @@ func (s *Stores) Pull(ctx context.Context, store uint64, req *closedpb.PullReque
 	}
 
 	req.Target = &closedpb.Target{ClusterId: s.cluster, StoreId: store}
-	response := new(closedpb.PullResponse)
-	err = conn.Invoke(ctx, closedpb.Pull, req, response)
+	response, err := closedpb.NewClosedTimeClient(conn).Pull(ctx, req)
 	conn.Release(storeconn.Unreachable(err))
 	return response, err
 }
@@ -61,9 +60,9 @@ func (s *Stores) Ask(ctx context.Context, store uint64, req *closedpb.AskRequest
 	}
 
 	req.Target = &closedpb.Target{ClusterId: s.cluster, StoreId: store}
-	response := new(closedpb.AskResponse)
+	var response *closedpb.AskResponse
 	if req.Wait {
-		err = conn.Invoke(ctx, closedpb.Ask, req, response)
+		response, err = closedpb.NewClosedTimeClient(conn).Ask(ctx, req)
 	} else {
 		response, err = s.asking.exchange(ctx, store, conn, req)
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"sync"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/closedpb"
@@ -25,7 +24,7 @@ type askStreams struct {
 type askStream struct {
 	store  uint64
 	conn   *storeconn.Conn
-	rpc    grpc.ClientStream // nil before the first request
+	rpc    closedpb.ClosedTime_AskInTurnClient // nil before the first request
 	ctx    context.Context
 	cancel context.CancelFunc
 }
@@ -76,13 +75,12 @@ func (a *askStreams) swap(store uint64, s *askStream) *askStream {
 
 func (s *askStream) exchange(req *closedpb.AskRequest) (_ *closedpb.AskResponse, err error) {
 	if s.rpc == nil {
-		if s.rpc, err = s.conn.NewStream(s.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, closedpb.AskInTurn); err != nil {
+		if s.rpc, err = closedpb.NewClosedTimeClient(s.conn).AskInTurn(s.ctx); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.rpc.SendMsg(req); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, RecvMsg has the cause
+	if err := s.rpc.Send(req); err != nil && !errors.Is(err, io.EOF) { // after io.EOF, Recv has the cause
 		return nil, err
 	}
-	response := new(closedpb.AskResponse)
-	return response, s.rpc.RecvMsg(response)
+	return s.rpc.Recv()
 }

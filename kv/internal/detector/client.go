@@ -21,8 +21,7 @@ const slowStarts = 3
 
 // Client sends the reports of one store. All its exported fields must be set.
 type Client struct {
-	StoreID uint64
-	Own     *Service // of this store
+	Own *Service // of this store
 
 	Locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
 	Conns  *storeconn.Pool
@@ -35,9 +34,9 @@ type Client struct {
 // Detect sends a report and returns the reply. After an error the next call looks for the detector
 // again, unless the connection may still be coming up.
 func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
-	r.ClusterId, r.StoreId = c.Own.ClusterID, c.StoreID
+	r.ClusterId, r.StoreId = c.Own.ID.ClusterID, c.Own.ID.StoreID
 	if c.Own.Leads() {
-		return c.Own.detect(ctx, r)
+		return c.Own.Detect(ctx, r)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -46,9 +45,10 @@ func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, e
 			return nil, err
 		}
 	}
-	reply := new(waitpb.Reply)
+
 	// waitgraph.MostSuspects limits the reply.
-	if err := c.conn.Invoke(ctx, waitpb.Detect, r, reply, grpc.MaxCallRecvMsgSize(math.MaxInt32)); err != nil {
+	reply, err := waitpb.NewDetectorClient(c.conn).Detect(ctx, r, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if err != nil {
 		c.patience--
 		if c.patience < 0 || status.Code(err) != codes.DeadlineExceeded {
 			c.conn.Release(true)

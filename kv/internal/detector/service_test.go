@@ -7,15 +7,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/internal/waitgraph"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 )
 
 func TestTheServiceRejectsWhatIsNotForIt(t *testing.T) {
 	leads := true
-	s := &Service{ClusterID: 7, Leads: func() bool { return leads }}
+	s := &Service{ID: storeconn.Identity{ClusterID: 7, StoreID: 1}, Leads: func() bool { return leads }}
 	code := func(r *waitpb.Report) codes.Code {
-		_, err := s.detect(t.Context(), r)
+		_, err := s.Detect(t.Context(), r)
 		return status.Code(err)
 	}
 	require.Equal(t, codes.OK, code(&waitpb.Report{ClusterId: 7, Edges: []*waitpb.Edge{{}, {}}, Confirmations: []*waitpb.Confirmation{{}}}))

@@ -3,16 +3,15 @@ package feedrpc
 import (
 	"context"
 	"log/slog"
-	"path"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/feedgrpc"
 	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
-	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -34,6 +33,8 @@ type Options struct {
 
 // Service is the service of feed.proto on one store.
 type Service struct {
+	feedgrpc.UnimplementedFeedServer
+
 	o       Options
 	feed    *feed.Feed
 	streams streamLimiter
@@ -64,10 +65,7 @@ func New(o Options) *Service {
 
 // Register adds the service to a server, which must use package codec and a [Listener].
 func (s *Service) Register(g grpc.ServiceRegistrar) {
-	g.RegisterService(&grpc.ServiceDesc{
-		ServiceName: feedpb.Service, HandlerType: (*any)(nil), Metadata: feedpb.File_proto_feedpb_feed_proto.Path(),
-		Streams: []grpc.StreamDesc{{StreamName: path.Base(feedpb.Watch), Handler: s.watch, ClientStreams: true, ServerStreams: true}},
-	}, s)
+	feedgrpc.RegisterFeedServer(g, s)
 }
 
 // Close ends all streams, and rejects new ones. When it returns, none uses the backend.
@@ -79,7 +77,8 @@ func (s *Service) Close() {
 // UnsentBytes returns how much of Options.UnsentBytes is in use.
 func (s *Service) UnsentBytes() int64 { return int64(s.outbox.size()) }
 
-func (s *Service) watch(_ any, rpc grpc.ServerStream) error {
+// Watch implements feedgrpc.FeedServer.
+func (s *Service) Watch(rpc feedgrpc.Feed_WatchServer) error {
 	who := s.o.Gate.Caller(rpc.Context())
 	err := s.streams.acquire(who.User)
 	if err == nil {

@@ -82,8 +82,7 @@ func (c *Collector) endStep(step int64, results []result) {
 // delay the figures of the others.
 func (c *Collector) ask(ctx context.Context, timeout time.Duration, regions bool) []result {
 	return storecall.All(ctx, c.stores, timeout, func(ctx context.Context, store uint64, conn storecall.Conn) (*figurespb.Response, error) {
-		response := new(figurespb.Response)
-		err := conn.Invoke(ctx, figurespb.Get, &figurespb.Request{ClusterId: c.cluster.ID(), StoreId: store, Regions: regions}, response)
+		response, err := figurespb.NewFiguresClient(conn).GetFigures(ctx, &figurespb.Request{ClusterId: c.cluster.ID(), StoreId: store, Regions: regions})
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.ledger.observe(c.env.Now(), result{Store: store, Value: response, Err: err})

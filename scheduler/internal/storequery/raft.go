@@ -21,8 +21,7 @@ func Raft(ctx context.Context, pool *storecall.Pool, region *metapb.Region) *adm
 		stores[i] = p.StoreId
 	}
 	results := storecall.Some(ctx, pool, stores, patience, func(ctx context.Context, store uint64, conn storecall.Conn) (*inspectpb.ReplicaResponse, error) {
-		r := new(inspectpb.ReplicaResponse)
-		return r, conn.Invoke(ctx, inspectpb.Replica, &inspectpb.ReplicaRequest{StoreId: store, RegionId: region.Id}, r)
+		return inspectpb.NewInspectClient(conn).Replica(ctx, &inspectpb.ReplicaRequest{StoreId: store, RegionId: region.Id})
 	})
 	shown := &admin.RegionRaft{Region: region.Id, Replicas: make([]admin.ReplicaRaft, len(peers))}
 	for i, result := range results {

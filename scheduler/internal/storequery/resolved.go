@@ -40,9 +40,8 @@ func (r *Resolved) Get(ctx context.Context, pool *storecall.Pool, cluster uint64
 	}
 	ctx = context.WithoutCancel(ctx) // other callers share the result
 	results := storecall.All(ctx, pool, patience, func(ctx context.Context, store uint64, conn storecall.Conn) (*closedpb.ResolvedResponse, error) {
-		response := new(closedpb.ResolvedResponse)
 		req := &closedpb.ResolvedRequest{Target: &closedpb.Target{ClusterId: cluster, StoreId: store}}
-		return response, conn.Invoke(ctx, closedpb.GetResolved, req, response)
+		return closedpb.NewClosedTimeClient(conn).GetResolved(ctx, req)
 	})
 	r.last, r.asked = r.last.after(results, hasReplicas), time.Now()
 	return r.last

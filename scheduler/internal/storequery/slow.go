@@ -132,8 +132,8 @@ func (s *Slow) fetch(ctx context.Context, store uint64, conn storecall.Conn) (no
 	s.mu.Lock()
 	request := &inspectpb.SlowRequestsRequest{StoreId: store, After: s.copies[store].cursor}
 	s.mu.Unlock()
-	response := new(inspectpb.SlowRequestsResponse)
-	if err := conn.Invoke(ctx, inspectpb.SlowRequests, request, response); err != nil {
+	response, err := inspectpb.NewInspectClient(conn).SlowRequests(ctx, request)
+	if err != nil {
 		return none, err
 	}
 	s.change(store, func(c *storeCopy) { c.add(response) })

@@ -97,7 +97,7 @@ func (w *world) record(store, region uint64) (unixNanos int64) {
 
 func (w *world) serve(_ any, stream grpc.ServerStream) error {
 	var request interface{ GetStoreId() uint64 } = new(inspectpb.SlowRequestsRequest)
-	if method, _ := grpc.MethodFromServerStream(stream); method == inspectpb.Replica {
+	if method, _ := grpc.MethodFromServerStream(stream); method == inspectpb.Inspect_Replica_FullMethodName {
 		request = new(inspectpb.ReplicaRequest)
 	}
 	if err := stream.RecvMsg(request); err != nil {

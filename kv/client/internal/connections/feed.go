@@ -6,16 +6,16 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/feedgrpc"
 	"github.com/flotillakv/flotilla/network"
-	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
 // Feed is a stream of a store's change feed.
-type Feed = grpc.GenericClientStream[feedpb.WatchRequest, feedpb.WatchResponse]
+type Feed = feedgrpc.Feed_WatchClient
 
 // Feed opens a stream, which ends with ctx. If the last stream to the store has failed, it first
 // checks the address.
-func (p *Pool) Feed(ctx context.Context, id uint64, failed bool) (*Feed, error) {
+func (p *Pool) Feed(ctx context.Context, id uint64, failed bool) (Feed, error) {
 	if failed {
 		brief, cancel := context.WithTimeout(ctx, addressAge)
 		p.Refresh(brief, id)
@@ -29,11 +29,7 @@ func (p *Pool) Feed(ctx context.Context, id uint64, failed bool) (*Feed, error) 
 	if err != nil {
 		return nil, err
 	}
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, feedpb.Watch)
-	if err != nil {
-		return nil, err
-	}
-	return &Feed{ClientStream: stream}, nil
+	return feedgrpc.NewFeedClient(conn).Watch(ctx)
 }
 
 // feedConn returns the connection that all watches share. It carries no commands, because a store
