@@ -23,8 +23,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
-	"github.com/flotillakv/flotilla/kv/internal/destroyrange"
-	"github.com/flotillakv/flotilla/kv/internal/detector"
 	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
@@ -108,7 +106,7 @@ type Node struct {
 	store     *raftstore.Store
 	reports   *reporter
 	txn       *txn.KV
-	detector  *detector.Client
+	detector  *detectorClient
 	server    *server.Server
 	feed      *feedrpc.Service
 	grpc      *grpc.Server
@@ -325,9 +323,9 @@ func (n *Node) serve() error {
 	room := server.NewRoom(limits.AnswerBytes)
 	n.detector = n.newDetector()
 	n.txn = n.transactions(regions, room)
-	destroyer := &destroyrange.Destroyer{
-		ClusterID: n.ident.cluster, Regions: n.store.Regions, Stopping: n.stopping.Load,
-		Locate: n.scheduler.GetRegion, Stores: n.storeConnOptions(),
+	destroyer := &rangeDestroyer{
+		clusterID: n.ident.cluster, regions: n.store.Regions, stopping: n.stopping.Load,
+		locate: n.scheduler.GetRegion, stores: n.storeConnOptions(),
 	}
 	resolving := resolvelock.Options{
 		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
@@ -348,7 +346,7 @@ func (n *Node) serve() error {
 		Snapshots:   n.store,
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,
-		Destroy:     destroyer.Destroy,
+		Destroy:     destroyer.destroy,
 		Resolve:     resolvelock.New(resolving),
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
@@ -370,7 +368,7 @@ func (n *Node) serve() error {
 		return err
 	}
 	n.grpc = grpc.NewServer(append(options, grpc.ChainUnaryInterceptor(n.guard().StoreUnary), grpc.ChainStreamInterceptor(n.guard().StoreStream, n.level.Listen))...)
-	waitpb.RegisterDetectorServer(n.grpc, n.detector.Own)
+	waitpb.RegisterDetectorServer(n.grpc, n.detector.own)
 	n.feed.Register(n.grpc)
 	n.server.Register(n.grpc)
 	n.tasks.Go(func() {

@@ -22,7 +22,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
-	"github.com/flotillakv/flotilla/kv/internal/inspect"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/internal/workers"
@@ -114,8 +113,10 @@ type Options struct {
 	// Traffic tells the scheduler about bytes and regions. May be nil.
 	Traffic figures.Traffic
 
-	// Slow keeps the slow requests; nil records none. Replica is as in inspect.Service.
-	Slow    *slowlog.Log
+	// Slow keeps the slow requests; nil records none.
+	Slow *slowlog.Log
+
+	// Replica returns nil if the store has no replica of the region. May be nil.
 	Replica func(region uint64) *inspectpb.ReplicaResponse
 
 	// BeforeDeleteRange ends the transactions whose outcome may depend on the user keys [start, end)
@@ -199,7 +200,7 @@ func (s *Server) Register(g *grpc.Server) {
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
 
 	id := storeconn.Identity{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID}
-	inspectpb.RegisterInspectServer(g, &inspect.Service{ID: id, Slow: s.slow, FindReplica: s.o.Replica})
+	inspectpb.RegisterInspectServer(g, &inspectService{id: id, slow: s.slow, replica: s.o.Replica})
 	figures.Register(g, id, &s.metrics.requests, s.o.Traffic)
 	closedpb.RegisterClosedTimeServer(g, &closedrpc.Service{
 		ID: id, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done(),

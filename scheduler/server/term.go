@@ -20,7 +20,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
-	"github.com/flotillakv/flotilla/scheduler/internal/storeprobe"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/takeover"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
@@ -77,7 +76,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.figures.Run(ctx) })
 	loops.Go(t.catalog.Run)
 	loops.Go(observe)
-	loops.Go(func() { storeprobe.Run(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
+	loops.Go(func() { probeStores(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.Run(ctx, t.takeover.Run(ctx)) })
 	t.cluster.Run(ctx)
 	loops.Wait()

@@ -2,5 +2,5 @@
 // times and the Raft state of a region.
 //
 // It calls a store only while a user asks, and stores nothing in etcd. The stores' side is
-// kv/internal/inspect, kv/internal/closedrpc and TiKV's GetLockWaitInfo.
+// kv/server/inspect.go, kv/internal/closedrpc and TiKV's GetLockWaitInfo.
 package storequery

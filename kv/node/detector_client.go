@@ -1,4 +1,4 @@
-package detector
+package node
 
 import (
 	"context"
@@ -15,16 +15,16 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// slowStarts is how many calls may time out on a new connection before it is given up. Over a long
-// distance, connecting takes longer than one report may.
-const slowStarts = 3
+// detectorSlowStarts is how many calls may time out on a new connection before it is given up.
+// Over a long distance, connecting takes longer than one report may.
+const detectorSlowStarts = 3
 
-// Client sends the reports of one store. All its exported fields must be set.
-type Client struct {
-	Own *Service // of this store
+// detectorClient sends the reports of one store.
+type detectorClient struct {
+	own *detectorService // of this store
 
-	Locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
-	Conns  *storeconn.Pool
+	locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
+	conns  *storeconn.Pool
 
 	mu       sync.Mutex      // held during a report
 	conn     *storeconn.Conn // to the detector; nil while that is unknown
@@ -33,10 +33,10 @@ type Client struct {
 
 // Detect sends a report and returns the reply. After an error the next call looks for the detector
 // again, unless the connection may still be coming up.
-func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
-	r.ClusterId, r.StoreId = c.Own.ID.ClusterID, c.Own.ID.StoreID
-	if c.Own.Leads() {
-		return c.Own.Detect(ctx, r)
+func (c *detectorClient) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
+	r.ClusterId, r.StoreId = c.own.id.ClusterID, c.own.id.StoreID
+	if c.own.leads() {
+		return c.own.Detect(ctx, r)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,8 +60,8 @@ func (c *Client) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, e
 	return reply, nil
 }
 
-func (c *Client) connect(ctx context.Context) error {
-	first, err := c.Locate(ctx, nil)
+func (c *detectorClient) connect(ctx context.Context) error {
+	first, err := c.locate(ctx, nil)
 	if err != nil {
 		return errors.WithMessage(err, "ask the scheduler for the first region")
 	}
@@ -69,10 +69,10 @@ func (c *Client) connect(ctx context.Context) error {
 		return errors.New("the scheduler knows no leader of the first region")
 	}
 
-	c.patience = slowStarts
-	c.conn, err = c.Conns.Acquire(ctx, first.Leader.StoreId)
+	c.patience = detectorSlowStarts
+	c.conn, err = c.conns.Acquire(ctx, first.Leader.StoreId)
 	return err
 }
 
 // Close closes the connection. Later reports to other stores fail.
-func (c *Client) Close() { c.Conns.Close() }
+func (c *detectorClient) Close() { c.conns.Close() }

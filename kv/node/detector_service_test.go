@@ -1,4 +1,4 @@
-package detector
+package node
 
 import (
 	"testing"
@@ -12,9 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/internal/waitpb"
 )
 
-func TestTheServiceRejectsWhatIsNotForIt(t *testing.T) {
+func TestTheDetectorRejectsWhatIsNotForIt(t *testing.T) {
 	leads := true
-	s := &Service{ID: storeconn.Identity{ClusterID: 7, StoreID: 1}, Leads: func() bool { return leads }}
+	s := &detectorService{id: storeconn.Identity{ClusterID: 7, StoreID: 1}, leads: func() bool { return leads }}
 	code := func(r *waitpb.Report) codes.Code {
 		_, err := s.Detect(t.Context(), r)
 		return status.Code(err)

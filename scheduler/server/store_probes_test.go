@@ -1,4 +1,4 @@
-package storeprobe
+package server
 
 import (
 	"context"

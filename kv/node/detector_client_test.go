@@ -1,4 +1,4 @@
-package detector
+package node
 
 import (
 	"context"
@@ -25,13 +25,13 @@ func TestOnlyANewConnectionOutlastsTimeouts(t *testing.T) {
 	answer := func(context.Context, string, any, any, *grpc.ClientConn, grpc.UnaryInvoker, ...grpc.CallOption) error {
 		return status.Error(outcome, "")
 	}
-	c := &Client{
-		Own: &Service{Leads: func() bool { return false }},
-		Locate: func(context.Context, []byte) (*client.Region, error) {
+	c := &detectorClient{
+		own: &detectorService{leads: func() bool { return false }},
+		locate: func(context.Context, []byte) (*client.Region, error) {
 			searches++
 			return &client.Region{Leader: new(metapb.Peer)}, nil
 		},
-		Conns: storeconn.New(storeconn.Options{
+		conns: storeconn.New(storeconn.Options{
 			Resolve: func(context.Context, uint64) (string, error) { return listener.Addr().String(), nil },
 			Dial:    []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(answer)},
 		}),

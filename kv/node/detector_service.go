@@ -1,4 +1,4 @@
-package detector
+package node
 
 import (
 	"context"
@@ -13,21 +13,21 @@ import (
 	"github.com/flotillakv/flotilla/internal/waitpb"
 )
 
-// Service implements wait.proto for one store.
-type Service struct {
+// detectorService implements wait.proto for one store.
+type detectorService struct {
 	waitpb.UnimplementedDetectorServer
 
-	ID    storeconn.Identity
-	Leads func() bool // reports whether the store leads the first region
+	id    storeconn.Identity
+	leads func() bool // reports whether the store leads the first region
 
 	mu    sync.Mutex
 	graph waitgraph.Graph
 }
 
 // Detect implements waitpb.DetectorServer.
-func (s *Service) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
+func (s *detectorService) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, error) {
 	// A report names only its sender. It is meant for whichever store leads the first region.
-	if err := s.ID.Check(r.ClusterId, s.ID.StoreID); err != nil {
+	if err := s.id.Check(r.ClusterId, s.id.StoreID); err != nil {
 		return nil, err
 	}
 	if len(r.Edges) > waitgraph.MostEdges {
@@ -38,7 +38,7 @@ func (s *Service) Detect(ctx context.Context, r *waitpb.Report) (*waitpb.Reply, 
 	if err := ctx.Err(); err != nil { // the store may have sent a newer report
 		return nil, status.FromContextError(err).Err()
 	}
-	if !s.Leads() {
+	if !s.leads() {
 		s.graph = waitgraph.Graph{}
 		return nil, status.Error(codes.FailedPrecondition, "this store does not lead the first region")
 	}

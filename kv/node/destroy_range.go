@@ -1,4 +1,4 @@
-package destroyrange
+package node
 
 import (
 	"bytes"
@@ -30,19 +30,23 @@ const (
 	destroyPauseFirst, destroyPauseLast = 10 * time.Millisecond, time.Second
 )
 
-// A Destroyer destroys ranges for one store. All its fields must be set.
-type Destroyer struct {
-	ClusterID uint64
+// A rangeDestroyer serves UnsafeDestroyRange for one store. All its fields must be set.
+//
+// Replicas must stay equal, so a store deletes nothing by itself: it sends KvDeleteRange to the
+// leaders of the keys that it holds. It follows keys and not regions, so splits, merges and a
+// replica that lags on this store change nothing.
+type rangeDestroyer struct {
+	clusterID uint64
 
-	Regions  func() []*metapb.Region // of this store
-	Stopping func() bool             // reports whether this store is stopping
+	regions  func() []*metapb.Region // of this store
+	stopping func() bool             // reports whether this store is stopping
 
-	Locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
-	Stores storeconn.Options
+	locate func(ctx context.Context, key []byte) (*client.Region, error) // asks the scheduler
+	stores storeconn.Options
 }
 
-// Destroy implements server.DestroyFunc.
-func (d *Destroyer) Destroy(ctx context.Context, start, end []byte) error {
+// destroy implements server.DestroyFunc.
+func (d *rangeDestroyer) destroy(ctx context.Context, start, end []byte) error {
 	timeout := destroyTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/10*9) // the caller should learn the reason
@@ -51,13 +55,13 @@ func (d *Destroyer) Destroy(ctx context.Context, start, end []byte) error {
 	defer cancel()
 
 	// Ranges are rarely destroyed, so the connections last only for one call.
-	conns := storeconn.New(d.Stores)
+	conns := storeconn.New(d.stores)
 	defer conns.Close()
 
 	lower, upper := mvcc.EncodeKey(start), mvcc.EncodeKey(end)
-	for _, r := range d.Regions() {
+	for _, r := range d.regions() {
 		if from, to, empty := request.Clip(r, lower, upper); !empty {
-			if err := d.destroy(ctx, conns, from, to); err != nil {
+			if err := d.deleteAll(ctx, conns, from, to); err != nil {
 				return errors.Errorf("the range is only partly destroyed: region %d is not done (limit %v): %v; repeat the call to continue",
 					r.Id, timeout.Round(time.Millisecond), err)
 			}
@@ -66,12 +70,12 @@ func (d *Destroyer) Destroy(ctx context.Context, start, end []byte) error {
 	return nil
 }
 
-// destroy deletes the encoded range [from, to). It retries until ctx ends, and then returns the last
-// reason.
-func (d *Destroyer) destroy(ctx context.Context, conns *storeconn.Pool, from, to []byte) (reason error) {
+// deleteAll deletes the encoded range [from, to). It retries until ctx ends, and then returns the
+// last reason.
+func (d *rangeDestroyer) deleteAll(ctx context.Context, conns *storeconn.Pool, from, to []byte) (reason error) {
 	pause := backoff.Backoff{First: destroyPauseFirst, Max: destroyPauseLast}
 	for bytes.Compare(from, to) < 0 {
-		if d.Stopping() {
+		if d.stopping() {
 			return errors.New("the store is stopping")
 		}
 		next, err := d.deleteFirst(ctx, conns, from, to)
@@ -91,10 +95,10 @@ func (d *Destroyer) destroy(ctx context.Context, conns *storeconn.Pool, from, to
 }
 
 // deleteFirst deletes the part of [from, to) that is in the region of from, and returns its end.
-func (d *Destroyer) deleteFirst(ctx context.Context, conns *storeconn.Pool, from, to []byte) (next []byte, err error) {
+func (d *rangeDestroyer) deleteFirst(ctx context.Context, conns *storeconn.Pool, from, to []byte) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, destroyAttempt)
 	defer cancel()
-	r, err := d.Locate(ctx, from)
+	r, err := d.locate(ctx, from)
 	if err != nil {
 		return nil, errors.WithMessage(err, "ask the scheduler for the leader")
 	}
@@ -114,7 +118,7 @@ func (d *Destroyer) deleteFirst(ctx context.Context, conns *storeconn.Pool, from
 	}
 	answer, err := tikvpb.NewTikvClient(leader.ClientConn).KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
 		Context: &kvrpcpb.Context{
-			ClusterId: d.ClusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: contexts.Version(ctx),
+			ClusterId: d.clusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: contexts.Version(ctx),
 		},
 		StartKey: start, EndKey: end,
 	})

@@ -1,4 +1,4 @@
-package storeprobe
+package server
 
 import (
 	"context"
@@ -34,7 +34,10 @@ const (
 // second call covers a broken connection, and a time-out that was the scheduler's own pause.
 var probeWaits = []time.Duration{2500 * time.Millisecond, time.Second}
 
-// prober probes the stores during one term.
+// prober probes the stores during one term, and records the results in the model.
+//
+// A store that the scheduler has never reached does not count as silent, because a firewall may be
+// the cause. Probes start no repair: that depends on heartbeats alone.
 type prober struct {
 	cluster *cluster.Cluster
 	conns   *storeconn.Pool
@@ -45,8 +48,8 @@ type prober struct {
 	reaches atomic.Bool // a store has answered
 }
 
-// Run probes the stores of c, and records in c which of them answer, until ctx ends.
-func Run(ctx context.Context, c *cluster.Cluster, options []grpc.DialOption, e env.Env, log *slog.Logger) {
+// probeStores probes the stores of c, and records in c which of them answer, until ctx ends.
+func probeStores(ctx context.Context, c *cluster.Cluster, options []grpc.DialOption, e env.Env, log *slog.Logger) {
 	// The probes have their own connections, so that they never wait behind a large response.
 	conns := storeconn.New(storeconn.Options{Dial: options})
 	defer conns.Close()
