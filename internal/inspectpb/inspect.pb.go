@@ -80,7 +80,9 @@ type SlowRequestsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	StoreId uint64                 `protobuf:"varint,1,opt,name=store_id,json=storeId,proto3" json:"store_id,omitempty"`
 	// The cursor of the last response. Without it, the store returns all that it has kept.
-	After         *Cursor `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	After *Cursor `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	// 0 matches every cluster. Schedulers of earlier releases do not send it.
+	ClusterId     uint64 `protobuf:"varint,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -127,6 +129,13 @@ func (x *SlowRequestsRequest) GetAfter() *Cursor {
 		return x.After
 	}
 	return nil
+}
+
+func (x *SlowRequestsRequest) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
+	}
+	return 0
 }
 
 type SlowRequestsResponse struct {
@@ -298,9 +307,11 @@ func (x *SlowRequest) GetPhaseNanos() []int64 {
 }
 
 type ReplicaRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	StoreId       uint64                 `protobuf:"varint,1,opt,name=store_id,json=storeId,proto3" json:"store_id,omitempty"`
-	RegionId      uint64                 `protobuf:"varint,2,opt,name=region_id,json=regionId,proto3" json:"region_id,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	StoreId  uint64                 `protobuf:"varint,1,opt,name=store_id,json=storeId,proto3" json:"store_id,omitempty"`
+	RegionId uint64                 `protobuf:"varint,2,opt,name=region_id,json=regionId,proto3" json:"region_id,omitempty"`
+	// 0 matches every cluster. Schedulers of earlier releases do not send it.
+	ClusterId     uint64 `protobuf:"varint,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -345,6 +356,13 @@ func (x *ReplicaRequest) GetStoreId() uint64 {
 func (x *ReplicaRequest) GetRegionId() uint64 {
 	if x != nil {
 		return x.RegionId
+	}
+	return 0
+}
+
+func (x *ReplicaRequest) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
 	}
 	return 0
 }
@@ -449,10 +467,12 @@ const file_internal_inspectpb_inspect_proto_rawDesc = "" +
 	" internal/inspectpb/inspect.proto\x12\x10flotilla.inspect\"0\n" +
 	"\x06Cursor\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\x04R\x03run\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"`\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\x7f\n" +
 	"\x13SlowRequestsRequest\x12\x19\n" +
 	"\bstore_id\x18\x01 \x01(\x04R\astoreId\x12.\n" +
-	"\x05after\x18\x02 \x01(\v2\x18.flotilla.inspect.CursorR\x05after\"\xa5\x01\n" +
+	"\x05after\x18\x02 \x01(\v2\x18.flotilla.inspect.CursorR\x05after\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x03 \x01(\x04R\tclusterId\"\xa5\x01\n" +
 	"\x14SlowRequestsResponse\x120\n" +
 	"\x06cursor\x18\x01 \x01(\v2\x18.flotilla.inspect.CursorR\x06cursor\x12'\n" +
 	"\x0fthreshold_nanos\x18\x02 \x01(\x03R\x0ethresholdNanos\x12\x1a\n" +
@@ -467,10 +487,12 @@ const file_internal_inspectpb_inspect_proto_rawDesc = "" +
 	"\vcertificate\x18\x05 \x01(\tR\vcertificate\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x1f\n" +
 	"\vphase_nanos\x18\a \x03(\x03R\n" +
-	"phaseNanos\"H\n" +
+	"phaseNanos\"g\n" +
 	"\x0eReplicaRequest\x12\x19\n" +
 	"\bstore_id\x18\x01 \x01(\x04R\astoreId\x12\x1b\n" +
-	"\tregion_id\x18\x02 \x01(\x04R\bregionId\"\xc5\x01\n" +
+	"\tregion_id\x18\x02 \x01(\x04R\bregionId\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x03 \x01(\x04R\tclusterId\"\xc5\x01\n" +
 	"\x0fReplicaResponse\x12\x17\n" +
 	"\apeer_id\x18\x01 \x01(\x04R\x06peerId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +

@@ -28,7 +28,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Inspect is served by every store, to schedulers and administrators. A call that names another
-// store fails with FAILED_PRECONDITION.
+// store or cluster fails with FAILED_PRECONDITION.
 type InspectClient interface {
 	// SlowRequests returns the store's slow requests that the caller does not have yet.
 	SlowRequests(ctx context.Context, in *SlowRequestsRequest, opts ...grpc.CallOption) (*SlowRequestsResponse, error)
@@ -70,7 +70,7 @@ func (c *inspectClient) Replica(ctx context.Context, in *ReplicaRequest, opts ..
 // for forward compatibility.
 //
 // Inspect is served by every store, to schedulers and administrators. A call that names another
-// store fails with FAILED_PRECONDITION.
+// store or cluster fails with FAILED_PRECONDITION.
 type InspectServer interface {
 	// SlowRequests returns the store's slow requests that the caller does not have yet.
 	SlowRequests(context.Context, *SlowRequestsRequest) (*SlowRequestsResponse, error)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/grpc/codes"
@@ -23,7 +24,7 @@ type inspectService struct {
 
 // SlowRequests implements inspectpb.InspectServer.
 func (s *inspectService) SlowRequests(_ context.Context, r *inspectpb.SlowRequestsRequest) (*inspectpb.SlowRequestsResponse, error) {
-	if err := s.id.Check(s.id.ClusterID, r.StoreId); err != nil {
+	if err := s.check(r.ClusterId, r.StoreId); err != nil {
 		return nil, err
 	}
 	return s.slow.After(r.After), nil
@@ -31,7 +32,7 @@ func (s *inspectService) SlowRequests(_ context.Context, r *inspectpb.SlowReques
 
 // Replica implements inspectpb.InspectServer.
 func (s *inspectService) Replica(_ context.Context, r *inspectpb.ReplicaRequest) (*inspectpb.ReplicaResponse, error) {
-	if err := s.id.Check(s.id.ClusterID, r.StoreId); err != nil {
+	if err := s.check(r.ClusterId, r.StoreId); err != nil {
 		return nil, err
 	}
 
@@ -41,4 +42,9 @@ func (s *inspectService) Replica(_ context.Context, r *inspectpb.ReplicaRequest)
 		}
 	}
 	return nil, status.Errorf(codes.NotFound, "store %d has no replica of region %d", s.id.StoreID, r.RegionId)
+}
+
+// check accepts a request without a cluster, because schedulers of earlier releases send none.
+func (s *inspectService) check(cluster, store uint64) error {
+	return s.id.Check(cmp.Or(cluster, s.id.ClusterID), store)
 }

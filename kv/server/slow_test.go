@@ -161,11 +161,25 @@ func TestFastRequestsAreNotRecorded(t *testing.T) {
 }
 
 func TestOnlyTheNamedStoreIsInspected(t *testing.T) {
-	conn := start(t, nil).conn
-	_, err := inspectpb.NewInspectClient(conn).SlowRequests(t.Context(), &inspectpb.SlowRequestsRequest{StoreId: storeID + 1})
-	require.Equal(t, codes.FailedPrecondition, status.Code(err))
-	_, err = inspectpb.NewInspectClient(conn).Replica(t.Context(), &inspectpb.ReplicaRequest{StoreId: storeID, RegionId: 5})
-	require.Equal(t, codes.NotFound, status.Code(err))
+	client := inspectpb.NewInspectClient(start(t, nil).conn)
+	const rejected = codes.FailedPrecondition
+	for _, c := range []struct {
+		name           string
+		cluster, store uint64
+		slow, replica  codes.Code
+	}{
+		{"this store", cluster, storeID, codes.OK, codes.NotFound},
+		{"this store, without a cluster", 0, storeID, codes.OK, codes.NotFound},
+		{"another store", cluster, storeID + 1, rejected, rejected},
+		{"another store, without a cluster", 0, storeID + 1, rejected, rejected},
+		{"another cluster", cluster + 1, storeID, rejected, rejected},
+	} {
+		_, err := client.SlowRequests(t.Context(), &inspectpb.SlowRequestsRequest{ClusterId: c.cluster, StoreId: c.store})
+		require.Equal(t, c.slow, status.Code(err), c.name)
+
+		_, err = client.Replica(t.Context(), &inspectpb.ReplicaRequest{ClusterId: c.cluster, StoreId: c.store, RegionId: 5})
+		require.Equal(t, c.replica, status.Code(err), c.name)
+	}
 }
 
 // The tests of raftstore do the same for the phases below the backend.

@@ -50,7 +50,7 @@ func (h *handler) regionRaft(w http.ResponseWriter, r *http.Request) {
 		if pool == nil {
 			return nil, errNotLeading
 		}
-		return storequery.Raft(r.Context(), pool, found.Meta), nil
+		return storequery.Raft(r.Context(), pool, c.ID(), found.Meta), nil
 	})
 }
 

@@ -114,7 +114,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	feed.Attach(model)
 	t.cluster = model
 	t.stores = storecall.New(ctx, storecall.Options{Stores: model.Stores, Dial: s.storeDialOptions(), Env: s.env})
-	t.slow = storequery.NewSlow(ctx, storequery.SlowOptions{Stores: model.Stores, Pool: t.stores, Env: s.env})
+	t.slow = storequery.NewSlow(ctx, storequery.SlowOptions{ClusterID: model.ID(), Stores: model.Stores, Pool: t.stores, Env: s.env})
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
 		return nil, err
 	}

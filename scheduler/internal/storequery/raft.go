@@ -14,14 +14,14 @@ import (
 )
 
 // Raft asks the store of each of a region's replicas for its Raft state.
-func Raft(ctx context.Context, pool *storecall.Pool, region *metapb.Region) *admin.RegionRaft {
+func Raft(ctx context.Context, pool *storecall.Pool, cluster uint64, region *metapb.Region) *admin.RegionRaft {
 	peers := slices.SortedFunc(slices.Values(region.Peers), func(a, b *metapb.Peer) int { return cmp.Compare(a.StoreId, b.StoreId) })
 	stores := make([]uint64, len(peers))
 	for i, p := range peers {
 		stores[i] = p.StoreId
 	}
 	results := storecall.Some(ctx, pool, stores, patience, func(ctx context.Context, store uint64, conn storecall.Conn) (*inspectpb.ReplicaResponse, error) {
-		return inspectpb.NewInspectClient(conn).Replica(ctx, &inspectpb.ReplicaRequest{StoreId: store, RegionId: region.Id})
+		return inspectpb.NewInspectClient(conn).Replica(ctx, &inspectpb.ReplicaRequest{ClusterId: cluster, StoreId: store, RegionId: region.Id})
 	})
 	shown := &admin.RegionRaft{Region: region.Id, Replicas: make([]admin.ReplicaRaft, len(peers))}
 	for i, result := range results {

@@ -24,9 +24,10 @@ const (
 
 // SlowOptions are the inputs of Slow.
 type SlowOptions struct {
-	Stores func() []*cluster.Store // sorted by id
-	Pool   *storecall.Pool
-	Env    env.Env
+	ClusterID uint64
+	Stores    func() []*cluster.Store // sorted by id
+	Pool      *storecall.Pool
+	Env       env.Env
 }
 
 // Slow keeps a copy of each store's slow requests during a term. It asks a store only for those
@@ -130,7 +131,7 @@ func (s *Slow) ask(stores []uint64, timeout time.Duration) {
 
 func (s *Slow) fetch(ctx context.Context, store uint64, conn storecall.Conn) (none struct{}, _ error) {
 	s.mu.Lock()
-	request := &inspectpb.SlowRequestsRequest{StoreId: store, After: s.copies[store].cursor}
+	request := &inspectpb.SlowRequestsRequest{ClusterId: s.o.ClusterID, StoreId: store, After: s.copies[store].cursor}
 	s.mu.Unlock()
 	response, err := inspectpb.NewInspectClient(conn).SlowRequests(ctx, request)
 	if err != nil {

@@ -129,7 +129,7 @@ func TestEachReplicaHasAStateOrAnError(t *testing.T) {
 		{Store: 2, Peer: 12, Error: "the store has peer 99 of this region instead"},
 		{Store: 3, Peer: 13, Error: "the store runs an older release"},
 	}
-	require.Eventually(t, func() bool { return slices.Equal(want, Raft(t.Context(), w.pool, region).Replicas) }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return slices.Equal(want, Raft(t.Context(), w.pool, clusterID, region).Replicas) }, time.Minute, time.Millisecond)
 }
 
 // BenchmarkList is one poll of 100 stores whose logs are full, including the fake stores' work.

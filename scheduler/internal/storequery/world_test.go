@@ -22,6 +22,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 )
 
+const clusterID = 7
+
 // world is a cluster of fake stores with the ids 1 and up. They share a server in memory.
 type world struct {
 	t    testing.TB
@@ -59,7 +61,7 @@ func newWorld(t testing.TB, stores int) *world {
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 	}})
-	w.slow = NewSlow(term, SlowOptions{Stores: w.list, Pool: w.pool, Env: env.Real()})
+	w.slow = NewSlow(term, SlowOptions{ClusterID: clusterID, Stores: w.list, Pool: w.pool, Env: env.Real()})
 	return w
 }
 
@@ -96,13 +98,20 @@ func (w *world) record(store, region uint64) (unixNanos int64) {
 }
 
 func (w *world) serve(_ any, stream grpc.ServerStream) error {
-	var request interface{ GetStoreId() uint64 } = new(inspectpb.SlowRequestsRequest)
+	var request interface {
+		GetClusterId() uint64
+		GetStoreId() uint64
+	} = new(inspectpb.SlowRequestsRequest)
 	if method, _ := grpc.MethodFromServerStream(stream); method == inspectpb.Inspect_Replica_FullMethodName {
 		request = new(inspectpb.ReplicaRequest)
 	}
 	if err := stream.RecvMsg(request); err != nil {
 		return err
 	}
+	if request.GetClusterId() != clusterID {
+		return status.Error(codes.FailedPrecondition, "the request does not name the cluster")
+	}
+
 	var s fakeStore
 	w.change(request.GetStoreId(), func(of *fakeStore) {
 		of.calls++
