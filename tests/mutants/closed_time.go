@@ -45,7 +45,7 @@ var ClosedTime = []Mutant{
 	{"ask-omits-last-key", "a question's range ends before the last key", "kv/txn/replica_read.go",
 		"append(upper, 0)", "upper"},
 	{"ask-late-response", "a stream is used again although a response is outstanding", "kv/internal/closedrpc/stream.go",
-		"\treturn s.rpc.RecvMsg(response)", "\tif err := s.rpc.SendMsg(req); err != nil {\n\t\treturn err\n\t}\n\treturn s.rpc.RecvMsg(response)"},
+		"\treturn s.rpc.Recv()", "\tif err := s.rpc.Send(req); err != nil {\n\t\treturn nil, err\n\t}\n\treturn s.rpc.Recv()"},
 	{"ask-ended-stream", "a stream that has ended while idle fails the next reads", "kv/internal/closedrpc/stream.go",
 		"err == nil || ctx.Err() != nil", "true"},
 }

@@ -9,6 +9,6 @@ var Containers = []Mutant{
 		` && body == "ok"`, ""},
 	{"client-keeps-wrong-store", "a client never recovers from an outdated DNS record", "kv/client/attempt.go",
 		"c.stores.Reconnect(", "c.stores.Refresh("},
-	{"scheduler-keeps-wrong-store", "the scheduler never recovers from an outdated DNS record", "scheduler/internal/storecall/call.go",
+	{"scheduler-keeps-wrong-store", "the scheduler never recovers from an outdated DNS record", "internal/rpc/storeconn/pool.go",
 		" || code == codes.FailedPrecondition", ""},
 }

@@ -30,6 +30,6 @@ var LockWaits = []Mutant{
 		"now.Sub(s.reported) > Expiry", "false"},
 	{"deadlock-wrong-hash", "the error has the hash of the key that the request wants", "kv/internal/txnwire/waits.go",
 		"DeadlockKeyHash: blocked.KeyHash", "DeadlockKeyHash: own.KeyHash"},
-	{"deadlock-detector-stays", "a store keeps reporting to the former detector", "kv/internal/detector/client.go",
-		"\t\t\tc.disconnect()\n", ""},
+	{"deadlock-detector-stays", "a store keeps reporting to the former detector", "kv/node/detector_client.go",
+		"\t\t\tc.conn.Release(true)\n\t\t\tc.conn = nil\n", ""},
 }

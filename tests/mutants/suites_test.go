@@ -156,7 +156,7 @@ var suites = []suite{
 			{name: "unit", pkg: "./kv/server", run: "Waiter", args: brief, below: []string{"kv/server", "kv/txn"}},
 			{name: "stores", pkg: "./tests/lockwaits", run: "TestRings", args: brief,
 				below: []string{"kv/internal/txnwire"}},
-			{name: "unit", pkg: "./kv/internal/detector", run: ".", args: brief, below: []string{"kv/internal/detector"}},
+			{name: "unit", pkg: "./kv/node", run: "TheDetector|OnlyANewConnection", args: brief, below: []string{"kv/node"}},
 		},
 	},
 	{
@@ -476,7 +476,7 @@ var suites = []suite{
 			{name: "unit", pkg: "./kv/node", run: "Readiness|OthersReachIt", args: brief, below: []string{"kv/node"}},
 			{name: "unit", pkg: "./cmd/flotilla/internal/ready", run: ".", args: brief, below: []string{"cmd"}},
 			{name: "unit", pkg: "./kv/client", run: "DialledAgain", args: brief, below: []string{"kv/client"}},
-			{name: "unit", pkg: "./scheduler/internal/storecall", run: ".", args: brief, below: []string{"scheduler"}},
+			{name: "unit", pkg: "./scheduler/internal/storecall", run: ".", args: brief, below: []string{"internal/rpc/storeconn"}},
 		},
 	},
 	{
