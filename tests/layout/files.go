@@ -18,10 +18,13 @@ var fileFuncs = []string{
 
 // checkFileAccess finds functions of package os that open or change files.
 func checkFileAccess(name string, fset *token.FileSet, file *ast.File) (findings []string) {
-	return selectors(file, "os", fileFuncs, func(sel *ast.SelectorExpr) string {
-		return fmt.Sprintf("%s: %s calls os.%s; it is not among those who may touch files", fset.Position(sel.Pos()), name, sel.Sel.Name)
-	})
+	describe := func(sel *ast.SelectorExpr) string {
+		return fmt.Sprintf("%s: %s calls %s.%s; it is not among those who may touch files", fset.Position(sel.Pos()), name, sel.X, sel.Sel.Name)
+	}
+	return append(selectors(file, "os", fileFuncs, describe), selectors(file, module+"/internal/atomicfile", atomicFileFuncs, describe)...)
 }
+
+var atomicFileFuncs = []string{"Write", "WriteVia", "CreateTemp", "Replace", "SyncDir"}
 
 // dialFuncs are what opens connections, by the package that has it.
 var dialFuncs = map[string][]string{

@@ -33,11 +33,11 @@ var fences = []fence{
 }
 
 // fileAccess lists who may open, create, rename or remove files through package
-// os. Everybody else is given a vfs.FS, a reader, or bytes.
+// os or atomicfile. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "internal/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
-	"backup/internal/bucket", "backup/internal/overlay", "tools/packages",
+	"backup/internal/bucket", "backup/internal/overlay", "internal/atomicfile", "tools/packages",
 }
 
 // dialers lists who may open connections to others. Everybody else does so through package

@@ -76,6 +76,7 @@ func TestSourceOffendersAreFound(t *testing.T) {
 	}
 	files := func(fset *token.FileSet, f *ast.File) []string { return checkFileAccess("kv/raw", fset, f) }
 	check(`import "os"; var _, _ = os.ReadFile("x")`, files, "os.ReadFile")
+	check(`import "`+module+`/internal/atomicfile"; var _ = atomicfile.Write("x", nil, 0)`, files, "atomicfile.Write")
 	check(`import "os"; var e = os.ErrNotExist`, files, "")
 	dials := func(fset *token.FileSet, f *ast.File) []string { return checkDials("kv/raw", fset, f) }
 	check(`import "google.golang.org/grpc"; var _, _ = grpc.NewClient("x")`, dials, "grpc.NewClient")
