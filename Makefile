@@ -70,9 +70,10 @@ reference: ## generate the pages in docs/reference from the code
 
 MODULE         = github.com/flotillakv/flotilla
 KVPROTO        = $(shell $(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto)
+KVPROTO_FILES  = $(basename $(notdir $(wildcard $(KVPROTO)/proto/*.proto))) eraftpb
 PROTO_FILES    = $(filter-out internal/extpb/%,$(wildcard proto/*/*.proto internal/*/*.proto))
 PROTO_IMPORTS  = -I . -I $(KVPROTO)/proto -I $(KVPROTO)/include
-PROTO_PACKAGES = $(foreach p,metapb encryptionpb,$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
+PROTO_PACKAGES = $(foreach p,$(KVPROTO_FILES),$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
 	$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,$(p).proto=unused/$(p))
 
 # The stubs of feedpb and topologypb go to internal packages, whose comments give the reason.
@@ -81,9 +82,9 @@ proto: ## generate the Go code of our .proto files (needs protoc)
 	$(GO) build -o bin/protoc-gen-ext ./internal/extpb/generator
 	protoc --plugin=bin/protoc-gen-ext --ext_out=paths=source_relative:. internal/extpb/ext.proto
 	$(GO) build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
-	protoc --plugin=bin/protoc-gen-go $(PROTO_IMPORTS) --go_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go_opt=M%) $(PROTO_FILES)
+	@protoc --plugin=bin/protoc-gen-go $(PROTO_IMPORTS) --go_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go_opt=M%) $(PROTO_FILES)
 	GOBIN=$(CURDIR)/bin $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
-	protoc --plugin=bin/protoc-gen-go-grpc $(PROTO_IMPORTS) --go-grpc_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go-grpc_opt=M%) \
+	@protoc --plugin=bin/protoc-gen-go-grpc $(PROTO_IMPORTS) --go-grpc_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go-grpc_opt=M%) \
 		$(foreach p,feed topology,--go-grpc_opt='Mproto/$(p)pb/$(p).proto=$(MODULE)/internal/$(p)grpc;$(p)grpc') $(PROTO_FILES)
 
 # The console's built files are committed, so only these targets need Node.js.

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/unknown"
 )
 
@@ -126,11 +125,4 @@ func TestEveryOwnNumberHasAGoldenCase(t *testing.T) {
 		_, _, found := unknown.Find(written, f.number)
 		require.True(t, found || f.number < firstOwnNumber, "%s.%s", f.message, f.name)
 	}
-}
-
-func TestNamesOfMethodsArePinned(t *testing.T) {
-	require.Equal(t, "/flotilla.Scheduler/ReportBackup", extpb.ReportBackup)
-	require.Equal(t, "/flotilla.Scheduler/SyncCatalog", extpb.SyncCatalog)
-	require.Equal(t, "/flotilla.Scheduler/GetCatalog", extpb.GetCatalog)
-	require.Equal(t, "/flotilla.Scheduler/EnsureDefaultKeyspace", extpb.EnsureDefaultKeyspace)
 }

@@ -2,7 +2,7 @@ package keyspace
 
 import "github.com/flotillakv/flotilla/internal/extpb"
 
-// EncodeReport returns a report as the arguments of extpb.SyncCatalog.
+// EncodeReport returns a report as the arguments of the scheduler's SyncCatalog.
 func EncodeReport(r Report) (f extpb.GetClusterConfigRequestFields) {
 	f.AddStoreID(r.Store)
 	f.AddCatalogRevision(r.Stamp.Revision)

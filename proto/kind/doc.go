@@ -14,12 +14,10 @@
 // and other programs ignore. DecideKind and RaiseLevel are methods of our own with PD's messages.
 package kind
 
-import "github.com/flotillakv/flotilla/internal/extpb"
-
 // DecideKind and RaiseLevel are the full names of the methods. They take a
 // pdpb.GetClusterConfigRequest with a kind or a level, and return a pdpb.GetClusterConfigResponse.
 const (
-	Service    = extpb.SchedulerService
+	Service    = "flotilla.Scheduler"
 	DecideKind = "/" + Service + "/DecideKind"
 	RaiseLevel = "/" + Service + "/RaiseLevel"
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
 // BackupReport describes a backup that has succeeded.
@@ -23,14 +24,14 @@ type BackupReport struct {
 // the last one. It does nothing if the scheduler's release does not keep such reports, or if
 // a newer backup was reported.
 func (c *Client) ReportBackup(ctx context.Context, r BackupReport) error {
-	_, err := c.agree(ctx, extpb.ReportBackup, extpb.BackupReport(r).Fields())
+	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, extpb.BackupReport(r).Fields())
 	return err
 }
 
 // WithdrawBackup takes back the report of a backup that can no longer be restored. It does nothing
 // if another backup was reported since. A scheduler of release bbd5f9f rejects it.
 func (c *Client) WithdrawBackup(ctx context.Context, id string, partial bool) error {
-	_, err := c.agree(ctx, extpb.ReportBackup, extpb.BackupWithdrawal(id, partial))
+	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, extpb.BackupWithdrawal(id, partial))
 	if status.Code(err) == codes.InvalidArgument {
 		return errors.New("the scheduler's release cannot withdraw the report of a backup; upgrade it")
 	}

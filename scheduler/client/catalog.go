@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
 // noCatalogPause replaces the wait of a scheduler whose release has no catalog.
@@ -15,7 +15,7 @@ const noCatalogPause = 2 * time.Second
 // Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
 // its own grants. The catalog is empty if the scheduler's release has none.
 func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
-	fields, err := c.agree(ctx, extpb.GetCatalog, nil)
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.GetCatalog, nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -28,7 +28,7 @@ func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
 // SyncCatalog confirms a store's catalog, and waits about two seconds for another. It returns the
 // zero update if there is none, also if the scheduler's release has no catalog.
 func (c *Client) SyncCatalog(ctx context.Context, r keyspace.Report) (keyspace.Update, error) {
-	fields, err := c.agree(ctx, extpb.SyncCatalog, keyspace.EncodeReport(r))
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.SyncCatalog, keyspace.EncodeReport(r))
 	if err == nil && len(fields) == 0 {
 		ctx, cancel := c.limit(ctx)
 		defer cancel()
@@ -41,7 +41,7 @@ func (c *Client) SyncCatalog(ctx context.Context, r keyspace.Report) (keyspace.U
 // write to it. It makes an undecided cluster transactional and creates the keyspace, or joins a
 // creation in progress. Otherwise it returns a *keyspace.Refusal. The creation outlasts ctx.
 func (c *Client) EnsureDefaultKeyspace(ctx context.Context) error {
-	fields, err := c.agree(ctx, extpb.EnsureDefaultKeyspace, nil)
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.EnsureDefaultKeyspace, nil)
 	if err == nil && len(fields) == 0 {
 		return keyspace.NotFound.Errorf("the scheduler's release has no keyspaces: upgrade it")
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -16,7 +18,7 @@ import (
 func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error) {
 	var args extpb.GetClusterConfigRequestFields
 	args.AddKind(string(wanted))
-	fields, err := c.agree(ctx, kind.DecideKind, args)
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.DecideKind, args)
 	return kind.Kind(fields.Kind()), err
 }
 
@@ -25,7 +27,7 @@ func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, e
 func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error) {
 	var args extpb.GetClusterConfigRequestFields
 	args.AddLevel(wanted)
-	fields, err := c.agree(ctx, kind.RaiseLevel, args)
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.RaiseLevel, args)
 	return fields.LevelInForce(), err
 }
 
@@ -33,18 +35,23 @@ func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64,
 // every range deletion has raised its region's reset time, and no recovery has lost data. It returns
 // 0 while a store or a scheduler of an older release holds the level back.
 func (c *Client) EnableFeeds(ctx context.Context) (since uint64, err error) {
-	fields, err := c.agree(ctx, kind.EnableFeeds, nil)
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.EnableFeeds, nil)
 	return fields.Timestamp(), err
 }
 
+// configMethod is a method of scheduler.proto that has the messages of GetClusterConfig.
+type configMethod func(
+	schedulerpb.SchedulerClient, context.Context, *pdpb.GetClusterConfigRequest, ...grpc.CallOption,
+) (*pdpb.GetClusterConfigResponse, error)
+
 // agree calls a method of our own service. It returns the unknown fields of the cluster's
 // configuration, and none if the scheduler does not have the method.
-func (c *Client) agree(ctx context.Context, method string, args extpb.GetClusterConfigRequestFields) (extpb.ClusterFields, error) {
-	resp := new(pdpb.GetClusterConfigResponse)
-	err := c.callMember(ctx, func(ctx context.Context, m *member) error {
+func (c *Client) agree(ctx context.Context, method configMethod, args extpb.GetClusterConfigRequestFields) (extpb.ClusterFields, error) {
+	var resp *pdpb.GetClusterConfigResponse
+	err := c.callMember(ctx, func(ctx context.Context, m *member) (err error) {
 		req := &pdpb.GetClusterConfigRequest{Header: c.header()}
 		*extpb.GetClusterConfigRequest(req) = args
-		err := m.conn.Invoke(ctx, method, req, resp)
+		resp, err = method(schedulerpb.NewSchedulerClient(m.conn), ctx, req)
 		if status.Code(err) == codes.Unimplemented {
 			return nil
 		}
@@ -53,8 +60,8 @@ func (c *Client) agree(ctx context.Context, method string, args extpb.GetCluster
 	switch {
 	case err != nil:
 		return nil, err
-	case resp.Cluster == nil:
-		return nil, headerError(resp.Header)
+	case resp.GetCluster() == nil:
+		return nil, headerError(resp.GetHeader())
 	}
 	return *extpb.Cluster(resp.Cluster), nil
 }

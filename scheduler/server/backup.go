@@ -12,9 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
-// reportBackup records a backup that has succeeded. Its time is compared with a new timestamp,
+// ReportBackup records a backup that has succeeded. Its time is compared with a new timestamp,
 // because timestamps may be ahead of this member's clock.
-func (s *Server) reportBackup(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
 		return nil, err

@@ -39,13 +39,13 @@ func (s *Server) catalogIndex() (*keyspace.Index, error) {
 	return s.followed.Index()
 }
 
-func (s *Server) syncCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+func (s schedulerService) SyncCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) {
 		return k.Sync(ctx, keyspace.DecodeReport(extpb.GetClusterConfigRequest(req)))
 	})
 }
 
-func (s *Server) getCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return s.serveCatalog(req, func(k *catalog.Keeper) (u keyspace.Update, err error) {
 		x, err := k.Index()
 		if err != nil {
@@ -59,7 +59,7 @@ func (s *Server) getCatalog(ctx context.Context, req *pdpb.GetClusterConfigReque
 	})
 }
 
-func (s *Server) ensureDefaultKeyspace(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+func (s schedulerService) EnsureDefaultKeyspace(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) { return keyspace.Update{}, k.EnsureDefault(ctx) })
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// enableFeeds implements the client's EnableFeeds.
-func (s *Server) enableFeeds(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+// EnableFeeds implements the client's EnableFeeds.
+func (s schedulerService) EnableFeeds(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
@@ -50,7 +50,7 @@ func (s *Server) newGRPC() *grpc.Server {
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
 	)...)
 	pdpb.RegisterPDServer(g, &pdService{s.gcService(), s})
-	g.RegisterService(&kindService, s)
+	schedulerpb.RegisterSchedulerServer(g, schedulerService{Server: s})
 	topologygrpc.RegisterTopologyServer(g, topologyService{Server: s})
 	keyspacepb.RegisterKeyspaceServer(g, &keyspaceapi.Server{Leading: s.keyspaces, Outcome: s.outcome})
 	meta_storagepb.RegisterMetaStorageServer(g, &metaStorage{Server: s})
@@ -78,7 +78,8 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			gcpb.GetGCState, gcpb.GetAllKeyspacesGCStates, gcpb.AdvanceTxnSafePoint, gcpb.AdvanceGCSafePoint,
 			gcpb.SetGCBarrier, gcpb.DeleteGCBarrier, gcpb.SetGlobalGCBarrier, gcpb.DeleteGlobalGCBarrier,
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
-			"/meta_storagepb.MetaStorage/Get", extpb.ReportBackup, extpb.GetCatalog, topologypb.Watch,
+			"/meta_storagepb.MetaStorage/Get", topologypb.Watch,
+			schedulerpb.Scheduler_ReportBackup_FullMethodName, schedulerpb.Scheduler_GetCatalog_FullMethodName,
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 			"/keyspacepb.Keyspace/LoadKeyspace", "/keyspacepb.Keyspace/GetAllKeyspaces",
 		},
@@ -87,7 +88,8 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
-			kind.DecideKind, kind.RaiseLevel, kind.EnableFeeds, extpb.SyncCatalog, extpb.EnsureDefaultKeyspace,
+			kind.DecideKind, kind.RaiseLevel, kind.EnableFeeds,
+			schedulerpb.Scheduler_SyncCatalog_FullMethodName, schedulerpb.Scheduler_EnsureDefaultKeyspace_FullMethodName,
 		},
 	} {
 		for _, m := range methods {

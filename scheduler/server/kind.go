@@ -2,50 +2,26 @@ package server
 
 import (
 	"context"
-	"path"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
-	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// kindService is the one service that is ours and not PD's.
-var kindService = grpc.ServiceDesc{
-	ServiceName: kind.Service,
-	HandlerType: (*any)(nil),
-	Methods: []grpc.MethodDesc{
-		configMethod(kind.DecideKind, (*Server).decideKind),
-		configMethod(kind.RaiseLevel, (*Server).raiseLevel),
-		configMethod(kind.EnableFeeds, (*Server).enableFeeds),
-		configMethod(extpb.ReportBackup, (*Server).reportBackup),
-		configMethod(extpb.SyncCatalog, (*Server).syncCatalog),
-		configMethod(extpb.GetCatalog, (*Server).getCatalog),
-		configMethod(extpb.EnsureDefaultKeyspace, (*Server).ensureDefaultKeyspace),
-	},
+// schedulerService is the service of scheduler.proto.
+type schedulerService struct {
+	schedulerpb.UnimplementedSchedulerServer
+	*Server
 }
 
-// configMethod describes a method of kindService, given its full name.
-func configMethod(name string, serve func(*Server, context.Context, *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error)) grpc.MethodDesc {
-	handle := func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-		request := new(pdpb.GetClusterConfigRequest)
-		if err := decode(request); err != nil {
-			return nil, err
-		}
-		return intercept(ctx, request, &grpc.UnaryServerInfo{Server: srv, FullMethod: name}, func(ctx context.Context, request any) (any, error) {
-			return serve(srv.(*Server), ctx, request.(*pdpb.GetClusterConfigRequest))
-		})
-	}
-	return grpc.MethodDesc{MethodName: path.Base(name), Handler: handle}
-}
-
-// decideKind returns the cluster's kind of data, for the first write of the wanted kind.
-func (s *Server) decideKind(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+// DecideKind returns the cluster's kind of data, for the first write of the wanted kind.
+func (s schedulerService) DecideKind(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
 		return nil, err

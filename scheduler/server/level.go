@@ -16,8 +16,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// raiseLevel returns the level in force, for a store that needs the wanted one.
-func (s *Server) raiseLevel(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+// RaiseLevel returns the level in force, for a store that needs the wanted one.
+func (s schedulerService) RaiseLevel(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -22,7 +23,7 @@ func SerialOf(t *security.TLS) string {
 // noteStore remembers the certificate with which a store of the cluster asks for the catalog.
 func (p *Port) noteStore(who keyspace.Caller, method string, req any) {
 	poll, is := req.(*pdpb.GetClusterConfigRequest)
-	if !is || method != extpb.SyncCatalog {
+	if !is || method != schedulerpb.Scheduler_SyncCatalog_FullMethodName {
 		return
 	}
 	if c, id := p.Cluster(), extpb.GetClusterConfigRequest(poll).StoreID(); c != nil {

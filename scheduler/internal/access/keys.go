@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -27,7 +28,7 @@ func (p *Port) checkCall(who keyspace.Caller, method string, req any) error {
 	case *pdpb.ScatterRegionRequest:
 		return p.checkScatter(x, who, append([]uint64{req.RegionId, req.Region.GetId()}, req.RegionsId...))
 	case *pdpb.GetClusterConfigRequest:
-		if method == extpb.ReportBackup {
+		if method == schedulerpb.Scheduler_ReportBackup_FullMethodName {
 			return checkBackup(x, who, extpb.GetClusterConfigRequest(req).BackupPartial())
 		}
 	}
