@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// The most that a Set holds.
+// The most that a readSet holds.
 const (
 	maxReadKeys     = 100_000
 	maxReadKeyBytes = 16 << 20

@@ -36,7 +36,7 @@ type transferAgent struct {
 	stored   transferwire.Stored
 }
 
-// openTransferAgent opens a store's snapshots, and returns their Agent. It sets o.Notify.
+// openTransferAgent opens a store's snapshots, and returns their agent. It sets o.Notify.
 func openTransferAgent(o snap.Options) (a *transferAgent, snapshots *snap.Manager, err error) {
 	a = &transferAgent{store: o.StoreID, own: o.Config.Limits, woken: make(chan struct{}, 1)}
 	o.Notify = a.wake

@@ -30,7 +30,7 @@ type explainer struct {
 	shown  admin.Explanation
 }
 
-// newExplainer returns an Explainer for one question. report may return nil.
+// newExplainer returns an explainer for one question. report may return nil.
 func newExplainer(c *coordinator.Coordinator, v *cluster.View, report func() *health.Report) *explainer {
 	shown := admin.Explanation{State: []string{}, Operators: []*admin.Operator{}, Verdicts: []admin.Verdict{}, Now: v.Now.UTC()}
 	return &explainer{Coordinator: c, v: v, health: report, shown: shown}

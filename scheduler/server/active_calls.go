@@ -14,7 +14,6 @@ type activeCalls struct {
 	empty  chan struct{} // closed when shut and no call is left
 }
 
-// newActiveCalls returns an open gate.
 func newActiveCalls() *activeCalls { return &activeCalls{empty: make(chan struct{})} }
 
 // Enter reports whether a call is admitted. An admitted call must Leave.
@@ -38,7 +37,7 @@ func (g *activeCalls) Leave() {
 	}
 }
 
-// Close shuts the gate and waits for the calls in flight.
+// Close rejects new calls, and waits for those in flight.
 func (g *activeCalls) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.shut {

@@ -4,7 +4,8 @@
 //
 // Start with layers.go, the prohibitions between layers. rules.go has the other tables, and
 // imports.go compares both with the output of `go list`.
-// Package purity analyzes the deterministic packages, and vet runs that analyzer
+//
+// The package purity analyzes the deterministic packages, and vet runs that analyzer
 // under `go vet`. docs_test.go checks package comments and links, manual_test.go the
 // index of the manual, and file_names_test.go the files that texts name. The sizes of
 // packages and pages are only printed.

@@ -84,6 +84,8 @@ var prohibitions = []prohibition{
 		"the gateway is a client of the cluster"},
 	{"... -gateway/... -backup/... -cmd/... -tests/...", "gateway/... backup/...",
 		"the cluster does not depend on its clients"},
+	{"cmd/flotilla/internal/...", "cmd/flotilla/internal/admin cmd/flotilla/internal/data cmd/flotilla/internal/serve",
+		"groups of commands share package command, and only cmd/flotilla/cli joins them"},
 	{"... -testcluster -cmd/... -examples/... -tests/...", "embedded testcluster cmd/...",
 		"only programs and tests run whole clusters"},
 	{"... -internal/testkit/... -tests/...", "internal/testkit/... kv/tests/... tests/...",
