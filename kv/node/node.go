@@ -95,6 +95,7 @@ type Node struct {
 	locks     *memlock.Table     // of transactions, in the engine
 	expiries  *raw.Expiries      // of raw values, in the engine
 	changes   *feed.ChangeBuffer // of watched keys
+	firstTS   atomic.Uint64      // the first result of timestamp
 	raftLog   *logstore.Store
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64

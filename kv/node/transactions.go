@@ -50,7 +50,13 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 // timestamp returns a new timestamp from the scheduler.
 func (n *Node) timestamp(ctx context.Context) (uint64, error) {
 	physical, logical, err := n.scheduler.GetTS(ctx)
-	return txn.Timestamp(physical, logical), err
+	if err != nil {
+		return 0, err
+	}
+
+	now := txn.Timestamp(physical, logical)
+	n.firstTS.CompareAndSwap(0, now)
+	return now, nil
 }
 
 // Every timestampPause a transactional store persists a bound that lies timestampAhead in the

@@ -46,6 +46,8 @@ var Feed = []Mutant{
 		"AfterIngest:     b.invalidateRange,", ""},
 	{"feed-misses-early-commit", "a version that is ahead of the scheduler's clock is neither scanned nor buffered", "kv/internal/feed/step.go",
 		"max(now, w.buffer.maxCommit.Load())", "now"},
+	{"feed-restart-forgets", "a version from before a restart is neither scanned nor buffered", "kv/internal/feed/step.go",
+		"restartedAt() + maxClockLead", "restartedAt()"},
 	{"feed-misses-deleted-lock", "a checkpoint passes a lock that a range deletion has removed", "kv/internal/feed/buffer_pass.go",
 		"s.checkpoint < v.resetTime()", "false"},
 	{"feed-checkpoint-passes-lock", "the checkpoint is the closed time, whatever is locked", "kv/internal/feed/resolved.go",

@@ -46,6 +46,11 @@ type Options struct {
 	// Now returns a new timestamp from the scheduler.
 	Now func(context.Context) (uint64, error)
 
+	// RestartedAt returns a timestamp that was allocated after the store's process started. It is
+	// called only after Now has succeeded. It is nil if the store has no data from an earlier
+	// process.
+	RestartedAt func() uint64
+
 	// TrackDeletions tells the cluster to record range deletions, and returns the time since which
 	// it does. It returns 0 if older members prevent that. Every step calls it, because the time
 	// rises when the cluster has lost data.

@@ -166,8 +166,7 @@ func (w *Watch) advanceEmptySpan(s *span, r closedtime.Replica) {
 // The buffer start must be at or above every version that was applied before the queue became
 // active (invariant 3). A timestamp taken afterwards covers the commit times that the scheduler has
 // allocated. With async commit and one-phase commit, stores calculate commit times, which can be a
-// little ahead of the scheduler. maxCommit covers those. It is not stored, so the scheduler's time
-// must have passed the ones from before the store's last restart.
+// little ahead of the scheduler. maxCommit covers those.
 //
 // REQUIRES: the spans' queues were activated before the call.
 func (w *Watch) setBufferStart(ctx context.Context, spans []*span) error {
@@ -183,12 +182,21 @@ func (w *Watch) setBufferStart(ctx context.Context, spans []*span) error {
 	}
 
 	start := max(now, w.buffer.maxCommit.Load())
+
+	// A restart forgets maxCommit, so only a bound is known for the versions from before it. That
+	// bound has usually passed. While the scheduler's clock stands still it has not, and scans
+	// serve the span. They must not wait for it, so it does not raise the catchUpTarget.
+	var beforeRestart uint64
+	if restartedAt := w.feed.opts.RestartedAt; restartedAt != nil && !w.Raw {
+		beforeRestart = restartedAt() + maxClockLead
+	}
+
 	for _, s := range spans {
 		if s.checkpoint > now+maxClockLead {
 			return request.Invalidf("the watch begins after %d, which is in the future: the cluster's time is %d",
 				s.checkpoint, now)
 		}
-		s.bufferStart = min(s.bufferStart, start)
+		s.bufferStart = min(s.bufferStart, max(start, beforeRestart))
 		s.catchUpTarget = min(s.catchUpTarget, start)
 	}
 	return nil

@@ -218,6 +218,28 @@ func TestVersionAheadOfTheScheduler(t *testing.T) {
 	require.Equal(t, []string{"a=1"}, c.changes)
 }
 
+// A restart forgets the largest commit time, which the scheduler may not have reached yet.
+func TestVersionAheadOfTheSchedulerFromBeforeARestart(t *testing.T) {
+	s := newStore(t, 1, 1<<20, 100, Limits{})
+	s.clock = s.now() + 10_000*base.Millisecond // it stands still for ten seconds
+	after := s.now()
+	s.write(func(w *mvcc.Writes) {
+		w.CommitUnlocked(encoded("a"), mvcc.Lock{Kind: mvcc.Put, Start: after, Value: []byte("1")}, mvcc.Front{}, after+50*base.Millisecond)
+	})
+
+	restarted := s.now()
+	s.feed.opts.Buffer.maxCommit.Store(0)
+	s.feed.opts.RestartedAt = func() uint64 { return restarted }
+
+	c := s.watch(Watcher{}, &feedpb.Range{After: after})
+	s.lock("b", "2")()
+	s.pass(4 * time.Second)
+	require.Equal(t, []string{"b=2"}, c.changes, "the watch advances while the clock stands still")
+
+	s.pass(10 * time.Second)
+	require.Equal(t, []string{"b=2", "a=1"}, c.changes)
+}
+
 func TestWatchBeginsWhileTheSchedulersClockStandsStill(t *testing.T) {
 	s := newStore(t, 1, 1<<20, 100, Limits{})
 	s.clock = s.now() + 3_600_000*base.Millisecond
