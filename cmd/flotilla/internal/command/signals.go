@@ -44,7 +44,12 @@ func UntilSignal(parent context.Context, reopen func()) (ctx context.Context, st
 					cancel(EndedBy(s))
 					noteSignal(EndedBy(s))
 				case s != syscall.SIGHUP: // a closing terminal sends several
-					os.Exit(signalCodes[s])
+					select {
+					case <-finished: // stop has ended the context, so this may be the first signal
+						return
+					default:
+						os.Exit(signalCodes[s])
+					}
 				}
 			case <-finished:
 				return
