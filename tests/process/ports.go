@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
-	"time"
 )
 
 // The ports of `flotilla dev`, before the offset is added.
@@ -25,46 +23,48 @@ const (
 	maxOffset  = 11_760 // keeps the gateways below the ports of stores
 )
 
-// given holds the offsets this process has given out last: what runs at one may not
-// listen yet.
+// claims keep this process and others from choosing an offset whose cluster does not listen at the
+// moment, as before its start or during a restart. Each listens on the one port of its offset that
+// no cluster uses. The oldest comes first.
 var (
-	giving sync.Mutex
-	given  []int
+	claiming sync.Mutex
+	claims   []net.Listener
 )
 
-const remembered = 100
+// maxClaims leaves most offsets to the other packages that are being tested.
+const maxClaims = 48
 
-// FreeOffset finds a port offset at which nobody listens yet, and does not give the
-// same one again soon.
+// FreeOffset finds a port offset at which nobody listens yet. No process gets the same one until
+// this process has ended, or has asked for maxClaims more.
 func FreeOffset(stores int) (int, error) {
-	giving.Lock()
-	defer giving.Unlock()
-	for range 100 {
-		step := offsetStep * (1 + rand.IntN(maxOffset/offsetStep-1))
+	claiming.Lock()
+	defer claiming.Unlock()
+
+	for _, n := range rand.Perm(maxOffset/offsetStep - 1) {
+		step := offsetStep * (1 + n)
 		offset := step
 		if SchedulerPort+step >= GatewayPort {
 			offset++ // the first port belongs to the gateway of a lower offset
 		}
-		if !slices.Contains(given, offset) && claim(step) && free(offset, stores) {
-			given = append(given[max(0, len(given)-remembered+1):], offset)
-			return offset, nil
+
+		claim, err := net.Listen("tcp", Loopback(SchedulerPort+step+offsetStep-1))
+		if err != nil {
+			continue
 		}
+		if !free(offset, stores) {
+			_ = claim.Close() // nobody has connected
+			continue
+		}
+
+		claims = append(claims, claim)
+		if len(claims) > maxClaims {
+			_ = claims[0].Close()
+			claims = claims[1:]
+		}
+		return offset, nil
 	}
 	return 0, errors.New("no free ports for a cluster")
 }
-
-// claim keeps other processes from choosing an offset until the cluster there has had time to
-// listen. It listens on the one port of the offset that no cluster uses.
-func claim(offset int) bool {
-	l, err := net.Listen("tcp", Loopback(SchedulerPort+offset+offsetStep-1))
-	if err != nil {
-		return false
-	}
-	time.AfterFunc(claimTime, func() { _ = l.Close() }) // nobody has connected
-	return true
-}
-
-const claimTime = 10 * time.Second
 
 func free(offset, stores int) bool {
 	ports := []int{GatewayPort + offset}

@@ -105,6 +105,21 @@ func TestFreeOffsetsAreFree(t *testing.T) {
 	}
 }
 
+// The test asks for more offsets than there are, so old claims must end.
+func TestRecentOffsetsAreNotRepeated(t *testing.T) {
+	lastGiven := map[int]int{}
+	for i := range maxOffset / offsetStep {
+		offset, err := FreeOffset(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if before, ok := lastGiven[offset]; ok && i-before <= maxClaims {
+			t.Fatalf("calls %d and %d both returned offset %d", before, i, offset)
+		}
+		lastGiven[offset] = i
+	}
+}
+
 func TestExitedQuotesThePanic(t *testing.T) {
 	crashed := shell(t, "echo before; echo 'panic: the cause'; seq 100; exit 2")
 	killed := shell(t, "exec sleep 60")
