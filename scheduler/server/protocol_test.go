@@ -237,6 +237,7 @@ func TestTimestampStream(t *testing.T) {
 	var last uint64
 	for i := range 500 {
 		count := uint32(1 + i%10_000)
+		asked := time.Now()
 		require.NoError(t, stream.Send(&pdpb.TsoRequest{Header: r.header, Count: count, DcLocation: "global"}))
 		resp, err := stream.Recv()
 		require.NoError(t, err)
@@ -247,7 +248,7 @@ func TestTimestampStream(t *testing.T) {
 		now := uint64(resp.Timestamp.Physical)<<18 | uint64(resp.Timestamp.Logical)
 		require.Greater(t, now-uint64(count)+1, last)
 		last = now
-		require.InDelta(t, time.Now().UnixMilli(), resp.Timestamp.Physical, 3000)
+		require.WithinRange(t, time.UnixMilli(resp.Timestamp.Physical), asked.Add(-3*time.Second), time.Now().Add(3*time.Second))
 	}
 	for _, count := range []uint32{0, 1 << 18, 10_000_000} {
 		stream, err := r.pd.Tso(t.Context())

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -57,6 +58,21 @@ func (o *operated) healthy() {
 	})
 }
 
+// waitsForNoRegion returns an error if a store's readiness counts a region as leaderless.
+func waitsForNoRegion(store *process.Role) error {
+	response, err := http.Get("http://" + store.Status + "/readyz?verbose")
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+
+	page, err := io.ReadAll(response.Body)
+	if err == nil && !strings.Contains(string(page), " 0 regions without a leader") {
+		return errors.New(string(page))
+	}
+	return err
+}
+
 // While a store is emptied the others receive replicas, here without end: none may be
 // unready for that, neither one that runs nor one that starts.
 func TestRollingRestartDuringADrain(t *testing.T) {
@@ -83,14 +99,10 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 	})
 	for _, s := range o.Stores {
 		check(t, s.Stop(30*time.Second))
-		start := time.Now()
 		check(t, s.Restart())
-		check(t, s.WaitReady(within(t, 10*time.Second)))
-		took := time.Since(start)
-		t.Logf("%s was ready after %v", s.Name, took.Round(time.Millisecond))
-		if took > 9*time.Second { // from ten seconds on it would be ready without its regions
-			t.Errorf("%s took %v to become ready", s.Name, took)
-		}
+		check(t, s.WaitReady(within(t, wait.Deadline)))
+		// After ten seconds a store is ready in any case, so ask what it would still wait for.
+		wait.NoError(t, s.Name+" waits for no region", func() error { return waitsForNoRegion(s) })
 		for _, other := range o.Stores {
 			if err := other.Ready(within(t, 10*time.Second)); err != nil {
 				t.Errorf("%s is not ready after the restart of %s: %v", other.Name, s.Name, err)
@@ -126,7 +138,11 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 // stores reject writes, and which are dead and lead nothing.
 func TestHealthIsToldTruly(t *testing.T) {
 	t.Parallel()
-	o := newOperated(t, process.ClusterOptions{Stores: 3})
+	// With these intervals, a restarted scheduler hears of the region only because its leader reports
+	// as soon as it has reconnected.
+	o := newOperated(t, process.ClusterOptions{Stores: 3, Env: []string{
+		"FLOTILLA_RAFTSTORE_PD_HEARTBEAT_TICK_INTERVAL=5m", "FLOTILLA_RAFTSTORE_HIBERNATE_AFTER=5m",
+	}})
 	check(t, o.ledger.WaitFor(within(t, 30*time.Second), 200))
 	check(t, o.stop())
 	o.healthy()
@@ -134,19 +150,13 @@ func TestHealthIsToldTruly(t *testing.T) {
 	check(t, o.Scheduler.Kill())
 	check(t, o.Scheduler.Restart())
 	check(t, o.Scheduler.WaitReady(within(t, 20*time.Second)))
-	for start := time.Now(); ; {
+	wait.Until(t, "the scheduler has heard of everything", func() bool {
 		j := o.judged()
 		if j.Counts.Down > 0 || !j.Healthy && !j.Starting {
 			t.Fatalf("a scheduler that has just begun says %q", j.Summary)
 		}
-		if j.Healthy {
-			t.Logf("heard of all after %v", time.Since(start).Round(time.Millisecond))
-			break
-		}
-		if time.Since(start) > 8*time.Second { // a store reports every ten seconds without being asked
-			t.Fatalf("after %v: %q", time.Since(start), j.Summary)
-		}
-	}
+		return j.Healthy
+	})
 
 	for _, s := range o.Stores {
 		check(t, s.Stop(30*time.Second))
