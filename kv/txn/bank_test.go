@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -110,7 +111,7 @@ func newBank(t *testing.T, e env.Env, locksInMemory int) *bank {
 
 // The order of all steps is drawn from a seed.
 func TestBankInEveryOrder(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(testlength.Rounds(200)) {
 		world := env.NewCoroutines(time.Unix(0, 0), seed)
 		b := newBank(t, world, int(seed%4))
 		require.NoError(t, world.Run(func() { b.run(3, 6) }), "seed %d", seed)

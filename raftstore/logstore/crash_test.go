@@ -76,7 +76,7 @@ func TestPowerCutAtEveryChange(t *testing.T) {
 	all := changesOf(t, seed)
 	for change := uint64(1); change <= all; change++ {
 		image, st := cut(seed, change)
-		for outcome := range uint64(crashesEach) {
+		for outcome := range uint64(testlength.Rounds(crashesEach)) {
 			what := fmt.Sprintf("seed %d, cut at %d, outcome %d", seed, change, outcome)
 			d := image.Clone()
 			d.Crash(outcome)
@@ -125,7 +125,7 @@ func TestWhatRecoveryShowedIsDurable(t *testing.T) {
 		image, st := cut(seed, change)
 		image.Kill()
 		_, shown := checkRecovered(t, image, st, fmt.Sprintf("seed %d, killed at %d", seed, change))
-		for outcome := range uint64(crashesEach) {
+		for outcome := range uint64(testlength.Rounds(crashesEach)) {
 			d := image.Clone()
 			d.Crash(outcome)
 			s, err := openOn(d, 99)

@@ -101,6 +101,8 @@ func TestScripts(t *testing.T) {
 			// A process under the race detector would otherwise sleep for a second before it exits, and
 			// report a race only if it exits by itself.
 			e.Setenv("GORACE", "atexit_sleep_ms=0 halt_on_error=1")
+			// Collections during its start would take a third of a short command's CPU time.
+			e.Setenv("GOGC", "400")
 			e.Setenv("GOLDEN", golden)
 			return nil
 		},
@@ -261,7 +263,10 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	wait.NoError(ts, fmt.Sprintf("the output matches %q", args[0]), func() error {
 		err := ts.Exec(args[1], args[2:]...)
 		if err == nil && !want.MatchString(ts.ReadFile("stdout")) {
-			return errors.New("no match")
+			err = errors.New("no match")
+		}
+		if err != nil {
+			time.Sleep(150 * time.Millisecond) //sleep: each attempt starts a process, which is expensive
 		}
 		return err
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-var seeds = flag.Int("seeds", 15, "the number of seeds of the simulation")
+var seeds = flag.Int("seeds", testlength.Rounds(15), "the number of seeds of the simulation")
 
 // simulation adds clients, an administrator and faults to a world.
 type simulation struct {
