@@ -14,8 +14,9 @@ import (
 )
 
 var (
-	seedFlag = flag.Uint64("seed", 0, "run TestRandomSchedules with this seed only")
-	seeds    = flag.Int("seeds", 1000, "how many seeds TestRandomSchedules runs")
+	seedFlag  = flag.Uint64("seed", 0, "run TestRandomSchedules with this seed only")
+	seeds     = flag.Int("seeds", 1000, "how many seeds TestRandomSchedules runs")
+	firstFlag = flag.Uint64("first", 1, "first seed of TestRandomSchedules")
 )
 
 // TestRandomSchedules runs groups through random weather and holds them against
@@ -31,7 +32,7 @@ var (
 func TestRandomSchedules(t *testing.T) {
 	testlength.SkipIfShort(t)
 	var sum tally
-	first, last := uint64(1), uint64(*seeds)
+	first, last := *firstFlag, *firstFlag+uint64(*seeds)-1
 	if *seedFlag != 0 {
 		first, last = *seedFlag, *seedFlag
 	}
@@ -42,7 +43,7 @@ func TestRandomSchedules(t *testing.T) {
 		sum.add(w.tally)
 	}
 	t.Logf("seeds %d to %d: %+v", first, last, sum)
-	if *seedFlag == 0 && last >= 1000 {
+	if *seedFlag == 0 && *seeds >= 1000 {
 		sum.require(t)
 	}
 }

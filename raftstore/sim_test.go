@@ -29,6 +29,7 @@ import (
 var (
 	seedFlag  = flag.Uint64("seed", 0, "seed of a single simulation; 0 runs the usual ones")
 	seedsFlag = flag.Uint64("seeds", 6, "how many simulations to run")
+	firstFlag = flag.Uint64("first", 1, "seed of the first simulation")
 	stepsFlag = flag.Int("steps", 20_000, "steps of a simulation")
 )
 
@@ -51,7 +52,7 @@ func simulations(t *testing.T, sleepy bool) {
 	if testing.Short() {
 		t.Skip("one goroutine drives these stores, so the race detector has nothing to find")
 	}
-	first, last := uint64(1), *seedsFlag
+	first, last := *firstFlag, *firstFlag+*seedsFlag-1
 	if *seedFlag != 0 {
 		first, last = *seedFlag, *seedFlag
 	}
