@@ -17,6 +17,25 @@ export GOFLAGS += -trimpath
 # Many tests wait for elections and heartbeats, so more packages run at a time than there are cores.
 TEST_JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
+# Tests and the linker have small heaps and much garbage, so fewer collections save a fifth of their
+# CPU time. Vet is off because `make lint` runs it.
+GO_TEST = GOGC=400 $(GO) test -vet=off -p $(TEST_JOBS)
+
+# `make test` leaves these suites to `make faults` and `make course`.
+FAULT_PKGS  := ./tests/cluster ./tests/crash ./tests/fulldisk ./tests/backups ./tests/crashfs/...
+COURSE_PKGS := ./tests/labs/grade ./tests/labs/solutions/...
+
+# go test starts packages in the order of its arguments. The slowest come first, so that the cores
+# have other work until these end. Those that mostly wait alternate with those that compute.
+SLOW_PKGS := ./cmd/flotilla/cli ./backup ./engine/badgerdb ./raftstore ./tests/keyspaces ./tests/sim \
+	./kv/client ./tests/placement ./tests/roles ./raft ./scheduler/server ./engine/pebbledb \
+	./testcluster ./kv/txn ./tests/aging ./tests/watches
+
+# `make test PKG=./kv/...` tests only some packages, and EXCEPT=./kv/... leaves some out.
+PKG    :=
+EXCEPT :=
+TEST_PKGS = $(filter-out $(shell $(GO) list -e $(EXCEPT) $(FAULT_PKGS) $(COURSE_PKGS)),$(shell $(GO) list -e $(SLOW_PKGS) ./...))
+
 PRODUCT    = $(shell $(GO) list ./... | grep -vE '/(tests|examples)/')
 CHECK_PKGS = $(PRODUCT) ./tests/layout/... ./tests/mutants ./tests/reference
 # The Raft core has no goroutines, and so no races.
@@ -40,17 +59,27 @@ packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64)
 
 .PHONY: check
 check: lint ## run the linters and the short tests (90 seconds on two cores)
-	@$(GO) test -short -vet=off -p $(TEST_JOBS) -timeout 5m $(CHECK_PKGS)
+	@$(GO_TEST) -short -timeout 5m $(CHECK_PKGS)
 
 .PHONY: test
-test: ## run every test of the module (5 minutes on two cores)
-	$(GO) test -p $(TEST_JOBS) -timeout 20m ./...
+test: ## run the tests, except those of make faults and make course
+	@$(GO_TEST) -timeout 20m $(TEST_FLAGS) $(or $(PKG),$(TEST_PKGS))
+
+# Each of these tests loads several servers, so only two packages run at a time. GOGC stays as it
+# is, because the servers would inherit it.
+.PHONY: faults
+faults: build ## test real processes under kills, and as root under power cuts and full disks
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -vet=off -p 2 -timeout 20m $(FAULTS_FLAGS) $(FAULT_PKGS)
+
+.PHONY: stress
+stress: ## repeat tests beside a CPU load (PKG=./kv/node RUN=TestName COUNT=20)
+	@GO='$(GO)' tools/stress.sh '$(PKG)' '$(value RUN)' '$(or $(COUNT),20)' $(STRESS_FLAGS)
 
 .PHONY: lint
-lint: ## run gofmt, go vet, our analyzers and staticcheck, and check the module files
+lint: export GOGC = 200
+lint: ## run gofmt, go vet and staticcheck, and check the module files
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	$(GO) vet ./...
-	$(GO) build -o bin/vet ./tests/layout/vet && $(GO) vet -vettool=bin/vet ./...
 	$(TOOL) staticcheck ./...
 	$(TOOL) go-check-sumtype ./...
 	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/containers && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
@@ -58,9 +87,11 @@ lint: ## run gofmt, go vet, our analyzers and staticcheck, and check the module 
 	$(GO) mod tidy -diff
 	staticcheck=$$($(TOOL) -n staticcheck) && cd tools/packages && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 
+# By default, each process under the race detector sleeps for a second before it exits.
 .PHONY: race
+race: export GORACE ?= atexit_sleep_ms=0
 race: ## run the short tests under the race detector (needs a C compiler)
-	@CGO_ENABLED=1 $(GO) test -race -short -vet=off -p $(TEST_JOBS) -timeout 15m $(RACE_FLAGS) $(RACE_PKGS)
+	@CGO_ENABLED=1 $(GO_TEST) -race -short -timeout 15m $(TEST_FLAGS) $(RACE_FLAGS) $(RACE_PKGS)
 
 ##@ generate
 

@@ -26,7 +26,7 @@ cross: ## cgo-free builds for every platform we promise
 
 .PHONY: cross-check
 cross-check: ## type-checks our code for the same platforms, which is much faster
-	$(GO) test -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
+	$(GO_TEST) -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
 
 .PHONY: readme
 readme: build ## every command of the README and the manual, and the examples
@@ -65,11 +65,11 @@ fuzz: ## run each fuzz test below FUZZ_DIR with FUZZ_INPUTS inputs (10,000)
 ##@ simulations
 
 .PHONY: sim
-sim: ## clusters in a simulated world, whole stores by hand, Raft on random schedules, power cuts (SEEDS=20)
-	$(GO) test -count=1 -timeout 20m ./raftstore -run Simulation -seeds $(SEEDS)
-	$(GO) test -count=1 -timeout 20m ./raft -run 'Random|Stories' -seeds $$(($(SEEDS) * 200))
+sim: ## clusters in a simulated world, whole stores by hand, Raft on random schedules, power cuts (SEEDS=20 FIRST_SEED=1)
+	$(GO) test -count=1 -timeout 20m ./raftstore -run Simulation -first $(FIRST_SEED) -seeds $(SEEDS)
+	$(GO) test -count=1 -timeout 20m ./raft -run 'Random|Stories' -first $(FIRST_SEED) -seeds $$(($(SEEDS) * 200))
 	$(GO) test -count=1 -timeout 20m ./raftstore/logstore ./tests/sim/disk -run 'Cut|Crash|Damage|Model'
-	$(GO) test -count=1 -timeout 20m -v ./tests/sim -skip 'SameSeed|Corpus|BugsAreCaught' -seeds $$(($(SEEDS) * 50))
+	$(GO) test -count=1 -timeout 20m -v ./tests/sim -skip 'SameSeed|Corpus|BugsAreCaught' -first $(FIRST_SEED) -seeds $$(($(SEEDS) * 50))
 	$(GO) test -count=1 -timeout 20m -v ./tests/sim -run BugsAreCaught -seeds 1000
 
 .PHONY: txn-sim
@@ -143,9 +143,9 @@ txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
 .PHONY: crash
-crash: ## power cuts on a file system that forgets what was not synced (needs /dev/fuse; 3 minutes)
+crash: build ## power cuts on a file system that forgets what was not synced (needs /dev/fuse; 3 minutes)
 	$(GO) test -count=1 -timeout 30m -v ./tests/crashfs/... $(CRASH_FLAGS)
-	$(GO) test -count=1 -timeout 30m -v ./tests/crash -cycles 3 $(CRASH_FLAGS)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/crash -cycles 3 $(CRASH_FLAGS)
 
 .PHONY: failover
 failover: build ## the leader of three schedulers is killed, paused and cut off 200 times under load; a member loses its disk (20 minutes)
@@ -218,8 +218,9 @@ mutants: ## plants bugs, and fails unless the tests catch each (SUITE=raft; SUIT
 ##@ course
 
 .PHONY: course
-course: ## makes a student's module from a packaged source: every step fails with the gaps, and passes with the reference
-	$(GO) test -count=1 -timeout 20m -v ./tests/labs/starter -run TestAsAStudent -student
+course: ## tests the grader and the solutions, and a student's module: every step fails with the gaps, and passes with the reference
+	$(GO_TEST) -count=1 -timeout 20m $(COURSE_PKGS)
+	$(GO_TEST) -count=1 -timeout 20m -v ./tests/labs/starter -run TestAsAStudent -student
 
 .PHONY: wrong-solutions
 wrong-solutions: grader ## grades each wrong solution with the step that must catch it, and prints the table (LABS="2b 5" for less)

@@ -27,6 +27,6 @@
 // A kill is not a power cut, because the page cache survives it. See tests/crashfs for
 // power cuts.
 //
-// The short form runs with the other tests; -cycles and -seed make it long and
+// `make faults` runs the short form; -cycles and -seed make it long and
 // repeatable. Both checkers are tested on planted faults.
 package cluster

@@ -183,7 +183,8 @@ func (j job) test(t *testing.T, env ...string) bool {
 	if *full {
 		idle = "5m"
 	}
-	arguments := []string{"test", "-count=1", "-timeout=15m", "-short=" + strconv.FormatBool(testing.Short()), cmp.Or(j.packages, "./...")}
+	// make lint does not read these modules, so -vet= restores the default if GOFLAGS turns vet off.
+	arguments := []string{"test", "-vet=", "-count=1", "-timeout=15m", "-short=" + strconv.FormatBool(testing.Short()), cmp.Or(j.packages, "./...")}
 	tests := exec.Command("go", append(arguments, j.flags...)...)
 	tests.Dir = j.module
 	tests.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "FLOTILLA_KEYS=" + strconv.Itoa(keys), "FLOTILLA_IDLE=" + idle}, env, j.env)

@@ -1,3 +1,3 @@
-// Command vet runs the project's own analyzers under `go vet`. Both make lint and the
-// tests of package layout pass it as -vettool.
+// Command vet runs the project's own analyzers under `go vet`. TestDeterministicCore in package
+// layout passes it as -vettool.
 package main
