@@ -12,7 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // move replaces the prefix of a backup's keys with that of the restored keys.
@@ -87,7 +87,7 @@ func (r *restoration) load(ctx context.Context) error {
 				group.Go(func() error {
 					defer inFlight.Release(weight)
 					defer m.add(uint64(len(b.rows)), uint64(b.bytes))
-					return r.cluster.Keys(r.targets[i].transactional).Write(keyspace.WithID(ctx, b.keyspace), b.rows)
+					return r.cluster.Keys(r.targets[i].transactional).Write(extpb.WithKeyspace(ctx, b.keyspace), b.rows)
 				})
 				return nil
 			})

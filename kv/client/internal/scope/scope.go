@@ -171,7 +171,7 @@ func (s *Scope) Context(ctx context.Context, r *cache.Region, cmd wire.Command) 
 		return c
 	}
 
-	if id := keyspace.IDFrom(ctx); id != 0 {
+	if id := extpb.KeyspaceFrom(ctx); id != 0 {
 		c = new(*c)
 		extpb.Unshare(extpb.Context(c)).AddKeyspace(id) // other requests share the original
 	}
