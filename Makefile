@@ -17,8 +17,8 @@ export GOFLAGS += -trimpath
 # Many tests wait for elections and heartbeats, so more packages run at a time than there are cores.
 TEST_JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
-# Tests and the linker have small heaps and much garbage, so fewer collections save a fifth of their
-# CPU time. Vet is off because `make lint` runs it.
+# The models and the linker have small heaps and much garbage, so fewer collections save a fifth of
+# their CPU time. Vet is off because `make lint` runs it.
 GO_TEST = GOGC=400 $(GO) test -vet=off -p $(TEST_JOBS)
 
 # `make test` leaves these suites to `make faults` and `make course`.
