@@ -6,12 +6,17 @@ import (
 	"go/token"
 	"io/fs"
 	"maps"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"golang.org/x/tools/go/analysis"
+	"golang.org/x/tools/go/analysis/checker"
+	"golang.org/x/tools/go/packages"
+
+	"github.com/flotillakv/flotilla/tests/layout/purity"
 )
 
 const root = "../.."
@@ -75,8 +80,6 @@ func TestEveryPatternMatchesAPackage(t *testing.T) {
 	reportAll(t, checkPatterns(set(strings.Join(deterministic, " ")), allPackages(t)))
 }
 
-// TestDeterministicCore builds the project's go vet and lets it read the
-// packages that must be deterministic.
 func TestDeterministicCore(t *testing.T) {
 	var patterns []string
 	for _, p := range allPackages(t) {
@@ -87,18 +90,24 @@ func TestDeterministicCore(t *testing.T) {
 	if len(patterns) < 5 {
 		t.Fatalf("only %d deterministic packages: the check would check nothing", len(patterns))
 	}
-	tool := filepath.Join(t.TempDir(), "vet.exe")
-	run(t, "build", "-o", tool, "./tests/layout/vet")
-	run(t, append([]string{"vet", "-vettool=" + tool}, patterns...)...)
-}
 
-// run runs the go command on the repository.
-func run(t *testing.T, args ...string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir = root
-	if said, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("go %s: %v\n%s", args[0], err, said)
+	// Dependencies come from the compiler's export data. Under go vet, each would be analyzed too.
+	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax, Dir: root}, patterns...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	results, err := checker.Analyze([]*analysis.Analyzer{purity.New(Deterministic)}, loaded, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, result := range results.Roots {
+		if result.Err != nil {
+			t.Errorf("%s: %v %v", result.Package, result.Err, result.Package.Errors)
+		}
+		for _, d := range result.Diagnostics {
+			t.Errorf("%s: %s", result.Package.Fset.Position(d.Pos), d.Message)
+		}
 	}
 }
 
