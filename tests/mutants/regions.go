@@ -90,7 +90,7 @@ var Regions = append([]Mutant{
 	{"split-version", "the left side keeps its version", "raftstore/apply/split.go",
 		"if i == derivedAt {", "if i == 0 {\n\t\t\tpart.RegionEpoch.Version = r.RegionEpoch.Version\n\t\t}\n\t\tif i == derivedAt {"},
 	{"split-resets", "a split that is applied again after a crash sets back what its child has applied", "raftstore/apply/split.go",
-		"return false, nil // it is here already, and further on", "return true, r.begin(child)"},
+		"return false, nil // it is here already, and further on", "local, applied := InitialState(child, keys.InitialIndex, keys.InitialTerm)\n\t\t\treturn true, StageStates(&r.batch, local, applied)"},
 	{"split-stale", "a split made for an older shape of the region is applied", "raftstore/apply/admin.go",
 		"return false, true", "return false, false"},
 

@@ -77,7 +77,7 @@ var Transactions = slices.Concat([]Mutant{
 	// Locks in memory.
 	{"T13-prewrite-early", "a prewrite looks at the locks in memory before the region has caught up", "kv/txn/command.go",
 		"\tvar locks memlock.View\n\tview, err := kv.backend.Snapshot(ctx, ref, backend.Read{Fresh: func() { locks = kv.locks.View() }, ForWrite: true})",
-		"\tlocks := kv.locks.View()\n\tview, err := kv.backend.Snapshot(ctx, ref, backend.Read{})"},
+		"\tvar locks memlock.View = kv.locks.View()\n\tview, err := kv.backend.Snapshot(ctx, ref, backend.Read{})"},
 	{"T13-read-early", "a read looks at the locks in memory before the region has caught up", "kv/txn/replica_read.go",
 		"\tv := &View{kv: kv}\n\tvar err error\n\tif v.view, err = kv.backend.Snapshot(ctx, ref, backend.Read{Index: index, Fresh: func() { v.locks = kv.locks.View() }});",
 		"\tv := &View{kv: kv, locks: kv.locks.View()}\n\tvar err error\n\tif v.view, err = kv.backend.Snapshot(ctx, ref, backend.Read{Index: index});"},
