@@ -414,3 +414,14 @@ func TestRequestOfAnOldRegionWritesNothing(t *testing.T) {
 	require.Equal(t, before, b.engine.LastSeq())
 	require.NoError(t, errOf(b.kv.Prewrite(t.Context(), left, write(10, "a"))), "no key is held")
 }
+
+func TestARejectedCommandReleasesItsLatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // which fails when a command waits for ever
+		b := newBoth(t)
+		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "k"))))
+		require.Error(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(20, "k"))), "the key is locked")
+
+		_, err := b.kv.Commit(t.Context(), b.ref, 10, 11, [][]byte{[]byte("k")})
+		require.NoError(t, err)
+	})
+}
