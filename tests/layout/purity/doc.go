@@ -1,4 +1,4 @@
-// Package purity is a `go vet` analyzer that finds sources of nondeterminism: goroutines,
+// Package purity is an analyzer that finds sources of nondeterminism: goroutines,
 // locks, the clock, global random sources, map order, select statements and I/O.
 //
 // The caller of New selects the code that must be deterministic. A comment with a reason
