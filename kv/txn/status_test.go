@@ -130,3 +130,19 @@ func TestHeartbeatTakesNothingBack(t *testing.T) {
 		holds(t, b.model, b.kv, b.ref, key)
 	}
 }
+
+// An async commit may have succeeded already, which its primary lock alone does not show.
+func TestCheckStatusLeavesAnAsyncCommitAlone(t *testing.T) {
+	b := newBoth(t)
+	minCommit, err := b.kv.Prewrite(t.Context(), b.ref, oneRound(txn.Async, 10, "k"))
+	require.NoError(t, err)
+	require.NotZero(t, minCommit, "the prewrite fell back to two phases")
+
+	for _, now := range []uint64{minCommit + 2, txn.Newest} { // the lock is alive, then expired
+		check := txn.CheckStatus{Primary: []byte("k"), Start: 10, Caller: minCommit + 1, Now: now}
+		status, err := b.kv.CheckStatus(t.Context(), b.ref, check)
+		require.NoError(t, err)
+		require.NotNil(t, status.Lock, "the transaction was rolled back")
+		require.Equal(t, minCommit, status.Lock.Lock.MinCommit, "the lock was pushed")
+	}
+}
