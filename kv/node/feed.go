@@ -16,17 +16,20 @@ func (n *Node) followChanges(e engine.Engine) engine.Engine {
 
 // newFeed returns the service of the change feed.
 func (n *Node) newFeed(b backend.Backend, g *gate.Gate) *feedrpc.Service {
-	var restartedAt func() uint64
-	if !n.dir.isEmpty() {
-		restartedAt = n.firstTS.Load
-	}
-
 	return feedrpc.New(feedrpc.Options{
 		ClusterID: n.ident.cluster, Gate: g, Kind: n.kind.Learn, UnsentBytes: int(n.memory.watches()), Logger: n.log,
 		Feed: feed.Options{
 			Buffer: n.changes, Backend: b, Closed: n.txn.Closed(), Replicas: n.store, Locks: n.locks,
-			Now: n.timestamp, RestartedAt: restartedAt, TrackDeletions: n.feedsSince,
+			Now: n.timestamp, RestartedAt: n.restartedAt(), TrackDeletions: n.feedsSince,
 			Env: n.host.Clock, Metrics: n.registry,
 		},
 	})
+}
+
+// restartedAt returns feed.Options.RestartedAt. A store without regions has no earlier versions.
+func (n *Node) restartedAt() func() uint64 {
+	if n.dir.isEmpty() {
+		return nil
+	}
+	return n.firstTS.Load
 }

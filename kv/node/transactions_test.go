@@ -40,3 +40,14 @@ func TestTransactionalStoresTellHowFarTimestampsGo(t *testing.T) {
 		require.Equal(t, want, kind.TimestampOf(s.stores[len(s.stores)-1].XXX_unrecognized))
 	}
 }
+
+func TestTheFeedLearnsTheFirstTimestampAfterARestart(t *testing.T) {
+	n := newNode(t, timeOf{&fakeScheduler{}})
+	require.Nil(t, n.restartedAt(), "the store is new")
+
+	require.NoError(t, n.dir.noteRegions(nil))
+	restartedAt := n.restartedAt()
+	first, err := n.timestamp(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, first, restartedAt())
+}
