@@ -36,20 +36,14 @@
 //
 // These are under internal:
 //
-//	mailbox      the messages that wait for a peer; routine ones do not schedule it
-//	backlog      delays the committed entries of followers, so that they share batches
-//	idmap        the router's table
-//	lease        how long a leader may read alone
-//	readqueue    the reads that wait for a quorum or for the engine
-//	claims       the sources that the targets of merges wait for
-//	retired      the logs of removed replicas, until they can be deleted
-//	contacts     the senders that a descriptor does not list
-//	packed       keeps a hibernating peer in little memory
-//	flushed      how far a region's entries have reached the engine's files
-//	splitter     decides where to split a region, and proposes the split
-//	throttle     holds writes back while the engine has too much debt
-//	enginewatch  polls the engine's debt and size
-//	diskguard    rejects writes before the disk is full
+//	mailbox     the messages that wait for a peer; routine ones do not schedule it
+//	backlog     delays the committed entries of followers, so that they share batches
+//	idmap       the router's table
+//	lease       how long a leader may read alone
+//	packed      keeps a hibernating peer in little memory
+//	splitter    decides where to split a region, and proposes the split
+//	throttle    holds writes back while the engine has too much debt
+//	diskguard   rejects writes before the disk is full
 //
 // # The path of a proposal
 //

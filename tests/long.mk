@@ -10,7 +10,7 @@ PARTS        ?= raw,txn,rights,neighbour
 ##@ source
 
 .PHONY: layout
-layout: ## the layering table, the deterministic core, package comments, links
+layout: ## the prohibited imports, the deterministic core, package comments, links
 	$(GO) test -count=1 -v ./tests/layout
 
 .PHONY: api

@@ -256,6 +256,7 @@ func (c *prewrite) waitOrFallBack(late *atomic.Bool) error {
 // The store's clock may have let a read of the future pass (see times). A commit that followed it
 // would be invisible to its own client. So a commit time is at most mostLift after a timestamp
 // that the scheduler has allocated. A slow request waits confirmTries times for a newer one.
+// The change feed relies on this bound, as maxClockLead.
 const (
 	mostLift     = 50 * base.Millisecond
 	confirmTries = 3

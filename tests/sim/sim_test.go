@@ -29,7 +29,7 @@ var (
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
 	bugFlag     = flag.String("bug", "", "with -seed: have the stores do one thing wrong")
-	seedsFlag   = flag.Uint64("seeds", 30, "how many seeds to run; 500 is the form of CI, 20000 the long one")
+	seedsFlag   = flag.Uint64("seeds", 30, "how many seeds to run; 200 is the form of CI, 20000 the long one")
 	firstFlag   = flag.Uint64("first", 1, "the first of them")
 	secondsFlag = flag.Int("seconds", 60, "simulated seconds of faults in a run")
 )

@@ -10,7 +10,11 @@
 //   - The checkpoint: all changes up to it have been sent. The protocol calls it the mark.
 //   - The resolved time: no more versions will appear at or below it. It is the smaller of the
 //     region's closed time and the start of the span's oldest lock. TiKV calls it resolved_ts.
-//   - The buffer start: versions above it are copied into memory as the store applies them.
+//   - The buffer start: the store copies versions into memory as it applies them, and has missed
+//     none above this time.
+//
+// A replica's closed time promises that every transaction that commits by then already has its
+// version or its lock there. docs/adr/0040-closed-time.md explains how it advances.
 //
 // A pass sends the versions in (checkpoint, resolved time], a page at a time, and then raises the
 // checkpoint. It takes them from the store's [ChangeBuffer] if the checkpoint has reached the

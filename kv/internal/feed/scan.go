@@ -57,7 +57,7 @@ func (w *Watch) beginScan(ctx context.Context, s *span) error {
 		return nil
 	}
 
-	// A watch from the present begins where the buffer does, which spares it the scan.
+	// A watch from the present begins where the buffer does, which usually spares it the scan.
 	if s.checkpoint == 0 && !w.Raw {
 		s.checkpoint = s.catchUpTarget
 		if !s.needsContents {

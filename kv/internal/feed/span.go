@@ -57,7 +57,7 @@ type progress struct {
 
 	// catchUpTarget is the first bufferStart since the span was last live. A scan waits until it is
 	// closed. Waiting for bufferStart would starve a span that keeps losing its queue, because that
-	// time rises with each loss.
+	// time rises with each loss. Just after a restart it is lower: see Watch.setBufferStart.
 	catchUpTarget uint64
 
 	// waitingSince is when the span fell behind, or last scanned a page. See maxScanDelay.

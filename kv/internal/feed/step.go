@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// maxClockLead is more than stores let a read or a commit run ahead of the scheduler's clock.
+	// maxClockLead is more than a commit time that a store calculates can be ahead of the
+	// scheduler. It must exceed mostLift of package txn.
 	maxClockLead = 100 * base.Millisecond
 
 	// schedulerTimeout bounds the wait for a timestamp.
