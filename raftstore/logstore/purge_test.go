@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/tests/sim/disk"
@@ -148,19 +149,24 @@ func TestReadersBesideWriterAndPurge(t *testing.T) {
 			}
 		}
 	}()
-	for i := uint64(2); i < 2000; i++ {
-		g.Reset()
-		g.Append(1, entries(1, i, data(i)))
-		if i > 40 && i%10 == 0 {
-			g.Compact(1, i-40, 1)
+	defer running.Wait()
+	defer close(done)
+
+	// On a busy machine, the writer can finish a round before the purge has run at all.
+	next := uint64(2)
+	wait.Until(t, "segments are purged and recycled beside the writer", func() bool {
+		for end := next + 2000; next < end; next++ {
+			g.Reset()
+			g.Append(1, entries(1, next, data(next)))
+			if next > 40 && next%10 == 0 {
+				g.Compact(1, next-40, 1)
+			}
+			require.NoError(t, s.Write(&g))
 		}
-		require.NoError(t, s.Write(&g))
-	}
-	close(done)
-	running.Wait()
-	st := s.Stats()
-	require.Greater(t, st.SegmentsRecycled+st.SegmentsRemoved, uint64(100))
-	require.NotZero(t, st.SegmentsRecycled)
+
+		st := s.Stats()
+		return t.Failed() || st.SegmentsRecycled > 0 && st.SegmentsRecycled+st.SegmentsRemoved > 100
+	})
 }
 
 // A segment that is being read is not recycled. Method: a reader that is stopped
