@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -37,7 +38,10 @@ func (m model) scan(s client.Scan) (pairs []string) {
 
 func collect(t *testing.T, tx *client.Tx, s client.Scan) (pairs []string) {
 	t.Helper()
-	for p, err := range tx.Range(t.Context(), s) {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // ends a scan that does not advance
+	defer cancel()
+
+	for p, err := range tx.Range(ctx, s) {
 		require.NoError(t, err)
 		require.Equal(t, s.KeyOnly, p.Value == nil)
 		pairs = append(pairs, fmt.Sprintf("%s=%s", p.Key, p.Value))
