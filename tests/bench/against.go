@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
+
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
 // trial is a named load on a side. The load has no number of requests in flight yet.
@@ -30,19 +33,14 @@ func measureAgainst(ctx context.Context, p plan, engine string) (rows []row, err
 func measureBoth(ctx context.Context, p plan, engine, op string, regions int) (rows []row, err error) {
 	other := p
 	other.binary, other.dir = p.against, filepath.Join(p.dir, "against")
-	var trials [2][]trial
-	for i, p := range []plan{p, other} {
-		c := &clusters{plan: p, engine: engine}
-		defer func() { err = errors.Join(err, c.close()) }()
-		if op == "txn" {
-			trials[i], err = txnTrials(ctx, c, regions)
-		} else {
-			trials[i], err = rawTrials(ctx, c, op, regions)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", p.binary, err)
-		}
+	both := [2]*clusters{{plan: p, engine: engine}, {plan: other, engine: engine}}
+	defer func() { err = errors.Join(err, both[0].close(), both[1].close()) }()
+
+	trials, err := prepareBoth(ctx, both, op, regions)
+	if err != nil {
+		return nil, err
 	}
+
 	var figures []figure
 	for i, ours := range trials[0] {
 		for _, n := range p.inFlight {
@@ -56,6 +54,33 @@ func measureBoth(ctx context.Context, p plan, engine, op string, regions int) (r
 		}
 	}
 	return measureFigures(ctx, p, engine, figures)
+}
+
+// prepareBoth starts and fills the two clusters, and returns the trials of each.
+//
+// A store's speed depends on the time since it was filled, so both are filled at once. They then
+// rest, or the side that runs first would share the machine with the compactions of both.
+func prepareBoth(ctx context.Context, both [2]*clusters, op string, regions int) (trials [2][]trial, _ error) {
+	err := measure.Each([]int{0, 1}, func(i int) (err error) {
+		if op == "txn" {
+			trials[i], err = txnTrials(ctx, both[i], regions)
+		} else {
+			trials[i], err = rawTrials(ctx, both[i], op, regions)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", both[i].plan.binary, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return trials, err
+	}
+
+	select {
+	case <-time.After(both[0].plan.rest):
+	case <-ctx.Done():
+	}
+	return trials, ctx.Err()
 }
 
 func rawTrials(ctx context.Context, c *clusters, op string, regions int) ([]trial, error) {

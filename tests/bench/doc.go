@@ -24,7 +24,9 @@
 //
 // With -against, the other side is a cluster of another binary, such as that of the last release,
 // and both get the same loads. This shows smaller changes than two runs against etcd do. What a
-// cluster does in the background during the other's turn does not count as its CPU.
+// cluster does in the background during the other's turn does not count as its CPU. Both clusters
+// are filled at once, and wait for -rest before the first run. To tell a difference from noise,
+// raise -pairs, and repeat the run with the binaries swapped.
 //
 // CPU is the user and system time of all processes, including the load, per answered
 // operation. The result is a table of medians and, with -o, JSON. With -profiles, each figure

@@ -81,7 +81,7 @@ func readPlan() (p plan, err error) {
 	inFlight := flag.String("inflight", "1,64,256", "requests under way at once")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
 	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
-	flag.DurationVar(&p.rest, "rest", 30*time.Second, "between the last write and the gets after a rest")
+	flag.DurationVar(&p.rest, "rest", 30*time.Second, "between the last write and the gets after a rest; with -against, before the first run")
 	flag.IntVar(&p.keys, "keys", 100_000, "distinct keys of puts and transactions")
 	flag.IntVar(&p.readKeys, "read-keys", 2_000_000, "distinct keys of raw gets")
 	regions := flag.String("regions", "1,16,256", "of our clusters")
