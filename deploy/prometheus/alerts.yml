@@ -146,6 +146,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#a-store-is-silent-or-disconnected
 
+      - alert: FlotillaLinkBroken
+        expr: max by (job, code) (flotilla_scheduler_findings{code="link-broken"}) > 0
+        for: 2m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A process cannot reach another one.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/network.md#a-link-is-broken
+
       - alert: FlotillaSchedulerDown
         expr: max by (job, code) (flotilla_scheduler_findings{code="scheduler-down"}) > 0
         for: 10m

@@ -46,6 +46,7 @@ const (
 	SubjectCluster   = "cluster"
 	SubjectStore     = "store"
 	SubjectScheduler = "scheduler"
+	SubjectGateway   = "gateway"
 	SubjectRegion    = "region"
 	SubjectKeyspace  = "keyspace"
 )

@@ -46,6 +46,7 @@ var (
 	noStores      = &Kind{"waiting-for-stores", admin.SeverityWarning, manual + "deploy.md#start-the-cluster", anElection, 0}
 	storeDown     = &Kind{"store-down", admin.SeverityWarning, manual + "troubleshoot.md#a-store-is-silent-or-disconnected", 0, 0}
 	schedulerDown = &Kind{"scheduler-down", admin.SeverityWarning, manual + "schedulers.md#replace-a-member", twoProbes, 0}
+	linkBroken    = &Kind{"link-broken", admin.SeverityWarning, manual + "network.md#a-link-is-broken", twoProbes, 0}
 	short         = &Kind{"regions-short-of-replicas", admin.SeverityWarning, manual + "troubleshoot.md#what-flotilla-status-says", anElection, 0}
 	quarantined   = &Kind{"replica-quarantined", admin.SeverityWarning, manual + "damage.md#a-replica-is-quarantined", 0, time.Hour}
 	storeSlow     = &Kind{"store-slow", admin.SeverityWarning, manual + "storage.md#a-disk-is-slow-hangs-or-fails", twoHeartbeats, calm}
@@ -78,7 +79,7 @@ var (
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
-	noStores, storeDown, schedulerDown, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
+	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	backupStalled, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,

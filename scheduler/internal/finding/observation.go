@@ -50,6 +50,7 @@ func observe(s *State, fewest map[uint64]int, moves map[string]move) []observati
 	o.stores()
 	o.drains()
 	o.members()
+	o.links()
 	o.certificates()
 	o.rights()
 	o.clocks()

@@ -63,6 +63,14 @@ var faults = []struct {
 	}},
 	{"a store and a scheduler are unsecured", func(w *world) { w.state.Unsecured, w.state.Members[1].Vitals.Unsecured = []uint64{2}, true }},
 	{"a scheduler is down", func(w *world) { w.state.Members[2].Up = false }},
+	{"links are broken, and one is reported twice", func(w *world) {
+		scheduler := theScheduler(w.state.Members[0].Name)
+		w.state.Links = []Link{{theStore(1), scheduler}, {scheduler, theStore(2)}, {scheduler, theStore(3)}, {theStore(1), scheduler}}
+	}},
+	{"links lead to processes that are down or unknown", func(w *world) {
+		w.state.Members[2].Up = false
+		w.state.Links = []Link{{theStore(1), theScheduler(w.state.Members[2].Name)}, {theStore(1), theStore(9)}}
+	}},
 	{"a drain stands still", func(w *world) {
 		w.state.Drains = []Drain{{Store: 2, Left: 3, WaitsFor: "nothing moves, because schedule.enable-replica-checker is off"}}
 	}},

@@ -19,6 +19,7 @@ type State struct {
 	Backups      health.Backups
 	Loads        *load.Loads
 	Members      []Member // the schedulers that vote; empty before the first probe
+	Links        []Link   // broken ones, as processes have reported them
 	Keyspaces    []Keyspace
 	Drains       []Drain
 	Pauses       []string         // as transfer.Pauses returns them
