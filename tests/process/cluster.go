@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/security"
@@ -29,7 +30,9 @@ type Cluster struct {
 
 	TLS *security.TLS // an administrator's certificate; nil without TLS
 
-	offset int // of its ports
+	offset    int // of its ports
+	callers   callers
+	junctions []*junction
 }
 
 // Role is one process of a cluster. The process changes when the role is started
@@ -39,7 +42,9 @@ type Role struct {
 	Address string // of its gRPC service
 	Status  string // address of its HTTP service
 
-	secure *http.Client // nil without TLS
+	secure    *http.Client // nil without TLS
+	junctions []*junction  // in front of its ports
+	pid       atomic.Int64 // for the junctions; 0 while a member is down
 }
 
 // ClusterOptions say what to start.
@@ -56,6 +61,10 @@ type ClusterOptions struct {
 	// Schedulers is the number of the scheduler's members, see Member. 0 is one without a peer port,
 	// which Links needs.
 	Schedulers int
+
+	// StoreJunctions puts links in front of the stores' ports, as the members have them. See
+	// Role.LinksFrom. It is the alternative to Links for several schedulers, and needs Linux.
+	StoreJunctions bool
 
 	// RaftStore is what the section [raftstore] of each store says, in TOML.
 	RaftStore string
@@ -154,11 +163,17 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) (err error) {
 			scheduler = c.Network.views[i].address()
 		}
 		name := fmt.Sprintf("store-%d", i+1)
+		advertised := ""
+		if o.StoreJunctions {
+			if advertised, err = c.addStoreJunctions(store); err != nil {
+				return err
+			}
+		}
 		if o.StoreArgs != nil {
 			args := o.StoreArgs(filepath.Join(o.Dir, name), scheduler, store)
-			store.Process, err = Start(Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: args, Env: o.Env})
+			err = c.callers.start(store, Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: args, Env: o.Env})
 		} else {
-			err = c.start(o, name, store, "store", fmt.Sprintf(storeConfig, o.Dir, name, engine, scheduler, store.Address, store.Status, o.RaftStore))
+			err = c.start(o, name, store, "store", fmt.Sprintf(storeConfig, o.Dir, name, engine, scheduler, store.Address, store.Status, advertised, o.RaftStore))
 		}
 		if err != nil {
 			return err
@@ -185,7 +200,7 @@ endpoints = ["%s"]
 [server]
 addr = "%s"
 status-addr = "%s"
-
+%s
 [raftstore]
 %s
 `
@@ -203,8 +218,7 @@ func (c *Cluster) start(o ClusterOptions, name string, role *Role, command, conf
 			return err
 		}
 	}
-	role.Process, err = Start(Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: []string{command, "--config", file}, Env: o.Env})
-	return err
+	return c.callers.start(role, Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: []string{command, "--config", file}, Env: o.Env})
 }
 
 // Split splits the only region of a new cluster at keys, which are as regions are bounded:
@@ -264,8 +278,8 @@ func (c *Cluster) Kill() (err error) {
 	if c.Network != nil {
 		c.Network.close()
 	}
-	for _, m := range c.Members {
-		m.close()
+	for _, j := range c.junctions {
+		j.close()
 	}
 	return err
 }
@@ -295,6 +309,7 @@ func (r *Role) Restart() error {
 	p, err := r.Again()
 	if err == nil {
 		r.Process = p
+		r.pid.Store(int64(p.PID()))
 	}
 	return err
 }

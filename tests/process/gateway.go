@@ -35,7 +35,7 @@ func (c *Cluster) StartGateway(ctx context.Context, flags ...string) (_ *Gateway
 	command := c.Scheduler.Command
 	command.Name = fmt.Sprint("gateway-", len(c.Gateways)+1)
 	command.Args = slices.Concat([]string{"gateway", "--addr", address, "--scheduler", scheduler}, flags)
-	if g.Process, err = Start(command); err != nil {
+	if err := c.callers.start(g.Role, command); err != nil {
 		return nil, err
 	}
 	c.Gateways = append(c.Gateways, g)

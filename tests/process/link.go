@@ -169,6 +169,7 @@ func (l *Link) pump(to, from net.Conn, carried *atomic.Uint64) {
 			err = errors.Join(err, writeErr)
 		}
 		if err != nil {
+			l.pass()                        // a held link does not deliver the end of a connection either
 			_, _ = to.Close(), from.Close() // the other pump ends too
 			return
 		}

@@ -3,12 +3,9 @@ package process
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 )
 
 const (
@@ -21,11 +18,10 @@ const (
 type Member struct {
 	*Role
 	clients, peers *junction
-	pid            atomic.Int64 // 0 while the member is down
 }
 
 // Advertised is the address at which clients and stores reach the member.
-func (m *Member) Advertised() string { return m.clients.listener.Addr().String() }
+func (m *Member) Advertised() string { return m.clients.address() }
 
 // Kill ends the member's process without warning.
 func (m *Member) Kill() error {
@@ -36,11 +32,7 @@ func (m *Member) Kill() error {
 // Restart starts the member again after its process has ended, with more arguments if any are given.
 func (m *Member) Restart(args ...string) error {
 	m.Args = append(m.Args, args...)
-	err := m.Role.Restart()
-	if err == nil {
-		m.pid.Store(int64(m.PID()))
-	}
-	return err
+	return m.Role.Restart()
 }
 
 // LoseDisk kills the member and deletes its data.
@@ -48,10 +40,11 @@ func (m *Member) LoseDisk() error {
 	return errors.Join(m.Kill(), os.RemoveAll(filepath.Join(m.Dir, m.Name)))
 }
 
-func (m *Member) close() {
-	m.clients.close()
-	m.peers.close()
-}
+// ClientLink returns the link that carries a process's connections to the member's client port.
+func (m *Member) ClientLink(from *Role) *Link { return m.clients.link(from) }
+
+// PeerLink returns the link that carries a process's connections to the member's peer port.
+func (m *Member) PeerLink(from *Role) *Link { return m.peers.link(from) }
 
 // CutFromMembers holds all traffic between m and the other members. Clients still reach m.
 func (c *Cluster) CutFromMembers(m *Member) {
@@ -74,11 +67,17 @@ func (c *Cluster) CutFromAll(m *Member) {
 // HealMembers ends all cuts. What was sent during them arrives late.
 func (c *Cluster) HealMembers() { c.eachMemberLink(func(_, _ *Member, l *Link) { l.Heal() }) }
 
+// eachMemberLink visits the links to all members. from is nil if the caller is not a member.
 func (c *Cluster) eachMemberLink(visit func(from, to *Member, l *Link)) {
+	members := map[*Role]*Member{}
+	for _, m := range c.Members {
+		members[m.Role] = m
+	}
+
 	for _, to := range c.Members {
-		for _, j := range []*junction{to.clients, to.peers} {
-			for from, l := range j.links {
-				visit(from, to, l)
+		for _, from := range append(c.Roles(), nil) {
+			for _, l := range to.LinksFrom(from) {
+				visit(members[from], to, l)
 			}
 		}
 	}
@@ -105,13 +104,13 @@ func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
 		port := SchedulerPort + offset + i*memberPorts
 		m.Role = &Role{Address: Loopback(port), Status: Loopback(port + 2)}
 		if err == nil {
-			m.clients, err = newJunction(m, m.Address, c.Members)
+			m.clients, err = c.addJunction(m.Role, m.Address)
 		}
 		if err == nil {
-			m.peers, err = newJunction(m, Loopback(port+1), c.Members)
+			m.peers, err = c.addJunction(m.Role, Loopback(port+1))
 		}
 		if err == nil {
-			initial = append(initial, fmt.Sprintf("%s=%s://%s", name(i), o.scheme(), m.peers.listener.Addr()))
+			initial = append(initial, fmt.Sprintf("%s=%s://%s", name(i), o.scheme(), m.peers.address()))
 		}
 	}
 	if err != nil {
@@ -119,75 +118,11 @@ func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
 	}
 	c.Scheduler = c.Members[0].Role
 	for i, m := range c.Members {
-		config := fmt.Sprintf(memberConfig, o.scheme(), name(i), m.Advertised(), m.peers.to, m.peers.listener.Addr(), strings.Join(initial, ",")) +
+		config := fmt.Sprintf(memberConfig, o.scheme(), name(i), m.Advertised(), m.peers.to, m.peers.address(), strings.Join(initial, ",")) +
 			fmt.Sprintf(schedulerConfig, o.Dir, name(i), o.scheme(), m.Address, m.Status, o.Replicas)
 		if err := c.start(o, name(i), m.Role, "scheduler", config); err != nil {
 			return err
 		}
-		m.pid.Store(int64(m.PID()))
 	}
 	return nil
-}
-
-// A junction is a port that leads to one port of a member, over a separate Link for each member
-// that calls. etcd tells all members the same address of a peer, so the junction asks the
-// system which process has opened a connection.
-type junction struct {
-	to       string
-	listener net.Listener
-	links    map[*Member]*Link // by caller; nil is everyone else
-	running  sync.WaitGroup
-}
-
-func newJunction(callee *Member, to string, members []*Member) (*junction, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	j := &junction{to: to, listener: listener, links: map[*Member]*Link{nil: newLink(to)}}
-	for _, m := range members {
-		j.links[m] = newLink(to)
-	}
-	j.running.Go(func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			if l := j.linkOf(conn, callee); l != nil {
-				l.carry(conn)
-			} else {
-				_ = conn.Close() // refused
-			}
-		}
-	})
-	return j, nil
-}
-
-// linkOf returns the link of a connection's caller, or nil if the caller or the callee is gone.
-func (j *junction) linkOf(conn net.Conn, callee *Member) *Link {
-	if callee.pid.Load() == 0 {
-		return nil
-	}
-	socket := callerSocket(conn)
-	if socket == "" {
-		return nil
-	}
-	for m, l := range j.links {
-		if m != nil && holds(m.pid.Load(), socket) {
-			return l
-		}
-	}
-	return j.links[nil]
-}
-
-func (j *junction) close() {
-	if j == nil {
-		return
-	}
-	_ = j.listener.Close() // nothing listens then, which is what we want
-	j.running.Wait()
-	for _, l := range j.links {
-		l.Close()
-	}
 }

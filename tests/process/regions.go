@@ -16,6 +16,7 @@ type Region struct {
 	Peer      uint64 `json:"peer"`
 	Role      string `json:"role"`
 	Leads     bool   `json:"leads"`
+	Asleep    bool   `json:"asleep"`
 	Leader    uint64 `json:"leader"` // a peer; 0: unknown
 	Term      uint64 `json:"term"`
 	Committed uint64 `json:"committed"`
