@@ -151,6 +151,10 @@ crash: build ## power cuts on a file system that forgets what was not synced (ne
 failover: build ## the leader of three schedulers is killed, paused and cut off 200 times under load; a member loses its disk (20 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/failover -faults 200 -gap 6s -strangers cgv207 $(FAILOVER_FLAGS)
 
+.PHONY: links
+links: build ## cuts each kind of link among stores, schedulers and gateways under load, by refusing and by dropping (12 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/links -parallel 3 $(LINKS_FLAGS)
+
 .PHONY: keyspace-faults
 keyspace-faults: build ## kills the scheduler's leader during creations and drops, and recovers keyspaces that have no replica left (2 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v -run TestProcesses ./tests/keyspaces -fault-rounds 8

@@ -1,0 +1,95 @@
+package links
+
+import "github.com/flotillakv/flotilla/tests/process"
+
+// A party is a process, by the part that it has when the cut begins.
+type party int
+
+const (
+	store party = iota
+	secondStore
+	thirdStore
+	leader // of the schedulers
+	follower
+	secondFollower
+	gateway
+)
+
+// A path stands for the connections that one process opens to another.
+type path struct{ from, to party }
+
+func toSchedulers(from party) []path {
+	return []path{{from, leader}, {from, follower}, {from, secondFollower}}
+}
+
+type cut struct {
+	name  string
+	paths []path
+
+	// port selects one port of a scheduler. If it is nil, all ports are cut.
+	port func(to *process.Member, from *process.Role) *process.Link
+
+	// unnamed is the reason why status need not name the paths. It may still do so.
+	unnamed string
+
+	// storeDown means that status may report the store as down instead of naming the paths.
+	storeDown bool
+}
+
+var (
+	clientPort = (*process.Member).ClientLink
+	peerPort   = (*process.Member).PeerLink
+)
+
+var cuts = []cut{
+	{name: "store-to-store", paths: []path{{store, secondStore}}},
+	{name: "between-stores", paths: []path{{store, secondStore}, {secondStore, store}}},
+	{name: "isolated-store", paths: []path{{store, secondStore}, {secondStore, store}, {store, thirdStore}, {thirdStore, store}}},
+
+	{name: "store-to-leader", paths: []path{{store, leader}}},
+	{name: "store-to-follower", paths: []path{{store, follower}}},
+	{name: "store-to-schedulers", paths: toSchedulers(store), storeDown: true},
+	{name: "leader-to-store", paths: []path{{leader, store}}},
+	{name: "follower-to-store", paths: []path{{follower, store}}, unnamed: "only the leading scheduler calls stores"},
+
+	{name: "leader-to-follower-client", paths: []path{{leader, follower}}, port: clientPort},
+	{name: "leader-to-follower-peer", paths: []path{{leader, follower}}, port: peerPort},
+	{name: "follower-to-leader-client", paths: []path{{follower, leader}}, port: clientPort},
+	{name: "follower-to-leader-peer", paths: []path{{follower, leader}}, port: peerPort},
+	{name: "follower-to-follower-client", paths: []path{{follower, secondFollower}}, port: clientPort},
+	{name: "follower-to-follower-peer", paths: []path{{follower, secondFollower}}, port: peerPort},
+
+	{name: "gateway-to-store", paths: []path{{gateway, store}}},
+	{name: "gateway-to-leader", paths: []path{{gateway, leader}}},
+	{name: "gateway-to-follower", paths: []path{{gateway, follower}}},
+	{name: "gateway-to-schedulers", paths: toSchedulers(gateway), unnamed: "the gateway has no scheduler to report to"},
+}
+
+// A method is a way in which a link fails.
+type method struct {
+	name  string
+	apply func(*process.Link)
+}
+
+var methods = []method{{"refuse", (*process.Link).Break}, {"drop", (*process.Link).Hold}}
+
+// links returns the links that a cut affects.
+func (c *cluster) links(cut cut) (links []*process.Link) {
+	for _, p := range cut.paths {
+		from, to := c.parties[p.from], c.parties[p.to]
+		if cut.port != nil {
+			links = append(links, cut.port(to.member, from.role))
+		} else {
+			links = append(links, to.role.LinksFrom(from.role)...)
+		}
+	}
+	return links
+}
+
+// causes returns the words in which status names each path of a cut.
+func (c *cluster) causes(cut cut) (causes []string) {
+	for _, p := range cut.paths {
+		causes = append(causes, c.parties[p.from].name+" cannot reach "+c.parties[p.to].name)
+	}
+	return causes
+}
