@@ -24,6 +24,8 @@ import (
 // requestTimeout is the clients' own. That of the gateway is longer than a recovery may take.
 const requestTimeout = 4 * time.Second
 
+var errConflict = errors.New("another transaction has changed a key")
+
 // lists holds the values of the keys that exist. Commas separate the elements of a value.
 type lists map[string]string
 
@@ -61,7 +63,7 @@ func send(ctx context.Context, kv pb.KVClient, req *pb.TxnRequest) (*pb.TxnRespo
 	case err == nil && resp.Succeeded:
 		return resp, isolation.Committed, nil
 	case err == nil:
-		return nil, isolation.Failed, errors.New("a condition does not hold")
+		return nil, isolation.Failed, errConflict
 	case len(code) == 0 || code[0] == errcode.OutcomeUnknown:
 		return nil, isolation.Unknown, err
 	}
