@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
+	"github.com/flotillakv/flotilla/internal/rpc/eventsource"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
@@ -64,7 +65,9 @@ func (s *Server) newWeb(demo demohook.Stores) *http.Server {
 // guard checks the host and the user of each request to a port.
 func (s *Server) guard(next http.Handler) http.Handler {
 	c := &s.config
-	return browser.GuardHost(s.access.Handler(next), c.Security.Enabled(), c.ClientURLs, c.AdvertiseClientURLs, c.PeerURLs, c.AdvertisePeerURLs, c.StatusAddr)
+	// The check of the user can fail temporarily too, so it runs within the handler for events.
+	next = eventsource.Handler("/pd/api/v1/flotilla/topology/stream", s.access.Handler(next))
+	return browser.GuardHost(next, c.Security.Enabled(), c.ClientURLs, c.AdvertiseClientURLs, c.PeerURLs, c.AdvertisePeerURLs, c.StatusAddr)
 }
 
 func (s *Server) statusHandler() http.Handler {

@@ -180,7 +180,9 @@ paths:
         - {$ref: "#/components/parameters/Last-Event-ID"}
       responses:
         "200":
-          description: Server-sent events. The data of each is one line with the schema Event. An error event ends the stream.
+          description: |
+            Server-sent events. The data of each is one line with the schema Event. An error event ends the stream.
+            If Accept names text/event-stream, a temporary failure is such an event also before the watch has begun.
           content:
             text/event-stream:
               schema: {type: string}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/rpc/eventsource"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
@@ -29,9 +32,25 @@ func parseWatch(r *http.Request) (*gatewaypb.WatchRequest, error) {
 	return &req, nil
 }
 
-// watch sends server-sent events. The status waits for the first event or comment, so that a watch
-// that cannot begin fails like any other request.
+// watch serves a watch. An EventSource gets a temporary failure as an event, because it would not
+// reconnect after the failure's status.
 func (x *exchange) watch() error {
+	err := x.sendEvents()
+	if err != nil && eventsource.Accepts(x.r) && isTemporary(err) {
+		x.beginStream()
+	}
+	return err
+}
+
+// isTemporary reports whether the same watch may succeed later. ErrCannotWatch lasts until the end
+// of a rolling upgrade.
+func isTemporary(err error) bool {
+	return describe(err).HTTP >= http.StatusInternalServerError || errors.Is(err, client.ErrCannotWatch)
+}
+
+// sendEvents sends server-sent events. The status waits for the first event or comment, so that a
+// watch that cannot begin fails like any other request.
+func (x *exchange) sendEvents() error {
 	req, err := parseWatch(x.r)
 	if err != nil {
 		return err
@@ -67,6 +86,9 @@ func (x *exchange) beginStream() {
 		x.streaming = true
 		x.w.Header().Set("X-Accel-Buffering", "no") // or nginx would hold the events back
 		x.writeHeader(http.StatusOK, "text/event-stream; charset=utf-8")
+		if eventsource.Accepts(x.r) {
+			_, _ = io.WriteString(x, eventsource.Preamble(x.r)) // or the next write fails too
+		}
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/caller"
 )
 
 type watcher struct {
@@ -93,4 +95,35 @@ func TestWatchResumes(t *testing.T) {
 	require.Equal(t, "unavailable", w.until("error").data["code"])
 	require.False(t, w.lines.Scan())
 	require.NoError(t, w.lines.Err())
+}
+
+func TestAnEventSourceGetsTemporaryFailuresAsEvents(t *testing.T) {
+	const accept = "Accept: text/event-stream"
+	f := start(t)
+	f.expect(204, "PUT /v1/kv/a?txn=true", "")
+	id := f.watch("").until("resolved").id
+	f.expect(400, "GET /v1/watch?since=x", "", accept)
+	f.expect(409, "GET /v1/watch?keyspace=missing", "", accept)
+
+	expectEvent := func(why string) {
+		t.Helper()
+		require.Contains(t, f.expect(503, "GET /v1/watch", "").body, why)
+
+		w := f.watch("", accept, "Last-Event-ID: "+id)
+		for _, want := range []string{"retry: 1000", "id: " + id} {
+			require.True(t, w.lines.Scan())
+			require.Equal(t, want, w.lines.Text())
+		}
+		require.Contains(t, w.until("error").data["error"], why)
+		require.False(t, w.lines.Scan())
+	}
+
+	f.service.EndWatches()
+	expectEvent("stopping")
+
+	for err := error(nil); err == nil; {
+		_, err = f.service.Begin(t.Context(), caller.Identity{}, 0)
+	}
+	expectEvent("requests in progress")
+	f.expect(503, "GET /v1/kv/a", "", accept)
 }
