@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -30,6 +31,11 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 		case "/livez", "/readyz", "/metrics":
 			conn, deadline := http.NewResponseController(w), time.Now().Add(statusTimeout)
 			_, _ = conn.SetReadDeadline(deadline), conn.SetWriteDeadline(deadline) // or the client has gone
+			if err := s.service.CheckCertificate(caller.Identify(security.HTTPCertificate(r))); err != nil {
+				w.Header().Set("Connection", "close") // the next connection may have a new certificate
+				caller.Refuse(w, err)
+				return
+			}
 			status.ServeHTTP(w, r)
 		default:
 			api.ServeHTTP(w, r)

@@ -27,6 +27,7 @@ func TestRightsThroughAGateway(t *testing.T) {
 	t.Run("unlisted gateway", c.anUnlistedGatewayIsToldWhatToConfigure)
 	t.Run("revoked right", c.aRevokedRightEndsWatches)
 	t.Run("revoked caller", c.aRevokedCallerLearnsNothing)
+	t.Run("revoked monitor", c.noPortServesARevokedCertificate)
 	t.Run("revoked gateway", c.aRevokedGatewayServesNobody)
 	t.Run("quota", c.aQuotaLimitsTheCaller)
 }

@@ -20,6 +20,10 @@ type revocations struct {
 // revocationsWait is how long a request waits for a newer list.
 const revocationsWait = 100 * time.Millisecond
 
+// CheckCertificate rejects a revoked certificate. Begin does so too, so it is for the routes that
+// begin no call.
+func (s *Service) CheckCertificate(who caller.Identity) error { return s.revoked.check(who) }
+
 // check returns a *keyspace.Refusal if the caller's certificate is known to be revoked. One request
 // in every catalogLife renews the list.
 func (r *revocations) check(who caller.Identity) error {

@@ -57,6 +57,8 @@ func New(service *core.Service, o Options) *Server {
 	s.grpc = grpc.NewServer(
 		grpc.Creds(identifier{insecure.NewCredentials(), o.Logger}),
 		codec.ServerOption(),
+		grpc.UnaryInterceptor(s.guardUnary),
+		grpc.StreamInterceptor(s.guardStream),
 		grpc.StaticStreamWindowSize(window),
 		grpc.StaticConnWindowSize(4<<20),
 		grpc.MaxConcurrentStreams(maxStreams),

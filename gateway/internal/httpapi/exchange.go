@@ -8,7 +8,6 @@ import (
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // An exchange is one request and its response.
@@ -16,6 +15,7 @@ type exchange struct {
 	*handler
 	w         http.ResponseWriter
 	r         *http.Request
+	who       caller.Identity
 	call      *core.Call // nil until the service has admitted the request
 	unread    bool       // the request may have more of its body to come
 	streaming bool       // a watch has sent its status
@@ -26,8 +26,7 @@ const pieceSize = 256 << 10
 
 // admit waits until the service has memory for the request.
 func (x *exchange) admit(bodyBytes int64) (err error) {
-	who := caller.Identify(security.HTTPCertificate(x.r))
-	x.call, err = x.service.Begin(x.r.Context(), who, int64(len(x.r.RequestURI))+bodyBytes)
+	x.call, err = x.service.Begin(x.r.Context(), x.who, int64(len(x.r.RequestURI))+bodyBytes)
 	return err
 }
 

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // Options configure a handler. All are optional.
@@ -59,7 +61,7 @@ var routes = []route{
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	x := &exchange{handler: h, w: w, r: r, unread: r.ContentLength != 0}
+	x := &exchange{handler: h, w: w, r: r, who: caller.Identify(security.HTTPCertificate(r)), unread: r.ContentLength != 0}
 	found, code := findRoute(r), "ok"
 	if err := x.run(found); err != nil {
 		failure := describe(err)
@@ -74,6 +76,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (x *exchange) run(found route) error {
 	defer x.end()
 	if err := checkBrowser(x.r); err != nil {
+		return err
+	}
+	if err := x.service.CheckCertificate(x.who); err != nil {
 		return err
 	}
 	if err := checkHeaders(x.r.Header, routePath(x.r)); err != nil {
