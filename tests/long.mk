@@ -189,6 +189,10 @@ containers: build ## validates the container file, Compose file and manifests, a
 alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
+.PHONY: nginx
+nginx: ## a real nginx runs the files in deploy/nginx in front of gateways (5 seconds)
+	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestNginx -nginx nginx
+
 .PHONY: transfers
 transfers: ## how closely moves of small regions keep to a limit of bandwidth (2 minutes)
 	$(GO) test -count=1 -timeout 10m -v ./tests/transfers -run TestFigures -figures

@@ -38,7 +38,8 @@ const (
 // cluster and a keyspace of API V2 offer both kinds: there the keys are raw unless txn is set.
 //
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
-// without that trailer, a write may still take effect. After any other code it had no effect.
+// without that trailer, a write may still take effect. After any other code this attempt had no
+// effect. If a proxy or a library has repeated the call, an earlier attempt may have had one.
 type KVClient interface {
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*PutResponse, error)
@@ -146,7 +147,8 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 // cluster and a keyspace of API V2 offer both kinds: there the keys are raw unless txn is set.
 //
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
-// without that trailer, a write may still take effect. After any other code it had no effect.
+// without that trailer, a write may still take effect. After any other code this attempt had no
+// effect. If a proxy or a library has repeated the call, an earlier attempt may have had one.
 type KVServer interface {
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	Put(context.Context, *PutRequest) (*PutResponse, error)

@@ -224,22 +224,16 @@ func TestStalledWatchersEndWithTheTerm(t *testing.T) {
 func TestAnEventSourceReconnectsWhileNoMemberLeads(t *testing.T) {
 	testlength.SkipIfShort(t)
 	t.Parallel()
-	var servers []*server.Server
-	for _, c := range steady(t) {
-		servers = append(servers, start(t, c))
-	}
-	defer stopAll(servers...)
-	elect(t, servers)
-	addr := servers[2].Addr()
-	require.True(t, openEvents(t, addr, "", "Accept", "text/event-stream").next(t).Snapshot)
+	leading := newRig(t, config(t.TempDir()))
+	leading.bootstrap(t)
+	require.True(t, openEvents(t, leading.Addr(), "", "Accept", "text/event-stream").next(t).Snapshot)
 
-	stopAll(servers[1])
-	stopAll(servers[0])
-	wait.Until(t, "the member has no leader", func() bool {
-		resp := getRoute(t, addr, "flotilla/topology/stream")
-		defer resp.Body.Close()
-		return resp.StatusCode == http.StatusServiceUnavailable
-	})
+	alone := three(t)[0]
+	alone.StatusAddr = "127.0.0.1:0"
+	s := start(t, alone)
+	defer stopAll(s)
+	addr := s.StatusAddr()
+	require.Equal(t, http.StatusServiceUnavailable, getRoute(t, addr, "flotilla/topology/stream").StatusCode)
 	text, err := io.ReadAll(openEvents(t, addr, "", "Accept", "text/event-stream", "Last-Event-ID", "7"))
 	require.NoError(t, err)
 	require.Contains(t, string(text), "id: 7\nevent: error\ndata: {\"error\":")

@@ -58,6 +58,7 @@ func (b builder) contents(p platform) ([]file, error) {
 	if p.os == "linux" {
 		groups = append(groups,
 			group{"deploy/config", "*.toml", "config", configDir},
+			group{"deploy/nginx", "*.conf", "deploy/nginx", path.Join(docDir, "deploy/nginx")},
 			group{"deploy/systemd", "*.service", "systemd", "/usr/lib/systemd/system"})
 	}
 	var files []file

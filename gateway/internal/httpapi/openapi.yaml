@@ -310,7 +310,8 @@ components:
       description: The key was deleted, or did not exist.
     Error:
       description: |
-        The request had no effect, unless the code is outcome_unknown.
+        This attempt had no effect, unless the code is outcome_unknown. If a proxy or a library has
+        repeated the request, an earlier attempt may have had one.
 
         - 400: invalid_request, rejected
         - 403: permission_denied
