@@ -134,6 +134,12 @@ func (p *Policy) allow(ctx context.Context, method string, access Access) error 
 	return nil
 }
 
+// CallAllowed reports whether the sender of a gRPC call is of the wanted class. Without TLS, every
+// sender is.
+func (t *TLS) CallAllowed(ctx context.Context, wanted Access) bool {
+	return (&Policy{tls: t}).allow(ctx, "", wanted) == nil
+}
+
 // Identity returns the common name of the verified certificate of a gRPC call, if it has one.
 func Identity(ctx context.Context) (string, bool) {
 	caller, ok := peer.FromContext(ctx)

@@ -991,6 +991,23 @@ func (f *GetMembersResponseFields) AddRelease(v string) {
 	addString(f, fieldGetMembersResponseRelease, v)
 }
 
+const fieldGetMembersResponseForwardsOwnService = 50700
+
+// ForwardsOwnService returns the field "optional bool GetMembersResponse.forwards_own_service = 50700".
+func (f *GetMembersResponseFields) ForwardsOwnService() bool {
+	return getBool(f, fieldGetMembersResponseForwardsOwnService)
+}
+
+// HasForwardsOwnService reports whether the field is present.
+func (f *GetMembersResponseFields) HasForwardsOwnService() bool {
+	return has(f, fieldGetMembersResponseForwardsOwnService)
+}
+
+// AddForwardsOwnService appends a value of the field.
+func (f *GetMembersResponseFields) AddForwardsOwnService(v bool) {
+	addBool(f, fieldGetMembersResponseForwardsOwnService, v)
+}
+
 const fieldGetMembersResponseClock = 50340
 
 // Clock returns the field "optional uint64 GetMembersResponse.clock = 50340".

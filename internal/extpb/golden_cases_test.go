@@ -149,6 +149,9 @@ var goldenCases = []goldenCase{
 			*f = append(*f, r.Fields()...)
 		},
 		func(f *extpb.GetClusterConfigRequestFields) any { return all(f.BackupReport(), f.BackupWithdrawn()) }),
+	viewCase("forwards own service",
+		func(f *extpb.GetMembersResponseFields, n uint64) { f.AddForwardsOwnService(n != 0) },
+		func(f *extpb.GetMembersResponseFields) any { return f.ForwardsOwnService() }),
 	viewCase("backup withdrawal",
 		func(f *extpb.GetClusterConfigRequestFields, n uint64) {
 			*f = append(*f, extpb.BackupWithdrawal(text(n), n != 0)...)

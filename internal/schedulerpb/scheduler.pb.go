@@ -11,6 +11,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
+	sync "sync"
 	unsafe "unsafe"
 )
 
@@ -21,12 +22,154 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ReportLinksRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId uint64                 `protobuf:"varint,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The sender. Exactly one is set.
+	FromStore     uint64 `protobuf:"varint,2,opt,name=from_store,json=fromStore,proto3" json:"from_store,omitempty"`
+	FromScheduler uint64 `protobuf:"varint,3,opt,name=from_scheduler,json=fromScheduler,proto3" json:"from_scheduler,omitempty"` // a member's id
+	FromGateway   string `protobuf:"bytes,4,opt,name=from_gateway,json=fromGateway,proto3" json:"from_gateway,omitempty"`        // host:port
+	// What the sender cannot reach: stores, and the ports of members, all by id.
+	Stores        []uint64 `protobuf:"varint,5,rep,packed,name=stores,proto3" json:"stores,omitempty"`
+	ClientPorts   []uint64 `protobuf:"varint,6,rep,packed,name=client_ports,json=clientPorts,proto3" json:"client_ports,omitempty"`
+	PeerPorts     []uint64 `protobuf:"varint,7,rep,packed,name=peer_ports,json=peerPorts,proto3" json:"peer_ports,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportLinksRequest) Reset() {
+	*x = ReportLinksRequest{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportLinksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportLinksRequest) ProtoMessage() {}
+
+func (x *ReportLinksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportLinksRequest.ProtoReflect.Descriptor instead.
+func (*ReportLinksRequest) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ReportLinksRequest) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
+	}
+	return 0
+}
+
+func (x *ReportLinksRequest) GetFromStore() uint64 {
+	if x != nil {
+		return x.FromStore
+	}
+	return 0
+}
+
+func (x *ReportLinksRequest) GetFromScheduler() uint64 {
+	if x != nil {
+		return x.FromScheduler
+	}
+	return 0
+}
+
+func (x *ReportLinksRequest) GetFromGateway() string {
+	if x != nil {
+		return x.FromGateway
+	}
+	return ""
+}
+
+func (x *ReportLinksRequest) GetStores() []uint64 {
+	if x != nil {
+		return x.Stores
+	}
+	return nil
+}
+
+func (x *ReportLinksRequest) GetClientPorts() []uint64 {
+	if x != nil {
+		return x.ClientPorts
+	}
+	return nil
+}
+
+func (x *ReportLinksRequest) GetPeerPorts() []uint64 {
+	if x != nil {
+		return x.PeerPorts
+	}
+	return nil
+}
+
+type ReportLinksResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportLinksResponse) Reset() {
+	*x = ReportLinksResponse{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportLinksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportLinksResponse) ProtoMessage() {}
+
+func (x *ReportLinksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportLinksResponse.ProtoReflect.Descriptor instead.
+func (*ReportLinksResponse) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{1}
+}
+
 var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto2\xb5\x04\n" +
+	"pdpb.proto\"\xf6\x01\n" +
+	"\x12ReportLinksRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
+	"\n" +
+	"from_store\x18\x02 \x01(\x04R\tfromStore\x12%\n" +
+	"\x0efrom_scheduler\x18\x03 \x01(\x04R\rfromScheduler\x12!\n" +
+	"\ffrom_gateway\x18\x04 \x01(\tR\vfromGateway\x12\x16\n" +
+	"\x06stores\x18\x05 \x03(\x04R\x06stores\x12!\n" +
+	"\fclient_ports\x18\x06 \x03(\x04R\vclientPorts\x12\x1d\n" +
+	"\n" +
+	"peer_ports\x18\a \x03(\x04R\tpeerPorts\"\x15\n" +
+	"\x13ReportLinksResponse2\x81\x05\n" +
 	"\tScheduler\x12K\n" +
 	"\n" +
 	"DecideKind\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12K\n" +
@@ -37,29 +180,47 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\vSyncCatalog\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12K\n" +
 	"\n" +
 	"GetCatalog\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12V\n" +
-	"\x15EnsureDefaultKeyspace\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponseB5Z3github.com/flotillakv/flotilla/internal/schedulerpbb\x06proto3"
+	"\x15EnsureDefaultKeyspace\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12J\n" +
+	"\vReportLinks\x12\x1c.flotilla.ReportLinksRequest\x1a\x1d.flotilla.ReportLinksResponseB5Z3github.com/flotillakv/flotilla/internal/schedulerpbb\x06proto3"
 
+var (
+	file_internal_schedulerpb_scheduler_proto_rawDescOnce sync.Once
+	file_internal_schedulerpb_scheduler_proto_rawDescData []byte
+)
+
+func file_internal_schedulerpb_scheduler_proto_rawDescGZIP() []byte {
+	file_internal_schedulerpb_scheduler_proto_rawDescOnce.Do(func() {
+		file_internal_schedulerpb_scheduler_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_internal_schedulerpb_scheduler_proto_rawDesc), len(file_internal_schedulerpb_scheduler_proto_rawDesc)))
+	})
+	return file_internal_schedulerpb_scheduler_proto_rawDescData
+}
+
+var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_internal_schedulerpb_scheduler_proto_goTypes = []any{
-	(*pdpb.GetClusterConfigRequest)(nil),  // 0: pdpb.GetClusterConfigRequest
-	(*pdpb.GetClusterConfigResponse)(nil), // 1: pdpb.GetClusterConfigResponse
+	(*ReportLinksRequest)(nil),            // 0: flotilla.ReportLinksRequest
+	(*ReportLinksResponse)(nil),           // 1: flotilla.ReportLinksResponse
+	(*pdpb.GetClusterConfigRequest)(nil),  // 2: pdpb.GetClusterConfigRequest
+	(*pdpb.GetClusterConfigResponse)(nil), // 3: pdpb.GetClusterConfigResponse
 }
 var file_internal_schedulerpb_scheduler_proto_depIdxs = []int32{
-	0, // 0: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
-	0, // 1: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
-	0, // 2: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
-	0, // 3: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
-	0, // 4: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
-	0, // 5: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
-	0, // 6: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
-	1, // 7: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
-	1, // 8: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
-	1, // 9: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
-	1, // 10: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
-	1, // 11: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
-	1, // 12: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
-	1, // 13: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
-	7, // [7:14] is the sub-list for method output_type
-	0, // [0:7] is the sub-list for method input_type
+	2, // 0: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
+	2, // 1: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
+	2, // 2: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
+	2, // 3: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
+	2, // 4: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
+	2, // 5: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
+	2, // 6: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
+	0, // 7: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
+	3, // 8: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
+	3, // 9: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
+	3, // 10: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
+	3, // 11: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
+	3, // 12: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
+	3, // 13: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
+	3, // 14: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
+	1, // 15: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
+	8, // [8:16] is the sub-list for method output_type
+	0, // [0:8] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
@@ -76,12 +237,13 @@ func file_internal_schedulerpb_scheduler_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_schedulerpb_scheduler_proto_rawDesc), len(file_internal_schedulerpb_scheduler_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   0,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_internal_schedulerpb_scheduler_proto_goTypes,
 		DependencyIndexes: file_internal_schedulerpb_scheduler_proto_depIdxs,
+		MessageInfos:      file_internal_schedulerpb_scheduler_proto_msgTypes,
 	}.Build()
 	File_internal_schedulerpb_scheduler_proto = out.File
 	file_internal_schedulerpb_scheduler_proto_goTypes = nil

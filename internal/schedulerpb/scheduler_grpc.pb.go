@@ -27,6 +27,7 @@ const (
 	Scheduler_SyncCatalog_FullMethodName           = "/flotilla.Scheduler/SyncCatalog"
 	Scheduler_GetCatalog_FullMethodName            = "/flotilla.Scheduler/GetCatalog"
 	Scheduler_EnsureDefaultKeyspace_FullMethodName = "/flotilla.Scheduler/EnsureDefaultKeyspace"
+	Scheduler_ReportLinks_FullMethodName           = "/flotilla.Scheduler/ReportLinks"
 )
 
 // SchedulerClient is the client API for Scheduler service.
@@ -35,9 +36,9 @@ const (
 //
 // Scheduler has the calls that PD's protocol lacks.
 //
-// These seven methods were released with the messages of GetClusterConfig. Their arguments extend
-// the request, and their results extend the response's cluster, as ext.proto declares. A new method
-// gets its own messages.
+// The first seven methods were released with the messages of GetClusterConfig. Their arguments
+// extend the request, and their results extend the response's cluster, as ext.proto declares. A new
+// method gets its own messages.
 type SchedulerClient interface {
 	// DecideKind takes the kind of a store's first write, and returns the cluster's kind.
 	DecideKind(ctx context.Context, in *pdpb.GetClusterConfigRequest, opts ...grpc.CallOption) (*pdpb.GetClusterConfigResponse, error)
@@ -54,6 +55,9 @@ type SchedulerClient interface {
 	GetCatalog(ctx context.Context, in *pdpb.GetClusterConfigRequest, opts ...grpc.CallOption) (*pdpb.GetClusterConfigResponse, error)
 	// EnsureDefaultKeyspace returns nothing, or the text of a keyspace.Refusal as the header's error.
 	EnsureDefaultKeyspace(ctx context.Context, in *pdpb.GetClusterConfigRequest, opts ...grpc.CallOption) (*pdpb.GetClusterConfigResponse, error)
+	// ReportLinks replaces the broken links of one process. The report expires within seconds, and
+	// only the findings use it. A follower passes it to the leader.
+	ReportLinks(ctx context.Context, in *ReportLinksRequest, opts ...grpc.CallOption) (*ReportLinksResponse, error)
 }
 
 type schedulerClient struct {
@@ -134,15 +138,25 @@ func (c *schedulerClient) EnsureDefaultKeyspace(ctx context.Context, in *pdpb.Ge
 	return out, nil
 }
 
+func (c *schedulerClient) ReportLinks(ctx context.Context, in *ReportLinksRequest, opts ...grpc.CallOption) (*ReportLinksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportLinksResponse)
+	err := c.cc.Invoke(ctx, Scheduler_ReportLinks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SchedulerServer is the server API for Scheduler service.
 // All implementations must embed UnimplementedSchedulerServer
 // for forward compatibility.
 //
 // Scheduler has the calls that PD's protocol lacks.
 //
-// These seven methods were released with the messages of GetClusterConfig. Their arguments extend
-// the request, and their results extend the response's cluster, as ext.proto declares. A new method
-// gets its own messages.
+// The first seven methods were released with the messages of GetClusterConfig. Their arguments
+// extend the request, and their results extend the response's cluster, as ext.proto declares. A new
+// method gets its own messages.
 type SchedulerServer interface {
 	// DecideKind takes the kind of a store's first write, and returns the cluster's kind.
 	DecideKind(context.Context, *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error)
@@ -159,6 +173,9 @@ type SchedulerServer interface {
 	GetCatalog(context.Context, *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error)
 	// EnsureDefaultKeyspace returns nothing, or the text of a keyspace.Refusal as the header's error.
 	EnsureDefaultKeyspace(context.Context, *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error)
+	// ReportLinks replaces the broken links of one process. The report expires within seconds, and
+	// only the findings use it. A follower passes it to the leader.
+	ReportLinks(context.Context, *ReportLinksRequest) (*ReportLinksResponse, error)
 	mustEmbedUnimplementedSchedulerServer()
 }
 
@@ -189,6 +206,9 @@ func (UnimplementedSchedulerServer) GetCatalog(context.Context, *pdpb.GetCluster
 }
 func (UnimplementedSchedulerServer) EnsureDefaultKeyspace(context.Context, *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method EnsureDefaultKeyspace not implemented")
+}
+func (UnimplementedSchedulerServer) ReportLinks(context.Context, *ReportLinksRequest) (*ReportLinksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportLinks not implemented")
 }
 func (UnimplementedSchedulerServer) mustEmbedUnimplementedSchedulerServer() {}
 func (UnimplementedSchedulerServer) testEmbeddedByValue()                   {}
@@ -337,6 +357,24 @@ func _Scheduler_EnsureDefaultKeyspace_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Scheduler_ReportLinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportLinksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SchedulerServer).ReportLinks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Scheduler_ReportLinks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SchedulerServer).ReportLinks(ctx, req.(*ReportLinksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Scheduler_ServiceDesc is the grpc.ServiceDesc for Scheduler service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -371,6 +409,10 @@ var Scheduler_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "EnsureDefaultKeyspace",
 			Handler:    _Scheduler_EnsureDefaultKeyspace_Handler,
+		},
+		{
+			MethodName: "ReportLinks",
+			Handler:    _Scheduler_ReportLinks_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -218,6 +218,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
 			n.tasks.Go(n.followAddresses)
+			n.tasks.Go(func() { n.client.ReportLinks(n.ctx, client.LinkSource{Store: n.ident.store}) })
 			n.join(self)
 		}
 	})

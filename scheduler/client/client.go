@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -88,7 +89,8 @@ func Open(endpoints []string, o Options) (*Client, error) {
 // ClusterID returns the cluster's id, or 0 if none was given and no scheduler has responded yet.
 func (c *Client) ClusterID() uint64 { return c.members.cluster() }
 
-// LeaderAddr returns the leader's host:port, which also serves its HTTP API.
+// LeaderAddr returns the leader's host:port, which also serves its HTTP API. If the client cannot
+// reach the leader, it returns the address of a follower that passes requests on.
 func (c *Client) LeaderAddr(ctx context.Context) (addr string, err error) {
 	err = c.retry(ctx, func(ctx context.Context) error {
 		m, err := c.tracker.leader(ctx)
@@ -134,7 +136,7 @@ func (c *Client) callMember(ctx context.Context, f func(context.Context, *member
 		defer cancel()
 		defer context.AfterFunc(l.ctx, cancel)()
 		err = f(try, l.member)
-		if _, again := callError(err); again && ctx.Err() == nil {
+		if _, again := callError(err); again && ctx.Err() == nil && !errors.Is(err, errNotForwarded) {
 			c.tracker.suspect(l)
 		}
 		return err

@@ -9,6 +9,9 @@
 // concurrently until one proves to lead. Calls and streams then leave the former leader at once,
 // even if its connection looks healthy. A leader that is only slow keeps them.
 //
+// If the leader responds only through a follower, all calls and streams go through that follower,
+// within three seconds. They return to the direct link once it has worked for a few seconds.
+//
 // GetTS allocates timestamps; concurrent callers share one request on one stream. Heartbeats opens
 // the stream for region reports. Its Send never blocks and keeps only the newest report of each
 // region. After a reconnect the stream asks the store for all reports again.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/security"
@@ -24,7 +26,7 @@ import (
 
 // member is a connection to one scheduler.
 type member struct {
-	addr  string
+	route
 	creds credentials.TransportCredentials
 	conn  *grpc.ClientConn
 	pd    pdpb.PDClient
@@ -49,12 +51,12 @@ type members struct {
 	mu        sync.Mutex
 	clusterID uint64
 	known     []string // advertised: the leader's list, and what others have added since
-	conns     map[string]*member
+	conns     map[route]*member
 	closed    bool
 }
 
 func newMembers(endpoints []string, o Options) (*members, error) {
-	m := &members{o: o, creds: security.Plaintext(), clusterID: o.ClusterID, conns: make(map[string]*member)}
+	m := &members{o: o, creds: security.Plaintext(), clusterID: o.ClusterID, conns: make(map[route]*member)}
 	for _, e := range endpoints {
 		addr, err := hostPort(e)
 		if err != nil {
@@ -138,6 +140,9 @@ func isHandshake(err error) bool {
 type list struct {
 	leader  string
 	members []string
+	byID    map[uint64]string // the first address of each member
+
+	forwardsOwnService bool // of the member that has responded
 }
 
 // ask returns a member's list. It records the cluster id, and the addresses that are new.
@@ -153,7 +158,7 @@ func (m *members) ask(ctx context.Context, x *member) (list, error) {
 	if id == 0 || len(resp.Leader.GetClientUrls()) == 0 {
 		return list{}, errors.New("no leader")
 	}
-	var l list
+	l := list{byID: make(map[uint64]string), forwardsOwnService: extpb.GetMembersResponse(resp).ForwardsOwnService()}
 	if l.leader, err = hostPort(resp.Leader.ClientUrls[0]); err != nil {
 		return list{}, err
 	}
@@ -161,6 +166,7 @@ func (m *members) ask(ctx context.Context, x *member) (list, error) {
 		for _, u := range x.ClientUrls {
 			if addr, err := hostPort(u); err == nil {
 				l.members = union(l.members, addr)
+				l.byID[x.MemberId] = cmp.Or(l.byID[x.MemberId], addr)
 			}
 		}
 	}
@@ -183,48 +189,64 @@ func union(all []string, more ...string) []string {
 	return all
 }
 
-// settle forgets the members that the leader does not list, and closes all connections but the
-// leader's. The next search then meets no connection that has died silently.
-func (m *members) settle(leader *member, l list) {
+// settle forgets the members that the leader does not list, and closes all connections but those
+// to keep. The next search then meets no connection that has died silently.
+func (m *members) settle(l list, keep []route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.known = l.members
-	for addr, x := range m.conns {
-		if x != leader {
+	for r, x := range m.conns {
+		if !slices.Contains(keep, r) {
 			_ = x.conn.Close() // nobody waits for its calls
-			delete(m.conns, addr)
+			delete(m.conns, r)
 		}
 	}
 }
 
-// dial returns the connection to addr, creating it if necessary. It sends nothing.
-func (m *members) dial(addr string) (*member, error) {
+// disconnect closes a connection that no call uses, so that the next dial creates a new one.
+func (m *members) disconnect(x *member) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if x != nil && m.conns[x.route] == x {
+		_ = x.conn.Close() // fails only if it is closed
+		delete(m.conns, x.route)
+	}
+}
+
+// dial returns the connection of a route, creating it if necessary. It sends nothing.
+func (m *members) dial(r route) (*member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
 		return nil, context.Canceled
 	}
-	if x := m.conns[addr]; x != nil {
+	if x := m.conns[r]; x != nil {
 		return x, nil
 	}
 	creds := m.creds.Clone()
-	options := append([]grpc.DialOption{
-		grpc.WithTransportCredentials(creds),
-		grpc.WithDefaultCallOptions(codec.CallOption(), grpc.MaxCallRecvMsgSize(1<<30), grpc.MaxCallSendMsgSize(64<<20)),
+	options := m.dialOptions(creds,
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true}),
 		// A search dials again after each of its own pauses; gRPC's must not grow beyond them.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: lastPause, Multiplier: 1, Jitter: 0.2, MaxDelay: lastPause},
 			MinConnectTimeout: tryTimeout,
 		}),
-	}, m.o.DialOptions...)
-	conn, err := network.Dial(addr, options...)
+	)
+	conn, err := network.Dial(r.addr, append(options, r.interceptors()...)...)
 	if err != nil {
-		return nil, errors.Wrapf(err, "scheduler %s: dial", addr)
+		return nil, errors.Wrapf(err, "scheduler %s: dial", r.addr)
 	}
-	x := &member{addr: addr, creds: creds, conn: conn, pd: pdpb.NewPDClient(conn)}
-	m.conns[addr] = x
+	x := &member{route: r, creds: creds, conn: conn, pd: pdpb.NewPDClient(conn)}
+	m.conns[r] = x
 	return x, nil
+}
+
+// dialOptions returns the options of a connection. The user's come last, and so take precedence.
+func (m *members) dialOptions(creds credentials.TransportCredentials, more ...grpc.DialOption) []grpc.DialOption {
+	return slices.Concat([]grpc.DialOption{
+		grpc.WithTransportCredentials(creds),
+		grpc.WithDefaultCallOptions(codec.CallOption(), grpc.MaxCallRecvMsgSize(1<<30), grpc.MaxCallSendMsgSize(64<<20)),
+	}, more, m.o.DialOptions)
 }
 
 func (m *members) close() {

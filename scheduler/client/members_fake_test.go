@@ -13,9 +13,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -29,10 +32,13 @@ type group struct {
 	listed  []string // the members that GetMembers lists
 	leader  string   // the member that GetMembers names; it serves unless it is deposed
 	counter int64    // of timestamps
+
+	links *schedulerpb.ReportLinksRequest // the last report
 }
 
 type fakeMember struct {
 	pdpb.UnimplementedPDServer
+	schedulerpb.UnimplementedSchedulerServer
 	*group
 	addr     string
 	listener *bufconn.Listener
@@ -40,6 +46,10 @@ type fakeMember struct {
 
 	// Guarded by group.mu.
 	frozen      bool // no byte passes
+	refusing    bool
+	down        bool // the other members cannot reach it either
+	earlier     bool // its release lacks our own service
+	dialed      []net.Conn
 	deposed     bool
 	cluster     uint64
 	connections int
@@ -66,6 +76,7 @@ func (g *group) join(addr string) {
 	m := &fakeMember{group: g, addr: addr, cluster: 7, listener: bufconn.Listen(1 << 16)}
 	m.server = grpc.NewServer(codec.ServerOption(), grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 1, PermitWithoutStream: true}))
 	pdpb.RegisterPDServer(m.server, m)
+	schedulerpb.RegisterSchedulerServer(m.server, m)
 	go m.server.Serve(m.listener)
 	g.t.Cleanup(m.server.Stop)
 	g.with(func() {
@@ -83,9 +94,35 @@ func (g *group) member(addr string) (m *fakeMember) {
 
 func (g *group) elect(addr string) { g.with(func() { g.leader = addr }) }
 
-func (m *fakeMember) kill() { m.server.Stop() }
+func (m *fakeMember) kill() {
+	m.with(func() { m.down = true })
+	m.server.Stop()
+}
 
-func (m *fakeMember) freeze() { m.with(func() { m.frozen = true }) }
+func (m *fakeMember) freeze() { m.with(func() { m.frozen, m.down = true, true }) }
+
+func (m *fakeMember) drop() { m.with(func() { m.frozen = true }) }
+
+func (m *fakeMember) refuse() {
+	m.with(func() {
+		m.refusing = true
+		for _, conn := range m.dialed {
+			_ = conn.Close()
+		}
+	})
+}
+
+func (m *fakeMember) repair() { m.with(func() { m.frozen, m.refusing = false, false }) }
+
+func idOf(addr string) uint64 { return uint64(addr[0]) }
+
+// target returns the member that serves a call: this one, or the one to which it forwards.
+func (m *fakeMember) target(ctx context.Context) *fakeMember {
+	if to := metadata.ValueFromIncomingContext(ctx, "pd-forwarded-host"); len(to) > 0 {
+		return m.member(to[0])
+	}
+	return m
+}
 
 func (m *fakeMember) depose() { m.with(func() { m.deposed = true }) }
 
@@ -98,14 +135,19 @@ func (g *group) connect(endpoints ...string) *client.Client {
 
 func (g *group) dial(ctx context.Context, addr string) (net.Conn, error) {
 	m := g.member(addr)
-	if m == nil {
+	var refused bool
+	g.with(func() { refused = m == nil || m.refusing })
+	if refused {
 		return nil, errors.New("connection refused")
 	}
 	conn, err := m.listener.DialContext(ctx)
 	if err != nil {
 		return nil, err
 	}
-	g.with(func() { m.connections++ })
+	g.with(func() {
+		m.connections++
+		m.dialed = append(m.dialed, conn)
+	})
 	return &freezing{Conn: conn, to: m}, nil
 }
 
@@ -141,7 +183,8 @@ func (c *freezing) Close() error {
 	return c.Conn.Close()
 }
 
-func (m *fakeMember) GetMembers(context.Context, *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
+func (m *fakeMember) GetMembers(ctx context.Context, _ *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
+	m = m.target(ctx)
 	var before func()
 	if m.with(func() { before = m.before }); before != nil {
 		before()
@@ -151,10 +194,11 @@ func (m *fakeMember) GetMembers(context.Context, *pdpb.GetMembersRequest) (*pdpb
 	if m.leader == "" {
 		return nil, status.Error(codes.Unavailable, "no leader")
 	}
-	resp := &pdpb.GetMembersResponse{Header: &pdpb.ResponseHeader{ClusterId: m.cluster}, Leader: &pdpb.Member{ClientUrls: []string{"http://" + m.leader}}}
+	resp := &pdpb.GetMembersResponse{Header: &pdpb.ResponseHeader{ClusterId: m.cluster}, Leader: &pdpb.Member{MemberId: idOf(m.leader), ClientUrls: []string{"http://" + m.leader}}}
 	for _, addr := range m.listed {
-		resp.Members = append(resp.Members, &pdpb.Member{ClientUrls: []string{"http://" + addr}})
+		resp.Members = append(resp.Members, &pdpb.Member{MemberId: idOf(addr), ClientUrls: []string{"http://" + addr}})
 	}
+	extpb.GetMembersResponse(resp).AddForwardsOwnService(!m.earlier)
 	return resp, nil
 }
 
@@ -162,22 +206,23 @@ func (m *fakeMember) GetMembers(context.Context, *pdpb.GetMembersRequest) (*pdpb
 func (m *fakeMember) serve(f func()) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.leader != m.addr || m.deposed {
+	if m.leader != m.addr || m.deposed || m.down {
 		return status.Error(codes.Unavailable, "not leader")
 	}
 	f()
 	return nil
 }
 
-func (m *fakeMember) IsBootstrapped(context.Context, *pdpb.IsBootstrappedRequest) (*pdpb.IsBootstrappedResponse, error) {
-	return &pdpb.IsBootstrappedResponse{}, m.serve(func() {})
+func (m *fakeMember) IsBootstrapped(ctx context.Context, _ *pdpb.IsBootstrappedRequest) (*pdpb.IsBootstrappedResponse, error) {
+	return &pdpb.IsBootstrappedResponse{}, m.target(ctx).serve(func() {})
 }
 
-func (m *fakeMember) AllocID(context.Context, *pdpb.AllocIDRequest) (*pdpb.AllocIDResponse, error) {
-	return &pdpb.AllocIDResponse{Id: 1}, m.serve(func() {})
+func (m *fakeMember) AllocID(ctx context.Context, _ *pdpb.AllocIDRequest) (*pdpb.AllocIDResponse, error) {
+	return &pdpb.AllocIDResponse{Id: 1}, m.target(ctx).serve(func() {})
 }
 
 func (m *fakeMember) Tso(stream pdpb.PD_TsoServer) error {
+	m = m.target(stream.Context())
 	for {
 		req, err := stream.Recv()
 		if err != nil {
@@ -197,6 +242,7 @@ func (m *fakeMember) Tso(stream pdpb.PD_TsoServer) error {
 }
 
 func (m *fakeMember) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error {
+	m = m.target(stream.Context())
 	for {
 		if _, err := stream.Recv(); err != nil {
 			return err
@@ -205,4 +251,8 @@ func (m *fakeMember) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error
 			return err
 		}
 	}
+}
+
+func (m *fakeMember) ReportLinks(ctx context.Context, r *schedulerpb.ReportLinksRequest) (*schedulerpb.ReportLinksResponse, error) {
+	return new(schedulerpb.ReportLinksResponse), m.target(ctx).serve(func() { m.links = r })
 }

@@ -34,7 +34,8 @@ const (
 )
 
 // search asks every member again and again until one proves to lead. Each has its own goroutine,
-// so that a silent one delays no other. ok is false after Close.
+// so that a silent one delays no other. If the leader responds only through a follower, search
+// returns that route. ok is false after Close.
 func (t *tracker) search() (found answer, ok bool) {
 	var askers sync.WaitGroup
 	defer askers.Wait()
@@ -42,6 +43,7 @@ func (t *tracker) search() (found answer, ok bool) {
 	defer cancel()
 	answers := make(chan answer)
 	var asked []string
+	detours := detours{tracker: t, answers: answers, start: askers.Go}
 	failed := map[string]answer{}
 	var settled <-chan time.Time // set when found is the leader at an address that it does not advertise
 	for {
@@ -56,13 +58,20 @@ func (t *tracker) search() (found answer, ok bool) {
 			switch {
 			case a.err != nil:
 				failed[a.addr] = a
-			case a.addr == a.leader || t.follows(a.from):
+				detours.try(ctx, a)
+			case a.addr == a.leader || t.follows(a.from.route):
 				return a, true
+			case a.from.forwarded():
+				detours.add(a)
 			case settled == nil:
 				found, settled = a, time.After(advertisedTimeout)
 			}
 		case <-settled:
 			return found, true
+		case <-detours.due:
+			if settled == nil {
+				return detours.best, true
+			}
 		case <-ctx.Done():
 			return found, false
 		}
@@ -96,7 +105,7 @@ func (t *tracker) keepAsking(ctx context.Context, addr string, answers chan<- an
 // probe asks one address whether the leader is there.
 func (m *members) probe(ctx context.Context, addr string) answer {
 	a := answer{addr: addr}
-	if a.from, a.err = m.dial(addr); a.err != nil {
+	if a.from, a.err = m.dial(route{addr: addr}); a.err != nil {
 		return a
 	}
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"time"
 )
@@ -14,10 +15,10 @@ const (
 	checkTimeout  = time.Second
 )
 
-// leader is the member that calls go to.
+// leader is the route that calls take.
 type leader struct {
 	*member
-	ctx context.Context // ends when another member has proved to lead, and with Close
+	ctx context.Context // ends when calls take another route, and with Close
 	end context.CancelFunc
 }
 
@@ -29,6 +30,7 @@ type tracker struct {
 
 	mu        sync.Mutex
 	current   *leader            // nil until a search has succeeded
+	listed    list               // by the leader
 	suspected bool               // calls wait for the search
 	stopCheck context.CancelFunc // starts the search
 	failure   error              // why the search has not succeeded yet; may be nil
@@ -71,39 +73,90 @@ func (t *tracker) suspect(l *leader) {
 }
 
 func (t *tracker) run() {
-	for {
-		found, ok := t.search()
-		if !ok {
-			return
+	found, ok := t.search()
+	for ok {
+		if found, ok = t.use(found); !ok {
+			found, ok = t.search()
 		}
-		ctx, stop := context.WithCancel(t.c.ctx)
-		t.follow(found.from, stop)
-		t.check(ctx, found)
-		stop()
 	}
 }
 
-// follow directs calls to x, and ends those that wait for another member.
-func (t *tracker) follow(x *member, stopCheck context.CancelFunc) {
+// use directs calls to a route until it fails. If the route leads through a follower, use also ends
+// when the direct one works again, and returns that.
+func (t *tracker) use(found answer) (direct answer, ok bool) {
+	ctx, stop := context.WithCancel(t.c.ctx)
+	defer stop()
+	t.follow(found, stop)
+
+	if !found.from.forwarded() {
+		t.check(ctx, found)
+		return answer{}, false
+	}
+
+	routes := t.c.members.directRoutes(found.list)
+	var checking sync.WaitGroup
+	checking.Go(func() {
+		t.check(ctx, found, routes...)
+		stop()
+	})
+	direct, ok = t.awaitDirect(ctx, routes)
+	stop()
+	checking.Wait()
+	return direct, ok
+}
+
+// follow directs calls to a route, and ends those that wait on another one.
+func (t *tracker) follow(found answer, stopCheck context.CancelFunc) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	x := found.from
 	if was := t.current; was == nil || was.member != x {
 		if was != nil {
 			was.end()
-			t.c.o.Logger.Info("scheduler has another leader", "leader", x.addr)
 		}
+		t.logRoute(was, x.route)
 		t.current = &leader{member: x}
 		t.current.ctx, t.current.end = context.WithCancel(t.c.ctx)
 	}
 	t.suspected, t.stopCheck, t.failure = false, stopCheck, nil
+	t.listed = found.list
 	t.announce()
 }
 
-// follows reports whether calls went to x last.
-func (t *tracker) follows(x *member) bool {
+func (t *tracker) logRoute(was *leader, now route) {
+	switch log := t.c.o.Logger; {
+	case now.forwarded():
+		log.Warn("the leading scheduler is unreachable, calling it through another one", "leader", now.to, "through", now.addr)
+	case was == nil:
+	case was.to == now.addr:
+		log.Info("the leading scheduler is reachable again", "leader", now.addr)
+	default:
+		log.Info("scheduler has another leader", "leader", now.addr)
+	}
+}
+
+// uncheckedMembers returns the addresses, by id, of all members but the one that the tracker checks.
+func (t *tracker) uncheckedMembers() map[uint64]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.current != nil && t.current.member == x
+	if t.current == nil {
+		return nil
+	}
+
+	checked := t.listed.leader
+	if t.current.forwarded() {
+		checked = t.current.addr
+	}
+	addrs := maps.Clone(t.listed.byID)
+	maps.DeleteFunc(addrs, func(_ uint64, addr string) bool { return addr == checked })
+	return addrs
+}
+
+// follows reports whether calls took the route x last.
+func (t *tracker) follows(x route) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.current != nil && t.current.route == x
 }
 
 // fail records why there is no leader. Calls keep waiting unless every member has been heard.
@@ -121,16 +174,22 @@ func (t *tracker) announce() {
 	t.news = make(chan struct{})
 }
 
-// check returns when the leader is silent or names another one, or when ctx ends.
-func (t *tracker) check(ctx context.Context, found answer) {
+// check returns when the leader is silent or names another one, or when ctx ends. It closes the
+// connections that the route does not use, except for those to keep.
+func (t *tracker) check(ctx context.Context, found answer, keep ...route) {
 	env, members := t.c.o.Env, t.c.members
-	for env.Sleep(ctx, jitter(env, checkInterval)) == nil {
+	keep = append([]route{found.from.route}, keep...)
+	for pause := jitter(env, checkInterval); env.Sleep(ctx, pause) == nil; pause = checkInterval {
 		limited, cancel := context.WithTimeout(ctx, checkTimeout)
 		l, err := members.ask(limited, found.from)
 		cancel()
 		if err != nil || l.leader != found.leader {
 			return
 		}
-		members.settle(found.from, l)
+
+		members.settle(l, keep)
+		t.mu.Lock()
+		t.listed = l
+		t.mu.Unlock()
 	}
 }

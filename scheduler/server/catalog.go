@@ -52,7 +52,7 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 			return u, err
 		}
 		visible := *catalog.VisibleTo(x.Catalog, caller.From(ctx))
-		if caller.Sender(ctx).IsGateway(&s.config.Security) { // it rejects revoked callers
+		if s.access.FromGateway(ctx) { // it rejects revoked callers
 			visible.Access.Revoked = x.Access.Revoked
 		}
 		return keyspace.Update{Catalog: visible.Encode()}, nil

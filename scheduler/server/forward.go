@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 	"math"
+	"path"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/topologypb"
-	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
@@ -31,12 +31,13 @@ const (
 	maxResponseBytes = math.MaxInt32
 )
 
+var forwardedServices = []string{"/pdpb.PD", "/keyspacepb.Keyspace", "/flotilla.Scheduler"}
+
 // forwardTo returns the member's address that a call names, or "" if this member serves the call.
 // Clients of 2022 and 2023 name a member in every call, even the one they are connected to.
 func (s *Server) forwardTo(ctx context.Context, method string) string {
 	host := metadata.ValueFromIncomingContext(ctx, forwardedHost)
-	ofPD := strings.HasPrefix(method, "/pdpb.PD/") || strings.HasPrefix(method, "/keyspacepb.Keyspace/")
-	if len(host) == 0 || member.Authority(host[0]) == member.Authority(s.clientURL) || !ofPD {
+	if len(host) == 0 || member.Authority(host[0]) == member.Authority(s.clientURL) || !slices.Contains(forwardedServices, path.Dir(method)) {
 		return ""
 	}
 	if _, known := offered()[method]; !known { // this release does not know which role a later one demands
@@ -79,24 +80,27 @@ func (s *Server) invoke(ctx context.Context, addr, method string, req, resp any)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(access.ForwardCall(ctx), forwardTimeout)
+	ctx, cancel := context.WithTimeout(s.access.ForwardCall(ctx), forwardTimeout)
 	defer cancel()
 	return s.forward(ctx, &s.forwarded, maxForwarded, func(ctx context.Context) error { return conn.Invoke(ctx, method, req, resp) })
 }
 
 func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	addr := s.forwardTo(ctx, info.FullMethod)
+	if addr == "" && info.FullMethod == schedulerpb.Scheduler_ReportLinks_FullMethodName {
+		addr = s.leaderToPassTo(ctx)
+	}
 	if addr == "" {
 		return next(ctx, req)
 	}
 	resp := new(frame)
-	return resp, s.invoke(ctx, addr, info.FullMethod, req, resp)
+	return resp, s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), addr, info.FullMethod, req, resp)
 }
 
 func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	addr := s.forwardTo(caller.Context(), info.FullMethod)
 	if addr == "" && (info.FullMethod == "/pdpb.PD/QueryRegion" || info.FullMethod == topologypb.Watch) {
-		addr = s.leaderForStream(caller.Context())
+		addr = s.leaderToPassTo(caller.Context())
 	}
 	if addr == "" {
 		return next(srv, caller)
@@ -106,7 +110,7 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 		return err
 	}
 	return s.forward(caller.Context(), &s.relayed, maxRelayed, func(ctx context.Context) error {
-		ctx = metadata.AppendToOutgoingContext(access.ForwardCall(ctx), passedOn, "1")
+		ctx = metadata.AppendToOutgoingContext(s.access.ForwardCall(ctx), passedOn, "1")
 		target, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, info.FullMethod)
 		if err != nil {
 			return err
@@ -119,10 +123,10 @@ func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.Str
 	})
 }
 
-// leaderForStream returns the leader's address if this member should pass on a watch or a stream of
-// look-ups. A client that may read from followers opens the latter to every member, without
-// metadata, and does not repeat a rejected look-up at the leader.
-func (s *Server) leaderForStream(ctx context.Context) string {
+// leaderToPassTo returns the leader's address if this member should pass on a report of links, a
+// watch or a stream of look-ups. A client that may read from followers opens the last to every
+// member, without metadata, and does not repeat a rejected look-up at the leader.
+func (s *Server) leaderToPassTo(ctx context.Context) string {
 	if s.Leading() || len(metadata.ValueFromIncomingContext(ctx, passedOn)) > 0 {
 		return ""
 	}

@@ -80,6 +80,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/GetOperator", "/pdpb.PD/ScatterRegion", "/pdpb.PD/SplitRegions", "/pdpb.PD/SplitAndScatterRegions",
 			"/meta_storagepb.MetaStorage/Get", topologypb.Watch,
 			schedulerpb.Scheduler_ReportBackup_FullMethodName, schedulerpb.Scheduler_GetCatalog_FullMethodName,
+			schedulerpb.Scheduler_ReportLinks_FullMethodName, // for gateways; access.Port rejects other clients
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 			"/keyspacepb.Keyspace/LoadKeyspace", "/keyspacepb.Keyspace/GetAllKeyspaces",
 		},

@@ -8,7 +8,6 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
-	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
@@ -82,21 +81,4 @@ func (s *Server) ownReport() member.Report {
 func (s *Server) reportOf(ctx context.Context, url string) member.Report {
 	list := s.membersKnownTo(ctx, url)
 	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: extpb.GetMembersResponse(list).Release()}
-}
-
-// membersKnownTo returns this cluster's members according to the member at a client URL, or nil. It
-// makes a new connection, because a kept one may be pausing after a failure.
-func (s *Server) membersKnownTo(ctx context.Context, url string) *pdpb.GetMembersResponse {
-	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout)
-	defer cancel()
-	conn, err := network.Dial(member.Authority(url), s.peers.options...)
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = conn.Close() }() // the call has ended
-	resp, err := pdpb.NewPDClient(conn).GetMembers(ctx, &pdpb.GetMembersRequest{})
-	if err != nil || resp.GetHeader().GetClusterId() != s.ClusterID() {
-		return nil
-	}
-	return resp
 }

@@ -21,6 +21,7 @@ func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (
 	list, err := s.members()
 	if err == nil {
 		extpb.GetMembersResponse(list).AddVitals(s.vitals(s.env.Now()))
+		extpb.GetMembersResponse(list).AddForwardsOwnService(true)
 	}
 	return list, err
 }

@@ -41,6 +41,7 @@ var openToClients = map[string]string{
 	"/pdpb.PD/SplitAndScatterRegions":   "the same",
 	"/etcdserverpb.KV/Put":              "client-go's safe point, and nothing else",
 	"/flotilla.Scheduler/ReportBackup":  "a backup job; the report is only shown",
+	"/flotilla.Scheduler/ReportLinks":   "a gateway; the port rejects other clients",
 }
 
 // A method that is new here is open to nobody, or somebody has decided who may call it.

@@ -58,6 +58,9 @@ func (s *Server) run() error {
 	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
 	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
 	s.task(func() { s.followed.Run(s.ctx, s.member.KV()) })
+	if !s.config.single() {
+		s.task(s.reportOwnLinks)
+	}
 	elector.Run(s.ctx, func(ctx context.Context, l *election.Leadership) error { return s.roster.HoldOffice(ctx, l, s.lead) })
 	return nil
 }

@@ -51,6 +51,8 @@ func TestRights(t *testing.T) {
 	t.Run("gateway's methods", c.aForwardedNameOpensNoMethod)
 	t.Run("gateway's names", c.everyMethodChecksAForwardedName)
 	t.Run("gateway's rights", c.aGatewayHasItsCallersRights)
+	t.Run("gateway's links", c.aGatewayReportsOnlyItsOwnLinks)
+	t.Run("detour", c.aDetourKeepsTheCallersRights)
 	t.Run("streams", c.aRevocationEndsStreams)
 	t.Run("needed certificates", c.neededCertificatesStay)
 	t.Run("unsecured member", c.anUnsecuredMemberIsReported)

@@ -16,7 +16,10 @@ import (
 const userHeader = "flotilla-user"
 
 // ForwardCall returns the context in which a member passes a gRPC call on.
-func ForwardCall(ctx context.Context) context.Context {
+func (p *Port) ForwardCall(ctx context.Context) context.Context {
+	if p.FromGateway(ctx) {
+		ctx = metadata.AppendToOutgoingContext(ctx, gatewayHeader, "1")
+	}
 	if who := caller.From(ctx); who.Serial != "" {
 		return metadata.AppendToOutgoingContext(ctx, userHeader, encode(who))
 	}

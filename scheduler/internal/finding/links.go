@@ -3,12 +3,20 @@ package finding
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // Link says that one process cannot reach another one.
-type Link struct{ From, To admin.Subject }
+type Link struct {
+	From, To admin.Subject
+	PeerPort bool // the link leads to the peer port of a scheduler, and not to its client port
+}
+
+// reportsSettle is how long a report may still name a scheduler that has started again, or a
+// gateway's report a store.
+const reportsSettle = 5 * time.Second
 
 // links observes the broken links between processes that run. A process that is down has its own
 // finding.
@@ -21,8 +29,17 @@ func (o *observer) links() {
 		seen[l] = true
 
 		from, to := process{Subject: l.From}, process{Subject: l.To}
-		o.add(linkBroken, l.From, to.command(), "%s cannot reach %s, so check the network and the firewalls between them",
-			from.name(), to.name()).detail = to.name()
+		target := to.name()
+		if l.PeerPort {
+			target += " on its peer port"
+		}
+
+		found := o.add(linkBroken, l.From, to.command(), "%s cannot reach %s, so check the network and the firewalls between them",
+			from.name(), target)
+		found.detail = target
+		if l.To.Kind == admin.SubjectScheduler || l.From.Kind == admin.SubjectGateway {
+			found.after = reportsSettle
+		}
 	}
 }
 
@@ -34,7 +51,9 @@ func (o *observer) runs(p admin.Subject) bool {
 		s := o.View.Store(id)
 		return s != nil && s.Answers(o.View.Now) && !o.View.Stopping(id)
 	case admin.SubjectScheduler:
-		return slices.ContainsFunc(o.Members, func(m Member) bool { return m.Name == p.ID && m.Up })
+		// One that is cut off from the leader's peer port is not up, but it still reports its links.
+		reports := slices.ContainsFunc(o.Links, func(l Link) bool { return l.From == p })
+		return reports || slices.ContainsFunc(o.Members, func(m Member) bool { return m.Name == p.ID && m.Up })
 	}
 	return true
 }

@@ -65,11 +65,11 @@ var faults = []struct {
 	{"a scheduler is down", func(w *world) { w.state.Members[2].Up = false }},
 	{"links are broken, and one is reported twice", func(w *world) {
 		scheduler := theScheduler(w.state.Members[0].Name)
-		w.state.Links = []Link{{theStore(1), scheduler}, {scheduler, theStore(2)}, {scheduler, theStore(3)}, {theStore(1), scheduler}}
+		w.state.Links = []Link{{From: theStore(1), To: scheduler}, {From: scheduler, To: theStore(2)}, {From: scheduler, To: theStore(3)}, {From: theStore(1), To: scheduler}}
 	}},
 	{"links lead to processes that are down or unknown", func(w *world) {
 		w.state.Members[2].Up = false
-		w.state.Links = []Link{{theStore(1), theScheduler(w.state.Members[2].Name)}, {theStore(1), theStore(9)}}
+		w.state.Links = []Link{{From: theStore(1), To: theScheduler(w.state.Members[2].Name)}, {From: theStore(1), To: theStore(9)}}
 	}},
 	{"a drain stands still", func(w *world) {
 		w.state.Drains = []Drain{{Store: 2, Left: 3, WaitsFor: "nothing moves, because schedule.enable-replica-checker is off"}}

@@ -63,6 +63,8 @@ type Inspector struct {
 	o       Options
 	members atomic.Pointer[[]finding.Member] // nil before the first probe
 
+	reported linkReports
+
 	mu      sync.Mutex // one inspection at a time
 	tracker finding.Tracker
 
@@ -83,8 +85,12 @@ func (in *Inspector) Run(ctx context.Context) {
 	probes.Go(func() { in.followMembers(ctx) })
 	var due time.Time
 	var seen []storeMark
+	var seenLinks []finding.Link
 	for in.o.Env.Sleep(ctx, tick) == nil {
 		began := in.o.Env.Now()
+		if links := in.reported.links(began); !slices.Equal(links, seenLinks) {
+			seenLinks, due = links, began
+		}
 		if marks := markStores(in.o.Cluster.Stores(), began); !began.Before(due) || !slices.Equal(marks, seen) {
 			in.Findings(ctx)
 			seen, due = marks, in.restUntil(began)
@@ -131,6 +137,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	if members := in.members.Load(); members != nil {
 		s.Members = *members
 	}
+	s.Links = append(s.Links, in.reported.links(v.Now)...)
 	return in.tracker.Update(s)
 }
 

@@ -147,3 +147,12 @@ func (p *peerPort) close() {
 		t.CloseIdleConnections()
 	}
 }
+
+// Reaches reports whether another member's peer port responds before ctx ends.
+func (m *Member) Reaches(ctx context.Context, peerURL string) bool {
+	_, err := m.api(peerURL).Do(ctx, http.MethodGet, rafthttp.ProbingPrefix, nil, nil)
+	if ctx.Err() != nil {
+		m.options.HTTP.CloseIdleConnections() // also ends the dial, which outlives its request
+	}
+	return err == nil
+}

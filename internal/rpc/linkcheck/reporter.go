@@ -1,0 +1,90 @@
+package linkcheck
+
+import (
+	"context"
+	"time"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
+)
+
+const (
+	// checkInterval is less than the five seconds after which etcd closes an idle connection.
+	checkInterval = 4 * time.Second
+
+	checkTimeout   = 1500 * time.Millisecond
+	reportInterval = time.Second
+	reportTimeout  = 2 * time.Second
+
+	// Lifetime is how long the leader keeps a report. The next one arrives within that time.
+	Lifetime = reportInterval + checkTimeout + reportTimeout
+
+	// MaxTargets limits each list of a report.
+	MaxTargets = 256
+)
+
+// Reporter reports the broken links of one process.
+type Reporter struct {
+	// Schedulers returns the ids of the members whose ports do not respond before ctx ends.
+	Schedulers func(ctx context.Context) (clientPorts, peerPorts []uint64)
+
+	// Stores, if set, returns the ids of the unreachable stores. It must not block.
+	Stores func() []uint64
+
+	// Send adds the sender to a report, and sends it to the leader. A lost report needs no retry,
+	// because the next one replaces it, and the last one expires.
+	Send func(context.Context, *schedulerpb.ReportLinksRequest)
+
+	Env env.Env
+}
+
+// Run checks and reports until ctx ends.
+func (r Reporter) Run(ctx context.Context) {
+	broken := false
+	for r.wait(ctx, broken) == nil {
+		report := r.check(ctx)
+		wasBroken := broken
+		broken = !Empty(report)
+
+		if (broken || wasBroken) && ctx.Err() == nil {
+			limited, cancel := env.WithTimeout(ctx, r.Env, reportTimeout)
+			r.Send(limited, report)
+			cancel()
+		}
+	}
+}
+
+// wait returns when the next check is due, or a store has become unreachable.
+func (r Reporter) wait(ctx context.Context, broken bool) error {
+	if broken {
+		return r.Env.Sleep(ctx, reportInterval)
+	}
+	if r.Stores == nil {
+		return r.Env.Sleep(ctx, checkInterval)
+	}
+
+	for range checkInterval / reportInterval {
+		if err := r.Env.Sleep(ctx, reportInterval); err != nil || len(r.Stores()) > 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r Reporter) check(ctx context.Context) *schedulerpb.ReportLinksRequest {
+	ctx, cancel := env.WithTimeout(ctx, r.Env, checkTimeout)
+	defer cancel()
+
+	report := new(schedulerpb.ReportLinksRequest)
+	report.ClientPorts, report.PeerPorts = r.Schedulers(ctx)
+	if r.Stores != nil {
+		stores := r.Stores()
+		report.Stores = stores[:min(len(stores), MaxTargets)]
+	}
+	return report
+}
+
+// Empty reports whether a report names no broken link.
+func Empty(r *schedulerpb.ReportLinksRequest) bool {
+	return len(r.Stores)+len(r.ClientPorts)+len(r.PeerPorts) == 0
+}

@@ -1,0 +1,52 @@
+package client
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/internal/schedulerpb"
+)
+
+// LinkSource is the process whose links ReportLinks reports. Either Store or Gateway is set.
+type LinkSource struct {
+	Store   uint64 // the store's id
+	Gateway string // the gateway's host:port, which must differ from that of other gateways
+
+	// UnreachableStores, if set, returns the ids of the stores that the process cannot reach. It is
+	// called about once a second and must not block. A store that responds again must leave the
+	// result within three seconds, or its restart is shown as a broken link.
+	UnreachableStores func() []uint64
+}
+
+// ReportLinks checks the links of a store or a gateway to all schedulers, and tells the leader
+// about broken ones, for its findings. It returns when ctx ends or the client is closed.
+func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+
+	conns := storeconn.New(storeconn.Options{Dial: c.members.dialOptions(c.members.creds.Clone())})
+	defer conns.Close()
+
+	linkcheck.Reporter{
+		Schedulers: func(ctx context.Context) (clientPorts, peerPorts []uint64) {
+			return linkcheck.ClientPorts(ctx, conns, c.tracker.uncheckedMembers()), nil
+		},
+		Stores: from.UnreachableStores,
+		Send:   func(ctx context.Context, r *schedulerpb.ReportLinksRequest) { c.sendLinks(ctx, from, r) },
+		Env:    c.o.Env,
+	}.Run(ctx)
+}
+
+// sendLinks makes one attempt. A leader of an earlier release rejects the report.
+func (c *Client) sendLinks(ctx context.Context, from LinkSource, r *schedulerpb.ReportLinksRequest) {
+	l, err := c.tracker.leader(ctx)
+	if err == nil {
+		r.ClusterId, r.FromStore, r.FromGateway = c.ClusterID(), from.Store, from.Gateway
+		_, err = schedulerpb.NewSchedulerClient(l.conn).ReportLinks(ctx, r)
+	}
+	if err != nil {
+		c.o.Logger.Debug("broken links were not reported", "err", err)
+	}
+}
