@@ -11,8 +11,13 @@ import (
 // callerSocket returns the name that the other end of an accepted loopback connection has among
 // the descriptors of its process, or "" if that end is closed. Linux only.
 func callerSocket(conn net.Conn) string {
-	from := fmt.Sprintf(":%04X", conn.RemoteAddr().(*net.TCPAddr).Port)
-	to := fmt.Sprintf(":%04X", conn.LocalAddr().(*net.TCPAddr).Port)
+	caller, callee := conn.RemoteAddr().(*net.TCPAddr), conn.LocalAddr().(*net.TCPAddr)
+	if inode := lookUpSocket(caller, callee); inode != 0 {
+		return fmt.Sprintf("socket:[%d]", inode)
+	}
+
+	// Every kernel has the table of all sockets, but reading it takes many milliseconds.
+	from, to := fmt.Sprintf(":%04X", caller.Port), fmt.Sprintf(":%04X", callee.Port)
 	for range 2 { // a reader may miss a row while the table changes
 		if inode := findSocket(from, to); inode != "" && inode != "0" {
 			return "socket:[" + inode + "]"

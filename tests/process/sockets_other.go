@@ -1,0 +1,7 @@
+//go:build !linux
+
+package process
+
+import "net"
+
+func lookUpSocket(_, _ *net.TCPAddr) (inode uint32) { return 0 }
