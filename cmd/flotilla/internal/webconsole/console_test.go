@@ -142,6 +142,7 @@ type fake struct {
 	*httptest.Server
 	frozen  atomic.Bool
 	old     atomic.Bool // of a release without the console
+	cutOff  atomic.Bool // from the leader
 	changes atomic.Int32
 }
 
@@ -162,6 +163,8 @@ func fakes(t *testing.T) (first, second *fake, b *tab) {
 				http.NotFound(w, r)
 			case r.URL.Path == "/pd/api/v1/members":
 				fmt.Fprintf(w, `{"header": {"cluster_id": 7}, "members": [{"client_urls": [%q]}, {"client_urls": [%q]}]}`, first.URL, second.URL)
+			case f.cutOff.Load():
+				http.Error(w, `{"error": "the leader does not answer"}`, http.StatusServiceUnavailable)
 			case r.URL.Path == "/pd/api/stream":
 				w.Header().Set("Content-Type", "text/event-stream")
 				fmt.Fprintln(w, name)
@@ -220,6 +223,13 @@ func TestAnotherMemberReplacesALostOne(t *testing.T) {
 	require.Equal(t, "200 second /pd/api/x body", b.ask("POST", b.base+"/pd/api/x", "body"))
 	second.Close()
 	require.Regexp(t, "^503 .*no scheduler responds", b.ask("GET", b.base+"/pd/api/x", ""))
+}
+
+func TestAMemberThatCannotForwardIsReplaced(t *testing.T) {
+	first, _, b := fakes(t)
+	b.open()
+	first.cutOff.Store(true)
+	require.Eventually(t, func() bool { return strings.HasPrefix(b.ask("GET", b.base+"/pd/api/x", ""), "200 second") }, time.Minute, 50*time.Millisecond)
 }
 
 func TestAMemberWithoutTheConsoleIsNotChosen(t *testing.T) {

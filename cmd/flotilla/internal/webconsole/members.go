@@ -64,8 +64,8 @@ func (m *members) follow(ctx context.Context) {
 	}
 }
 
-// check replaces a member if it does not answer or knows no leader, and another one does. That ends
-// the requests to it. suspect is nil at the start.
+// check replaces a member if it does not answer or reaches no leader, and another one does. That
+// ends the requests to it. suspect is nil at the start.
 func (m *members) check(ctx context.Context, suspect *member) error {
 	m.choosing.Lock()
 	defer m.choosing.Unlock()
@@ -125,15 +125,24 @@ func (m *members) first(ctx context.Context, addrs []string) (addr string, list 
 	return "", nil, err
 }
 
-// list asks one scheduler for the members. It fails if that scheduler knows no leader.
+// list asks one scheduler for the members. It fails if that scheduler reaches no leader.
 func (m *members) list(ctx context.Context, addr string) (*admin.Members, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	list, _, err := admin.NewClient(m.scheme+"://"+addr, m.client.Do).Members(ctx)
-	if err == nil && list.Header.ClusterID != m.cluster {
+	api := admin.NewClient(m.scheme+"://"+addr, m.client.Do)
+	list, _, err := api.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if list.Header.ClusterID != m.cluster {
 		return nil, fmt.Errorf("the scheduler at %s belongs to another cluster", addr)
 	}
-	return list, err
+
+	// A follower lists the members itself, but forwards this request.
+	if _, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/status", nil, nil); err != nil && command.SchedulerUnavailable(err) {
+		return nil, err
+	}
+	return list, nil
 }
 
 // requireConsole fails if a member is of a release without the console.
