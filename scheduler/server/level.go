@@ -57,7 +57,7 @@ func (s *Server) olderMember(ctx context.Context, level uint64) string {
 		})
 		if level > feature.FirstRecorded { // members of later levels name theirs
 			probes.Go(func() {
-				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list != nil && extpb.GetMembersResponse(list).Level() < level {
+				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list.GetLeader() != nil && extpb.GetMembersResponse(list).Level() < level {
 					older.Store(&x.Name)
 				}
 			})

@@ -13,13 +13,14 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
-// membersKnownTo returns this cluster's members according to the member at a client URL, or nil.
+// membersKnownTo returns this cluster's members according to the member at a client URL. The list
+// is empty if that member knows no leader, and nil if it does not respond.
 func (s *Server) membersKnownTo(ctx context.Context, url string) *pdpb.GetMembersResponse {
 	addr := member.Authority(url)
 	if conn, err := s.memberConn(addr); err == nil {
 		limited, cancel := context.WithTimeout(ctx, member.ProbeTimeout/5)
 		defer cancel()
-		if list, responded := s.getMembers(limited, conn); responded {
+		if list := s.getMembers(limited, conn); list != nil {
 			return list
 		}
 	}
@@ -30,13 +31,13 @@ func (s *Server) membersKnownTo(ctx context.Context, url string) *pdpb.GetMember
 // a failure. It also asks through the other members, so that one broken link does not make the
 // member count as down.
 func (s *Server) getMembersByAnyRoute(ctx context.Context, addr string) (first *pdpb.GetMembersResponse) {
-	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout*4/5)
+	ctx, cancel := context.WithTimeout(ctx, member.ProbeTimeout)
 	defer cancel()
 
 	var once sync.Once
 	var calls sync.WaitGroup
 	ask := func(ctx context.Context, conn *grpc.ClientConn) {
-		if list, responded := s.getMembers(ctx, conn); responded {
+		if list := s.getMembers(ctx, conn); list != nil {
 			once.Do(func() { first = list })
 			cancel()
 		}
@@ -56,11 +57,14 @@ func (s *Server) getMembersByAnyRoute(ctx context.Context, addr string) (first *
 	return first
 }
 
-// getMembers returns no list if the member knows no leader, or belongs to another cluster.
-func (s *Server) getMembers(ctx context.Context, conn *grpc.ClientConn) (_ *pdpb.GetMembersResponse, responded bool) {
+// getMembers is like membersKnownTo, with one call on one connection.
+func (s *Server) getMembers(ctx context.Context, conn *grpc.ClientConn) *pdpb.GetMembersResponse {
 	list, err := pdpb.NewPDClient(conn).GetMembers(ctx, &pdpb.GetMembersRequest{})
-	if err != nil || list.GetHeader().GetClusterId() != s.ClusterID() {
-		return nil, errors.Is(err, errNoLeader)
+	switch {
+	case errors.Is(err, errNoLeader):
+		return new(pdpb.GetMembersResponse)
+	case err != nil || list.GetHeader().GetClusterId() != s.ClusterID():
+		return nil
 	}
-	return list, true
+	return list
 }

@@ -51,9 +51,7 @@ func (o *observer) runs(p admin.Subject) bool {
 		s := o.View.Store(id)
 		return s != nil && s.Answers(o.View.Now) && !o.View.Stopping(id)
 	case admin.SubjectScheduler:
-		// One that is cut off from the leader's peer port is not up, but it still reports its links.
-		reports := slices.ContainsFunc(o.Links, func(l Link) bool { return l.From == p })
-		return reports || slices.ContainsFunc(o.Members, func(m Member) bool { return m.Name == p.ID && m.Up })
+		return slices.ContainsFunc(o.Members, func(m Member) bool { return m.Name == p.ID && (m.Up || m.Leaderless) })
 	}
 	return true
 }

@@ -1,19 +1,42 @@
 package finding
 
 import (
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
+// linksReported is how long the schedulers may take to report a broken link.
+const linksReported = 8 * time.Second
+
 // members observes the schedulers that are down.
 func (o *observer) members() {
 	for i := range o.Members {
-		if m := &o.Members[i]; !m.Up {
-			o.add(schedulerDown, theScheduler(m.Name), "flotilla member list", "scheduler %s is down or cannot reach the others, so start it or replace it", m.Name)
+		m := &o.Members[i]
+		if m.Up || o.cutOff(m) {
+			continue
+		}
+
+		found := o.add(schedulerDown, theScheduler(m.Name), "flotilla member list", "scheduler %s is down or cannot reach the others, so start it or replace it", m.Name)
+		if m.Leaderless {
+			found.after = linksReported
 		}
 	}
+}
+
+// cutOff reports whether a broken link to or from the leader explains why a member knows no leader.
+// Starting or replacing that member would not help.
+func (s *State) cutOff(m *Member) bool {
+	at := slices.IndexFunc(s.Members, func(m Member) bool { return m.Leads })
+	if !m.Leaderless || at < 0 {
+		return false
+	}
+
+	member, leader := theScheduler(m.Name), theScheduler(s.Members[at].Name)
+	return slices.Contains(s.Links, Link{From: member, To: leader, PeerPort: true}) ||
+		slices.Contains(s.Links, Link{From: leader, To: member, PeerPort: true})
 }
 
 // process is a store or a scheduler that answers.

@@ -41,6 +41,8 @@ type Member struct {
 	Up     bool
 	Vitals extpb.Vitals
 
+	Leaderless bool // it responds, but knows no leader, and so is not up
+
 	// Asked and Answered are by the leader's clock. The member has read its own in between.
 	Asked, Answered time.Time
 }

@@ -39,6 +39,11 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 	if len(s.Members) > 0 {
 		list.Survives = append(list.Survives, admin.Survival{Of: admin.SubjectScheduler, Failures: spareMembers(s.Members)})
 	}
+	for i := range s.Members {
+		if m := &s.Members[i]; s.cutOff(m) {
+			list.Healthy, list.Summary = false, withMemberDown(list.Summary, m.Name)
+		}
+	}
 	counts := make(map[*Kind]int)
 	for i := range t.entries {
 		e := &t.entries[i]

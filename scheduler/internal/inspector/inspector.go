@@ -52,7 +52,8 @@ type Options struct {
 	Vitals  func(now time.Time) extpb.Vitals
 	Members func() []member.Info
 
-	// Ask returns the list of members from the member at a client URL, or nil.
+	// Ask returns the list of members from the member at a client URL. The list is empty if that
+	// member knows no leader, and nil if it does not respond.
 	Ask func(ctx context.Context, url string) *pdpb.GetMembersResponse
 
 	Env env.Env

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
@@ -57,12 +58,24 @@ func TestRestartOfASchedulerIsNoBrokenLink(t *testing.T) {
 	})
 }
 
-func TestSchedulerWithoutALeaderStillNamesItsLinks(t *testing.T) {
+func TestSchedulerThatIsCutOffNeedsNoReplacement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := startTerm(t)
-		x.peer.Store(nil)
-		require.Equal(t, []string{"scheduler b cannot reach scheduler a on its peer port"},
-			x.keepReporting(7, &request{FromScheduler: 2, PeerPorts: []uint64{1}}))
+		x.peer.Store(new(pdpb.GetMembersResponse))
+		x.pass(7)
+		require.Empty(t, x.find("scheduler-down"))
+
+		for link, r := range map[string]*request{
+			"scheduler a cannot reach scheduler b on its peer port": {FromScheduler: 1, PeerPorts: []uint64{2}},
+			"scheduler b cannot reach scheduler a on its peer port": {FromScheduler: 2, PeerPorts: []uint64{1}},
+		} {
+			require.Equal(t, []string{link}, x.keepReporting(10, r))
+			require.Empty(t, x.find("scheduler-down"))
+			require.Contains(t, x.Findings(t.Context()).Summary, "scheduler b is down")
+		}
+
+		x.pass(15)
+		require.Len(t, x.find("scheduler-down"), 1, "no link explains it any more")
 	})
 }
 

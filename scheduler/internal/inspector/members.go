@@ -38,6 +38,8 @@ func (in *Inspector) probeMembers(ctx context.Context) []finding.Member {
 			probes.Go(func() {
 				if list := in.o.Ask(ctx, x.ClientURLs[0]); list.GetLeader().GetMemberId() != 0 {
 					m.Up, m.Vitals, m.Answered = true, extpb.GetMembersResponse(list).Vitals(), in.o.Env.Now()
+				} else {
+					m.Leaderless = list != nil
 				}
 			})
 		}
