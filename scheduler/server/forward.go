@@ -11,11 +11,14 @@ import (
 
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // A client that cannot reach the leader sends its calls to a follower, and names the leader in
@@ -94,7 +97,14 @@ func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServ
 		return next(ctx, req)
 	}
 	resp := new(frame)
-	return resp, s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), addr, info.FullMethod, req, resp)
+	err := s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), addr, info.FullMethod, req, resp)
+	if status.Code(err) == codes.PermissionDenied && offered()[info.FullMethod] == security.Peer {
+		// This member has admitted the store, so the leader has rejected this member's certificate.
+		// The store must not take that for a final rejection of itself.
+		err = status.Errorf(codes.Unavailable, "the leader rejects the calls that member %s forwards: %s; check security.cert-scheduler-cn",
+			s.config.Name, status.Convert(err).Message())
+	}
+	return resp, err
 }
 
 func (s *Server) forwardStream(srv any, caller grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {

@@ -167,17 +167,11 @@ func TestForwardingRaisesNoRights(t *testing.T) {
 	ca, cs := securitytest.New(t), several(t, 2)
 	for i := range cs {
 		c := &cs[i]
-		c.ClientURLs, c.PeerURLs = "https://127.0.0.1:0", strings.Replace(c.PeerURLs, "http:", "https:", 1)
-		host, _, _ := strings.Cut(strings.TrimPrefix(c.PeerURLs, "https://"), ":")
-		c.Security = ca.Write(t, t.TempDir(), "scheduler", -time.Hour, time.Hour, "127.0.0.1", host)
+		secure(t, ca, c)
 		c.Security.AdminCN, c.Security.PeerCN, c.Security.SchedulerCN = []string{"admin"}, []string{"store"}, []string{"scheduler"}
-		c.Lease = 60
 	}
-	leader := start(t, cs[0])
-	cs[1].Join = "https://" + leader.Addr()
-	follower := start(t, cs[1])
+	leader, follower := startSecurePair(t, cs)
 	defer stopAll(leader, follower)
-	require.Eventually(t, func() bool { return follower.ClusterID() != 0 }, time.Minute, time.Millisecond)
 
 	for name, allowed := range map[string]struct{ http, rpc bool }{"client": {}, "store": {rpc: true}, "admin": {http: true}} {
 		files := ca.Write(t, t.TempDir(), name, -time.Hour, time.Hour)
@@ -205,4 +199,45 @@ func TestForwardingRaisesNoRights(t *testing.T) {
 			require.Equal(t, allowed.http, status.Code(err) != codes.PermissionDenied, "%s: %v", name, err)
 		}
 	}
+}
+
+// Without cert-scheduler-cn, the leader takes a follower for a client.
+func TestCallsThroughAnUnlistedMemberMayBeRetried(t *testing.T) {
+	t.Parallel()
+	ca, cs := securitytest.New(t), several(t, 2)
+	for i := range cs {
+		secure(t, ca, &cs[i])
+		cs[i].Security.PeerCN, cs[i].Security.GatewayCN = []string{"store"}, []string{"gateway"}
+	}
+	leader, follower := startSecurePair(t, cs)
+	defer stopAll(leader, follower)
+
+	to := metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", leader.Addr())
+	for name, method := range map[string]string{"store": "/pdpb.PD/AllocID", "gateway": "/flotilla.Scheduler/GetCatalog"} {
+		files := ca.Write(t, t.TempDir(), name, -time.Hour, time.Hour)
+		creds, err := files.Credentials(nil)
+		require.NoError(t, err)
+		conn, err := network.Dial(follower.Addr(), grpc.WithTransportCredentials(creds))
+		require.NoError(t, err)
+		defer conn.Close()
+
+		err = conn.Invoke(to, method, new(pdpb.AllocIDRequest), new(pdpb.AllocIDResponse))
+		require.Equal(t, codes.Unavailable, status.Code(err), "%s: %v", name, err)
+		require.ErrorContains(t, err, "cert-scheduler-cn")
+	}
+}
+
+func secure(t *testing.T, ca *securitytest.Authority, c *server.Config) {
+	c.ClientURLs, c.PeerURLs = "https://127.0.0.1:0", strings.Replace(c.PeerURLs, "http:", "https:", 1)
+	host, _, _ := strings.Cut(strings.TrimPrefix(c.PeerURLs, "https://"), ":")
+	c.Security = ca.Write(t, t.TempDir(), "scheduler", -time.Hour, time.Hour, "127.0.0.1", host)
+	c.Lease = 60
+}
+
+func startSecurePair(t *testing.T, cs []server.Config) (leader, follower *server.Server) {
+	leader = start(t, cs[0])
+	cs[1].Join = "https://" + leader.Addr()
+	follower = start(t, cs[1])
+	require.Eventually(t, func() bool { return follower.ClusterID() != 0 }, time.Minute, time.Millisecond)
+	return leader, follower
 }

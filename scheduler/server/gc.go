@@ -30,6 +30,7 @@ func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collec
 func (s *Server) gcService() *gcservice.Service {
 	return &gcservice.Service{
 		Life: s.gcSettings().Life, Index: s.knownCatalog, Header: s.header, Outcome: s.outcome, CallError: callError,
+		CallerHost: s.access.CallerHost,
 		Term: func(h *pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error) {
 			t, err := s.leading(h)
 			if err != nil {

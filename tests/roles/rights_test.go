@@ -94,7 +94,7 @@ func (c *shared) requestFor(method string) any {
 
 // exchange returns the first message or the error of a method of any kind.
 func exchange(ctx context.Context, conn *grpc.ClientConn, method string, req any) (codes.Code, string) {
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, claim[0], claim[1], "flotilla-for-gateway", "1"), wait.Deadline)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, claim[:]...), wait.Deadline)
 	defer cancel()
 	answer := new(emptypb.Empty)
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)

@@ -2,21 +2,43 @@ package access
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
 
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // userHeader names the caller of a forwarded call or request.
 const userHeader = "flotilla-user"
 
+// hostHeader names the host from which a forwarded call came.
+const hostHeader = "flotilla-caller-host"
+
+// CallerHost returns the host from which a call came, directly or through another member.
+func (p *Port) CallerHost(ctx context.Context) string {
+	named := metadata.ValueFromIncomingContext(ctx, hostHeader)
+	if len(named) > 0 && net.ParseIP(named[0]) != nil && p.Guard.TLS.CallAllowed(ctx, security.Peer) {
+		return named[0]
+	}
+
+	from, ok := peer.FromContext(ctx)
+	if !ok {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(from.Addr.String()) // empty if the address has another form
+	return host
+}
+
 // ForwardCall returns the context in which a member passes a gRPC call on.
 func (p *Port) ForwardCall(ctx context.Context) context.Context {
+	ctx = metadata.AppendToOutgoingContext(ctx, hostHeader, p.CallerHost(ctx))
 	if p.FromGateway(ctx) {
 		ctx = metadata.AppendToOutgoingContext(ctx, gatewayHeader, "1")
 	}

@@ -17,8 +17,20 @@ const gatewayHeader = "flotilla-for-gateway"
 
 // FromGateway reports whether a gateway has made a call, directly or through another member.
 func (p *Port) FromGateway(ctx context.Context) bool {
-	marked := len(metadata.ValueFromIncomingContext(ctx, gatewayHeader)) > 0
-	return caller.Sender(ctx).IsGateway(p.Guard.TLS) || marked && p.Guard.TLS.CallAllowed(ctx, security.Peer)
+	return caller.Sender(ctx).IsGateway(p.Guard.TLS) || markedForGateway(ctx) && p.Guard.TLS.CallAllowed(ctx, security.Peer)
+}
+
+func markedForGateway(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, gatewayHeader)) > 0
+}
+
+// checkGatewayMark fails a request for the catalog whose mark is not believed. The gateway would
+// get a catalog without the revoked certificates, and admit them.
+func (p *Port) checkGatewayMark(ctx context.Context, method string) error {
+	if method == schedulerpb.Scheduler_GetCatalog_FullMethodName && markedForGateway(ctx) && !p.FromGateway(ctx) {
+		return status.Error(codes.Unavailable, "only a member may forward a gateway's call: check security.cert-scheduler-cn")
+	}
+	return nil
 }
 
 // checkLinkReport keeps clients from raising alarms, and gateways from reporting for a store or a

@@ -75,7 +75,7 @@ func (p *Port) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, n
 	if err := p.checkCall(who, info.FullMethod, req); err != nil {
 		return nil, caller.Status(err)
 	}
-	if err := p.checkLinkReport(ctx, req); err != nil {
+	if err := cmp.Or(p.checkLinkReport(ctx, req), p.checkGatewayMark(ctx, info.FullMethod)); err != nil {
 		return nil, err
 	}
 	return next(caller.With(ctx, who), req)

@@ -3,11 +3,9 @@ package gcservice
 import (
 	"context"
 	"errors"
-	"net"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"google.golang.org/grpc/peer"
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -22,6 +20,8 @@ type Service struct {
 
 	Life  time.Duration          // gc.life-time
 	Index func() *keyspace.Index // nil while the catalog is unknown
+
+	CallerHost func(context.Context) string // from which a call came
 
 	// Term checks a request's header, and fails unless this member leads.
 	Term func(*pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error)
@@ -45,20 +45,10 @@ func (s *Service) change(ctx context.Context, h *pdpb.RequestHeader, step func(r
 
 func (s *Service) changeWith(ctx context.Context, c *gc.Collector, step func(request) error) error {
 	_, err := c.Change(ctx, func(state *safepoint.State, now uint64) error {
-		return step(request{state: state, now: now, life: s.Life, index: s.Index(), who: caller.From(ctx), host: callerHost(ctx)})
+		return step(request{state: state, now: now, life: s.Life, index: s.Index(), who: caller.From(ctx), host: s.CallerHost(ctx)})
 	})
 	if errors.As(err, new(*keyspace.Refusal)) {
 		return caller.Status(err)
 	}
 	return err
-}
-
-// callerHost returns the host from which a call came.
-func callerHost(ctx context.Context) string {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return ""
-	}
-	host, _, _ := net.SplitHostPort(p.Addr.String()) // empty if the address has another form
-	return host
 }
