@@ -92,14 +92,20 @@ func (s *Store) Instruct(r *pdpb.RegionHeartbeatResponse) {
 	if command == nil {
 		return
 	}
-	s.SubmitAdmin(ref, command, func(_ *raft_cmdpb.AdminResponse, err error) {
+
+	done := func(_ *raft_cmdpb.AdminResponse, err error) {
 		if err != nil {
 			s.logger.Info("scheduler command rejected", "region", ref.Region, "command", command.CmdType.String(), "err", err)
 			s.reportRejection(ref.Region, mark, err)
 			return
 		}
 		s.logger.Info("scheduler command executed", "region", ref.Region, "command", command.CmdType.String())
-	})
+	}
+	if err := s.checkTransfer(ref.Region, r.GetTransferLeader()); err != nil {
+		done(nil, err)
+		return
+	}
+	s.SubmitAdmin(ref, command, done)
 }
 
 // reportRejection makes a region's leader report why the scheduler's command with that mark

@@ -33,7 +33,7 @@ func TestAnAlmostFullDiskRefusesWrites(t *testing.T) {
 	require.Equal(t, answer{given: true}, *w)
 
 	free[1] = 999
-	m.tick(second)
+	m.tick(1) // the store checks its disk, and has not handed over its leader yet
 	w = m.nodes[0].submit(put("k", "w"))
 	m.run()
 	require.Equal(t, answer{given: true, err: &region.DiskFull{Store: 1}}, *w)

@@ -137,25 +137,3 @@ func (s *Store) Drain(ctx context.Context) error {
 	}
 	return nil
 }
-
-// stallTimeouts is how many of the longest election time-outs a write may take. A disk
-// that is only slow now and then should not move leaders around.
-const stallTimeouts = 2
-
-// yieldWhenStalled transfers the store's leaders when a write of the log takes too long.
-// The ticker calls it at every tick.
-//
-// A disk that hangs returns no error. Heartbeats need no disk, so no follower starts an
-// election, yet the leaders apply no write. A transfer needs no disk either. The store
-// cannot lead again while the disk hangs, because its own vote counts only when it is
-// durable.
-func (s *Store) yieldWhenStalled() {
-	patience := stallTimeouts * time.Duration(s.config.ElectionTicksMax) * s.config.TickInterval.Std()
-	took := s.logWriter.InProgress()
-	if took < patience || s.ticks%uint64(s.config.ElectionTicks) != 0 {
-		return
-	}
-	if led := s.beginTransfers(nil); led > 0 {
-		s.logger.Error("raft log disk stalled; transferring leaders to other stores; check the disk", "took", took, "count", led)
-	}
-}

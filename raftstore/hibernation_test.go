@@ -45,7 +45,7 @@ func TestASleepingRegionIsSilent(t *testing.T) {
 	writes := m.nodes[0].store.Status().Counters.LogWrites
 	signs, others := m.count(100)
 	require.Zero(t, others)
-	require.Equal(t, 100/m.config.HeartbeatTicks*2*2*2, signs, "signs and answers, both ways, with each of two followers")
+	require.Equal(t, 100/m.config.HeartbeatTicks*2*2*3, signs, "pings and answers, both ways, between each two stores")
 	require.Equal(t, writes, m.nodes[0].store.Status().Counters.LogWrites)
 }
 

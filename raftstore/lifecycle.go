@@ -77,6 +77,7 @@ func (s *Store) createPeer(o peerSpec) error {
 		return err
 	}
 	if s.index.ByID(r.Id) != r {
+		s.pingStoresOf(r)
 		if err := s.index.Replace(nil, r); err != nil {
 			return err
 		}
@@ -147,6 +148,7 @@ func (s *Store) replaceRegion(e *peer.Replaced) {
 		was = nil // a newcomer that knows its region now
 		s.newcomers--
 	}
+	s.pingStoresOf(e.Now)
 	if err := s.index.Replace(was, e.Now); err != nil {
 		s.fail(errors.WithMessage(err, "replace a region's descriptor"))
 		return

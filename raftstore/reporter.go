@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -43,6 +44,10 @@ type reporter struct {
 	wanted  atomic.Bool   // a store heartbeat is due at the next tick
 	slow    atomic.Uint64 // the score of the last store heartbeat; 0 before the first
 	damage  lastQuarantine
+
+	// As of the last tick; owned by the ticker.
+	weakness fitness.Weakness
+	reach    extpb.Reach
 }
 
 // ReportRegions makes every leader send a heartbeat at the next tick, for a scheduler that
@@ -60,6 +65,14 @@ func (s *Store) ReportStore() { s.reporter.wanted.Store(true) }
 // SlowScore returns the worse slow score of the log's disk and the engine, as of the last
 // store heartbeat: 1 is healthy, 100 is the worst.
 func (s *Store) SlowScore() uint64 { return max(1, s.reporter.slow.Load()) }
+
+// setFitness sets what store heartbeats say about the store and its links. A change is reported at once.
+func (rp *reporter) setFitness(weakness fitness.Weakness, reach extpb.Reach) {
+	if weakness != rp.weakness || !reach.Equal(rp.reach) {
+		rp.weakness, rp.reach = weakness, reach
+		rp.wanted.Store(true)
+	}
+}
 
 // offer queues a report to the scheduler, if there is one.
 func (rp *reporter) offer(r worker.Report) {
@@ -125,6 +138,8 @@ func (rp *reporter) reportStore() {
 	report.FillStore(stats)
 	extpb.StoreStats(stats).AddVitals(found)
 	extpb.StoreStats(stats).AddReplicas(rp.replicas())
+	extpb.StoreStats(stats).AddReach(rp.reach)
+	extpb.StoreStats(stats).AddWeakness(uint64(rp.weakness))
 	slices.Sort(stats.DamagedRegionsId)
 	if m := rp.snapshots; m != nil {
 		stats.SendingSnapCount, stats.ReceivingSnapCount = uint32(m.Active(snap.Sending)), uint32(m.Active(snap.Receiving))

@@ -216,6 +216,9 @@ func (s *sim) step() {
 		}
 	case roll < 750:
 		s.deliver()
+		if s.sleepy { // time passes faster, and the pings alone would fill the wire
+			s.deliver()
+		}
 	case roll < 850:
 		s.pass(time.Duration(1+s.rng.IntN(8)) * time.Millisecond)
 	case roll < 920:

@@ -58,6 +58,7 @@ type Store struct {
 	logKeeper   *worker.LogKeeper
 	snapshots   *worker.Snapshots // nil without Options.Snapshots
 	flushWanted atomic.Bool       // a peer or a snapshot waits for the engine's flush
+	fitness     fitnessWatch      // owned by the ticker
 	ticks       uint64            // owned by the ticker
 
 	state    atomic.Int32 // serving, draining or stopped
@@ -93,6 +94,7 @@ func Open(o Options) (*Store, error) {
 		logger:  o.Logger.With("store", o.StoreID),
 		origin:  o.Now(),
 		index:   region.NewIndex(),
+		fitness: newFitnessWatch(&o.Config),
 		cancel:  func() {},
 	}
 	if s.metrics, err = newMetrics(o.Metrics); err != nil {
@@ -167,7 +169,7 @@ func (s *Store) Tick() {
 	s.ticks++
 	s.deleteRetiredLogs()
 	s.liveness.Tick()
-	s.yieldWhenStalled()
+	s.watchFitness()
 	s.engine.Tick()
 	if (s.ticks-1)%uint64(max(1, s.config.ticks(quantity.Second))) == 0 { // the first tick asks
 		s.disk.Ask()

@@ -666,6 +666,58 @@ func (f *StoreStatsFields) HasResetRound() bool { return has(f, fieldStoreStatsR
 // AddResetRound appends a value of the field.
 func (f *StoreStatsFields) AddResetRound(v uint64) { addUint64(f, fieldStoreStatsResetRound, v) }
 
+const fieldStoreStatsWeakness = 50600
+
+// Weakness returns the field "optional uint64 StoreStats.weakness = 50600".
+func (f *StoreStatsFields) Weakness() uint64 { return getUint64(f, fieldStoreStatsWeakness) }
+
+// HasWeakness reports whether the field is present.
+func (f *StoreStatsFields) HasWeakness() bool { return has(f, fieldStoreStatsWeakness) }
+
+// AddWeakness appends a value of the field.
+func (f *StoreStatsFields) AddWeakness(v uint64) { addUint64(f, fieldStoreStatsWeakness, v) }
+
+const fieldStoreStatsOneWayStores = 50601
+
+// OneWayStores returns the field "repeated uint64 StoreStats.one_way_stores = 50601".
+func (f *StoreStatsFields) OneWayStores() Packed { return getPacked(f, fieldStoreStatsOneWayStores) }
+
+// HasOneWayStores reports whether the field is present.
+func (f *StoreStatsFields) HasOneWayStores() bool { return has(f, fieldStoreStatsOneWayStores) }
+
+// AddOneWayStores appends a value of the field.
+func (f *StoreStatsFields) AddOneWayStores(v []uint64) { addPacked(f, fieldStoreStatsOneWayStores, v) }
+
+const fieldStoreStatsUnheardStores = 50602
+
+// UnheardStores returns the field "repeated uint64 StoreStats.unheard_stores = 50602".
+func (f *StoreStatsFields) UnheardStores() Packed { return getPacked(f, fieldStoreStatsUnheardStores) }
+
+// HasUnheardStores reports whether the field is present.
+func (f *StoreStatsFields) HasUnheardStores() bool { return has(f, fieldStoreStatsUnheardStores) }
+
+// AddUnheardStores appends a value of the field.
+func (f *StoreStatsFields) AddUnheardStores(v []uint64) {
+	addPacked(f, fieldStoreStatsUnheardStores, v)
+}
+
+const fieldStoreStatsStoresWithoutScheduler = 50603
+
+// StoresWithoutScheduler returns the field "repeated uint64 StoreStats.stores_without_scheduler = 50603".
+func (f *StoreStatsFields) StoresWithoutScheduler() Packed {
+	return getPacked(f, fieldStoreStatsStoresWithoutScheduler)
+}
+
+// HasStoresWithoutScheduler reports whether the field is present.
+func (f *StoreStatsFields) HasStoresWithoutScheduler() bool {
+	return has(f, fieldStoreStatsStoresWithoutScheduler)
+}
+
+// AddStoresWithoutScheduler appends a value of the field.
+func (f *StoreStatsFields) AddStoresWithoutScheduler(v []uint64) {
+	addPacked(f, fieldStoreStatsStoresWithoutScheduler, v)
+}
+
 // StoreHeartbeatResponseFields are the encoded fields of the schema's message StoreHeartbeatResponse.
 type StoreHeartbeatResponseFields []byte
 
@@ -886,6 +938,23 @@ func (f *RegionHeartbeatResponseFields) HasSettingsBody() bool {
 // AddSettingsBody appends a value of the field.
 func (f *RegionHeartbeatResponseFields) AddSettingsBody(v []byte) {
 	addBytes(f, fieldRegionHeartbeatResponseSettingsBody, v)
+}
+
+const fieldRegionHeartbeatResponseHeartbeatWanted = 50604
+
+// HeartbeatWanted returns the field "optional bool RegionHeartbeatResponse.heartbeat_wanted = 50604".
+func (f *RegionHeartbeatResponseFields) HeartbeatWanted() bool {
+	return getBool(f, fieldRegionHeartbeatResponseHeartbeatWanted)
+}
+
+// HasHeartbeatWanted reports whether the field is present.
+func (f *RegionHeartbeatResponseFields) HasHeartbeatWanted() bool {
+	return has(f, fieldRegionHeartbeatResponseHeartbeatWanted)
+}
+
+// AddHeartbeatWanted appends a value of the field.
+func (f *RegionHeartbeatResponseFields) AddHeartbeatWanted(v bool) {
+	addBool(f, fieldRegionHeartbeatResponseHeartbeatWanted, v)
 }
 
 // PeerReportFields are the encoded fields of the schema's message PeerReport.

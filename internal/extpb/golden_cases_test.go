@@ -206,6 +206,17 @@ var goldenCases = []goldenCase{
 		func(f *extpb.RawBatchPutRequestFields) any {
 			return all(f.Expiries().Exactly(1), f.Expiries().Exactly(2), f.Expiries().Exactly(3))
 		}),
+	viewCase("weakness",
+		func(f *extpb.StoreStatsFields, n uint64) { f.AddWeakness(n) },
+		func(f *extpb.StoreStatsFields) any { return f.Weakness() }),
+	viewCase("reach",
+		func(f *extpb.StoreStatsFields, n uint64) {
+			f.AddReach(extpb.Reach{OneWay: list(n), Unheard: list(2 * n), WithoutScheduler: list(3 * n)})
+		},
+		func(f *extpb.StoreStatsFields) any { return f.Reach() }),
+	viewCase("heartbeat wanted",
+		func(f *extpb.RegionHeartbeatResponseFields, _ uint64) { f.AddHeartbeatWanted(true) },
+		func(f *extpb.RegionHeartbeatResponseFields) any { return f.HeartbeatWanted() }),
 }
 
 // viewCase returns a case that uses the accessors of a view.

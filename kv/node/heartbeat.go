@@ -33,6 +33,7 @@ type reporter struct {
 	logger    *slog.Logger
 	settings  *keptSettings
 	transfers *transferAgent
+	inContact func() bool
 	vitals    func() extpb.Vitals
 
 	fail             func(error)                   // ends the store
@@ -53,6 +54,9 @@ type reporter struct {
 	accepted atomic.Pointer[time.Time]       // when it did
 	stopping atomic.Bool
 }
+
+// InContact tells the store whether it reaches the scheduler. Otherwise it hands over its leaders.
+func (r *reporter) InContact() bool { return r.inContact() }
 
 // RegionHeartbeat implements worker.Scheduler.
 func (r *reporter) RegionHeartbeat(_ context.Context, report *pdpb.RegionHeartbeatRequest) error {
@@ -219,7 +223,12 @@ func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 		r.transfers.Follow(r.settings.Current())
 		return
 	}
-	if store := r.store.Load(); store != nil {
+
+	switch store := r.store.Load(); {
+	case store == nil:
+	case extpb.RegionHeartbeatResponse(resp).HeartbeatWanted():
+		store.ReportStore()
+	default:
 		store.Instruct(resp)
 	}
 }

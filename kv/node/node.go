@@ -258,6 +258,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 	reports := &reporter{scheduler: n.scheduler, usage: n.diskUsage, reserve: uint64(n.config.Storage.ReserveSpace), started: n.started, logger: n.log,
 		vitals: n.vitals, noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
+	reports.inContact = n.client.InContact
 	reports.settings = openKeptSettings(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers
 	reports.transfers.Follow(reports.settings.Current())

@@ -122,6 +122,9 @@ func (n *Node) checks() []probe.Check {
 	if n.opened.Load() != nil && n.catalog.Index() == nil {
 		checks = append(checks, probe.Check{Name: "catalog", What: "the store waits for the scheduler's catalog of keyspaces and rights"})
 	}
+	if s := n.opened.Load(); s != nil && s.LacksScheduler() {
+		checks = append(checks, probe.Check{Name: "scheduler", What: "other stores reach the scheduler, and this one does not: check the network"})
+	}
 	checks = append(checks, n.readiness.Checks(n.regions().Regions, time.Now())...)
 	return append(checks, probe.Check{Name: "draining", OK: !n.stopping.Load(), What: "a store that stops is not ready"})
 }

@@ -15,6 +15,11 @@
 //     trusted. The store notifies the leaders that have a follower on the other store when the
 //     trust changes, when answers stop for an election time-out, and when they resume.
 //
+// Pings also show broken links. Each store sends over a connection that it has opened itself, so a
+// store that gets pings and no answers knows that its own direction is the broken one. A ping says
+// whether its sender hears the receiver, which tells the same to a store that sends no pings yet. It
+// also carries the sender's fitness to lead (package internal/fitness).
+//
 // On the wire a ping is a Raft heartbeat of region 0, and an answer is the heartbeat's
 // response. The numbers travel in the message's context.
 package liveness

@@ -11,6 +11,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
+	"github.com/flotillakv/flotilla/internal/fitness"
+	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
@@ -38,6 +40,8 @@ type Tracker struct {
 	loop.Signal
 	table atomic.Pointer[peer.Stores] // the published state; replaced as a whole
 
+	condition atomic.Uint64 // of this store, for its pings
+
 	mu      sync.Mutex
 	others  map[uint64]*otherStore
 	number  uint64 // of the last trust
@@ -49,16 +53,23 @@ type Tracker struct {
 
 // otherStore is the tracked state of another store.
 type otherStore struct {
-	incarnation uint64 // as of its newest ping
-	disk        int32  // its disk level in that ping
-	trusted     uint64 // the number of our trust; 0: none
-	quiet       int    // ticks since its last ping
+	incarnation uint64  // as of its newest ping
+	disk        int32   // its disk level in that ping
+	remarks     remarks // of that ping
+	trusted     uint64  // the number of our trust; 0: none
+	quiet       int     // ticks since its last ping
 
 	shared     bool // we share a region with it, so it gets our pings
 	unanswered int  // ticks since its last answer
 	trust      peer.Trust
 	heard      time.Duration
+
+	oneWay int // ticks for which its pings have arrived, and our messages have not
 }
+
+// brokenAfter is how long messages must be lost before a link counts as broken, unless two election
+// time-outs are longer. It exceeds the time that stores take to connect to one that has restarted.
+const brokenAfter = 3 * time.Second
 
 // maxOtherStores bounds the number of tracked stores.
 const maxOtherStores = 10_000
@@ -72,6 +83,12 @@ func New(o Options) *Tracker {
 
 // Stores returns the current state of the other stores. The caller must not modify it.
 func (t *Tracker) Stores() *peer.Stores { return t.table.Load() }
+
+// SetCondition sets the number with which this store's pings describe its fitness to lead.
+func (t *Tracker) SetCondition(c uint64) { t.condition.Store(c) }
+
+// Condition returns the last argument of SetCondition.
+func (t *Tracker) Condition() uint64 { return t.condition.Load() }
 
 // Stop implements loop.Loop. No request waits for a Tracker.
 func (t *Tracker) Stop() {}
@@ -117,6 +134,11 @@ func (t *Tracker) Tick() {
 			o.trusted = 0
 			t.changed = append(t.changed, id)
 		}
+		if o.trusted != 0 && (o.remarks.unheard || t.silent(o)) {
+			o.oneWay++
+		} else {
+			o.oneWay = 0
+		}
 		if !o.shared {
 			continue
 		}
@@ -134,10 +156,15 @@ func (t *Tracker) Tick() {
 	}
 }
 
+// silent reports whether our pings to a store have had no answer for an election time-out.
+func (t *Tracker) silent(o *otherStore) bool {
+	return o.shared && o.unanswered >= t.options.ElectionTicks
+}
+
 func (t *Tracker) ids() []uint64 { return slices.Sorted(maps.Keys(t.others)) }
 
-// Retain stops the pings to stores without a replica of any of the regions. It forgets such
-// a store unless it still trusts it.
+// Retain directs the pings to the stores with a replica of one of the regions. It forgets any other
+// store unless it still trusts it.
 func (t *Tracker) Retain(regions []*metapb.Region) {
 	shared := map[uint64]bool{}
 	for _, r := range regions {
@@ -147,6 +174,9 @@ func (t *Tracker) Retain(regions []*metapb.Region) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for id := range shared {
+		t.other(id)
+	}
 	for id, o := range t.others {
 		if o.shared = shared[id]; !o.shared && o.trusted == 0 {
 			delete(t.others, id)
@@ -162,7 +192,7 @@ func (t *Tracker) Receive(m *raft_serverpb.RaftMessage) bool {
 	switch m.Message.MsgType {
 	case eraftpb.MessageType_MsgHeartbeat:
 		if p, ok := decodePing(context); ok {
-			t.onPing(from, p)
+			t.onPing(from, p, remarksOf(m.Message))
 			return true
 		}
 	case eraftpb.MessageType_MsgHeartbeatResponse:
@@ -175,7 +205,7 @@ func (t *Tracker) Receive(m *raft_serverpb.RaftMessage) bool {
 	return false
 }
 
-func (t *Tracker) onPing(from uint64, p ping) {
+func (t *Tracker) onPing(from uint64, p ping, r remarks) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	o := t.other(from)
@@ -183,8 +213,11 @@ func (t *Tracker) onPing(from uint64, p ping) {
 		return
 	}
 	o.quiet = 0
-	if o.disk != p.disk {
-		o.disk = p.disk
+	if p.disk != diskguard.HasRoom {
+		r.condition |= uint64(fitness.FullDisk) // earlier releases send only the level
+	}
+	if o.disk != p.disk || o.remarks != r {
+		o.disk, o.remarks = p.disk, r
 		t.publish()
 	}
 	if o.trusted == 0 || o.incarnation != p.incarnation {
@@ -231,10 +264,16 @@ func (t *Tracker) onAnswer(from uint64, a answer) {
 // REQUIRES: t.mu is held.
 func (t *Tracker) publish() {
 	table := &peer.Stores{ByID: make(map[uint64]peer.StoreLiveness, len(t.others))}
+	broken := max(2*t.options.ElectionTicks, int(brokenAfter/t.options.TickInterval))
 	for id, o := range t.others {
-		known := peer.StoreLiveness{Trusted: o.trusted, Trust: o.trust, Heard: o.heard, Shared: o.shared, Disk: o.disk}
+		known := peer.StoreLiveness{
+			Trusted: o.trusted, Trust: o.trust, Heard: o.heard, Shared: o.shared, Disk: o.disk,
+			Condition: o.remarks.condition,
+			OneWay:    o.oneWay > broken-t.options.ElectionTicks, // the count began after that time-out
+			Unheard:   o.shared && o.unanswered >= broken && o.trusted == 0,
+		}
 		table.Disk = max(table.Disk, o.disk)
-		if o.shared && o.unanswered >= t.options.ElectionTicks {
+		if t.silent(o) {
 			known.Silent = time.Duration(o.unanswered) * t.options.TickInterval
 		}
 		table.ByID[id] = known
@@ -249,8 +288,10 @@ func (t *Tracker) Step() bool {
 	if t.pings {
 		p := ping{incarnation: t.options.Incarnation, at: t.options.Now(), disk: t.options.Disk()} // taken before it is sent
 		for _, id := range t.ids() {
-			if t.others[id].shared {
-				messages = append(messages, t.message(id, eraftpb.MessageType_MsgHeartbeat, p.encode()))
+			if o := t.others[id]; o.shared {
+				m := t.message(id, eraftpb.MessageType_MsgHeartbeat, p.encode())
+				remarks{condition: t.Condition(), unheard: t.silent(o) && o.trusted == 0}.addTo(m.Message)
+				messages = append(messages, m)
 			}
 		}
 	}

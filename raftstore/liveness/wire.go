@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/eraftpb"
+
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
@@ -13,6 +15,19 @@ type ping struct {
 	at          time.Duration // by the sender's clock
 	disk        int32         // the level of the sender's disk
 }
+
+// remarks accompany a ping. Earlier releases reject a longer context, so they travel in two fields
+// of the message that those neither set nor read.
+type remarks struct {
+	condition uint64 // the sender's fitness.Condition
+	unheard   bool   // nothing has arrived from the receiver for an election time-out
+}
+
+func remarksOf(m *eraftpb.Message) remarks {
+	return remarks{condition: m.RejectHint, unheard: m.Reject}
+}
+
+func (r remarks) addTo(m *eraftpb.Message) { m.RejectHint, m.Reject = r.condition, r.unheard }
 
 // answer repeats a ping and names the trust under which it was received.
 type answer struct {

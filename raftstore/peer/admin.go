@@ -26,7 +26,7 @@ func (p *Peer) beginAdmin(m *ProposeAdmin, out *Output) error {
 	}
 	switch m.Command.GetCmdType() {
 	case raft_cmdpb.AdminCmdType_TransferLeader:
-		return p.beginTransfer(m)
+		return p.beginTransfer(m, out.Stores)
 	case raft_cmdpb.AdminCmdType_ChangePeer, raft_cmdpb.AdminCmdType_ChangePeerV2:
 		return p.beginChange(m)
 	case raft_cmdpb.AdminCmdType_BatchSplit:

@@ -350,17 +350,17 @@ func (p *Peer) markDamaged(why string, preferred []*metapb.Peer, out *Output) {
 	notLeader := &region.NotLeader{Region: p.region.Id}
 	p.proposals.refuseWaiting(notLeader)
 	p.refuseReads(notLeader)
-	p.yieldLeadership(preferred)
+	p.yieldLeadership(preferred, out.Stores)
 }
 
 // yieldLeadership starts a transfer if this peer leads, to a preferred peer if possible.
-func (p *Peer) yieldLeadership(preferred []*metapb.Peer) {
+func (p *Peer) yieldLeadership(preferred []*metapb.Peer, stores *Stores) {
 	if !p.leads() || p.transferring() {
 		return
 	}
-	to := p.bestOf(preferred)
+	to := p.bestOf(preferred, stores)
 	if to == 0 {
-		to = p.bestOf(p.region.Peers)
+		to = p.bestOf(p.region.Peers, stores)
 	}
 	_ = p.raft.TransferLeader(to) // rejected: the next tick tries again
 }

@@ -199,7 +199,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 	p.tickMerge(out)
 	p.tickCheck(out)
 	if p.damaged != "" {
-		p.yieldLeadership(p.nextSuccessor())
+		p.yieldLeadership(p.nextSuccessor(), out.Stores)
 	}
 	if p.gc.due(p.config.LogGCTicks) {
 		p.collectLog(out)

@@ -29,6 +29,13 @@ type StoreLiveness struct {
 
 	// Disk is the disk usage level in its latest heartbeat.
 	Disk int32
+
+	// Condition describes its fitness to lead, as of that heartbeat. Its encoding is internal.
+	Condition uint64
+
+	// OneWay means that for some seconds its messages have arrived, and those of this store have not.
+	// Unheard means that nothing has arrived from it, because it is down or a link is broken.
+	OneWay, Unheard bool
 }
 
 // Trust identifies an unbroken period in which one store considers another alive. Life

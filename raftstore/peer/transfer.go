@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -17,13 +18,13 @@ import (
 
 // beginTransfer starts a transfer to the best of the named peers. It answers the request
 // without waiting for the outcome.
-func (p *Peer) beginTransfer(m *ProposeAdmin) error {
+func (p *Peer) beginTransfer(m *ProposeAdmin, stores *Stores) error {
 	named := m.Command.GetTransferLeader()
 	candidates := named.GetPeers()
 	if len(candidates) == 0 && named.GetPeer() != nil {
 		candidates = []*metapb.Peer{named.GetPeer()}
 	}
-	to := p.bestOf(candidates)
+	to := p.bestOf(candidates, stores)
 	if to == 0 {
 		return &region.Refused{Region: p.region.Id, Why: "no transfer target is a live, up-to-date voter other than the leader"}
 	}
@@ -56,19 +57,21 @@ func (p *Peer) successorAfter(before raft.RoleState) uint64 {
 // transferring reports whether leadership is being transferred.
 func (p *Peer) transferring() bool { return p.leads() && p.role.Transferee != 0 }
 
-// bestOf returns the candidate with the longest log among the live voters that need no
-// snapshot, or 0 if there is none.
-func (p *Peer) bestOf(candidates []*metapb.Peer) (best uint64) {
+// bestOf returns a candidate that is a live voter and needs no snapshot, or 0 if there is none. It
+// prefers the least weak store, and then the longest log.
+func (p *Peer) bestOf(candidates []*metapb.Peer, stores *Stores) (best uint64) {
 	var match uint64
+	var least fitness.Weakness
 	first := p.log.FirstIndex()
 	for _, m := range p.raft.Status().Progress {
 		known := region.PeerByID(p.region, m.ID)
+		weakness := fitness.Condition(stores.Of(known.GetStoreId()).Condition).Weakness()
 		switch {
 		case known == nil || m.ID == p.self.Id || !votes(known):
-		case m.Match+1 < first || m.Silent >= uint64(p.config.ElectionTicks):
+		case m.Match+1 < first || p.silenceOf(m, stores) >= p.electionTimeout():
 		case !slices.ContainsFunc(candidates, func(c *metapb.Peer) bool { return c.GetId() == m.ID }):
-		case best == 0 || m.Match > match:
-			best, match = m.ID, m.Match
+		case best == 0 || weakness < least || weakness == least && m.Match > match:
+			best, match, least = m.ID, m.Match, weakness
 		}
 	}
 	return best

@@ -45,6 +45,9 @@ type StoreFigures struct {
 	Evicted  bool              `json:"evicted"` // it must not lead
 	DiskFull bool              `json:"disk_full"`
 
+	DiskStalled bool `json:"disk_stalled"`
+	LinkBroken  bool `json:"link_broken"` // to or from another store, or to the scheduler
+
 	// The disk, in bytes.
 	Capacity  uint64 `json:"capacity"`
 	Available uint64 `json:"available"`

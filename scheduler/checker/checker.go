@@ -101,6 +101,9 @@ func (e *examination) examine() (name string) {
 	if name := e.evictSlowLeader(); name != "" {
 		return name
 	}
+	if name := e.avoidBrokenLink(); name != "" {
+		return name
+	}
 	return e.improveLocation()
 }
 
@@ -134,6 +137,22 @@ func (e *examination) evictSlowLeader() (name string) {
 	}
 	e.because("store %d has a slow disk", e.r.Leader.StoreId)
 	return "evict-slow-store"
+}
+
+// avoidBrokenLink transfers leadership to a store that reaches more of the replicas, so that those
+// stay up to date. Balancing does not move it back, because FitToLead rejects a store that reaches fewer.
+func (e *examination) avoidBrokenLink() (name string) {
+	missed := e.MissedReplicas(e.r, e.r.Leader.StoreId)
+	if missed == 0 {
+		return ""
+	}
+
+	better := slices.DeleteFunc(slices.Clone(e.goal.Voters), func(store uint64) bool { return e.MissedReplicas(e.r, store) >= missed })
+	if e.goal.Leader = e.NextLeader(e.r, better, e.why); e.goal.Leader == 0 {
+		return ""
+	}
+	e.because("a broken link separates store %d from another replica", e.r.Leader.StoreId)
+	return "avoid-broken-link"
 }
 
 // Fault returns why all replicas on a store must be replaced, or "" if they need not be.
@@ -215,7 +234,7 @@ func (e *examination) silent() []uint64 {
 // addVoter promotes a learner that has caught up, or adds a new replica.
 func (e *examination) addVoter() (name string) {
 	for _, store := range e.goal.Learners {
-		if p := e.r.Peer(store); !e.r.Pending(p) && e.r.DownFor(p) == 0 {
+		if p := e.r.Peer(store); !e.r.Pending(p) && e.r.DownFor(p) == 0 && !e.CutOff(e.r, store) {
 			e.goal.Learners, e.goal.Voters = placement.Without(e.goal.Learners, store), append(e.goal.Voters, store)
 			return "promote-learner"
 		}

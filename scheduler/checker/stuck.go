@@ -24,8 +24,8 @@ func healthy(v *cluster.View, r *cluster.Region, stores []uint64) (n int) {
 	return n
 }
 
-// answers reports whether a store answers, and the leader does not report its replica as down.
+// answers reports whether a store answers the scheduler and the region's leader.
 func answers(v *cluster.View, r *cluster.Region, store uint64) bool {
 	s := v.Store(store)
-	return s != nil && s.Answers(v.Now) && r.DownFor(r.Peer(store)) == 0
+	return s != nil && s.Answers(v.Now) && !v.CutOff(r, store) && r.DownFor(r.Peer(store)) == 0
 }

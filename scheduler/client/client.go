@@ -89,6 +89,10 @@ func Open(endpoints []string, o Options) (*Client, error) {
 // ClusterID returns the cluster's id, or 0 if none was given and no scheduler has responded yet.
 func (c *Client) ClusterID() uint64 { return c.members.cluster() }
 
+// InContact reports whether the client reaches the leader, directly or through a follower. It sends
+// nothing, and is false within about two seconds after the leader has stopped responding.
+func (c *Client) InContact() bool { return c.tracker.inUse.Load() }
+
 // LeaderAddr returns the leader's host:port, which also serves its HTTP API. If the client cannot
 // reach the leader, it returns the address of a follower that passes requests on.
 func (c *Client) LeaderAddr(ctx context.Context) (addr string, err error) {

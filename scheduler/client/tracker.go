@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,6 +28,8 @@ type leader struct {
 type tracker struct {
 	c     *Client
 	start sync.Once
+
+	inUse atomic.Bool // calls have a route, and no search runs
 
 	mu        sync.Mutex
 	current   *leader            // nil until a search has succeeded
@@ -86,6 +89,8 @@ func (t *tracker) run() {
 func (t *tracker) use(found answer) (direct answer, ok bool) {
 	ctx, stop := context.WithCancel(t.c.ctx)
 	defer stop()
+	t.inUse.Store(true)
+	defer t.inUse.Store(false)
 	t.follow(found, stop)
 
 	if !found.from.forwarded() {

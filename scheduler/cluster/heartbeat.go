@@ -132,8 +132,12 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	meta := *s.Meta
 	meta.LastHeartbeat = now.UnixNano()
 	raisePosition(&meta, extpb.StoreStats(stats).Position())
-	s = &Store{Meta: &meta, Stats: stats, Seen: now, Silent: s.silentAfterHeartbeat(now), Damaged: c.damaged(s, stats), written: s.written}
+	s = &Store{
+		Meta: &meta, Stats: stats, Seen: now, Damaged: c.damaged(s, stats), written: s.written,
+		Silent: s.silentAfterHeartbeat(now), FailsProbes: s.FailsProbes,
+	}
 	s.Led = c.regions.byStore.tally(meta.Id).Leaders
+	c.recordReach(s)
 	c.putStore(s)
 	return s, nil
 }

@@ -27,6 +27,17 @@ func (c *Cluster) SetAnswering(id uint64, answers bool) {
 	c.putStore(&changed)
 }
 
+// SetFailsProbes records whether the scheduler cannot reach a store, which may run all the same.
+func (c *Cluster) SetFailsProbes(id uint64, fails bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.stores.get(id); s != nil && s.FailsProbes != fails {
+		changed := *s
+		changed.FailsProbes = fails
+		c.putStore(&changed)
+	}
+}
+
 // silentAfterHeartbeat returns the value of Silent after a heartbeat that arrives now.
 func (s *Store) silentAfterHeartbeat(now time.Time) time.Time {
 	if now.Sub(s.Silent) < inTransit {

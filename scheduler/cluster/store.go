@@ -44,12 +44,21 @@ type Store struct {
 	// Silent is when the store failed to answer a probe, if it has shown no sign of life since.
 	Silent time.Time
 
+	// FailsProbes means that the last probe failed. Unlike Silent, a heartbeat does not reset it.
+	FailsProbes bool
+
 	// Damaged holds the ids of the current peers that the store reported as damaged.
 	Damaged []uint64
 
 	// Led is how many regions the store led at its last heartbeat. If it leads fewer now, it may
 	// have died since.
 	Led int
+
+	// Unreachable holds the ids of the stores with which this one could not exchange messages at its
+	// last heartbeat, in ascending order. Some of them may be down.
+	Unreachable []uint64
+
+	withoutScheduler time.Time // when another store last reported that this one cannot reach the scheduler
 
 	written int64 // Meta.LastHeartbeat as it is in storage
 }
@@ -66,6 +75,12 @@ func (s *Store) Health(now time.Time) Health {
 	}
 	return Up
 }
+
+// slowScore is the lowest score of a slow store. Clients use the same threshold.
+const slowScore = 80
+
+// Slow reports whether the store's slow score is high.
+func (s *Store) Slow() bool { return s.Stats.GetSlowScore() >= slowScore }
 
 // Facts returns what the store's last heartbeat said about its configuration.
 func (s *Store) Facts() storefacts.Facts {

@@ -65,13 +65,10 @@ func (v *View) Stopping(id uint64) bool {
 	return s != nil && s.Stats.GetIsStopping()
 }
 
-// slowScore is the lowest score of a slow store. Clients use the same threshold.
-const slowScore = 80
-
 // Slow reports whether a store has reported a slow disk.
 func (v *View) Slow(id uint64) bool {
 	s := v.Store(id)
-	return s != nil && s.Stats.GetSlowScore() >= slowScore
+	return s != nil && s.Slow()
 }
 
 // Damaged reports whether a store has reported a replica as damaged.

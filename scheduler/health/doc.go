@@ -9,6 +9,10 @@
 // nor waiting for a snapshot. Learners do not count. The replicas of a leaving store count
 // until they have moved. A store is down as soon as it fails the scheduler's probe.
 //
+// Stores report within seconds which other stores they cannot reach, also while regions hibernate. A
+// replica that is cut off from its leader does not count. Any broken link makes the cluster
+// unhealthy, even one between two followers, because those could not replace their leader.
+//
 // Elections and splits are reported in pieces. A new leader lists each follower as pending until
 // it has answered, and one part of a split may report before the others. Neither is a problem
 // unless it lasts for cluster.SettledWithin. What a leader has found out counts at once: a replica

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 )
@@ -32,6 +33,7 @@ type State struct {
 func Judge(s State) *Report {
 	j := &judgment{state: &s, stores: make(map[uint64]*Store), damaged: make(map[uint64][]uint64)}
 	j.locations = newLocations(&s)
+	j.links = replica.LinksOf(s.Now, s.Stores)
 	j.early = s.Now.Sub(s.Began) <= cluster.DisconnectedAfter
 	j.report = Report{Replicas: s.Replicas, Unconfirmed: s.Unconfirmed, Stores: []Store{}, Marked: []Region{}}
 	for _, store := range s.Stores {
@@ -76,6 +78,7 @@ type judgment struct {
 	damaged map[uint64][]uint64 // peers, by store
 
 	locations *locations
+	links     replica.Links
 
 	early         bool // stores and regions have not had the time to report
 	silentRegions int  // without a report since the scheduler began
@@ -86,12 +89,15 @@ type judgment struct {
 }
 
 func (j *judgment) describe(s *cluster.Store) Store {
-	m := s.Meta
+	m, weakness := s.Meta, replica.Weakness(j.state.Now, s)
 	d := Store{
 		ID: m.Id, Addr: m.Address, StatusAddr: m.StatusAddress, Version: m.Version,
 		State: Up, Leaving: s.Leaving(), Staged: s.Staged(), HeardAgo: "never",
-		DiskFull: s.Stats.GetCapacity() > 0 && s.Stats.GetAvailable() == 0, // the reserve does not count as available
+		DiskFull: weakness&fitness.FullDisk != 0,
 		Busy:     s.Stats.GetIsBusy(),
+
+		DiskStalled: weakness&fitness.StalledDisk != 0,
+		NoScheduler: weakness&fitness.NoScheduler != 0,
 	}
 	if m.LastHeartbeat > 0 {
 		d.HeardAgo = max(0, j.state.Now.Sub(time.Unix(0, m.LastHeartbeat))).Round(time.Second).String()
@@ -144,6 +150,9 @@ func (j *judgment) region(r *cluster.Region) {
 	leader := j.stores[r.Leader.GetStoreId()]
 	if leader != nil && (leader.State == Disconnected || leader.State == Silent || silent > reportedWithin || !outgoing.elect() || !incoming.elect()) {
 		leader = nil // a stopping store still leads the regions that it has not transferred
+	}
+	if leader != nil && j.links.Separate(leader.ID, j.links.Leader(r)) {
+		leader = nil // the others elect a new one
 	}
 	if leader != nil {
 		leader.Leaders++
@@ -199,7 +208,7 @@ func (j *judgment) condition(r *cluster.Region, p *metapb.Peer) replica.Conditio
 	case s.Down():
 		return replica.Down
 	}
-	return replica.Judge(j.state.Now, r, p, j.damaged[p.StoreId])
+	return replica.Judge(j.state.Now, r, p, j.damaged[p.StoreId], j.links)
 }
 
 // finish counts the stores and sums up.
@@ -210,6 +219,12 @@ func (j *judgment) finish() {
 		j.gap(j.end, nil)
 	}
 	c.SharingLocation = j.locations.sharing
+	for _, l := range j.links.Broken {
+		r.BrokenLinks = append(r.BrokenLinks, Link(l))
+		j.stores[l.From].LinkBroken, j.stores[l.To].LinkBroken = true, true
+	}
+	c.BrokenLinks = len(r.BrokenLinks)
+
 	silentStores := 0
 	for i := range r.Stores {
 		s := &r.Stores[i]
@@ -221,6 +236,8 @@ func (j *judgment) finish() {
 			silentStores++
 		case s.DiskFull:
 			c.StoresFull++
+		case s.DiskStalled, s.NoScheduler:
+			c.StoresImpaired++
 		}
 		if s.Leaving {
 			c.StoresLeaving++

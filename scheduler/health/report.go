@@ -15,6 +15,9 @@ type Report struct {
 	Stores   []Store  `json:"stores"`         // by id, without removed ones
 	Marked   []Region `json:"marked_regions"` // regions that need attention, worst first; at most MaxMarked
 
+	// BrokenLinks are those between stores that are up.
+	BrokenLinks []Link `json:"broken_links,omitempty"`
+
 	// GCFailure is why the last round of garbage collection failed. It does not affect Healthy,
 	// because the cluster still serves all requests.
 	GCFailure string `json:"gc_failure,omitempty"`
@@ -45,6 +48,15 @@ type Counts struct {
 	Short           int `json:"regions_short_of_replicas"`  // and with a majority
 	Gaps            int `json:"unknown_ranges"`             // ranges of keys for which no region is known
 	SharingLocation int `json:"regions_sharing_a_location"` // several voters have one value of the widest location label
+
+	StoresImpaired int `json:"stores_impaired,omitempty"` // up and not full, with a stalled disk or without the scheduler
+	BrokenLinks    int `json:"broken_links,omitempty"`    // each direction counts
+}
+
+// Link says that the messages of one store do not reach another one.
+type Link struct {
+	From uint64 `json:"from_store"`
+	To   uint64 `json:"to_store"`
 }
 
 // Store describes one store's health.
@@ -61,6 +73,10 @@ type Store struct {
 	Regions    int        `json:"regions"`
 	Leaders    int        `json:"leaders"`
 	HeardAgo   string     `json:"heard_ago"`
+
+	DiskStalled bool `json:"disk_stalled,omitempty"` // a write has not ended for several seconds
+	LinkBroken  bool `json:"link_broken,omitempty"`  // it is at one end of Report.BrokenLinks
+	NoScheduler bool `json:"no_scheduler,omitempty"` // other stores say that it runs and cannot reach the scheduler
 
 	// For a store that is down and has replicas: the time until their replacement is due, which is
 	// empty while repair is turned off, and a sentence that also names any obstacle.
@@ -86,7 +102,7 @@ func (s *Store) Down() bool {
 }
 
 func (c *Counts) well() bool {
-	return c.StoresDown+c.StoresFull+c.WithoutMajority+c.WithoutLeader+c.Short+c.Gaps == 0
+	return c.StoresDown+c.StoresFull+c.StoresImpaired+c.BrokenLinks+c.WithoutMajority+c.WithoutLeader+c.Short+c.Gaps == 0
 }
 
 // sumUp sets Summary and Healthy.
@@ -139,6 +155,15 @@ func (r *Report) alsoWrong() string {
 	text := r.noAnswer()
 	if r.Counts.StoresFull > 0 {
 		text += "; writes rejected, disk full: " + r.named(func(s *Store) bool { return s.DiskFull && s.State == Up })
+	}
+	if stalled := r.named(func(s *Store) bool { return s.DiskStalled && s.State == Up }); stalled != "" {
+		text += "; disk stalled: " + stalled
+	}
+	if alone := r.named(func(s *Store) bool { return s.NoScheduler }); alone != "" {
+		text += "; " + alone + " cannot reach the scheduler"
+	}
+	if n := r.Counts.BrokenLinks; n > 0 {
+		text += "; " + count(n, "broken link") + " between stores"
 	}
 	if n := r.Counts.Gaps; n > 0 {
 		text += fmt.Sprintf("; no region is known for %s of keys", count(n, "range"))

@@ -8,7 +8,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 )
 
 // Goal is the desired placement of a region's replicas and leader.
@@ -185,19 +187,23 @@ func (p *planner) shrink() {
 	}
 }
 
-// nextLeader returns the store of a remaining voter that is fit to lead: the goal's
-// leader, or else the first. It returns 0 if there is none.
-func (p *planner) nextLeader() (first uint64) {
+// nextLeader returns the store of a remaining voter that can lead: the goal's leader, or else
+// the first of the least weak. It returns 0 if there is none.
+func (p *planner) nextLeader() (best uint64) {
 	for _, peer := range p.keeps {
 		switch {
 		case !p.fit(peer):
 		case peer.StoreId == p.goal.Leader:
 			return peer.StoreId
-		case first == 0:
-			first = peer.StoreId
+		case best == 0 || weakness(p.view, peer.StoreId) < weakness(p.view, best):
+			best = peer.StoreId
 		}
 	}
-	return first
+	return best
+}
+
+func weakness(v *cluster.View, store uint64) fitness.Weakness {
+	return replica.Weakness(v.Now, v.Store(store))
 }
 
 // promotedLeader returns the store that leads if no remaining voter can: the goal's
@@ -227,6 +233,9 @@ func NewTransfer(v *cluster.View, r *cluster.Region, store uint64) (*Operator, e
 	s := &TransferLeader{ToStore: store}
 	if err := s.possible(v, r); err != nil {
 		return nil, err
+	}
+	if w := weakness(v, store); w > weakness(v, r.Leader.GetStoreId()) {
+		return nil, impossible("store %d %v, and would not keep the leader", store, w)
 	}
 	return newOperator("transfer-leader", r, s), nil
 }
@@ -315,9 +324,9 @@ func inService(v *cluster.View, regions ...*cluster.Region) error {
 	return nil
 }
 
-// answers reports whether a replica's store answers and its leader does not report it as down.
+// answers reports whether a replica answers the scheduler and its leader.
 func answers(v *cluster.View, r *cluster.Region, p *metapb.Peer) bool {
-	return storeAnswers(v, p.StoreId) == nil && r.DownFor(p) == 0
+	return storeAnswers(v, p.StoreId) == nil && !v.CutOff(r, p.StoreId) && r.DownFor(p) == 0
 }
 
 // storeAnswers returns an error unless a store answers.

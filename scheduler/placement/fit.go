@@ -44,6 +44,8 @@ func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
 		return &NotFit{Store: store, Why: why}
 	case slices.Contains(s.Stats.DamagedRegionsId, r.ID()):
 		return not("has a quarantined replica of region %d", r.ID())
+	case f.links.Separate(store, r.Leader.GetStoreId()):
+		return not("is cut off from the leader of region %d", r.ID())
 	case full(s, r):
 		return not("is full: %d of %d bytes are free", s.Stats.Available, s.Stats.Capacity)
 	}
@@ -68,7 +70,12 @@ func Usable(s *cluster.Store) uint64 {
 func (f *Forecast) FitToLead(r *cluster.Region, store uint64) error {
 	why := f.CannotLead(store)
 	switch p := r.Peer(store); {
-	case why != "", p == nil:
+	case why != "":
+	case f.links.Separate(store, r.Leader.GetStoreId()):
+		why = "is cut off from the leader"
+	case f.MissedReplicas(r, store) > f.MissedReplicas(r, r.Leader.GetStoreId()):
+		why = "reaches fewer replicas than the leader"
+	case p == nil:
 	case p.Role != metapb.PeerRole_Voter:
 		why = "has a replica that does not vote"
 	case f.Damaged(p):
@@ -80,6 +87,11 @@ func (f *Forecast) FitToLead(r *cluster.Region, store uint64) error {
 		return nil
 	}
 	return &NotFit{Store: store, Why: why}
+}
+
+// MissedReplicas counts the replicas of a region from which broken links separate a store.
+func (f *Forecast) MissedReplicas(r *cluster.Region, store uint64) int {
+	return f.links.Missed(r, store)
 }
 
 // BlocksMerge reports whether a region should not be led from a store, because a neighbour on the same
@@ -99,8 +111,8 @@ func (f *Forecast) CannotLead(store uint64) string {
 	switch s := f.of(store); {
 	case s.unavailable != "":
 		return s.unavailable
-	case s.slow:
-		return "has a slow disk"
+	case s.weakness != 0:
+		return s.weakness.String()
 	case f.Settings.Evicts(store):
 		return "has its leaders evicted"
 	}

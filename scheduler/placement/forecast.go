@@ -2,6 +2,7 @@ package placement
 
 import (
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
@@ -22,6 +23,7 @@ type Forecast struct {
 	going   map[uint64]cluster.Placement // by region
 	stores  map[uint64]*forecastStore    // those that were asked about
 	present []*forecastStore
+	links   replica.Links
 	touched []uint64
 	typical int64 // the size that is assumed for a region without one
 }
@@ -31,6 +33,7 @@ func NewForecast(v *cluster.View, s *settings.Settings, room Room) *Forecast {
 	total := v.Total()
 	return &Forecast{
 		View: v, Settings: s, Room: room, going: make(map[uint64]cluster.Placement), stores: make(map[uint64]*forecastStore),
+		links:   replica.LinksOf(v.Now, v.Stores),
 		typical: total.Bytes / int64(max(1, total.Regions-total.Unsized)),
 	}
 }

@@ -3,7 +3,9 @@ package placement
 import (
 	"strings"
 
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 )
 
 // forecastStore is what a Forecast knows of one store. A decision asks about every store several
@@ -12,7 +14,7 @@ type forecastStore struct {
 	*cluster.Store               // nil if the store is not known
 	now, change    cluster.Tally // change is what the running operators add
 	unavailable    string
-	slow           bool
+	weakness       fitness.Weakness
 	location       []string // its values of replication.location-labels, in lower case
 }
 
@@ -21,7 +23,8 @@ func (f *Forecast) of(id uint64) *forecastStore {
 	if s := f.stores[id]; s != nil {
 		return s
 	}
-	s := &forecastStore{Store: f.View.Store(id), now: f.Tally(id), slow: f.Slow(id)}
+	s := &forecastStore{Store: f.View.Store(id), now: f.Tally(id)}
+	s.weakness = replica.Weakness(f.Now, s.Store)
 	s.unavailable = f.unavailable(s.Store)
 	for _, key := range f.Settings.Replication.LocationLabels {
 		if s.Store != nil {

@@ -62,6 +62,9 @@ func (s *State) replicasFixed(r *cluster.Region) string {
 		if s.Health(p.StoreId) != cluster.Up || s.Store(p.StoreId).Leaving() || r.DownFor(p) > 0 || r.Pending(p) || s.Damaged(p) {
 			return "has a replica that is down, behind, quarantined or leaving"
 		}
+		if s.MissedReplicas(r, p.StoreId) > 0 {
+			return "has replicas that cannot reach each other"
+		}
 	}
 	return ""
 }
@@ -84,6 +87,8 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 	}
 	others := placement.Without(goal.Voters, from.Meta.Id)
 	switch {
+	case s.MissedReplicas(r, to.Meta.Id) > 0:
+		return "is cut off from another replica"
 	case s.Apart(to, others) < s.Apart(from, others):
 		return "is closer to the other replicas, by its labels"
 	case s.Apart(to, others) == s.Apart(from, others) && s.repairsLocation(goal.Voters, to):

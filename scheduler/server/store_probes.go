@@ -7,12 +7,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -41,6 +44,7 @@ var probeWaits = []time.Duration{2500 * time.Millisecond, time.Second}
 type prober struct {
 	cluster *cluster.Cluster
 	conns   *storeconn.Pool
+	streams *streams
 	waits   []time.Duration // probeWaits, except in tests
 	env     env.Env
 	log     *slog.Logger
@@ -49,12 +53,12 @@ type prober struct {
 }
 
 // probeStores probes the stores of c, and records in c which of them answer, until ctx ends.
-func probeStores(ctx context.Context, c *cluster.Cluster, options []grpc.DialOption, e env.Env, log *slog.Logger) {
+func probeStores(ctx context.Context, c *cluster.Cluster, streams *streams, options []grpc.DialOption, e env.Env, log *slog.Logger) {
 	// The probes have their own connections, so that they never wait behind a large response.
 	conns := storeconn.New(storeconn.Options{Dial: options})
 	defer conns.Close()
 
-	p := &prober{cluster: c, conns: conns, waits: probeWaits, env: e, log: log}
+	p := &prober{cluster: c, conns: conns, streams: streams, waits: probeWaits, env: e, log: log}
 	p.run(ctx)
 }
 
@@ -106,9 +110,20 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 			}
 		case s.Silent.IsZero():
 			pause = backoff.Double(pause, probeEvery, maxProbePause)
+		default:
+			p.requestHeartbeat(id)
 		}
+		p.cluster.SetFailsProbes(id, err != nil)
 		expected = err == nil
 	}
+}
+
+// requestHeartbeat asks a silent store for a heartbeat, over the stream that the store has opened. If
+// only the scheduler's connections fail, the store then need not count as down until its next one.
+func (p *prober) requestHeartbeat(id uint64) {
+	request := &pdpb.RegionHeartbeatResponse{TargetPeer: &metapb.Peer{StoreId: id}}
+	extpb.RegionHeartbeatResponse(request).AddHeartbeatWanted(true)
+	p.streams.send(request)
 }
 
 // probe returns an error if the store does not answer.

@@ -18,6 +18,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -105,8 +106,10 @@ func TestWhichStoresCountAsSilent(t *testing.T) {
 	}
 	p := &prober{
 		cluster: model, env: world, log: slog.New(slog.DiscardHandler), waits: []time.Duration{time.Minute, time.Minute},
-		conns: probeConns(t, grpc.WithContextDialer(dial)),
+		conns: probeConns(t, grpc.WithContextDialer(dial)), streams: newStreams(),
 	}
+	commands := make(chan *pdpb.RegionHeartbeatResponse, 1)
+	p.streams.bind(dies, commands)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -125,4 +128,8 @@ func TestWhichStoresCountAsSilent(t *testing.T) {
 	store.Stop()
 	await(func() bool { return !answers(dies) })
 	require.True(t, answers(walledOff), "it has never answered a probe, so its heartbeats decide")
+	require.True(t, model.View().Store(walledOff).FailsProbes)
+
+	await(func() bool { return len(commands) > 0 })
+	require.True(t, extpb.RegionHeartbeatResponse(<-commands).HeartbeatWanted(), "perhaps only the link is broken")
 }

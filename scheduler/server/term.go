@@ -76,7 +76,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.figures.Run(ctx) })
 	loops.Go(t.catalog.Run)
 	loops.Go(observe)
-	loops.Go(func() { probeStores(ctx, t.cluster, s.storeDialOptions(), s.env, s.log) })
+	loops.Go(func() { probeStores(ctx, t.cluster, s.streams, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.Run(ctx, t.takeover.Run(ctx)) })
 	t.cluster.Run(ctx)
 	loops.Wait()

@@ -25,5 +25,5 @@ var Findings = []Mutant{
 	{"findings-survives-silent-store", "a killed store counts as a spare one", "scheduler/internal/plan/survives.go",
 		"!s.Down()", "s.State != health.Disconnected"},
 	{"findings-survives-pending-peer", "a replica that waits for a snapshot counts as a spare one", "scheduler/internal/plan/survives.go",
-		"replica.Judge(v.Now, r, p, s.Damaged) != replica.Well", "!replica.Judge(v.Now, r, p, s.Damaged).Alive()"},
+		"replica.Judge(v.Now, r, p, s.Damaged, links) != replica.Well", "!replica.Judge(v.Now, r, p, s.Damaged, links).Alive()"},
 }

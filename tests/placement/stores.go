@@ -12,6 +12,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
@@ -31,6 +32,8 @@ type store struct {
 	dead     bool
 	staged   bool
 	older    bool // of a release that does not list its replicas
+	weakness fitness.Weakness
+	reach    extpb.Reach
 
 	bytes             int64
 	replicas, leaders int
@@ -83,6 +86,8 @@ func (w *World) heartbeat(s *store) {
 		stats.BytesWritten, stats.KeysWritten = stats.BytesWritten+c.WrittenBytes, stats.KeysWritten+c.WrittenKeys
 		stats.QueryStats.Get, stats.QueryStats.Put = stats.QueryStats.Get+c.QueryStats.Get, stats.QueryStats.Put+c.QueryStats.Put
 	}
+	extpb.StoreStats(stats).AddWeakness(uint64(s.weakness))
+	extpb.StoreStats(stats).AddReach(s.reach)
 	if clear(s.counts); s.older {
 		stats.PeerStats, stats.QueryStats, stats.XXX_unrecognized = nil, nil, nil
 	}

@@ -53,6 +53,8 @@ export interface Store {
   staged: boolean;
   evicted: boolean;
   disk_full: boolean;
+  disk_stalled?: boolean;
+  link_broken?: boolean;
   capacity: number;
   available: number;
   used: number;

@@ -37,6 +37,8 @@ export function storeState(s: Store): State {
   if (s.state === "disconnected") return { tone: "critical", text: "Disconnected" };
   if (s.state === "stopping") return { tone: "warning", text: "Stopping" };
   if (s.disk_full) return { tone: "critical", text: "Disk full" };
+  if (s.disk_stalled) return { tone: "critical", text: "Disk stalled" };
+  if (s.link_broken) return { tone: "warning", text: "Link broken" };
   if (s.leaving) return { tone: "info", text: "Draining" };
   if (s.staged) return { tone: "idle", text: "Staged" };
   return s.evicted ? { tone: "info", text: "Evicted" } : { tone: "good", text: "Up" };

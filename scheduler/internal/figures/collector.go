@@ -156,6 +156,7 @@ func (c *Collector) Figures(ctx context.Context) *admin.Figures {
 		f.Stores = append(f.Stores, admin.StoreFigures{
 			ID: judged.ID, Address: judged.Addr, Release: s.Release(), Labels: labels, State: string(judged.State),
 			Leaving: judged.Leaving, Staged: judged.Staged, Evicted: set.Evicts(judged.ID), DiskFull: judged.DiskFull,
+			DiskStalled: judged.DiskStalled, LinkBroken: judged.LinkBroken || judged.NoScheduler,
 			Capacity: s.Stats.GetCapacity(), Available: s.Stats.GetAvailable(), Used: s.Stats.GetUsedSize(),
 			Leaders: tally.Leaders, Regions: tally.Regions,
 		})

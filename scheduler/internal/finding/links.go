@@ -22,7 +22,7 @@ const reportsSettle = 5 * time.Second
 // finding.
 func (o *observer) links() {
 	seen := make(map[Link]bool)
-	for _, l := range o.Links {
+	for _, l := range slices.Concat(o.storeLinks(), o.Links) {
 		if seen[l] || !o.runs(l.From) || !o.runs(l.To) {
 			continue
 		}
@@ -43,13 +43,35 @@ func (o *observer) links() {
 	}
 }
 
+// storeLinks returns the broken links that the stores' heartbeats and the leader's probes show.
+func (o *observer) storeLinks() (links []Link) {
+	for _, l := range o.Health.BrokenLinks {
+		links = append(links, Link{From: theStore(l.From), To: theStore(l.To)})
+	}
+
+	at := slices.IndexFunc(o.Members, func(m Member) bool { return m.Leads })
+	if at < 0 {
+		return links
+	}
+	leader := theScheduler(o.Members[at].Name)
+	for _, s := range o.View.Stores {
+		if s.LacksScheduler(o.View.Now) {
+			links = append(links, Link{From: theStore(s.Meta.Id), To: leader})
+		}
+		if s.FailsProbes {
+			links = append(links, Link{From: leader, To: theStore(s.Meta.Id)})
+		}
+	}
+	return links
+}
+
 // runs reports whether a process is known to run. A gateway is known only by its reports.
 func (o *observer) runs(p admin.Subject) bool {
 	switch p.Kind {
 	case admin.SubjectStore:
 		id, _ := strconv.ParseUint(p.ID, 10, 64) // no store has the id 0
 		s := o.View.Store(id)
-		return s != nil && s.Answers(o.View.Now) && !o.View.Stopping(id)
+		return s != nil && (s.Answers(o.View.Now) || s.LacksScheduler(o.View.Now)) && !o.View.Stopping(id)
 	case admin.SubjectScheduler:
 		return slices.ContainsFunc(o.Members, func(m Member) bool { return m.Name == p.ID && (m.Up || m.Leaderless) })
 	}

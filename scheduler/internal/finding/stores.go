@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 )
 
@@ -49,9 +51,12 @@ func (o *observer) down(s *health.Store) {
 	if s.Addr != "" {
 		text += " at " + s.Addr
 	}
-	if s.State == health.Stopping {
+	switch {
+	case s.State == health.Stopping:
 		text += " has stopped"
-	} else {
+	case s.NoScheduler:
+		text += " runs, but its heartbeats do not arrive"
+	default:
 		text += " does not answer"
 	}
 	if s.Repair != "" {
@@ -71,6 +76,8 @@ func (o *observer) disk(judged *health.Store, s *cluster.Store) {
 		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow: a write to its disk has taken as long as an election, so check the disk", id)
 	case o.View.Slow(id):
 		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow, with a score of %d out of 100: its disk is slow, or clients write more than it can take", id, stats.SlowScore)
+	case replica.Weakness(o.View.Now, s)&fitness.SlowDisk != 0:
+		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow: its syncs have taken much longer than those of other stores, so check the disk", id)
 	}
 	if damaged := Damaged(s); len(damaged) > 0 {
 		o.add(quarantined, theStore(id), fmt.Sprintf("flotilla explain region %d", damaged[0]),

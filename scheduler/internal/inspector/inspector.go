@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -23,6 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/plan"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 	"github.com/flotillakv/flotilla/scheduler/internal/transfer"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
@@ -106,13 +108,19 @@ func (in *Inspector) restUntil(began time.Time) time.Time {
 
 // storeMark is what must not wait for the next regular inspection.
 type storeMark struct {
-	answers, stopping, damaged bool
+	answers, stopping, damaged, failsProbes bool
+
+	weakness    fitness.Weakness
+	unreachable int // stores
 }
 
 func markStores(stores []*cluster.Store, now time.Time) []storeMark {
 	marks := make([]storeMark, len(stores))
 	for i, s := range stores {
-		marks[i] = storeMark{s.Answers(now), s.Stats.GetIsStopping(), len(finding.Damaged(s)) > 0}
+		marks[i] = storeMark{
+			answers: s.Answers(now), stopping: s.Stats.GetIsStopping(), damaged: len(finding.Damaged(s)) > 0,
+			failsProbes: s.FailsProbes, weakness: replica.Weakness(now, s), unreachable: len(s.Unreachable),
+		}
 	}
 	return marks
 }

@@ -167,7 +167,7 @@ func regionWaits(f *placement.Forecast, r *cluster.Region, m Move) string {
 	}
 	unsound := func(store uint64) bool {
 		p, s := r.Peer(store), f.Store(store)
-		return s == nil || !s.Answers(f.Now) || r.DownFor(p) > 0 || r.Pending(p) || f.Damaged(p)
+		return s == nil || !s.Answers(f.Now) || f.CutOff(r, store) || r.DownFor(p) > 0 || r.Pending(p) || f.Damaged(p)
 	}
 	if len(m.Remove) > len(m.Add) && slices.ContainsFunc(m.Remove, func(id uint64) bool { return !unsound(id) }) {
 		staying, _ := difference(m.Voters, m.Remove)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 )
 
@@ -30,6 +31,13 @@ func Unsettled(in Input, changes []admin.PlanChange) (reasons []string) {
 			say("store %d does not answer: start it, or drain or replace it in this plan", id)
 		case len(s.Damaged) > 0:
 			say("store %d has quarantined replicas", id)
+		}
+	}
+	for _, l := range replica.LinksOf(v.Now, v.Stores).Broken {
+		_, fromLeaves := drained[l.From]
+		_, toLeaves := drained[l.To]
+		if !fromLeaves && !toLeaves {
+			say("store %d cannot reach store %d: repair the link, or drain or replace one of them in this plan", l.From, l.To)
 		}
 	}
 	for _, o := range in.Running {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/checker"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/load"
@@ -61,6 +62,7 @@ func newSimulation(in Input, drains map[uint64]uint64) *simulation {
 		if store.Stats != nil {
 			stats := *store.Stats
 			stats.IsBusy, stats.IsStopping, stats.SlowScore, own.Stats = false, false, 0, &stats
+			extpb.Unshare(extpb.StoreStats(&stats)).AddWeakness(0)
 		}
 		if store.Health(in.View.Now) == cluster.Up {
 			own.Seen = own.Seen.AddDate(100, 0, 0) // it stays up while the rounds pass

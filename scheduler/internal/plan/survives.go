@@ -13,14 +13,16 @@ import (
 )
 
 // Survives returns how many more failures of each level all regions survive now. A replica counts
-// as lost unless the health report counts it as well.
+// as lost unless the health report counts it as well, its disk takes writes, and it reaches the
+// other replicas that count.
 func Survives(v *cluster.View, report *health.Report, locationLabels []string) []admin.Survival {
 	up := make(map[uint64]*cluster.Store)
 	for i := range report.Stores {
-		if s := &report.Stores[i]; !s.Down() {
+		if s := &report.Stores[i]; !s.Down() && replica.Writes(v.Now, v.Store(s.ID)) {
 			up[s.ID] = v.Store(s.ID)
 		}
 	}
+	links := replica.LinksOf(v.Now, v.Stores)
 	levels := levelsOf(v.Stores, locationLabels)
 	t := newTolerance(levels, v.Stores, func(s *cluster.Store) bool { return up[s.Meta.Id] == nil })
 	var outgoing, incoming []uint64 // the two sets of voters, which differ while the members change
@@ -28,7 +30,7 @@ func Survives(v *cluster.View, report *health.Report, locationLabels []string) [
 		outgoing, incoming = outgoing[:0], incoming[:0]
 		for _, p := range r.Meta.Peers {
 			store := p.StoreId
-			if s := up[store]; s != nil && replica.Judge(v.Now, r, p, s.Damaged) != replica.Well {
+			if s := up[store]; s == nil || replica.Judge(v.Now, r, p, s.Damaged, links) != replica.Well {
 				store = 0 // no store has this id
 			}
 			if p.Role == metapb.PeerRole_Voter || p.Role == metapb.PeerRole_DemotingVoter {
@@ -38,6 +40,8 @@ func Survives(v *cluster.View, report *health.Report, locationLabels []string) [
 				incoming = append(incoming, store)
 			}
 		}
+		links.KeepConnected(outgoing)
+		links.KeepConnected(incoming)
 		if t.add(outgoing); !slices.Equal(outgoing, incoming) {
 			t.add(incoming)
 		}

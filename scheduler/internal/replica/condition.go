@@ -20,6 +20,7 @@ const (
 	behind
 	damaged
 	silent
+	cutOff
 	Unreachable
 	Down
 	Gone
@@ -29,7 +30,7 @@ const (
 func (c Condition) String() string {
 	return [...]string{
 		"is well", "has not caught up with the new leader", "waits for a snapshot", "has a damaged replica",
-		"does not answer the leader", "does not answer", "is down", "was removed",
+		"does not answer the leader", "is cut off from other replicas", "does not answer", "is down", "was removed",
 	}[c]
 }
 
@@ -38,10 +39,12 @@ func (c Condition) Alive() bool { return c <= behind }
 
 // Judge returns the condition of a peer on a store that is up and has some damaged peers. A peer
 // has a moment to catch up with a new leader.
-func Judge(now time.Time, r *cluster.Region, p *metapb.Peer, damagedPeers []uint64) Condition {
+func Judge(now time.Time, r *cluster.Region, p *metapb.Peer, damagedPeers []uint64, links Links) Condition {
 	switch {
 	case slices.Contains(damagedPeers, p.Id):
 		return damaged
+	case links.Separate(links.Leader(r), p.StoreId):
+		return cutOff
 	case slices.ContainsFunc(r.DownPeers, func(d *pdpb.PeerStats) bool { return d.GetPeer().GetId() == p.Id }):
 		return silent
 	case !r.Pending(p):

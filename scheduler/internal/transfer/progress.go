@@ -24,6 +24,9 @@ func (l *lister) follow(t *admin.Transfer, r *cluster.Region) {
 	receive, receives := l.work[workKey{t.To, transferwire.Receiving, t.RegionID, t.Sender}]
 	_, ingests := l.work[workKey{t.To, transferwire.Ingesting, t.RegionID, 0}]
 	silent := cmp.Or(l.silent(t.To), l.silent(t.Sender))
+	if silent == "" && l.View.CutOff(r, t.To) {
+		silent = fmt.Sprintf("the link between stores %d and %d, which is broken", t.Sender, t.To)
+	}
 	switch {
 	case ingests:
 		t.Stage, t.Bytes = admin.StageInstalling, t.TotalBytes

@@ -76,7 +76,8 @@ type storeStatus struct {
 	Staged     bool   `json:"staged,omitempty"`
 	DiskFull   bool   `json:"disk_full"`
 	Busy       bool   `json:"busy"`
-	RepairIn   string `json:"repair_in,omitempty"` // as in health.Store
+	LinkBroken bool   `json:"link_broken,omitempty"` // to or from another store, or to the scheduler
+	RepairIn   string `json:"repair_in,omitempty"`   // as in health.Store
 	Repair     string `json:"repair,omitempty"`
 
 	Release string `json:"release,omitempty"` // of Flotilla; earlier releases report none
@@ -212,6 +213,7 @@ func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*schedul
 		line := storeStatus{
 			ID: x.ID, Addr: x.Addr, StatusAddr: x.StatusAddr, State: string(x.State), Version: x.Version, Regions: x.Regions, Leaders: x.Leaders,
 			HeardAgo: x.HeardAgo, Leaving: x.Leaving, Staged: x.Staged, DiskFull: x.DiskFull, Busy: x.Busy, RepairIn: x.RepairIn, Repair: x.Repair, judged: x.State,
+			LinkBroken: x.LinkBroken || x.NoScheduler,
 		}
 		if x.Leaving {
 			line.State = "offline"
@@ -316,7 +318,7 @@ func (s *storeStatus) describe() string {
 	for _, x := range []struct {
 		is   bool
 		word string
-	}{{s.Leaving, "leaving"}, {s.Staged, "staged"}, {s.DiskFull, "disk full"}, {s.Busy, "slow disk"}} {
+	}{{s.Leaving, "leaving"}, {s.Staged, "staged"}, {s.DiskFull, "disk full"}, {s.Busy, "slow disk"}, {s.LinkBroken, "link broken"}} {
 		if x.is {
 			words = append(words, x.word)
 		}
