@@ -49,7 +49,7 @@ func (c *chain) readPosition() {
 	case err != nil:
 		c.record(err)
 	case len(list) != 1 || len(list[0].Restorable) != 1:
-		c.record(fmt.Errorf("not one chain without a gap: %+v", list))
+		c.record(fmt.Errorf("%s does not hold one complete chain without a gap", c.url))
 	default:
 		c.advance(client.Timestamp(list[0].Restorable[0].ToTimestamp))
 	}

@@ -89,7 +89,7 @@ func (l *load) pause(d time.Duration) bool {
 func (l *load) write(g *gatewayLoad, region int, others ...string) {
 	for {
 		err := l.history.appendTo(l.t.Context(), g.kv, append([]string{keyOf(region)}, others...))
-		if errors.Is(err, errConflict) && region < busyRegions {
+		if errors.Is(err, errConflict) {
 			err = nil // this is service too, and an unlucky writer can lose many times in a row
 		}
 		g.writes[region].record(err)

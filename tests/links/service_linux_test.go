@@ -42,7 +42,7 @@ func (p *progress) record(err error) {
 	defer p.mu.Unlock()
 
 	if err != nil {
-		p.lastError = err
+		p.lastError = fmt.Errorf("at %s, %w", time.Now().Format(time.TimeOnly), err)
 	} else {
 		p.successes = append(p.successes, time.Now())
 	}

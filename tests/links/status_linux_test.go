@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -69,7 +70,7 @@ func (s status) blamed() (causes []string) {
 	for _, f := range s.Findings {
 		switch f.Code {
 		case linkBroken:
-			causes = append(causes, linkWords.FindString(f.Text))
+			causes = append(causes, linkWords.FindString(strings.ToLower(f.Text)))
 		case storeDown, schedulerDown:
 			causes = append(causes, fmt.Sprintf("%s %s is down", f.Subject.Kind, f.Subject.ID))
 		}
