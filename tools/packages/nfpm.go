@@ -62,9 +62,11 @@ func installedFiles(format string, list []file) files.Contents {
 		case format == "deb" && name == "LICENSE":
 			name = "copyright"
 		}
-		if strings.Contains(dir, "/flotilla") && !owned[dir] { // rpm removes only the directories that a package lists
-			owned[dir] = true
-			contents = append(contents, &files.Content{Destination: dir, Type: files.TypeDir})
+
+		// rpm removes only the directories that a package lists.
+		for own := dir; strings.Contains(own, "/flotilla") && !owned[own]; own = path.Dir(own) {
+			owned[own] = true
+			contents = append(contents, &files.Content{Destination: own, Type: files.TypeDir})
 		}
 		contents = append(contents, &files.Content{
 			Source: f.source, Destination: path.Join(dir, name), Type: kind, FileInfo: &files.ContentFileInfo{Mode: f.mode()},
