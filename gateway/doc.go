@@ -7,6 +7,7 @@
 // A connection that begins with the preface of HTTP/2 is gRPC, and any other is HTTP/1.1. With TLS the
 // server prefers HTTP/1.1, so only clients that offer nothing else, as gRPC's do, get HTTP/2.
 //
-// Start does not wait for the cluster. The gateway is ready once it has found one, and stays ready,
-// because raw requests go on without a scheduler.
+// Start does not wait for the cluster. Once the gateway has found one, it checks its links to the
+// scheduler and the stores (links.go), and decides from them whether it is ready (reach.go). Readiness
+// is advice for load balancers: a gateway that is not ready still attempts every request.
 package gateway

@@ -18,7 +18,9 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/probe"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -50,15 +52,16 @@ type Server struct {
 	log       *slog.Logger
 	scheduler *scheduler.Client
 	service   *core.Service
+	links     links
 	port      *portmux.Mux
 	web       *http.Server
 	rpc       *grpcapi.Server
 
-	lacking atomic.Pointer[string] // why the gateway is not ready; nil once it is
-	failed  chan error
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
-	stop    sync.Once
+	checks atomic.Pointer[[]probe.Check] // the conditions of readiness
+	failed chan error
+	cancel context.CancelFunc
+	tasks  sync.WaitGroup
+	stop   sync.Once
 }
 
 // Start opens the port and serves until Shutdown or Close, even if ctx ends before.
@@ -83,12 +86,12 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		ReadHeaderTimeout: portmux.SniffTimeout,
 		IdleTimeout:       idleTimeout,
 	}
-	s.lacking.Store(new("no scheduler has responded yet"))
+	s.checks.Store(&[]probe.Check{{Name: "cluster", What: "no scheduler has responded yet"}})
 	o.TLS.WarnOfPlaintext(s.log, o.Addr)
 	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled())
 
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	s.tasks.Go(func() { s.awaitCluster(ctx) })
+	s.tasks.Go(func() { s.followCluster(ctx) })
 	s.tasks.Go(func() { watchCertificate(ctx, o) })
 	s.tasks.Go(func() { _ = s.web.Serve(s.port.Web()) }) // fails only with the port
 	s.tasks.Go(func() { _ = s.rpc.Serve(s.port.RPC()) }) // likewise
@@ -106,12 +109,21 @@ func (s *Server) connect(o Options) error {
 	if err != nil {
 		return err
 	}
+	web, err := o.TLS.HTTPClient(s.log)
+	if err != nil {
+		return err
+	}
 	if s.scheduler, err = scheduler.Open(o.Schedulers, scheduler.Options{Logger: s.log, TLS: o.TLS}); err != nil {
 		return err
 	}
 	o.Client.Logger = cmp.Or(o.Client.Logger, s.log)
 	o.Client.DialOptions = append(slices.Clip(o.Client.DialOptions), grpc.WithTransportCredentials(credentials))
 	s.service = core.New(core.Options{Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout})
+
+	s.links = links{scheduler: s.scheduler, web: web, scheme: "http", conns: storeconn.New(storeconn.Options{Dial: o.Client.DialOptions})}
+	if o.TLS.Enabled() {
+		s.links.scheme = "https"
+	}
 	return nil
 }
 

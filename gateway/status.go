@@ -43,24 +43,44 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 	})
 }
 
-func (s *Server) readiness() []probe.Check {
-	if why := s.lacking.Load(); why != nil {
-		return []probe.Check{{Name: "cluster", What: *why}}
+func (s *Server) readiness() []probe.Check { return *s.checks.Load() }
+
+// setReadiness publishes the conditions of readiness over both protocols, and logs a change.
+func (s *Server) setReadiness(checks []probe.Check) {
+	before, failure := firstFailure(s.readiness()), firstFailure(checks)
+	s.rpc.SetReady(failure == nil)
+	s.checks.Store(&checks)
+
+	switch {
+	case failure == nil && before != nil:
+		s.log.Info("gateway is ready", "cluster", s.scheduler.ClusterID())
+	case failure != nil && (before == nil || before.Name != failure.Name):
+		s.log.Warn("gateway is not ready", "why", failure.What)
 	}
-	return []probe.Check{{Name: "cluster", OK: true, What: "found"}}
 }
 
-// awaitCluster makes the gateway ready when a scheduler reports that the first region exists.
-func (s *Server) awaitCluster(ctx context.Context) {
+// firstFailure returns nil if all checks pass.
+func firstFailure(checks []probe.Check) *probe.Check {
+	for _, c := range checks {
+		if !c.OK {
+			return &c
+		}
+	}
+	return nil
+}
+
+// awaitCluster waits until a scheduler reports that the first region exists. It returns false if ctx
+// ends first.
+func (s *Server) awaitCluster(ctx context.Context) bool {
 	for warnAt := time.Now().Add(askTimeout); ; {
 		why := s.askScheduler(ctx)
 		if why == "" {
-			break
+			return true
 		}
-		s.lacking.Store(&why)
+		s.setReadiness([]probe.Check{{Name: "cluster", What: why}})
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case <-time.After(askInterval):
 		}
 		if now := time.Now(); now.After(warnAt) {
@@ -68,9 +88,6 @@ func (s *Server) awaitCluster(ctx context.Context) {
 			warnAt = now.Add(warnInterval)
 		}
 	}
-	s.rpc.SetReady()
-	s.lacking.Store(nil)
-	s.log.Info("gateway is ready", "cluster", s.scheduler.ClusterID())
 }
 
 // askScheduler returns why the cluster cannot serve yet, or "" if it can.

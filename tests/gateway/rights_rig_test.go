@@ -62,9 +62,13 @@ func startSecuredCluster(t *testing.T) *securedCluster {
 }
 
 // startGateway returns the address of a new gateway with the named certificate.
-func (c *securedCluster) startGateway(t *testing.T, name string) string {
+func (c *securedCluster) startGateway(t *testing.T, name string, adjust ...func(*gateway.Options)) string {
 	files := authority.Files(filepath.Join(string(c.Certs), name))
-	g, err := gateway.Start(c.ctx, gateway.Options{Addr: "127.0.0.1:0", Schedulers: c.Endpoints(), TLS: &files, Timeout: wait.Deadline})
+	o := gateway.Options{Addr: "127.0.0.1:0", Schedulers: c.Endpoints(), TLS: &files, Timeout: wait.Deadline}
+	for _, change := range adjust {
+		change(&o)
+	}
+	g, err := gateway.Start(c.ctx, o)
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
 	return g.Addr()

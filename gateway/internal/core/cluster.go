@@ -40,6 +40,13 @@ func newCluster(s *scheduler.Client) *cluster {
 	return c
 }
 
+// HoldsRawKeys reports whether a request has found that the cluster holds raw keys. Later requests
+// then need no scheduler for the regions that the service knows.
+func (s *Service) HoldsRawKeys() bool {
+	is := s.cluster.decided.Load()
+	return is != nil && *is == kind.Raw
+}
+
 func (c *cluster) kind(ctx context.Context) (kind.Kind, error) {
 	if is := c.decided.Load(); is != nil {
 		return *is, nil

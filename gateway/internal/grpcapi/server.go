@@ -72,14 +72,16 @@ func New(service *core.Service, o Options) *Server {
 	s.grpc.RegisterService(s.describe(), nil)
 	healthpb.RegisterHealthServer(s.grpc, s.health)
 	reflection.Register(s.grpc)
-	s.setHealth(healthpb.HealthCheckResponse_NOT_SERVING)
+	s.SetReady(false)
 	return s
 }
 
-// SetReady changes the server's health to SERVING, unless it is stopping.
-func (s *Server) SetReady() { s.setHealth(healthpb.HealthCheckResponse_SERVING) }
-
-func (s *Server) setHealth(to healthpb.HealthCheckResponse_ServingStatus) {
+// SetReady changes the server's health, unless it is stopping.
+func (s *Server) SetReady(ready bool) {
+	to := healthpb.HealthCheckResponse_NOT_SERVING
+	if ready {
+		to = healthpb.HealthCheckResponse_SERVING
+	}
 	s.health.SetServingStatus("", to)
 	s.health.SetServingStatus(gatewaypb.KV_ServiceDesc.ServiceName, to)
 }

@@ -1,0 +1,137 @@
+package gateway
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+const (
+	// These are the times from the beginning of one round to that of the next.
+	quietInterval    = 3 * time.Second
+	troubledInterval = time.Second
+
+	// linkTimeout is as long as the scheduler's own probes wait for a busy store.
+	linkTimeout = 2500 * time.Millisecond
+)
+
+// links checks the gateway's links. While they work, a round is one small call to the scheduler and
+// one to each store. Requests cannot take its place, because a gateway that is not ready gets none.
+type links struct {
+	scheduler *scheduler.Client
+	web       *http.Client // for the scheduler's HTTP API
+	scheme    string
+	conns     *storeconn.Pool   // its own, so that a check never waits behind a large response
+	addrs     map[uint64]string // of the stores; nil until the scheduler has listed them
+}
+
+// followCluster keeps the readiness current and reports broken links, until ctx ends.
+func (s *Server) followCluster(ctx context.Context) {
+	defer s.links.conns.Close()
+	defer s.links.web.CloseIdleConnections()
+	if !s.awaitCluster(ctx) {
+		return
+	}
+
+	var unreachable atomic.Pointer[[]uint64]
+	unreachable.Store(new([]uint64))
+	host, _ := os.Hostname() // without one, the address serves
+	leader, _ := s.scheduler.LeaderAddr(ctx)
+	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
+	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
+
+	var state reach
+	for {
+		r := s.links.check(ctx, s.service.HoldsRawKeys())
+		if ctx.Err() != nil {
+			return
+		}
+		s.setReadiness(state.observe(r))
+		unreachable.Store(new(state.unreachable()))
+
+		interval := quietInterval
+		if state.troubled() {
+			interval = troubledInterval
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(interval - time.Since(r.began)):
+		}
+	}
+}
+
+// reportedName returns the host:port by which findings name the gateway. The machine's name replaces
+// an address that gateways on other machines may have too.
+func reportedName(addr, hostname, schedulerAddr string) string {
+	host, port, _ := net.SplitHostPort(addr) // it is a listener's
+	own, _ := netip.ParseAddr(host)
+	theirs, _ := netip.ParseAddrPort(schedulerAddr) // a host name counts as another machine
+	if hostname != "" && (own.IsUnspecified() || own.IsLoopback() && !theirs.Addr().IsLoopback()) {
+		return net.JoinHostPort(hostname, port)
+	}
+	return addr
+}
+
+// check runs one round. raw says that the cluster holds raw keys.
+func (l *links) check(ctx context.Context, raw bool) round {
+	r := round{began: time.Now()}
+	limited, cancel := context.WithTimeout(ctx, linkTimeout)
+	defer cancel()
+
+	// The stores are checked at their last known addresses, so a silent scheduler does not delay that.
+	addrs := l.addrs
+	var listing sync.WaitGroup
+	listing.Go(func() { r.schedulerErr = l.listStores(limited) })
+	if addrs == nil {
+		listing.Wait()
+		addrs = l.addrs
+	}
+	r.silent = linkcheck.ClientPorts(limited, l.conns, addrs)
+	listing.Wait()
+	r.ended = time.Now()
+
+	if r.schedulerErr != nil {
+		r.servesRaw = raw && len(r.silent) < len(addrs)
+	} else if len(r.silent) > 0 {
+		r.stores = l.describeStores(ctx)
+	}
+	return r
+}
+
+func (l *links) listStores(ctx context.Context) error {
+	stores, err := l.scheduler.GetAllStores(ctx)
+	if err != nil {
+		return err
+	}
+
+	l.addrs = make(map[uint64]string, len(stores))
+	for _, s := range stores {
+		l.addrs[s.Id] = s.Address
+	}
+	return nil
+}
+
+// describeStores asks which stores are up and lead regions, which PD's gRPC service does not say. It
+// returns nil after an error.
+func (l *links) describeStores(ctx context.Context) *admin.Stores {
+	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
+	defer cancel()
+
+	addr, err := l.scheduler.LeaderAddr(ctx)
+	if err != nil {
+		return nil
+	}
+	stores, _, _ := admin.NewClient(l.scheme+"://"+addr, l.web.Do).Stores(ctx) // the next round asks again
+	return stores
+}
