@@ -112,3 +112,29 @@ func bootTwentyRegions(t *testing.T) *manual {
 	m.tick(5)
 	return m
 }
+
+// Each sync ends before the disk counts as stalled, and the slow score would need many heartbeats.
+func TestALeaderWhoseSyncsAreSlowGivesWay(t *testing.T) {
+	m := newManual(t, 3)
+	m.config.TickInterval = 100 * quantity.Millisecond
+	m.boot()
+	leader := m.nodes[0]
+	leader.disk.Inject(func(op disk.Op) error {
+		if op.Kind == disk.Sync {
+			leader.hangs, leader.idles = true, true // the loops that need no disk continue meanwhile
+			m.elapse(3 * time.Second)
+			leader.hangs, leader.idles = false, false
+		}
+		return nil
+	})
+	defer leader.disk.Inject(nil)
+
+	m.tick(1)
+	for range 2 {
+		require.True(t, leader.status().Leads, "one slow sync moves no leader")
+		leader.submit(put("k", "v"))
+		m.run()
+	}
+	m.elapse(time.Second)
+	m.requireRestsOn(2)
+}
