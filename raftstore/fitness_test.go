@@ -88,6 +88,12 @@ func TestAFullStoreHandsOverItsLeaders(t *testing.T) {
 	m.requireRestsOn(1)
 }
 
+func TestLeadersStayWhileAllStoresAreFull(t *testing.T) {
+	m, of := bootSurrounded(t)
+	of[1].full, of[2].full, of[3].full = true, true, true
+	m.requireRestsOn(1)
+}
+
 func TestAStoppingStorePrefersAFitSuccessor(t *testing.T) {
 	m, of := bootSurrounded(t)
 	of[2].full = true

@@ -405,6 +405,21 @@ var suites = []suite{
 				below: []string{"scheduler/internal/plan"}},
 		},
 	},
+	{
+		name:    "fitness",
+		title:   "weak stores and broken links",
+		mutants: Fitness,
+		rigs: []rig{
+			{name: "unit", pkg: "./internal/fitness", run: ".", args: brief,
+				below: []string{"internal/fitness"}},
+			{name: "unit", pkg: "./raftstore", run: "HandsOver|LeadersStay|BrokenLinks",
+				below: []string{"raftstore"}},
+			{name: "unit", pkg: "./scheduler/internal/plan", run: "BrokenLinks", args: brief,
+				below: []string{"scheduler/internal/replica"}},
+			{name: "unit", pkg: "./tests/placement", run: "BrokenLink",
+				below: []string{"scheduler/placement"}},
+		},
+	},
 
 	// The gateway.
 	{
