@@ -47,6 +47,9 @@ type leaving struct {
 const (
 	collectInterval = 100 * time.Millisecond
 
+	// collectIdle replaces collectInterval while a quiet engine has no full file of values.
+	collectIdle = time.Second
+
 	// collectRest is how much longer the collector rests than it works, within its budget.
 	collectRest = 3
 
@@ -71,6 +74,8 @@ func (e *Engine) collect() {
 		err := e.collectDue()
 		pause = collectInterval
 		switch {
+		case err == nil && e.isQuiet() && len(e.blobs.Full()) == 0:
+			pause = collectIdle
 		case err == nil:
 		case e.refusal() != nil:
 			return
