@@ -32,8 +32,13 @@ type cut struct {
 	// unnamed is the reason why status need not name the paths. It may still do so.
 	unnamed string
 
-	// storeDown means that status may report the store as down instead of naming the paths.
-	storeDown bool
+	// storeUnheard means that the store cannot report its links. Status need name only the first
+	// path, of which the other stores know, and may report the store as down instead.
+	storeUnheard bool
+
+	// storeSuspected means that the store looks dead until its next heartbeat. Status may report it
+	// as down before it names the path.
+	storeSuspected bool
 }
 
 var (
@@ -48,8 +53,8 @@ var cuts = []cut{
 
 	{name: "store-to-leader", paths: []path{{store, leader}}},
 	{name: "store-to-follower", paths: []path{{store, follower}}},
-	{name: "store-to-schedulers", paths: toSchedulers(store), storeDown: true},
-	{name: "leader-to-store", paths: []path{{leader, store}}},
+	{name: "store-to-schedulers", paths: toSchedulers(store), storeUnheard: true},
+	{name: "leader-to-store", paths: []path{{leader, store}}, storeSuspected: true},
 	{name: "follower-to-store", paths: []path{{follower, store}}, unnamed: "only the leading scheduler calls stores"},
 
 	{name: "leader-to-follower-client", paths: []path{{leader, follower}}, port: clientPort},

@@ -85,6 +85,17 @@ func (c *cluster) healthy() error {
 	return nil
 }
 
+// logChanges logs each status that differs from the one before.
+func (c *cluster) logChanges(during period, statuses []status) {
+	last := ""
+	for _, s := range statuses {
+		if now := fmt.Sprintf("%s %q", s.Summary, s.blamed()); now != last {
+			c.t.Logf("after %s s: %s", during.offset(s.at), now)
+			last = now
+		}
+	}
+}
+
 // checkStatus returns the time from which status has always named the cause.
 func (c *cluster) checkStatus(during period, seen *observations, cut cut) string {
 	causes, down := c.causes(cut), c.parties[store].name+" is down"
@@ -100,10 +111,11 @@ func (c *cluster) checkStatus(during period, seen *observations, cut cut) string
 		missing := slices.Clone(causes)
 		for _, blamed := range s.blamed() {
 			switch {
+			case cut.storeUnheard && (blamed == causes[0] || blamed == down):
+				missing = nil
 			case slices.Contains(causes, blamed):
 				missing = slices.DeleteFunc(missing, func(cause string) bool { return cause == blamed })
-			case cut.storeDown && blamed == down:
-				missing = nil
+			case cut.storeSuspected && blamed == down && !during.late(s.at):
 			case !reported[blamed]:
 				reported[blamed] = true
 				c.t.Errorf("after %s s, status wrongly says that %s: %v", during.offset(s.at), blamed, s)
