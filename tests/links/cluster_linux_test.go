@@ -79,10 +79,7 @@ func startCluster(t *testing.T) *cluster {
 // chooseParties draws the stores and the followers. The gateway is always the first one.
 func (c *cluster) chooseParties(random *rand.Rand) {
 	first := c.Gateways[0]
-	host, err := os.Hostname() // a gateway on loopback reports its machine's name
-	require.NoError(c.t, err)
-	_, port, _ := strings.Cut(first.Address, ":")
-	c.parties = map[party]server{gateway: {name: "gateway " + strings.ToLower(host) + ":" + port, role: first.Role}}
+	c.parties = map[party]server{gateway: {name: "gateway " + first.Address, role: first.Role}}
 
 	for i, drawn := range random.Perm(len(c.Stores)) {
 		role := c.Stores[drawn]
