@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -25,7 +25,12 @@ func timeToLive(items []item) time.Duration {
 	return min(lockTTL+lockTTL*time.Duration(size>>10)>>10, maxLockTTL)
 }
 
-const heartbeatInterval = lockTTL / 3
+const (
+	heartbeatInterval = lockTTL / 3
+
+	// heartbeatPatience is the longest that a heartbeat waits for a timestamp.
+	heartbeatPatience = heartbeatInterval / 4
+)
 
 // maxLockAge ends the heartbeats of a pessimistic transaction that its program has forgotten.
 const maxLockAge = time.Hour
@@ -41,20 +46,28 @@ type renewal struct {
 
 // Run renews the primary lock until ctx is done. Other clients judge
 // all locks of a transaction by that one.
+//
+// The scheduler's clock decides when a lock expires, and it may jump. So each heartbeat asks for a
+// timestamp. If it gets none, the client's clock continues from the last one.
 func (k *renewal) Run(ctx context.Context) {
 	c, start := k.tx.client, k.tx.start
 	began := c.options.Env.Now()
+	origin := k.tx.began // the time since then is the age of the transaction
 	for pause := time.Duration(0); c.options.Env.Sleep(ctx, pause) == nil; pause = heartbeatInterval {
 		if k.limit > 0 && c.options.Env.Now().Sub(began) > k.limit {
 			c.heartbeats.Remove(&k.entry)
 			return
 		}
-		// The scheduler's clock decides when a lock expires, and it may have jumped.
-		now, err := c.timestamp(ctx)
-		if err != nil {
-			continue
+
+		limited, cancel := env.WithTimeout(ctx, c.options.Env, heartbeatPatience)
+		now, err := c.timestamp(limited)
+		cancel()
+		local := c.options.Env.Now()
+		if err == nil {
+			origin = local.Add(-Timestamp(now).Time().Sub(k.tx.StartTS().Time()))
 		}
-		ttl := base.Physical(now) - base.Physical(start) + uint64(k.ttl.Milliseconds())
+
+		ttl := uint64((max(local.Sub(origin), 0) + k.ttl).Milliseconds())
 		// The lock may not be written yet, or be gone. The commit finds out, so no answer matters here.
 		_, _, _ = c.do(ctx, c.atKey(k.primary, &wire.Heartbeat{Primary: k.primary, Start: start, TTL: ttl}))
 	}
