@@ -601,3 +601,18 @@ func TestClosedTimeIsResolvedUpToTheOldestLock(t *testing.T) {
 	resolved, _ = c.kvs[2].ResolvedTime()
 	require.Equal(t, start, resolved)
 }
+
+func TestClosedTimeCatchesUpAfterAPause(t *testing.T) {
+	c := newClosing(t, 3, sleepingRegion)
+	for range 2 { // without a closed time, and then with an old one
+		c.pass(70 * pullTicks)
+		asked := c.timestamp()
+
+		var resolved uint64
+		c.until("a new closed time", c.task(func() {
+			c.kvs[2].Closed().CatchUp(t.Context())
+			resolved, _ = c.kvs[2].ResolvedTime()
+		}))
+		require.Greater(t, resolved, asked)
+	}
+}

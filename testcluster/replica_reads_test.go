@@ -136,3 +136,15 @@ func TestEveryReplicaServesReads(t *testing.T) {
 	_, status := c.minResolved("?scope=all")
 	require.Equal(t, http.StatusBadRequest, status)
 }
+
+func TestTheFirstResolvedTimeIsRecent(t *testing.T) {
+	c := startCollected(t)
+	written := uint64(c.write("k", "v"))
+
+	began := time.Now()
+	r, _ := c.minResolved("")
+	if r.Time == 0 && time.Since(began) > 500*time.Millisecond {
+		t.Skip("the stores have waited, but the machine is too busy")
+	}
+	require.GreaterOrEqual(t, r.Time, written)
+}

@@ -2,6 +2,7 @@ package closedtime
 
 import (
 	"bytes"
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/closedpb"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -71,6 +73,7 @@ func (k *Keeper) Replica(id uint64) (_ Replica, found bool) {
 type summary struct {
 	replicas, unclosed int
 	oldest             uint64 // the smallest closed time that is not 0
+	newest             uint64
 	at                 time.Time
 }
 
@@ -91,6 +94,29 @@ func (k *Keeper) Oldest(from, to []byte) (closed uint64, found bool) {
 	return s.oldest, s.replicas > 0
 }
 
+// CatchUp waits until all replicas have a closed time, or until ctx ends. If the pulls had stopped for
+// lack of demand, it waits for a new time. The call counts as demand.
+func (k *Keeper) CatchUp(ctx context.Context) {
+	var stale uint64
+	if !k.pulls.running.Load() {
+		stale = k.summarize(nil, nil).newest
+	}
+	if closed, found := k.Oldest(nil, nil); !found || closed > stale {
+		return
+	}
+
+	pause := backoff.Backoff{First: hurryInterval, Max: k.o.Interval / 8}
+	for k.o.Env.Sleep(ctx, pause.Next()) == nil {
+		if s := k.summarize(nil, nil); s.unclosed == 0 && s.oldest > stale {
+			k.pulls.whole.Store(s)
+			return
+		}
+		for _, store := range k.review() {
+			k.Hurry(store)
+		}
+	}
+}
+
 func (k *Keeper) summarize(from, to []byte) *summary {
 	s := &summary{at: k.o.Env.Now()}
 	k.pulls.mu.RLock()
@@ -105,6 +131,7 @@ func (k *Keeper) summarize(from, to []byte) *summary {
 
 func (s *summary) add(closed uint64) {
 	s.replicas++
+	s.newest = max(s.newest, closed)
 	if closed == 0 {
 		s.unclosed++
 	} else if s.oldest == 0 || closed < s.oldest {

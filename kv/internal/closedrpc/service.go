@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -90,11 +91,18 @@ func (s *Service) answerAll(stream closedpb.ClosedTime_AskInTurnServer) error {
 	}
 }
 
+// catchUpTimeout bounds the wait for closed times. The scheduler waits a second for the response.
+const catchUpTimeout = 700 * time.Millisecond
+
 // GetResolved implements closedpb.ClosedTimeServer.
-func (s *Service) GetResolved(_ context.Context, req *closedpb.ResolvedRequest) (*closedpb.ResolvedResponse, error) {
+func (s *Service) GetResolved(ctx context.Context, req *closedpb.ResolvedRequest) (*closedpb.ResolvedResponse, error) {
 	if err := s.checkTransactional(req.Target); err != nil {
 		return nil, err
 	}
+
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	s.Txn.Closed().CatchUp(ctx)
 
 	resolved, found := s.Txn.ResolvedTime()
 	return &closedpb.ResolvedResponse{Time: resolved, Empty: !found}, nil
