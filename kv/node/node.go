@@ -96,6 +96,7 @@ type Node struct {
 	expiries  *raw.Expiries      // of raw values, in the engine
 	changes   *feed.ChangeBuffer // of watched keys
 	firstTS   atomic.Uint64      // the first result of timestamp
+	grace     *resolvelock.Grace
 	raftLog   *logstore.Store
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64
@@ -142,6 +143,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{config: o.Config, newRaft: o.NewRaft, host: o.Host, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
 	n.left, n.expiry = make(chan struct{}), n.config.Security.ExpiresSoon()
+	n.grace = resolvelock.NewGrace(n.host.Clock, n.timestamp)
 	if n.base == nil {
 		n.base = slog.New(slog.DiscardHandler)
 	}

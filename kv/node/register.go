@@ -28,7 +28,7 @@ const (
 // askScheduler determines the store's identity. It retries until the scheduler answers; a store
 // that can serve without the scheduler gives up after schedulerTimeout.
 func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
-	o := client.Options{Logger: n.base, TLS: &n.config.Security, DialOptions: n.host.dialOptions()}
+	o := client.Options{Logger: n.base, TLS: &n.config.Security, DialOptions: append(n.host.dialOptions(), n.grace.DialOption())}
 	if n.dir.ident != nil {
 		o.ClusterID = n.dir.ident.cluster
 	}

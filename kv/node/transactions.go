@@ -36,7 +36,7 @@ func (n *Node) followLocks() (raftstore.Follow, error) {
 // transactions returns the transaction layer over b. Its large answers share room with raw ones.
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
-		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Upgraded: n.needs(feature.AsyncCommit),
+		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Spare: n.grace.Spare, Upgraded: n.needs(feature.AsyncCommit),
 		Room: room, AnswerBytes: n.memory.largestAnswer(), ReportWaits: n.detector.Detect, Metrics: n.registry,
 		Closed: &closedtime.Options{
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,

@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -113,17 +114,26 @@ func (kv *KV) lockable(users [][]byte) [][]byte {
 // Cleanup rolls a transaction back on one key if its lock has expired at now, or always if
 // now is 0. It fails with Committed, or with Locked if the lock has not expired.
 func (kv *KV) Cleanup(ctx context.Context, ref region.Ref, start uint64, user []byte, now uint64) error {
-	return kv.changeOne(ctx, ref, start, user, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
+	spared, err := kv.changeExpiring(ctx, ref, start, user, now, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, now uint64) error {
 		return percolator.Cleanup(r, w, k, start, now)
 	})
+	if locked, ok := errors.AsType[*Locked](err); ok && spared {
+		locked.Lock.TTL = max(locked.Lock.TTL, sparedTTL(start, now))
+	}
+	return err
 }
 
-// changeOne is change for a request about one key.
+// changeOne is changeKey for a transaction that must have begun.
 func (kv *KV) changeOne(ctx context.Context, ref region.Ref, start uint64, user []byte,
 	decide func(*mvcc.Reader, *mvcc.Writes, percolator.Key) error) error {
 	if err := kv.checkBegun(ctx, start); err != nil {
 		return err
 	}
+	return kv.changeKey(ctx, ref, user, decide)
+}
+
+// changeKey is change for a request about one key.
+func (kv *KV) changeKey(ctx context.Context, ref region.Ref, user []byte, decide func(*mvcc.Reader, *mvcc.Writes, percolator.Key) error) error {
 	if err := kv.limits.CheckKey(user); err != nil {
 		return err
 	}

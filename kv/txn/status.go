@@ -35,12 +35,20 @@ func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s
 			return s, err
 		}
 	}
-	err = kv.changeOne(ctx, ref, c.Start, c.Primary, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
-		s, err = kv.steps.Status(&c, r, w, k)
+
+	spared, err := kv.changeExpiring(ctx, ref, c.Start, c.Primary, c.Now, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, now uint64) error {
+		check := c
+		check.Now = now
+		s, err = kv.steps.Status(&check, r, w, k)
 		return err
 	})
 	if err != nil {
 		return Status{}, err
+	}
+
+	if spared && s.Lock != nil {
+		s.TTL = max(s.TTL, sparedTTL(c.Start, c.Now))
+		s.Lock.Lock.TTL = s.TTL
 	}
 	return s, nil
 }
@@ -99,8 +107,13 @@ func (kv *KV) checkSecondaries(ctx context.Context, ref region.Ref, start uint64
 
 // Heartbeat extends the time to live of a transaction's primary lock to at least ttl
 // milliseconds, and returns the result. It fails with NotFound if the lock is gone.
+//
+// It never asks the scheduler: the start of an existing lock has been checked.
 func (kv *KV) Heartbeat(ctx context.Context, ref region.Ref, start uint64, primary []byte, ttl, minCommit uint64) (now uint64, err error) {
-	err = kv.changeOne(ctx, ref, start, primary, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
+	if err := checkStart(start); err != nil {
+		return 0, err
+	}
+	err = kv.changeKey(ctx, ref, primary, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 		now, err = percolator.Heartbeat(r, w, k, start, ttl, minCommit)
 		return err
 	})

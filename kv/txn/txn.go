@@ -32,6 +32,10 @@ type Options struct {
 	// Now returns a new timestamp of the scheduler; nil: times of requests are not checked.
 	Now func(context.Context) (uint64, error)
 
+	// Spare reports whether an expired lock must still count as alive, because its client may have
+	// been unable to extend it. ttl is in milliseconds. It may wait for the scheduler. nil spares none.
+	Spare func(ctx context.Context, start, ttl uint64) bool
+
 	// Upgraded reports whether every store understands the locks of async commit. Until
 	// then transactions fall back to two phases; the first ones wait for up to a second. nil
 	// means that they do.
@@ -80,6 +84,7 @@ type KV struct {
 
 	pessimistic func(context.Context) (bool, error)
 	resetTimes  func(context.Context) (bool, error)
+	spare       func(ctx context.Context, start, ttl uint64) bool
 
 	upgraded  func() bool
 	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
@@ -109,7 +114,7 @@ func New(b backend.Backend, o Options) *KV {
 	}
 	kv := &KV{
 		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks,
-		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env},
+		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env}, spare: o.Spare,
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)),
