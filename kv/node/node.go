@@ -352,7 +352,7 @@ func (n *Node) serve() error {
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,
 		Destroy:     destroyer.destroy,
-		Resolve:     resolvelock.New(resolving),
+		Resolve:     resolvelock.New(n.ctx, n.tasks.Go, resolving),
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
 		Traffic:     n.store,

@@ -127,7 +127,7 @@ type Options struct {
 	Snapshots transport.SnapshotHandler
 	Split     SplitFunc     // nil: no region is split by request
 	Destroy   DestroyFunc   // nil: UnsafeDestroyRange is not served
-	Resolve   ResolveFunc   // nil: a lock that is not a primary lock is only reported
+	Resolve   ResolveFunc   // nil: a lock that a client cannot resolve is only reported
 	SlowScore func() uint64 // of the store, from 1 to 100; nil: always 1
 	Limits    Limits
 	Env       env.Env // nil: the real one

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -187,7 +188,11 @@ var kvCleanup = register(&command[*kvrpcpb.CleanupRequest, *kvrpcpb.CleanupRespo
 })
 
 func (s *Server) KvCleanup(ctx context.Context, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
-	return unary(ctx, s, kvCleanup, req)
+	response, err := unary(ctx, s, kvCleanup, req)
+	if s.endAsyncCommit(ctx, response.GetError().GetLocked(), cmp.Or(req.CurrentTs, txn.Newest)) {
+		return unary(ctx, s, kvCleanup, req)
+	}
+	return response, err
 }
 
 var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcpb.CheckTxnStatusResponse]{
@@ -212,7 +217,11 @@ var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcp
 })
 
 func (s *Server) KvCheckTxnStatus(ctx context.Context, req *kvrpcpb.CheckTxnStatusRequest) (*kvrpcpb.CheckTxnStatusResponse, error) {
-	return unary(ctx, s, kvCheckTxnStatus, req)
+	response, err := unary(ctx, s, kvCheckTxnStatus, req)
+	if s.endAsyncCommit(ctx, response.GetLockInfo(), req.CurrentTs) {
+		return unary(ctx, s, kvCheckTxnStatus, req)
+	}
+	return response, err
 }
 
 var kvCheckSecondaryLocks = register(&command[*kvrpcpb.CheckSecondaryLocksRequest, *kvrpcpb.CheckSecondaryLocksResponse]{

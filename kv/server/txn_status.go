@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
@@ -28,4 +29,27 @@ func (s *Server) checkStatus(ctx context.Context, ref region.Ref, c txn.CheckSta
 		return status, err
 	}
 	return s.o.Txn.CheckStatus(ctx, ref, c)
+}
+
+// asyncCommitWait is the longest that a response waits for the end of an async commit. client-rust
+// gives up after two seconds.
+const asyncCommitWait = time.Second
+
+// endAsyncCommit resolves the lock in the response of a unary call, if it belongs to an async commit
+// that has expired. It reports whether the call should be served again. The lock may be nil.
+//
+// Only all keys together tell the outcome of an async commit, but client-rust and client-java ask
+// just the primary key, and would wait until garbage collection. They make only unary calls. The
+// clients that use BatchCommands check the other keys by themselves. Options.Resolve is one of them,
+// so it never waits for its own result.
+//
+// The response has passed the checks of rights, so the caller may resolve all keys of the lock.
+func (s *Server) endAsyncCommit(ctx context.Context, lock *kvrpcpb.LockInfo, now uint64) (ended bool) {
+	if s.o.Resolve == nil || !lock.GetUseAsyncCommit() {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, asyncCommitWait)
+	defer cancel()
+	return s.o.Resolve(ctx, lock, now)
 }

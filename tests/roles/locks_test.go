@@ -11,6 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/tests/rig"
 )
 
 // To end a lock that is not a primary lock, a store is a client of the scheduler and of the stores,
@@ -43,6 +46,48 @@ func TestAStoreEndsLocksThatNameEachOther(t *testing.T) {
 		t.Errorf("key %s is still locked", l.Key)
 	}
 	require.Zero(t, keys(t, kv, "", ""))
+}
+
+// The store resolves with its own certificate, in both kinds of keyspaces, for a user who may read.
+func (c *shared) aStoreEndsAnAsyncCommitForAReader(t *testing.T) {
+	ctx := c.context()
+	v2, _, err := keyspaceadmin.New(c.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "v2"})
+	require.NoError(t, err)
+	_, _, err = c.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{
+		{User: "writer", Right: "write", Keyspace: "v2"}, {User: "reader", Right: "read", Keyspace: "v2"},
+	}})
+	require.NoError(t, err)
+	rig.WaitEnforced(t, c.access)
+
+	writer, reader := c.As("writer").Router(), c.As("reader").Router()
+	for version, prefix := range map[kvrpcpb.APIVersion]string{
+		kvrpcpb.APIVersion_V1: prefix,
+		kvrpcpb.APIVersion_V2: string([]byte{'x', 0, 0, byte(v2.ID)}),
+	} {
+		start, primary, secondary := c.ago(time.Minute), []byte(prefix+"t1"), []byte(prefix+"t2")
+		var commit uint64
+		writer.AtLeader(string(primary), func(store tikvpb.TikvClient, to *kvrpcpb.Context) error {
+			to.ApiVersion = version
+			answer, err := store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
+				Context: to, Mutations: []*kvrpcpb.Mutation{{Key: primary}, {Key: secondary}}, PrimaryLock: primary,
+				StartVersion: start, LockTtl: 100, UseAsyncCommit: true, Secondaries: [][]byte{secondary},
+			})
+			commit = answer.GetMinCommitTs()
+			return failure(err, answer.GetRegionError(), answer.GetErrors()...)
+		})
+		require.NotZero(t, commit)
+
+		var status *kvrpcpb.CheckTxnStatusResponse
+		reader.AtLeader(string(primary), func(store tikvpb.TikvClient, to *kvrpcpb.Context) (err error) {
+			to.ApiVersion = version
+			status, err = store.KvCheckTxnStatus(ctx, &kvrpcpb.CheckTxnStatusRequest{Context: to, PrimaryKey: primary, LockTs: start, CurrentTs: c.now})
+			if status.GetLockTtl() != 0 {
+				return errors.New("the lock remains")
+			}
+			return failure(err, status.GetRegionError(), status.GetError())
+		})
+		require.Equal(t, commit, status.CommitVersion, version)
+	}
 }
 
 // failure joins the errors of a call and of its response.

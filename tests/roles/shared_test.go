@@ -45,6 +45,7 @@ func TestRights(t *testing.T) {
 	t.Run("table", c.everyUserTriesEverything)
 	t.Run("other ports", c.otherPortsRefuseARevokedCertificate)
 	t.Run("replicas", c.everyReplicaFollowsAGrant)
+	t.Run("async commit", c.aStoreEndsAnAsyncCommitForAReader)
 	t.Run("audit", c.aCallIsRecordedWithItsUser)
 	t.Run("holds", c.holdsBelongToTheirUsers)
 	t.Run("safe points", c.noCallEndsSnapshots)
