@@ -152,3 +152,52 @@ func TestImportFromEtcd(t *testing.T) {
 		require.NotContains(t, w.run(command.ExitUsage, slip), "s3cret")
 	}
 }
+
+func TestImportFromEtcdUsesThePresentLeases(t *testing.T) {
+	testlength.SkipIfShort(t)
+	server, plain, _ := startEtcd(t, securitytest.New(t).Write(t, t.TempDir(), "etcd", -time.Hour, time.Hour))
+	ctx, etcd := t.Context(), v3client.New(server.Server)
+	must := func(_ any, err error) { require.NoError(t, err) }
+	put := func(key string, lease clientv3.LeaseID) { must(etcd.Put(ctx, key, "v", clientv3.WithLease(lease))) }
+	grant := func(seconds int64, keys ...string) clientv3.LeaseID {
+		lease, err := etcd.Grant(ctx, seconds)
+		require.NoError(t, err)
+		for _, key := range keys {
+			put(key, lease.ID)
+		}
+		return lease.ID
+	}
+	ended, running, late := grant(600, "a", "b", "c"), grant(6000, "d", "e"), grant(600, "f")
+	reader, err := etcdsource.Open(ctx, etcdsource.Options{Endpoint: plain}, nil)
+	require.NoError(t, err)
+	defer reader.Close()
+	expiry := func(key string) int64 {
+		row, err := reader.Next(ctx)
+		require.NoError(t, err)
+		require.Equal(t, key, string(row.Key))
+		return row.Expires
+	}
+
+	put("a", clientv3.NoLease)
+	put("b", running)
+	put("d", clientv3.NoLease)
+	for i := range 50 { // more than a page
+		put(fmt.Sprint("c", i), clientv3.NoLease)
+	}
+	must(etcd.Delete(ctx, "e"))
+	must(etcd.Revoke(ctx, ended))
+	require.Zero(t, expiry("a"), "it has left a lease that has ended")
+	require.InDelta(t, time.Now().Unix()+6000, expiry("b"), 300, "it has another lease")
+	require.EqualValues(t, 1, expiry("c"), "it has ended with its lease")
+	require.Zero(t, expiry("d"), "it has left a lease that still runs")
+	require.InDelta(t, time.Now().Unix()+6000, expiry("e"), 300, "a later deletion is not copied")
+
+	put("f", clientv3.NoLease)
+	must(etcd.Revoke(ctx, late))
+	require.Zero(t, expiry("f"), "it has left its lease after its page was read")
+
+	grant(clientv3.MaxLeaseTTL, "longest")
+	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1)))
+	w.run(0, "import --prefix longest --from-etcd "+plain)
+	require.Regexp(t, `"ttl_seconds":31\d{8}}`, w.run(0, "scan -o json"))
+}

@@ -104,6 +104,18 @@ func (o Options) credentials() (credentials.TransportCredentials, error) {
 	return credentials.NewTLS(config), nil
 }
 
+// fetch reads one page.
+func (c *connection) fetch(ctx context.Context, req *etcdserverpb.RangeRequest) (page *etcdserverpb.RangeResponse, err error) {
+	err = c.call(ctx, func(ctx context.Context) error {
+		page, err = etcdserverpb.NewKVClient(c.ClientConn).Range(ctx, req)
+		return err
+	})
+	return page, err
+}
+
+// tooLarge reports whether a response has exceeded maxResponse.
+func tooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
+
 // call repeats do while etcd is unavailable, and after its token has expired.
 func (c *connection) call(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)

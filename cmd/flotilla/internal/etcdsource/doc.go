@@ -1,6 +1,6 @@
 // Package etcdsource reads the keys of a running etcd at one revision, for flotilla kv import.
 //
-// A [Reader] asks for one page at a time, and sizes the pages by their bytes. It turns the lease of a
+// A [Reader] asks for one small page at a time, to spare etcd's memory. It turns the lease of a
 // key into the time at which that lease would end without renewal. It only reads, and it uses only the
 // messages of etcd's API: etcd's own client would connect through the environment's proxy.
 package etcdsource
