@@ -71,7 +71,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 }
 
 func (s *Server) statusHandler() http.Handler {
-	return s.auditor.Handler(s.forwarding(api.New(api.Options{
+	return s.auditor.Handler(s.forwarding(s.access.GuardChanges(api.New(api.Options{
 		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
 		Members:  s.membersForHTTP,
 		Roster:   s.roster,
@@ -102,7 +102,7 @@ func (s *Server) statusHandler() http.Handler {
 		Topology: s.topology,
 		Keys:     s.keys,
 		Access:   s.newAccessService(),
-	})))
+	}))))
 }
 
 // checks returns the conditions of readiness: the member has joined, a leader is known, and the

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -32,9 +33,11 @@ var errUnknown = errcode.New(errcode.Unavailable, "this scheduler does not know 
 type Port struct {
 	Guard   caller.Guard
 	Cluster func() *cluster.Cluster // nil while the member does not lead
+	Keeper  func() *catalog.Keeper  // nil while the member does not lead
 	Env     env.Env
 
 	FirstSerial string // of the certificate with which the member has started
+	Replacement bool   // the member was started to replace a lost scheduler
 
 	seen         seenTable
 	storeSerials sync.Map // of strings, by the id of the store
@@ -66,6 +69,11 @@ func (p *Port) admitCall(ctx context.Context) (keyspace.Caller, error) {
 
 // Unary is the interceptor for unary calls.
 func (p *Port) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	// This comes first, or a call could pass both checks while the catalog arrives between them.
+	if p.awaitsAdoption(ctx, info.FullMethod) {
+		return nil, status.Error(codes.Unavailable, errAdopting.Error())
+	}
+
 	who, err := p.admitCall(ctx)
 	if err != nil {
 		return nil, err

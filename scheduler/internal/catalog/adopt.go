@@ -49,6 +49,22 @@ func (k *Keeper) storeAhead() bool {
 	return slices.ContainsFunc(ahead, k.answers)
 }
 
+// Adopting reports whether the scheduler still collects the stores' copies.
+func (k *Keeper) Adopting() bool { return k.current.Load().origin == offered }
+
+// NewestOffer returns the newest catalog of the stores that have been heard. It returns nil if none
+// has been heard, or if one is about to offer a newer catalog.
+func (k *Keeper) NewestOffer() *keyspace.Index {
+	if x, err := k.Index(); err == nil {
+		return x
+	}
+	heard := k.storesWhere(func(_ *cluster.Store, _ storeState, polled bool) bool { return polled })
+	if len(heard) == 0 || k.storeAhead() {
+		return nil
+	}
+	return k.current.Load().index
+}
+
 // takeOffer stores a store's catalog if it is the newest so far.
 func (k *Keeper) takeOffer(ctx context.Context, c *keyspace.Catalog) error {
 	if err := k.writing.Acquire(ctx); err != nil {
