@@ -36,6 +36,7 @@ const ensureTimeout = 10 * time.Second
 func (n *Node) newGate(b backend.Backend) *gate.Gate {
 	return gate.New(gate.Options{
 		Catalog: &n.catalog, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
+		UseMargin: n.catalog.UseMargin,
 		Region: func(id uint64) *metapb.Region {
 			if p, found := n.store.Progress(id); found {
 				return p.Region

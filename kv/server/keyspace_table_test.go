@@ -198,6 +198,9 @@ func requestsFor(method string, c *kvrpcpb.Context, r keyspace.Range) (all []any
 	} {
 		req := reflect.New(m.Type.In(1).Elem())
 		mutation := &kvrpcpb.Mutation{Key: s.key}
+		if prewrite, is := req.Interface().(*kvrpcpb.PrewriteRequest); is {
+			prewrite.TryOnePc = true // it shows that nothing is deleted, so a full keyspace has no margin for it
+		}
 		if lock, is := req.Interface().(*kvrpcpb.PessimisticLockRequest); is {
 			lock.ForUpdateTs, mutation.Op = 30, kvrpcpb.Op_PessimisticLock
 		}

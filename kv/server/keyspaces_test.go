@@ -123,7 +123,7 @@ func TestKeyspaceThatIsFullAdmitsDeletes(t *testing.T) {
 	key := b.key("v2-full")
 	p := &kvrpcpb.PrewriteRequest{Context: b.contextOf(key, v2), Mutations: []*kvrpcpb.Mutation{{Op: kvrpcpb.Op_Del, Key: key}}, PrimaryLock: key, StartVersion: 30}
 	b.says(t, "writer", p, "")
-	p.Mutations = append(p.Mutations, &kvrpcpb.Mutation{Op: kvrpcpb.Op_Insert, Key: append(key, '2')})
+	p.Mutations = append(p.Mutations, &kvrpcpb.Mutation{Op: kvrpcpb.Op_Insert, Key: append(key, '2'), Value: make([]byte, 16<<10)})
 	b.says(t, "writer", p, "keyspace is full")
 }
 

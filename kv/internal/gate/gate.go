@@ -24,7 +24,7 @@ type Catalog interface {
 	Await(ctx context.Context, old *keyspace.Index)
 }
 
-// Options configure a Gate. Only Metrics may be nil.
+// Options configure a Gate. Only UseMargin and Metrics may be nil.
 type Options struct {
 	Catalog Catalog
 	TLS     *security.TLS
@@ -38,6 +38,9 @@ type Options struct {
 	// scheduler to give such a cluster the keyspace DEFAULT.
 	Undecided     func() bool
 	EnsureDefault func() error
+
+	// UseMargin counts bytes that are put into a full keyspace, unless their sum would exceed limit.
+	UseMargin func(id uint32, bytes, limit uint64) bool
 
 	WaitingBytes int // of all requests that wait
 	Metrics      prometheus.Registerer
@@ -84,7 +87,7 @@ func (g *Gate) Try(who keyspace.Caller, r Request, ref region.Ref) bool {
 		return false
 	}
 	k, err := Decide(x, who, r, in)
-	return err == nil && (k == nil || g.limiter(k).Allow())
+	return err == nil && (k == nil || !needsMargin(k, r) && g.limiter(k).Allow())
 }
 
 // known returns the region with the bounds that a request means, or nil.
@@ -103,10 +106,13 @@ func (g *Gate) Admit(ctx context.Context, m Message, ref region.Ref) (Seat, erro
 	}
 	a := admission{Gate: g, who: g.Caller(ctx), message: m, request: Describe(m), ref: ref}
 	k, err := a.awaitDecision(ctx)
-	if err == nil && k != nil && !g.limiter(k).Allow() {
+	if err == nil && k != nil && k.Quota.Requests > 0 && !g.limiter(k).Allow() {
 		if err = a.delay(ctx, k); err == nil {
-			_, err = a.decide(ctx, g.o.Catalog.Index()) // it may have changed
+			k, err = a.decide(ctx, g.o.Catalog.Index()) // it may have changed
 		}
+	}
+	if err == nil && k != nil && needsMargin(k, a.request) {
+		err = g.useMargin(k, a.request)
 	}
 	return a.seat, err
 }

@@ -36,6 +36,8 @@ type Request struct {
 	// Primary and Secondaries are the keys that its locks name. They may be in other regions.
 	Primary     []byte
 	Secondaries [][]byte
+
+	prewrite *kvrpcpb.PrewriteRequest // if it is one that puts
 }
 
 // Message is a request of TiKV's protocol.
@@ -59,7 +61,7 @@ func Describe(m Message) Request {
 	case *kvrpcpb.PrewriteRequest:
 		r.Op, r.Primary, r.Secondaries = Change, m.PrimaryLock, m.Secondaries
 		if slices.ContainsFunc(m.Mutations, puts) {
-			r.Op = Put
+			r.Op, r.prewrite = Put, m
 		}
 	case *kvrpcpb.PessimisticLockRequest:
 		r.Op, r.Primary = Change, m.PrimaryLock

@@ -30,7 +30,7 @@ const (
 )
 
 // Decide returns nil if a request for a region may be served. It then also returns the keyspace
-// whose quota of requests applies, if there is one.
+// whose quota of requests or whose margin applies, if there is one.
 func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region) (limited *keyspace.Keyspace, _ error) {
 	p, within := x.OfRegion(in.StartKey, in.EndKey)
 	switch {
@@ -43,7 +43,7 @@ func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region
 		return nil, unlessBehind(x, who, r, unlessUnknown(x, r, p, in, err))
 	}
 	// A delayed commit would only keep its locks longer.
-	if k := p.Keyspace; k != nil && k.Quota.Requests > 0 && r.Op != Finish && r.Op != Resolve && !unrestricted(x, who, r) {
+	if k := p.Keyspace; k != nil && (k.Quota.Requests > 0 || needsMargin(k, r)) && r.Op != Finish && r.Op != Resolve && !unrestricted(x, who, r) {
 		return k, nil
 	}
 	return nil, nil
@@ -123,8 +123,7 @@ func checkKeyspace(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace
 	case k.State == keyspace.Disabled && r.Op != Finish && r.Op != Resolve:
 		return keyspace.NotEnabled.Errorf("%s is disabled: ask an administrator to run flotilla keyspace enable", nameOf(k))
 	case k.Full && r.Op == Put:
-		return keyspace.OverQuota.Errorf("%s has exceeded its quota of %d bytes: delete keys, or raise it with flotilla keyspace quota",
-			nameOf(k), k.Quota.Bytes)
+		return checkFull(k, r)
 	}
 	return nil
 }

@@ -42,6 +42,8 @@ type Keeper struct {
 	required  bool               // the feature level is in force
 	interrupt context.CancelFunc // ends the open request, if not nil
 	changed   chan struct{}      // closed when index changes; nil if nobody waits
+
+	marginUsed map[uint32]uint64 // bytes, by the id of a full keyspace; guarded by mu
 }
 
 // Open reads the saved catalog. required is true if the feature level is in force.
@@ -103,7 +105,7 @@ func (k *Keeper) Require() {
 
 // REQUIRES: k.mu.
 func (k *Keeper) publish(x *keyspace.Index) {
-	k.index.Store(x)
+	k.renewMargins(k.index.Swap(x), x)
 	if k.changed != nil {
 		close(k.changed)
 		k.changed = nil

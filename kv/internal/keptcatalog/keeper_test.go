@@ -114,3 +114,26 @@ func FuzzDecodeFile(f *testing.F) {
 		}
 	})
 }
+
+func TestAMarginLastsWhileAKeyspaceIsFullWithOneQuota(t *testing.T) {
+	s, c := new(store).start(t), keyspace.Catalog{Kind: kind.Transactional, LastID: 1}
+	receive := func(full bool, quota uint64) {
+		c.Revision++
+		c.Keyspaces = []keyspace.Keyspace{{ID: 1, Prefix: []byte("a"), State: keyspace.Enabled, Full: full, Quota: keyspace.Quota{Bytes: quota}}}
+		s.sync(c.Encode())
+	}
+	receive(true, 100)
+	require.True(t, s.UseMargin(1, 6, 10))
+	require.False(t, s.UseMargin(1, 5, 10))
+	require.True(t, s.UseMargin(1, 4, 10))
+
+	receive(true, 100)
+	require.False(t, s.UseMargin(1, 1, 10))
+
+	receive(true, 101)
+	require.True(t, s.UseMargin(1, 10, 10))
+
+	receive(false, 101)
+	receive(true, 101)
+	require.True(t, s.UseMargin(1, 10, 10))
+}

@@ -33,6 +33,7 @@ func errorOf[T any](_ T, err error) error { return err }
 // calls returns one call of each kind. Those that succeed keep the model up to date.
 func (a *application) calls(ctx context.Context) []call {
 	x, y := modelKey(0), modelKey(modelKeys-1)
+	large := strings.Repeat("x", 16<<10) // a full keyspace has a margin for smaller puts
 	all := []call{
 		{"get", reads, func() error { return errorOf(a.get(ctx, x)) }},
 		{"batch get", reads, func() error { return errorOf(a.batchGet(ctx, x, y)) }},
@@ -41,8 +42,8 @@ func (a *application) calls(ctx context.Context) []call {
 		{"delete range", deletes, func() error { return a.clear(ctx, modelKey(modelKeys/2), "") }},
 		{"delete", deletes, func() error { return a.change(ctx, map[string]string{x: ""}) }},
 		{"batch delete", deletes, func() error { return a.change(ctx, map[string]string{x: "", y: ""}) }},
-		{"put", puts, func() error { return a.change(ctx, map[string]string{x: "refused"}) }},
-		{"batch put", puts, func() error { return a.change(ctx, map[string]string{x: "refused", y: "refused"}) }},
+		{"put", puts, func() error { return a.change(ctx, map[string]string{x: large}) }},
+		{"batch put", puts, func() error { return a.change(ctx, map[string]string{x: large, y: large}) }},
 	}
 	switch c := a.keys.(type) {
 	case rawKeys:
