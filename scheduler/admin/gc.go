@@ -20,6 +20,10 @@ type GC struct {
 	GCSafePoint  Moment `json:"gc_safe_point"`
 	CollectPoint Moment `json:"collect_point"` // stores delete up to it
 
+	// ShortenedTo is the age of the safe point while that is less than LifeTime, because a client
+	// has moved it or LifeTime was raised.
+	ShortenedTo string `json:"shortened_to,omitempty"`
+
 	HeldBy *Hold  `json:"held_by"` // what keeps the safe point back, if anything
 	Holds  []Hold `json:"holds"`
 

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
+	"github.com/flotillakv/flotilla/scheduler/internal/gcservice"
 )
 
 func showMoment(ts uint64) admin.Moment {
@@ -40,6 +41,9 @@ func (h *handler) showGC(r *http.Request, c *gc.Collector) (any, error) {
 		Now: showMoment(s.Now), TxnSafePoint: showMoment(s.Txn), GCSafePoint: showMoment(s.GC), CollectPoint: showMoment(s.CollectPoint()),
 		HeldBy: showHold((*safepoint.Hold)(s.Blocker)), Holds: []admin.Hold{},
 		Running: s.Running, Failures: s.Failures, Failure: s.Failure, FailingSince: s.FailingSince.UTC(),
+	}
+	if kept, shortened := gcservice.Shortened(s.Txn, s.Now, s.Life); shortened {
+		x.ShortenedTo = kept.String()
 	}
 	for _, hold := range s.Holds {
 		x.Holds = append(x.Holds, *showHold(&hold))

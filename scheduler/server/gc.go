@@ -31,6 +31,7 @@ func (s *Server) gcService() *gcservice.Service {
 	return &gcservice.Service{
 		Life: s.gcSettings().Life, Index: s.knownCatalog, Header: s.header, Outcome: s.outcome, CallError: callError,
 		CallerHost: s.access.CallerHost,
+		MovedEarly: s.recordEarlyMove,
 		Term: func(h *pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error) {
 			t, err := s.leading(h)
 			if err != nil {
@@ -38,6 +39,19 @@ func (s *Server) gcService() *gcservice.Service {
 			}
 			return t.cluster, t.gc, nil
 		},
+	}
+}
+
+// recordEarlyMove records at most one event an hour, so that a client which collects garbage often
+// cannot push the other events out of the log.
+func (s *Server) recordEarlyMove(ctx context.Context, text string) {
+	t, now := s.term.Load(), s.env.Now()
+	if t == nil {
+		return
+	}
+	last := t.earlyMove.Load()
+	if (last == nil || now.Sub(*last) >= time.Hour) && t.earlyMove.CompareAndSwap(last, &now) {
+		t.events.Record(ctx, "gc", text)
 	}
 }
 

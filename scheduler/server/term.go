@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -51,6 +52,8 @@ type term struct {
 	figures     *figures.Collector
 	kept        *keptReplicas
 	reportsDue  time.Time // until then, splits wait for the first heartbeats of the stores
+
+	earlyMove atomic.Pointer[time.Time] // of the last event of recordEarlyMove
 }
 
 // lead serves one term.

@@ -26,6 +26,9 @@ type Service struct {
 	// Term checks a request's header, and fails unless this member leads.
 	Term func(*pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error)
 
+	// MovedEarly receives the text of an event when a client has moved the safe point past Life.
+	MovedEarly func(ctx context.Context, text string)
+
 	Header    func() *pdpb.ResponseHeader
 	Outcome   func(error) (*pdpb.ResponseHeader, error) // puts an error into the header, if PD does
 	CallError func(error) error                         // makes it the error of the whole call
@@ -44,9 +47,18 @@ func (s *Service) change(ctx context.Context, h *pdpb.RequestHeader, step func(r
 }
 
 func (s *Service) changeWith(ctx context.Context, c *gc.Collector, step func(request) error) error {
+	var event string
 	_, err := c.Change(ctx, func(state *safepoint.State, now uint64) error {
-		return step(request{state: state, now: now, life: s.Life, index: s.Index(), who: caller.From(ctx), host: s.CallerHost(ctx)})
+		r := request{state: state, now: now, life: s.Life, index: s.Index(), who: caller.From(ctx), host: s.CallerHost(ctx)}
+		old := state.Txn
+		err := step(r)
+		event = r.earlyMove(old)
+		return err
 	})
+	if err == nil && event != "" {
+		s.MovedEarly(ctx, event)
+	}
+
 	if errors.As(err, new(*keyspace.Refusal)) {
 		return caller.Status(err)
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,4 +22,10 @@ func TestRenewingAHoldKeepsItsTime(t *testing.T) {
 	for name, want := range map[string]uint64{"backup": 50, "cdc": 1, "new": 100} {
 		require.Equal(t, want, heldAt(state, name), name)
 	}
+}
+
+func TestAShortenedLifeIsShown(t *testing.T) {
+	var out strings.Builder
+	printGC(&out, &admin.GC{LifeTime: "24h0m0s", ShortenedTo: "3h0m0s"})
+	require.Contains(t, out.String(), "24h0m0s\nshortened to:     3h0m0s, because a client")
 }
