@@ -159,7 +159,7 @@ func (h *HeartbeatStream) receive(stream pdpb.PD_RegionHeartbeatClient) error {
 		if err != nil {
 			return err
 		}
-		if resp.RegionId != 0 || extpb.SettingsOf(extpb.RegionHeartbeatResponse(resp)).Revision != 0 {
+		if resp.RegionId != 0 || len(*extpb.RegionHeartbeatResponse(resp)) > 0 { // a keep-alive has only a header
 			h.handle(resp)
 		}
 	}

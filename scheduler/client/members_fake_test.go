@@ -33,7 +33,8 @@ type group struct {
 	leader  string   // the member that GetMembers names; it serves unless it is deposed
 	counter int64    // of timestamps
 
-	links *schedulerpb.ReportLinksRequest // the last report
+	links     *schedulerpb.ReportLinksRequest // the last report
+	responses []*pdpb.RegionHeartbeatResponse // sent on each new heartbeat stream
 }
 
 type fakeMember struct {
@@ -243,6 +244,13 @@ func (m *fakeMember) Tso(stream pdpb.PD_TsoServer) error {
 
 func (m *fakeMember) RegionHeartbeat(stream pdpb.PD_RegionHeartbeatServer) error {
 	m = m.target(stream.Context())
+	var responses []*pdpb.RegionHeartbeatResponse
+	m.with(func() { responses = m.responses })
+	for _, resp := range responses {
+		if err := stream.Send(resp); err != nil {
+			return err
+		}
+	}
 	for {
 		if _, err := stream.Recv(); err != nil {
 			return err
