@@ -5,11 +5,17 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/scheduler/tso"
 )
 
 // Tso answers each request of a stream in order. Errors end the stream: clients
 // do not look into the header of these answers.
+//
+// A stream serves one term, even if this member leads again. Stores learn from its end that
+// timestamps were interrupted, and give transactions time to extend their locks.
 func (s *pdService) Tso(stream pdpb.PD_TsoServer) error {
+	var oracle *tso.Oracle
 	for {
 		req, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -22,6 +28,11 @@ func (s *pdService) Tso(stream pdpb.PD_TsoServer) error {
 		if err != nil {
 			return err
 		}
+		if oracle != nil && oracle != t.oracle {
+			return errNotLeader
+		}
+		oracle = t.oracle
+
 		if t.cluster.AwaitsStores() { // stores know which timestamps the lost scheduler gave
 			return errNoStore
 		}
