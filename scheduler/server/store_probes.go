@@ -26,6 +26,10 @@ import (
 const (
 	probeEvery = 500 * time.Millisecond
 
+	// silentPause follows a failed probe. An earlier heartbeat would not end the store's silence,
+	// because it might have been sent before that probe.
+	silentPause = time.Second
+
 	// maxProbePause limits the pause between the probes of a store that the scheduler cannot reach.
 	maxProbePause = 8 * time.Second
 
@@ -95,6 +99,10 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 			expected, pause = false, probeEvery // its next heartbeat shows that it is back
 			continue
 		}
+		if !s.Silent.IsZero() {
+			p.requestHeartbeat(id)
+		}
+
 		err = p.probe(ctx, id, s.Meta.Address)
 		switch {
 		case ctx.Err() != nil:
@@ -105,13 +113,12 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 			pause = probeEvery
 		case expected:
 			p.cluster.SetAnswering(id, false)
+			pause = silentPause
 			if !s.Stats.GetIsStopping() && !s.Leaving() {
 				p.log.Warn("store does not answer", "store", id, "address", s.Meta.Address, "err", err)
 			}
 		case s.Silent.IsZero():
 			pause = backoff.Double(pause, probeEvery, maxProbePause)
-		default:
-			p.requestHeartbeat(id)
 		}
 		p.cluster.SetFailsProbes(id, err != nil)
 		expected = err == nil

@@ -22,7 +22,8 @@ const reportsSettle = 5 * time.Second
 // finding.
 func (o *observer) links() {
 	seen := make(map[Link]bool)
-	for _, l := range slices.Concat(o.storeLinks(), o.Links) {
+	ofStores := o.storeLinks()
+	for i, l := range slices.Concat(ofStores, o.Links) {
 		if seen[l] || !o.runs(l.From) || !o.runs(l.To) {
 			continue
 		}
@@ -36,8 +37,8 @@ func (o *observer) links() {
 
 		found := o.add(linkBroken, l.From, to.command(), "%s cannot reach %s, so check the network and the firewalls between them",
 			from.name(), target)
-		found.detail = target
-		if l.To.Kind == admin.SubjectScheduler || l.From.Kind == admin.SubjectGateway {
+		found.detail, found.link = target, l
+		if i >= len(ofStores) {
 			found.after = reportsSettle
 		}
 	}

@@ -34,6 +34,7 @@ type observation struct {
 	identity
 	text, command string
 	after         time.Duration // replaces that of the kind, unless it is 0
+	link          Link          // of linkBroken
 }
 
 // observer applies the rules to one state.

@@ -36,8 +36,12 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
 		Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},
 	}
+	peerLinks := t.peerLinks()
+	if len(peerLinks) > 0 {
+		list.Healthy, list.Summary = false, withFault(list.Summary, "a link between schedulers is broken")
+	}
 	if len(s.Members) > 0 {
-		list.Survives = append(list.Survives, admin.Survival{Of: admin.SubjectScheduler, Failures: spareMembers(s.Members)})
+		list.Survives = append(list.Survives, admin.Survival{Of: admin.SubjectScheduler, Failures: spareMembers(s.Members, peerLinks)})
 	}
 	for i := range s.Members {
 		if m := &s.Members[i]; s.cutOff(m) {
@@ -128,21 +132,41 @@ func (t *Tracker) merge(now time.Time, observed []observation) {
 	t.entries = next
 }
 
-// spareMembers returns how many more schedulers may fail before the majority is lost.
-func spareMembers(members []Member) int {
-	up := 0
-	for i := range members {
-		if members[i].Up {
-			up++
+// peerLinks returns the listed broken links to the peer ports of schedulers.
+func (t *Tracker) peerLinks() (links []Link) {
+	for i := range t.entries {
+		if e := &t.entries[i]; e.listed && e.link.PeerPort {
+			links = append(links, e.link)
 		}
 	}
-	return max(0, up-len(members)/2-1)
+	return links
 }
 
-// withMemberDown extends the summary of a health report, which knows nothing of the schedulers.
-func withMemberDown(summary, name string) string {
+// spareMembers returns how many more schedulers may fail before the majority is lost. Only one end
+// of a broken link counts, because the two cannot form a majority together.
+func spareMembers(members []Member, broken []Link) int {
+	up := make(map[string]bool)
+	for i := range members {
+		if members[i].Up {
+			up[members[i].Name] = true
+		}
+	}
+	for _, l := range broken {
+		if up[l.From.ID] {
+			delete(up, l.To.ID)
+		}
+	}
+	return max(0, len(up)-len(members)/2-1)
+}
+
+// withFault extends the summary of a health report, which knows nothing of the schedulers.
+func withFault(summary, fault string) string {
 	if rest, healthy := strings.CutPrefix(summary, "healthy"); healthy {
 		summary = "not well" + rest
 	}
-	return summary + "; scheduler " + name + " is down"
+	return summary + "; " + fault
+}
+
+func withMemberDown(summary, name string) string {
+	return withFault(summary, "scheduler "+name+" is down")
 }

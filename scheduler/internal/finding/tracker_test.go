@@ -132,3 +132,13 @@ func TestASchedulerThatIsDownMakesTheClusterUnwell(t *testing.T) {
 	require.Equal(t, "not well: 3 stores up, 3 regions, each with 3 replicas and a leader; scheduler b is down", list.Summary)
 	require.Equal(t, []admin.Survival{{Of: "scheduler"}}, list.Survives)
 }
+
+func TestTwoFollowersThatCannotReachEachOtherCannotReplaceTheLeader(t *testing.T) {
+	for peerPort, spare := range map[bool]int{false: 1, true: 0} {
+		w := newWorld(t, 3)
+		w.state.Links = []Link{{From: theScheduler("b"), To: theScheduler("c"), PeerPort: peerPort}}
+		list := w.wait(heartbeat)
+		require.Equal(t, []admin.Survival{{Of: admin.SubjectScheduler, Failures: spare}}, list.Survives)
+		require.Equal(t, !peerPort, list.Healthy)
+	}
+}
