@@ -371,12 +371,14 @@ type ReplicaResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	PeerId uint64                 `protobuf:"varint,1,opt,name=peer_id,json=peerId,proto3" json:"peer_id,omitempty"`
 	// Such as "leader", "follower", "candidate" or "learner".
-	Role          string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	Term          uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	LastIndex     uint64 `protobuf:"varint,4,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	Commit        uint64 `protobuf:"varint,5,opt,name=commit,proto3" json:"commit,omitempty"`
-	Applied       uint64 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
-	Hibernating   bool   `protobuf:"varint,7,opt,name=hibernating,proto3" json:"hibernating,omitempty"`
+	Role        string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
+	Term        uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	LastIndex   uint64 `protobuf:"varint,4,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	Commit      uint64 `protobuf:"varint,5,opt,name=commit,proto3" json:"commit,omitempty"`
+	Applied     uint64 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
+	Hibernating bool   `protobuf:"varint,7,opt,name=hibernating,proto3" json:"hibernating,omitempty"`
+	// Of the region's epoch. Stores of earlier releases do not send it.
+	ConfVer       uint64 `protobuf:"varint,8,opt,name=conf_ver,json=confVer,proto3" json:"conf_ver,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -460,6 +462,137 @@ func (x *ReplicaResponse) GetHibernating() bool {
 	return false
 }
 
+func (x *ReplicaResponse) GetConfVer() uint64 {
+	if x != nil {
+		return x.ConfVer
+	}
+	return 0
+}
+
+type SurveyRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId uint64                 `protobuf:"varint,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	StoreId   uint64                 `protobuf:"varint,2,opt,name=store_id,json=storeId,proto3" json:"store_id,omitempty"`
+	// The stores to contact. The response waits up to an election time-out for them.
+	Contact       []uint64 `protobuf:"varint,3,rep,packed,name=contact,proto3" json:"contact,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SurveyRequest) Reset() {
+	*x = SurveyRequest{}
+	mi := &file_internal_inspectpb_inspect_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SurveyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SurveyRequest) ProtoMessage() {}
+
+func (x *SurveyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_inspectpb_inspect_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SurveyRequest.ProtoReflect.Descriptor instead.
+func (*SurveyRequest) Descriptor() ([]byte, []int) {
+	return file_internal_inspectpb_inspect_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *SurveyRequest) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
+	}
+	return 0
+}
+
+func (x *SurveyRequest) GetStoreId() uint64 {
+	if x != nil {
+		return x.StoreId
+	}
+	return 0
+}
+
+func (x *SurveyRequest) GetContact() []uint64 {
+	if x != nil {
+		return x.Contact
+	}
+	return nil
+}
+
+type SurveyResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// By region.
+	Replicas map[uint64]*ReplicaResponse `protobuf:"bytes,1,rep,name=replicas,proto3" json:"replicas,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The stores that have responded to a heartbeat that was sent after the request had arrived.
+	Reached []uint64 `protobuf:"varint,2,rep,packed,name=reached,proto3" json:"reached,omitempty"`
+	// The store is ready, and has run for long enough to vote.
+	Ready         bool `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SurveyResponse) Reset() {
+	*x = SurveyResponse{}
+	mi := &file_internal_inspectpb_inspect_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SurveyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SurveyResponse) ProtoMessage() {}
+
+func (x *SurveyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_inspectpb_inspect_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SurveyResponse.ProtoReflect.Descriptor instead.
+func (*SurveyResponse) Descriptor() ([]byte, []int) {
+	return file_internal_inspectpb_inspect_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *SurveyResponse) GetReplicas() map[uint64]*ReplicaResponse {
+	if x != nil {
+		return x.Replicas
+	}
+	return nil
+}
+
+func (x *SurveyResponse) GetReached() []uint64 {
+	if x != nil {
+		return x.Reached
+	}
+	return nil
+}
+
+func (x *SurveyResponse) GetReady() bool {
+	if x != nil {
+		return x.Ready
+	}
+	return false
+}
+
 var File_internal_inspectpb_inspect_proto protoreflect.FileDescriptor
 
 const file_internal_inspectpb_inspect_proto_rawDesc = "" +
@@ -492,7 +625,7 @@ const file_internal_inspectpb_inspect_proto_rawDesc = "" +
 	"\bstore_id\x18\x01 \x01(\x04R\astoreId\x12\x1b\n" +
 	"\tregion_id\x18\x02 \x01(\x04R\bregionId\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x03 \x01(\x04R\tclusterId\"\xc5\x01\n" +
+	"cluster_id\x18\x03 \x01(\x04R\tclusterId\"\xe0\x01\n" +
 	"\x0fReplicaResponse\x12\x17\n" +
 	"\apeer_id\x18\x01 \x01(\x04R\x06peerId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -501,10 +634,24 @@ const file_internal_inspectpb_inspect_proto_rawDesc = "" +
 	"last_index\x18\x04 \x01(\x04R\tlastIndex\x12\x16\n" +
 	"\x06commit\x18\x05 \x01(\x04R\x06commit\x12\x18\n" +
 	"\aapplied\x18\x06 \x01(\x04R\aapplied\x12 \n" +
-	"\vhibernating\x18\a \x01(\bR\vhibernating2\xb8\x01\n" +
+	"\vhibernating\x18\a \x01(\bR\vhibernating\x12\x19\n" +
+	"\bconf_ver\x18\b \x01(\x04R\aconfVer\"c\n" +
+	"\rSurveyRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x19\n" +
+	"\bstore_id\x18\x02 \x01(\x04R\astoreId\x12\x18\n" +
+	"\acontact\x18\x03 \x03(\x04R\acontact\"\xec\x01\n" +
+	"\x0eSurveyResponse\x12J\n" +
+	"\breplicas\x18\x01 \x03(\v2..flotilla.inspect.SurveyResponse.ReplicasEntryR\breplicas\x12\x18\n" +
+	"\areached\x18\x02 \x03(\x04R\areached\x12\x14\n" +
+	"\x05ready\x18\x03 \x01(\bR\x05ready\x1a^\n" +
+	"\rReplicasEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x04R\x03key\x127\n" +
+	"\x05value\x18\x02 \x01(\v2!.flotilla.inspect.ReplicaResponseR\x05value:\x028\x012\x85\x02\n" +
 	"\aInspect\x12]\n" +
 	"\fSlowRequests\x12%.flotilla.inspect.SlowRequestsRequest\x1a&.flotilla.inspect.SlowRequestsResponse\x12N\n" +
-	"\aReplica\x12 .flotilla.inspect.ReplicaRequest\x1a!.flotilla.inspect.ReplicaResponseB3Z1github.com/flotillakv/flotilla/internal/inspectpbb\x06proto3"
+	"\aReplica\x12 .flotilla.inspect.ReplicaRequest\x1a!.flotilla.inspect.ReplicaResponse\x12K\n" +
+	"\x06Survey\x12\x1f.flotilla.inspect.SurveyRequest\x1a .flotilla.inspect.SurveyResponseB3Z1github.com/flotillakv/flotilla/internal/inspectpbb\x06proto3"
 
 var (
 	file_internal_inspectpb_inspect_proto_rawDescOnce sync.Once
@@ -518,7 +665,7 @@ func file_internal_inspectpb_inspect_proto_rawDescGZIP() []byte {
 	return file_internal_inspectpb_inspect_proto_rawDescData
 }
 
-var file_internal_inspectpb_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_internal_inspectpb_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_internal_inspectpb_inspect_proto_goTypes = []any{
 	(*Cursor)(nil),               // 0: flotilla.inspect.Cursor
 	(*SlowRequestsRequest)(nil),  // 1: flotilla.inspect.SlowRequestsRequest
@@ -526,19 +673,26 @@ var file_internal_inspectpb_inspect_proto_goTypes = []any{
 	(*SlowRequest)(nil),          // 3: flotilla.inspect.SlowRequest
 	(*ReplicaRequest)(nil),       // 4: flotilla.inspect.ReplicaRequest
 	(*ReplicaResponse)(nil),      // 5: flotilla.inspect.ReplicaResponse
+	(*SurveyRequest)(nil),        // 6: flotilla.inspect.SurveyRequest
+	(*SurveyResponse)(nil),       // 7: flotilla.inspect.SurveyResponse
+	nil,                          // 8: flotilla.inspect.SurveyResponse.ReplicasEntry
 }
 var file_internal_inspectpb_inspect_proto_depIdxs = []int32{
 	0, // 0: flotilla.inspect.SlowRequestsRequest.after:type_name -> flotilla.inspect.Cursor
 	0, // 1: flotilla.inspect.SlowRequestsResponse.cursor:type_name -> flotilla.inspect.Cursor
-	1, // 2: flotilla.inspect.Inspect.SlowRequests:input_type -> flotilla.inspect.SlowRequestsRequest
-	4, // 3: flotilla.inspect.Inspect.Replica:input_type -> flotilla.inspect.ReplicaRequest
-	2, // 4: flotilla.inspect.Inspect.SlowRequests:output_type -> flotilla.inspect.SlowRequestsResponse
-	5, // 5: flotilla.inspect.Inspect.Replica:output_type -> flotilla.inspect.ReplicaResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	8, // 2: flotilla.inspect.SurveyResponse.replicas:type_name -> flotilla.inspect.SurveyResponse.ReplicasEntry
+	5, // 3: flotilla.inspect.SurveyResponse.ReplicasEntry.value:type_name -> flotilla.inspect.ReplicaResponse
+	1, // 4: flotilla.inspect.Inspect.SlowRequests:input_type -> flotilla.inspect.SlowRequestsRequest
+	4, // 5: flotilla.inspect.Inspect.Replica:input_type -> flotilla.inspect.ReplicaRequest
+	6, // 6: flotilla.inspect.Inspect.Survey:input_type -> flotilla.inspect.SurveyRequest
+	2, // 7: flotilla.inspect.Inspect.SlowRequests:output_type -> flotilla.inspect.SlowRequestsResponse
+	5, // 8: flotilla.inspect.Inspect.Replica:output_type -> flotilla.inspect.ReplicaResponse
+	7, // 9: flotilla.inspect.Inspect.Survey:output_type -> flotilla.inspect.SurveyResponse
+	7, // [7:10] is the sub-list for method output_type
+	4, // [4:7] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_internal_inspectpb_inspect_proto_init() }
@@ -552,7 +706,7 @@ func file_internal_inspectpb_inspect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_inspectpb_inspect_proto_rawDesc), len(file_internal_inspectpb_inspect_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

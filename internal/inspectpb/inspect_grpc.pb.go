@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Inspect_SlowRequests_FullMethodName = "/flotilla.inspect.Inspect/SlowRequests"
 	Inspect_Replica_FullMethodName      = "/flotilla.inspect.Inspect/Replica"
+	Inspect_Survey_FullMethodName       = "/flotilla.inspect.Inspect/Survey"
 )
 
 // InspectClient is the client API for Inspect service.
@@ -35,6 +36,9 @@ type InspectClient interface {
 	// Replica returns the Raft state of a region's replica, or NOT_FOUND. It does not wake a
 	// hibernating region.
 	Replica(ctx context.Context, in *ReplicaRequest, opts ...grpc.CallOption) (*ReplicaResponse, error)
+	// Survey tests the store's links to other stores, and then returns the Raft state of its
+	// replicas. It does not wake hibernating regions.
+	Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyResponse, error)
 }
 
 type inspectClient struct {
@@ -65,6 +69,16 @@ func (c *inspectClient) Replica(ctx context.Context, in *ReplicaRequest, opts ..
 	return out, nil
 }
 
+func (c *inspectClient) Survey(ctx context.Context, in *SurveyRequest, opts ...grpc.CallOption) (*SurveyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SurveyResponse)
+	err := c.cc.Invoke(ctx, Inspect_Survey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // InspectServer is the server API for Inspect service.
 // All implementations must embed UnimplementedInspectServer
 // for forward compatibility.
@@ -77,6 +91,9 @@ type InspectServer interface {
 	// Replica returns the Raft state of a region's replica, or NOT_FOUND. It does not wake a
 	// hibernating region.
 	Replica(context.Context, *ReplicaRequest) (*ReplicaResponse, error)
+	// Survey tests the store's links to other stores, and then returns the Raft state of its
+	// replicas. It does not wake hibernating regions.
+	Survey(context.Context, *SurveyRequest) (*SurveyResponse, error)
 	mustEmbedUnimplementedInspectServer()
 }
 
@@ -92,6 +109,9 @@ func (UnimplementedInspectServer) SlowRequests(context.Context, *SlowRequestsReq
 }
 func (UnimplementedInspectServer) Replica(context.Context, *ReplicaRequest) (*ReplicaResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Replica not implemented")
+}
+func (UnimplementedInspectServer) Survey(context.Context, *SurveyRequest) (*SurveyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Survey not implemented")
 }
 func (UnimplementedInspectServer) mustEmbedUnimplementedInspectServer() {}
 func (UnimplementedInspectServer) testEmbeddedByValue()                 {}
@@ -150,6 +170,24 @@ func _Inspect_Replica_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Inspect_Survey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SurveyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InspectServer).Survey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Inspect_Survey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InspectServer).Survey(ctx, req.(*SurveyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Inspect_ServiceDesc is the grpc.ServiceDesc for Inspect service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -164,6 +202,10 @@ var Inspect_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Replica",
 			Handler:    _Inspect_Replica_Handler,
+		},
+		{
+			MethodName: "Survey",
+			Handler:    _Inspect_Survey_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

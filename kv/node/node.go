@@ -358,6 +358,7 @@ func (n *Node) serve() error {
 		Traffic:     n.store,
 		Slow:        &n.settings.slow,
 		Replica:     n.replica,
+		Survey:      n.survey,
 		Limits:      limits,
 		Env:         n.host.Clock,
 		Logger:      n.log,

@@ -11,8 +11,13 @@ func (n *Node) replica(region uint64) *inspectpb.ReplicaResponse {
 	if !found {
 		return nil
 	}
+	return replicaState(&s)
+}
+
+func replicaState(s *raftstore.RegionStatus) *inspectpb.ReplicaResponse {
 	return &inspectpb.ReplicaResponse{
-		PeerId: s.Peer, Role: roleOf(&s), Term: s.Term, LastIndex: s.Last, Commit: s.Committed, Applied: s.Applied, Hibernating: s.Asleep,
+		PeerId: s.Peer, Role: roleOf(s), Term: s.Term, LastIndex: s.Last, Commit: s.Committed, Applied: s.Applied, Hibernating: s.Asleep,
+		ConfVer: s.Epoch.ConfVer,
 	}
 }
 

@@ -12,6 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 )
 
+// maxContacts limits the stores that one survey contacts.
+const maxContacts = 2048
+
 // inspectService is the service of inspect.proto, with which the scheduler reads the store's slow
 // requests and the Raft state of its replicas.
 type inspectService struct {
@@ -20,6 +23,7 @@ type inspectService struct {
 	id      storeconn.Identity
 	slow    *slowlog.Log
 	replica func(region uint64) *inspectpb.ReplicaResponse // as in Options
+	survey  func(ctx context.Context, contact []uint64) *inspectpb.SurveyResponse
 }
 
 // SlowRequests implements inspectpb.InspectServer.
@@ -42,6 +46,21 @@ func (s *inspectService) Replica(_ context.Context, r *inspectpb.ReplicaRequest)
 		}
 	}
 	return nil, status.Errorf(codes.NotFound, "store %d has no replica of region %d", s.id.StoreID, r.RegionId)
+}
+
+// Survey implements inspectpb.InspectServer.
+func (s *inspectService) Survey(ctx context.Context, r *inspectpb.SurveyRequest) (*inspectpb.SurveyResponse, error) {
+	if err := s.id.Check(r.ClusterId, r.StoreId); err != nil {
+		return nil, err
+	}
+
+	switch {
+	case len(r.Contact) > maxContacts:
+		return nil, status.Errorf(codes.InvalidArgument, "a survey contacts at most %d stores", maxContacts)
+	case s.survey == nil:
+		return new(inspectpb.SurveyResponse), nil
+	}
+	return s.survey(ctx, r.Contact), nil
 }
 
 // check accepts a request without a cluster, because schedulers of earlier releases send none.

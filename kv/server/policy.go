@@ -15,6 +15,7 @@ func methods() map[string]security.Access {
 	table := security.CommonMethods()
 	table[inspectpb.Inspect_SlowRequests_FullMethodName] = security.Admin
 	table[inspectpb.Inspect_Replica_FullMethodName] = security.Admin
+	table[inspectpb.Inspect_Survey_FullMethodName] = security.Admin
 	table[figurespb.Figures_GetFigures_FullMethodName] = security.Admin
 	table[waitpb.Detector_Detect_FullMethodName] = security.Peer
 	table[closedpb.ClosedTime_Pull_FullMethodName] = security.Peer

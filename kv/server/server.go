@@ -119,6 +119,9 @@ type Options struct {
 	// Replica returns nil if the store has no replica of the region. May be nil.
 	Replica func(region uint64) *inspectpb.ReplicaResponse
 
+	// Survey contacts other stores, and returns the state of all replicas. May be nil.
+	Survey func(ctx context.Context, contact []uint64) *inspectpb.SurveyResponse
+
 	// BeforeDeleteRange ends the transactions whose outcome may depend on the user keys [start, end)
 	// of a region. If it fails, nothing is deleted. May be nil.
 	BeforeDeleteRange func(ctx context.Context, ref region.Ref, start, end []byte) error
@@ -200,7 +203,7 @@ func (s *Server) Register(g *grpc.Server) {
 	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
 
 	id := storeconn.Identity{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID}
-	inspectpb.RegisterInspectServer(g, &inspectService{id: id, slow: s.slow, replica: s.o.Replica})
+	inspectpb.RegisterInspectServer(g, &inspectService{id: id, slow: s.slow, replica: s.o.Replica, survey: s.o.Survey})
 	figures.Register(g, id, &s.metrics.requests, s.o.Traffic)
 	closedpb.RegisterClosedTimeServer(g, &closedrpc.Service{
 		ID: id, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done(),

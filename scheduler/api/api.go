@@ -73,7 +73,8 @@ type Options struct {
 
 type handler struct {
 	Options
-	resolved storequery.Resolved
+	resolved   storequery.Resolved
+	stopChecks storequery.StopChecks
 }
 
 // New returns the handler for all routes. A route that changes something must not be GET: the port

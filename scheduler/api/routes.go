@@ -123,6 +123,9 @@ func (h *handler) addMemberRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/leader/transfer/{name}", h.withMembers(h.transferLeader))
 	// Probes every member, and reports whether it is healthy and which release it runs.
 	mux.HandleFunc("GET /pd/api/v1/health", h.withMembers(h.health))
+	// Tests whether this member has caught up with the leader, and which others it reaches at their
+	// peer ports. `flotilla member can-stop` sends this request.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/members/survey", h.withMembers(h.surveyMember))
 }
 
 // addStoreRoutes adds the routes for stores and labels.
@@ -137,6 +140,9 @@ func (h *handler) addStoreRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("DELETE /pd/api/v1/stores/remove-tombstone", h.forgetStores)
 	// Returns one store.
 	mux.HandleFunc("GET /pd/api/v1/store/{id}", byCaller(h.store))
+	// Asks the stores whether every region would keep a majority without this one. Returns `can_stop`,
+	// and otherwise the `reason`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/can-stop/{id}", h.canStopStore)
 	// Starts to remove a store. Its replicas move to other stores, and then it is removed permanently.
 	mux.HandleFunc("DELETE /pd/api/v1/store/{id}", byCaller(h.removeStore))
 	// Cancels the removal of a store. It needs `?state=Up`.

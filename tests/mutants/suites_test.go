@@ -420,6 +420,15 @@ var suites = []suite{
 				below: []string{"scheduler/placement"}},
 		},
 	},
+	{
+		name:    "can-stop",
+		title:   "the check before a restart",
+		mutants: CanStop,
+		rigs: []rig{
+			{name: "unit", pkg: "./internal/canstop", run: ".", args: brief,
+				below: []string{"internal/canstop"}},
+		},
+	},
 
 	// The gateway.
 	{

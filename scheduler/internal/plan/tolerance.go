@@ -113,9 +113,15 @@ func (t *tolerance) survived(level, spare int) (n int) {
 	return n
 }
 
-// addSteps counts each set of voters that a region has on its way through an operator. A joint
-// configuration needs the majorities of the sets before and after it, and so adds no other set.
+// addSteps counts each set of voters that a region has on its way through an operator.
 func (t *tolerance) addSteps(voters []uint64, steps []operator.Step) {
+	VisitVoters(voters, steps, t.add)
+}
+
+// VisitVoters calls visit with the stores of the voters after each step that may change them. The
+// slice is valid only during the call. A joint configuration needs the majorities of the sets before
+// and after it, and so adds no other set.
+func VisitVoters(voters []uint64, steps []operator.Step, visit func(voters []uint64)) {
 	voters = slices.Clone(voters)
 	drop := func(store uint64) { voters = slices.DeleteFunc(voters, func(id uint64) bool { return id == store }) }
 	for _, step := range steps {
@@ -136,6 +142,6 @@ func (t *tolerance) addSteps(voters []uint64, steps []operator.Step) {
 		case *operator.AddLearner, *operator.LeaveJoint, *operator.TransferLeader, *operator.Split, *operator.Merge:
 			continue
 		}
-		t.add(voters)
+		visit(voters)
 	}
 }

@@ -57,6 +57,7 @@ To add a member, start it with flotilla scheduler --join. See docs/operate/sched
 			Short: "List the members, their health and their leader",
 			Args:  cobra.NoArgs,
 		}, nil),
+		memberCanStop(con, f),
 		sub(&cobra.Command{
 			Use:   "remove NAME|ID",
 			Short: "Remove a member permanently",

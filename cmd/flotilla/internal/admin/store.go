@@ -10,5 +10,6 @@ import (
 func StoreCommands(con *command.Console) []*cobra.Command {
 	return []*cobra.Command{
 		storeList(con), storeShow(con), storeRemove(con), storeKeep(con), storeLabel(con), storeForget(con), storeCompact(con),
+		storeCanStop(con),
 	}
 }

@@ -30,7 +30,7 @@ type Member struct {
 func (f *Cluster) FetchMembers(ctx context.Context, s *scheduler.Client) (members []Member, err error) {
 	for {
 		err = f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
-			members, err = readMembers(ctx, api)
+			members, err = ReadMembers(ctx, api)
 			return err
 		})
 		if err == nil || !SchedulerUnavailable(err) || Pause(ctx) != nil {
@@ -39,7 +39,8 @@ func (f *Cluster) FetchMembers(ctx context.Context, s *scheduler.Client) (member
 	}
 }
 
-func readMembers(ctx context.Context, api *admin.Client) (members []Member, err error) {
+// ReadMembers returns the members as one of them sees them.
+func ReadMembers(ctx context.Context, api *admin.Client) (members []Member, err error) {
 	list, raw, err := api.Members(ctx)
 	if err != nil {
 		return nil, err

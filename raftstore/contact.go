@@ -1,0 +1,33 @@
+package raftstore
+
+import (
+	"context"
+	"time"
+)
+
+// Contact returns those of the stores that respond to a heartbeat that is sent after the call has
+// begun. Such a response proves that Raft messages pass in both directions now. Contact waits for at
+// most an election time-out, and wakes no region.
+func (s *Store) Contact(ctx context.Context, stores []uint64) (reached []uint64) {
+	began, tick := s.now(), s.config.TickInterval.Std()
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(s.config.ElectionTicks)*tick)
+	defer cancel()
+
+	for {
+		reached = reached[:0]
+		for _, id := range stores {
+			s.liveness.Add(id) // followers that have never sent each other a message may be missing
+			if s.liveness.Stores().Of(id).Heard > began {
+				reached = append(reached, id)
+			}
+		}
+		if len(reached) == len(stores) || ctx.Err() != nil {
+			return reached
+		}
+
+		select {
+		case <-time.After(tick / 2):
+		case <-ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/internal/canstop"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/coordinator"
+	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
+)
+
+func (h *handler) canStopStore(w http.ResponseWriter, r *http.Request) {
+	h.withBoth(w, func(c *cluster.Cluster, coord *coordinator.Coordinator) (any, error) {
+		id, err := pathID(r)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := c.Store(id); err != nil {
+			return nil, err
+		}
+
+		pool := optional(h.StoreCalls)
+		if pool == nil {
+			return nil, errNotLeading
+		}
+		query := &storequery.StopQuery{Store: id, Cluster: c, Pool: pool, Health: h.Health, Steps: coord.RemainingSteps}
+		return h.stopChecks.Run(r.Context(), query)
+	})
+}
+
+// surveyor is a Roster that can test its own member.
+type surveyor interface {
+	Survey(context.Context) canstop.MemberSurvey
+}
+
+func (h *handler) surveyMember(r *http.Request, _ *pdpb.GetMembersResponse) (any, error) {
+	s, ok := h.Roster.(surveyor)
+	if !ok {
+		return nil, &absent{"the survey of this member"}
+	}
+	return s.Survey(r.Context()), nil
+}
