@@ -25,9 +25,12 @@ metadata: {name: store, namespace: flotilla}
 spec:
   replicas: 3
   serviceName: store
-  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  # The first pod cannot become ready alone.
   podManagementPolicy: Parallel
-  # An update waits until DNS caches have dropped the pod's old address.
+  # A rolling update would delete a healthy pod while another is down, so rollout.sh replaces the pods.
+  # The null removes the default that Kubernetes has added to a StatefulSet with rolling updates.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  # rollout.sh waits this long after each pod, until DNS caches have dropped its old address.
   minReadySeconds: 35
   selector:
     matchLabels: &labels {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}

@@ -49,6 +49,9 @@ func TestCompose(t *testing.T) {
 		app.write()
 
 		for _, p := range plans {
+			if p.args[0] == "store" {
+				s.containers["scheduler"].awaitOutput("can stop", "flotilla", "store", "can-stop", p.name+":20160")
+			}
 			s.containers[p.name].stop()
 			s.startAll([]plan{p})
 			s.containers[p.name].awaitReady()

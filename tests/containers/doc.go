@@ -10,4 +10,5 @@
 //
 // The commands of docs/operate/kubernetes.md drive the test of the manifests, with a stand-in for
 // kubectl. It ignores the periods of probes and the pauses of updates, and waits only for readiness.
+// The script for rollouts runs there too, and also against a model of pods that fail in various ways.
 package containers

@@ -18,7 +18,9 @@ import (
 
 // deploy starts a cluster as the manual says, and writes to it.
 func deploy(s *site) *kubernetes {
-	k := &kubernetes{site: s, objects: map[string]*object{}, secrets: map[string]string{}, added: map[string]string{}}
+	k := &kubernetes{site: s, objects: map[string]*object{}, secrets: map[string]string{}, added: map[string]string{}, revisions: map[string]int{}}
+	const script = "deploy/kubernetes/rollout.sh"
+	s.write(filepath.Join(s.dir, script), readFile(s.t, repository, script), 0o700)
 	k.follow("Create the secrets")
 	k.follow("Start the pods")
 
@@ -54,6 +56,8 @@ func TestKubernetes(t *testing.T) {
 		k.checkServiceLinks()
 
 		k.follow("Upgrade the pods")
+		require.Equal(t, 1, k.revisions["store-0"])
+		k.follow("Drain a node")
 		k.restartAll(unix.SIGKILL)
 		k.app.write()
 		k.app.verify()

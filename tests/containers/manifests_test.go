@@ -28,6 +28,7 @@ type object struct {
 
 		Replicas                         int
 		ServiceName, PodManagementPolicy string
+		UpdateStrategy                   struct{ Type string }
 		VolumeClaimTemplates             []struct{ Metadata metadata }
 		Template                         struct {
 			Metadata metadata
@@ -86,7 +87,7 @@ type containerSpec struct {
 // documents returns the YAML documents of a file or directory of the repository.
 func documents(t *testing.T, path string) (all []string) {
 	if filepath.Ext(path) == "" {
-		path += "/*"
+		path += "/*.yaml"
 	}
 	files, err := filepath.Glob(filepath.Join(repository, path))
 	require.NoError(t, err)
@@ -122,6 +123,7 @@ func TestWorkloadsAreSelectedAndRestricted(t *testing.T) {
 			require.Equal(t, labels, all["service/"+w.Metadata.Name].Spec.Selector)
 			require.Equal(t, w.Spec.Selector, budget.Selector)
 			require.Equal(t, 1, budget.MaxUnavailable)
+			require.Equal(t, w.Kind == "StatefulSet", w.Spec.UpdateStrategy.Type == "OnDelete")
 			require.Equal(t, zoneLabel, pod.TopologySpreadConstraints[0].TopologyKey)
 			require.Equal(t, w.Spec.Selector, pod.TopologySpreadConstraints[0].LabelSelector)
 

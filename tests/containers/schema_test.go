@@ -40,6 +40,9 @@ func kubernetesSchemas(t *testing.T) *jsonschema.Compiler {
 			d["type"] = []any{"integer", "string"}
 		}
 	}
+	// In kubectl apply, a null deletes a field. The schemas do not describe that.
+	api.Definitions["io.k8s.api.apps.v1.RollingUpdateStatefulSetStrategy"].(map[string]any)["type"] = []any{"object", "null"}
+
 	c := jsonschema.NewCompiler()
 	c.DefaultDraft(jsonschema.Draft4)
 	require.NoError(t, c.AddResource("kubernetes.json", map[string]any{"definitions": api.Definitions}))
