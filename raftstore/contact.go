@@ -16,7 +16,7 @@ func (s *Store) Contact(ctx context.Context, stores []uint64) (reached []uint64)
 	for {
 		reached = reached[:0]
 		for _, id := range stores {
-			s.liveness.Add(id) // followers that have never sent each other a message may be missing
+			s.liveness.Add(id) // the store of a planned replica gets no pings yet
 			if s.liveness.Stores().Of(id).Heard > began {
 				reached = append(reached, id)
 			}
