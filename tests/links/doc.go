@@ -19,7 +19,8 @@
 //   - The history is serializable, each watch has seen every change once, and the backup restores
 //     both the middle of the cut and the end.
 //
-// The run ends with a table of the measured times. A cut that fails keeps its processes' logs.
+// The run ends with a table of the measured times. A cut that fails keeps its processes' logs. The
+// limits are real times, so the machine must not be overloaded. Each cluster needs half a core.
 //
 //	make links LINKS_FLAGS="-run TestCuts/store-to-store/drop -hold 90s"
 //	make links LINKS_FLAGS="-sample 2 -seed 7"

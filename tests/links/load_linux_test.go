@@ -65,10 +65,10 @@ func startLoad(c *cluster) *load {
 		for region := range regions {
 			g.writes = append(g.writes, &progress{name: "writing " + keyOf(region)})
 		}
-		for region := range busyRegions {
+		for region := 0; region < busyRegions; region += 2 {
 			l.writers.Go(func() {
 				for l.pause(writePause/2 + rand.N(writePause)) {
-					l.write(g, region, keyOf((region+1)%busyRegions))
+					l.write(g, region, region+1)
 				}
 			})
 		}
@@ -85,14 +85,21 @@ func (l *load) pause(d time.Duration) bool {
 	return l.writing.Err() == nil
 }
 
-// write appends to a region's key and to other keys, and retries until that succeeds.
-func (l *load) write(g *gatewayLoad, region int, others ...string) {
+// write appends to the keys of some regions in one transaction, and retries until that succeeds.
+func (l *load) write(g *gatewayLoad, written ...int) {
+	var keys []string
+	for _, region := range written {
+		keys = append(keys, keyOf(region))
+	}
+
 	for {
-		err := l.history.appendTo(l.t.Context(), g.kv, append([]string{keyOf(region)}, others...))
+		err := l.history.appendTo(l.t.Context(), g.kv, keys)
 		if errors.Is(err, errConflict) {
 			err = nil // this is service too, and an unlucky writer can lose many times in a row
 		}
-		g.writes[region].record(err)
+		for _, region := range written {
+			g.writes[region].record(err)
+		}
 		if err == nil || !l.pause(rand.N(2*retryPause)) {
 			return
 		}
