@@ -83,9 +83,7 @@ func runCut(t *testing.T, cut cut, how method, random *rand.Rand, r *result) {
 	r.backup = l.checkBackup(during)
 	r.rest = c.checkLeaders(during, seen)
 	r.named = c.checkStatus(during, seen, cut)
-	if t.Failed() {
-		c.logChanges(during, seen.statuses)
-	}
+	c.logChanges(during, seen.statuses)
 
 	c.await("the healed cluster is healthy", c.healthy)
 	r.healthy = seconds(time.Since(healed))

@@ -96,16 +96,21 @@ func (j *junction) accept(callee *Role, known *callers) {
 			return
 		}
 
-		socket := ""
-		if callee.pid.Load() != 0 {
-			socket = callerSocket(conn)
-		}
-		if socket == "" {
-			_ = conn.Close() // the caller or the callee is gone
-			continue
-		}
-		j.link(known.owner(socket)).carry(conn)
+		// Finding the caller is slow on a busy machine, so connections must not queue for it.
+		j.running.Go(func() { j.route(conn, callee, known) })
 	}
+}
+
+func (j *junction) route(conn net.Conn, callee *Role, known *callers) {
+	socket := ""
+	if callee.pid.Load() != 0 {
+		socket = callerSocket(conn)
+	}
+	if socket == "" {
+		_ = conn.Close() // the caller or the callee is gone
+		return
+	}
+	j.link(known.owner(socket)).carry(conn)
 }
 
 func (j *junction) link(from *Role) *Link {

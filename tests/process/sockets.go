@@ -12,7 +12,10 @@ import (
 // the descriptors of its process, or "" if that end is closed. Linux only.
 func callerSocket(conn net.Conn) string {
 	caller, callee := conn.RemoteAddr().(*net.TCPAddr), conn.LocalAddr().(*net.TCPAddr)
-	if inode := lookUpSocket(caller, callee); inode != 0 {
+	if inode, found := lookUpSocket(caller, callee); found {
+		if inode == 0 {
+			return ""
+		}
 		return fmt.Sprintf("socket:[%d]", inode)
 	}
 

@@ -28,12 +28,12 @@ type (
 	}
 )
 
-// lookUpSocket asks the kernel for the inode of one TCP socket. It returns 0 if the socket is
-// closed, or if the kernel lacks sock_diag.
-func lookUpSocket(from, to *net.TCPAddr) (inode uint32) {
+// lookUpSocket asks the kernel for the inode of one TCP socket. The inode is 0 if its process has
+// closed it. The socket is not found if it is gone, or if the kernel lacks sock_diag.
+func lookUpSocket(from, to *net.TCPAddr) (inode uint32, found bool) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
-		return 0
+		return 0, false
 	}
 	defer unix.Close(fd)
 
@@ -46,7 +46,7 @@ func lookUpSocket(from, to *net.TCPAddr) (inode uint32) {
 	copy(req.ID.To[:], to.IP.To4())
 	message, _ := binary.Append(nil, binary.NativeEndian, req) // its size is fixed
 	if _, err := unix.Write(fd, message); err != nil {
-		return 0
+		return 0, false
 	}
 
 	var resp socketResponse
@@ -56,7 +56,7 @@ func lookUpSocket(from, to *net.TCPAddr) (inode uint32) {
 		_, err = binary.Decode(buffer[:n], binary.NativeEndian, &resp)
 	}
 	if err != nil || resp.Header.Type != unix.SOCK_DIAG_BY_FAMILY {
-		return 0
+		return 0, false
 	}
-	return resp.Inode
+	return resp.Inode, true
 }

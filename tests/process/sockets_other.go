@@ -4,4 +4,4 @@ package process
 
 import "net"
 
-func lookUpSocket(_, _ *net.TCPAddr) (inode uint32) { return 0 }
+func lookUpSocket(_, _ *net.TCPAddr) (inode uint32, found bool) { return 0, false }
