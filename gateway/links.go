@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
@@ -102,11 +105,34 @@ func (l *links) check(ctx context.Context, raw bool) round {
 	r.ended = time.Now()
 
 	if r.schedulerErr != nil {
-		r.servesRaw = raw && len(r.silent) < len(addrs)
+		r.servesRaw = raw && l.storesLackSchedulerToo(ctx, r.silent)
 	} else if len(r.silent) > 0 {
 		r.stores = l.describeStores(ctx)
 	}
 	return r
+}
+
+// storesLackSchedulerToo reports whether some stores respond, and none of them reaches the scheduler.
+// Other gateways are then no better than this one.
+func (l *links) storesLackSchedulerToo(ctx context.Context, silent []uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
+	defer cancel()
+
+	responding := maps.Clone(l.addrs)
+	for _, id := range silent {
+		delete(responding, id)
+	}
+
+	without := linkcheck.Unreachable(responding, func(id uint64, addr string) bool {
+		conn, err := l.conns.AcquireAt(id, addr)
+		if err != nil {
+			return false
+		}
+		resp, err := healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{Service: storeconn.SchedulerContact})
+		conn.Release(storeconn.Unreachable(err))
+		return resp.GetStatus() == healthpb.HealthCheckResponse_SERVING
+	})
+	return len(responding) > 0 && len(without) == len(responding)
 }
 
 func (l *links) listStores(ctx context.Context) error {

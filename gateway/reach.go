@@ -32,7 +32,7 @@ type round struct {
 // all gateways, and a load balancer must keep sending them the requests that other stores can serve.
 type reach struct {
 	last          round
-	withoutLeader time.Time          // since when; zero while the scheduler responds
+	withoutLeader time.Time          // since when; zero while the scheduler responds or is not needed
 	suspects      map[uint64]suspect // by store
 	wasReady      bool               // a new gateway gets no patience, so that it replaces no good one
 }
@@ -48,7 +48,7 @@ type suspect struct {
 // observe records a round, and returns the conditions of readiness.
 func (r *reach) observe(next round) []probe.Check {
 	r.last = next
-	if next.schedulerErr == nil {
+	if next.schedulerErr == nil || next.servesRaw {
 		r.withoutLeader = time.Time{}
 	} else if r.withoutLeader.IsZero() {
 		r.withoutLeader = next.began

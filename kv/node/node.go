@@ -353,6 +353,7 @@ func (n *Node) serve() error {
 		Split:       n.splitRegion,
 		Destroy:     destroyer.destroy,
 		Resolve:     resolvelock.New(n.ctx, n.tasks.Go, resolving),
+		InContact:   n.client.InContact,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,
 		Traffic:     n.store,

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -36,6 +37,22 @@ func newStoreHealth(store uint64, slow func() uint64, e env.Env) *storeHealth {
 	h.sequence.Store(uint64(e.Now().UnixMilli()))
 	h.serving.SetServingStatus("", grpc_health_v1.HealthCheckResponse_SERVING)
 	return h
+}
+
+// healthService is gRPC's health service, with a check for storeconn.SchedulerContact.
+type healthService struct {
+	*health.Server
+	inContact func() bool // may be nil
+}
+
+func (h healthService) Check(ctx context.Context, req *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
+	switch {
+	case req.Service != storeconn.SchedulerContact || h.inContact == nil:
+		return h.Server.Check(ctx, req)
+	case h.inContact():
+		return &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_SERVING}, nil
+	}
+	return &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_NOT_SERVING}, nil
 }
 
 func (h *storeHealth) feedback() *kvrpcpb.HealthFeedback {

@@ -113,6 +113,9 @@ type Options struct {
 	// Traffic tells the scheduler about bytes and regions. May be nil.
 	Traffic figures.Traffic
 
+	// InContact reports whether the store reaches the leading scheduler. May be nil.
+	InContact func() bool
+
 	// Slow keeps the slow requests; nil records none.
 	Slow *slowlog.Log
 
@@ -200,7 +203,7 @@ func New(o Options) *Server {
 // have been made with GRPCOptions.
 func (s *Server) Register(g *grpc.Server) {
 	tikvpb.RegisterTikvServer(g, s)
-	grpc_health_v1.RegisterHealthServer(g, s.health.serving)
+	grpc_health_v1.RegisterHealthServer(g, healthService{s.health.serving, s.o.InContact})
 
 	id := storeconn.Identity{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID}
 	inspectpb.RegisterInspectServer(g, &inspectService{id: id, slow: s.slow, replica: s.o.Replica, survey: s.o.Survey})

@@ -1,0 +1,31 @@
+package gateway
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+func TestRawKeysKeepAGatewayReadyOnlyIfNobodyReachesTheScheduler(t *testing.T) {
+	c, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
+	s := &Server{log: slog.New(slog.DiscardHandler)}
+	require.NoError(t, s.connect(Options{Schedulers: []string{c.Endpoint()}, TLS: new(security.TLS)}))
+	defer s.service.Close()
+	defer s.links.conns.Close()
+	require.NoError(t, s.links.listStores(ctx))
+
+	s.scheduler.Close() // the gateway alone is cut off
+	wait.Until(t, "the store says that it reaches the scheduler", func() bool {
+		r := s.links.check(ctx, true)
+		return r.schedulerErr != nil && len(r.silent) == 0 && !r.servesRaw
+	})
+
+	c.Kill(testcluster.Scheduler)
+	wait.Until(t, "the store has lost the scheduler too", func() bool { return s.links.check(ctx, true).servesRaw })
+	require.False(t, s.links.check(ctx, false).servesRaw)
+}
