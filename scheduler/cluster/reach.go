@@ -11,21 +11,21 @@ import (
 // reach the scheduler. That report may have been on its way while the link recovered.
 const contradictsFor = 3 * time.Second
 
-// CutOffFrom reports whether one of two stores has reported that it cannot exchange messages with
-// the other. It is false if one of them is nil.
-func (s *Store) CutOffFrom(other *Store) bool {
-	return s != nil && other != nil &&
-		(slices.Contains(s.Unreachable, other.Meta.Id) || slices.Contains(other.Unreachable, s.Meta.Id))
-}
-
 // LacksScheduler reports whether the store runs and cannot reach the scheduler, as other stores say.
 func (s *Store) LacksScheduler(now time.Time) bool {
 	return !s.withoutScheduler.IsZero() && now.Sub(s.withoutScheduler) <= DisconnectedAfter
 }
 
-// CutOff reports whether a store cannot exchange messages with that of a region's leader.
+// CutOff reports whether a broken link separates a store from that of a region's leader. It is false
+// if one of the two is down.
 func (v *View) CutOff(r *Region, store uint64) bool {
-	return v.Store(store).CutOffFrom(v.Store(r.Leader.GetStoreId()))
+	s, leader := v.Store(store), v.Store(r.Leader.GetStoreId())
+	if s == nil || leader == nil {
+		return false
+	}
+
+	reported := slices.Contains(s.Unreachable, leader.Meta.Id) || slices.Contains(leader.Unreachable, store)
+	return reported && s.Answers(v.Now) && leader.Answers(v.Now)
 }
 
 // recordReach records what the heartbeat of s says about other stores.

@@ -264,7 +264,7 @@ func (s *TransferLeader) possible(v *cluster.View, r *cluster.Region) error {
 		return impossible("peer %d on store %d does not vote", p.Id, p.StoreId)
 	case v.Health(s.ToStore) == cluster.Up && v.Stopping(s.ToStore):
 		return impossible("store %d is stopping", s.ToStore)
-	case v.CutOff(r, s.ToStore) && storeAnswers(v, s.ToStore) == nil && storeAnswers(v, r.Leader.GetStoreId()) == nil:
+	case v.CutOff(r, s.ToStore):
 		return impossible("store %d is cut off from the leader", s.ToStore)
 	}
 	return storeAnswers(v, s.ToStore)
