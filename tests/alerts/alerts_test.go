@@ -251,7 +251,7 @@ func storesCannotElect(t *testing.T) {
 	c.Network.Link(a, b).Break()
 	c.Network.Link(b, a).Break()
 	require.NoError(t, c.Stores[leader].Kill())
-	c.awaitFiring("RegionsWithoutLeader")
+	c.awaitFiring("RegionsWithoutLeader", "LinkBroken")
 	c.Network.Heal()
 	c.restart(c.Stores[leader])
 	c.awaitSilence()

@@ -27,8 +27,9 @@ func (o *observer) regions() {
 		o.add(noMajority, theCluster, o.example(health.NoMajority), "%s no majority of working replicas, so reads and writes fail there until enough stores are back",
 			count(n, "region has", "regions have"))
 	}
-	// Regions without a majority mostly have no leader either, and are reported above.
-	if n := c.WithoutLeader; n > c.WithoutMajority || o.marked(health.NoLeader) >= 0 {
+	// Regions without a majority mostly have no leader either, and are reported above. If links are
+	// broken, the advice of this finding is the one that helps.
+	if n := c.WithoutLeader; n > c.WithoutMajority || n > 0 && c.BrokenLinks > 0 || o.marked(health.NoLeader) >= 0 {
 		o.add(noLeader, theCluster, o.example(health.NoLeader), "%s no leader, so requests fail there; if all stores are up, check the network between them",
 			count(n, "region has", "regions have"))
 	}
