@@ -31,7 +31,7 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 
 	linkcheck.Reporter{
 		Schedulers: func(ctx context.Context) (clientPorts, peerPorts []uint64) {
-			return linkcheck.ClientPorts(ctx, conns, c.tracker.uncheckedMembers()), nil
+			return linkcheck.ClientPorts(ctx, conns, c.tracker.membersToCheck()), nil
 		},
 		Stores: from.UnreachableStores,
 		Send:   func(ctx context.Context, r *schedulerpb.ReportLinksRequest) { c.sendLinks(ctx, from, r) },

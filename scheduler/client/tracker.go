@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -140,21 +139,15 @@ func (t *tracker) logRoute(was *leader, now route) {
 	}
 }
 
-// uncheckedMembers returns the addresses, by id, of all members but the one that the tracker checks.
-func (t *tracker) uncheckedMembers() map[uint64]string {
+// membersToCheck returns the addresses of the members, by id. It returns none for a single member,
+// because a broken link to it could not be reported.
+func (t *tracker) membersToCheck() map[uint64]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.current == nil {
+	if len(t.listed.byID) < 2 {
 		return nil
 	}
-
-	checked := t.listed.leader
-	if t.current.forwarded() {
-		checked = t.current.addr
-	}
-	addrs := maps.Clone(t.listed.byID)
-	maps.DeleteFunc(addrs, func(_ uint64, addr string) bool { return addr == checked })
-	return addrs
+	return t.listed.byID // a list is never modified
 }
 
 // follows reports whether calls took the route x last.
