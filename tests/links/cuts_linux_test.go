@@ -29,6 +29,9 @@ type cut struct {
 	// port selects one port of a scheduler. If it is nil, all ports are cut.
 	port func(to *process.Member, from *process.Role) *process.Link
 
+	// unhealthy means that status must not call the cluster healthy once it names the cause.
+	unhealthy bool
+
 	// unnamed is the reason why status need not name the paths. It may still do so.
 	unnamed string
 
@@ -47,22 +50,22 @@ var (
 )
 
 var cuts = []cut{
-	{name: "store-to-store", paths: []path{{store, secondStore}}},
-	{name: "between-stores", paths: []path{{store, secondStore}, {secondStore, store}}},
-	{name: "isolated-store", paths: []path{{store, secondStore}, {secondStore, store}, {store, thirdStore}, {thirdStore, store}}},
+	{name: "store-to-store", unhealthy: true, paths: []path{{store, secondStore}}},
+	{name: "between-stores", unhealthy: true, paths: []path{{store, secondStore}, {secondStore, store}}},
+	{name: "isolated-store", unhealthy: true, paths: []path{{store, secondStore}, {secondStore, store}, {store, thirdStore}, {thirdStore, store}}},
 
 	{name: "store-to-leader", paths: []path{{store, leader}}},
 	{name: "store-to-follower", paths: []path{{store, follower}}},
-	{name: "store-to-schedulers", paths: toSchedulers(store), storeUnheard: true},
+	{name: "store-to-schedulers", unhealthy: true, paths: toSchedulers(store), storeUnheard: true},
 	{name: "leader-to-store", paths: []path{{leader, store}}, storeSuspected: true},
 	{name: "follower-to-store", paths: []path{{follower, store}}, unnamed: "only the leading scheduler calls stores"},
 
 	{name: "leader-to-follower-client", paths: []path{{leader, follower}}, port: clientPort},
-	{name: "leader-to-follower-peer", paths: []path{{leader, follower}}, port: peerPort},
+	{name: "leader-to-follower-peer", unhealthy: true, paths: []path{{leader, follower}}, port: peerPort},
 	{name: "follower-to-leader-client", paths: []path{{follower, leader}}, port: clientPort},
-	{name: "follower-to-leader-peer", paths: []path{{follower, leader}}, port: peerPort},
+	{name: "follower-to-leader-peer", unhealthy: true, paths: []path{{follower, leader}}, port: peerPort},
 	{name: "follower-to-follower-client", paths: []path{{follower, secondFollower}}, port: clientPort},
-	{name: "follower-to-follower-peer", paths: []path{{follower, secondFollower}}, port: peerPort},
+	{name: "follower-to-follower-peer", unhealthy: true, paths: []path{{follower, secondFollower}}, port: peerPort},
 
 	{name: "gateway-to-store", paths: []path{{gateway, store}}},
 	{name: "gateway-to-leader", paths: []path{{gateway, leader}}},

@@ -107,6 +107,9 @@ func (c *cluster) checkStatus(during period, seen *observations, cut cut) string
 		if s.err != nil && during.late(s.at) {
 			c.t.Errorf("status fails after %s s: %v", during.offset(s.at), s)
 		}
+		if s.Healthy && cut.unhealthy && during.late(s.at) {
+			c.t.Errorf("status says after %s s that the cluster is healthy: %v", during.offset(s.at), s)
+		}
 
 		missing := slices.Clone(causes)
 		for _, blamed := range s.blamed() {

@@ -3,11 +3,21 @@ package admin
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
+
+// addMemberLinks makes the status unhealthy if the schedulers' majority depends on a broken link.
+// Neither the health report nor the list of members shows that.
+func (s *clusterStatus) addMemberLinks() {
+	broken := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return f.Code == "link-broken" })
+	if s.Healthy && broken && !s.list.Healthy {
+		s.Healthy, s.Summary = false, s.list.Summary
+	}
+}
 
 // printSurvives prints which failures the cluster survives, if the scheduler has said so.
 func printSurvives(w io.Writer, survives []admin.Survival) {
