@@ -143,7 +143,7 @@ func (e *examination) evictSlowLeader() (name string) {
 // stay up to date. Balancing does not move it back, because FitToLead rejects a store that reaches fewer.
 func (e *examination) avoidBrokenLink() (name string) {
 	missed := e.MissedReplicas(e.r, e.r.Leader.StoreId)
-	if missed == 0 {
+	if missed == 0 || e.LinksChanging(e.r) {
 		return ""
 	}
 

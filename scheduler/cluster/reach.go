@@ -11,6 +11,20 @@ import (
 // reach the scheduler. That report may have been on its way while the link recovered.
 const contradictsFor = 3 * time.Second
 
+// reportsWithin is the time within which the stores that notice one fault, or its end, all report it.
+const reportsWithin = 2 * time.Second
+
+// LinksChanging reports whether a store of a region has just reported a change of its links, so
+// that the reports of the others may still be missing.
+func (v *View) LinksChanging(r *Region) bool {
+	for _, p := range r.Meta.Peers {
+		if s := v.Store(p.StoreId); s != nil && v.Now.Sub(s.reachChanged) < reportsWithin {
+			return true
+		}
+	}
+	return false
+}
+
 // LacksScheduler reports whether the store runs and cannot reach the scheduler, as other stores say.
 func (s *Store) LacksScheduler(now time.Time) bool {
 	return !s.withoutScheduler.IsZero() && now.Sub(s.withoutScheduler) <= DisconnectedAfter
@@ -37,6 +51,10 @@ func (c *Cluster) recordReach(s *Store) {
 	ids := slices.DeleteFunc(slices.Concat(reach.OneWay, reach.Unheard), unknown)
 	slices.Sort(ids)
 	s.Unreachable = slices.Compact(ids)
+	s.reachChanged = s.Seen
+	if was := c.stores.get(s.Meta.Id); slices.Equal(s.Unreachable, was.Unreachable) {
+		s.reachChanged = was.reachChanged
+	}
 
 	for _, id := range slices.DeleteFunc(reach.WithoutScheduler, unknown) {
 		other := *c.stores.get(id)

@@ -58,6 +58,7 @@ type Store struct {
 	// last heartbeat, in ascending order. Some of them may be down.
 	Unreachable []uint64
 
+	reachChanged     time.Time // when Unreachable last changed
 	withoutScheduler time.Time // when another store last reported that this one cannot reach the scheduler
 
 	written int64 // Meta.LastHeartbeat as it is in storage

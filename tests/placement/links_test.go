@@ -33,6 +33,15 @@ func TestLeadersAvoidABrokenLinkAndComeToRest(t *testing.T) {
 	w.requireBalanced()
 }
 
+func TestNoLeaderMovesBetweenTheReportsOfOneFault(t *testing.T) {
+	w := balanced(t, 3, 30)
+	w.cut(1, 3)
+	w.Pass(time.Second)
+	w.cut(2, 3)
+	w.Pass(time.Minute)
+	require.Empty(t, w.operators)
+}
+
 func TestAnIsolatedStoreGetsNoLeaders(t *testing.T) {
 	w := three(t, 60)
 	w.cut(1, 3)
