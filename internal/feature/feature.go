@@ -12,6 +12,8 @@ const (
 	PessimisticLocks                 // locks that are taken before the prewrite
 	Keyspaces                        // the catalog of keyspaces and rights, and raw rows in a transactional cluster
 	ResetTimes                       // the time of a region's last range deletion, which watches need
+	Deadlines                        // locks and versions that expire
+	KeyspaceKinds                    // keyspaces that hold only one kind of key
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -23,10 +25,12 @@ var levels = [...]uint64{
 	PessimisticLocks:  3,
 	Keyspaces:         4,
 	ResetTimes:        5,
+	Deadlines:         6,
+	KeyspaceKinds:     6,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 5
+const Newest = 6
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.
