@@ -34,7 +34,10 @@ type importer struct {
 }
 
 // fileFlags are those that make no sense with --from-etcd.
-var fileFlags = []string{"key", "value", "value-json", "literal", "format", "encoding", "separator", "columns", "skip-bad", "bad-file"}
+var fileFlags = []string{
+	"key", "value", "value-json", "literal", "format", "encoding", "separator", "columns", "no-quotes",
+	"skip-bad", "bad-file",
+}
 
 func kvImport(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
@@ -83,6 +86,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.table.Encoding, "encoding", "", "encoding of a file without a byte order mark: "+tabular.Encodings())
 	flags.StringVar(&im.table.Separator, "separator", "", "character between the cells, or tab (default detected)")
 	flags.StringSliceVar(&im.table.Columns, "columns", nil, "names of the columns of a file without a header, such as key,value")
+	flags.BoolVar(&im.table.NoQuotes, "no-quotes", false, "take quotes as text, as in the TSV of databases")
 	flags.BoolVar(&im.skipBad, "skip-bad", false, "write bad rows to a file and go on")
 	flags.StringVar(&im.badPath, "bad-file", "", "file for --skip-bad (default NAME.bad.csv or NAME.bad.jsonl beside FILE)")
 

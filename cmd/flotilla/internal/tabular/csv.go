@@ -16,10 +16,16 @@ type csvTable struct {
 	first      int   // the first column of data, after those that a file of bad rows adds
 	places     []int // for each column of the mapping, its index in names, or absent
 	needed     int   // the fewest cells of a row
+
+	usesQuotes           bool  // its separator or its header suggests that the file's writer quotes cells
+	swallowing, stripped tally // see noteQuotes
 }
 
 // openCSV reads up to the first row of data.
 func openCSV(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) (*csvTable, error) {
+	if badRowsHeader.Match(sample) { // such a file has quotes, whatever its source had
+		o.NoQuotes = false
+	}
 	d, err := findDialect(sample, m, o)
 	if err != nil {
 		return nil, err
@@ -28,7 +34,7 @@ func openCSV(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) (
 	if sepLine.Match(sample) {
 		err = s.nextLine()
 	}
-	s.separator, s.padded = d.separator, true
+	s.separator, s.padded, s.noQuotes = d.separator, true, o.NoQuotes
 	for ; err == nil && s.line < d.headerLine; err = s.nextRecord() {
 		if len(s.ends) > 0 {
 			layout.TitleRows++
@@ -50,6 +56,8 @@ func openCSV(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) (
 			m.columns[i].notation = true
 		}
 	}
+	t.usesQuotes = d.separator == ',' || d.separator == ';' || len(s.quoted) > 0 || t.first > 0
+
 	layout.Separator, layout.Padded, layout.HeaderLine, layout.Columns = string(d.separator), d.padded, d.headerLine, t.names
 	return t, t.bind(m, layout)
 }
@@ -97,6 +105,8 @@ func (t *csvTable) next(cells []cell) error {
 	if err := t.nextRecord(); err != nil {
 		return err
 	}
+	t.noteQuotes()
+
 	if bad := t.check(); bad != nil {
 		if bad.Column <= len(t.names) {
 			bad.Name = t.names[bad.Column-1]
@@ -109,6 +119,22 @@ func (t *csvTable) next(cells []cell) error {
 		}
 	}
 	return nil
+}
+
+// noteQuotes counts the cells whose quotes may be text. Databases write TSV without quoting, so a
+// value that begins with a quote takes in all rows up to a value that ends with one. Such a cell has
+// at least the separators of one row. It is also valid CSV, so only the user can decide.
+func (t *csvTable) noteQuotes() {
+	for _, i := range t.quoted {
+		text := t.cell(i)
+		inside := bytes.Count(text, []byte{t.separator})
+		switch {
+		case inside >= t.needed-1 && bytes.ContainsAny(text, "\r\n"):
+			t.swallowing.add(t.line)
+		case !t.usesQuotes && inside == 0 && !bytes.ContainsAny(text, "\"\r\n"):
+			t.stripped.add(t.line)
+		}
+	}
 }
 
 // check returns what is wrong with the record as a whole.

@@ -37,11 +37,11 @@ func findDialect(sample []byte, m *mapping, o Options) (dialect, error) {
 	if match := badRowsHeader.FindSubmatch(sample); match != nil && canSeparate(match[1][0]) {
 		candidates = string(match[1])
 	} else if len(o.Columns) > 0 {
-		return dialectWithoutHeader(sample, candidates, len(o.Columns))
+		return dialectWithoutHeader(sample, candidates, o)
 	}
 	var best dialect
 	for _, separator := range []byte(candidates) {
-		s := scanSample(sample, separator)
+		s := scanSample(sample, separator, o)
 		for row := 0; row < titleRows && s.nextRecord() == nil; row++ {
 			if d, ok := asHeader(s, m); ok && d.betterThan(best) {
 				best = d
@@ -49,7 +49,7 @@ func findDialect(sample []byte, m *mapping, o Options) (dialect, error) {
 		}
 	}
 	if best.headerLine == 0 {
-		return best, noHeader(sample, candidates, m)
+		return best, noHeader(sample, candidates, m, o)
 	}
 	return best, nil
 }
@@ -62,8 +62,8 @@ func (d dialect) betterThan(other dialect) bool {
 	return d.headerLine < other.headerLine
 }
 
-func scanSample(sample []byte, separator byte) *scanner {
-	s := &scanner{in: bufio.NewReader(bytes.NewReader(sample)), separator: separator, padded: true}
+func scanSample(sample []byte, separator byte, o Options) *scanner {
+	s := &scanner{in: bufio.NewReader(bytes.NewReader(sample)), separator: separator, padded: true, noQuotes: o.NoQuotes}
 	if sepLine.Match(sample) {
 		_ = s.nextLine() // the sample has this line
 	}
@@ -112,12 +112,12 @@ func (m *mapping) missing(names []string) (missing []string) {
 }
 
 // noHeader describes the row that comes closest to a header.
-func noHeader(sample []byte, candidates string, m *mapping) error {
+func noHeader(sample []byte, candidates string, m *mapping, o Options) error {
 	e := &BadFile{Try: "--key 'user:{id}' with --value COLUMN or --value-json to use other columns, " +
 		"--columns key,value if there is no header, or --dry-run to see the first row"}
 	missing := m.missing(nil)
 	for _, separator := range []byte(candidates) {
-		s := scanSample(sample, separator)
+		s := scanSample(sample, separator, o)
 		for row := 0; row < titleRows && s.nextRecord() == nil; row++ {
 			names := headerNames(s)
 			if lacks := m.missing(names); len(lacks) < len(missing) || len(lacks) == len(missing) && len(e.FirstRow) < min(2, len(names)) {
@@ -138,10 +138,11 @@ func noHeader(sample []byte, candidates string, m *mapping) error {
 }
 
 // dialectWithoutHeader takes the only separator that gives the first row the right number of cells.
-func dialectWithoutHeader(sample []byte, candidates string, columns int) (dialect, error) {
+func dialectWithoutHeader(sample []byte, candidates string, o Options) (dialect, error) {
+	columns := len(o.Columns)
 	var fitting []byte
 	for _, separator := range []byte(candidates) {
-		s := scanSample(sample, separator)
+		s := scanSample(sample, separator, o)
 		if len(candidates) == 1 || s.nextRecord() == nil && s.flaw == nil && len(s.ends) == columns {
 			fitting = append(fitting, separator)
 		}

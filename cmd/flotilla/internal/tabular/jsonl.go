@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 )
 
 // jsonTable reads one object from each line.
@@ -15,11 +17,18 @@ type jsonTable struct {
 	*scanner
 	transcoded bool
 	columns    []column
+	wholeRow   bool // the value has all fields
 
 	object        []byte
 	names, folded []string // of the last object; most files repeat them in every line
 	values        [][]byte
+	places        []int // for each column, its index in names, or absent
+
+	ignored []string // the fields that no column has taken; at most one more than namedFields
 }
+
+// namedFields is how many ignored fields a remark names.
+const namedFields = 20
 
 var (
 	jsonObject   = regexp.MustCompile(`^\s*\{\s*["}]`)
@@ -33,10 +42,10 @@ func openJSON(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) 
 		return nil, &BadFile{Reason: "the file is a JSON array, but an import needs one object in each line", Try: "jq -c '.[]' FILE | flotilla kv import - (jq before 1.7 rounds large numbers)"}
 	case jsonIndented.Match(sample):
 		return nil, &BadFile{Reason: "the file's first object takes several lines, but an import needs one object in each line", Try: "jq -c . FILE | flotilla kv import - (jq before 1.7 rounds large numbers)"}
-	case o.Separator != "" || len(o.Columns) > 0:
-		return nil, &BadFile{Reason: "the file has JSON lines, but --separator and --columns are for CSV", Try: "drop them, or add --format csv"}
+	case o.Separator != "" || len(o.Columns) > 0 || o.NoQuotes:
+		return nil, &BadFile{Reason: "the file has JSON lines, but --separator, --columns and --no-quotes are for CSV", Try: "drop them, or add --format csv"}
 	}
-	return &jsonTable{scanner: s, transcoded: layout.Encoding != utf8Name, columns: m.columns}, nil
+	return &jsonTable{scanner: s, transcoded: layout.Encoding != utf8Name, columns: m.columns, wholeRow: o.ValueJSON}, nil
 }
 
 func (t *jsonTable) next(cells []cell) error {
@@ -47,6 +56,8 @@ func (t *jsonTable) next(cells []cell) error {
 	if bad := t.split(); bad != nil {
 		return bad
 	}
+
+	t.places = t.places[:0]
 	for i, c := range t.columns {
 		at, ok := c.find(t.names, t.folded), true
 		if cells[i] = (cell{}); at >= 0 {
@@ -58,8 +69,25 @@ func (t *jsonTable) next(cells []cell) error {
 		case !ok:
 			return &BadRow{Line: t.line, Name: c.name, Reason: "the string has half of a surrogate pair: write bytes that are not text in hex: notation"}
 		}
+		t.places = append(t.places, at)
+	}
+
+	if !t.wholeRow {
+		t.noteIgnored()
 	}
 	return nil
+}
+
+// noteIgnored records the fields of the last object that are not imported.
+func (t *jsonTable) noteIgnored() {
+	for i, name := range t.names {
+		if slices.Contains(t.places, i) || len(t.ignored) > namedFields {
+			continue
+		}
+		if name = command.Abridged(name); !slices.Contains(t.ignored, name) {
+			t.ignored = append(t.ignored, name)
+		}
+	}
 }
 
 // split finds the names and values of the object.

@@ -30,6 +30,7 @@ type Options struct {
 	Encoding  string   // one of [Encodings]
 	Separator string   // one character, or "tab"
 	Columns   []string // the names of the columns, if the file has no header
+	NoQuotes  bool     // a quote is text like any other
 
 	Key       string // a template such as "user:{id}"
 	Value     string // the name of a column

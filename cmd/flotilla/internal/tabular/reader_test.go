@@ -107,8 +107,8 @@ func TestFormsOfOneTable(t *testing.T) {
 		"spaces after commas":    {text: "key, \"value\"\nZoë , \"1,5; \"\"€\"\"\" \n007,   \"a\nb\"\nc, \n"},
 		"no header":              {text: body, options: Options{Columns: []string{"key", "value"}}},
 		"index column":           {text: ",value,key,note\n0,\"1,5; \"\"€\"\"\",Zoë,x\n1,\"a\nb\",007,\n2,,c,\n", remark: "ignored these columns: number 1, which has no name, note"},
-		"JSON lines":             {text: lines},
-		"JSON from PowerShell":   {text: encoded(t, "utf-16le", bom+lines)},
+		"JSON lines":             {text: lines, remark: `ignored these fields: "x"`},
+		"JSON from PowerShell":   {text: encoded(t, "utf-16le", bom+lines), remark: `ignored these fields: "x"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := readAll(iotest.OneByteReader(strings.NewReader(c.text)), c.options)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -40,6 +41,18 @@ func (r *Reader) Remarks() (remarks []string) {
 			remarks = append(remarks, fmt.Sprintf(format, command.Count(t.cells, what), t.firstLine))
 		}
 	}
+
+	switch t := r.table.(type) {
+	case *csvTable:
+		const advice = ", the first in line %d; --no-quotes would take quotes as text"
+		count(t.swallowing, "quoted cell", "kept %s of several lines that may have swallowed other rows"+advice)
+		count(t.stripped, "cell", "removed the quotes around %s"+advice)
+	case *jsonTable:
+		if len(t.ignored) > 0 {
+			remarks = append(remarks, "ignored these fields: "+listFields(t.ignored))
+		}
+	}
+
 	count(r.decoded, "cell", "decoded %s from text:, hex:, b64: or esc: notation, the first in line %d; --literal would keep the prefix")
 	count(r.mangledValues, "value", "kept %s that a spreadsheet may have rounded or replaced (like 1.23E+15 or #REF!), the first in line %d")
 	count(r.formattedKeys, "key", "kept %s with a number that a spreadsheet may have formatted (like 12.0 or 1,200), the first in line %d")
@@ -47,6 +60,17 @@ func (r *Reader) Remarks() (remarks []string) {
 		remarks = append(remarks, fmt.Sprintf("kept line %d, although it looks like a row of totals", r.totalLine))
 	}
 	return remarks
+}
+
+func listFields(names []string) string {
+	var shown []string
+	for _, name := range names[:min(len(names), namedFields)] {
+		shown = append(shown, strconv.Quote(name))
+	}
+	if len(names) > namedFields {
+		shown = append(shown, "and more")
+	}
+	return strings.Join(shown, ", ")
 }
 
 var (

@@ -20,6 +20,7 @@ type scanner struct {
 	in        *bufio.Reader
 	separator byte // 0 for lines
 	padded    bool // spaces around a cell are not part of it
+	noQuotes  bool // a quote is not special
 
 	lines   int  // the line ends that were read
 	afterCR bool // the last byte was a CR, so that an LF ends no further line
@@ -29,6 +30,7 @@ type scanner struct {
 	size     int    // its bytes in the input
 	text     []byte // its cells, one after the other
 	ends     []int  // where each cell ends in text
+	quoted   []int  // the indexes of the cells that were in quotes
 	indented int    // the cells after the first that began with a space, if padded
 	flaw     *BadRow
 }
@@ -92,6 +94,8 @@ func (s *scanner) fatal(reason string) *BadRow {
 // begin starts a record, or returns io.EOF.
 func (s *scanner) begin() error {
 	s.line, s.size, s.text, s.ends, s.indented, s.flaw = s.lines+1, 0, s.text[:0], s.ends[:0], 0, nil
+	s.quoted = s.quoted[:0]
+
 	next, err := s.in.Peek(1)
 	if err == nil && s.afterCR && next[0] == '\n' {
 		_, err = s.read()
@@ -160,7 +164,8 @@ func (s *scanner) readCell() (b byte, err error) {
 	for s.padded && b == ' ' {
 		b, err = s.read()
 	}
-	if b == '"' {
+	if b == '"' && !s.noQuotes {
+		s.quoted = append(s.quoted, len(s.ends))
 		b, err = s.readQuoted()
 	}
 	unquoted := len(s.text)
@@ -173,11 +178,13 @@ func (s *scanner) readCell() (b byte, err error) {
 	return b, err
 }
 
+const orNoQuotes = "; if quotes are text in this file, use --no-quotes"
+
 // readQuoted appends the text up to the closing quote, and returns the byte after that.
 func (s *scanner) readQuoted() (b byte, err error) {
 	for opened := s.lines; ; s.keep(b, '"') {
 		if b, err = s.read(); err == io.EOF {
-			return 0, s.fatal("the cell's quote is never closed: close it, or check whether the file is complete")
+			return 0, s.fatal("the cell's quote is never closed: close it, or check whether the file is complete" + orNoQuotes)
 		} else if err != nil {
 			return 0, err
 		}
@@ -193,9 +200,9 @@ func (s *scanner) readQuoted() (b byte, err error) {
 		switch {
 		case err != nil || b == s.separator || endsLine(b):
 		case s.lines > opened: // the cell has probably swallowed other rows
-			return 0, s.fatal(fmt.Sprintf("the cell's quote is closed only in line %d, and text follows it: look for a missing quote", s.lines+1))
+			return 0, s.fatal(fmt.Sprintf("the cell's quote is closed only in line %d, and text follows it: look for a missing quote", s.lines+1) + orNoQuotes)
 		case s.flaw == nil:
-			s.flaw = &BadRow{Line: s.line, Column: len(s.ends) + 1, Reason: `text follows the closing quote: write a quote within a quoted cell as ""`}
+			s.flaw = &BadRow{Line: s.line, Column: len(s.ends) + 1, Reason: `text follows the closing quote: write a quote within a quoted cell as ""` + orNoQuotes}
 		}
 		return b, err
 	}
