@@ -82,7 +82,7 @@ var Table = []Entry{
 		"The request needs an administrator or a right on its keys, has a revoked certificate, or came from a foreign web page. Or a backup's directory or bucket denies access.",
 		"Use a certificate whose name is in `security.cert-admin-cn`, or ask for a grant. For a backup, follow the message."},
 	{WrongDataKind, ExitPrecondition, 0,
-		"A raw request went to a transactional cluster, or the reverse.",
+		"A raw request went to a transactional cluster or keyspace, or the reverse.",
 		"Add or drop `--txn`, or use the other kind of client."},
 	{OutcomeUnknown, ExitUnknown, 0,
 		"A write was sent, and may or may not take effect.",

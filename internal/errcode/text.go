@@ -16,6 +16,9 @@ const (
 	noServiceText     = "unknown service" // from gRPC itself
 )
 
+// TransactionalKeyspaceText follows the name of a keyspace that rejects a raw request.
+const TransactionalKeyspaceText = "is transactional: use a transactional client, or another keyspace for raw keys"
+
 var noLeaderTexts = []string{
 	"desc = server not started", "desc = no leader", "desc = not leader", "unavailable: no leader", // gRPC
 	"knows no leader: a majority", // HTTP
@@ -42,8 +45,10 @@ func FromSchedulerText(reason string) string {
 }
 
 // SaysTransactional reports whether a message says that a raw request went to a transactional
-// cluster.
-func SaysTransactional(message string) bool { return strings.Contains(message, transactionalText) }
+// cluster or keyspace.
+func SaysTransactional(message string) bool {
+	return strings.Contains(message, transactionalText) || strings.Contains(message, TransactionalKeyspaceText)
+}
 
 // SaysDiskFull reports whether a message says that a store rejects writes for lack of space. The
 // client retries such a write, so this is not the error's code but the reason for a time-out.

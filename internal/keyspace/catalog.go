@@ -57,6 +57,10 @@ type Keyspace struct {
 	Prefix []byte `json:"prefix,omitempty"` // empty for a keyspace of API V2
 	State  State  `json:"state"`
 
+	// Kind restricts a keyspace of API V2 to raw or to transactional keys. Empty allows both. It is
+	// set only at creation: later, a store that is cut off could still accept the other kind.
+	Kind kind.Kind `json:"kind,omitempty"`
+
 	CreatedAt      int64 `json:"created_at,omitempty"`
 	StateChangedAt int64 `json:"state_changed_at,omitempty"`
 	DropAt         int64 `json:"drop_at,omitempty"` // when a disabled keyspace is archived; 0 is never

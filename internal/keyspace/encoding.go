@@ -52,6 +52,8 @@ func (c *Catalog) Validate() error {
 			return errors.Errorf("keyspace %q: id %d is out of order", k.Name, k.ID)
 		case !slices.Contains([]State{Creating, Enabled, Disabled, Archived, Tombstone}, k.State):
 			return errors.Errorf("keyspace %q: unknown state %q", k.Name, k.State)
+		case k.Kind != "" && (!k.V2() || k.Kind != kind.Raw && k.Kind != kind.Transactional):
+			return errors.Errorf("keyspace %q cannot have the kind %q", k.Name, k.Kind)
 		case k.V2() && k.State != Tombstone && (c.Reservation == Unreserved || c.Reservation != Reserved && k.State != Creating):
 			return errors.Errorf("keyspace %q: the ranges of API V2 are not reserved", k.Name)
 		}

@@ -18,6 +18,7 @@ const (
 	NotEnabled    Reason = "keyspace is not enabled"
 	OverQuota     Reason = "keyspace is full"
 	WrongKeyspace Reason = "wrong keyspace"
+	WrongKind     Reason = "wrong kind of keys"
 )
 
 // AwaitsCatalog is in the region error of a store whose catalog is missing or too old for a request.
@@ -40,15 +41,18 @@ func (e *Refusal) Error() string { return string(e.Reason) + ": " + e.Detail }
 
 // Code returns the error's code in package errcode.
 func (e *Refusal) Code() string {
-	if e.Reason == Denied {
+	switch e.Reason {
+	case Denied:
 		return errcode.PermissionDenied
+	case WrongKind:
+		return errcode.WrongDataKind
 	}
 	return errcode.FailedPrecondition
 }
 
 // ParseRefusal returns the refusal that has the given text, or nil.
 func ParseRefusal(text string) *Refusal {
-	for _, r := range []Reason{Denied, NotFound, NotEnabled, OverQuota, WrongKeyspace} {
+	for _, r := range []Reason{Denied, NotFound, NotEnabled, OverQuota, WrongKeyspace, WrongKind} {
 		if detail, is := strings.CutPrefix(text, string(r)+": "); is {
 			return &Refusal{r, detail}
 		}

@@ -5,13 +5,18 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // Keyspace describes the keyspace of a client.
 type Keyspace struct {
 	Name string
 	ID   uint32
-	V2   bool // it has both raw and transactional keys; a prefix keyspace has the cluster's kind
+	V2   bool // it is a keyspace of API V2, and not a prefix keyspace
+
+	// Kind is the only kind of keys that a keyspace of API V2 accepts. It is empty if the keyspace
+	// has both kinds, and for a prefix keyspace, which has the cluster's kind.
+	Kind kind.Kind
 
 	// The client puts these before raw and transactional keys. The bounds of regions include them.
 	RawPrefix, TxnPrefix []byte
@@ -24,7 +29,10 @@ func (c *Client) Keyspace(ctx context.Context) (Keyspace, error) {
 	if err != nil || k == nil {
 		return Keyspace{}, err
 	}
-	return Keyspace{Name: k.Name, ID: k.ID, V2: k.V2(), RawPrefix: c.scope.Cached(keyspace.Raw).Whole(nil), TxnPrefix: txn.Whole(nil)}, nil
+	return Keyspace{
+		Name: k.Name, ID: k.ID, V2: k.V2(), Kind: k.Kind,
+		RawPrefix: c.scope.Cached(keyspace.Raw).Whole(nil), TxnPrefix: txn.Whole(nil),
+	}, nil
 }
 
 func (c *Client) rawKeys(ctx context.Context) (*scope.Keys, error) { return c.keys(ctx, keyspace.Raw) }

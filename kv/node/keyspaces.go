@@ -20,7 +20,7 @@ func (n *Node) openCatalog() error {
 		Store: n.ident.store, Secured: caller.Secured(&n.config.Security), Sync: n.client.SyncCatalog, Logger: n.log,
 		Read:  func() ([]byte, bool, error) { return n.dir.Read(catalogFile) },
 		Write: func(text []byte) error { return n.dir.Write(catalogFile, text) },
-		Mark:  func(k kind.Kind) error { return n.level.Adopt(feature.Keyspaces.Level(), k) },
+		Mark:  n.level.Adopt,
 	}, n.level.Has(feature.Keyspaces))
 }
 

@@ -308,7 +308,7 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	// Lists the keyspaces with their states, quotas, sizes and load.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces", h.withKeyspaces(listKeyspaces))
 	// Creates a keyspace without a warning, and waits until it is enabled. The body is `{"name": "orders"}`.
-	// A hexadecimal `prefix`, `raw`, `quota` and `config` are optional.
+	// A `kind` (`transactional` or `raw`), a hexadecimal `prefix`, `raw`, `quota` and `config` are optional.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces", h.withKeyspaces(createKeyspace(keyspaces.Create)))
 	// Returns one keyspace. Here and after a change, `unconfirmed_stores` lists the stores that are behind.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces/{name}", h.withKeyspaces(showKeyspace("name", keyspaces.Show)))

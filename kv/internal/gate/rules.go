@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -68,10 +69,13 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 	if err := checkDropped(x, r, p); err != nil {
 		return err
 	}
-	if err := checkVersion(x, r, p); err != nil || unrestricted(x, who, r) {
+	if err := checkVersion(x, r, p); err != nil {
 		return err
 	}
-	err := checkKeyspace(x, who, r, p)
+	if unrestricted(x, who, r) {
+		return checkKind(r, p)
+	}
+	err := cmp.Or(checkKeyspace(x, who, r, p), checkKind(r, p))
 	switch {
 	case err != nil && r.Op == ScanLocks && !r.All:
 		return ErrEmpty // stores delete versions only as far as the scheduler has ended all locks
@@ -101,6 +105,15 @@ func checkVersion(x *keyspace.Index, r Request, p keyspace.Place) error {
 }
 
 var errReserved = keyspace.WrongKeyspace.Errorf(`keys that begin with r\x00 or x\x00 are reserved for API V2: use other keys, or a keyspace`)
+
+// checkKind keeps requests out of the unused half of a keyspace that has a kind. A job that covers
+// the whole cluster, such as a backup, may pass through that half, but cannot put keys there.
+func checkKind(r Request, p keyspace.Place) error {
+	if p.Keyspace == nil || r.All && r.Op != Put {
+		return nil
+	}
+	return p.Keyspace.CheckMode(p.Mode)
+}
 
 // checkKeyspace checks the caller's right, and the keyspace's state and size.
 func checkKeyspace(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Place) error {

@@ -23,9 +23,9 @@ type Options struct {
 	Read  func() (text []byte, found bool, err error)
 	Write func(text []byte) error // atomic and durable
 
-	// Mark records the feature level of keyspaces in the data directory, and the kind if it is
-	// decided. An error must end the store.
-	Mark func(kind.Kind) error
+	// Mark records the feature level of a catalog in the data directory, and the cluster's kind if it
+	// is decided. An error must end the store.
+	Mark func(level uint64, k kind.Kind) error
 
 	Sync   func(context.Context, keyspace.Report) (keyspace.Update, error)
 	Logger *slog.Logger
@@ -176,7 +176,7 @@ func (k *Keeper) receive(ctx context.Context, body []byte, required bool) error 
 // enforce puts a catalog in force. ctx is that of the request, which Require may have ended.
 func (k *Keeper) enforce(ctx context.Context, c *keyspace.Catalog, body []byte, saved bool) error {
 	if c.Revision > 0 {
-		if err := k.o.Mark(c.Kind); err != nil {
+		if err := k.o.Mark(c.Feature().Level(), c.Kind); err != nil {
 			return err
 		}
 	}

@@ -31,7 +31,7 @@ func (s *store) start(t *testing.T) *store {
 			}
 			return s.broken
 		},
-		Mark:   func(k kind.Kind) error { s.Require(); s.marked, s.kind = true, k; return nil },
+		Mark:   func(_ uint64, k kind.Kind) error { s.Require(); s.marked, s.kind = true, k; return nil },
 		Logger: slog.New(slog.DiscardHandler),
 	}, s.marked))
 	return s

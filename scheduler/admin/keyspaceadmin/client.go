@@ -3,8 +3,10 @@ package keyspaceadmin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -30,7 +32,16 @@ func (c *Client) Show(ctx context.Context, name string) (*Keyspace, json.RawMess
 // Create creates a keyspace, and returns when clients can use it. The first keyspace of API V2
 // permanently takes the keys that begin with "r\x00" and "x\x00" from V1 clients.
 func (c *Client) Create(ctx context.Context, req CreateRequest) (*Keyspace, json.RawMessage, error) {
-	return call[Keyspace](ctx, c, http.MethodPost, "", req)
+	k, raw, err := call[Keyspace](ctx, c, http.MethodPost, "", req)
+
+	// Every release rejects the fields that it does not know.
+	if e, ok := errors.AsType[*admin.Error](err); ok && strings.HasSuffix(e.Message, `unknown field "kind"`) {
+		return nil, nil, &admin.Error{
+			StatusCode: http.StatusConflict,
+			Message:    "the scheduler's release has no keyspaces with a kind: upgrade every scheduler and store",
+		}
+	}
+	return k, raw, err
 }
 
 // SetQuota changes the limits of a keyspace.

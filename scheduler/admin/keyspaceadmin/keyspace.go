@@ -21,6 +21,7 @@ type Keyspace struct {
 	Name   string      `json:"name"`
 	Prefix admin.Bytes `json:"prefix,omitempty"` // empty for a keyspace of API V2
 	State  string      `json:"state"`
+	Kind   string      `json:"kind,omitempty"` // as in CreateRequest
 
 	WaitsFor string `json:"waits_for,omitempty"` // what delays its creation or deletion
 
@@ -70,6 +71,10 @@ type CreateRequest struct {
 	Raw    bool              `json:"raw,omitempty"`    // with a prefix: makes an undecided cluster raw
 	Quota  Quota             `json:"quota,omitzero"`
 	Config map[string]string `json:"config,omitempty"`
+
+	// Kind is "transactional" or "raw" for a keyspace of API V2 that accepts only such keys, or empty
+	// for one that has both. It cannot be changed later.
+	Kind string `json:"kind,omitempty"`
 }
 
 // QuotaRequest changes the limits that are not nil. Zero removes a limit.

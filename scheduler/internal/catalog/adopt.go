@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog/lifecycle"
@@ -119,7 +118,7 @@ func (k *Keeper) adopt(ctx context.Context, c *keyspace.Catalog) error {
 		}
 	}
 	if c.Revision > 0 {
-		if err := k.o.Cluster.RaiseLevel(ctx, feature.Keyspaces.Level()); err != nil {
+		if err := k.o.Cluster.RaiseLevel(ctx, c.Feature().Level()); err != nil {
 			return err
 		}
 	}

@@ -106,7 +106,7 @@ func (k *Keeper) KeepsBound(bound []byte) string {
 }
 
 // Change lets edit change a copy of the catalog, and stores and publishes the result. Before that it
-// puts the feature level of keyspaces in force, unless nothing has changed. edit may be called again
+// puts the feature level of the result in force, unless nothing has changed. edit may be called again
 // with a new copy. Change records no event.
 func (k *Keeper) Change(ctx context.Context, edit func(*keyspace.Catalog) error) (*keyspace.Index, error) {
 	k.await(ctx, hearFor, k.upToDate)
@@ -145,7 +145,7 @@ func (k *Keeper) apply(ctx context.Context, edit func(*keyspace.Catalog) error) 
 	if err != nil {
 		return err
 	}
-	if err := k.prepare(ctx, c.Kind); err != nil {
+	if err := k.prepare(ctx, c); err != nil {
 		return err
 	}
 	return k.store(ctx, next)

@@ -9,40 +9,45 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
 // errDecided means that a client's write has decided the kind of data during a change.
 var errDecided = errors.New("the cluster's kind of data has just been decided")
 
 // prepare gives the cluster the feature level and the kind of data that a catalog needs.
-func (k *Keeper) prepare(ctx context.Context, wanted kind.Kind) error {
-	if err := k.raiseLevel(ctx); err != nil || wanted == "" {
+func (k *Keeper) prepare(ctx context.Context, c *keyspace.Catalog) error {
+	if err := k.raiseLevel(ctx, c.Feature()); err != nil || c.Kind == "" {
 		return err
 	}
-	is, err := k.o.Cluster.DecideKind(ctx, wanted)
-	if err == nil && is != wanted {
+	is, err := k.o.Cluster.DecideKind(ctx, c.Kind)
+	if err == nil && is != c.Kind {
 		return errDecided
 	}
 	return err
 }
 
-func (k *Keeper) raiseLevel(ctx context.Context) error {
-	model, level := k.o.Cluster, feature.Keyspaces.Level()
+func (k *Keeper) raiseLevel(ctx context.Context, f feature.Feature) error {
+	model, level := k.o.Cluster, f.Level()
 	if model.Level() >= level {
 		return nil
 	}
 	if name := k.o.OlderMember(ctx, level); name != "" {
-		return heldBack(fmt.Sprintf("scheduler %q", name))
+		return heldBack(f, fmt.Sprintf("scheduler %q", name))
 	}
+
+	first := !k.levelInForce()
 	if err := model.RaiseLevel(ctx, level); err != nil {
 		return err
 	}
 	if model.Level() >= level {
-		k.raised.Store(true)
-		k.heard.Store(true) // no store can have had a catalog
+		if first {
+			k.raised.Store(true)
+			k.heard.Store(true) // no store can have had a catalog
+		}
 		return nil
 	}
+
 	var older []string
 	for _, s := range model.Stores() {
 		if !s.Removed() && extpb.Store(s.Meta).Level() < level {
@@ -52,11 +57,16 @@ func (k *Keeper) raiseLevel(ctx context.Context) error {
 	if len(older) == 0 {
 		return errcode.New(errcode.Unavailable, "some regions have not reported to the scheduler: try again")
 	}
-	return heldBack(strings.Join(older, ", "))
+	return heldBack(f, strings.Join(older, ", "))
 }
 
-func heldBack(who string) error {
-	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf("keyspaces and rights need feature level %d on every store and scheduler: upgrade or remove %s", feature.Keyspaces.Level(), who))
+func heldBack(f feature.Feature, who string) error {
+	what := "keyspaces and rights"
+	if f == feature.KeyspaceKinds {
+		what = "keyspaces with a kind"
+	}
+	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(
+		"%s need feature level %d on every store and scheduler: upgrade or remove %s", what, f.Level(), who))
 }
 
 func (k *Keeper) levelInForce() bool { return feature.Keyspaces.In(k.o.Cluster.Level()) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
@@ -52,7 +53,10 @@ func (s Service) Show(name string) (*keyspaceadmin.Keyspace, error) {
 
 // Create creates a keyspace.
 func (s Service) Create(ctx context.Context, req keyspaceadmin.CreateRequest) (*keyspaceadmin.Keyspace, error) {
-	k, err := s.Keeper.Create(ctx, catalog.Spec{Name: req.Name, Prefix: req.Prefix, Raw: req.Raw, Quota: keyspace.Quota(req.Quota), Config: req.Config})
+	k, err := s.Keeper.Create(ctx, catalog.Spec{
+		Name: req.Name, Prefix: req.Prefix, Raw: req.Raw, Kind: kind.Kind(req.Kind),
+		Quota: keyspace.Quota(req.Quota), Config: req.Config,
+	})
 	return s.changed(ctx, k, err)
 }
 
@@ -132,7 +136,8 @@ func (s Service) awaitStores(ctx context.Context) (unconfirmed []uint64, err err
 
 func (s Service) describe(k *keyspace.Keyspace, u catalog.Usage, unconfirmed []uint64) *keyspaceadmin.Keyspace {
 	return &keyspaceadmin.Keyspace{
-		ID: k.ID, Name: k.Name, Prefix: k.Prefix, State: string(k.State), WaitsFor: s.Keeper.Waits(k.ID),
+		ID: k.ID, Name: k.Name, Prefix: k.Prefix, Kind: string(k.Kind),
+		State: string(k.State), WaitsFor: s.Keeper.Waits(k.ID),
 		CreatedAt: timeOf(k.CreatedAt), StateChangedAt: timeOf(k.StateChangedAt), DropAt: timeOf(k.DropAt),
 		Quota: keyspaceadmin.Quota(k.Quota), Full: k.Full, Config: k.Config, Unconfirmed: unconfirmed,
 		Usage: keyspaceadmin.Usage{

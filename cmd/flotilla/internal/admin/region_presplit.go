@@ -42,7 +42,7 @@ minutes.`,
 			case !known:
 				return command.Usage(fmt.Errorf("--alphabet %q is not bytes, digits, hex or letters", alphabet))
 			}
-			is, err := parseSplitKind(wanted)
+			is, err := command.ParseKind(wanted)
 			if err != nil {
 				return err
 			}
@@ -57,7 +57,7 @@ minutes.`,
 	}
 	c.Flags().StringVar(&prefix, "prefix", "", "common prefix of the keys")
 	c.Flags().StringVar(&alphabet, "alphabet", "bytes", "characters that follow the prefix: bytes, digits, hex or letters")
-	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required before the cluster's first write, and in a keyspace of API V2")
+	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required before the cluster's first write, and in a keyspace that has both")
 	f.AddKeyspace(c)
 	return c
 }
@@ -91,9 +91,11 @@ func (f *clusterFlags) presplitForm(wanted kind.Kind) (prefix []byte, is kind.Ki
 	case !k.V2:
 		is, err = f.splitKind(wanted)
 		return k.TxnPrefix, is, err
-	case wanted == kind.Raw: // its bounds are encoded too
+	case k.Kind != "" && wanted != "" && wanted != k.Kind:
+		return nil, "", command.Advise(command.NotMet(fmt.Sprintf("keyspace %q holds %s keys", k.Name, k.Kind)), "drop --kind")
+	case cmp.Or(k.Kind, wanted) == kind.Raw: // its bounds are encoded too
 		return k.RawPrefix, kind.Transactional, nil
-	case wanted == kind.Transactional:
+	case cmp.Or(k.Kind, wanted) == kind.Transactional:
 		return k.TxnPrefix, kind.Transactional, nil
 	}
 	return nil, "", command.Usage(fmt.Errorf("keyspace %q has both kinds of keys: add --kind raw or --kind transactional", f.Keyspace))

@@ -29,7 +29,7 @@ func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
 				return command.Usage(fmt.Errorf("--policy %q is not approximate or scan", policy))
 			}
 			req := admin.OperatorRequest{Name: "split-region", Region: id[0], Policy: policy}
-			is, err := parseSplitKind(wanted)
+			is, err := command.ParseKind(wanted)
 			if err != nil {
 				return err
 			}
@@ -70,17 +70,6 @@ func splitKeys(con *command.Console, f *clusterFlags, region uint64, wanted kind
 		keys[i] = command.RegionKeysOf(is).Stored(key)
 	}
 	return keys, nil
-}
-
-// parseSplitKind reads the flag --kind, which may be empty.
-func parseSplitKind(text string) (kind.Kind, error) {
-	switch k := kind.Kind(text); k {
-	case "", kind.Raw, kind.Transactional:
-		return k, nil
-	case "txn":
-		return kind.Transactional, nil
-	}
-	return "", command.Usage(fmt.Errorf("--kind %q is not raw or transactional", text))
 }
 
 // splitKind returns the kind of keys for a split: the cluster's or, before its first write, the one

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -21,8 +22,19 @@ func KindOf(ctx context.Context, s *scheduler.Client) (is kind.Kind, level uint6
 	return kind.Kind(extpb.Cluster(cluster).Kind()), extpb.Cluster(cluster).LevelInForce(), nil
 }
 
-// WrongKind reports whether a store rejected a request because the cluster holds the other kind
-// of data.
+// ParseKind reads the flag --kind, which may be empty.
+func ParseKind(text string) (kind.Kind, error) {
+	switch k := kind.Kind(text); k {
+	case "", kind.Raw, kind.Transactional:
+		return k, nil
+	case "txn":
+		return kind.Transactional, nil
+	}
+	return "", Usage(fmt.Errorf("--kind %q is not raw or transactional", text))
+}
+
+// WrongKind reports whether a store rejected a request because the cluster or the keyspace holds
+// the other kind of data.
 func WrongKind(err error) bool {
 	var refused *client.Refused
 	return errors.As(err, &refused) && refused.Code() == errcode.WrongDataKind

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -18,19 +19,24 @@ func (p *commands) create() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a keyspace",
-		Long: `Create a keyspace for clients of API V2, with separate raw and transactional keys. The first one
-also creates DEFAULT, and permanently reserves the keys that begin with r\x00 and x\x00.
+		Long: `Create a keyspace for clients of API V2. The first one also creates DEFAULT, and permanently
+reserves the keys that begin with r\x00 and x\x00.
+
+With --kind, the keyspace holds only transactional keys, or only raw ones. Commands and the gateway
+then use that kind without --txn, and stores reject the other. The kind cannot be changed later.
+Without --kind, the keyspace has both kinds of keys, separately.
 
 With --prefix, create a keyspace for V1 clients instead. It consists of the keys that begin with
 the prefix, including those that exist already.
 
 After the first keyspace, the cluster cannot go back to a release without keyspaces. The command
 warns before each step that is permanent, and asks if it runs in a terminal.`,
-		Example: `  flotilla keyspace create orders --bytes 50GiB --requests 2000
+		Example: `  flotilla keyspace create orders --kind transactional --bytes 50GiB --requests 2000
   flotilla keyspace create DEFAULT
   flotilla keyspace create vol1 --prefix 'vol1\xfd'`,
 		Args: oneName, ValidArgsFunction: cobra.NoFileCompletions,
 	}
+	c.Flags().StringVar(&req.Kind, "kind", "", "the only kind of keys that the keyspace accepts: transactional or raw")
 	c.Flags().Var((*prefixFlag)(&req.Prefix), "prefix", `the prefix of a V1 client's keys, with escapes such as \xfd, or as hex:, b64: or text:`)
 	c.Flags().BoolVar(&req.Raw, "raw", false, "with --prefix: make a cluster without data raw, instead of transactional")
 	addQuotaFlags(c, &req.Quota)
@@ -40,8 +46,14 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 			return command.Usage(err)
 		}
 		if req.Raw && len(req.Prefix) == 0 {
-			return command.Usage(errors.New("--raw needs --prefix: a keyspace of API V2 always has both raw and transactional keys"))
+			return command.Usage(errors.New("--raw needs --prefix: for a raw keyspace of API V2, use --kind raw"))
 		}
+		if c.Flags().Changed("kind") {
+			if err := parseKind(&req); err != nil {
+				return err
+			}
+		}
+
 		p.WaitLong(c, changeTimeout)
 		if !p.yes {
 			if err := p.confirmCreation(req); err != nil {
@@ -56,6 +68,22 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 		})
 	}
 	return p.withYes(c)
+}
+
+// parseKind checks the argument of --kind, and gives it the spelling of the API.
+func parseKind(req *keyspaceadmin.CreateRequest) error {
+	is, err := command.ParseKind(req.Kind)
+	switch {
+	case err != nil:
+		return err
+	case is == "":
+		return command.Usage(errors.New("--kind is empty: give transactional or raw"))
+	case len(req.Prefix) > 0:
+		return command.Usage(errors.New("--kind is not for a prefix keyspace, which has the kind of its cluster"))
+	}
+
+	req.Kind = string(is)
+	return nil
 }
 
 func (p *commands) confirmCreation(req keyspaceadmin.CreateRequest) error {
@@ -89,7 +117,12 @@ func permanentEffects(list *keyspaceadmin.List, req keyspaceadmin.CreateRequest)
 	if len(req.Prefix) == 0 && !list.Reserved {
 		effects = append(effects, `this reserves the keys that begin with r\x00 and x\x00 permanently: V1 writes to them will fail, which matters to applications with binary keys`)
 	}
-	if list.Revision == 0 {
+
+	hasKind := func(k keyspaceadmin.Keyspace) bool { return k.Kind != "" }
+	switch {
+	case req.Kind != "" && !slices.ContainsFunc(list.Keyspaces, hasKind):
+		effects = append(effects, "older releases, whose keyspaces have no kind, will no longer start in this cluster")
+	case list.Revision == 0:
 		effects = append(effects, "older releases, which have no keyspaces, will no longer start in this cluster")
 	}
 	return effects

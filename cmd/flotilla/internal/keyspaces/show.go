@@ -74,7 +74,10 @@ func (p *commands) printDetails(k *keyspaceadmin.Keyspace) {
 }
 
 func keysOf(k *keyspaceadmin.Keyspace) string {
-	if len(k.Prefix) == 0 {
+	switch {
+	case k.Kind != "":
+		return "API V2, " + k.Kind
+	case len(k.Prefix) == 0:
 		return "API V2"
 	}
 	return "prefix " + showPrefix(k.Prefix)

@@ -13,8 +13,9 @@ import (
 // Spec describes a new keyspace.
 type Spec struct {
 	Name   string
-	Prefix []byte // empty for a keyspace of API V2
-	Raw    bool   // the prefix is for raw keys, which decides an undecided cluster
+	Prefix []byte    // empty for a keyspace of API V2
+	Raw    bool      // the prefix is for raw keys, which decides an undecided cluster
+	Kind   kind.Kind // of a keyspace of API V2; empty allows both kinds
 	Quota  keyspace.Quota
 	Config map[string]string
 	Grants keyspace.Grants
@@ -31,8 +32,12 @@ func (s *Spec) check(holds kind.Kind) error {
 		return invalidf("the prefix needs a byte other than 0xff")
 	case !v2 && s.Name == keyspace.DefaultName:
 		return invalidf("DEFAULT is a keyspace of API V2: choose another name for a prefix")
+	case s.Kind != "" && s.Kind != kind.Raw && s.Kind != kind.Transactional:
+		return invalidf("the kind %.40q is not transactional or raw", s.Kind)
+	case !v2 && s.Kind != "":
+		return invalidf("a prefix keyspace has the kind of its cluster: leave out the kind or the prefix")
 	case v2 && s.Raw:
-		return invalidf("only a prefix keyspace can be raw: a keyspace of API V2 has both raw and transactional keys")
+		return invalidf("raw is only for a prefix keyspace: for one of API V2, set the kind to raw")
 	case v2 && holds == kind.Raw:
 		return refusedf("API V2 needs a transactional cluster, and this one is raw: give the keyspace a prefix, or restore a backup into a new cluster")
 	case s.Raw && holds == kind.Transactional:
@@ -65,6 +70,7 @@ func Create(c *keyspace.Catalog, s Spec, holds kind.Kind, now time.Time) error {
 		c.Reservation, c.Keyspaces = keyspace.Splitting, slices.Insert(c.Keyspaces, 0, k)
 	}
 	k.Name, k.Prefix, k.Quota, k.Config, k.Grants = s.Name, slices.Clone(s.Prefix), s.Quota, maps.Clone(s.Config), maps.Clone(s.Grants)
+	k.Kind = s.Kind
 	if s.Name == keyspace.DefaultName {
 		c.Keyspaces[0] = k
 	} else {
@@ -80,7 +86,8 @@ func Create(c *keyspace.Catalog, s Spec, holds kind.Kind, now time.Time) error {
 
 func checkRepeated(k *keyspace.Keyspace, s Spec) error {
 	switch {
-	case k.State == keyspace.Creating && bytes.Equal(k.Prefix, s.Prefix) && k.Quota == s.Quota && maps.Equal(k.Config, s.Config) && maps.Equal(k.Grants, s.Grants):
+	case k.State == keyspace.Creating && bytes.Equal(k.Prefix, s.Prefix) && k.Kind == s.Kind && k.Quota == s.Quota &&
+		maps.Equal(k.Config, s.Config) && maps.Equal(k.Grants, s.Grants):
 		return nil
 	case k.DropAt != 0 || k.State == keyspace.Archived:
 		return refusedf("keyspace %s already exists: its name is free when its data has been deleted", k.Name)

@@ -1,0 +1,28 @@
+package keyspace
+
+import (
+	"slices"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+// CheckMode returns a *Refusal if the kind of k excludes the keys of a mode.
+func (k *Keyspace) CheckMode(m Mode) error {
+	switch {
+	case k.Kind == kind.Transactional && m == Raw:
+		return WrongKind.Errorf("keyspace %q %s", k.Name, errcode.TransactionalKeyspaceText)
+	case k.Kind == kind.Raw && m == Txn:
+		return WrongKind.Errorf("keyspace %q holds raw keys: use a raw client, or another keyspace for transactions", k.Name)
+	}
+	return nil
+}
+
+// Feature returns the newest feature that a server needs to enforce the catalog.
+func (c *Catalog) Feature() feature.Feature {
+	if slices.ContainsFunc(c.Keyspaces, func(k Keyspace) bool { return k.Kind != "" }) {
+		return feature.KeyspaceKinds
+	}
+	return feature.Keyspaces
+}
