@@ -1361,6 +1361,111 @@ func (f *ContextFields) HasKeyspace() bool { return has(f, fieldContextKeyspace)
 // AddKeyspace appends a value of the field.
 func (f *ContextFields) AddKeyspace(v uint32) { addUint32(f, fieldContextKeyspace, v) }
 
+// MutationFields are the encoded fields of the schema's message Mutation.
+type MutationFields []byte
+
+// Mutation returns a view of the fields that extend m. The view of nil can only be read.
+func Mutation(m *kvrpcpb.Mutation) *MutationFields {
+	if m == nil {
+		return nil
+	}
+	return (*MutationFields)(&m.XXX_unrecognized)
+}
+
+const fieldMutationDeadline = 50800
+
+// Deadline returns the field "optional uint64 Mutation.deadline = 50800".
+func (f *MutationFields) Deadline() uint64 { return getUint64(f, fieldMutationDeadline) }
+
+// HasDeadline reports whether the field is present.
+func (f *MutationFields) HasDeadline() bool { return has(f, fieldMutationDeadline) }
+
+// AddDeadline appends a value of the field.
+func (f *MutationFields) AddDeadline(v uint64) { addUint64(f, fieldMutationDeadline, v) }
+
+const fieldMutationTimeToLive = 50801
+
+// TimeToLive returns the field "optional uint64 Mutation.time_to_live = 50801".
+func (f *MutationFields) TimeToLive() uint64 { return getUint64(f, fieldMutationTimeToLive) }
+
+// HasTimeToLive reports whether the field is present.
+func (f *MutationFields) HasTimeToLive() bool { return has(f, fieldMutationTimeToLive) }
+
+// AddTimeToLive appends a value of the field.
+func (f *MutationFields) AddTimeToLive(v uint64) { addUint64(f, fieldMutationTimeToLive, v) }
+
+// GetResponseFields are the encoded fields of the schema's message GetResponse.
+type GetResponseFields []byte
+
+// GetResponse returns a view of the fields that extend m. The view of nil can only be read.
+func GetResponse(m *kvrpcpb.GetResponse) *GetResponseFields {
+	if m == nil {
+		return nil
+	}
+	return (*GetResponseFields)(&m.XXX_unrecognized)
+}
+
+const fieldGetResponseDeadline = 50800
+
+// Deadline returns the field "optional uint64 GetResponse.deadline = 50800".
+func (f *GetResponseFields) Deadline() uint64 { return getUint64(f, fieldGetResponseDeadline) }
+
+// HasDeadline reports whether the field is present.
+func (f *GetResponseFields) HasDeadline() bool { return has(f, fieldGetResponseDeadline) }
+
+// AddDeadline appends a value of the field.
+func (f *GetResponseFields) AddDeadline(v uint64) { addUint64(f, fieldGetResponseDeadline, v) }
+
+// KvPairFields are the encoded fields of the schema's message KvPair.
+type KvPairFields []byte
+
+// KvPair returns a view of the fields that extend m. The view of nil can only be read.
+func KvPair(m *kvrpcpb.KvPair) *KvPairFields {
+	if m == nil {
+		return nil
+	}
+	return (*KvPairFields)(&m.XXX_unrecognized)
+}
+
+const fieldKvPairDeadline = 50800
+
+// Deadline returns the field "optional uint64 KvPair.deadline = 50800".
+func (f *KvPairFields) Deadline() uint64 { return getUint64(f, fieldKvPairDeadline) }
+
+// HasDeadline reports whether the field is present.
+func (f *KvPairFields) HasDeadline() bool { return has(f, fieldKvPairDeadline) }
+
+// AddDeadline appends a value of the field.
+func (f *KvPairFields) AddDeadline(v uint64) { addUint64(f, fieldKvPairDeadline, v) }
+
+// PessimisticLockKeyResultFields are the encoded fields of the schema's message PessimisticLockKeyResult.
+type PessimisticLockKeyResultFields []byte
+
+// PessimisticLockKeyResult returns a view of the fields that extend m. The view of nil can only be read.
+func PessimisticLockKeyResult(m *kvrpcpb.PessimisticLockKeyResult) *PessimisticLockKeyResultFields {
+	if m == nil {
+		return nil
+	}
+	return (*PessimisticLockKeyResultFields)(&m.XXX_unrecognized)
+}
+
+const fieldPessimisticLockKeyResultDeadline = 50800
+
+// Deadline returns the field "optional uint64 PessimisticLockKeyResult.deadline = 50800".
+func (f *PessimisticLockKeyResultFields) Deadline() uint64 {
+	return getUint64(f, fieldPessimisticLockKeyResultDeadline)
+}
+
+// HasDeadline reports whether the field is present.
+func (f *PessimisticLockKeyResultFields) HasDeadline() bool {
+	return has(f, fieldPessimisticLockKeyResultDeadline)
+}
+
+// AddDeadline appends a value of the field.
+func (f *PessimisticLockKeyResultFields) AddDeadline(v uint64) {
+	addUint64(f, fieldPessimisticLockKeyResultDeadline, v)
+}
+
 // ScanRequestFields are the encoded fields of the schema's message ScanRequest.
 type ScanRequestFields []byte
 

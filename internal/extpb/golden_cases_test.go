@@ -217,6 +217,12 @@ var goldenCases = []goldenCase{
 	viewCase("heartbeat wanted",
 		func(f *extpb.RegionHeartbeatResponseFields, _ uint64) { f.AddHeartbeatWanted(true) },
 		func(f *extpb.RegionHeartbeatResponseFields) any { return f.HeartbeatWanted() }),
+	viewCase("deadline",
+		func(f *extpb.MutationFields, n uint64) { f.AddDeadline(n) },
+		func(f *extpb.MutationFields) any { return f.Deadline() }),
+	viewCase("time to live",
+		func(f *extpb.MutationFields, n uint64) { f.AddTimeToLive(n) },
+		func(f *extpb.MutationFields) any { return f.TimeToLive() }),
 }
 
 // viewCase returns a case that uses the accessors of a view.

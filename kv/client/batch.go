@@ -133,6 +133,7 @@ type item struct {
 	locked     bool   // a prewrite may have locked the key
 	lockOnly   bool   // the commit leaves the key's value as it is
 	forUpdate  uint64 // of the key's pessimistic lock; 0 if it has none
+	lifetime   lifetime
 }
 
 func txItem(key []byte) item { return item{key: key, place: mvcc.EncodeKey(key)} }

@@ -127,7 +127,7 @@ type Tx struct {
 	began     time.Time   // by the client's clock, not later than start
 	managed   bool        // the client ends it, not the caller
 	writable  bool
-	writes    *btree.BTreeG[Pair] // nil before the first write; a nil value is a deletion
+	writes    *btree.BTreeG[row] // nil before the first write
 	committed uint64
 	aborted   error // the error that has ended it, such as a deadlock
 
@@ -217,16 +217,18 @@ func (tx *Tx) end() (release func(context.Context) error) {
 }
 
 // Put sets the value of key when the transaction commits. A key has 1 byte to 8 KiB, including the
-// prefix of its keyspace, and a value up to 6 MiB.
-func (tx *Tx) Put(key, value []byte) error {
+// prefix of its keyspace, and a value up to 6 MiB. Put ends the key's deadline, if it has one.
+func (tx *Tx) Put(key, value []byte) error { return tx.put(key, value, lifetime{}) }
+
+func (tx *Tx) put(key, value []byte, l lifetime) error {
 	key, value = tx.keys.Pair(key, value)
-	return tx.write("put", Pair{Key: key, Value: value})
+	return tx.write("put", row{Pair{Key: key, Value: value}, l})
 }
 
 // Delete removes key when the transaction commits. A missing key is not an error.
-func (tx *Tx) Delete(key []byte) error { return tx.write("delete", Pair{Key: tx.keys.Whole(key)}) }
+func (tx *Tx) Delete(key []byte) error { return tx.write("delete", keyRow(tx.keys.Whole(key))) }
 
-func (tx *Tx) write(op string, p Pair) error {
+func (tx *Tx) write(op string, p row) error {
 	if err := tx.checkWritable(op); err != nil {
 		return err
 	}
@@ -247,7 +249,7 @@ func (tx *Tx) checkWritable(op string) error {
 	return &Refused{Op: op, Reason: "the transaction is read-only or has ended"}
 }
 
-func (tx *Tx) buffer(p Pair) {
+func (tx *Tx) buffer(p row) {
 	if tx.writes == nil {
 		tx.writes = btree.NewWithFreeListG(16, keyLess, noFreeList)
 	}
@@ -255,15 +257,18 @@ func (tx *Tx) buffer(p Pair) {
 }
 
 // noFreeList saves each transaction a free list: its writes are never removed from their tree.
-var noFreeList = btree.NewFreeListG[Pair](0)
+var noFreeList = btree.NewFreeListG[row](0)
 
-func keyLess(a, b Pair) bool { return bytes.Compare(a.Key, b.Key) < 0 }
+func keyRow(key []byte) row { return row{Pair: Pair{Key: key}} }
 
-// written returns a copy of the transaction's own value of key, nil for a deletion.
-func (tx *Tx) written(key []byte) (value []byte, ok bool) {
+func keyLess(a, b row) bool { return bytes.Compare(a.Key, b.Key) < 0 }
+
+// written returns the transaction's own write of key, with a copy of its value.
+func (tx *Tx) written(key []byte) (_ row, ok bool) {
 	if tx.writes == nil {
-		return nil, false
+		return row{}, false
 	}
-	p, ok := tx.writes.Get(Pair{Key: key})
-	return bytes.Clone(p.Value), ok
+	p, ok := tx.writes.Get(keyRow(key))
+	p.Value = bytes.Clone(p.Value)
+	return p, ok
 }

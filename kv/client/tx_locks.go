@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -110,7 +109,7 @@ func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockI
 		case e.Conflict != nil || e.Retryable != "" || wire.LockLost(e):
 			return nil, ErrConflict
 		default:
-			return nil, refused(op, cmp.Or(e.Abort, "a key error of an unknown kind"))
+			return nil, refused(op, abortReason(e))
 		}
 	}
 	return locks, nil

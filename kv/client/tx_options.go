@@ -48,23 +48,27 @@ type TxOptions struct {
 // In an optimistic transaction, it reads the snapshot, and the commit fails with [ErrConflict] if the
 // key has changed since. These keys count towards the limit of TxOptions.Serializable.
 func (tx *Tx) GetForUpdate(ctx context.Context, key []byte) (value []byte, found bool, err error) {
-	const op = "get for update"
+	r, err := tx.getForUpdate(ctx, "get for update", key)
+	return r.Value, r.Value != nil, err
+}
+
+func (tx *Tx) getForUpdate(ctx context.Context, op string, key []byte) (row, error) {
 	if err := tx.checkWritable(op); err != nil {
-		return nil, false, err
+		return row{}, err
 	}
 	whole := tx.keys.Whole(key)
 	if err := tx.keys.Check(whole); err != nil {
-		return nil, false, refused(op, err.Error())
+		return row{}, refused(op, err.Error())
 	}
 	if tx.locker != nil {
 		if err := tx.locker.lockAndRead(ctx, whole); err != nil {
-			return nil, false, err
+			return row{}, err
 		}
 	} else if err := tx.protect(op, whole); err != nil {
-		return nil, false, err
+		return row{}, err
 	}
 	tx.forUpdate = true
-	return tx.Get(ctx, key)
+	return tx.get(ctx, key)
 }
 
 // protect adds a key to those that the commit locks.
@@ -91,10 +95,10 @@ func (tx *Tx) noteRead(op string, key []byte) error {
 func (tx *Tx) itemsToCommit() (items []item) {
 	if tx.writes != nil {
 		items = make([]item, 0, tx.writes.Len())
-		tx.writes.Ascend(func(p Pair) bool {
+		tx.writes.Ascend(func(p row) bool {
 			it := txItem(p.Key)
 			if it.lockOnly = tx.locker != nil && tx.locker.held[string(p.Key)].unwritten; !it.lockOnly {
-				it.value = p.Value
+				it.value, it.lifetime = p.Value, p.lifetime
 			}
 			items = append(items, it)
 			return true
@@ -104,7 +108,7 @@ func (tx *Tx) itemsToCommit() (items []item) {
 		return items
 	}
 	for _, key := range tx.protected.Keys() {
-		if it := txItem([]byte(key)); tx.writes == nil || !tx.writes.Has(Pair{Key: it.key}) {
+		if it := txItem([]byte(key)); tx.writes == nil || !tx.writes.Has(keyRow(it.key)) {
 			it.lockOnly = true
 			items = append(items, it)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -58,7 +59,7 @@ func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
 		return nil
 	}
 	_, written := tx.written(key)
-	value, err := l.lockOne(ctx, key, written || tx.serializable)
+	newest, err := l.lockOne(ctx, key, written || tx.serializable)
 	switch {
 	case errors.Is(err, ErrDeadlock), errors.Is(err, ErrConflict):
 		tx.aborted = err
@@ -70,7 +71,7 @@ func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
 		return tx.endWith(ctx, err)
 	case err == nil && !written:
 		l.held[string(key)] = heldLock{forUpdate: l.held[string(key)].forUpdate, unwritten: true}
-		tx.buffer(Pair{Key: key, Value: value})
+		tx.buffer(newest)
 	}
 	return err
 }
@@ -134,7 +135,7 @@ func (l *locker) lockSome(ctx context.Context, b *batch, from, to int) (taken in
 
 // lockOne waits for the lock of a key, and returns the key's newest value. With unchanged, it returns
 // ErrConflict if the transaction has read an older one.
-func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value []byte, err error) {
+func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (row, error) {
 	c, b := l.tx.client, &batch{items: []item{txItem(key)}}
 	began := c.options.Env.Now()
 	left := func() time.Duration { return l.wait - c.options.Env.Now().Sub(began) }
@@ -152,15 +153,15 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value
 		switch {
 		case errors.Is(err, errStoreBusy): // the key's queue may be full, which counts as waiting
 			if err := p.pause(ctx, locked, err, 0); err != nil {
-				return nil, err
+				return row{}, err
 			}
 			continue
 		case err != nil:
-			return nil, err
+			return row{}, err
 		case len(a.Errors) == 0:
 			return l.granted(key, a, unchanged)
 		case a.Errors[0].Locked == nil:
-			return nil, l.lockError(a.Errors[0])
+			return row{}, l.lockError(a.Errors[0])
 		}
 		lock, early := a.Errors[0].Locked, c.options.Env.Now().Sub(asked) < wait/2
 		live, err := l.resolveUnlessBusy(ctx, lock)
@@ -175,7 +176,7 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (value
 			err = p.pause(ctx, locked, cause, 0)
 		}
 		if err != nil {
-			return nil, err
+			return row{}, err
 		}
 	}
 }
@@ -198,20 +199,20 @@ func (l *locker) resolveUnlessBusy(ctx context.Context, lock *kvrpcpb.LockInfo) 
 }
 
 // granted records the lock of a single key, and returns its value.
-func (l *locker) granted(key []byte, a *kvrpcpb.PessimisticLockResponse, unchanged bool) (value []byte, err error) {
+func (l *locker) granted(key []byte, a *kvrpcpb.PessimisticLockResponse, unchanged bool) (row, error) {
 	if len(a.Results) != 1 || a.Results[0].Type == kvrpcpb.PessimisticLockKeyResultType_LockResultFailed {
 		l.unsure[string(key)] = true
-		return nil, refused("lock", "the store has not returned the result of a forced lock")
+		return row{}, refused("lock", "the store has not returned the result of a forced lock")
 	}
 	result := a.Results[0]
 	l.hold([][]byte{key}, max(l.tx.start, result.LockedWithConflictTs))
 	switch {
 	case unchanged && result.LockedWithConflictTs > l.tx.start && l.read.Covers(key):
-		return nil, ErrConflict
+		return row{}, ErrConflict
 	case !result.Existence:
-		return nil, nil
+		return keyRow(key), nil
 	}
-	return present(result.Value), nil
+	return storedRow(key, result.Value, extpb.PessimisticLockKeyResult(result).Deadline()), nil
 }
 
 // send asks for the locks of the items in [from, to) that the first one's region holds, and returns

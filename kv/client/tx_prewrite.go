@@ -133,6 +133,9 @@ func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll b
 	for i := range items {
 		cmd.Again = cmd.Again || items[i].sent
 		items[i].sent = true
+		if items[i].lifetime != (lifetime{}) {
+			k.tx.addLifetime(cmd.Mutations[i], items[i].lifetime, age)
+		}
 		if k.forUpdate != 0 {
 			cmd.Locks = append(cmd.Locks, items[i].forUpdate)
 		}

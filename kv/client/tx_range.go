@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/btree"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 )
 
@@ -23,28 +24,48 @@ import (
 func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 	s.From, s.To = tx.keys.Range(s.From, s.To)
 	return func(yield func(Pair, error) bool) {
-		m := &merger{scan: s, stored: newPager(tx.client, tx.keys, tx, s), size: firstPage}
-		if tx.locker != nil {
-			tx.locker.read.AddRange(s.From, s.To)
-		}
-		if tx.writes != nil {
-			m.writes = tx.writes.Clone()
-			m.seekWrite(nil)
-		}
-		for ; s.Limit <= 0 || m.yielded < s.Limit; m.yielded++ {
-			p, ok, err := m.next(ctx)
-			if ok && tx.serializable {
-				err = tx.protect("scan", p.Key)
-			}
-			if err != nil {
-				yield(Pair{}, err)
-				return
-			}
-			if p.Key = tx.keys.Strip(p.Key); !ok || !yield(p, nil) {
-				return
-			}
+		if err := tx.scan(ctx, s, func(r row) bool { return yield(r.Pair, nil) }); err != nil {
+			yield(Pair{}, err)
 		}
 	}
+}
+
+// Entries is like [Tx.Range], and also returns the deadlines.
+func (tx *Tx) Entries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
+	s.From, s.To = tx.keys.Range(s.From, s.To)
+	return func(yield func(Entry, error) bool) {
+		if err := tx.scan(ctx, s, func(r row) bool { return yield(tx.entry(r.Key, r), nil) }); err != nil {
+			yield(Entry{}, err)
+		}
+	}
+}
+
+// scan visits the rows between bounds that are whole keys. It removes the prefix from their keys.
+func (tx *Tx) scan(ctx context.Context, s Scan, visit func(row) (more bool)) error {
+	m := &merger{scan: s, stored: newPager(tx.client, tx.keys, tx, s), size: firstPage}
+	if tx.locker != nil {
+		tx.locker.read.AddRange(s.From, s.To)
+	}
+	if tx.writes != nil {
+		m.writes = tx.writes.Clone()
+		m.seekWrite(nil)
+	}
+
+	for ; s.Limit <= 0 || m.yielded < s.Limit; m.yielded++ {
+		p, ok, err := m.next(ctx)
+		if ok && tx.serializable {
+			err = tx.protect("scan", p.Key)
+		}
+		if err != nil || !ok {
+			return err
+		}
+
+		p.Key = tx.keys.Strip(p.Key)
+		if !visit(p) {
+			break
+		}
+	}
+	return nil
 }
 
 // merger merges the stored pairs of a range with a transaction's own writes.
@@ -55,28 +76,26 @@ type merger struct {
 	size    int    // of the next page
 	yielded int
 	deleted int // writes passed so far that are deletions
-	writes  *btree.BTreeG[Pair]
-	write   *Pair // the next one in the range; nil after the last
+	writes  *btree.BTreeG[row]
+	write   *row // the next one in the range; nil after the last
 }
 
 // next returns the next pair, or false after the last one and with an error.
-func (m *merger) next(ctx context.Context) (Pair, bool, error) {
+func (m *merger) next(ctx context.Context) (row, bool, error) {
 	for {
 		if err := m.fill(ctx); err != nil {
-			return Pair{}, false, err
+			return row{}, false, err
 		}
 		w := m.write
 		if len(m.page) > 0 && (w == nil || m.before(m.page[0].Key, w.Key)) {
-			p := m.page[0]
-			m.page = m.page[1:]
-			if p, exists := m.asLocked(p); exists {
+			if p, exists := m.asLocked(m.takeStored()); exists {
 				return p, true, nil
 			}
 			m.deleted++
 			continue
 		}
 		if w == nil {
-			return Pair{}, false, nil
+			return row{}, false, nil
 		}
 		if len(m.page) > 0 && bytes.Equal(m.page[0].Key, w.Key) {
 			m.page = m.page[1:]
@@ -87,16 +106,24 @@ func (m *merger) next(ctx context.Context) (Pair, bool, error) {
 			continue
 		}
 		if m.scan.KeyOnly {
-			return Pair{Key: bytes.Clone(w.Key)}, true, nil
+			return row{Pair{Key: bytes.Clone(w.Key)}, w.lifetime}, true, nil
 		}
 		key, value := scope.WholeTxn.Pair(w.Key, w.Value)
-		return Pair{Key: key, Value: value}, true, nil
+		return row{Pair{Key: key, Value: value}, w.lifetime}, true, nil
 	}
+}
+
+// takeStored removes the first pair from the page, and returns it with its deadline.
+func (m *merger) takeStored() row {
+	response := m.stored.txnAnswer.Pairs
+	r := row{m.page[0], lifetime{deadline: extpb.KvPair(response[len(response)-len(m.page)]).Deadline()}}
+	m.page = m.page[1:]
+	return r
 }
 
 // asLocked replaces a stored value by the transaction's present one, if the loop has locked the key
 // before it got there. A write that is calculated from the older value would not conflict.
-func (m *merger) asLocked(p Pair) (_ Pair, exists bool) {
+func (m *merger) asLocked(p row) (_ row, exists bool) {
 	tx := m.stored.tx
 	if tx.locker == nil {
 		return p, true
@@ -104,11 +131,12 @@ func (m *merger) asLocked(p Pair) (_ Pair, exists bool) {
 	if _, held := tx.locker.held[string(p.Key)]; !held {
 		return p, true
 	}
-	value, _ := tx.written(p.Key)
+	own, _ := tx.written(p.Key)
+	p.lifetime = own.lifetime
 	if !m.scan.KeyOnly {
-		p.Value = value
+		p.Value = own.Value
 	}
-	return p, value != nil
+	return p, own.Value != nil
 }
 
 // fill reads pages until one has a pair, or the range ends.
@@ -141,9 +169,9 @@ func (m *merger) before(a, b []byte) bool {
 }
 
 // seekWrite moves to the write that follows last, or to the first one if last is nil.
-func (m *merger) seekWrite(last *Pair) {
+func (m *merger) seekWrite(last *row) {
 	from, to := m.scan.From, m.scan.To
-	visit := func(p Pair) (more bool) {
+	visit := func(p row) (more bool) {
 		tooHigh := len(to) > 0 && bytes.Compare(p.Key, to) >= 0
 		if m.scan.Reverse && tooHigh || last != nil && bytes.Equal(p.Key, last.Key) {
 			return true
@@ -158,11 +186,11 @@ func (m *merger) seekWrite(last *Pair) {
 	case !m.scan.Reverse && last != nil:
 		m.writes.AscendGreaterOrEqual(*last, visit)
 	case !m.scan.Reverse:
-		m.writes.AscendGreaterOrEqual(Pair{Key: from}, visit)
+		m.writes.AscendGreaterOrEqual(keyRow(from), visit)
 	case last != nil:
 		m.writes.DescendLessOrEqual(*last, visit)
 	case len(to) > 0:
-		m.writes.DescendLessOrEqual(Pair{Key: to}, visit)
+		m.writes.DescendLessOrEqual(keyRow(to), visit)
 	default:
 		m.writes.Descend(visit)
 	}

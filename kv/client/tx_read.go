@@ -6,15 +6,27 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
 // Get returns the value of key and reports whether the key exists.
 func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
+	r, err := tx.get(ctx, key)
+	return r.Value, r.Value != nil, err
+}
+
+// GetEntry is like [Tx.Get], and also returns the key's deadline.
+func (tx *Tx) GetEntry(ctx context.Context, key []byte) (e Entry, found bool, err error) {
+	r, err := tx.get(ctx, key)
+	return tx.entry(key, r), r.Value != nil, err
+}
+
+func (tx *Tx) get(ctx context.Context, key []byte) (row, error) {
 	key = tx.keys.Whole(key)
-	if value, ok := tx.written(key); ok {
-		return value, value != nil, nil
+	if own, ok := tx.written(key); ok {
+		return own, nil
 	}
 	a, _, err := tx.read(ctx, target{
 		name:    "get",
@@ -22,26 +34,53 @@ func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, er
 		command: func(*region) command { return &wire.Get{Key: key, At: tx.start, Passed: tx.passing()} },
 	})
 	if err != nil {
-		return nil, false, err
+		return row{}, err
 	}
 	if err := tx.noteRead("get", key); err != nil {
-		return nil, false, err
+		return row{}, err
 	}
 	get := a.(*kvrpcpb.GetResponse)
 	if get.NotFound {
-		return nil, false, nil
+		return row{}, nil
 	}
-	return present(get.Value), true, nil
+	return storedRow(key, get.Value, extpb.GetResponse(get).Deadline()), nil
 }
 
 // BatchGet returns the values in the order of the keys, nil for a missing key.
 func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
-	found := map[string][]byte{}
+	found, err := tx.batchGet(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+
+	values := make([][]byte, len(keys))
+	for i, k := range keys {
+		values[i] = found[string(k)].Value
+	}
+	return values, nil
+}
+
+// BatchGetEntries is like [Tx.BatchGet], and also returns the deadlines. A missing key has a nil Value.
+func (tx *Tx) BatchGetEntries(ctx context.Context, keys [][]byte) ([]Entry, error) {
+	found, err := tx.batchGet(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+
+	entries := make([]Entry, len(keys))
+	for i, k := range keys {
+		entries[i] = tx.entry(k, found[string(k)])
+	}
+	return entries, nil
+}
+
+func (tx *Tx) batchGet(ctx context.Context, keys [][]byte) (map[string]row, error) {
+	found := map[string]row{}
 	b := newBatch(tx.keys, keys, nil)
 	b.items = slices.DeleteFunc(b.items, func(it item) bool {
-		value, written := tx.written(it.key)
+		own, written := tx.written(it.key)
 		if written {
-			found[string(tx.keys.Strip(it.key))] = value
+			found[string(tx.keys.Strip(it.key))] = own
 		}
 		return written
 	})
@@ -56,7 +95,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 		tx.mu.Lock()
 		defer tx.mu.Unlock()
 		for _, pair := range a.(*kvrpcpb.BatchGetResponse).Pairs {
-			found[string(tx.keys.Strip(pair.Key))] = present(pair.Value)
+			found[string(tx.keys.Strip(pair.Key))] = storedRow(pair.Key, pair.Value, extpb.KvPair(pair).Deadline())
 		}
 		return taken, nil
 	}))
@@ -68,11 +107,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 			return nil, err
 		}
 	}
-	values := make([][]byte, len(keys))
-	for i, k := range keys {
-		values[i] = found[string(k)]
-	}
-	return values, nil
+	return found, nil
 }
 
 // finder returns a function that locates the region of a transaction's key.

@@ -34,7 +34,7 @@ type Event struct {
 
 	Key, Value    []byte
 	Start, Commit Timestamp // of the transaction, which Start identifies; zero for raw keys
-	Expires       time.Time // of a raw value, or zero; no event reports the expiry itself
+	Expires       time.Time // of the value, or zero; only a transactional key then gets EventDelete
 	Contents      bool      // the put is not a change, but belongs to the preceding reset
 
 	From, To  []byte    // of a reset; an empty To means no upper bound

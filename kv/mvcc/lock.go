@@ -39,11 +39,14 @@ type Lock struct {
 	// the largest MinCommit. Its primary lock lists the other user keys in Secondaries.
 	Async       bool
 	Secondaries [][]byte
+
+	Deadline uint64 // of a Put; see Version
 }
 
 const (
-	flagLong  = 1 // the value has a row of its own
-	flagAsync = 2 // locks only: a list of secondaries follows the primary
+	flagLong     = 1 // the value has a row of its own
+	flagAsync    = 2 // locks only: a list of secondaries follows the primary
+	flagDeadline = 4 // a deadline precedes the value
 )
 
 func flags(long bool) byte {
@@ -51,6 +54,28 @@ func flags(long bool) byte {
 		return flagLong
 	}
 	return 0
+}
+
+// flagsIndex is the position of the flags in a lock and in a version.
+const flagsIndex = 2
+
+// appendDeadline adds a deadline and its flag to a record, unless the deadline is 0.
+func appendDeadline(record []byte, deadline uint64) []byte {
+	if deadline == 0 {
+		return record
+	}
+	record[flagsIndex] |= flagDeadline
+	return binary.AppendUvarint(record, deadline)
+}
+
+// deadline reads what appendDeadline has written.
+func (f *fields) deadline(kind Kind, flags byte) uint64 {
+	if flags&flagDeadline == 0 {
+		return 0
+	}
+	deadline := f.number()
+	f.bad = f.bad || kind != Put || deadline == 0
+	return deadline
 }
 
 func (l *Lock) encode(key []byte) []byte {
@@ -66,12 +91,13 @@ func (l *Lock) encode(key []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(l.Primary)))
 	b = append(b, l.Primary...)
 	if l.Async {
-		b[2] |= flagAsync
+		b[flagsIndex] |= flagAsync
 		b = binary.AppendUvarint(b, uint64(len(l.Secondaries)))
 		for _, other := range l.Secondaries {
 			b = append(binary.AppendUvarint(b, uint64(len(other))), other...)
 		}
 	}
+	b = appendDeadline(b, l.Deadline)
 	return seal(key, append(b, l.Value...))
 }
 
@@ -96,8 +122,9 @@ func DecodeLock(key, stored []byte) (l Lock, err error) {
 			l.Secondaries = append(l.Secondaries, f.bytes())
 		}
 	}
+	l.Deadline = f.deadline(l.Kind, flags)
 	if len(f.rest) > 0 {
 		l.Value = f.rest
 	}
-	return l, f.end(engine.Lock, l.Kind >= Put && l.Kind <= LockOnly && flags <= flagLong|flagAsync)
+	return l, f.end(engine.Lock, l.Kind >= Put && l.Kind <= LockOnly && flags <= flagLong|flagAsync|flagDeadline)
 }

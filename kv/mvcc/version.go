@@ -12,12 +12,22 @@ type Version struct {
 	Start, Commit uint64
 	Long          bool   // the value has a row of its own
 	Value         []byte // of a Put that is not Long
+
+	// Deadline is the time in Unix milliseconds at which a Put expires, or 0. Reads ignore it: if the
+	// version is still the newest by then, the region's leader commits a deletion.
+	Deadline uint64
 }
 
 func (v *Version) encode(row []byte) []byte {
-	b := make([]byte, 0, 3+binary.MaxVarintLen64+len(v.Value)+sumBytes)
+	size := 3 + binary.MaxVarintLen64 + len(v.Value) + sumBytes
+	if v.Deadline != 0 {
+		size += binary.MaxVarintLen64
+	}
+
+	b := make([]byte, 0, size)
 	b = append(b, recordVersion, byte(v.Kind), flags(v.Long))
 	b = binary.AppendUvarint(b, v.Start)
+	b = appendDeadline(b, v.Deadline)
 	return seal(row, append(b, v.Value...))
 }
 
@@ -29,8 +39,26 @@ func DecodeVersion(row []byte, commit uint64, stored []byte) (v Version, err err
 	}
 	v.Commit, v.Kind = commit, Kind(f.byte())
 	flags := f.byte()
-	v.Long, v.Start, v.Value = flags&flagLong != 0, f.number(), f.rest
-	return v, f.end(engine.Write, (v.Kind == Put || v.Kind == Delete) && flags <= flagLong && v.Start < commit)
+	v.Long, v.Start = flags&flagLong != 0, f.number()
+	v.Deadline = f.deadline(v.Kind, flags)
+	v.Value = f.rest
+	return v, f.end(engine.Write, (v.Kind == Put || v.Kind == Delete) && flags&^flagDeadline <= flagLong && v.Start < commit)
+}
+
+// DeadlineOf returns the encoded key and the deadline of a row in the write family. The deadline is 0
+// if the row has none. It is meant for rows that were just written, and verifies no checksum.
+func DeadlineOf(row, stored []byte) (key []byte, deadline uint64) {
+	if len(stored) <= flagsIndex || stored[flagsIndex]&flagDeadline == 0 {
+		return nil, 0
+	}
+	key, _, isVersion := SplitVersionKey(row)
+	if !isVersion {
+		return nil, 0
+	}
+
+	f := fields{rest: stored[flagsIndex+1:]}
+	f.number() // the start
+	return key, f.number()
 }
 
 // frontTime is the timestamp of a key's front row. It sorts before all versions and is

@@ -55,7 +55,7 @@ func (w *Writes) version(key []byte, l *Lock, front Front, commit uint64) {
 		w.front(key, front)
 	} else {
 		row := versionKey(key, commit)
-		v := Version{Kind: l.Kind, Start: l.Start, Long: l.Long, Value: l.Value}
+		v := Version{Kind: l.Kind, Start: l.Start, Long: l.Long, Value: l.Value, Deadline: l.Deadline}
 		w.Writer = l.Start
 		w.Put(engine.Write, row, v.encode(row))
 	}

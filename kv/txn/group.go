@@ -30,7 +30,7 @@ func (kv *KV) Group() *Group { return &Group{kv: kv} }
 // Prewrite adds a request, and returns where Execute will leave its outcome. It returns nil
 // if the request does not join.
 func (g *Group) Prewrite(p Prewrite) *Outcome {
-	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) {
+	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) || g.kv.mustAskForDeadlines(&p) {
 		return nil
 	}
 	c := g.kv.newPrewrite(p)

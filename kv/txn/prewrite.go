@@ -61,6 +61,9 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit 
 	if err := kv.times.check(ctx, latest(&p)); err != nil {
 		return 0, err
 	}
+	if err := kv.allowDeadlines(ctx, &p); err != nil {
+		return 0, err
+	}
 	if kv.mutationsFit(&p, p.Mutations) {
 		if commit, err := kv.prewriteAtOnce(ctx, ref, p); !tooLarge(err) || indivisible(&p) {
 			return commit, err
@@ -203,6 +206,7 @@ func (c *prewrite) plan(d *draft) error {
 			return err
 		}
 	}
+	c.kv.setDeadlines(c.request.Mutations)
 	plan.Write(&d.writes, c.Commit)
 	return nil
 }
@@ -302,7 +306,7 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 		if m.Op > LockNotExists {
 			return request.Invalidf("unknown mutation %d", m.Op)
 		}
-		if err := cmp.Or(kv.limits.CheckValue(m.Value), kv.limits.CheckKey(m.Key)); err != nil {
+		if err := cmp.Or(kv.limits.CheckValue(m.Value), kv.limits.CheckKey(m.Key), checkDeadline(m)); err != nil {
 			return err
 		}
 	}

@@ -32,6 +32,7 @@ type Pair struct {
 	Key, Value []byte
 	Commit     uint64  // 0: not known, because the value is that of a lock
 	Locked     *Locked // then there is no value
+	Deadline   uint64  // in Unix milliseconds; 0 if the value does not expire
 }
 
 // lockEffect is the effect of a lock on a read.
@@ -190,7 +191,7 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 				return p, false, nil
 			}
 			value, err := reader.LockedValue(k.Stored, lock)
-			return Pair{Key: k.User, Value: value}, err == nil, err
+			return Pair{Key: k.User, Value: value, Deadline: lock.Deadline}, err == nil, err
 		case ignored:
 		}
 	}
@@ -201,8 +202,9 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 	if err != nil || !found || version.Kind != mvcc.Put {
 		return p, false, err
 	}
+	v.kv.reportIfOverdue(k.Stored, version.Deadline)
 	value, err := reader.Value(k.Stored, version)
-	return Pair{Key: k.User, Value: value, Commit: version.Commit}, err == nil, err
+	return Pair{Key: k.User, Value: value, Commit: version.Commit, Deadline: version.Deadline}, err == nil, err
 }
 
 // lock returns a key's lock if it may block the read. The in-memory table shows whether to look,

@@ -213,7 +213,7 @@ func (w *scanner) addLocked(stored []byte) (handled bool, err error) {
 		if lock.Kind == mvcc.Delete {
 			return true, nil
 		}
-		p := Pair{Key: user}
+		p := Pair{Key: user, Deadline: lock.Deadline}
 		if !w.scan.KeyOnly {
 			if p.Value, err = reader.LockedValue(stored, lock); err != nil {
 				return true, err
@@ -235,7 +235,7 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 	if !ok {
 		return &engine.Corrupt{Where: engine.Write.String(), What: "a version's key is not encoded"}
 	}
-	p := Pair{Key: user, Commit: v.Commit}
+	p := Pair{Key: user, Commit: v.Commit, Deadline: v.Deadline}
 	switch {
 	case w.scan.KeyOnly:
 	case v.Long:

@@ -52,6 +52,8 @@ type Options struct {
 	// false only if the feature level was not in force at some moment of the call. nil means that they must.
 	ResetTimes func(context.Context) (bool, error)
 
+	Deadlines Deadlines // nil means that they are allowed
+
 	// ReportWaits sends a report to the cluster's deadlock detector, after it has filled in the ids of
 	// the store. If it is nil, only the deadlocks within this store are found.
 	ReportWaits func(context.Context, *waitpb.Report) (*waitpb.Reply, error)
@@ -86,6 +88,9 @@ type KV struct {
 	resetTimes  func(context.Context) (bool, error)
 	spare       func(ctx context.Context, start, ttl uint64) bool
 
+	deadlines        Deadlines // may be nil
+	deadlinesAllowed atomic.Bool
+
 	upgraded  func() bool
 	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
 }
@@ -117,7 +122,7 @@ func New(b backend.Backend, o Options) *KV {
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env}, spare: o.Spare,
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
-		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)),
+		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines,
 	}
 	if o.Closed != nil {
 		kv.closed = closedtime.New(*o.Closed, commits{kv})

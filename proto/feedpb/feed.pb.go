@@ -409,7 +409,8 @@ type Change struct {
 	// The transaction's timestamps. The start identifies the transaction.
 	Start  uint64 `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`
 	Commit uint64 `protobuf:"varint,5,opt,name=commit,proto3" json:"commit,omitempty"`
-	// When a raw value expires, in Unix milliseconds, or 0. No change reports the moment of expiry.
+	// When the value expires, in Unix milliseconds, or 0. The expiry of a transactional key is an
+	// ordinary deletion. No change reports that of a raw key.
 	Expires       uint64 `protobuf:"varint,6,opt,name=expires,proto3" json:"expires,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -78,7 +78,7 @@ func (p *page) add(key []byte, v mvcc.Version) (added bool, err error) {
 		p.lastKeyIndex = count
 	}
 
-	c := &feedpb.Change{Delete: v.Kind == mvcc.Delete, Start: v.Start, Commit: v.Commit}
+	c := &feedpb.Change{Delete: v.Kind == mvcc.Delete, Start: v.Start, Commit: v.Commit, Expires: v.Deadline}
 	if !c.Delete {
 		c.Value, err = p.values.Value(key, v)
 	}

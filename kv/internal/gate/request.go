@@ -75,7 +75,7 @@ func Describe(m Message) Request {
 }
 
 func puts(m *kvrpcpb.Mutation) bool {
-	return m.GetOp() == kvrpcpb.Op_Put || m.GetOp() == kvrpcpb.Op_Insert
+	return m.GetOp() == kvrpcpb.Op_Put || m.GetOp() == kvrpcpb.Op_Insert || m.GetOp() == extpb.OpExpiringPut
 }
 
 func txnOp(m Message) Op {

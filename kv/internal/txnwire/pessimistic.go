@@ -3,6 +3,7 @@ package txnwire
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
@@ -45,13 +46,8 @@ func LockResponse(p *txn.PessimisticLock, results []txn.LockResult) *kvrpcpb.Pes
 	response := new(kvrpcpb.PessimisticLockResponse)
 	for _, r := range results {
 		switch {
-		case r.Conflict != 0:
-			response.Results = append(response.Results, &kvrpcpb.PessimisticLockKeyResult{
-				Type:  kvrpcpb.PessimisticLockKeyResultType_LockResultLockedWithConflict,
-				Value: r.Value, Existence: r.Exists, LockedWithConflictTs: r.Conflict,
-			})
-		case p.Force:
-			response.Results = append(response.Results, &kvrpcpb.PessimisticLockKeyResult{Value: r.Value, Existence: r.Exists})
+		case p.Force || r.Conflict != 0:
+			response.Results = append(response.Results, forcedResult(r))
 		case p.ReturnValues:
 			response.Values, response.NotFounds = append(response.Values, r.Value), append(response.NotFounds, !r.Exists)
 		case p.CheckExistence:
@@ -59,6 +55,17 @@ func LockResponse(p *txn.PessimisticLock, results []txn.LockResult) *kvrpcpb.Pes
 		}
 	}
 	return response
+}
+
+func forcedResult(r txn.LockResult) *kvrpcpb.PessimisticLockKeyResult {
+	result := &kvrpcpb.PessimisticLockKeyResult{Value: r.Value, Existence: r.Exists, LockedWithConflictTs: r.Conflict}
+	if r.Conflict != 0 {
+		result.Type = kvrpcpb.PessimisticLockKeyResultType_LockResultLockedWithConflict
+	}
+	if r.Deadline != 0 {
+		extpb.PessimisticLockKeyResult(result).AddDeadline(r.Deadline)
+	}
+	return result
 }
 
 // FailForced adds the failed result that a request for a forced lock needs beside its key errors.

@@ -3,6 +3,8 @@ package txnwire
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
 
@@ -47,6 +49,13 @@ func Prewrite(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 			return p, wrongOp(m.GetOp(), "prewritten")
 		}
 		p.Mutations[i] = txn.Mutation{Op: op, Key: m.GetKey(), Value: m.GetValue(), Assertion: txn.Assertion(m.GetAssertion())}
+		if m.GetOp() == extpb.OpExpiringPut {
+			put := &p.Mutations[i]
+			put.Deadline, put.TTL = extpb.Mutation(m).Deadline(), extpb.Mutation(m).TimeToLive()
+			if put.Deadline == 0 && put.TTL == 0 {
+				return p, request.Invalidf("an expiring put has neither a deadline nor a time to live")
+			}
+		}
 	}
 	err = addPessimistic(&p, req)
 	return p, err
@@ -70,4 +79,5 @@ var ops = map[kvrpcpb.Op]txn.Op{
 	kvrpcpb.Op_Lock:           txn.LockOnly,
 	kvrpcpb.Op_Insert:         txn.Insert,
 	kvrpcpb.Op_CheckNotExists: txn.CheckNotExists,
+	extpb.OpExpiringPut:       txn.Put,
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
@@ -13,6 +14,9 @@ import (
 // FillGet answers a get that found p, with its commit time if the client wants to know.
 func FillGet(answer *kvrpcpb.GetResponse, p txn.Pair, found, commits bool) {
 	answer.Value, answer.NotFound = p.Value, !found
+	if p.Deadline != 0 {
+		extpb.GetResponse(answer).AddDeadline(p.Deadline)
+	}
 	if commits {
 		answer.CommitTs = p.Commit
 	}
@@ -24,6 +28,9 @@ func Rows(pairs []txn.Pair, commits bool) []*kvrpcpb.KvPair {
 	for i := range pairs {
 		p := &pairs[i]
 		all[i].Key, all[i].Value = p.Key, p.Value
+		if p.Deadline != 0 {
+			extpb.KvPair(&all[i]).AddDeadline(p.Deadline)
+		}
 		if p.Locked != nil {
 			all[i].Error, _ = KeyError(p.Locked)
 		}

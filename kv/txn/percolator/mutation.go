@@ -48,6 +48,10 @@ type Mutation struct {
 	Check      Check // only in a pessimistic transaction
 	Key, Value []byte
 	LockedAt   uint64 // if not 0, a pessimistic lock on the key must have this ForUpdate
+
+	// Deadline is when a put expires, in Unix milliseconds, or 0. If TTL is not 0, package txn first
+	// raises the deadline to that many milliseconds after the store's clock.
+	Deadline, TTL uint64
 }
 
 func (o Op) kind() mvcc.Kind {

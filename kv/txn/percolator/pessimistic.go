@@ -43,6 +43,8 @@ type LockResult struct {
 
 	// Conflict is not 0 if a forced lock holds the key at this time instead of at ForUpdate.
 	Conflict uint64
+
+	Deadline uint64 // of Value
 }
 
 // Key locks one key. It fails with Locked, WriteConflict, AlreadyExists, LockRejected or TooOld.
@@ -78,6 +80,7 @@ func (p *PessimisticLock) Key(r *mvcc.Reader, w *mvcc.Writes, k Key, notExists b
 		result.Conflict = conflict.ConflictCommit
 	}
 	if result.Exists && (p.ReturnValues || result.Conflict != 0) {
+		result.Deadline = newest.Deadline
 		if result.Value, err = r.Value(k.Stored, newest); err != nil {
 			return result, err
 		}

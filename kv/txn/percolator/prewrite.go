@@ -234,6 +234,7 @@ func (l *Plan) Write(w *mvcc.Writes, commit uint64) {
 		lock := mvcc.Lock{
 			Kind: f.mutation.Op.kind(), Start: p.Start, Primary: p.Primary, TTL: max(p.TTL, f.replaces.ttl, 1), TxnSize: p.TxnSize,
 			MinCommit: max(p.MinCommit, f.replaces.minCommit, commit), Value: f.mutation.Value, Async: commit != 0,
+			Deadline: f.mutation.Deadline,
 		}
 		if commit != 0 && l.Protocol == OnePhase {
 			w.CommitUnlocked(f.key.Stored, lock, f.front, commit)

@@ -1,0 +1,12 @@
+package extpb
+
+import "github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+// OpExpiringPut is the operation of a mutation that puts a value with a deadline. A store of an
+// earlier release would ignore the fields of [Mutation] and keep the key for ever, but it rejects
+// an operation that it does not know.
+const OpExpiringPut kvrpcpb.Op = 50800
+
+// DeadlinesNotUpgraded is the reason for rejecting [OpExpiringPut] during an upgrade.
+const DeadlinesNotUpgraded = "a time to live on transactional keys needs feature level 6: " +
+	"upgrade all schedulers, and the stores that flotilla status names"

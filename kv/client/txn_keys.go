@@ -1,0 +1,193 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/base"
+)
+
+// TxnKeys reads and writes transactional keys, with one transaction for each call. A write returns
+// its commit timestamp, or 0 if it has changed nothing. Errors are those of [Client.Update].
+type TxnKeys struct{ client *Client }
+
+// Txn returns the client's transactional keys:
+//
+//	_, err := c.Txn().Put(ctx, key, value)
+func (c *Client) Txn() TxnKeys { return TxnKeys{c} }
+
+// Get returns the value of key and reports whether the key exists.
+func (k TxnKeys) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
+	err = k.client.View(ctx, func(tx *Tx) (err error) {
+		value, found, err = tx.Get(ctx, key)
+		return err
+	})
+	return value, found, err
+}
+
+// Put sets the value of key, and ends its deadline.
+func (k TxnKeys) Put(ctx context.Context, key, value []byte) (Timestamp, error) {
+	return k.PutTTL(ctx, key, value, 0)
+}
+
+// PutTTL sets the value of key, with a time to live as in [Tx.PutTTL].
+func (k TxnKeys) PutTTL(ctx context.Context, key, value []byte, ttl time.Duration) (Timestamp, error) {
+	return k.update(ctx, func(tx *Tx) error { return tx.PutTTL(key, value, ttl) })
+}
+
+// Delete removes key. A missing key is not an error.
+func (k TxnKeys) Delete(ctx context.Context, key []byte) (Timestamp, error) {
+	return k.update(ctx, func(tx *Tx) error { return tx.Delete(key) })
+}
+
+// Increment is like [Tx.Increment]. Concurrent calls for one key wait for each other on its store.
+func (k TxnKeys) Increment(ctx context.Context, key []byte, delta int64) (sum int64, _ Timestamp, _ error) {
+	commit, err := k.updateInTurn(ctx, func(tx *Tx) (err error) {
+		sum, err = tx.Increment(ctx, key, delta)
+		return err
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	return sum, commit, nil
+}
+
+// CompareAndSwap sets key to value if its current value equals previous. A nil previous requires
+// that the key does not exist. The ttl works as in [Tx.PutTTL].
+func (k TxnKeys) CompareAndSwap(
+	ctx context.Context, key, previous, value []byte, ttl time.Duration,
+) (Swap, Timestamp, error) {
+	return k.swap(ctx, key, previous, func(tx *Tx) error { return tx.PutTTL(key, value, ttl) })
+}
+
+// CompareAndDelete removes key if its current value equals previous.
+func (k TxnKeys) CompareAndDelete(ctx context.Context, key, previous []byte) (Swap, Timestamp, error) {
+	return k.swap(ctx, key, previous, func(tx *Tx) error { return tx.Delete(key) })
+}
+
+func (k TxnKeys) swap(ctx context.Context, key, previous []byte, write func(*Tx) error) (Swap, Timestamp, error) {
+	var swap Swap
+	commit, err := k.update(ctx, func(tx *Tx) error {
+		read := tx.Get
+		if tx.locker != nil {
+			read = tx.GetForUpdate
+		}
+		value, found, err := read(ctx, key)
+		if err != nil {
+			return err
+		}
+
+		swap = Swap{Swapped: found == (previous != nil) && bytes.Equal(value, previous), Previous: value}
+		if !swap.Swapped {
+			return errDiffers
+		}
+		return write(tx)
+	})
+	if err != nil && !errors.Is(err, errDiffers) {
+		return Swap{}, 0, err
+	}
+	return swap, commit, nil
+}
+
+// errDiffers rolls back the transaction of a comparison that has failed.
+var errDiffers = errors.New("the value differs")
+
+// deletePrefixKeys is the number of keys in one transaction of DeletePrefix.
+const deletePrefixKeys = 4096
+
+// DeletePrefix removes the keys that begin with a prefix, which must not be empty. It returns their
+// number and the last commit timestamp, also after an error.
+//
+// It takes one transaction for each 4,096 keys, so it is atomic only up to that number. A key that
+// is created during the call may remain.
+func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, last Timestamp, _ error) {
+	if len(prefix) == 0 {
+		return 0, 0, refused("delete prefix", "the prefix is empty, which would delete all keys")
+	}
+
+	scan := Prefix(prefix)
+	scan.KeyOnly, scan.Limit = true, deletePrefixKeys
+	for {
+		var keys [][]byte
+		err := k.client.View(ctx, func(tx *Tx) error {
+			for pair, err := range tx.Range(ctx, scan) {
+				if err != nil {
+					return err
+				}
+				keys = append(keys, pair.Key)
+			}
+			return nil
+		})
+		if err != nil || len(keys) == 0 {
+			return deleted, last, err
+		}
+
+		commit, err := k.deleteAll(ctx, keys)
+		if err != nil {
+			return deleted, last, err
+		}
+		deleted, last = deleted+len(keys), commit
+		if len(keys) < scan.Limit {
+			return deleted, last, nil
+		}
+		scan.From = base.NextKey(keys[len(keys)-1])
+	}
+}
+
+// deleteAll reads nothing, so that keys which change all the time cannot keep it from committing.
+func (k TxnKeys) deleteAll(ctx context.Context, keys [][]byte) (Timestamp, error) {
+	return k.update(ctx, func(tx *Tx) error {
+		for _, key := range keys {
+			if err := tx.Delete(key); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// update runs fn in an optimistic transaction, which is cheapest. After a conflict it waits for its
+// turn: a key that clients increment all the time is always locked, so each new try would fail too.
+func (k TxnKeys) update(ctx context.Context, fn func(*Tx) error) (Timestamp, error) {
+	tx, err := k.client.Begin(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if err := tx.run(ctx, fn); !mayRunAgain(tx.aborted) {
+		return k.outcome(ctx, tx, err)
+	}
+	return k.updateInTurn(ctx, fn)
+}
+
+// updateInTurn runs fn in a pessimistic transaction.
+func (k TxnKeys) updateInTurn(ctx context.Context, fn func(*Tx) error) (Timestamp, error) {
+	var last *Tx
+	err := k.client.UpdateWith(ctx, TxOptions{Pessimistic: true}, func(tx *Tx) error {
+		last = tx
+		return fn(tx)
+	})
+	return k.outcome(ctx, last, err)
+}
+
+// outcome returns the result of a transaction that has ended with err. It tries to settle an
+// unknown one.
+func (k TxnKeys) outcome(ctx context.Context, tx *Tx, err error) (Timestamp, error) {
+	switch {
+	case err == nil:
+		return tx.CommitTS(), nil
+	case !IsOutcomeUnknown(err):
+		return 0, err
+	}
+
+	commit, unsettled := k.client.Settle(ctx, err)
+	switch {
+	case unsettled != nil:
+		return 0, err
+	case commit == 0:
+		took := k.client.options.Env.Now().Sub(tx.began)
+		return 0, &Unavailable{Op: "commit", Took: took, Cause: errors.Unwrap(err)}
+	}
+	return commit, nil
+}
