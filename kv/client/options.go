@@ -33,7 +33,7 @@ type Options struct {
 	AllKeyspaces bool
 
 	// AtomicWrites makes raw puts and deletes wait for a compare-and-swap of their keys, which could
-	// otherwise overwrite them. It sets for_cas in the requests. [Client.DeleteRange] never waits.
+	// otherwise overwrite them. It sets for_cas in the requests. [Client.DeleteRange] always waits.
 	AtomicWrites bool
 
 	// Connections is the number of connections to each store. The default is 1. One

@@ -15,6 +15,8 @@ type Latches struct {
 
 	mu   sync.Mutex
 	last map[string]*turn // the end of each key's queue; a key without a queue is free
+
+	ranges []*RangeGuard // held or awaited, oldest first; their keys are not free
 }
 
 // New returns latches for tasks of e.
@@ -45,12 +47,16 @@ func (l *Latches) Acquire(ctx context.Context, keys ...[]byte) (*Guard, error) {
 	if g.ready == nil {
 		return g, nil
 	}
-	defer phase.From(ctx).Enter(phase.Latch).Resume()
-	if err := g.ready.Wait(ctx); err != nil {
+	if err := g.wait(ctx); err != nil {
 		g.Release()
 		return nil, err
 	}
 	return g, nil
+}
+
+func (g *Guard) wait(ctx context.Context) error {
+	defer phase.From(ctx).Enter(phase.Latch).Resume()
+	return g.ready.Wait(ctx)
 }
 
 // TryAcquire is like Acquire, but does not wait. It reports whether all keys were free.
@@ -64,9 +70,20 @@ func (l *Latches) TryAcquire(keys ...[]byte) (*Guard, bool) {
 }
 
 func (l *Latches) enqueue(keys [][]byte) *Guard {
-	g := &Guard{latches: l, turns: make([]turn, 0, len(keys))}
+	g := l.newGuard(len(keys))
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	if len(l.ranges) > 0 {
+		l.admitRanges(keys)
+	}
+	return l.join(g, keys)
+}
+
+func (l *Latches) newGuard(keys int) *Guard { return &Guard{latches: l, turns: make([]turn, 0, keys)} }
+
+// join puts a new guard at the end of the queues of its keys, and returns it. The caller holds l.mu.
+func (l *Latches) join(g *Guard, keys [][]byte) *Guard {
 	for _, key := range keys {
 		before := l.last[string(key)]
 		if before != nil && before.guard == g {

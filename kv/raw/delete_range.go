@@ -22,6 +22,7 @@ func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, cf string, start,
 	}
 	r := view.snapshot.Region()
 	view.Close()
+	firstKey, endKey := start, end // latches have the keys as clients send them
 	start, end = kv.stored(start), kv.stored(end)
 	if err := request.CheckBegin(r, start, false); err != nil {
 		return kv.asSent(err)
@@ -33,6 +34,12 @@ func (kv *KV) DeleteRange(ctx context.Context, ref region.Ref, cf string, start,
 	if empty {
 		return nil
 	}
+
+	// A compare-and-swap that has read its key before the deletion must not write it back afterwards.
+	guard, err := kv.latches.AcquireRange(ctx, firstKey, endKey)
+	if err != nil {
+		return err
+	}
 	change := &backend.Write{Ranges: []engine.Range{{CF: engine.Raw, From: from, To: to}}}
-	return request.Write(ctx, kv.backend, kv.env, ref, change, nil)
+	return request.Write(ctx, kv.backend, kv.env, ref, change, guard)
 }

@@ -18,7 +18,7 @@
 //     Otherwise the next one could read a value that the late write then replaces.
 //
 // Plain writes take no latch. As in the protocol, a write that must not race with a
-// compare-and-swap sets Atomic.
+// compare-and-swap sets Atomic. A range deletion has no such field, and always takes latches.
 //
 // Errors are request.Invalid for requests that can never succeed, region errors, and
 // engine failures. The package knows neither gRPC nor Raft.
