@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"sync/atomic"
 	"time"
@@ -25,27 +26,60 @@ type PairTTL struct {
 	Expires int64
 }
 
-func expiring(p Pair, ttl time.Duration, now int64) PairTTL {
-	if ttl == 0 {
+// longestRawTTL is the stores' limit in seconds.
+const longestRawTTL = 100 * 366 * 24 * 3600
+
+// ttlSeconds returns the time to live that a raw write sends.
+//
+// Like TiKV, a store counts from the beginning of its current second: two seconds from 10.7 end at
+// 12.0. One more second makes up for that, also with the stores of earlier releases.
+func ttlSeconds(op string, ttl time.Duration) (uint64, error) {
+	if ttl < 0 {
+		return 0, &Refused{Op: op, Reason: fmt.Sprintf("time to live of %v is negative", ttl)}
+	}
+
+	seconds := (uint64(ttl) + uint64(time.Second) - 1) / uint64(time.Second)
+	if seconds == 0 || seconds >= longestRawTTL {
+		return seconds, nil
+	}
+	return seconds + 1, nil
+}
+
+// rawTimeLeft converts the seconds that a store reports, which include all of the current one.
+// Without it they never exceed what the write has asked for. Only 0 means no expiry.
+func rawTimeLeft(seconds uint64) time.Duration {
+	if seconds > 1 {
+		seconds--
+	}
+	return time.Duration(seconds) * time.Second
+}
+
+// expiring adds the seconds that a store has reported at the Unix time now.
+func expiring(p Pair, seconds uint64, now int64) PairTTL {
+	if seconds == 0 {
 		return PairTTL{Pair: p}
 	}
-	return PairTTL{p, ttl, now + int64(ttl/time.Second)}
+	return PairTTL{p, rawTimeLeft(seconds), now + int64(seconds)}
 }
 
 // BatchPutTTL is like [Client.BatchPut], but each pair expires at its own time: at Expires, or after
 // TTL if that is 0. It thus copies what [Client.ScanTTL] returns. A pair that has expired already
 // removes its key.
 func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
-	plain, expiries := make([]Pair, len(pairs)), make(map[string]int64)
+	type expiry struct {
+		at    int64  // a Unix time, or else
+		after uint64 // seconds, which the store counts on its own clock
+	}
+	plain, expiries := make([]Pair, len(pairs)), make(map[string]expiry)
 	for i, p := range pairs {
 		seconds, err := ttlSeconds("batch put", p.TTL)
 		switch plain[i] = p.Pair; {
 		case err != nil:
 			return err
 		case p.Expires != 0:
-			expiries[string(p.Key)] = max(p.Expires, 1)
+			expiries[string(p.Key)] = expiry{at: max(p.Expires, 1)}
 		case seconds != 0:
-			expiries[string(p.Key)] = c.options.Env.Now().Unix() + int64(seconds)
+			expiries[string(p.Key)] = expiry{after: seconds}
 		default:
 			delete(expiries, string(p.Key)) // the last duplicate wins
 		}
@@ -57,8 +91,10 @@ func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
 		now := c.options.Env.Now().Unix()
 		cmd.TTLs, cmd.Expiries = make([]uint64, len(cmd.Pairs)), make([]uint64, len(cmd.Pairs))
 		for i, p := range cmd.Pairs {
-			if expiry := expiries[string(in.Strip(p.Key))]; expiry != 0 {
-				cmd.TTLs[i], cmd.Expiries[i] = uint64(max(expiry-now, 1)), uint64(expiry)
+			if e := expiries[string(in.Strip(p.Key))]; e.at != 0 {
+				cmd.TTLs[i], cmd.Expiries[i] = uint64(max(e.at-now, 1)), uint64(e.at)
+			} else {
+				cmd.TTLs[i] = e.after
 			}
 		}
 	})
@@ -116,20 +152,20 @@ func (c *Client) withTTLs(ctx context.Context, page []Pair, answer *kvrpcpb.RawS
 	}
 	pairs := make([]PairTTL, len(page))
 	for i, p := range page {
-		pairs[i] = expiring(p, time.Duration(seconds[i])*time.Second, int64(now))
+		pairs[i] = expiring(p, seconds[i], int64(now))
 	}
 	return pairs, nil
 }
 
 // fetchTTLs asks for each key's time to live, and omits the keys that no longer exist.
 func (c *Client) fetchTTLs(ctx context.Context, page []Pair) (pairs []PairTTL, err error) {
-	ttls, found := make([]time.Duration, len(page)), make([]bool, len(page))
+	ttls, found := make([]uint64, len(page)), make([]bool, len(page))
 	errs, done := make([]error, maxGroups), env.NewEvent(c.options.Env)
 	var ended atomic.Int32
 	for w := range maxGroups {
 		c.options.Env.Go(func() {
 			for i := w; i < len(page) && errs[w] == nil; i += maxGroups {
-				ttls[i], found[i], errs[w] = c.GetKeyTTL(ctx, page[i].Key)
+				ttls[i], found[i], errs[w] = c.secondsLeft(ctx, page[i].Key)
 			}
 			if ended.Add(1) == maxGroups {
 				done.Wake()

@@ -407,7 +407,7 @@ func (s *fakeStore) RawCompareAndSwap(_ context.Context, q *kvrpcpb.RawCASReques
 func (s *fakeStore) RawGetKeyTTL(_ context.Context, q *kvrpcpb.RawGetKeyTTLRequest) (*kvrpcpb.RawGetKeyTTLResponse, error) {
 	s.cluster.mu.Lock()
 	defer s.cluster.mu.Unlock()
-	a := &kvrpcpb.RawGetKeyTTLResponse{Ttl: 7}
+	a := &kvrpcpb.RawGetKeyTTLResponse{Ttl: 8} // with the current second
 	if _, a.RegionError = s.admit(q.Context, false); a.RegionError == nil {
 		_, ok := s.cluster.data[string(q.Key)]
 		a.NotFound = !ok

@@ -2,7 +2,6 @@ package client
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -31,11 +30,4 @@ func checkSize(op string, n int) error {
 		return &Refused{Op: op, Reason: fmt.Sprintf("request of %d bytes exceeds the limit of %d", n, maxRequestBytes)}
 	}
 	return nil
-}
-
-func ttlSeconds(op string, ttl time.Duration) (uint64, error) {
-	if ttl < 0 {
-		return 0, &Refused{Op: op, Reason: fmt.Sprintf("time to live of %v is negative", ttl)}
-	}
-	return (uint64(ttl) + uint64(time.Second) - 1) / uint64(time.Second), nil
 }

@@ -39,8 +39,8 @@ func (c *Client) Put(ctx context.Context, key, value []byte) error {
 	return c.PutTTL(ctx, key, value, 0)
 }
 
-// PutTTL sets the value of key. The value expires after ttl, rounded up to whole seconds.
-// A ttl of 0 means no expiry.
+// PutTTL sets the value of key. The value expires after ttl, rounded up to whole seconds: never
+// earlier, and up to a second later. A ttl of 0 means no expiry.
 func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duration) error {
 	seconds, err := ttlSeconds("put", ttl)
 	if err != nil {
@@ -76,8 +76,15 @@ func (c *Client) Delete(ctx context.Context, key []byte) error {
 	return refused(cmd.Name(), a.(*kvrpcpb.RawDeleteResponse).Error)
 }
 
-// GetKeyTTL returns the remaining time to live of key, or 0 if it does not expire.
+// GetKeyTTL returns the remaining time to live of key, or 0 if it does not expire. It is rounded
+// down to whole seconds, but is at least one second.
 func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, found bool, err error) {
+	seconds, found, err := c.secondsLeft(ctx, key)
+	return rawTimeLeft(seconds), found, err
+}
+
+// secondsLeft returns the time to live of key as its store reports it.
+func (c *Client) secondsLeft(ctx context.Context, key []byte) (seconds uint64, found bool, err error) {
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return 0, false, err
@@ -91,7 +98,7 @@ func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, 
 	if err := refused(cmd.Name(), answer.Error); err != nil || answer.NotFound {
 		return 0, false, err
 	}
-	return time.Duration(answer.Ttl) * time.Second, true, nil
+	return answer.Ttl, true, nil
 }
 
 // Swap is the result of [Client.CompareAndSwap] and [Client.CompareAndDelete]. Previous is the key's
