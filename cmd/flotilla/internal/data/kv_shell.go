@@ -36,7 +36,7 @@ See docs/use/kv-shell.md.`,
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 			defer cancel()
-			return f.Connect(ctx, client.Options{}, func(s *scheduler.Client, c *client.Client) error {
+			return f.Connect(ctx, writerOptions, func(s *scheduler.Client, c *client.Client) error {
 				o.Client, o.Txn = c, f.txn
 				o.Kind = func(ctx context.Context) (kind.Kind, error) { return f.kindOfKeys(ctx, s, c) }
 				return shell.Run(ctx, o)
