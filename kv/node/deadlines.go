@@ -1,16 +1,40 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/internal/expiry"
+	"github.com/flotillakv/flotilla/kv/server"
 )
 
-// deadlines implements txn.Deadlines.
-type deadlines struct{ node *Node }
+// followDeadlines returns the engine for raftstore, whose writes keep n.deadlines up to date.
+func (n *Node) followDeadlines(e engine.Engine) engine.Engine {
+	n.deadlines = expiry.NewIndex(expiry.IndexBytes)
+	return n.deadlines.Follow(e, n.has(feature.Deadlines))
+}
 
-func (d deadlines) Allowed(ctx context.Context) (bool, error) {
+// newExpirer returns the task that deletes transactional keys at their deadlines.
+func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
+	return expiry.New(expiry.Options{
+		Index: n.deadlines, Engine: n.engine, Replicas: n.store, KV: n.txn, Timestamp: n.timestamp, Resolve: resolve,
+		Kept: func(user []byte) bool {
+			k := n.catalog.Index().OfKey(user).Keyspace
+			return k != nil && k.State != keyspace.Enabled
+		},
+		Env: cmp.Or(n.host.Clock, env.Real()), Go: n.tasks.Go, Logger: n.log, Metrics: n.registry,
+	})
+}
+
+// txnDeadlines implements txn.Deadlines.
+type txnDeadlines struct{ node *Node }
+
+func (d txnDeadlines) Allowed(ctx context.Context) (bool, error) {
 	return d.node.level.Require(ctx, feature.Deadlines)
 }
 
-func (deadlines) Overdue([]byte, uint64) {}
+func (d txnDeadlines) Overdue(key []byte, deadline uint64) { d.node.deadlines.Note(key, deadline) }

@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
+	"github.com/flotillakv/flotilla/kv/internal/expiry"
 	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
@@ -94,6 +95,7 @@ type Node struct {
 	engine    engine.Engine
 	locks     *memlock.Table     // of transactions, in the engine
 	expiries  *raw.Expiries      // of raw values, in the engine
+	deadlines *expiry.Index      // of transactional keys, in the engine
 	changes   *feed.ChangeBuffer // of watched keys
 	firstTS   atomic.Uint64      // the first result of timestamp
 	grace     *resolvelock.Grace
@@ -108,6 +110,7 @@ type Node struct {
 	store     *raftstore.Store
 	reports   *reporter
 	txn       *txn.KV
+	expirer   *expiry.Expirer
 	detector  *detectorClient
 	server    *server.Server
 	feed      *feedrpc.Service
@@ -214,6 +217,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 		"engine", n.ident.engine, "took", time.Since(n.started))
 	n.tasks.Go(n.noteTimestamps)
 	n.tasks.Go(n.collect)
+	n.tasks.Go(func() { n.expirer.Run(n.ctx) })
 	n.tasks.Go(func() { n.reports.settings.Run(n.ctx) })
 	n.tasks.Go(func() { n.reports.transfers.Run(n.ctx, n.reports.stream.Send, n.store.ReportStore) })
 	n.tasks.Go(func() { n.level.Run(n.ctx) })
@@ -274,7 +278,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		StoreID:   n.ident.store,
 		ClusterID: n.ident.cluster,
 		Config:    n.config.raftstore(n.memory),
-		Engine:    n.followChanges(n.followExpiries()),
+		Engine:    n.followChanges(n.followDeadlines(n.followExpiries())),
 		Log:       n.raftLog,
 		Transport: n.transport,
 		NewRaft:   n.newRaft,
@@ -335,6 +339,8 @@ func (n *Node) serve() error {
 	resolving := resolvelock.Options{
 		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
 	}
+	resolve := resolvelock.New(n.ctx, n.tasks.Go, resolving)
+	n.expirer = n.newExpirer(resolve)
 	gate := n.newGate(anyKind)
 	n.feed = n.newFeed(anyKind, gate)
 	n.server = server.New(server.Options{
@@ -352,7 +358,7 @@ func (n *Node) serve() error {
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,
 		Destroy:     destroyer.destroy,
-		Resolve:     resolvelock.New(n.ctx, n.tasks.Go, resolving),
+		Resolve:     resolve,
 		InContact:   n.client.InContact,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,

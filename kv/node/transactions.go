@@ -44,7 +44,7 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 		},
 		Pessimistic: func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.PessimisticLocks) },
 		ResetTimes:  func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.ResetTimes) },
-		Deadlines:   deadlines{n},
+		Deadlines:   txnDeadlines{n},
 	})
 }
 

@@ -25,6 +25,7 @@ type Read struct {
 	ReadCommitted bool     // locks are ignored
 	NewestOnly    bool     // a lock or a later version is a WriteConflict; see newest_only.go
 	AnySize       bool     // the client accepts a message of any size; see Options.AnswerBytes
+	NoValues      bool     // a get need not return the value of a version
 }
 
 // Pair is a row of an answer.
@@ -202,6 +203,10 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 	if err != nil || !found || version.Kind != mvcc.Put {
 		return p, false, err
 	}
+	if r.NoValues {
+		return Pair{Key: k.User, Commit: version.Commit, Deadline: version.Deadline}, true, nil
+	}
+
 	v.kv.reportIfOverdue(k.Stored, version.Deadline)
 	value, err := reader.Value(k.Stored, version)
 	return Pair{Key: k.User, Value: value, Commit: version.Commit, Deadline: version.Deadline}, err == nil, err
