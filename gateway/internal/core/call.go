@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -17,6 +18,7 @@ type Call struct {
 	requestBytes      int64
 	request, response share
 	ended             bool
+	warning           atomic.Value // a string
 }
 
 // Begin admits a request of the given size. It waits up to five seconds for memory. The caller must
@@ -63,8 +65,9 @@ type target struct {
 	*pooled
 	txn       bool
 	v2        bool
-	undecided bool // the cluster's first write will decide its kind
-	maxKey    int  // without the prefix of the keyspace
+	only      kind.Kind // of a keyspace of API V2 that has a kind
+	undecided bool      // the cluster's first write will decide its kind
+	maxKey    int       // without the prefix of the keyspace
 
 	keyspaceID uint32 // 0 without a keyspace
 	createdAt  int64  // of the keyspace, in Unix seconds
@@ -73,6 +76,10 @@ type target struct {
 var errRawCluster = errcode.New(errcode.WrongDataKind,
 	"this cluster holds raw keys, which have no transactions and no history: "+
 		"use a conditional put or a batch without txn=true, or a new cluster for transactions")
+
+var errRawKeyspace = errcode.New(errcode.WrongDataKind,
+	"this keyspace holds raw keys, which have no transactions and no history: "+
+		"use a conditional put or a batch without txn=true, or another keyspace for transactions")
 
 // open returns the target of a request. The caller must release its client.
 func (c *Call) open(ctx context.Context, req scope) (target, error) {
@@ -83,7 +90,7 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 		if err != nil {
 			return t, err
 		}
-		key.id, t.v2 = k.ID, k.V2()
+		key.id, t.v2, t.only = k.ID, k.V2(), k.Kind
 		t.createdAt = k.CreatedAt
 		t.maxKey -= len(k.Ranges()[0].Start)
 	}
@@ -110,6 +117,19 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 		return t, err
 	}
 	t.keyspaceID = opened.ID
+	if opened.ID != key.id {
+		t.only = opened.Kind
+	}
+
+	switch {
+	case t.only == kind.Transactional:
+		t.txn = true
+	case t.only == kind.Raw && t.txn:
+		c.service.clients.release(t.pooled)
+		return t, errRawKeyspace
+	case t.only == "" && t.v2:
+		c.warnOfOtherHalf(ctx, t)
+	}
 	return t, nil
 }
 

@@ -28,6 +28,8 @@ type pooled struct {
 	kv    *client.Client
 	calls int    // in progress
 	used  uint64 // the value of clients.uses at its last use
+
+	rawHalf, txnHalf halfCheck // of a keyspace that has both
 }
 
 // clients keeps the most recently used clients open.

@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 var errRawByDefault = errcode.New(errcode.WrongDataKind,
@@ -38,6 +39,8 @@ func (t *target) needTransactions() error {
 	case t.txn || t.undecided:
 		t.txn = true
 		return nil
+	case t.only == kind.Raw:
+		return errRawKeyspace
 	case t.v2:
 		return errRawByDefault
 	}

@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -60,6 +61,13 @@ func (s *Server) method(name string, serve func(context.Context, *exchange) erro
 	}}
 }
 
+// setWarning adds the call's warning to the header. It must precede the first response.
+func (e *exchange) setWarning() {
+	if text := e.call.Warning(); text != "" {
+		_ = e.rpc.SetHeader(metadata.Pairs(core.WarningHeader, text)) // or the response fails too
+	}
+}
+
 // message is a pointer to the generated type T.
 type message[T any] interface {
 	*T
@@ -77,6 +85,7 @@ func unary[T any, Request message[T], Response proto.Message](
 			return err
 		}
 		response, err := do(e.call, ctx, request)
+		e.setWarning()
 		if err != nil {
 			return err
 		}
@@ -95,5 +104,10 @@ func watch(ctx context.Context, e *exchange) error {
 	if err := e.receive(ctx, request); err != nil {
 		return err
 	}
-	return e.call.Watch(ctx, request, func(r *gatewaypb.WatchResponse) error { return e.sendEvent(ctx, r) })
+
+	var first sync.Once
+	return e.call.Watch(ctx, request, func(r *gatewaypb.WatchResponse) error {
+		first.Do(e.setWarning)
+		return e.sendEvent(ctx, r)
+	})
 }

@@ -55,6 +55,9 @@ func (x *exchange) writeHeader(status int, contentType string) {
 	if contentType != "" {
 		h["Content-Type"] = []string{contentType}
 	}
+	if x.call != nil && x.call.Warning() != "" {
+		h.Set(core.WarningHeader, x.call.Warning())
+	}
 	x.setWriteDeadline(x.deadline())
 	x.w.WriteHeader(status)
 }

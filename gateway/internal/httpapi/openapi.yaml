@@ -7,6 +7,9 @@ info:
 
     In a URL, keys are percent-encoded bytes. Unknown or repeated parameters and fields are rejected.
     Later releases may add fields, events and error codes to the responses.
+
+    In a keyspace without a kind, a response has the header Flotilla-Warning if the request selects the raw keys
+    while the keyspace has only transactional ones, or the reverse.
 servers:
   - url: http://127.0.0.1:8379
 paths:

@@ -40,6 +40,15 @@ func WrongKind(err error) bool {
 	return errors.As(err, &refused) && refused.Code() == errcode.WrongDataKind
 }
 
+// HoldsRawKeys returns the error of a command that needs transactions in a raw cluster or keyspace.
+// The message ends with rest.
+func HoldsRawKeys(k client.Keyspace, rest string) error {
+	if k.Kind == kind.Raw {
+		return errcode.New(errcode.WrongDataKind, "this keyspace holds raw keys"+rest)
+	}
+	return errcode.New(errcode.WrongDataKind, "this cluster holds raw keys"+rest)
+}
+
 // otherKind returns the advice for a command that failed with a WrongKind error.
 func otherKind(err error, command string) string {
 	switch {

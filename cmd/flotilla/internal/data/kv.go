@@ -25,6 +25,7 @@ type kvFlags struct {
 	printCommit bool
 	mode        client.TxOptions // of transactions that write
 	keyspace    client.Keyspace  // set by kindOfKeys
+	halves      halfWarning
 }
 
 // transactional reports whether the command runs in a transaction.
@@ -34,12 +35,17 @@ func (f *kvFlags) transactional() bool { return f.txn || f.at.Given() }
 // has no kind yet counts as raw, so that only an explicit --txn can make it transactional.
 func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
 	return f.WithClients(f.Timeout, writerOptions, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
-		if !f.transactional() {
+		if f.transactional() {
+			f.halves.warn(ctx, c, true)
+		} else {
 			is, err := f.kindOfKeys(ctx, s, c)
 			if err != nil {
 				return err
 			}
 			f.txn = is == kind.Transactional
+		}
+		if f.printCommit && f.keyspace.Kind == kind.Raw {
+			return command.Usage(errors.New("--print-commit is not for a raw keyspace: a raw write has no timestamp"))
 		}
 		if f.printCommit && !f.txn && f.keyspace.V2 {
 			return command.Usage(errors.New("--print-commit needs --txn in this keyspace: a raw write has no timestamp"))
@@ -79,7 +85,7 @@ Output uses the same notation.`
 
 // KV returns the command kv.
 func KV(con *command.Console) *cobra.Command {
-	f := &kvFlags{}
+	f := &kvFlags{halves: halfWarning{con: con}}
 	c := &cobra.Command{
 		Use:   "kv",
 		Short: "Read and write keys",
@@ -89,8 +95,9 @@ A cluster holds either raw keys or transactional keys, and its first write decid
 permanently. That write is raw unless you give --txn. On a transactional cluster, each command
 runs as one transaction, and only the removal of a range needs --txn. See docs/use/shell.md.
 
-A keyspace of API V2 holds both kinds of keys, separately. There each command works on the raw
-keys unless you give --txn. See docs/use/keyspaces.md.
+A keyspace that was created with --kind behaves like a cluster of that kind. Any other keyspace of
+API V2 holds both kinds of keys, separately. There each command works on the raw keys unless you
+give --txn. See docs/use/keyspaces.md.
 
 ` + notationHelp,
 		Example: `  flotilla kv put greeting hello

@@ -7,7 +7,6 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -23,7 +22,7 @@ func (f *kvFlags) withBulk(c *cobra.Command, do func(context.Context, bulk.Clust
 			return err
 		}
 		if is == kind.Raw && f.transactional() {
-			return command.Advise(errcode.New(errcode.WrongDataKind, "this cluster holds raw keys"), "drop --txn and --at")
+			return command.Advise(command.HoldsRawKeys(f.keyspace, ""), "drop --txn and --at")
 		}
 		return do(ctx, bulk.Cluster{Scheduler: s, KV: kv, Transactional: f.transactional() || is == kind.Transactional})
 	})

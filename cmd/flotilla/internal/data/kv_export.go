@@ -129,6 +129,7 @@ func (e *exporter) run(ctx context.Context, cluster bulk.Cluster, path string) (
 func (e *exporter) noteOmissions(ctx context.Context, cluster bulk.Cluster) {
 	first := client.Scan{From: e.from, To: e.to, Limit: 1, KeyOnly: true}
 	switch {
+	case e.keyspace.Kind != "", e.halves.given: // there are no others, or the user has been told
 	case e.keyspace.V2 && cluster.Transactional:
 		if raw, _ := cluster.KV.Scan(ctx, first); len(raw) > 0 { // the export itself reports errors
 			e.con.Notef("the export leaves out the raw keys of the keyspace; export them without --txn and --at")

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -35,7 +36,7 @@ func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
 				}
 				if !found {
 					err := command.NotFound("key " + command.AsTyped(args[0]))
-					if f.keyspace.V2 && !f.transactional() {
+					if otherhalf.Exists(f.keyspace) && !f.transactional() {
 						return command.Advise(err, "--txn, if a transaction has written the key")
 					}
 					return err

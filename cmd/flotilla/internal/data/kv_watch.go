@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -88,7 +87,7 @@ func (w *watcher) run(ctx context.Context, s *scheduler.Client, c *client.Client
 		return err
 	}
 	if is == kind.Raw && w.txn {
-		return command.Advise(errcode.New(errcode.WrongDataKind, "this cluster holds raw keys, which have no history and no transactions"),
+		return command.Advise(command.HoldsRawKeys(w.keyspace, ", which have no history and no transactions"),
 			"drop --txn, --since and --transactions")
 	}
 	if !w.txn && is != kind.Transactional {

@@ -8,7 +8,7 @@ import (
 
 // Txn returns the command txn.
 func Txn(con *command.Console) *cobra.Command {
-	f := &kvFlags{}
+	f := &kvFlags{halves: halfWarning{con: con}}
 	c := &cobra.Command{
 		Use:   "txn",
 		Short: "Run transactions, and inspect and resolve locks",

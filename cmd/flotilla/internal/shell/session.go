@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -22,17 +23,16 @@ var ownVerbs = []string{"begin", "commit", "rollback", "help", "exit", "quit"}
 var allVerbs = slices.Concat(script.Verbs(), ownVerbs)
 
 var (
-	errExit    = errors.New("the user has left the shell")
-	errRawKeys = errcode.New(errcode.WrongDataKind, "this cluster holds raw keys, which have no transactions")
-	errFailed  = command.Advise(command.NotMet("not run, because the transaction has failed"), "rollback")
+	errExit   = errors.New("the user has left the shell")
+	errFailed = command.Advise(command.NotMet("not run, because the transaction has failed"), "rollback")
 )
 
 // session is the state of a shell between two lines.
 type session struct {
 	Options
 	interactive bool
-	bothKinds   bool             // the keyspace has raw and transactional keys
-	known       kind.Kind        // of the cluster; it never changes once it is decided
+	keyspace    client.Keyspace
+	known       kind.Kind        // of the cluster or keyspace; it never changes once it is decided
 	open        *openTransaction // nil outside a transaction
 }
 
@@ -60,9 +60,13 @@ func (s *session) transactional(ctx context.Context) (_ bool, err error) {
 		}
 	}
 	if s.Txn && s.known == kind.Raw {
-		return false, command.Advise(errRawKeys, "flotilla kv shell without --txn")
+		return false, command.Advise(s.noTransactions(), "flotilla kv shell without --txn")
 	}
 	return s.Txn || s.known == kind.Transactional, nil
+}
+
+func (s *session) noTransactions() error {
+	return command.HoldsRawKeys(s.keyspace, ", which have no transactions")
 }
 
 // execute runs one line within the timeout.
@@ -153,8 +157,8 @@ func (s *session) begin(ctx context.Context) error {
 	case err != nil:
 		return err
 	case s.known == kind.Raw:
-		return errRawKeys
-	case s.bothKinds && !s.Txn:
+		return s.noTransactions()
+	case otherhalf.Exists(s.keyspace) && !s.Txn:
 		return command.Advise(errcode.New(errcode.WrongDataKind, "the shell works on the raw keys of this keyspace, which have no transactions"),
 			"flotilla kv shell --txn"+s.Flags.KeyspaceArgument())
 	}

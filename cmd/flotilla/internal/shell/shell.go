@@ -46,7 +46,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	s := &session{Options: o, bothKinds: keyspace.V2, interactive: term.IsTerminal(int(os.Stdin.Fd()))}
+	s := &session{Options: o, keyspace: keyspace, interactive: term.IsTerminal(int(os.Stdin.Fd()))}
 	if _, err := s.transactional(ctx); err != nil {
 		return err
 	}

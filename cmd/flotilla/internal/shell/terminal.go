@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/lineedit"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -70,7 +71,7 @@ func (s *session) describeKeys() string {
 	switch {
 	case s.Txn || s.known == kind.Transactional:
 		return "these keys are transactional"
-	case s.bothKinds:
+	case otherhalf.Exists(s.keyspace):
 		return "these are the raw keys of the keyspace, and --txn selects the transactional ones"
 	case s.known == kind.Raw:
 		return "these keys are raw"
