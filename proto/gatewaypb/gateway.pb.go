@@ -28,6 +28,9 @@ const (
 	Operation_GET            Operation_Op = 1
 	Operation_PUT            Operation_Op = 2
 	Operation_DELETE         Operation_Op = 3
+	// Adds delta to a transactional key, and keeps its deadline. The value is a signed 64-bit
+	// integer in decimal text, and a missing key counts as 0.
+	Operation_INCREMENT Operation_Op = 4
 )
 
 // Enum value maps for Operation_Op.
@@ -37,12 +40,14 @@ var (
 		1: "GET",
 		2: "PUT",
 		3: "DELETE",
+		4: "INCREMENT",
 	}
 	Operation_Op_value = map[string]int32{
 		"OP_UNSPECIFIED": 0,
 		"GET":            1,
 		"PUT":            2,
 		"DELETE":         3,
+		"INCREMENT":      4,
 	}
 )
 
@@ -70,7 +75,7 @@ func (x Operation_Op) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Operation_Op.Descriptor instead.
 func (Operation_Op) EnumDescriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{9, 0}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{10, 0}
 }
 
 type WatchResponse_Event int32
@@ -128,7 +133,7 @@ func (x WatchResponse_Event) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchResponse_Event.Descriptor instead.
 func (WatchResponse_Event) EnumDescriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{17, 0}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{18, 0}
 }
 
 // A missing key is the error "not_found".
@@ -137,6 +142,7 @@ type GetRequest struct {
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Txn           bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
 	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Past          *PastKey               `protobuf:"bytes,4,opt,name=past,proto3" json:"past,omitempty"` // instead of key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -192,17 +198,80 @@ func (x *GetRequest) GetKey() []byte {
 	return nil
 }
 
-type GetResponse struct {
+func (x *GetRequest) GetPast() *PastKey {
+	if x != nil {
+		return x.Past
+	}
+	return nil
+}
+
+// A transactional key as it was at an earlier time.
+type PastKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
-	Etag          string                 `protobuf:"bytes,2,opt,name=etag,proto3" json:"etag,omitempty"` // a digest of the value, so equal values have equal ETags
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	At            string                 `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"` // a commit_ts, a position, a time in RFC 3339, or a duration ago such as "5m"
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PastKey) Reset() {
+	*x = PastKey{}
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PastKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PastKey) ProtoMessage() {}
+
+func (x *PastKey) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PastKey.ProtoReflect.Descriptor instead.
+func (*PastKey) Descriptor() ([]byte, []int) {
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PastKey) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *PastKey) GetAt() string {
+	if x != nil {
+		return x.At
+	}
+	return ""
+}
+
+type GetResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Value []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
+	Etag  string                 `protobuf:"bytes,2,opt,name=etag,proto3" json:"etag,omitempty"` // a digest of the value, so equal values have equal ETags
+	// Only for transactional keys.
+	TtlSeconds    uint64 `protobuf:"varint,3,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
+	Deadline      string `protobuf:"bytes,4,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[1]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -214,7 +283,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[1]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -227,7 +296,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{1}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *GetResponse) GetValue() []byte {
@@ -244,6 +313,20 @@ func (x *GetResponse) GetEtag() string {
 	return ""
 }
 
+func (x *GetResponse) GetTtlSeconds() uint64 {
+	if x != nil {
+		return x.TtlSeconds
+	}
+	return 0
+}
+
+func (x *GetResponse) GetDeadline() string {
+	if x != nil {
+		return x.Deadline
+	}
+	return ""
+}
+
 // If a condition does not hold, the error is "failed_precondition". "*" matches every value.
 type PutRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -253,14 +336,14 @@ type PutRequest struct {
 	IfMatch       []string               `protobuf:"bytes,4,rep,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`               // the key must have one of these ETags
 	IfNoneMatch   []string               `protobuf:"bytes,5,rep,name=if_none_match,json=ifNoneMatch,proto3" json:"if_none_match,omitempty"` // the key must be missing, or have none of these ETags
 	Value         []byte                 `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
-	TtlSeconds    uint64                 `protobuf:"varint,7,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"` // only for raw keys; 0 means no expiry
+	TtlSeconds    uint64                 `protobuf:"varint,7,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"` // 0 means no expiry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[2]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -272,7 +355,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[2]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -285,7 +368,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{2}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PutRequest) GetKeyspace() string {
@@ -340,13 +423,14 @@ func (x *PutRequest) GetTtlSeconds() uint64 {
 type PutResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Etag          string                 `protobuf:"bytes,1,opt,name=etag,proto3" json:"etag,omitempty"`
+	CommitTs      uint64                 `protobuf:"varint,2,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // 0 for raw keys
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[3]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -358,7 +442,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[3]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -371,7 +455,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{3}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PutResponse) GetEtag() string {
@@ -381,21 +465,31 @@ func (x *PutResponse) GetEtag() string {
 	return ""
 }
 
+func (x *PutResponse) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
+}
+
 // Deleting a missing key is not an error. The conditions are those of PutRequest.
 type DeleteRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Txn           bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
-	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	IfMatch       []string               `protobuf:"bytes,4,rep,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
-	IfNoneMatch   []string               `protobuf:"bytes,5,rep,name=if_none_match,json=ifNoneMatch,proto3" json:"if_none_match,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace    string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Txn         bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
+	Key         []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	IfMatch     []string               `protobuf:"bytes,4,rep,name=if_match,json=ifMatch,proto3" json:"if_match,omitempty"`
+	IfNoneMatch []string               `protobuf:"bytes,5,rep,name=if_none_match,json=ifNoneMatch,proto3" json:"if_none_match,omitempty"`
+	// Instead of key and conditions: delete all keys that begin with this. Up to 4,096 transactional
+	// keys are one transaction. After "outcome_unknown", the same request deletes the rest.
+	Prefix        []byte `protobuf:"bytes,6,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[4]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -407,7 +501,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[4]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -420,7 +514,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{4}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DeleteRequest) GetKeyspace() string {
@@ -458,15 +552,24 @@ func (x *DeleteRequest) GetIfNoneMatch() []string {
 	return nil
 }
 
+func (x *DeleteRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
 type DeleteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	CommitTs      uint64                 `protobuf:"varint,1,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // of the last transaction; 0 for raw keys, and for a prefix without keys
+	Deleted       uint64                 `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`                   // the number of keys, only for a prefix
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteResponse) Reset() {
 	*x = DeleteResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[5]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -478,7 +581,7 @@ func (x *DeleteResponse) String() string {
 func (*DeleteResponse) ProtoMessage() {}
 
 func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[5]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -491,29 +594,45 @@ func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResponse.ProtoReflect.Descriptor instead.
 func (*DeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{5}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *DeleteResponse) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
+}
+
+func (x *DeleteResponse) GetDeleted() uint64 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
 }
 
 // A scan covers the keys in [start, end) that begin with prefix. Each of the three may be empty.
 // All pages of a scan of transactional keys show the same snapshot.
 type ScanRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Txn           bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
-	Prefix        []byte                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	Start         []byte                 `protobuf:"bytes,4,opt,name=start,proto3" json:"start,omitempty"`
-	End           []byte                 `protobuf:"bytes,5,opt,name=end,proto3" json:"end,omitempty"`
-	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"` // of one page, which also ends after 1 MiB; 0 means 100
-	Reverse       bool                   `protobuf:"varint,7,opt,name=reverse,proto3" json:"reverse,omitempty"`
-	KeysOnly      bool                   `protobuf:"varint,8,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
-	PageToken     string                 `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"` // from the previous page of the same scan
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Txn      bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
+	Prefix   []byte                 `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Start    []byte                 `protobuf:"bytes,4,opt,name=start,proto3" json:"start,omitempty"`
+	End      []byte                 `protobuf:"bytes,5,opt,name=end,proto3" json:"end,omitempty"`
+	Limit    uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"` // of one page, which also ends after 1 MiB; 0 means 100
+	Reverse  bool                   `protobuf:"varint,7,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	KeysOnly bool                   `protobuf:"varint,8,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	// From the previous page of the same scan. To begin a scan of the past, give "at:" and a time as
+	// in PastKey, such as "at:5m".
+	PageToken     string `protobuf:"bytes,9,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[6]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -525,7 +644,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[6]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -538,7 +657,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{6}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ScanRequest) GetKeyspace() string {
@@ -615,7 +734,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[7]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -627,7 +746,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[7]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -640,7 +759,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{7}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ScanResponse) GetPairs() []*Pair {
@@ -669,13 +788,15 @@ type Pair struct {
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Etag          string                 `protobuf:"bytes,3,opt,name=etag,proto3" json:"etag,omitempty"`
+	TtlSeconds    uint64                 `protobuf:"varint,4,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
+	Deadline      string                 `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[8]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +808,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[8]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +821,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{8}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Pair) GetKey() []byte {
@@ -724,19 +845,37 @@ func (x *Pair) GetEtag() string {
 	return ""
 }
 
+func (x *Pair) GetTtlSeconds() uint64 {
+	if x != nil {
+		return x.TtlSeconds
+	}
+	return 0
+}
+
+func (x *Pair) GetDeadline() string {
+	if x != nil {
+		return x.Deadline
+	}
+	return ""
+}
+
 type Operation struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Op            Operation_Op           `protobuf:"varint,1,opt,name=op,proto3,enum=flotilla.v1.Operation_Op" json:"op,omitempty"`
-	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Value         []byte                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`                              // of a put
-	TtlSeconds    uint64                 `protobuf:"varint,4,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"` // of a put of a raw key
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Op         Operation_Op           `protobuf:"varint,1,opt,name=op,proto3,enum=flotilla.v1.Operation_Op" json:"op,omitempty"`
+	Key        []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Value      []byte                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`                              // of a put
+	TtlSeconds uint64                 `protobuf:"varint,4,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"` // of a put, or of an increment if that creates the key
+	// Types that are valid to be assigned to Amount:
+	//
+	//	*Operation_Delta
+	Amount        isOperation_Amount `protobuf_oneof:"amount"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[9]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -748,7 +887,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[9]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -761,7 +900,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{9}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Operation) GetOp() Operation_Op {
@@ -792,18 +931,48 @@ func (x *Operation) GetTtlSeconds() uint64 {
 	return 0
 }
 
+func (x *Operation) GetAmount() isOperation_Amount {
+	if x != nil {
+		return x.Amount
+	}
+	return nil
+}
+
+func (x *Operation) GetDelta() int64 {
+	if x != nil {
+		if x, ok := x.Amount.(*Operation_Delta); ok {
+			return x.Delta
+		}
+	}
+	return 0
+}
+
+type isOperation_Amount interface {
+	isOperation_Amount()
+}
+
+type Operation_Delta struct {
+	Delta int64 `protobuf:"zigzag64,5,opt,name=delta,proto3,oneof"` // of an increment; the default is 1
+}
+
+func (*Operation_Delta) isOperation_Amount() {}
+
 type Result struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Found         bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"` // of a get
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`  // of a get
-	Etag          string                 `protobuf:"bytes,3,opt,name=etag,proto3" json:"etag,omitempty"`    // of a get or a put
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Found bool                   `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"` // of a get; always true for an increment
+	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`  // of a get, or after an increment
+	Etag  string                 `protobuf:"bytes,3,opt,name=etag,proto3" json:"etag,omitempty"`    // of a get, a put or an increment
+	// Of a get or an increment of a transactional key. If the request itself has set the time to
+	// live, the deadline is an estimate, because that time counts from the commit.
+	TtlSeconds    uint64 `protobuf:"varint,4,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
+	Deadline      string `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +984,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +997,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{10}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Result) GetFound() bool {
@@ -852,6 +1021,20 @@ func (x *Result) GetEtag() string {
 	return ""
 }
 
+func (x *Result) GetTtlSeconds() uint64 {
+	if x != nil {
+		return x.TtlSeconds
+	}
+	return 0
+}
+
+func (x *Result) GetDeadline() string {
+	if x != nil {
+		return x.Deadline
+	}
+	return ""
+}
+
 // A get sees the writes that precede it in the batch. On transactional keys a batch is one
 // transaction. On raw keys it is not atomic, and only the last write of each key is sent.
 type BatchRequest struct {
@@ -865,7 +1048,7 @@ type BatchRequest struct {
 
 func (x *BatchRequest) Reset() {
 	*x = BatchRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +1060,7 @@ func (x *BatchRequest) String() string {
 func (*BatchRequest) ProtoMessage() {}
 
 func (x *BatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +1073,7 @@ func (x *BatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchRequest.ProtoReflect.Descriptor instead.
 func (*BatchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{11}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BatchRequest) GetKeyspace() string {
@@ -916,14 +1099,15 @@ func (x *BatchRequest) GetOperations() []*Operation {
 
 type BatchResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Results       []*Result              `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"` // one for each operation
+	Results       []*Result              `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`                    // one for each operation
+	CommitTs      uint64                 `protobuf:"varint,2,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // 0 for raw keys, and if nothing was written
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BatchResponse) Reset() {
 	*x = BatchResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1119,7 @@ func (x *BatchResponse) String() string {
 func (*BatchResponse) ProtoMessage() {}
 
 func (x *BatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1132,7 @@ func (x *BatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchResponse.ProtoReflect.Descriptor instead.
 func (*BatchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{12}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BatchResponse) GetResults() []*Result {
@@ -956,6 +1140,13 @@ func (x *BatchResponse) GetResults() []*Result {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *BatchResponse) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
 }
 
 type Condition struct {
@@ -973,7 +1164,7 @@ type Condition struct {
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -985,7 +1176,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -998,7 +1189,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{13}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Condition) GetKey() []byte {
@@ -1079,7 +1270,7 @@ type TxnRequest struct {
 
 func (x *TxnRequest) Reset() {
 	*x = TxnRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1282,7 @@ func (x *TxnRequest) String() string {
 func (*TxnRequest) ProtoMessage() {}
 
 func (x *TxnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1295,7 @@ func (x *TxnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnRequest.ProtoReflect.Descriptor instead.
 func (*TxnRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{14}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TxnRequest) GetKeyspace() string {
@@ -1145,15 +1336,16 @@ func (x *TxnRequest) GetFailure() []*Operation {
 type TxnResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Succeeded     bool                   `protobuf:"varint,1,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	Results       []*Result              `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`   // one for each operation that ran
-	Position      string                 `protobuf:"bytes,3,opt,name=position,proto3" json:"position,omitempty"` // of the commit, or of the snapshot if nothing was written
+	Results       []*Result              `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`                    // one for each operation that ran
+	Position      string                 `protobuf:"bytes,3,opt,name=position,proto3" json:"position,omitempty"`                  // of the commit, or of the snapshot if nothing was written
+	CommitTs      uint64                 `protobuf:"varint,4,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // 0 if nothing was written
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TxnResponse) Reset() {
 	*x = TxnResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1165,7 +1357,7 @@ func (x *TxnResponse) String() string {
 func (*TxnResponse) ProtoMessage() {}
 
 func (x *TxnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,7 +1370,7 @@ func (x *TxnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnResponse.ProtoReflect.Descriptor instead.
 func (*TxnResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{15}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TxnResponse) GetSucceeded() bool {
@@ -1202,7 +1394,15 @@ func (x *TxnResponse) GetPosition() string {
 	return ""
 }
 
-// The range is that of ScanRequest. A watch of raw keys always begins with their contents.
+func (x *TxnResponse) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
+}
+
+// The range is that of ScanRequest. To watch one key, give it as start, and with a zero byte
+// appended as end. A watch of raw keys always begins with their contents.
 type WatchRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -1219,7 +1419,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1231,7 +1431,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1244,7 +1444,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{16}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchRequest) GetKeyspace() string {
@@ -1310,17 +1510,18 @@ type WatchResponse struct {
 	Value         []byte                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
 	Contents      bool                   `protobuf:"varint,4,opt,name=contents,proto3" json:"contents,omitempty"`                          // the put is not a change, but belongs to a reset
 	CommitTs      uint64                 `protobuf:"varint,5,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"`          // 0 for raw keys
-	ExpiresUnix   int64                  `protobuf:"varint,6,opt,name=expires_unix,json=expiresUnix,proto3" json:"expires_unix,omitempty"` // when a raw value expires, in seconds, or 0
+	ExpiresUnix   int64                  `protobuf:"varint,6,opt,name=expires_unix,json=expiresUnix,proto3" json:"expires_unix,omitempty"` // the deadline in whole seconds, or 0
 	Start         []byte                 `protobuf:"bytes,7,opt,name=start,proto3" json:"start,omitempty"`
 	End           []byte                 `protobuf:"bytes,8,opt,name=end,proto3" json:"end,omitempty"`
-	Position      string                 `protobuf:"bytes,9,opt,name=position,proto3" json:"position,omitempty"` // empty for raw keys, whose watch cannot be resumed
+	Position      string                 `protobuf:"bytes,9,opt,name=position,proto3" json:"position,omitempty"`  // empty for raw keys, whose watch cannot be resumed
+	Deadline      string                 `protobuf:"bytes,10,opt,name=deadline,proto3" json:"deadline,omitempty"` // of a put; the expiry of a transactional key arrives as DELETE
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1533,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1546,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{17}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchResponse) GetEvent() WatchResponse_Event {
@@ -1411,19 +1612,33 @@ func (x *WatchResponse) GetPosition() string {
 	return ""
 }
 
+func (x *WatchResponse) GetDeadline() string {
+	if x != nil {
+		return x.Deadline
+	}
+	return ""
+}
+
 var File_proto_gatewaypb_gateway_proto protoreflect.FileDescriptor
 
 const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\n" +
-	"\x1dproto/gatewaypb/gateway.proto\x12\vflotilla.v1\"L\n" +
+	"\x1dproto/gatewaypb/gateway.proto\x12\vflotilla.v1\"v\n" +
 	"\n" +
 	"GetRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"7\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\x12(\n" +
+	"\x04past\x18\x04 \x01(\v2\x14.flotilla.v1.PastKeyR\x04past\"+\n" +
+	"\aPastKey\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\tR\x02at\"t\n" +
 	"\vGetResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x12\n" +
-	"\x04etag\x18\x02 \x01(\tR\x04etag\"\xc2\x01\n" +
+	"\x04etag\x18\x02 \x01(\tR\x04etag\x12\x1f\n" +
+	"\vttl_seconds\x18\x03 \x01(\x04R\n" +
+	"ttlSeconds\x12\x1a\n" +
+	"\bdeadline\x18\x04 \x01(\tR\bdeadline\"\xc2\x01\n" +
 	"\n" +
 	"PutRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
@@ -1433,16 +1648,20 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\rif_none_match\x18\x05 \x03(\tR\vifNoneMatch\x12\x14\n" +
 	"\x05value\x18\x06 \x01(\fR\x05value\x12\x1f\n" +
 	"\vttl_seconds\x18\a \x01(\x04R\n" +
-	"ttlSeconds\"!\n" +
+	"ttlSeconds\">\n" +
 	"\vPutResponse\x12\x12\n" +
-	"\x04etag\x18\x01 \x01(\tR\x04etag\"\x8e\x01\n" +
+	"\x04etag\x18\x01 \x01(\tR\x04etag\x12\x1b\n" +
+	"\tcommit_ts\x18\x02 \x01(\x04R\bcommitTs\"\xa6\x01\n" +
 	"\rDeleteRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12\x19\n" +
 	"\bif_match\x18\x04 \x03(\tR\aifMatch\x12\"\n" +
-	"\rif_none_match\x18\x05 \x03(\tR\vifNoneMatch\"\x10\n" +
-	"\x0eDeleteResponse\"\xe7\x01\n" +
+	"\rif_none_match\x18\x05 \x03(\tR\vifNoneMatch\x12\x16\n" +
+	"\x06prefix\x18\x06 \x01(\fR\x06prefix\"G\n" +
+	"\x0eDeleteResponse\x12\x1b\n" +
+	"\tcommit_ts\x18\x01 \x01(\x04R\bcommitTs\x12\x18\n" +
+	"\adeleted\x18\x02 \x01(\x04R\adeleted\"\xe7\x01\n" +
 	"\vScanRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x12\x16\n" +
@@ -1457,35 +1676,45 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\fScanResponse\x12'\n" +
 	"\x05pairs\x18\x01 \x03(\v2\x11.flotilla.v1.PairR\x05pairs\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
-	"\bposition\x18\x03 \x01(\tR\bposition\"B\n" +
+	"\bposition\x18\x03 \x01(\tR\bposition\"\x7f\n" +
 	"\x04Pair\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +
-	"\x04etag\x18\x03 \x01(\tR\x04etag\"\xb7\x01\n" +
+	"\x04etag\x18\x03 \x01(\tR\x04etag\x12\x1f\n" +
+	"\vttl_seconds\x18\x04 \x01(\x04R\n" +
+	"ttlSeconds\x12\x1a\n" +
+	"\bdeadline\x18\x05 \x01(\tR\bdeadline\"\xe8\x01\n" +
 	"\tOperation\x12)\n" +
 	"\x02op\x18\x01 \x01(\x0e2\x19.flotilla.v1.Operation.OpR\x02op\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x1f\n" +
 	"\vttl_seconds\x18\x04 \x01(\x04R\n" +
-	"ttlSeconds\"6\n" +
+	"ttlSeconds\x12\x16\n" +
+	"\x05delta\x18\x05 \x01(\x12H\x00R\x05delta\"E\n" +
 	"\x02Op\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03GET\x10\x01\x12\a\n" +
 	"\x03PUT\x10\x02\x12\n" +
 	"\n" +
-	"\x06DELETE\x10\x03\"H\n" +
+	"\x06DELETE\x10\x03\x12\r\n" +
+	"\tINCREMENT\x10\x04B\b\n" +
+	"\x06amount\"\x85\x01\n" +
 	"\x06Result\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +
-	"\x04etag\x18\x03 \x01(\tR\x04etag\"t\n" +
+	"\x04etag\x18\x03 \x01(\tR\x04etag\x12\x1f\n" +
+	"\vttl_seconds\x18\x04 \x01(\x04R\n" +
+	"ttlSeconds\x12\x1a\n" +
+	"\bdeadline\x18\x05 \x01(\tR\bdeadline\"t\n" +
 	"\fBatchRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x126\n" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x16.flotilla.v1.OperationR\n" +
-	"operations\">\n" +
+	"operations\"[\n" +
 	"\rBatchResponse\x12-\n" +
-	"\aresults\x18\x01 \x03(\v2\x13.flotilla.v1.ResultR\aresults\"m\n" +
+	"\aresults\x18\x01 \x03(\v2\x13.flotilla.v1.ResultR\aresults\x12\x1b\n" +
+	"\tcommit_ts\x18\x02 \x01(\x04R\bcommitTs\"m\n" +
 	"\tCondition\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\x06exists\x18\x02 \x01(\bH\x00R\x06exists\x12\x16\n" +
@@ -1500,11 +1729,12 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"conditions\x18\x03 \x03(\v2\x16.flotilla.v1.ConditionR\n" +
 	"conditions\x120\n" +
 	"\asuccess\x18\x04 \x03(\v2\x16.flotilla.v1.OperationR\asuccess\x120\n" +
-	"\afailure\x18\x05 \x03(\v2\x16.flotilla.v1.OperationR\afailure\"v\n" +
+	"\afailure\x18\x05 \x03(\v2\x16.flotilla.v1.OperationR\afailure\"\x93\x01\n" +
 	"\vTxnResponse\x12\x1c\n" +
 	"\tsucceeded\x18\x01 \x01(\bR\tsucceeded\x12-\n" +
 	"\aresults\x18\x02 \x03(\v2\x13.flotilla.v1.ResultR\aresults\x12\x1a\n" +
-	"\bposition\x18\x03 \x01(\tR\bposition\"\xd2\x01\n" +
+	"\bposition\x18\x03 \x01(\tR\bposition\x12\x1b\n" +
+	"\tcommit_ts\x18\x04 \x01(\x04R\bcommitTs\"\xd2\x01\n" +
 	"\fWatchRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x12\x16\n" +
@@ -1513,7 +1743,7 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\x03end\x18\x05 \x01(\fR\x03end\x12\x14\n" +
 	"\x05since\x18\x06 \x01(\tR\x05since\x12\x1a\n" +
 	"\bcontents\x18\a \x01(\bR\bcontents\x12\"\n" +
-	"\ftransactions\x18\b \x01(\bR\ftransactions\"\xe9\x02\n" +
+	"\ftransactions\x18\b \x01(\bR\ftransactions\"\x85\x03\n" +
 	"\rWatchResponse\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .flotilla.v1.WatchResponse.EventR\x05event\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -1523,7 +1753,9 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\fexpires_unix\x18\x06 \x01(\x03R\vexpiresUnix\x12\x14\n" +
 	"\x05start\x18\a \x01(\fR\x05start\x12\x10\n" +
 	"\x03end\x18\b \x01(\fR\x03end\x12\x1a\n" +
-	"\bposition\x18\t \x01(\tR\bposition\"X\n" +
+	"\bposition\x18\t \x01(\tR\bposition\x12\x1a\n" +
+	"\bdeadline\x18\n" +
+	" \x01(\tR\bdeadline\"X\n" +
 	"\x05Event\x12\x15\n" +
 	"\x11EVENT_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\n" +
@@ -1555,58 +1787,60 @@ func file_proto_gatewaypb_gateway_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_gatewaypb_gateway_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_gatewaypb_gateway_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_proto_gatewaypb_gateway_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_proto_gatewaypb_gateway_proto_goTypes = []any{
 	(Operation_Op)(0),        // 0: flotilla.v1.Operation.Op
 	(WatchResponse_Event)(0), // 1: flotilla.v1.WatchResponse.Event
 	(*GetRequest)(nil),       // 2: flotilla.v1.GetRequest
-	(*GetResponse)(nil),      // 3: flotilla.v1.GetResponse
-	(*PutRequest)(nil),       // 4: flotilla.v1.PutRequest
-	(*PutResponse)(nil),      // 5: flotilla.v1.PutResponse
-	(*DeleteRequest)(nil),    // 6: flotilla.v1.DeleteRequest
-	(*DeleteResponse)(nil),   // 7: flotilla.v1.DeleteResponse
-	(*ScanRequest)(nil),      // 8: flotilla.v1.ScanRequest
-	(*ScanResponse)(nil),     // 9: flotilla.v1.ScanResponse
-	(*Pair)(nil),             // 10: flotilla.v1.Pair
-	(*Operation)(nil),        // 11: flotilla.v1.Operation
-	(*Result)(nil),           // 12: flotilla.v1.Result
-	(*BatchRequest)(nil),     // 13: flotilla.v1.BatchRequest
-	(*BatchResponse)(nil),    // 14: flotilla.v1.BatchResponse
-	(*Condition)(nil),        // 15: flotilla.v1.Condition
-	(*TxnRequest)(nil),       // 16: flotilla.v1.TxnRequest
-	(*TxnResponse)(nil),      // 17: flotilla.v1.TxnResponse
-	(*WatchRequest)(nil),     // 18: flotilla.v1.WatchRequest
-	(*WatchResponse)(nil),    // 19: flotilla.v1.WatchResponse
+	(*PastKey)(nil),          // 3: flotilla.v1.PastKey
+	(*GetResponse)(nil),      // 4: flotilla.v1.GetResponse
+	(*PutRequest)(nil),       // 5: flotilla.v1.PutRequest
+	(*PutResponse)(nil),      // 6: flotilla.v1.PutResponse
+	(*DeleteRequest)(nil),    // 7: flotilla.v1.DeleteRequest
+	(*DeleteResponse)(nil),   // 8: flotilla.v1.DeleteResponse
+	(*ScanRequest)(nil),      // 9: flotilla.v1.ScanRequest
+	(*ScanResponse)(nil),     // 10: flotilla.v1.ScanResponse
+	(*Pair)(nil),             // 11: flotilla.v1.Pair
+	(*Operation)(nil),        // 12: flotilla.v1.Operation
+	(*Result)(nil),           // 13: flotilla.v1.Result
+	(*BatchRequest)(nil),     // 14: flotilla.v1.BatchRequest
+	(*BatchResponse)(nil),    // 15: flotilla.v1.BatchResponse
+	(*Condition)(nil),        // 16: flotilla.v1.Condition
+	(*TxnRequest)(nil),       // 17: flotilla.v1.TxnRequest
+	(*TxnResponse)(nil),      // 18: flotilla.v1.TxnResponse
+	(*WatchRequest)(nil),     // 19: flotilla.v1.WatchRequest
+	(*WatchResponse)(nil),    // 20: flotilla.v1.WatchResponse
 }
 var file_proto_gatewaypb_gateway_proto_depIdxs = []int32{
-	10, // 0: flotilla.v1.ScanResponse.pairs:type_name -> flotilla.v1.Pair
-	0,  // 1: flotilla.v1.Operation.op:type_name -> flotilla.v1.Operation.Op
-	11, // 2: flotilla.v1.BatchRequest.operations:type_name -> flotilla.v1.Operation
-	12, // 3: flotilla.v1.BatchResponse.results:type_name -> flotilla.v1.Result
-	15, // 4: flotilla.v1.TxnRequest.conditions:type_name -> flotilla.v1.Condition
-	11, // 5: flotilla.v1.TxnRequest.success:type_name -> flotilla.v1.Operation
-	11, // 6: flotilla.v1.TxnRequest.failure:type_name -> flotilla.v1.Operation
-	12, // 7: flotilla.v1.TxnResponse.results:type_name -> flotilla.v1.Result
-	1,  // 8: flotilla.v1.WatchResponse.event:type_name -> flotilla.v1.WatchResponse.Event
-	2,  // 9: flotilla.v1.KV.Get:input_type -> flotilla.v1.GetRequest
-	4,  // 10: flotilla.v1.KV.Put:input_type -> flotilla.v1.PutRequest
-	6,  // 11: flotilla.v1.KV.Delete:input_type -> flotilla.v1.DeleteRequest
-	8,  // 12: flotilla.v1.KV.Scan:input_type -> flotilla.v1.ScanRequest
-	13, // 13: flotilla.v1.KV.Batch:input_type -> flotilla.v1.BatchRequest
-	16, // 14: flotilla.v1.KV.Txn:input_type -> flotilla.v1.TxnRequest
-	18, // 15: flotilla.v1.KV.Watch:input_type -> flotilla.v1.WatchRequest
-	3,  // 16: flotilla.v1.KV.Get:output_type -> flotilla.v1.GetResponse
-	5,  // 17: flotilla.v1.KV.Put:output_type -> flotilla.v1.PutResponse
-	7,  // 18: flotilla.v1.KV.Delete:output_type -> flotilla.v1.DeleteResponse
-	9,  // 19: flotilla.v1.KV.Scan:output_type -> flotilla.v1.ScanResponse
-	14, // 20: flotilla.v1.KV.Batch:output_type -> flotilla.v1.BatchResponse
-	17, // 21: flotilla.v1.KV.Txn:output_type -> flotilla.v1.TxnResponse
-	19, // 22: flotilla.v1.KV.Watch:output_type -> flotilla.v1.WatchResponse
-	16, // [16:23] is the sub-list for method output_type
-	9,  // [9:16] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	3,  // 0: flotilla.v1.GetRequest.past:type_name -> flotilla.v1.PastKey
+	11, // 1: flotilla.v1.ScanResponse.pairs:type_name -> flotilla.v1.Pair
+	0,  // 2: flotilla.v1.Operation.op:type_name -> flotilla.v1.Operation.Op
+	12, // 3: flotilla.v1.BatchRequest.operations:type_name -> flotilla.v1.Operation
+	13, // 4: flotilla.v1.BatchResponse.results:type_name -> flotilla.v1.Result
+	16, // 5: flotilla.v1.TxnRequest.conditions:type_name -> flotilla.v1.Condition
+	12, // 6: flotilla.v1.TxnRequest.success:type_name -> flotilla.v1.Operation
+	12, // 7: flotilla.v1.TxnRequest.failure:type_name -> flotilla.v1.Operation
+	13, // 8: flotilla.v1.TxnResponse.results:type_name -> flotilla.v1.Result
+	1,  // 9: flotilla.v1.WatchResponse.event:type_name -> flotilla.v1.WatchResponse.Event
+	2,  // 10: flotilla.v1.KV.Get:input_type -> flotilla.v1.GetRequest
+	5,  // 11: flotilla.v1.KV.Put:input_type -> flotilla.v1.PutRequest
+	7,  // 12: flotilla.v1.KV.Delete:input_type -> flotilla.v1.DeleteRequest
+	9,  // 13: flotilla.v1.KV.Scan:input_type -> flotilla.v1.ScanRequest
+	14, // 14: flotilla.v1.KV.Batch:input_type -> flotilla.v1.BatchRequest
+	17, // 15: flotilla.v1.KV.Txn:input_type -> flotilla.v1.TxnRequest
+	19, // 16: flotilla.v1.KV.Watch:input_type -> flotilla.v1.WatchRequest
+	4,  // 17: flotilla.v1.KV.Get:output_type -> flotilla.v1.GetResponse
+	6,  // 18: flotilla.v1.KV.Put:output_type -> flotilla.v1.PutResponse
+	8,  // 19: flotilla.v1.KV.Delete:output_type -> flotilla.v1.DeleteResponse
+	10, // 20: flotilla.v1.KV.Scan:output_type -> flotilla.v1.ScanResponse
+	15, // 21: flotilla.v1.KV.Batch:output_type -> flotilla.v1.BatchResponse
+	18, // 22: flotilla.v1.KV.Txn:output_type -> flotilla.v1.TxnResponse
+	20, // 23: flotilla.v1.KV.Watch:output_type -> flotilla.v1.WatchResponse
+	17, // [17:24] is the sub-list for method output_type
+	10, // [10:17] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_proto_gatewaypb_gateway_proto_init() }
@@ -1614,7 +1848,10 @@ func file_proto_gatewaypb_gateway_proto_init() {
 	if File_proto_gatewaypb_gateway_proto != nil {
 		return
 	}
-	file_proto_gatewaypb_gateway_proto_msgTypes[13].OneofWrappers = []any{
+	file_proto_gatewaypb_gateway_proto_msgTypes[10].OneofWrappers = []any{
+		(*Operation_Delta)(nil),
+	}
+	file_proto_gatewaypb_gateway_proto_msgTypes[14].OneofWrappers = []any{
 		(*Condition_Exists)(nil),
 		(*Condition_Value)(nil),
 		(*Condition_Etag)(nil),
@@ -1625,7 +1862,7 @@ func file_proto_gatewaypb_gateway_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_gatewaypb_gateway_proto_rawDesc), len(file_proto_gatewaypb_gateway_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -40,6 +40,12 @@ const (
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
 // without that trailer, a write may still take effect. After any other code this attempt had no
 // effect. If a proxy or a library has repeated the call, an earlier attempt may have had one.
+//
+// A deadline is a time in RFC 3339 with milliseconds. In a response, ttl_seconds is the time left
+// until then, rounded up and at least 1. Both are empty for a key that does not expire.
+//
+// A gateway ignores fields that it does not know. So each request that an earlier release cannot
+// serve has a form which that release rejects, such as an empty key or an unknown operation.
 type KVClient interface {
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*PutResponse, error)
@@ -149,6 +155,12 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
 // without that trailer, a write may still take effect. After any other code this attempt had no
 // effect. If a proxy or a library has repeated the call, an earlier attempt may have had one.
+//
+// A deadline is a time in RFC 3339 with milliseconds. In a response, ttl_seconds is the time left
+// until then, rounded up and at least 1. Both are empty for a key that does not expire.
+//
+// A gateway ignores fields that it does not know. So each request that an earlier release cannot
+// serve has a form which that release rejects, such as an empty key or an unknown operation.
 type KVServer interface {
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	Put(context.Context, *PutRequest) (*PutResponse, error)

@@ -113,6 +113,36 @@ func TestGRPCServesEveryMethod(t *testing.T) {
 	require.Contains(t, metrics, `flotilla_gateway_requests_total{call="get",code="not_found",protocol="grpc"} 1`)
 }
 
+func TestGRPCCountsAndReadsThePast(t *testing.T) {
+	t.Parallel()
+	g := startGateway(t, testcluster.Start(t, testcluster.Stores(1)).Endpoint())
+	ctx, key := rpcContext(t), []byte("a/n")
+	txn, err := g.kv.Txn(ctx, &pb.TxnRequest{Success: []*pb.Operation{
+		{Op: pb.Operation_INCREMENT, Key: key, TtlSeconds: 3600},
+		{Op: pb.Operation_INCREMENT, Key: key, Amount: &pb.Operation_Delta{Delta: -3}},
+	}})
+	require.NoError(t, err)
+	require.Equal(t, "-2", string(txn.Results[1].Value))
+
+	deleted, err := g.kv.Delete(ctx, &pb.DeleteRequest{Prefix: []byte("a/")})
+	require.NoError(t, err)
+	require.EqualValues(t, 1, deleted.Deleted)
+	require.Greater(t, deleted.CommitTs, txn.CommitTs)
+
+	got, err := g.kv.Get(ctx, &pb.GetRequest{Past: &pb.PastKey{Key: key, At: txn.Position}})
+	require.NoError(t, err)
+	require.Equal(t, "-2", string(got.Value))
+	require.NotZero(t, got.TtlSeconds)
+
+	scan, err := g.kv.Scan(ctx, &pb.ScanRequest{PageToken: "at:" + txn.Position})
+	require.NoError(t, err)
+	require.Len(t, scan.Pairs, 1)
+	require.Equal(t, got.Deadline, scan.Pairs[0].Deadline)
+
+	both := &pb.GetRequest{Key: key, Past: &pb.PastKey{At: txn.Position}} // an earlier release would read the present
+	assertRPCError(t, beginRPC(ctx, t, g.conn, "Get", both), codes.InvalidArgument, "invalid_request", "both")
+}
+
 func TestGRPCAnswersBadInputWithACode(t *testing.T) {
 	t.Parallel()
 	g := startGateway(t, testcluster.Start(t, testcluster.Stores(1)).Endpoint())

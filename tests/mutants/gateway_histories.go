@@ -4,10 +4,10 @@ package mutants
 var GatewayHistories = []Mutant{
 	{"plain-raw-writes", "a raw put can come between the comparison and the write of a conditional one", "gateway/internal/core/service.go",
 		"AtomicWrites = true", "AtomicWrites = false"},
-	{"write-skew", "a transaction does not protect the keys that it only reads", "gateway/internal/core/txn.go",
+	{"write-skew", "a transaction does not protect the keys that it only reads", "gateway/internal/core/update.go",
 		"Serializable: true", "Serializable: false"},
 	{"unknown-as-unavailable", "a write that may still take effect is reported to have had none", "gateway/internal/core/errors.go",
 		"code, message = errcode.OutcomeUnknown,", "code, message = errcode.Unavailable,"},
 	{"snapshot-per-page", "each page of a scan has its own snapshot", "gateway/internal/core/scan.go",
-		"t.kv.ViewAt(ctx, token.at, view)", "t.kv.View(ctx, view)"},
+		"t.view(ctx, token.at,", "t.view(ctx, 0,"},
 }

@@ -16,11 +16,13 @@ func (c *Call) Batch(ctx context.Context, req *gatewaypb.BatchRequest) (*gateway
 		}
 		if t.txn {
 			resp, err := c.transact(ctx, t, &gatewaypb.TxnRequest{Success: req.Operations})
-			return &gatewaypb.BatchResponse{Results: resp.GetResults()}, err
+			return &gatewaypb.BatchResponse{Results: resp.GetResults(), CommitTs: resp.GetCommitTs()}, err
 		}
-		results, changes, err := (&reader{call: c, from: t.kv}).evaluate(ctx, req.Operations)
-		if err == nil && len(changes) > 0 {
-			err = sendAll(ctx, t.kv, changes)
+
+		batch := &rawBatch{kv: t.kv}
+		results, err := (&reader{call: c, from: batch}).evaluate(ctx, req.Operations)
+		if err == nil && len(batch.changes) > 0 {
+			err = sendAll(ctx, t.kv, batch.changes)
 		}
 		return &gatewaypb.BatchResponse{Results: results}, err
 	})

@@ -12,32 +12,46 @@ import (
 // Get reads one key.
 func (c *Call) Get(ctx context.Context, req *gatewaypb.GetRequest) (*gatewaypb.GetResponse, error) {
 	return serve(ctx, c, req, func(ctx context.Context, t target) (_ *gatewaypb.GetResponse, err error) {
-		if err := t.checkKey(req.Key); err != nil {
+		key := req.Key
+		var when moment
+		if req.Past != nil {
+			if len(key) > 0 {
+				return nil, Invalid("the request has both key and past: give the key only in past")
+			}
+			key = req.Past.Key
+			if when, err = c.past(ctx, &t, req.Past.At); err != nil {
+				return nil, err
+			}
+		}
+		if err := t.checkKey(key); err != nil {
 			return nil, err
 		}
-		var value []byte
+
+		var e client.Entry
 		if t.txn {
-			err = t.kv.View(ctx, func(tx *client.Tx) (err error) {
-				value, err = c.get(ctx, tx, req.Key)
-				return err
+			err = t.view(ctx, when.at, func(tx *client.Tx) (err error) {
+				e, _, err = tx.GetEntry(ctx, key)
+				return cmp.Or(err, c.hold(len(e.Value)))
 			})
 		} else {
-			value, err = c.get(ctx, t.kv, req.Key)
+			e.Value, err = c.get(ctx, t.kv, key)
 		}
-		if err != nil || value == nil {
+		if err != nil || e.Value == nil {
 			return nil, cmp.Or(err, errNotFound)
 		}
-		return &gatewaypb.GetResponse{Value: value, Etag: etagOf(value)}, nil
+
+		resp := &gatewaypb.GetResponse{Value: e.Value, Etag: etagOf(e.Value)}
+		resp.TtlSeconds, resp.Deadline = describeDeadline(e.Deadline)
+		return resp, nil
 	})
 }
 
-// source is a transaction, or a client for raw keys. The value of a missing key is nil.
-type source interface {
+// getter is a transaction, or a client for raw keys. The value of a missing key is nil.
+type getter interface {
 	Get(ctx context.Context, key []byte) ([]byte, bool, error)
-	BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error)
 }
 
-func (c *Call) get(ctx context.Context, from source, key []byte) ([]byte, error) {
+func (c *Call) get(ctx context.Context, from getter, key []byte) ([]byte, error) {
 	value, _, err := from.Get(ctx, key)
 	return value, cmp.Or(err, c.hold(len(value)))
 }
@@ -45,40 +59,46 @@ func (c *Call) get(ctx context.Context, from source, key []byte) ([]byte, error)
 // Put writes one key if the request's conditions hold.
 func (c *Call) Put(ctx context.Context, req *gatewaypb.PutRequest) (*gatewaypb.PutResponse, error) {
 	return serve(ctx, c, req, func(ctx context.Context, t target) (*gatewaypb.PutResponse, error) {
-		if err := t.checkValue(req.Value, req.TtlSeconds); err != nil {
+		if err := checkValue(req.Value, req.TtlSeconds); err != nil {
 			return nil, err
 		}
-		err := c.write(ctx, t, put(req.Key, req.Value, req.TtlSeconds), precondition{req.IfMatch, req.IfNoneMatch})
-		return &gatewaypb.PutResponse{Etag: etagOf(req.Value)}, err
+		commit, err := c.write(ctx, t, put(req.Key, req.Value, req.TtlSeconds), precondition{req.IfMatch, req.IfNoneMatch})
+		return &gatewaypb.PutResponse{Etag: etagOf(req.Value), CommitTs: uint64(commit)}, err
 	})
 }
 
-// Delete removes one key if the request's conditions hold.
+// Delete removes one key if the request's conditions hold, or all keys with a prefix.
 func (c *Call) Delete(ctx context.Context, req *gatewaypb.DeleteRequest) (*gatewaypb.DeleteResponse, error) {
 	return serve(ctx, c, req, func(ctx context.Context, t target) (*gatewaypb.DeleteResponse, error) {
-		return &gatewaypb.DeleteResponse{}, c.write(ctx, t, change{key: req.Key}, precondition{req.IfMatch, req.IfNoneMatch})
+		if len(req.Prefix) > 0 {
+			return c.deletePrefix(ctx, t, req)
+		}
+
+		commit, err := c.write(ctx, t, change{key: req.Key}, precondition{req.IfMatch, req.IfNoneMatch})
+		return &gatewaypb.DeleteResponse{CommitTs: uint64(commit)}, err
 	})
 }
 
-func (c *Call) write(ctx context.Context, t target, ch change, p precondition) error {
+// write changes one key, and returns the time of the commit, or 0 for a raw key.
+func (c *Call) write(ctx context.Context, t target, ch change, p precondition) (client.Timestamp, error) {
 	switch err := cmp.Or(t.checkKey(ch.key), checkETags(p.ifMatch...), checkETags(p.ifNoneMatch...)); {
 	case err != nil:
-		return err
-	case t.txn:
-		_, err := t.update(ctx, func(tx *client.Tx) error {
-			if !p.empty() {
-				value, err := c.get(ctx, tx, ch.key)
-				if err := cmp.Or(err, p.check(value)); err != nil {
-					return err
-				}
-			}
-			return ch.addTo(tx)
-		})
-		return err
+		return 0, err
+	case !t.txn && p.empty():
+		return 0, ch.send(ctx, t.kv)
+	case !t.txn:
+		return 0, c.swap(ctx, t.kv, ch, p)
 	case p.empty():
-		return ch.send(ctx, t.kv)
+		return c.update(ctx, t, lockPlan{}, func(tx *client.Tx) error { return ch.addTo(tx) })
 	}
-	return c.swap(ctx, t.kv, ch, p)
+
+	return c.update(ctx, t, lockPlan{keys: [][]byte{ch.key}}, func(tx *client.Tx) error {
+		value, err := c.get(ctx, tx, ch.key)
+		if err := cmp.Or(err, p.check(value)); err != nil {
+			return err
+		}
+		return ch.addTo(tx)
+	})
 }
 
 // swap changes a raw key on a condition. A store compares values and not ETags, so the gateway checks
@@ -117,11 +137,11 @@ func put(key, value []byte, ttlSeconds uint64) change {
 	return change{key: key, value: value, ttl: time.Duration(ttlSeconds) * time.Second}
 }
 
-func (ch change) addTo(tx *client.Tx) error {
+func (ch change) addTo(s source) error {
 	if ch.value == nil {
-		return tx.Delete(ch.key)
+		return s.Delete(ch.key)
 	}
-	return tx.Put(ch.key, ch.value)
+	return s.PutTTL(ch.key, ch.value, ch.ttl)
 }
 
 func (ch change) send(ctx context.Context, kv *client.Client) error {

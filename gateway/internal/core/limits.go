@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -30,29 +29,31 @@ func (t target) checkKey(key []byte) error {
 	return nil
 }
 
-func (t target) checkValue(value []byte, ttlSeconds uint64) error {
+func checkValue(value []byte, ttlSeconds uint64) error {
 	switch {
 	case len(value) > MaxValue:
 		return TooLarge("a value of %d bytes exceeds the limit of %d", len(value), MaxValue)
 	case ttlSeconds > raw.MaxTTL:
 		return Invalid("ttl_seconds of %d exceeds the limit of 100 years", ttlSeconds)
-	case ttlSeconds > 0 && t.txn:
-		return errcode.New(errcode.WrongDataKind, "transactional keys do not expire: leave out ttl_seconds")
 	}
 	return nil
 }
 
 func (t target) checkOperation(op *gatewaypb.Operation) error {
-	switch op.GetOp() {
-	case gatewaypb.Operation_PUT:
-		return cmp.Or(t.checkKey(op.Key), t.checkValue(op.Value, op.TtlSeconds))
-	case gatewaypb.Operation_GET, gatewaypb.Operation_DELETE:
-		if len(op.Value) > 0 || op.TtlSeconds > 0 {
-			return Invalid("only a put takes a value and ttl_seconds")
-		}
-		return t.checkKey(op.Key)
+	isPut := op.GetOp() == gatewaypb.Operation_PUT
+	switch {
+	case op.GetOp() < gatewaypb.Operation_GET || op.Op > gatewaypb.Operation_INCREMENT:
+		return Invalid("op must be get, put, delete or increment")
+	case len(op.Value) > 0 && !isPut:
+		return Invalid("only a put takes a value")
+	case op.Amount != nil && !isIncrement(op):
+		return Invalid("only an increment takes delta")
+	case op.TtlSeconds > 0 && !isPut && !isIncrement(op):
+		return Invalid("only a put and an increment take ttl_seconds")
+	case isIncrement(op) && !t.txn:
+		return errRawIncrement
 	}
-	return Invalid("op must be get, put or delete")
+	return cmp.Or(t.checkKey(op.Key), checkValue(op.Value, op.TtlSeconds))
 }
 
 func (t target) checkCondition(c *gatewaypb.Condition) error {

@@ -49,27 +49,25 @@ func (t *target) needTransactions() error {
 
 func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest) (*gatewaypb.TxnResponse, error) {
 	resp := &gatewaypb.TxnResponse{}
-	at, err := t.update(ctx, func(tx *client.Tx) (err error) {
+	var ran []*gatewaypb.Operation
+	at, err := c.update(ctx, t, planLocks(req), func(tx *client.Tx) (err error) {
 		r := &reader{call: c, from: tx}
 		if resp.Succeeded, err = r.allHold(ctx, req.Conditions); err != nil {
 			return err
 		}
-		ops := req.Failure
+
+		ran = req.Failure
 		if resp.Succeeded {
-			ops = req.Success
+			ran = req.Success
 		}
-		var changes []change
-		if resp.Results, changes, err = r.evaluate(ctx, ops); err != nil {
-			return err
-		}
-		for _, ch := range changes {
-			if err := ch.addTo(tx); err != nil {
-				return err
-			}
-		}
-		return nil
+		resp.Results, err = r.evaluate(ctx, ran)
+		return err
 	})
+
 	resp.Position = c.service.position(t, at)
+	if slices.ContainsFunc(ran, isWrite) {
+		resp.CommitTs = uint64(at)
+	}
 	return resp, err
 }
 
@@ -78,43 +76,19 @@ func (r *reader) allHold(ctx context.Context, conditions []*gatewaypb.Condition)
 	for i, c := range conditions {
 		keys[i] = c.Key
 	}
-	values, err := r.read(ctx, keys)
+	entries, err := r.read(ctx, keys)
 	if err != nil {
 		return false, err
 	}
-	return slices.EqualFunc(conditions, values, holds), nil
+	return slices.EqualFunc(conditions, entries, holds), nil
 }
 
-func holds(c *gatewaypb.Condition, value []byte) bool {
+func holds(c *gatewaypb.Condition, e client.Entry) bool {
 	switch test := c.Test.(type) {
 	case *gatewaypb.Condition_Exists:
-		return test.Exists == (value != nil)
+		return test.Exists == (e.Value != nil)
 	case *gatewaypb.Condition_Etag:
-		return matches(value, test.Etag)
+		return matches(e.Value, test.Etag)
 	}
-	return value != nil && bytes.Equal(value, c.GetValue())
-}
-
-// update runs a serializable transaction, and returns the time of its commit, or of its snapshot if it
-// only reads. The caller could not settle an unknown outcome, so the gateway tries to.
-func (t target) update(ctx context.Context, fn func(*client.Tx) error) (client.Timestamp, error) {
-	var last *client.Tx
-	err := t.kv.UpdateWith(ctx, client.TxOptions{Serializable: true}, func(tx *client.Tx) error {
-		last = tx
-		return fn(tx)
-	})
-	if err == nil {
-		return cmp.Or(last.CommitTS(), last.StartTS()), nil
-	}
-	if !client.IsOutcomeUnknown(err) {
-		return 0, err
-	}
-	switch commit, unsettled := t.kv.Settle(ctx, err); {
-	case unsettled != nil:
-		return 0, err
-	case commit == 0:
-		return 0, unavailable("the commit was interrupted, and has been rolled back: try again")
-	default:
-		return commit, nil
-	}
+	return e.Value != nil && bytes.Equal(e.Value, c.GetValue())
 }

@@ -109,6 +109,7 @@ func responseOf(e client.Event, raw bool) *gatewaypb.WatchResponse {
 	}
 	if !e.Expires.IsZero() {
 		resp.ExpiresUnix = e.Expires.Unix()
+		_, resp.Deadline = describeDeadline(e.Expires)
 	}
 	if e.Kind == client.EventResolved && !raw {
 		resp.Position = e.Position.String()

@@ -81,7 +81,7 @@ func (x *exchange) refuseBody() error {
 	if n, err := x.readPiece(make([]byte, 1)); n == 0 {
 		return err
 	}
-	return core.Invalid("%s takes no body: put the parameters into the URL", x.r.Method)
+	return core.Invalid("%s %s takes no body: put the parameters into the URL", x.r.Method, routePath(x.r))
 }
 
 // readPiece fills p, unless the body ends first. io.ReadFull would not tell that end from a

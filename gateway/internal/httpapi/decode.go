@@ -110,6 +110,10 @@ func (d *decoder) value(into any) (err error) {
 		if t, err = d.token("0", "a number"); err == nil {
 			err = setNumber(into, t.String())
 		}
+	case *int64:
+		if t, err = d.token("0", "a number"); err == nil {
+			err = setSigned(into, t.String())
+		}
 	case *[]byte:
 		*into, err = d.data()
 	case *[]*gatewaypb.Operation:
@@ -157,18 +161,27 @@ func decodeList[T any](d *decoder, element func() (T, error)) (list []T, err err
 
 var ops = map[string]gatewaypb.Operation_Op{
 	"get": gatewaypb.Operation_GET, "put": gatewaypb.Operation_PUT, "delete": gatewaypb.Operation_DELETE,
+	"increment": gatewaypb.Operation_INCREMENT,
 }
 
 func (d *decoder) operation() (*gatewaypb.Operation, error) {
 	var name string
+	var delta int64
 	o := new(gatewaypb.Operation)
-	fs := fields{bind("op", &name), bind("key", &o.Key), bind("value", &o.Value), bind("ttl_seconds", &o.TtlSeconds)}
+	fs := fields{
+		bind("op", &name), bind("key", &o.Key), bind("value", &o.Value),
+		bind("ttl_seconds", &o.TtlSeconds), bind("delta", &delta),
+	}
 	if err := d.object(fs, "op", "key"); err != nil {
 		return nil, err
 	}
+
+	if fs.count("delta") > 0 {
+		o.Amount = &gatewaypb.Operation_Delta{Delta: delta}
+	}
 	switch o.Op = ops[name]; {
 	case o.Op == gatewaypb.Operation_OP_UNSPECIFIED:
-		return nil, fmt.Errorf("has the op %.16q: use get, put or delete", name)
+		return nil, fmt.Errorf("has the op %.16q: use get, put, delete or increment", name)
 	case o.Op == gatewaypb.Operation_PUT && fs.count("value") == 0:
 		return nil, errors.New("needs the field value")
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"io"
+	"strconv"
 	"unicode"
 	"unicode/utf8"
 
@@ -44,6 +45,23 @@ func (e *encoder) text(name, text string) {
 }
 
 func (e *encoder) flag(name string, value bool) { e.write(jsontext.String(name), jsontext.Bool(value)) }
+
+func (e *encoder) number(name string, n uint64) { e.write(jsontext.String(name), jsontext.Uint(n)) }
+
+// commit writes the time of a commit, if there was one. JavaScript would round a number.
+func (e *encoder) commit(ts uint64) {
+	if ts != 0 {
+		e.text("commit_ts", strconv.FormatUint(ts, 10))
+	}
+}
+
+// expiry writes when a key expires, if it does.
+func (e *encoder) expiry(ttlSeconds uint64, deadline string) {
+	if deadline != "" {
+		e.number("ttl_seconds", ttlSeconds)
+		e.text("deadline", deadline)
+	}
+}
 
 // data writes a key or a value, even an empty one.
 func (e *encoder) data(name string, data []byte) {

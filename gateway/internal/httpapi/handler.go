@@ -44,14 +44,18 @@ type route struct {
 	serve        func(*exchange) error
 }
 
-// keyPath is followed by a slash and the key, or has the key as a parameter.
-const keyPath = "/v1/kv"
+// These paths are followed by a slash and the key, or have the key as a parameter.
+const (
+	keyPath       = "/v1/kv"
+	incrementPath = "/v1/increment"
+)
 
 var routes = []route{
 	{http.MethodGet, keyPath, "get", (*exchange).get},
 	{http.MethodHead, keyPath, "get", (*exchange).get},
 	{http.MethodPut, keyPath, "put", (*exchange).put},
 	{http.MethodDelete, keyPath, "delete", (*exchange).delete},
+	{http.MethodPost, incrementPath, "increment", (*exchange).increment},
 	{http.MethodGet, "/v1/scan", "scan", (*exchange).scan},
 	{http.MethodPost, "/v1/batch", "batch", (*exchange).batch},
 	{http.MethodPost, "/v1/txn", "txn", (*exchange).txn},
@@ -88,8 +92,11 @@ func (x *exchange) run(found route) error {
 }
 
 func routePath(r *http.Request) string {
-	if strings.HasPrefix(r.URL.Path, keyPath+"/") {
+	switch {
+	case strings.HasPrefix(r.URL.Path, keyPath+"/"):
 		return keyPath
+	case strings.HasPrefix(r.URL.Path, incrementPath+"/"):
+		return incrementPath
 	}
 	return r.URL.Path
 }
@@ -134,7 +141,7 @@ func checkHeaders(h http.Header, path string) error {
 	case h["If-Unmodified-Since"] != nil:
 		return core.Invalid("If-Unmodified-Since is not supported: use If-Match with an ETag")
 	case path != keyPath && (h[ifMatch] != nil || h[ifNoneMatch] != nil):
-		return core.Invalid("If-Match and If-None-Match apply only to /v1/kv: for several keys, use the conditions of /v1/txn")
+		return core.Invalid("If-Match and If-None-Match apply only to /v1/kv: otherwise use the conditions of /v1/txn")
 	}
 	return nil
 }

@@ -162,7 +162,10 @@ func TestEveryRouteRejectsBadInput(t *testing.T) {
 		require.Contains(t, f.member(f.expect(status, line, body, headers...), "error"), says)
 	}
 	for _, r := range routes {
-		line := r.method + " " + strings.Replace(r.path, keyPath, keyPath+"/k", 1)
+		line := r.method + " " + r.path
+		if r.path == keyPath || r.path == incrementPath {
+			line += "/k"
+		}
 		if r.method == "HEAD" {
 			f.expect(400, line+"?keyspac=a", "")
 			continue
@@ -178,10 +181,10 @@ func TestEveryRouteRejectsBadInput(t *testing.T) {
 		rejects(400, "If-Unmodified-Since", line, "", "If-Unmodified-Since: Thu, 01 Jan 2026 00:00:00 GMT")
 		rejects(400, "If-Match", line, "", "If-Match: x")
 		require.Contains(t, f.expect(405, "PATCH "+r.path, "x").Get("Allow"), r.method)
-		switch r.method {
-		case "GET", "DELETE":
+		switch {
+		case r.method == "GET", r.method == "DELETE", r.path == incrementPath:
 			rejects(400, "takes no body", line, "{}")
-		case "POST":
+		case r.method == "POST":
 			rejects(400, "not valid JSON", line, "key=value")
 			rejects(400, `"txn" is given twice`, line+"?txn=true", `{"txn":false}`)
 			f.dial(line, "Content-Length: 9000000000000000000").expect(413)
@@ -195,6 +198,26 @@ func TestEveryRouteRejectsBadInput(t *testing.T) {
 	rejects(413, "limit", "PUT /v1/kv/"+strings.Repeat("k", core.MaxKey+1), "v")
 	rejects(400, `"ttl_seconds" must be a whole number`, "PUT /v1/kv/a?ttl_seconds=1h", "v")
 	rejects(400, `"ttl_seconds" is unknown`, "DELETE /v1/kv/a?ttl_seconds=1", "")
+	rejects(400, "use /v1/increment/KEY", "POST /v1/increment", "")
+	rejects(400, `"delta" must be a whole number`, "POST /v1/increment/a?delta=", "")
+	rejects(400, "100 years", "POST /v1/increment/a?ttl_seconds=99999999999", "")
+	rejects(400, "only a put takes", "POST /v1/txn", `{"success":[{"op":"increment","key":"a","value":"5"}]}`)
+	rejects(400, "only an increment", "POST /v1/txn", `{"success":[{"op":"get","key":"a","delta":0}]}`)
+	rejects(400, "take ttl_seconds", "POST /v1/txn", `{"success":[{"op":"get","key":"a","ttl_seconds":1}]}`)
+	rejects(400, "prefix is empty", "DELETE /v1/kv?prefix=", "")
+	rejects(400, `"prefix" is unknown`, "DELETE /v1/kv/a?prefix=true", "")
+	rejects(400, "neither a key nor conditions", "DELETE /v1/kv?prefix=a&key=a", "")
+	rejects(400, "neither a key nor conditions", "DELETE /v1/kv?prefix=a", "", "If-Match: *")
+	rejects(400, "key is empty", "GET /v1/watch?key=", "")
+	rejects(400, "leave out prefix", "GET /v1/watch?key=a&prefix=a", "")
+	for _, read := range []string{"GET /v1/kv/a?at=", "GET /v1/scan?at="} {
+		for _, at := range []string{"", "0", "0:0", "09:30", "1800000000", "-5m", "yesterday", "2026-01-31"} {
+			rejects(400, "not a time to read at", read+at, "")
+		}
+		rejects(400, "ahead of the scheduler's clock", read+"2999-01-01T00:00:00Z", "")
+		rejects(409, "another cluster", read+"1:471396812165742594", "")
+		rejects(400, "another keyspace", read+"0:471396812165742594:k9", "")
+	}
 	rejects(409, "no keyspace", "PUT /v1/kv/a?keyspace=none", "v")
 	rejects(400, `"limit" is too large`, "GET /v1/scan?limit=4294967297", "")
 	rejects(400, "page_token", "GET /v1/scan?page_token=x", "")

@@ -27,6 +27,8 @@ paths:
     get:
       operationId: get
       summary: Read a key
+      parameters:
+        - {$ref: "#/components/parameters/at"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -36,6 +38,8 @@ paths:
     head:
       operationId: head
       summary: Read the ETag and the length of a value
+      parameters:
+        - {$ref: "#/components/parameters/at"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -73,6 +77,8 @@ paths:
     get:
       operationId: getByQuery
       summary: Read a key
+      parameters:
+        - {$ref: "#/components/parameters/at"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -82,6 +88,8 @@ paths:
     head:
       operationId: headByQuery
       summary: Read the ETag and the length of a value
+      parameters:
+        - {$ref: "#/components/parameters/at"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -100,10 +108,51 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     delete:
       operationId: deleteByQuery
-      summary: Delete a key
+      summary: Delete a key, or all keys with a prefix
+      parameters:
+        - {name: key, in: query, description: Required unless prefix is given., schema: {type: string}}
+        - name: prefix
+          in: query
+          description: |
+            Instead of key and conditions. Up to 4,096 transactional keys are one transaction.
+            After outcome_unknown, the same request deletes the rest.
+          schema: {type: string, minLength: 1}
       responses:
+        "200":
+          description: The keys with the prefix were deleted.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/DeletePrefixResponse"}
         "204": {$ref: "#/components/responses/Deleted"}
         "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/increment/{key}:
+    post:
+      operationId: increment
+      summary: Add to the integer in a transactional key
+      description: A missing key counts as 0. An existing key keeps its deadline, so ttl_seconds applies only to a new one.
+      parameters:
+        - {name: key, in: path, required: true, schema: {type: string}}
+        - {$ref: "#/components/parameters/keyspace"}
+        - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/delta"}
+        - {$ref: "#/components/parameters/ttl_seconds"}
+      responses:
+        "200": {$ref: "#/components/responses/Incremented"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/increment:
+    post:
+      operationId: incrementByQuery
+      summary: Add to the integer in a transactional key
+      description: A missing key counts as 0. An existing key keeps its deadline, so ttl_seconds applies only to a new one.
+      parameters:
+        - {name: key, in: query, required: true, schema: {type: string}}
+        - {$ref: "#/components/parameters/keyspace"}
+        - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/delta"}
+        - {$ref: "#/components/parameters/ttl_seconds"}
+      responses:
+        "200": {$ref: "#/components/responses/Incremented"}
         default: {$ref: "#/components/responses/Error"}
   /v1/scan:
     get:
@@ -120,6 +169,7 @@ paths:
         - {$ref: "#/components/parameters/reverse"}
         - {$ref: "#/components/parameters/keys_only"}
         - {$ref: "#/components/parameters/page_token"}
+        - {$ref: "#/components/parameters/at"}
       responses:
         "200":
           description: A page.
@@ -170,7 +220,7 @@ paths:
   /v1/watch:
     get:
       operationId: watch
-      summary: Follow the changes of a range
+      summary: Follow the changes of a key or a range
       parameters:
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
@@ -181,6 +231,10 @@ paths:
         - {$ref: "#/components/parameters/contents"}
         - {$ref: "#/components/parameters/transactions"}
         - {$ref: "#/components/parameters/Last-Event-ID"}
+        - name: key
+          in: query
+          description: Only this key, instead of prefix, start and end.
+          schema: {type: string, minLength: 1}
       responses:
         "200":
           description: |
@@ -228,6 +282,15 @@ components:
       in: query
       description: The time to live.
       schema: {$ref: "#/components/schemas/TTL"}
+    delta:
+      name: delta
+      in: query
+      schema: {$ref: "#/components/schemas/Delta"}
+    at:
+      name: at
+      in: query
+      description: Reads transactional keys as they were at a commit_ts, a position, a time in RFC 3339, or a duration ago such as 5m.
+      schema: {type: string, minLength: 1}
     prefix:
       name: prefix
       in: query
@@ -287,6 +350,14 @@ components:
     ETag:
       required: true
       schema: {type: string, pattern: '^"[0-9a-f]{32}"$'}
+    Flotilla-Commit-Ts:
+      schema: {$ref: "#/components/schemas/CommitTS"}
+    Flotilla-Ttl-Seconds:
+      description: Only for a transactional key.
+      schema: {$ref: "#/components/schemas/TimeLeft"}
+    Flotilla-Deadline:
+      description: Only for a transactional key.
+      schema: {$ref: "#/components/schemas/Deadline"}
   requestBodies:
     Value:
       description: The value, of at most 6 MiB. The content type is ignored.
@@ -298,6 +369,8 @@ components:
       description: The value.
       headers:
         ETag: {$ref: "#/components/headers/ETag"}
+        Flotilla-Ttl-Seconds: {$ref: "#/components/headers/Flotilla-Ttl-Seconds"}
+        Flotilla-Deadline: {$ref: "#/components/headers/Flotilla-Deadline"}
       content:
         application/octet-stream:
           schema: {type: string, format: binary}
@@ -305,12 +378,27 @@ components:
       description: The value matches If-None-Match.
       headers:
         ETag: {$ref: "#/components/headers/ETag"}
+        Flotilla-Ttl-Seconds: {$ref: "#/components/headers/Flotilla-Ttl-Seconds"}
+        Flotilla-Deadline: {$ref: "#/components/headers/Flotilla-Deadline"}
     Written:
       description: The key has the value.
       headers:
         ETag: {$ref: "#/components/headers/ETag"}
+        Flotilla-Commit-Ts: {$ref: "#/components/headers/Flotilla-Commit-Ts"}
+    Incremented:
+      description: The new value, in decimal text.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+        Flotilla-Commit-Ts: {$ref: "#/components/headers/Flotilla-Commit-Ts"}
+        Flotilla-Ttl-Seconds: {$ref: "#/components/headers/Flotilla-Ttl-Seconds"}
+        Flotilla-Deadline: {$ref: "#/components/headers/Flotilla-Deadline"}
+      content:
+        application/octet-stream:
+          schema: {type: string, format: binary}
     Deleted:
       description: The key was deleted, or did not exist.
+      headers:
+        Flotilla-Commit-Ts: {$ref: "#/components/headers/Flotilla-Commit-Ts"}
     Error:
       description: |
         This attempt had no effect, unless the code is outcome_unknown. If a proxy or a library has
@@ -355,12 +443,29 @@ components:
       type: string
       pattern: "^[0-9a-f]{32}$"
     TTL:
-      description: The seconds after which a raw key expires. 0 means never.
+      description: The seconds after which a key expires. 0 means never.
       type: integer
       format: int64
       minimum: 0
+    TimeLeft:
+      description: The seconds until the deadline, rounded up. Absent if the key does not expire.
+      type: integer
+      format: int64
+      minimum: 1
+    Deadline:
+      description: When the key expires, with milliseconds. A transactional key is readable until its deletion, soon afterwards.
+      type: string
+      format: date-time
+    Delta:
+      description: What an increment adds, which is 1 if it is absent.
+      type: integer
+      format: int64
+    CommitTS:
+      description: The timestamp of a commit. Absent for raw keys, and if nothing was written.
+      type: string
+      pattern: "^[0-9]+$"
     Position:
-      description: A moment in the history of transactional keys, for the parameter since.
+      description: A moment in the history of transactional keys, for the parameters since and at.
       type: string
     Error:
       type: object
@@ -375,6 +480,14 @@ components:
         key: {$ref: "#/components/schemas/Data"}
         value: {$ref: "#/components/schemas/Data"}
         etag: {$ref: "#/components/schemas/ETag"}
+        ttl_seconds: {$ref: "#/components/schemas/TimeLeft"}
+        deadline: {$ref: "#/components/schemas/Deadline"}
+    DeletePrefixResponse:
+      type: object
+      required: [deleted]
+      properties:
+        deleted: {type: integer, format: int64, description: The number of keys.}
+        commit_ts: {$ref: "#/components/schemas/CommitTS"}
     ScanResponse:
       type: object
       required: [pairs]
@@ -385,27 +498,35 @@ components:
         next_page_token: {type: string, description: Absent on the last page.}
         position: {$ref: "#/components/schemas/Position"}
     Operation:
-      description: A put needs value, and may have ttl_seconds.
+      description: |
+        A put needs value, and may have ttl_seconds. An increment needs a transactional key, and keeps its deadline.
+        It may have delta, and ttl_seconds for a key that it creates.
       type: object
       required: [op, key]
       additionalProperties: false
       properties:
-        op: {type: string, enum: [get, put, delete]}
+        op: {type: string, enum: [get, put, delete, increment]}
         key: {$ref: "#/components/schemas/Data"}
         value: {$ref: "#/components/schemas/Data"}
         ttl_seconds: {$ref: "#/components/schemas/TTL"}
+        delta: {$ref: "#/components/schemas/Delta"}
     Operations:
       description: A request may have 10,000 operations and conditions, with 7 MiB of keys and values in 16 MiB of JSON.
       type: array
       nullable: true
       items: {$ref: "#/components/schemas/Operation"}
     Result:
-      description: A get has found, and value and etag if that is true. A put has etag, and a delete has nothing.
+      description: |
+        A get has found, and value and etag if that is true. An increment has the new value and its etag.
+        Both show when a transactional key expires, which is an estimate if the request itself has set the time to live.
+        A put has etag, and a delete has nothing.
       type: object
       properties:
         found: {type: boolean}
         value: {$ref: "#/components/schemas/Data"}
         etag: {$ref: "#/components/schemas/ETag"}
+        ttl_seconds: {$ref: "#/components/schemas/TimeLeft"}
+        deadline: {$ref: "#/components/schemas/Deadline"}
     Results:
       description: One for each operation that ran.
       type: array
@@ -422,6 +543,7 @@ components:
       required: [results]
       properties:
         results: {$ref: "#/components/schemas/Results"}
+        commit_ts: {$ref: "#/components/schemas/CommitTS"}
     Condition:
       description: Has exactly one of exists, value and etag.
       type: object
@@ -453,9 +575,10 @@ components:
         succeeded: {type: boolean}
         results: {$ref: "#/components/schemas/Results"}
         position: {$ref: "#/components/schemas/Position"}
+        commit_ts: {$ref: "#/components/schemas/CommitTS"}
     Event:
       description: |
-        - put and delete change a key.
+        - put and delete change a key. The expiry of a transactional key is a delete.
         - reset means: forget the keys from start up to end, and take the contents that follow. An empty end is no bound.
         - commit ends a transaction.
         - resolved means that all changes up to position have been sent.
@@ -468,7 +591,8 @@ components:
         value: {$ref: "#/components/schemas/Data"}
         contents: {type: boolean, description: The put belongs to a reset.}
         commit_ts: {type: string, pattern: "^[0-9]+$"}
-        expires_unix: {type: string, pattern: "^[0-9]+$", description: The second at which a raw value expires.}
+        expires_unix: {type: string, pattern: "^[0-9]+$", description: The second in which the value expires.}
+        deadline: {$ref: "#/components/schemas/Deadline"}
         start: {$ref: "#/components/schemas/Data"}
         end: {$ref: "#/components/schemas/Data"}
         position: {$ref: "#/components/schemas/Position"}

@@ -49,7 +49,7 @@ func (f *fixture) validate(resp *http.Response, sent string, body []byte) {
 	req := resp.Request
 	route := &routers.Route{Spec: f.spec(), Path: req.URL.Path, Method: req.Method}
 	if route.Path != routePath(req) {
-		route.Path = "/v1/kv/{key}"
+		route.Path = routePath(req) + "/{key}"
 	}
 	if route.PathItem = f.spec().Paths.Value(route.Path); route.PathItem != nil {
 		route.Operation = route.PathItem.GetOperation(req.Method)
@@ -76,7 +76,7 @@ func (f *fixture) validate(resp *http.Response, sent string, body []byte) {
 		Options: &openapi3filter.Options{IncludeResponseStatus: true, ExcludeResponseBody: len(body) == 0},
 	}
 	require.NoError(f, openapi3filter.ValidateResponse(f.Context(), input.SetBodyBytes(body)))
-	if req.Method == "POST" && resp.StatusCode == http.StatusOK {
+	if req.Method == "POST" && sent != "" && resp.StatusCode == http.StatusOK {
 		again := &openapi3filter.RequestValidationInput{Request: f.request("POST "+req.URL.RequestURI(), sent, "Content-Type: "+jsonType), Route: route}
 		require.NoError(f, openapi3filter.ValidateRequest(f.Context(), again))
 	}
@@ -97,6 +97,9 @@ func TestOpenAPIDescribesEveryRouteAndStatus(t *testing.T) {
 		}
 		f.expect(204, "DELETE"+path, "")
 	}
+	f.expect(200, "POST /v1/increment/n", "")
+	f.expect(200, "POST /v1/increment?key=n", "")
+	f.expect(200, "DELETE /v1/kv?prefix=n", "")
 	f.expect(200, "POST /v1/batch", `{"operations":[{"op":"put","key":"a","value":"1"},{"op":"put","key":"b","value":"2"}]}`)
 	f.expect(200, "POST /v1/txn", `{"success":[{"op":"get","key":"a"}]}`)
 	f.expect(200, "GET /v1/openapi.yaml", "")
@@ -145,7 +148,7 @@ func TestOpenAPIDescribesEveryRouteAndStatus(t *testing.T) {
 
 func urlParameters(item *openapi3.PathItem, op *openapi3.Operation) (names []string) {
 	for _, p := range slices.Concat(item.Parameters, op.Parameters) {
-		if p.Value.In != "header" {
+		if p.Value.In != "header" && !slices.Contains(names, p.Value.Name) {
 			names = append(names, p.Value.Name)
 		}
 	}

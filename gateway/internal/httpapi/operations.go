@@ -11,7 +11,10 @@ func (x *exchange) batch() error {
 	if err != nil {
 		return err
 	}
-	x.respondJSON(func(e *encoder) { e.results(req.Operations, resp.Results) })
+	x.respondJSON(func(e *encoder) {
+		e.results(req.Operations, resp.Results)
+		e.commit(resp.CommitTs)
+	})
 	return nil
 }
 
@@ -34,6 +37,7 @@ func (x *exchange) txn() error {
 		e.flag("succeeded", resp.Succeeded)
 		e.results(ran, resp.Results)
 		e.text("position", resp.Position)
+		e.commit(resp.CommitTs)
 	})
 	return nil
 }
@@ -60,5 +64,6 @@ func (e *encoder) results(ran []*gatewaypb.Operation, results []*gatewaypb.Resul
 			e.data("value", results[i].Value)
 		}
 		e.text("etag", results[i].Etag)
+		e.expiry(results[i].TtlSeconds, results[i].Deadline)
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var opaque = regexp.MustCompile(`"(etag|position|next_page_token)":"[^"]+"`)
+var opaque = regexp.MustCompile(`"(etag|position|next_page_token|commit_ts)":"[^"]+"`)
 
 func TestBatchesTransactionsAndScans(t *testing.T) {
 	f := start(t)
@@ -23,11 +23,11 @@ func TestBatchesTransactionsAndScans(t *testing.T) {
 	f.expect(404, "GET /v1/kv/a?keyspace=shop", "")
 	responds("POST /v1/batch"+in,
 		`{"operations":[{"op":"put","key":{"base64":"/w=="},"value":""},{"op":"get","key":"a"},{"op":"get","key":"b"},{"op":"delete","key":"c"}]}`,
-		`{"results":[{"etag":"..."},{"found":true,"value":"hex:61","etag":"..."},{"found":false},{}]}`)
+		`{"results":[{"etag":"..."},{"found":true,"value":"hex:61","etag":"..."},{"found":false},{}],"commit_ts":"..."}`)
 	txn := `{"keyspace":"shop","txn":true,
 		"conditions":[{"key":"a","etag":` + etag + `},{"key":"a","value":"hex:61"},{"key":"b","exists":false}],
 		"success":[{"op":"put","key":"b","value":"\ud83d\ude00\n"}],"failure":[{"op":"get","key":"b"}]}`
-	responds("POST /v1/txn", txn, `{"succeeded":true,"results":[{"etag":"..."}],"position":"..."}`)
+	responds("POST /v1/txn", txn, `{"succeeded":true,"results":[{"etag":"..."}],"position":"...","commit_ts":"..."}`)
 	responds("POST /v1/txn", txn, `{"succeeded":false,"results":[{"found":true,"value":"😀\n","etag":"..."}],"position":"..."}`)
 
 	page := responds("GET /v1/scan"+in+"&limit=2&keys_only=true", "", `{"pairs":[{"key":"a"},{"key":"b"}],"next_page_token":"...","position":"..."}`)

@@ -98,6 +98,15 @@ func setParameter(into any, escaped string) error {
 		return setNumber(into, text)
 	case *uint64:
 		return setNumber(into, text)
+	case *int64:
+		return setSigned(into, text)
+	}
+	return nil
+}
+
+func setSigned(into *int64, text string) (err error) {
+	if *into, err = strconv.ParseInt(text, 10, 64); err != nil {
+		return errors.New("must be a whole number that fits in 64 bits, such as 5 or -1")
 	}
 	return nil
 }

@@ -18,11 +18,26 @@ import (
 
 func parseWatch(r *http.Request) (*gatewaypb.WatchRequest, error) {
 	var req gatewaypb.WatchRequest
+	var key []byte
 	parameters := scope(&req.Keyspace, &req.Txn, bind("prefix", &req.Prefix), bind("start", &req.Start), bind("end", &req.End),
-		bind("since", &req.Since), bind("contents", &req.Contents), bind("transactions", &req.Transactions))
+		bind("since", &req.Since), bind("contents", &req.Contents), bind("transactions", &req.Transactions),
+		bind("key", &key))
 	if err := parseQuery(r.URL.RawQuery, parameters); err != nil {
 		return nil, err
 	}
+
+	switch {
+	case key == nil:
+	case len(key) == 0:
+		return nil, core.Invalid("the key is empty: give one, or leave out the parameter to watch all keys")
+	case len(key) > core.MaxKey:
+		return nil, core.TooLarge("a key of %d bytes exceeds the limit of %d", len(key), core.MaxKey)
+	case parameters.count("prefix", "start", "end") > 0:
+		return nil, core.Invalid("key selects one key: leave out prefix, start and end")
+	default:
+		req.Start, req.End = client.KeyRange(key)
+	}
+
 	switch ids := r.Header.Values("Last-Event-ID"); {
 	case len(ids) > 1:
 		return nil, core.Invalid("Last-Event-ID is given twice")
@@ -151,11 +166,10 @@ func (e *encoder) event(event *gatewaypb.WatchResponse) {
 	if event.Contents {
 		e.flag("contents", true)
 	}
-	if event.CommitTs != 0 {
-		e.text("commit_ts", strconv.FormatUint(event.CommitTs, 10))
-	}
+	e.commit(event.CommitTs)
 	if event.ExpiresUnix != 0 {
 		e.text("expires_unix", strconv.FormatInt(event.ExpiresUnix, 10))
 	}
+	e.text("deadline", event.Deadline)
 	e.text("position", event.Position)
 }

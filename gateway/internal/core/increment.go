@@ -1,0 +1,47 @@
+package core
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+var errRawIncrement = errcode.New(errcode.WrongDataKind,
+	"raw keys have no increment: use transactional keys (txn=true), or a get and a conditional put")
+
+func isIncrement(op *gatewaypb.Operation) bool { return op.GetOp() == gatewaypb.Operation_INCREMENT }
+
+// Increment runs a transaction whose only operation is an increment.
+func (c *Call) Increment(ctx context.Context, keyspace string, txn bool,
+	op *gatewaypb.Operation) (*gatewaypb.TxnResponse, error) {
+	req := &gatewaypb.TxnRequest{Keyspace: keyspace, Txn: txn, Success: []*gatewaypb.Operation{op}}
+	return serve(ctx, c, req, func(ctx context.Context, t target) (*gatewaypb.TxnResponse, error) {
+		t.txn = t.txn || t.undecided
+		if err := t.checkOperation(op); err != nil {
+			return nil, err
+		}
+		return c.transact(ctx, t, req)
+	})
+}
+
+// increment applies an operation. Its time to live applies only to a key that it creates, so that
+// the window of a rate counter ends although the requests continue.
+func increment(ctx context.Context, in source, op *gatewaypb.Operation) error {
+	if op.TtlSeconds > 0 {
+		_, found, err := in.GetEntry(ctx, op.Key)
+		if err == nil && !found {
+			err = put(op.Key, []byte("0"), op.TtlSeconds).addTo(in)
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	delta := int64(1)
+	if op.Amount != nil {
+		delta = op.GetDelta()
+	}
+	_, err := in.Increment(ctx, op.Key, delta)
+	return err
+}

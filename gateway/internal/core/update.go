@@ -1,0 +1,140 @@
+package core
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+// Each lock that a transaction takes before its reads is a request to a store, so their number is
+// limited. The commit locks the other keys in groups, and conflicts if one has changed since its read.
+const (
+	smallTxn      = 64   // up to so many keys, a transaction locks all of them first
+	maxFirstLocks = 1024 // of the conditions and increments of a larger one
+)
+
+// lockPlan says how a transaction waits for others that use its keys.
+type lockPlan struct {
+	keys      [][]byte // to lock before the first read; they are sorted, which prevents deadlocks
+	contended bool     // an optimistic attempt would probably be wasted
+}
+
+func planLocks(req *gatewaypb.TxnRequest) lockPlan {
+	var deciding, others [][]byte
+	for _, c := range req.Conditions {
+		deciding = append(deciding, c.Key)
+	}
+
+	var increments, gets bool
+	for _, op := range slices.Concat(req.Success, req.Failure) {
+		if isIncrement(op) {
+			increments = true
+			deciding = append(deciding, op.Key)
+		} else {
+			gets = gets || op.Op == gatewaypb.Operation_GET
+			others = append(others, op.Key)
+		}
+	}
+	if len(deciding) == 0 && !gets {
+		return lockPlan{} // it reads nothing, and the commit also locks in key order
+	}
+
+	if all := sortedSet(append(others, deciding...)); len(all) <= smallTxn {
+		return lockPlan{keys: all, contended: increments}
+	}
+	deciding = sortedSet(deciding)
+	return lockPlan{keys: deciding[:min(len(deciding), maxFirstLocks)]}
+}
+
+func sortedSet(keys [][]byte) [][]byte {
+	slices.SortFunc(keys, bytes.Compare)
+	return slices.CompactFunc(keys, bytes.Equal)
+}
+
+// update runs a serializable transaction, and returns the time of its commit, or of its snapshot if
+// it only reads. The caller could not settle an unknown outcome, so the gateway tries to.
+func (c *Call) update(ctx context.Context, t target, p lockPlan, fn func(*client.Tx) error) (client.Timestamp, error) {
+	tx, err := c.commit(ctx, t.kv, p, fn)
+	if err == nil {
+		return cmp.Or(tx.CommitTS(), tx.StartTS()), nil
+	}
+	if !client.IsOutcomeUnknown(err) {
+		return 0, err
+	}
+
+	switch commit, unsettled := t.kv.Settle(ctx, err); {
+	case unsettled != nil:
+		return 0, err
+	case commit == 0:
+		return 0, unavailable("the commit was interrupted, and has been rolled back: try again")
+	default:
+		return commit, nil
+	}
+}
+
+// commit runs fn until it does not conflict, and returns its last transaction.
+//
+// The first attempt is optimistic, which is cheapest, and locks nothing if it writes nothing. After
+// a conflict the transaction queues for its keys, because further optimistic attempts could all
+// lose. For example, each guarded write commits a lock on the key of its condition, so a steady
+// stream of them would keep that key from being renewed.
+func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
+	fn func(*client.Tx) error) (last *client.Tx, err error) {
+	options := client.TxOptions{Serializable: true}
+	if !p.contended {
+		tx, err := kv.BeginWith(ctx, options)
+		if err != nil {
+			return nil, err
+		}
+		if err := fn(tx); err != nil {
+			return nil, err
+		}
+		if err := tx.Commit(ctx); !errors.Is(err, client.ErrConflict) {
+			return tx, err
+		}
+	}
+
+	options.Pessimistic = true
+	err = kv.UpdateWith(ctx, options, func(tx *client.Tx) error {
+		last = tx
+		if err := c.lock(ctx, tx, p.keys); err != nil {
+			return err
+		}
+		return fn(tx)
+	})
+	if !errors.As(err, new(*client.Refused)) || client.IsOutcomeUnknown(err) {
+		return last, err
+	}
+
+	// The locks may be all that was rejected: an old store has none, and the caller needs no right on
+	// the keys of the branch that does not run.
+	options.Pessimistic = false
+	err = kv.UpdateWith(ctx, options, func(tx *client.Tx) error {
+		last = tx
+		return fn(tx)
+	})
+	return last, err
+}
+
+// lock waits for the locks of keys. The transaction keeps their values, so beyond MaxRead the
+// remaining keys are left to the commit.
+func (c *Call) lock(ctx context.Context, tx *client.Tx, keys [][]byte) error {
+	size := 0
+	for _, key := range keys {
+		value, _, err := tx.GetForUpdate(ctx, key)
+		if err != nil {
+			return err
+		}
+
+		size += len(value)
+		if err := c.hold(size); err != nil || size > MaxRead {
+			return err
+		}
+	}
+	return nil
+}
