@@ -34,7 +34,7 @@ func (o Options) root(con *command.Console) *cobra.Command {
 		Long: `Flotilla is a replicated, transactional key-value store that speaks the protocols of TiKV and
 PD. This command runs its servers, and is also the client for users and administrators.
 
-To see a cluster at work, run flotilla demo. The manual begins at docs/README.md.`,
+To see a cluster at work, run flotilla demo --txn. The manual begins at docs/README.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if version {

@@ -73,6 +73,11 @@ func Printable(b []byte) string {
 	if !PlainText(text) {
 		return "hex:" + hex.EncodeToString(b)
 	}
+	return Literal(text)
+}
+
+// Literal returns the argument that stands for text, even if that begins like a notation.
+func Literal(text string) string {
 	if prefix, _ := Notation(text); prefix != "" {
 		return "text:" + text
 	}
@@ -126,4 +131,6 @@ type Pair struct {
 	Key   string  `json:"key"`
 	Value *string `json:"value,omitempty"`
 	TTL   float64 `json:"ttl_seconds,omitempty"`
+
+	Deadline string `json:"deadline,omitempty"` // only of a transactional key
 }

@@ -37,6 +37,7 @@ type Cluster struct {
 	Keyspace  string        // of the clients; see AddKeyspace
 	connect   time.Duration // if not 0, a shorter time-out for reaching the scheduler
 	tls       security.TLS
+	session   *Session // nil outside the shell
 }
 
 // defaultTimeout is the time-out of the commands that do not wait for long operations.
@@ -182,7 +183,7 @@ func (f *Cluster) WithClientFor(limit time.Duration, o client.Options, do func(c
 
 // WithClients is like WithClientFor, and also passes the client of the scheduler.
 func (f *Cluster) WithClients(limit time.Duration, o client.Options, do func(context.Context, *scheduler.Client, *client.Client) error) error {
-	return Interruptible(func(ctx context.Context) error {
+	return f.Interruptible(func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		return f.Connect(ctx, o, func(s *scheduler.Client, c *client.Client) error { return do(ctx, s, c) })
@@ -196,6 +197,10 @@ func (f *Cluster) Connect(ctx context.Context, o client.Options, do func(*schedu
 	if err != nil {
 		return err
 	}
+	if f.session != nil {
+		return do(f.session.Scheduler, f.session.Client)
+	}
+
 	dialling, dialled := context.WithTimeout(ctx, cmp.Or(f.connect, f.Timeout))
 	s, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
 	dialled()

@@ -2,8 +2,11 @@ package command
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // Flags are the flags of a command that talks to a cluster and prints a result.
@@ -47,4 +50,34 @@ func (o *Format) Set(format string) error {
 	}
 	o.name = format
 	return nil
+}
+
+// FlagsFirst arranges words as the flags with their values, "--", and the arguments. The caller
+// thus decides which words are flags, where pflag would take every word with a dash, such as -5.
+func FlagsFirst(flags *pflag.FlagSet, words []string, isFlag func(i int) bool) []string {
+	var named, args []string
+	for i := 0; i < len(words); i++ {
+		switch word := words[i]; {
+		case !isFlag(i):
+			args = append(args, word)
+		case word == "--":
+			return slices.Concat(named, []string{"--"}, args, words[i+1:])
+		case !needsValue(flags, word):
+			named = append(named, word)
+		case i+1 == len(words):
+			return append(named, word) // pflag reports the missing value
+		default:
+			i++
+			named = append(named, word, words[i])
+		}
+	}
+	return slices.Concat(named, []string{"--"}, args)
+}
+
+func needsValue(flags *pflag.FlagSet, word string) bool {
+	flag := flags.Lookup(strings.TrimPrefix(word, "--"))
+	if len(word) == 2 {
+		flag = flags.ShorthandLookup(word[1:])
+	}
+	return flag != nil && flag.NoOptDefVal == ""
 }

@@ -56,8 +56,6 @@ func otherKind(err error, command string) string {
 		return "flotilla bench txn"
 	case command == "flotilla bench txn":
 		return "flotilla bench raw"
-	case command == "flotilla kv cas":
-		return "flotilla txn run, with expect and put"
 	case !strings.HasPrefix(command, "flotilla kv "):
 		return "flotilla kv, without --txn"
 	case errcode.SaysTransactional(err.Error()):

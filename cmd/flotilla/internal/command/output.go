@@ -16,6 +16,16 @@ type Console struct {
 
 	stdout   io.Writer // where Out ends, which may be a file
 	terminal io.Writer // Err without escaping if it is a terminal, and otherwise nil
+
+	outIsTerminal bool
+}
+
+// OutIsTerminal reports whether the results go to a terminal.
+func (con *Console) OutIsTerminal() bool { return con.outIsTerminal }
+
+// Through returns a console whose results go to a buffer, from which the caller copies them to Out.
+func (con *Console) Through(buffer io.Writer) *Console {
+	return &Console{Out: buffer, Err: con.Err, outIsTerminal: con.outIsTerminal}
 }
 
 // Terminal returns Err without escaping if it is a terminal, and otherwise nil.
@@ -38,7 +48,7 @@ func (o *output) Write(p []byte) (int, error) {
 // Buffered calls do with a console that buffers its output, and flushes it, also after an error.
 func (con *Console) Buffered(do func(*Console) error) error {
 	out := bufio.NewWriter(con.Out)
-	err := do(&Console{Out: out, Err: con.Err})
+	err := do(con.Through(out))
 	return cmp.Or(err, out.Flush())
 }
 

@@ -19,7 +19,23 @@ func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io
 	if file, ok := stderr.(*os.File); ok && IsTerminal(file) {
 		con.terminal = remarks
 	}
-	root, started := newRoot(con), false
+	if file, ok := stdout.(*os.File); ok {
+		con.outIsTerminal = IsTerminal(file)
+	}
+
+	c, err := con.Execute(newRoot(con), args)
+	if err == nil && out.failed != nil {
+		err = fmt.Errorf("not all of the output was written: %w", out.failed)
+	}
+	if err != nil {
+		printError(con.Err, err, c.CommandPath())
+	}
+	return ExitCode(err)
+}
+
+// Execute runs one command line, and returns the command that it names.
+func (con *Console) Execute(root *cobra.Command, args []string) (*cobra.Command, error) {
+	started := false
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
 	root.SetArgs(args)
@@ -29,13 +45,7 @@ func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io
 	if err != nil && !started { // cobra has rejected the command line
 		err = Usage(err)
 	}
-	if err == nil && out.failed != nil {
-		err = fmt.Errorf("not all of the output was written: %w", out.failed)
-	}
-	if err != nil {
-		printError(con.Err, err, c.CommandPath())
-	}
-	return ExitCode(err)
+	return c, err
 }
 
 // Subcommand rejects arguments to a command group, and suggests the nearest subcommand.

@@ -40,6 +40,10 @@ type fileSource struct {
 }
 
 func (im *importer) fromFile(path string) (err error) {
+	if err := im.checkInput(path); err != nil {
+		return err
+	}
+
 	s := &fileSource{name: path, file: os.Stdin, skipBad: im.skipBad, rowsSum: xxhash.New()}
 	if path != "-" {
 		if s.file, err = os.Open(path); err != nil {

@@ -3,11 +3,11 @@ package data
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -57,22 +57,25 @@ func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error
 	})
 }
 
-// errNoExpiry is for a --ttl without --txn, if the cluster turns out to be transactional.
-var errNoExpiry = command.Advise(command.NotMet("this cluster is transactional, and the keys of transactions do not expire"), "drop --ttl")
-
 // checkWrite rejects the flags that do not fit a write.
-func (f *kvFlags) checkWrite(c *cobra.Command) error {
+func (f *kvFlags) checkWrite() error {
 	if f.at.Given() {
 		return command.Usage(errors.New("--at is only for get, scan, count and export: a write always commits at the present time"))
 	}
-	return f.checkTTL(c)
+	return nil
 }
 
-func (f *kvFlags) checkTTL(c *cobra.Command) error {
-	if f.transactional() && c.Flags().Changed("ttl") {
-		return command.Usage(errors.New("--ttl is only for raw keys: the keys of transactions do not expire"))
+// checkInput rejects the file "-" in the shell, whose commands come from there.
+func (f *kvFlags) checkInput(path string) error {
+	if path == "-" && f.InShell() {
+		return command.Usage(errors.New("the shell reads its commands from standard input: give the name of a file"))
 	}
 	return nil
+}
+
+// printer returns what prints the command's keys and values.
+func (f *kvFlags) printer(con *command.Console) script.Printer {
+	return script.Printer{Console: con, JSON: f.JSON(), Words: f.InShell()}
 }
 
 // notationHelp describes how keys and values are written.
@@ -100,11 +103,12 @@ API V2 holds both kinds of keys, separately. There each command works on the raw
 give --txn. See docs/use/keyspaces.md.
 
 ` + notationHelp,
-		Example: `  flotilla kv put greeting hello
+		Example: `  flotilla kv put --txn greeting hello
+  flotilla kv put session/ada open --ttl 30m
+  flotilla kv incr visits
   flotilla kv put photo/ada --value-file ada.jpg
   flotilla kv scan --prefix photo/ --keys-only
 
-  flotilla kv put --txn greeting hello
   flotilla kv scan --at 5m
   at=$(flotilla kv put --print-commit greeting bye)
   flotilla kv get --at $at greeting`,
@@ -113,36 +117,17 @@ give --txn. See docs/use/keyspaces.md.
 	}
 	f.Add(c)
 	f.AddKeyspace(c)
-	c.PersistentFlags().BoolVar(&f.txn, "txn", false, "run the command as one transaction")
-	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
-	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f), kvImport(con, f), kvExport(con, f),
-		kvWatch(con, f), kvShell(con, f))
+	f.addCommands(con, c)
+	c.AddCommand(kvShell(con, f))
 	return c
 }
 
-func ttlFlag(c *cobra.Command) *ttl {
-	t := new(ttl)
-	c.Flags().Var(t, "ttl", "time to live, in whole seconds; 0 means no expiry")
-	return t
-}
-
-// ttl is a duration that is not negative.
-type ttl time.Duration
-
-func (t *ttl) String() string { return time.Duration(*t).String() }
-
-func (t *ttl) Type() string { return "duration" }
-
-func (t *ttl) Set(text string) error {
-	d, err := time.ParseDuration(text)
-	switch {
-	case err != nil:
-		return err
-	case d < 0:
-		return errors.New("a time to live must not be negative")
-	}
-	*t = ttl(d)
-	return nil
+// addCommands adds the subcommands and flags that the shell has too.
+func (f *kvFlags) addCommands(con *command.Console, c *cobra.Command) {
+	c.PersistentFlags().BoolVar(&f.txn, "txn", f.txn, "run the command as one transaction")
+	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
+	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f),
+		kvIncrement(con, f), kvImport(con, f), kvExport(con, f), kvWatch(con, f))
 }
 
 const momentHelp = "read the data as of a timestamp, a time (2026-01-31T09:30:00Z; local time if it has no zone) or a duration ago (5m)"

@@ -1,13 +1,15 @@
 package data
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -15,57 +17,82 @@ import (
 type swapJSON struct {
 	Swapped  bool    `json:"swapped"`
 	Previous *string `json:"previous"` // null when the key held nothing
+	*commitJSON
 }
 
 func kvSwap(con *command.Console, f *kvFlags) *cobra.Command {
-	absent := false
 	c := &cobra.Command{
 		Use:   "cas KEY OLD NEW | cas --absent KEY NEW",
-		Short: "Compare and swap the value of a raw key",
-		Long: `Set a raw key to NEW if its current value is OLD. With --absent, set it only if it does not
+		Short: "Compare and swap the value of a key",
+		Long: `Set a key to NEW if its current value is OLD. With --absent, set it only if it does not
 exist.
 
-If the condition does not hold, nothing is written and the exit code is 4. On a transactional
-cluster, use flotilla txn run with expect and put.`,
+If the condition does not hold, nothing is written and the exit code is 4. The new value expires
+only if you give --ttl.`,
 	}
-	c.Flags().BoolVar(&absent, "absent", false, "set the key only if it does not exist")
-	ttl, file := ttlFlag(c), valueFileFlag(c, "NEW")
+	f.addPrintCommit(c)
+	absent := keyflags.Absent(c.Flags())
+	ttl, file := keyflags.TTL(c.Flags()), valueFileFlag(c, "NEW")
 	c.Args = func(_ *cobra.Command, args []string) error {
-		switch {
-		case f.transactional():
-			return errors.New("cas is only for raw keys: in a transaction, give flotilla txn run the lines \"expect KEY OLD\" and \"put KEY NEW\"")
-		case absent:
+		if *absent {
 			return file.checkArgs(args, 2, "KEY and NEW with --absent")
 		}
 		return file.checkArgs(args, 3, "KEY, OLD and NEW")
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
+		if err := f.checkWrite(); err != nil {
+			return err
+		}
 		parsed, err := f.parseWrite(con, args, file)
 		if err != nil {
 			return err
 		}
 		var old []byte
-		if !absent {
+		if !*absent {
 			old = parsed[1]
 		}
-		return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
-			swap, err := c.CompareAndSwap(ctx, parsed[0], old, parsed[len(parsed)-1], time.Duration(*ttl))
+		return f.withKeys(func(ctx context.Context, c *client.Client) error {
+			swap, at, err := f.swap(ctx, c, parsed[0], old, parsed[len(parsed)-1], *ttl)
 			if err != nil {
 				return err
 			}
-			return printSwap(con, f, args[0], swap)
+			return printSwap(con, f, args[0], swap, at)
 		})
 	}
 	return c
 }
 
-func printSwap(con *command.Console, f *kvFlags, key string, swap client.Swap) error {
+// swap sets a key of either kind if it holds old, or is absent if old is nil.
+func (f *kvFlags) swap(
+	ctx context.Context, c *client.Client, key, old, value []byte, ttl time.Duration,
+) (swap client.Swap, at client.Timestamp, err error) {
+	if !f.txn {
+		swap, err = c.CompareAndSwap(ctx, key, old, value, ttl)
+		return swap, 0, err
+	}
+
+	at, err = f.runner(c).Run(ctx, func(t *transaction.Attempt) error {
+		held, found, err := t.Tx.Get(ctx, key)
+		swap = client.Swap{Swapped: found == (old != nil) && bytes.Equal(held, old), Previous: held}
+		if err != nil || !swap.Swapped {
+			return err
+		}
+		return t.Put(key, value, ttl)
+	})
+	return swap, at, err
+}
+
+func printSwap(con *command.Console, f *kvFlags, key string, swap client.Swap, at client.Timestamp) error {
 	holds := "nothing"
 	line := swapJSON{Swapped: swap.Swapped}
 	if swap.Previous != nil {
 		text := command.Printable(swap.Previous)
-		line.Previous, holds = &text, text
+		line.Previous, holds = &text, con.Readable(text)
 	}
+	if swap.Swapped {
+		line.commitJSON = f.commitFields(at)
+	}
+
 	if f.JSON() {
 		if err := con.PrintJSON(line); err != nil {
 			return err
@@ -74,5 +101,8 @@ func printSwap(con *command.Console, f *kvFlags, key string, swap client.Swap) e
 	if !swap.Swapped {
 		return command.NotMet("key " + command.AsTyped(key) + " holds " + holds)
 	}
-	return nil
+	if f.JSON() {
+		return nil
+	}
+	return printCommit(con, f, at)
 }

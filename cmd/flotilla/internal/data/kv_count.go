@@ -6,13 +6,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
 )
-
-// countJSON is the output of kv count.
-type countJSON struct {
-	Count uint64 `json:"count"`
-}
 
 func kvCount(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
@@ -24,9 +22,9 @@ The stores read the whole range, so the default timeout is one hour. Transaction
 counted in one snapshot. Raw keys are counted one region after another.`,
 		Args: cobra.MaximumNArgs(2),
 	}
-	prefix := prefixFlag(c)
+	prefix := keyflags.Prefix(c.Flags())
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		from, to, err := parseRange(*prefix, args...)
+		from, to, err := keyflags.ParseRange(*prefix, args...)
 		if err != nil {
 			return err
 		}
@@ -34,14 +32,10 @@ counted in one snapshot. Raw keys are counted one region after another.`,
 		return f.withPrefix(con, *prefix, func(ctx context.Context, c *client.Client) error {
 			f.noteTransactionalKeys(ctx, con, c, from, to)
 			n, err := f.count(ctx, c, from, to)
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
-			case f.JSON():
-				return con.PrintJSON(countJSON{n})
 			}
-			con.Printf("%d\n", n)
-			return nil
+			return f.printer(con).PrintCount(n)
 		})
 	}
 	return c
@@ -53,13 +47,8 @@ func (f *kvFlags) count(ctx context.Context, c *client.Client, from, to []byte) 
 		return sum.Pairs, err
 	}
 	err = f.view(ctx, c, func(tx *client.Tx) error {
-		for _, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true, Verify: true}) {
-			if err != nil {
-				return err
-			}
-			n++
-		}
-		return nil
+		n, err = script.Count(ctx, &script.InTransaction{Attempt: &transaction.Attempt{Tx: tx}}, from, to)
+		return err
 	})
 	return n, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/scantrace"
@@ -56,14 +57,14 @@ complete. There is no timeout unless you set one. See docs/use/export.md.`,
   flotilla kv export --format jsonl --at 5m | gzip > all.jsonl.gz`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	prefix := prefixFlag(c)
+	prefix := keyflags.Prefix(c.Flags())
 	from := c.Flags().String("from", "", "begin at this key")
 	to := c.Flags().String("to", "", "end before this key")
 	c.Flags().StringVar(&e.format, "format", "", "csv or jsonl (default by the ending of FILE, or else csv; jsonl for standard output with -o json)")
 	e.rate.Add(c, "keys and values")
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		path := append(args, "-")[0]
-		if e.from, e.to, err = parseRange(*prefix, *from, *to); err != nil {
+		if e.from, e.to, err = keyflags.ParseRange(*prefix, *from, *to); err != nil {
 			return err
 		}
 		if err := e.chooseFormat(path); err != nil {

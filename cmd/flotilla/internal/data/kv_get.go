@@ -2,85 +2,78 @@ package data
 
 import (
 	"context"
-	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
 	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
-	withTTL, raw := false, false
+	var withTTL, raw *bool
 	c := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := f.checkTTL(c); err != nil {
-				return err
-			}
+		RunE: func(_ *cobra.Command, args []string) error {
 			keys, err := f.parseKeys(args[0])
 			if err != nil {
 				return err
 			}
-			key := keys[0]
 			return f.withKeys(func(ctx context.Context, c *client.Client) error {
-				if withTTL && f.txn {
-					return errNoExpiry
-				}
-				value, found, err := f.get(ctx, c, key)
+				row, err := f.get(ctx, c, keys[0], *withTTL)
 				if err != nil {
 					return err
 				}
-				if !found {
+
+				out := f.printer(con)
+				out.TTL = *withTTL
+				if f.InShell() && !*raw {
+					return out.PrintGet(row)
+				}
+				if row.Value == nil {
 					err := command.NotFound("key " + command.AsTyped(args[0]))
 					if otherhalf.Exists(f.keyspace) && !f.transactional() {
 						return command.Advise(err, "--txn, if a transaction has written the key")
 					}
 					return err
 				}
-				p := command.Pair{Key: command.Printable(key)}
-				if withTTL {
-					ttl, _, err := c.GetKeyTTL(ctx, key)
-					if err != nil {
-						return err
-					}
-					p.TTL = ttl.Seconds()
+				if *raw && !f.JSON() {
+					_, err = con.Verbatim.Write(row.Value)
+					return err
 				}
-				return printValue(con, f, p, value, raw)
+				return out.PrintValue(row)
 			})
 		},
 	}
-	c.Flags().BoolVar(&withTTL, "ttl", false, "also print the remaining time to live, in seconds")
-	c.Flags().BoolVar(&raw, "raw", false, "print only the bytes of the value, without a newline")
+	withTTL = keyflags.ShowTTL(c.Flags())
+	raw = c.Flags().Bool("raw", false, "print only the bytes of the value, without a newline")
 	return c
 }
 
-func (f *kvFlags) get(ctx context.Context, c *client.Client, key []byte) (value []byte, found bool, err error) {
-	if !f.transactional() {
-		return c.Get(ctx, key)
+func (f *kvFlags) get(ctx context.Context, c *client.Client, key []byte, withTTL bool) (row script.Row, err error) {
+	if f.transactional() {
+		err = f.view(ctx, c, func(tx *client.Tx) (err error) {
+			row, err = script.Get(ctx, tx, key)
+			return err
+		})
+		return row, err
 	}
-	err = f.view(ctx, c, func(tx *client.Tx) (err error) {
-		value, found, err = tx.Get(ctx, key)
-		return err
-	})
-	return value, found, err
-}
 
-func printValue(con *command.Console, f *kvFlags, p command.Pair, value []byte, raw bool) (err error) {
-	text := command.Printable(value)
-	p.Value = &text
-	switch {
-	case f.JSON():
-		return con.PrintJSON(p)
-	case raw:
-		_, err = con.Verbatim.Write(value)
-	case p.TTL > 0:
-		_, err = fmt.Fprintf(con.Out, "%s\t%v s\n", text, p.TTL)
-	default:
-		_, err = fmt.Fprintln(con.Out, text)
+	value, found, err := c.Get(ctx, key)
+	row.Key, row.Value = key, value
+	if !found || !withTTL {
+		return row, err
 	}
-	return err
+
+	ttl, found, err := c.GetKeyTTL(ctx, key)
+	if !found { // it has just expired, and must not appear to live for ever
+		row.Value = nil
+	}
+	row.TTL = int64(ttl / time.Second)
+	return row, err
 }

@@ -65,7 +65,7 @@ docs/use/load.md and docs/use/from-etcd.md.`,
 	im.rate.Add(c, "keys and values")
 	c.Args = func(_ *cobra.Command, args []string) error { return im.checkArgs(args) }
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if err := f.checkWrite(c); err != nil {
+		if err := f.checkWrite(); err != nil {
 			return err
 		}
 		if len(args) == 0 {

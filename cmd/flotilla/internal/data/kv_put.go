@@ -2,11 +2,11 @@ package data
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -17,11 +17,11 @@ func kvPut(con *command.Console, f *kvFlags) *cobra.Command {
 		Aliases: []string{"set"},
 		Short:   "Set the value of a key",
 	}
-	ttl, file := ttlFlag(c), valueFileFlag(c, "VALUE")
+	ttl, file := keyflags.TTL(c.Flags()), valueFileFlag(c, "VALUE")
 	f.addPrintCommit(c)
 	c.Args = func(_ *cobra.Command, args []string) error { return file.checkArgs(args, 2, "KEY and VALUE") }
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if err := f.checkWrite(c); err != nil {
+		if err := f.checkWrite(); err != nil {
 			return err
 		}
 		pair, err := f.parseWrite(con, args, file)
@@ -29,13 +29,12 @@ func kvPut(con *command.Console, f *kvFlags) *cobra.Command {
 			return err
 		}
 		return f.withKeys(func(ctx context.Context, c *client.Client) error {
-			if f.txn && *ttl != 0 {
-				return errNoExpiry
-			}
 			if f.txn {
-				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.Put(pair[0], pair[1]) })
+				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error {
+					return t.Put(pair[0], pair[1], *ttl)
+				})
 			}
-			return c.PutTTL(ctx, pair[0], pair[1], time.Duration(*ttl))
+			return c.PutTTL(ctx, pair[0], pair[1], *ttl)
 		})
 	}
 	return c

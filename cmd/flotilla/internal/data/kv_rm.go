@@ -2,58 +2,15 @@ package data
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
 )
-
-// removalFlags select the range of kv rm.
-type removalFlags struct {
-	from, to string
-	prefix   *string
-	all, yes bool
-	batches  bool
-	given    func(flag string) bool
-}
-
-func (r *removalFlags) ranged() bool {
-	return r.all || r.given("from") || r.given("to") || r.given("prefix")
-}
-
-// check rejects a range that may be a slip. A script's unset variable expands to "", which would
-// remove everything.
-func (r *removalFlags) check(keys []string) error {
-	empty := func(arg string) bool {
-		_, rest := command.Notation(arg)
-		return rest == ""
-	}
-	switch prefixed := r.given("prefix"); {
-	case !r.ranged() && len(keys) == 0:
-		return errors.New("give at least one key, --prefix, or --from and --to")
-	case !r.ranged() && r.batches:
-		return errors.New("--batches is only for a range: give --prefix, --from and --to, or --all")
-	case !r.ranged():
-		return nil
-	case len(keys) > 0:
-		return errors.New("give keys or a range, not both")
-	case prefixed && r.all:
-		return errors.New("give --prefix or --all, not both")
-	case prefixed && empty(*r.prefix):
-		return errors.New("--prefix is empty; --all removes all keys")
-	case prefixed && (r.given("from") && empty(r.from) || r.given("to") && empty(r.to)):
-		return errors.New("--from or --to is empty; omit it to remove up to that end of the prefix")
-	case !prefixed && !r.all && (r.from == "" || r.to == ""): // "hex:" names an end of the key space
-		return errors.New("--from and --to must both be given and not be empty; --all removes up to the ends of the key space")
-	case !r.yes:
-		return errors.New("removing a range needs --yes")
-	}
-	return nil
-}
 
 func kvRemove(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
@@ -72,19 +29,15 @@ transactions, so readers can see it partly removed. There is then no timeout unl
 which limits the whole command. After an interruption, the same command removes the rest.
 --print-commit prints the timestamp of the last batch. A range of raw keys needs no batches.`,
 	}
-	r := &removalFlags{prefix: prefixFlag(c), given: c.Flags().Changed}
-	c.Flags().StringVar(&r.from, "from", "", "first key of the range")
-	c.Flags().StringVar(&r.to, "to", "", "end of the range (exclusive)")
-	c.Flags().BoolVar(&r.all, "all", false, "remove all keys, or all keys from --from or up to --to")
-	c.Flags().BoolVar(&r.yes, "yes", false, "confirm the removal of a range")
-	c.Flags().BoolVar(&r.batches, "batches", false, "remove a range of any size, in several transactions")
+	r := keyflags.NewRemoval(c.Flags())
+	c.Flags().BoolVar(&r.Batches, "batches", false, "remove a range of any size, in several transactions")
 	f.addPrintCommit(c)
-	c.Args = func(_ *cobra.Command, args []string) error { return r.check(args) }
+	c.Args = func(_ *cobra.Command, args []string) error { return r.Check(args) }
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if err := f.checkWrite(c); err != nil {
+		if err := f.checkWrite(); err != nil {
 			return err
 		}
-		from, to, err := parseRange(*r.prefix, r.from, r.to)
+		from, to, err := r.Range()
 		if err != nil {
 			return err
 		}
@@ -92,21 +45,21 @@ which limits the whole command. After an interruption, the same command removes 
 		if err != nil {
 			return err
 		}
-		if r.batches {
+		if r.Batches {
 			f.WaitLong(c, command.NoTimeLimit)
 		}
 		askedForTxn := f.txn
-		return f.withPrefix(con, *r.prefix, func(ctx context.Context, c *client.Client) error {
+		return f.withPrefix(con, *r.Prefix, func(ctx context.Context, c *client.Client) error {
 			switch {
-			case f.txn && r.batches:
+			case f.txn && r.Batches:
 				return removeInBatches(ctx, con, c, f, from, to)
-			case f.txn && r.ranged() && !askedForTxn:
+			case f.txn && r.Ranged() && !askedForTxn:
 				return command.Advise(command.NotMet("this cluster is transactional, and removes a range only on request, as one transaction"), "add --txn")
-			case f.txn && r.ranged():
-				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return removeRange(ctx, t, from, to) })
+			case f.txn && r.Ranged():
+				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.RemoveRange(ctx, from, to) })
 			case f.txn:
 				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.Remove(keys...) })
-			case r.ranged():
+			case r.Ranged():
 				f.noteTransactionalKeys(ctx, con, c, from, to)
 				return c.DeleteRange(ctx, from, to)
 			}
@@ -114,19 +67,6 @@ which limits the whole command. After an interruption, the same command removes 
 		})
 	}
 	return c
-}
-
-// removeRange removes the keys in [from, to) that the transaction sees.
-func removeRange(ctx context.Context, t *transaction.Attempt, from, to []byte) error {
-	keys, next, err := firstKeys(ctx, t.Tx, from, to, transaction.MaxKeys, transaction.MaxBytes)
-	if err != nil {
-		return err
-	}
-	if next != nil {
-		tooMany := command.NotMet("nothing was removed: one transaction removes at most " + transaction.Limits("keys"))
-		return command.Advise(tooMany, "--batches to use several transactions, or remove the range in parts, the first with --to "+command.ShellWord(next))
-	}
-	return t.Remove(keys...)
 }
 
 // A batch is far smaller than the largest transaction, so that it holds its locks briefly, and is
@@ -147,7 +87,7 @@ func removeInBatches(ctx context.Context, con *command.Console, c *client.Client
 		var keys [][]byte
 		var next []byte
 		at, err := f.runner(c).Run(ctx, func(t *transaction.Attempt) (err error) {
-			if keys, next, err = firstKeys(ctx, t.Tx, from, to, removalBatchKeys, removalBatchBytes); err != nil {
+			if keys, next, err = transaction.FirstKeys(ctx, t.Tx, from, to, removalBatchKeys, removalBatchBytes); err != nil {
 				return err
 			}
 			return t.Remove(keys...)
@@ -171,20 +111,4 @@ func removeInBatches(ctx context.Context, con *command.Console, c *client.Client
 		progress.Set("removing", removed, size, 0)
 		from = next
 	}
-}
-
-// firstKeys returns the first keys in [from, to) that fit the limits, and the key after them, or nil.
-func firstKeys(ctx context.Context, tx *client.Tx, from, to []byte, maxKeys, maxBytes int) (keys [][]byte, next []byte, _ error) {
-	size := 0
-	for p, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true, Limit: maxKeys + 1}) {
-		if err != nil {
-			return nil, nil, err
-		}
-		size += len(p.Key)
-		if len(keys) == maxKeys || size > maxBytes {
-			return keys, p.Key, nil
-		}
-		keys = append(keys, p.Key)
-	}
-	return keys, nil, nil
 }

@@ -3,13 +3,14 @@ package data
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -21,7 +22,11 @@ const (
 )
 
 func kvScan(con *command.Console, f *kvFlags) *cobra.Command {
-	s := client.Scan{}
+	s := client.Scan{Limit: 100}
+	if f.InShell() {
+		s.Limit = 0 // as without flags
+	}
+
 	c := &cobra.Command{
 		Use:        "scan [FROM [TO]]",
 		Aliases:    []string{"ls"},
@@ -30,38 +35,44 @@ func kvScan(con *command.Console, f *kvFlags) *cobra.Command {
 		Long: `Print the keys from FROM up to, but not including, TO, or the keys that have a prefix. Each key
 is followed by its value.
 
-With -o json, a key that expires has its remaining time to live in the field ttl_seconds. If
---limit is 0 or above 10000, the default timeout is one hour.`,
+With -o json, a key that expires has its remaining time to live in the field ttl_seconds, and a
+transactional one also has a deadline. If --limit is 0 or above 10000, the default timeout is
+one hour.`,
 		Args: cobra.MaximumNArgs(2),
 	}
-	prefix := prefixFlag(c)
+	prefix, withTTL := keyflags.Prefix(c.Flags()), keyflags.ShowTTL(c.Flags())
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
-		if s.From, s.To, err = parseRange(*prefix, args...); err != nil {
+		if s.From, s.To, err = keyflags.ParseRange(*prefix, args...); err != nil {
 			return err
 		}
 		if err := checkLimit(s.Limit); err != nil {
 			return err
 		}
 		// With the default limit, fetch one extra key to detect a truncated result.
-		limited := !c.Flags().Changed("limit")
+		limited := s.Limit > 0 && !c.Flags().Changed("limit")
 		if limited {
 			s.Limit++
 		}
 		if s.Limit == 0 || s.Limit > longScan {
 			f.WaitLong(c, readAllTimeout)
 		}
-		show := func(pairs iter.Seq2[client.PairTTL, error]) error {
+		showTTL := *withTTL || f.JSON()
+		show := func(ctx context.Context, pairs iter.Seq2[script.Row, error]) error {
 			if limited {
 				pairs = firstPairs(con, pairs, s.Limit-1)
 			}
-			return con.Buffered(func(con *command.Console) error { return printLines(con, f, pairs, s.KeyOnly) })
+			return con.Buffered(func(con *command.Console) error {
+				out := f.printer(con)
+				out.KeysOnly, out.TTL = s.KeyOnly, showTTL
+				return out.PrintAll(ctx, pairs)
+			})
 		}
 		err = f.withPrefix(con, *prefix, func(ctx context.Context, c *client.Client) error {
 			if !f.transactional() {
 				f.noteTransactionalKeys(ctx, con, c, s.From, s.To)
-				return show(rawRange(ctx, c, s, f.JSON()))
+				return show(ctx, script.RawRows(rawRange(ctx, c, s, showTTL)))
 			}
-			return f.view(ctx, c, func(tx *client.Tx) error { return show(withoutExpiry(tx.Range(ctx, s))) })
+			return f.view(ctx, c, func(tx *client.Tx) error { return show(ctx, script.Rows(ctx, tx, s)) })
 		})
 		if !c.Flags().Changed("timeout") && errors.As(err, new(*client.Unavailable)) {
 			// A region that does not answer ends a scan with the same exit code, whatever the limit.
@@ -69,9 +80,7 @@ With -o json, a key that expires has its remaining time to live in the field ttl
 		}
 		return err
 	}
-	c.Flags().IntVar(&s.Limit, "limit", 100, "maximum number of keys to print; 0 prints all")
-	c.Flags().BoolVar(&s.Reverse, "reverse", false, "scan in descending order")
-	c.Flags().BoolVar(&s.KeyOnly, "keys-only", false, "omit the values")
+	keyflags.Scan(c.Flags(), &s)
 	return c
 }
 
@@ -108,16 +117,9 @@ func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool
 	}
 }
 
-// withoutExpiry converts the pairs of a transaction, which do not expire.
-func withoutExpiry(pairs iter.Seq2[client.Pair, error]) iter.Seq2[client.PairTTL, error] {
-	return func(yield func(client.PairTTL, error) bool) {
-		pairs(func(p client.Pair, err error) bool { return yield(client.PairTTL{Pair: p}, err) })
-	}
-}
-
 // firstPairs ends pairs after n of them, and tells the user if there are more.
-func firstPairs(con *command.Console, pairs iter.Seq2[client.PairTTL, error], n int) iter.Seq2[client.PairTTL, error] {
-	return func(yield func(client.PairTTL, error) bool) {
+func firstPairs(con *command.Console, pairs iter.Seq2[script.Row, error], n int) iter.Seq2[script.Row, error] {
+	return func(yield func(script.Row, error) bool) {
 		seen := 0
 		for p, err := range pairs {
 			if seen++; seen > n && err == nil {
@@ -129,32 +131,4 @@ func firstPairs(con *command.Console, pairs iter.Seq2[client.PairTTL, error], n 
 			}
 		}
 	}
-}
-
-// printLines prints each pair as it arrives.
-func printLines(con *command.Console, f *kvFlags, pairs iter.Seq2[client.PairTTL, error], keyOnly bool) error {
-	for p, err := range pairs {
-		if err == nil {
-			err = printLine(con, f, p, keyOnly)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// printLine prints a JSON object, or two words with a tab between them.
-func printLine(con *command.Console, f *kvFlags, p client.PairTTL, keyOnly bool) (err error) {
-	switch {
-	case f.JSON() && keyOnly:
-		return con.PrintJSON(command.Pair{Key: command.Printable(p.Key), TTL: p.TTL.Seconds()})
-	case f.JSON():
-		return con.PrintJSON(command.Pair{Key: command.Printable(p.Key), Value: new(command.Printable(p.Value)), TTL: p.TTL.Seconds()})
-	case keyOnly:
-		_, err = fmt.Fprintln(con.Out, command.Printable(p.Key))
-	default:
-		_, err = fmt.Fprintf(con.Out, "%s\t%s\n", command.Printable(p.Key), command.Printable(p.Value))
-	}
-	return err
 }

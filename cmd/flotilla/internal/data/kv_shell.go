@@ -19,7 +19,7 @@ func kvShell(con *command.Console, f *kvFlags) *cobra.Command {
 		Use:        "shell",
 		SuggestFor: []string{"repl", "interactive"},
 		Short:      "Type commands, with history and completion",
-		Long: `Run the commands of flotilla txn run one at a time, on raw keys or in transactions.
+		Long: `Run the commands of flotilla kv and flotilla txn run as you type them.
 
 ` + shell.Help + `
 
@@ -30,15 +30,23 @@ See docs/use/kv-shell.md.`,
   flotilla kv shell --keyspace orders --txn
   flotilla kv shell <commands.txt`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(shellCommand *cobra.Command, _ []string) error {
 			if f.at.Given() {
-				return command.Advise(command.Usage(errors.New("--at is not for the shell, which reads the present")), "flotilla txn run --at")
+				return command.Advise(command.Usage(errors.New("--at is not for the whole shell")),
+					"get KEY --at TIME inside it, or flotilla txn run --at")
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 			defer cancel()
 			return f.Connect(ctx, writerOptions, func(s *scheduler.Client, c *client.Client) error {
 				o.Client, o.Txn = c, f.txn
 				o.Kind = func(ctx context.Context) (kind.Kind, error) { return f.kindOfKeys(ctx, s, c) }
+				o.KV = func(ctx context.Context, transactional bool) *cobra.Command {
+					line, root := &kvFlags{Flags: f.Flags, txn: transactional, halves: f.halves}, &cobra.Command{Use: "kv"}
+					line.Join(root, command.Session{Context: ctx, Scheduler: s, Client: c})
+					line.addCommands(con, root)
+					root.Flag("timeout").Changed = shellCommand.Flag("timeout").Changed // also for long commands
+					return root
+				}
 				return shell.Run(ctx, o)
 			})
 		},

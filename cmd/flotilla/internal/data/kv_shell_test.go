@@ -56,8 +56,13 @@ func TestShellOnRawKeys(t *testing.T) {
 	d.send("put '日本 語' 1\r")
 	d.completes("get 日", "\"日本 語\"\t1")
 	d.send("\x1b[200~put 'e\x1b]0;x\a\u009b\u202e' 'v\u2066'\r\x1b[201~")
-	d.completes("get e", "hex:651b5d303b7807c29be280ae\thex:76e281a6")
+	d.completes("get e", "hex:651b5d303b7807c29be280ae\t\"v\\u2066\"")
 	d.send("\x1b[200~'\u009b\u202e\x1b]'\r\x1b[201~", "is not a command")
+	d.send("put k --value-file missing\r", "no such file", "flotilla> ")
+	d.send(`put text "one\n\"two\"" --ttl 1h`+"\rget text --ttl\r", "text\t"+`"one\n\"two\""`+"\t# 3")
+	d.send("watch --key text\r", `esc:one\n"two"`+"\texpires", "watching for changes")
+	d.send("\x03", "flotilla> ")
+	d.send("help cas\r", "--absent")
 	d.send("help\r\x04", "rollback")
 	d.ends(0)
 	require.NotRegexp(t, "\x1b]|[\a\u009b\u202e\u2066]", d.shown)
@@ -147,4 +152,49 @@ func TestShellHistoryAndInterruptions(t *testing.T) {
 		d.ends(0)
 	}
 	require.NotContains(t, plain.shown, "\x1b")
+}
+
+func TestShellHasTheFlagsOfKV(t *testing.T) {
+	t.Parallel()
+	cluster := testcluster.Start(t, testcluster.Stores(1))
+	cluster.Keyspace("app")
+
+	const input = `put k --x
+		put --y -5
+		set user/1 'a b' --ttl 7d
+		put --ttl=1h user/2 '--ttl'
+		cas user/2 '--ttl' -1
+		cas --absent user/3 c
+		scan --prefix user/ --ttl --limit 2
+		ls --prefix user/ --reverse --keys-only --limit 1
+		get nothing --ttl
+		del user/3 nothing
+		count --prefix user/
+		rm --prefix user/ --yes
+		scan '--y'
+		rm -- k --y
+		count
+	`
+	const output = `^user/1\t"a b"\t# 604\d\d\d s\nuser/2\t-1\nuser/3\n# nothing is absent\n2\n--y\t-5\nk\t--x\n0\n$`
+	require.Regexp(t, output, piped(t, cluster, 0, input, "--keyspace=app"), "raw keys")
+	require.Regexp(t, output, piped(t, cluster, 0, "begin\n"+input+"commit"), "one transaction")
+	require.Regexp(t, output, piped(t, cluster, 0, input), "a transaction for each line")
+
+	require.Regexp(t, `^n\t-2\n\d{18}\nn\t-1\n# n is absent\n\{"key":"n","value":"-1"\}\n$`,
+		piped(t, cluster, 0, "incr n -2 --print-commit\nbegin\nincr n\ncommit\nget n --at 1h\nget -o json n"))
+	require.Contains(t, piped(t, cluster, 0, "rm --all"), "--all is a key or a value here")
+
+	file := "'" + filepath.Join(t.TempDir(), "keys.csv") + "'"
+	piped(t, cluster, 0, "export "+file+"\nrm n\nimport "+file+" --state-dir '"+t.TempDir()+"'\nexpect n -1")
+
+	for line, want := range map[string]string{
+		"scan --prefx a":        "quote a word that is no flag",
+		"scan --keyspace app":   "unknown flag",
+		"put k --value-file -":  "standard input",
+		"import -":              "standard input",
+		"begin\nwatch":          "not a command of a transaction",
+		"begin\nget n --at 10s": "inside a transaction",
+	} {
+		require.Contains(t, piped(t, cluster, command.ExitUsage, line), want)
+	}
 }

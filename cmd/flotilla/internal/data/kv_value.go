@@ -46,6 +46,9 @@ func (f *kvFlags) parseWrite(con *command.Console, args []string, v *valueFile) 
 	if err != nil || !v.given() {
 		return parsed, err
 	}
+	if err := f.checkInput(v.path); err != nil {
+		return nil, err
+	}
 	value, err := readValue(con, v.path)
 	if err != nil {
 		return nil, command.Usage(fmt.Errorf("--value-file %q: %w", v.path, err))

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -29,8 +30,8 @@ func kvWatch(con *command.Console, f *kvFlags) *cobra.Command {
 		Use:        "watch [FROM [TO]]",
 		SuggestFor: []string{"follow", "tail"},
 		Short:      "Print the changes of the keys in a range",
-		Long: `Print the changes of the keys from FROM up to, but not including, TO, or of the keys that have a
-prefix, until Ctrl-C or --until. There is no default timeout.
+		Long: `Print the changes of the keys from FROM up to, but not including, TO, of the keys that have a
+prefix, or of one --key, until Ctrl-C or --until. There is no default timeout.
 
 The changes of each key appear once, in the order of their commits. Raw keys have no history:
 their watch begins with their contents, and repeats those after a lost connection.
@@ -40,11 +41,13 @@ A time is a timestamp, a time such as 2026-01-31T09:30:00Z, or a duration ago su
 With -o json the output has every event, including the positions at which --since can resume.
 Use that form to keep a copy of the keys. See docs/use/watch.md.`,
 		Example: `  flotilla kv watch --prefix order/
+  flotilla kv watch --key leader --contents
   flotilla kv watch --since 10m --until now --transactions
   flotilla kv watch --prefix price/ --contents -o json`,
 		Args: cobra.MaximumNArgs(2),
 	}
-	prefix := prefixFlag(c)
+	prefix := keyflags.Prefix(c.Flags())
+	key := c.Flags().String("key", "", "watch only this key")
 	c.Flags().Var(&w.times.since, "since", "begin after this time, or after a position of an earlier watch; implies --txn")
 	c.Flags().Var(&w.times.until, "until", `end at this time, which may also be "now" or a duration ahead (+30s)`)
 	c.Flags().BoolVar(&w.watch.Contents, "contents", false, "begin with the keys that exist")
@@ -54,8 +57,18 @@ Use that form to keep a copy of the keys. See docs/use/watch.md.`,
 		if f.at.Given() {
 			return command.Usage(errors.New("--at is not for a watch: give --since, and --contents for the keys at that time"))
 		}
-		if w.watch.From, w.watch.To, err = parseRange(*prefix, args...); err != nil {
+		if w.watch.From, w.watch.To, err = keyflags.ParseRange(*prefix, args...); err != nil {
 			return err
+		}
+		if c.Flags().Changed("key") {
+			if len(args) > 0 || c.Flags().Changed("prefix") {
+				return command.Usage(errors.New("give --key or a range, not both"))
+			}
+			keys, err := f.parseKeys(*key)
+			if err != nil {
+				return err
+			}
+			w.watch.From, w.watch.To = client.KeyRange(keys[0])
 		}
 		if to := string(w.watch.To); to != "" && to <= string(w.watch.From) {
 			return command.Usage(errors.New("the range is empty: FROM must be before TO"))

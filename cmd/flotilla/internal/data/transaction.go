@@ -12,7 +12,7 @@ import (
 
 // runner returns what runs the command's transaction.
 func (f *kvFlags) runner(c *client.Client) transaction.Runner {
-	return transaction.Runner{Client: c, Flags: &f.Cluster, Mode: f.mode, Interruptible: command.Interruptible}
+	return transaction.Runner{Client: c, Flags: &f.Cluster, Mode: f.mode, Interruptible: f.Interruptible}
 }
 
 // commitWrite commits fn, and prints the commit timestamp if the flags ask for it.
@@ -34,10 +34,18 @@ type commitJSON struct {
 	Time   string `json:"time"`
 }
 
+// commitFields returns the commit for a result in JSON, or nil if it is not wanted.
+func (f *kvFlags) commitFields(at client.Timestamp) *commitJSON {
+	if !f.printCommit {
+		return nil
+	}
+	return &commitJSON{uint64(at), command.WallTime(at.Time())}
+}
+
 func printCommit(con *command.Console, f *kvFlags, at client.Timestamp) error {
 	switch {
 	case f.printCommit && f.JSON():
-		return con.PrintJSON(commitJSON{uint64(at), command.WallTime(at.Time())})
+		return con.PrintJSON(f.commitFields(at))
 	case f.printCommit:
 		con.Printf("%d\n", at)
 	}

@@ -116,9 +116,9 @@ func (f *kvFlags) readHistory(ctx context.Context, con *command.Console, c *clie
 
 func printHistory(con *command.Console, h *keyHistory) {
 	if l := h.Lock; l == nil {
-		con.Printf("key %s is not locked\n", h.Key)
+		con.Printf("key %s is not locked\n", con.Readable(h.Key))
 	} else {
-		con.Printf("key %s is locked (%s) by transaction %d\n", h.Key, l.Effect, l.Start)
+		con.Printf("key %s is locked (%s) by transaction %d\n", con.Readable(h.Key), l.Effect, l.Start)
 		con.Printf("  started:      %s, %v ago\n  primary key:  %s\n", l.Started, l.age(), l.Primary+l.primaryRemark())
 		con.Printf("  state:        %s\n  what ends it: %s\n", l.describe(), l.EndedBy)
 	}
@@ -132,7 +132,7 @@ func printHistory(con *command.Console, h *keyHistory) {
 			commit = fmt.Sprint(r.Commit)
 		}
 		if r.Value != nil {
-			value = command.Abridged(*r.Value)
+			value = command.Abridged(con.Readable(*r.Value))
 		}
 		t.AppendRow(table.Row{r.Time, commit, fmt.Sprint(r.Start), r.Effect, value})
 	}

@@ -22,17 +22,20 @@ const scriptHelp = `Run commands from standard input, or from FILE, as one trans
 Each line holds one command:
 ` + script.CommandsHelp + `
 
+` + script.FlagsHelp + `
+
 Reads see one snapshot of the cluster, and the script's own earlier writes. All writes commit
 together after the last line. If a line is invalid or a condition fails, nothing is written.
 
 After a write conflict the script runs again, and only the output of the attempt that commits is
-printed. In a script that writes, expect and absent also rewrite their key unchanged, so that
-the condition still holds at the commit. Keys that the script only reads may change before it
-commits, unless you give one of these flags. They have no effect on a script that only reads.
+printed. In a script that writes, expect and absent also rewrite their key unchanged, or lock it
+if it has a deadline, so that the condition still holds at the commit. Keys that the script only
+reads may change before it commits, unless you give one of these flags. They have no effect on a
+script that only reads.
 
   --serializable  The script also runs again if a key that it has read changes. For a scan, this
                   covers the keys that it found, but not new keys in its range.
-  --pessimistic   get, expect and absent lock their key, wait for it if necessary, and read its
+  --pessimistic   Each read of one key locks it, waits for it if necessary, and returns its
                   newest value. The first such script raises the cluster's feature level to 3.
 
 ` + script.WordsHelp + `
@@ -79,7 +82,7 @@ func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 		},
 	}
 	c.Flags().Var(&f.at, "at", momentHelp)
-	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that get, expect and absent read")
+	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that get, incr, cas, expect and absent read")
 	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "run again if a key that the script has read changes")
 	f.addPrintCommit(c)
 	return c
@@ -99,7 +102,7 @@ func loadScript(con *command.Console, args []string) ([]script.Statement, error)
 		if runtime.GOOS == "windows" {
 			end = "Ctrl-Z and Enter"
 		}
-		con.Notef("type one command a line (get, put, rm, scan, expect, absent). %s on an empty line runs and commits them; Ctrl-C cancels", end)
+		con.Notef("type one command a line (such as get, put, rm and scan). %s on an empty line runs and commits them; Ctrl-C cancels", end)
 	}
 	return script.Read(os.Stdin)
 }
@@ -110,7 +113,7 @@ func commitScript(ctx context.Context, con *command.Console, c *client.Client, f
 	at, err := f.runner(c).Run(ctx, func(t *transaction.Attempt) error {
 		held.text.Reset()
 		keys := &script.InTransaction{Attempt: t, Locks: f.mode.Pessimistic}
-		return script.Run{Keys: keys, Console: &command.Console{Out: &held}, JSON: f.JSON()}.All(ctx, statements)
+		return script.Run{Keys: keys, Console: con.Through(&held), JSON: f.JSON()}.All(ctx, statements)
 	})
 	if err != nil {
 		return err

@@ -236,10 +236,10 @@ func TestARangeBeyondTheLimitIsRemovedInParts(t *testing.T) {
 		require.NoError(t, tx.Put([]byte(key), nil)) // a range includes the transaction's own writes
 	}
 	removal := &transaction.Attempt{Tx: tx}
-	err = removeRange(t.Context(), removal, nil, nil)
+	err = removal.RemoveRange(t.Context(), nil, nil)
 	require.Equal(t, command.ExitPrecondition, command.ExitCode(err))
 	require.Regexp(t, "--batches .* the first with --to k100000", command.Describe(err, "flotilla kv rm"))
-	require.NoError(t, removeRange(t.Context(), removal, nil, []byte("k100000")))
+	require.NoError(t, removal.RemoveRange(t.Context(), nil, []byte("k100000")))
 }
 
 func TestOnlyTheOldestTransactionsAreKept(t *testing.T) {

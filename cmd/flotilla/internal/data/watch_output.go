@@ -122,6 +122,9 @@ func (p *eventPrinter) printText(j eventJSON) error {
 	default:
 		words = append(words, *j.Key)
 	}
+	for i, word := range words {
+		words[i] = p.con.Readable(word)
+	}
 	if j.Expires != "" {
 		words = append(words, "expires "+j.Expires)
 	}

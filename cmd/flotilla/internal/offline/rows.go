@@ -47,7 +47,7 @@ cleanly. If it was killed, start it and stop it again first.`,
 			if f.JSON() {
 				return buffered.PrintJSON(command.Pair{Key: command.Printable(key), Value: &text})
 			}
-			_, err := out.WriteString(command.Printable(key) + "\t" + text + "\n")
+			_, err := out.WriteString(con.Readable(command.Printable(key)) + "\t" + con.Readable(text) + "\n")
 			return err
 		})
 		if none := new(node.NoReplica); errors.As(err, &none) {

@@ -10,25 +10,24 @@ import (
 
 // Keys is what commands read and write: [Raw] or [InTransaction].
 type Keys interface {
-	Range(context.Context, client.Scan) iter.Seq2[client.Pair, error]
-	get(ctx context.Context, key []byte) (value []byte, found bool, err error)
+	Rows(context.Context, client.Scan) iter.Seq2[Row, error]
+	get(ctx context.Context, key []byte) (Row, error)
 	write(context.Context, Statement) error
-	// keep is called with a condition that holds.
-	keep(Statement) error
+	// keep is called with the key of a condition that holds.
+	keep(context.Context, Row) error
 }
 
-// Raw is the raw keys. Each write takes effect at once.
+// Raw is the raw keys. It is only for lines that are [Line.Basic]. Each write takes effect at once.
 type Raw struct{ Client *client.Client }
 
-// Range returns the pairs that s selects.
-func (r Raw) Range(ctx context.Context, s client.Scan) iter.Seq2[client.Pair, error] {
-	return func(yield func(client.Pair, error) bool) {
-		r.Client.RangeTTL(ctx, s)(func(p client.PairTTL, err error) bool { return yield(p.Pair, err) })
-	}
+// Rows returns the keys that s selects.
+func (r Raw) Rows(ctx context.Context, s client.Scan) iter.Seq2[Row, error] {
+	return RawRows(r.Client.RangeTTL(ctx, s))
 }
 
-func (r Raw) get(ctx context.Context, key []byte) ([]byte, bool, error) {
-	return r.Client.Get(ctx, key)
+func (r Raw) get(ctx context.Context, key []byte) (Row, error) {
+	value, _, err := r.Client.Get(ctx, key)
+	return Row{Entry: client.Entry{Key: key, Value: value}}, err
 }
 
 func (r Raw) write(ctx context.Context, s Statement) error {
@@ -38,7 +37,7 @@ func (r Raw) write(ctx context.Context, s Statement) error {
 	return r.Client.Delete(ctx, s.args[0])
 }
 
-func (Raw) keep(Statement) error { return nil }
+func (Raw) keep(context.Context, Row) error { return nil }
 
 // InTransaction is the keys as a transaction sees them.
 type InTransaction struct {
@@ -46,48 +45,58 @@ type InTransaction struct {
 	Locks   bool // lock the single keys that are read
 
 	wrote   bool
-	pending []Statement // the conditions before the first write
+	pending []Row // of the conditions before the first write
 }
 
-// Range returns the pairs that s selects.
-func (t *InTransaction) Range(ctx context.Context, s client.Scan) iter.Seq2[client.Pair, error] {
-	return t.Attempt.Tx.Range(ctx, s)
+// Rows returns the keys that s selects.
+func (t *InTransaction) Rows(ctx context.Context, s client.Scan) iter.Seq2[Row, error] {
+	return Rows(ctx, t.Attempt.Tx, s)
 }
 
-func (t *InTransaction) get(ctx context.Context, key []byte) ([]byte, bool, error) {
-	if t.Locks {
-		return t.Attempt.Tx.GetForUpdate(ctx, key)
+func (t *InTransaction) get(ctx context.Context, key []byte) (Row, error) {
+	if t.Locks { // the transaction remembers what it has locked, so Get sends no second request
+		if _, _, err := t.Attempt.Tx.GetForUpdate(ctx, key); err != nil {
+			return Row{}, err
+		}
 	}
-	return t.Attempt.Tx.Get(ctx, key)
+	return Get(ctx, t.Attempt.Tx, key)
 }
 
-func (t *InTransaction) write(_ context.Context, s Statement) error {
-	for _, condition := range t.pending {
-		if err := t.set(condition); err != nil {
+func (t *InTransaction) write(ctx context.Context, s Statement) error {
+	t.wrote = true
+	for _, row := range t.pending {
+		if err := t.keep(ctx, row); err != nil {
 			return err
 		}
 	}
-	t.wrote, t.pending = true, nil
-	return t.set(s)
+	t.pending = nil
+
+	switch {
+	case s.Verb == "incr":
+		_, err := t.Attempt.Increment(ctx, s.args[0], s.delta)
+		return err
+	case s.Verb == "rm" && len(s.args) == 0:
+		return t.Attempt.RemoveRange(ctx, s.scan.From, s.scan.To)
+	case s.Verb == "rm":
+		return t.Attempt.Remove(s.args...)
+	}
+	return t.Attempt.Put(s.args[0], s.args[len(s.args)-1], s.ttl)
 }
 
 // keep makes a condition hold at the commit. Snapshot isolation detects conflicts only between writes,
 // so a transaction that writes also writes the key of the condition, unless it has locked that key.
-func (t *InTransaction) keep(condition Statement) error {
+// A put would end a deadline, so the commit only locks a key that has one.
+func (t *InTransaction) keep(ctx context.Context, row Row) (err error) {
 	switch {
 	case t.Locks:
-	case t.wrote:
-		return t.set(condition)
+	case !t.wrote:
+		t.pending = append(t.pending, row)
+	case row.Value == nil:
+		err = t.Attempt.Remove(row.Key)
+	case row.Deadline.IsZero():
+		err = t.Attempt.Put(row.Key, row.Value, 0)
 	default:
-		t.pending = append(t.pending, condition)
+		_, _, err = t.Attempt.Tx.GetForUpdate(ctx, row.Key)
 	}
-	return nil
-}
-
-// set gives a key the state that a write or a condition names.
-func (t *InTransaction) set(s Statement) error {
-	if s.Verb == "put" || s.Verb == "expect" {
-		return t.Attempt.Put(s.args[0], s.args[1])
-	}
-	return t.Attempt.Remove(s.args[0])
+	return err
 }

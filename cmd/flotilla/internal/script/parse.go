@@ -2,53 +2,17 @@ package script
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 )
-
-// Statement is one command of a script.
-type Statement struct {
-	Line  int
-	Verb  string
-	args  [2][]byte // a key and a value, or the bounds of a scan
-	limit int       // of a scan
-}
-
-// Size returns the number of bytes in the keys and values of s.
-func (s Statement) Size() int { return len(s.args[0]) + len(s.args[1]) }
-
-// Writes reports whether s changes a key.
-func (s Statement) Writes() bool { return s.Verb == "put" || s.Verb == "rm" }
-
-// verbs holds the arguments of each command.
-var verbs = map[string]struct {
-	usage       string
-	least, most int
-}{
-	"get":    {"KEY", 1, 1},
-	"put":    {"KEY VALUE", 2, 2},
-	"rm":     {"KEY", 1, 1},
-	"scan":   {"[FROM [TO [LIMIT]]]", 0, 3},
-	"expect": {"KEY VALUE", 2, 2},
-	"absent": {"KEY", 1, 1},
-}
-
-// Verbs returns the names of the commands.
-func Verbs() []string { return slices.Sorted(maps.Keys(verbs)) }
-
-// IsKey reports whether argument n of a command, counted from 1, is a key.
-func IsKey(verb string, n int) bool {
-	_, known := verbs[verb]
-	return known && n == 1 || verb == "scan" && n == 2
-}
 
 // Read parses a whole script, so that a mistake in its last line prevents all writes.
 func Read(in io.Reader) ([]Statement, error) {
@@ -61,54 +25,89 @@ func Read(in io.Reader) ([]Statement, error) {
 		return nil, tooLarge
 	}
 	var script []Statement
+	commands := 0
 	for lines := NewLines(bytes.NewReader(file)); ; {
-		line, err := lines.Next()
+		text, err := lines.Next()
 		if errors.Is(err, io.EOF) {
 			return script, nil
 		} else if err != nil {
 			return nil, err
 		}
-		words, err := Split(line)
-		if err == nil && len(words) == 0 {
+		line, err := Split(text)
+		if err == nil && len(line.Words) == 0 {
 			continue
 		}
 		s := Statement{Line: lines.Number}
 		if err == nil {
-			err = s.Parse(words)
+			err = s.Parse(line)
 		}
 		if err != nil {
 			return nil, command.Usage(fmt.Errorf("line %d: %w", s.Line, err))
 		}
-		if script = append(script, s); len(script) > transaction.MaxKeys {
+
+		script = append(script, s)
+		commands += s.Commands()
+		if commands > transaction.MaxKeys {
 			return nil, tooLarge
 		}
 	}
 }
 
-// Parse sets s to the command that consists of words, of which there is at least one.
-func (s *Statement) Parse(words []string) (err error) {
-	s.Verb = strings.ToLower(words[0])
+// Parse sets s to the command of a line.
+func (s *Statement) Parse(line Line) error {
+	s.Verb = line.Verb()
 	form, known := verbs[s.Verb]
-	args := words[1:]
 	switch {
 	case s.Verb == "begin" || s.Verb == "commit":
 		return fmt.Errorf("%s is not needed: the script is one transaction, which commits after the last line", s.Verb)
 	case !known:
-		return fmt.Errorf("%q is not get, put, rm, scan, expect or absent", command.Abridged(words[0]))
-	case len(args) < form.least:
-		return fmt.Errorf("too few words for %s %s; quote a word that is empty or begins with #", s.Verb, form.usage)
-	case len(args) > form.most:
-		return fmt.Errorf("too many words for %s %s; quote a word that has spaces", s.Verb, form.usage)
-	case len(args) == 3:
-		if s.limit, err = strconv.Atoi(args[2]); err != nil || s.limit < 0 {
-			return fmt.Errorf("the limit %q is not a number of keys", command.Abridged(args[2]))
-		}
-		args = args[:2]
+		return fmt.Errorf("%q is not a command of a transaction; those are %s",
+			command.Abridged(line.Words[0]), strings.Join(Verbs(), ", "))
 	}
-	parsed, err := command.ParseAll(args)
-	copy(s.args[:], parsed)
-	if err == nil && s.Verb != "scan" && len(s.args[0]) == 0 {
-		return errors.New("the key is empty")
+
+	flags := pflag.NewFlagSet(s.Verb, pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	return s.parseArguments(parser{line, flags, form})
+}
+
+// parser reads the words of one line.
+type parser struct {
+	line  Line
+	flags *pflag.FlagSet
+	form
+}
+
+// parseFlags sets the flags that the verb has added.
+func (p parser) parseFlags() error {
+	err := p.flags.Parse(p.line.Arguments(p.flags))
+	if errors.As(err, new(*pflag.NotExistError)) || errors.Is(err, pflag.ErrHelp) {
+		var names []string
+		p.flags.VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+		return fmt.Errorf("%w; inside a transaction, %s takes %s; quote a word that is no flag",
+			err, p.line.Verb(), cmp.Or(strings.Join(names, ", "), "no flags"))
 	}
 	return err
+}
+
+// checkCount checks the number of the words that are no flags.
+func (p parser) checkCount() error {
+	switch n := p.flags.NArg(); {
+	case n < p.least:
+		return fmt.Errorf("too few words for %s %s; quote a word that is empty or begins with #", p.line.Verb(), p.usage)
+	case n > p.most:
+		return fmt.Errorf("too many words for %s %s; quote a word that has spaces", p.line.Verb(), p.usage)
+	}
+	return nil
+}
+
+// keyAndValues decodes the words that are no flags.
+func (p parser) keyAndValues() ([][]byte, error) {
+	if err := p.checkCount(); err != nil {
+		return nil, err
+	}
+	args, err := command.ParseAll(p.flags.Args())
+	if err == nil && len(args[0]) == 0 {
+		return nil, errors.New("the key is empty")
+	}
+	return args, err
 }

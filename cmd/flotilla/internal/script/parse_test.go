@@ -10,14 +10,15 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func TestAScriptIsReadAsUsersSaveIt(t *testing.T) {
 	const plain = "put käse 'a b'\nget käse\nscan a '' 5\n"
 	want := []Statement{
-		{Verb: "put", args: [2][]byte{[]byte("käse"), []byte("a b")}},
-		{Verb: "get", args: [2][]byte{[]byte("käse")}},
-		{Verb: "scan", args: [2][]byte{[]byte("a"), {}}, limit: 5},
+		{Verb: "put", args: [][]byte{[]byte("käse"), []byte("a b")}},
+		{Verb: "get", args: [][]byte{[]byte("käse")}},
+		{Verb: "scan", scan: client.Scan{From: []byte("a"), Limit: 5}},
 	}
 	crlf := strings.ReplaceAll(plain, "\n", "\r\n")
 	utf16 := func(order unicode.Endianness) string {
@@ -46,12 +47,21 @@ func TestAScriptIsReadAsUsersSaveIt(t *testing.T) {
 
 func TestAMistakeInAScriptNamesItsLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"set a b":                                `"set" is not get, put`,
+		"watch a":                                `"watch" is not a command of a transaction`,
+		"get a --at 5m":                          "inside a transaction, get takes --ttl",
+		"put a b --ttl":                          "needs an argument",
+		"put a b --ttl -1s":                      "must not be negative",
+		"scan --prefx a":                         "unknown flag: --prefx",
+		"scan --limit -1":                        `the limit "-1" is not`,
+		"incr a 1.5":                             "is not an integer",
+		"cas --absent a b c":                     "too many words for cas --absent KEY NEW",
+		"rm --prefix a":                          "needs --yes",
+		"rm --prefix '' --yes":                   "--prefix is empty",
 		"COMMIT":                                 "commit is not needed",
 		"put a":                                  "too few words for put KEY VALUE",
 		"put color #fff":                         "begins with #",
 		"put a hello world":                      "quote a word that has spaces",
-		"rm a b c d e f g":                       "too many words for rm KEY",
+		"rm" + strings.Repeat(" a", maxWords):    "more than 1000 words",
 		"get ''":                                 "the key is empty",
 		"put a hex:zz":                           "is not hex notation",
 		"scan a b -1":                            `the limit "-1" is not`,
@@ -102,14 +112,14 @@ func FuzzReadScript(f *testing.F) {
 		}
 		for _, s := range script {
 			require.Contains(t, verbs, s.Verb)
-			require.True(t, s.Verb == "scan" || len(s.args[0]) > 0)
+			require.True(t, len(s.args) == 0 || len(s.args[0]) > 0)
 		}
 	})
 }
 
 // A printed pair is safe for a terminal, and is read back as the same bytes.
 func FuzzPrintedPairsAreReadBack(f *testing.F) {
-	for _, seed := range []string{"", "a b", " ", `"a"`, "'", "#", "a #b", `a\ b`, `{"a":1}`, "hex:00", "text: x", "“a”", "\x1b\n\t\xff", "\ufeff", "\ufffd"} {
+	for _, seed := range []string{"", "--", "--ttl", "a b", " ", `"a"`, "'", "#", "a #b", `a\ b`, `{"a":1}`, "hex:00", "text: x", "“a”", "\x1b\n\t\xff", "\ufeff", "\ufffd"} {
 		f.Add([]byte(seed), []byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
@@ -119,6 +129,6 @@ func FuzzPrintedPairsAreReadBack(f *testing.F) {
 		require.True(t, command.PlainText(Word(key)+Word(value)))
 		script, err := Read(strings.NewReader("put " + Word(key) + "\t" + Word(value) + "\n"))
 		require.NoError(t, err)
-		require.Equal(t, []Statement{{Line: 1, Verb: "put", args: [2][]byte{key, append([]byte{}, value...)}}}, script)
+		require.Equal(t, []Statement{{Line: 1, Verb: "put", args: [][]byte{key, append([]byte{}, value...)}}}, script)
 	})
 }

@@ -3,7 +3,6 @@ package script
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -29,62 +28,76 @@ func (r Run) All(ctx context.Context, script []Statement) error {
 
 // One runs one command.
 func (r Run) One(ctx context.Context, s Statement) error {
-	switch {
-	case s.Writes():
-		return r.Keys.write(ctx, s)
-	case s.Verb == "scan":
-		return r.scan(ctx, client.Scan{From: s.args[0], To: s.args[1], Limit: s.limit})
-	}
-	value, found, err := r.Keys.get(ctx, s.args[0])
-	switch {
-	case err != nil:
+	if err := s.prefix.Check(ctx, r.Console, r.hasPrefix); err != nil {
 		return err
-	case s.Verb == "get":
-		return r.print(s.args[0], value, found)
 	}
-	return r.require(s, value, found)
-}
 
-func (r Run) scan(ctx context.Context, s client.Scan) error {
-	for p, err := range r.Keys.Range(ctx, s) {
+	out := r.printer(s)
+	switch s.Verb {
+	case "put", "rm":
+		return r.Keys.write(ctx, s)
+	case "scan":
+		return out.PrintAll(ctx, r.Keys.Rows(ctx, s.scan))
+	case "count":
+		n, err := Count(ctx, r.Keys, s.scan.From, s.scan.To)
 		if err != nil {
 			return err
 		}
-		if errors.Is(ctx.Err(), context.Canceled) { // a terminal may take long to show the rest of a page
-			return context.Cause(ctx)
-		}
-		if err := r.print(p.Key, p.Value, true); err != nil {
+		return out.PrintCount(n)
+	case "incr": // and then print the sum, like get
+		if err := r.Keys.write(ctx, s); err != nil {
 			return err
 		}
 	}
-	return nil
+
+	row, err := r.Keys.get(ctx, s.args[0])
+	switch {
+	case err != nil:
+		return err
+	case s.Verb == "get", s.Verb == "incr":
+		return out.PrintGet(row)
+	}
+	return r.require(ctx, s, row)
 }
 
-func (r Run) print(key, value []byte, found bool) (err error) {
-	switch {
-	case r.JSON && found:
-		return r.Console.PrintJSON(command.Pair{Key: command.Printable(key), Value: new(command.Printable(value))})
-	case r.JSON:
-		return r.Console.PrintJSON(command.Pair{Key: command.Printable(key)})
-	case found:
-		_, err = fmt.Fprintf(r.Console.Out, "%s\t%s\n", Word(key), Word(value))
-	default:
-		_, err = fmt.Fprintf(r.Console.Out, "# %s is absent\n", Word(key))
-	}
-	return err
+func (r Run) printer(s Statement) Printer {
+	return Printer{Console: r.Console, JSON: r.JSON, Words: true, KeysOnly: s.scan.KeyOnly, TTL: s.showTTL}
 }
 
-// require checks a condition.
-func (r Run) require(s Statement, value []byte, found bool) error {
-	key, want := s.args[0], s.args[1]
-	short := func(b []byte) string { return command.Abridged(Word(b)) }
-	switch {
-	case s.Verb == "absent" && found:
-		return command.NotMet(fmt.Sprintf("key %s is not absent: it holds %s", short(key), short(value)))
-	case s.Verb == "expect" && !found:
-		return command.NotMet(fmt.Sprintf("key %s does not exist, and expect wants the value %s", short(key), short(want)))
-	case s.Verb == "expect" && !bytes.Equal(value, want):
-		return command.NotMet(fmt.Sprintf("key %s holds %s, not %s", short(key), short(value), short(want)))
+func (r Run) hasPrefix(ctx context.Context, prefix []byte) (bool, error) {
+	first := client.Prefix(prefix)
+	first.Limit, first.KeyOnly = 1, true
+	return command.AnyKey(r.Keys.Rows(ctx, first))
+}
+
+// Count returns the number of keys in [from, to).
+func Count(ctx context.Context, keys Keys, from, to []byte) (n uint64, _ error) {
+	for _, err := range keys.Rows(ctx, client.Scan{From: from, To: to, KeyOnly: true, Verify: true}) {
+		if err != nil {
+			return 0, err
+		}
+		n++
 	}
-	return r.Keys.keep(s)
+	return n, nil
+}
+
+// require runs expect, absent or cas on a key that has been read.
+func (r Run) require(ctx context.Context, s Statement, row Row) error {
+	want := s.args[1:] // no value if the key must be absent
+	if s.Verb == "cas" {
+		want = want[:len(want)-1]
+	}
+
+	short := func(b []byte) string { return command.Abridged(r.printer(s).word(b)) }
+	switch key, found := short(row.Key), row.Value != nil; {
+	case len(want) == 0 && found:
+		return command.NotMet(fmt.Sprintf("key %s is not absent: it holds %s", key, short(row.Value)))
+	case len(want) > 0 && !found:
+		return command.NotMet(fmt.Sprintf("key %s does not exist, and %s wants the value %s", key, s.Verb, short(want[0])))
+	case found && !bytes.Equal(row.Value, want[0]):
+		return command.NotMet(fmt.Sprintf("key %s holds %s, not %s", key, short(row.Value), short(want[0])))
+	case s.Verb == "cas":
+		return r.Keys.write(ctx, s)
+	}
+	return r.Keys.keep(ctx, row)
 }

@@ -14,23 +14,30 @@ import (
 const (
 	blanks      = " \t"
 	curlyQuotes = "“”„‘’" // word processors put them in the place of quotes
-	maxWords    = 5       // more than any command has
+	maxWords    = 1000
 )
 
-// Split returns the words of a line, without quotes and without a comment. Quotes and # are
-// special only at the start of a word.
-func Split(line string) (words []string, err error) {
-	for len(words) < maxWords {
-		if line = strings.TrimLeft(line, blanks); line == "" || line[0] == '#' {
-			break
+// Split divides a line into words, without quotes and without a comment. Quotes and # are special
+// only at the start of a word.
+func Split(text string) (Line, error) {
+	var line Line
+	for {
+		text = strings.TrimLeft(text, blanks)
+		if text == "" || text[0] == '#' {
+			return line, nil
 		}
-		var word string
-		if word, line, err = cutWord(line); err != nil {
-			return nil, err
+		if len(line.Words) == maxWords {
+			return Line{}, fmt.Errorf("the line has more than %d words; quote a word that has spaces", maxWords)
 		}
-		words = append(words, word)
+
+		word, rest, err := cutWord(text)
+		if err != nil {
+			return Line{}, err
+		}
+		line.Words = append(line.Words, word)
+		line.flags = append(line.flags, text[0] == '-' && looksLikeFlag(word))
+		text = rest
 	}
-	return words, nil
 }
 
 func cutWord(line string) (word, rest string, err error) {
@@ -86,9 +93,20 @@ func Word(b []byte) string {
 	return text
 }
 
-// OpenWord is like Word for the beginning of a word: it leaves a quote open.
+// TypedWord is like Word for a line that a user edits. Text stays text, and is never taken for a flag.
+func TypedWord(b []byte) string {
+	if needsEscapes(b) || looksLikeFlag(string(b)) && command.IsText(b) {
+		return strconv.Quote(command.Literal(string(b)))
+	}
+	return Word(b)
+}
+
+// needsEscapes reports whether b is text that Word prints in hexadecimal.
+func needsEscapes(b []byte) bool { return command.IsText(b) && !command.PlainText(string(b)) }
+
+// OpenWord is like TypedWord for the beginning of a word: it leaves a quote open.
 func OpenWord(b []byte) string {
-	word := Word(b)
+	word := TypedWord(b)
 	if word[0] == '"' {
 		return word[:len(word)-1]
 	}

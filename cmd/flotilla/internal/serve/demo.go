@@ -3,6 +3,7 @@ package serve
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"time"
 
@@ -59,7 +60,7 @@ per second. It then replaces the replicas of a store that has been down for 20 s
 	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with more than one, the demo also changes their leader")
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
-	c.Flags().BoolVar(&d.transactions, "txn", false, "demonstrate transactions; the cluster then rejects raw requests")
+	c.Flags().BoolVar(&d.transactions, "txn", false, "use transactional keys, as most programs should; the cluster then rejects raw requests")
 	c.Flags().BoolVar(&d.load, "load", false, "run six stores under a light load, to watch in the console")
 	logs.add(c)
 	return c
@@ -202,7 +203,10 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 func invite(con *command.Console, cluster localCluster, o embedded.Options, d demonstration) {
 	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
 	if d.transactions {
-		kind, commands = "transactional", []string{"kv scan --txn", "kv put --txn account/ada 80", "txn key account/ada", "region list", "status", "bench txn --duration 5s"}
+		kind, commands = "transactional", []string{
+			"kv put session/ada open --ttl 1m", "kv incr account/ada 10", "kv scan --ttl", "txn key account/ada",
+			"region list", "status", "bench txn --duration 5s",
+		}
 	}
 	if d.load {
 		commands = []string{"status", "store list", "region list"}

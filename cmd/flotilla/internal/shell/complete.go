@@ -44,13 +44,15 @@ func (s *session) complete(ctx context.Context, line string) lineedit.Completion
 // peek scans the keys that the next command would see.
 func (s *session) peek(ctx context.Context, scan client.Scan) (iter.Seq2[client.Pair, error], error) {
 	if s.open != nil && !s.failed() {
-		return s.open.keys.Range(ctx, scan), nil
+		return s.open.keys.Attempt.Tx.Range(ctx, scan), nil
 	}
 	transactional, err := s.transactional(ctx)
 	if transactional {
 		return s.Client.Peek(ctx, scan), nil
 	}
-	return script.Raw{Client: s.Client}.Range(ctx, scan), err
+	return func(yield func(client.Pair, error) bool) {
+		s.Client.RangeTTL(ctx, scan)(func(p client.PairTTL, err error) bool { return yield(p.Pair, err) })
+	}, err
 }
 
 // scanKeys returns the keys that a scan selects.
@@ -62,7 +64,7 @@ func completeLine(line string, scan scanKeys) lineedit.Completion {
 	case last == 0:
 		typed := strings.ToLower(words[0])
 		return choose(line[:start], []byte(typed), verbsWith(typed))
-	case last > 0 && script.IsKey(strings.ToLower(words[0]), last):
+	case last > 0 && script.EndsInKey(words):
 		typed, err := command.ParseBytes(words[last])
 		if err != nil {
 			break
@@ -105,7 +107,7 @@ func choose(head string, typed []byte, matches [][]byte) (c lineedit.Completion)
 	case 0:
 		return c
 	case 1:
-		return lineedit.Completion{Line: head + script.Word(matches[0]) + " "}
+		return lineedit.Completion{Line: head + script.TypedWord(matches[0]) + " "}
 	}
 	if common := commonPrefix(matches[0], matches[len(matches)-1]); len(common) > len(typed) {
 		return lineedit.Completion{Line: head + script.OpenWord(common)}
@@ -114,7 +116,7 @@ func choose(head string, typed []byte, matches [][]byte) (c lineedit.Completion)
 		matches, c.Remark = matches[:maxChoices], "more keys follow; type more of the key"
 	}
 	for _, match := range matches {
-		c.Choices = append(c.Choices, script.Word(match))
+		c.Choices = append(c.Choices, script.TypedWord(match))
 	}
 	return c
 }

@@ -28,24 +28,26 @@ func holding(keys ...string) scanKeys {
 }
 
 func TestCompletion(t *testing.T) {
-	keys := holding("a b1", "a b2", "hex:00", "k日", "k旦", "#1", "z\x1b")
+	keys := holding("a b1", "a b2", "hex:00", "k日", "k旦", "#1", "z\x1b", "--all", "t\tb")
 	for typed, want := range map[string]string{
-		" RO":        " rollback ",
-		"get a":      `get "a b`,
-		"get 'a b1":  `get "a b1" `,
-		"get h":      "get text:hex:00 ",
-		"rm hex:23":  `rm "#1" `,
-		"scan '' z":  "scan '' hex:7a1b ",
-		"get k":      "",
-		"put a z":    "",
-		"get #":      "",
-		"commit z":   "",
-		"get hex:zz": "",
+		" RO":                 " rollback ",
+		"get a":               `get "a b`,
+		"get 'a b1":           `get "a b1" `,
+		"get h":               "get text:hex:00 ",
+		"rm hex:23":           `rm "#1" `,
+		"scan '' z":           "scan '' hex:7a1b ",
+		"scan -":              `scan "--all" `,
+		"ls --ttl --prefix t": `ls --ttl --prefix "t\tb" `,
+		"get k":               "",
+		"put a z":             "",
+		"get #":               "",
+		"commit z":            "",
+		"get hex:zz":          "",
 	} {
 		require.Equal(t, want, completeLine(typed, keys).Line, typed)
 	}
 	require.Equal(t, []string{`"a b1"`, `"a b2"`}, completeLine(`get "a b`, keys).Choices)
-	require.Equal(t, []string{"exit", "expect"}, completeLine("ex", keys).Choices)
+	require.Equal(t, []string{"exit", "expect", "export"}, completeLine("ex", keys).Choices)
 }
 
 func TestCompletionAllowsForKeysBeyondItsLimit(t *testing.T) {
@@ -72,9 +74,9 @@ func FuzzCompletion(f *testing.F) {
 		}
 		require.True(t, command.PlainText(line))
 		for _, key := range []string{common + a, common + b} {
-			words, err := script.Split(completeLine(line, holding(key)).Line)
+			split, err := script.Split(completeLine(line, holding(key)).Line)
 			require.NoError(t, err)
-			parsed, err := command.ParseAll(words)
+			parsed, err := command.ParseAll(split.Words)
 			require.NoError(t, err)
 			require.Equal(t, [][]byte{[]byte("get"), []byte(key)}, parsed)
 		}

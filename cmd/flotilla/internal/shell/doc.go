@@ -5,4 +5,7 @@
 // a pipe (pipe.go), where the first error ends the shell, or from a terminal (terminal.go), where it
 // does not. There a transaction that has failed stays open and rejects all commands, so that the lines
 // that were meant for it cannot run outside it.
+//
+// Outside a transaction, a line with flags or with one of the other verbs of flotilla kv runs as that
+// command (kv.go).
 package shell

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -20,7 +19,10 @@ import (
 // ownVerbs are the commands that a script does not have.
 var ownVerbs = []string{"begin", "commit", "rollback", "help", "exit", "quit"}
 
-var allVerbs = slices.Concat(script.Verbs(), ownVerbs)
+// outsideVerbs are the commands of flotilla kv that cannot be part of a transaction.
+var outsideVerbs = []string{"watch", "import", "export"}
+
+var allVerbs = slices.Concat(script.Verbs(), outsideVerbs, ownVerbs)
 
 var (
 	errExit   = errors.New("the user has left the shell")
@@ -70,37 +72,40 @@ func (s *session) noTransactions() error {
 }
 
 // execute runs one line within the timeout.
-func (s *session) execute(ctx context.Context, line string) error {
-	words, err := script.Split(line)
+func (s *session) execute(ctx context.Context, text string) error {
+	line, err := script.Split(text)
 	if err != nil {
 		return command.Usage(err)
 	}
-	if len(words) == 0 || ctx.Err() != nil {
+	if len(line.Words) == 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if s.open == nil && isCommand(line.Verb()) && !line.Basic() {
+		return s.runKV(ctx, line)
+	}
+
 	runner := transaction.Runner{Client: s.Client, Flags: &s.Flags.Cluster,
 		Interruptible: func(do func(context.Context) error) error { return do(ctx) }}
 	limited, cancel := context.WithTimeout(ctx, s.Flags.Timeout)
 	defer cancel()
-	if err = s.dispatch(limited, runner, words); err == nil || client.IsOutcomeUnknown(err) {
+	if err = s.dispatch(limited, runner, line); err == nil || client.IsOutcomeUnknown(err) {
 		return err
 	}
-	if ctx.Err() != nil && strings.EqualFold(words[0], "commit") {
+	if ctx.Err() != nil && line.Verb() == "commit" {
 		return fmt.Errorf("nothing was written: %w", context.Cause(ctx))
 	}
 	return command.Interrupted(ctx, err)
 }
 
-func (s *session) dispatch(ctx context.Context, runner transaction.Runner, words []string) error {
-	switch verb := strings.ToLower(words[0]); {
-	case slices.Contains(script.Verbs(), verb):
-		return s.statement(ctx, runner, words)
+func (s *session) dispatch(ctx context.Context, runner transaction.Runner, line script.Line) error {
+	switch verb := line.Verb(); {
+	case isCommand(verb):
+		return s.statement(ctx, runner, line)
 	case !slices.Contains(ownVerbs, verb):
-		return command.Usage(fmt.Errorf("%q is not a command; the commands are %s", command.Abridged(words[0]), strings.Join(allVerbs, ", ")))
+		return command.Usage(fmt.Errorf("%q is not a command; the commands are %s", command.Abridged(line.Words[0]), strings.Join(allVerbs, ", ")))
 	case verb == "help":
-		_, err := io.WriteString(s.Console.Out, Help+"\n")
-		return err
-	case len(words) > 1:
+		return s.help(ctx, line.Words[1:])
+	case len(line.Words) > 1:
 		return command.Usage(fmt.Errorf("%s takes no arguments", verb))
 	case verb == "exit", verb == "quit":
 		return errExit
@@ -117,21 +122,25 @@ func (s *session) dispatch(ctx context.Context, runner transaction.Runner, words
 }
 
 // statement runs a command of package script.
-func (s *session) statement(ctx context.Context, runner transaction.Runner, words []string) error {
+func (s *session) statement(ctx context.Context, runner transaction.Runner, line script.Line) error {
 	if s.failed() {
 		return errFailed
 	}
 	var statement script.Statement
-	if err := statement.Parse(words); err != nil {
+	if err := statement.Parse(line); err != nil {
 		return command.Usage(err)
 	}
+	s.noteLiteralFlags(ctx, line)
+
 	runOn := func(keys script.Keys) error {
 		return s.Console.Buffered(func(con *command.Console) error {
 			return script.Run{Keys: keys, Console: con, JSON: s.Flags.JSON()}.One(ctx, statement)
 		})
 	}
 	if t := s.open; t != nil {
-		if t.commands, t.bytes = t.commands+1, t.bytes+statement.Size(); t.commands > transaction.MaxKeys || t.bytes > transaction.MaxBytes {
+		t.commands += statement.Commands()
+		t.bytes += statement.Size()
+		if t.commands > transaction.MaxKeys || t.bytes > transaction.MaxBytes {
 			return command.Usage(errors.New("the transaction exceeds the limit of " + transaction.Limits("commands")))
 		}
 		return runOn(t.keys)

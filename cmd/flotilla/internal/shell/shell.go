@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -15,14 +16,19 @@ import (
 // Help describes what a user can type.
 const Help = `Each line holds one command:
 ` + script.CommandsHelp + `
+  watch, import, export     as in flotilla kv, but not inside a transaction
   begin                     begin a transaction
   commit                    commit its writes together
   rollback                  end it without its writes
-  help                      print this list
+  help [COMMAND]            print this list, or all flags of a command
   exit, quit                leave the shell, and roll back an open transaction
 
 Outside a transaction, each command takes effect at once. After an error inside one, the shell
 rejects all commands up to the next rollback or commit, and writes nothing.
+
+` + script.FlagsHelp + `
+
+Outside a transaction, the commands also take their other flags, such as --at and --print-commit.
 
 ` + script.WordsHelp + `
 
@@ -35,7 +41,9 @@ type Options struct {
 	Flags   *command.Flags
 	Client  *client.Client
 	// Kind asks the cluster which kind of keys it holds.
-	Kind      func(context.Context) (kind.Kind, error)
+	Kind func(context.Context) (kind.Kind, error)
+	// KV returns new subcommands of flotilla kv, which use Client and end with ctx.
+	KV        func(ctx context.Context, transactional bool) *cobra.Command
 	Txn       bool // use transactions also where raw keys are possible
 	NoHistory bool
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -44,7 +45,7 @@ func (s *session) converse(editor *lineedit.Editor, history *lineedit.History) e
 		case errors.Is(err, errExit):
 			editor.DropPaste() // the user's own shell would run it
 			return nil
-		case errors.As(err, new(*fs.PathError)): // the output cannot be written
+		case outputFailed(err):
 			return err
 		case err != nil:
 			s.report(line.Text, err)
@@ -53,6 +54,12 @@ func (s *session) converse(editor *lineedit.Editor, history *lineedit.History) e
 			}
 		}
 	}
+}
+
+// outputFailed reports whether the shell's output cannot be written.
+func outputFailed(err error) bool {
+	var failed *fs.PathError
+	return errors.As(err, &failed) && failed.Path == os.Stdout.Name()
 }
 
 // report prints the error of a line, and makes an open transaction fail.

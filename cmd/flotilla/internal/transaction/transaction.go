@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -26,12 +27,20 @@ func Limits(what string) string {
 type Attempt struct {
 	Tx      *client.Tx // for reads
 	primary []byte     // the smallest key that was written
+
+	keys, bytes int // the number and the size of the keys that were written
 }
 
-// Put sets the value of a key.
-func (t *Attempt) Put(key, value []byte) error {
+// Put sets the value of a key. A ttl of 0 means no deadline.
+func (t *Attempt) Put(key, value []byte, ttl time.Duration) error {
 	t.note(key)
-	return t.Tx.Put(key, value)
+	return t.Tx.PutTTL(key, value, ttl)
+}
+
+// Increment adds delta to the number that a key holds, and returns the sum.
+func (t *Attempt) Increment(ctx context.Context, key []byte, delta int64) (int64, error) {
+	t.note(key)
+	return t.Tx.Increment(ctx, key, delta)
 }
 
 // Remove removes keys.
@@ -46,6 +55,8 @@ func (t *Attempt) Remove(keys ...[]byte) error {
 }
 
 func (t *Attempt) note(key []byte) {
+	t.keys++
+	t.bytes += len(key)
 	if t.primary == nil || bytes.Compare(key, t.primary) < 0 {
 		t.primary = key
 	}
