@@ -30,6 +30,7 @@ func (c *Cluster) Now() time.Time { return c.clock.Now() }
 // collection follows within a second if a round is due, which is the case every ten minutes or half
 // of [GCLifeTime], whichever is less. It removes the versions that have outlived [GCLifeTime], and
 // ends the locks that have expired. A raw value lives up to a second longer than its TTL.
+// Transactional keys that are due are deleted soon after Advance has returned, so wait for that.
 //
 // Elections, leases and the liveness of stores follow the real time, so Advance disturbs none of
 // them. Clients keep the real time too: the locks of a transaction that began before Advance may

@@ -264,6 +264,10 @@ bench-watch: build ## the time from commit to event, the rate of commits with a 
 bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 beside a flood (12 minutes; PARTS=rights for less)
 	$(GO) run ./tests/figures -flotilla $(BIN) -keyspaces '$(PARTS)' $(FIGURES_FLAGS)
 
+.PHONY: bench-expiry
+bench-expiry: build ## the delay of expiries, the memory of ten million deadlines, and the CPU of a put with one (8 minutes)
+	$(GO) run ./tests/figures -flotilla $(BIN) -expiry delay,memory,put $(FIGURES_FLAGS)
+
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)

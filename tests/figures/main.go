@@ -44,7 +44,9 @@ func main() {
 	watchLoad := flag.Int("watch-load", 0, "measure nothing but a watch of all keys under load, with so many regions")
 	watchIdle := flag.Int("watch-idle", 0, "measure nothing but 1,000 watches of so many idle regions")
 	keyspaces := flag.String("keyspaces", "", "measure nothing but these costs of keyspaces, separated by commas: raw, txn, rights, neighbour")
-	pairs := flag.Int("pairs", 13, "with -keyspaces or -watch-load: the pairs of runs of each comparison")
+	expiry := flag.String("expiry", "", "measure nothing but these figures of deadlines, separated by commas: delay, memory, put, unused")
+	earlier := flag.String("earlier", "", "with -expiry unused: a binary that has no deadlines")
+	pairs := flag.Int("pairs", 13, "with -keyspaces, -expiry or -watch-load: the pairs of runs of each comparison")
 	quota := flag.Int("quota", 200, "with -keyspaces: the neighbour's quota, in requests a second on each store")
 	flood := flag.Int("flood", 0, "set by -keyspaces for its child: be the neighbour, at this rate, in the cluster that the argument names")
 	flag.Parse()
@@ -58,6 +60,8 @@ func main() {
 		err = measureSleeping(*binary, *regions, *settle, *engine, *heap)
 	case *keyspaces != "":
 		err = measureKeyspaces(*binary, *engine, *keyspaces, *pairs, *quota)
+	case *expiry != "":
+		err = measureExpiry(*binary, *earlier, *engine, *expiry, *pairs)
 	case *flood > 0:
 		err = runFlood(flag.Arg(0), *flood)
 	case *restarts > 0:
