@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
-// Client reads and writes a cluster's keys. [Client.Update] and [Client.View] run
+// Client reads and writes a cluster's keys. [Client.Txn], [Client.Update] and [Client.View] run
 // transactions; the other operations work on raw keys. A Client is safe for concurrent
 // use. The package comment explains its errors.
 type Client struct {

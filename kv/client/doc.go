@@ -1,8 +1,9 @@
 // Package client is the Go client for a Flotilla cluster.
 //
-// Connect with [Dial], or with [New] and a custom [Locator]. Use [Client.Get],
-// [Client.Put], [Client.Scan] and related methods for raw keys, or [Client.Update] and
-// [Client.View] for transactions. A cluster holds only one of the two kinds of data, and
+// Connect with [Dial], or with [New] and a custom [Locator]. Use [Client.Txn] to read and write
+// single keys, and [Client.Update] and [Client.View] for larger transactions. [Client.Get],
+// [Client.Put], [Client.Scan] and related methods work on raw keys instead.
+// A cluster holds only one of the two kinds of data, and
 // its first write decides which. A keyspace of API V2 holds both; see Options.Keyspace.
 // [Client.Watch] follows the changes of either kind.
 //
