@@ -18,13 +18,15 @@ import (
 func TestBadCreationChangesNothing(t *testing.T) {
 	w := newWorld(t, 1)
 	for want, s := range map[string]Spec{
-		"1 to 64":         {Name: "a b"},
-		"limit is 256":    {Name: "a", Prefix: make([]byte, 257)},
-		"other than 0xff": {Name: "a", Prefix: []byte{0xff}},
-		"another name":    {Name: "DEFAULT", Prefix: []byte("p")},
-		"only a prefix":   {Name: "a", Raw: true},
-		"one safe point":  {Name: "a", Config: map[string]string{"gc_management_type": "keyspace_level"}},
-		"limit is 4096":   {Name: "a", Config: map[string]string{"k": strings.Repeat("v", 4096)}},
+		"1 to 64":           {Name: "a b"},
+		"limit is 256":      {Name: "a", Prefix: make([]byte, 257)},
+		"other than 0xff":   {Name: "a", Prefix: []byte{0xff}},
+		"another name":      {Name: "DEFAULT", Prefix: []byte("p")},
+		"only for a prefix": {Name: "a", Raw: true},
+		"not transactional": {Name: "a", Kind: kind.Undecided},
+		"of its cluster":    {Name: "a", Kind: kind.Raw, Prefix: []byte("p")},
+		"one safe point":    {Name: "a", Config: map[string]string{"gc_management_type": "keyspace_level"}},
+		"limit is 4096":     {Name: "a", Config: map[string]string{"k": strings.Repeat("v", 4096)}},
 	} {
 		_, err := w.begin(s)
 		require.ErrorContains(t, err, want)

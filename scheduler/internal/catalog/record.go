@@ -24,6 +24,12 @@ const (
 	accessPath  = prefix + "access"
 	groupPrefix = prefix + "keyspaces/"
 	groups      = 64
+
+	// levelPath holds the feature level of a catalog that needs more than feature.Keyspaces. A member
+	// that was down when the level rose may return with an older release. If it led, it would drop
+	// the fields that it does not know. The releases of level 5 take this key for a damaged group,
+	// and end with an error that quotes its name.
+	levelPath = groupPrefix + "needs-a-newer-release"
 )
 
 // origin says where the stored revision came from. It is empty for a change of this scheduler.
@@ -77,6 +83,8 @@ func read(ctx context.Context, kv storage.KV) (*record, error) {
 			version, err = it.Revision, json.Unmarshal(it.Value, &h)
 		case it.Key == accessPath:
 			err = json.Unmarshal(it.Value, &h.Access)
+		case it.Key == levelPath:
+			err = checkLevel(it.Value)
 		case strings.HasPrefix(it.Key, groupPrefix):
 			err = json.Unmarshal(it.Value, &group)
 		}
@@ -95,6 +103,18 @@ func read(ctx context.Context, kv storage.KV) (*record, error) {
 	r := newRecord(&h.Catalog, h.Origin)
 	r.parts, r.version = parts, version
 	return r, nil
+}
+
+// checkLevel returns an error unless this release has the level that is stored at levelPath.
+func checkLevel(value []byte) error {
+	var level uint64
+	if err := json.Unmarshal(value, &level); err != nil {
+		return err
+	}
+	if level > feature.Newest {
+		return fmt.Errorf("the keyspaces need feature level %d: upgrade this scheduler", level)
+	}
+	return nil
 }
 
 func firstRecord(ctx context.Context, kv storage.KV) (*record, error) {
@@ -119,6 +139,10 @@ func (r *record) write(ctx context.Context, kv storage.KV, old *record) (err err
 	h.Keyspaces, h.Access = nil, keyspace.Access{}
 	put(headPath, h)
 	put(accessPath, r.index.Access)
+	if f := r.index.Feature(); f != feature.Keyspaces {
+		put(levelPath, f.Level())
+	}
+
 	var grouped [groups][]keyspace.Keyspace
 	for _, k := range r.index.Keyspaces {
 		grouped[k.ID%groups] = append(grouped[k.ID%groups], k)
