@@ -27,8 +27,9 @@ after(async () => {
 test("a keyspace shows its load, and its finding leads to it when it is full", async () => {
   await tab.go("keyspaces");
   await tab.page.getByText("The cluster has no keyspaces.").waitFor();
-  await cluster.run("keyspace", "create", "orders");
+  await cluster.run("keyspace", "create", "orders", "--kind", "transactional");
   await cluster.run("keyspace", "create", "volume", "--prefix", `${markup}\\xfd`);
+  await rows().getByText("transactional", { exact: true }).waitFor();
   await tab.page.getByText("Busiest").click();
   let written = 0;
   await until("size and load", async () => {

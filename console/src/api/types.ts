@@ -286,6 +286,8 @@ export interface Keyspace {
   id: Id;
   name: string;
   prefix?: Hex;
+  /** Absent if a keyspace of API V2 has both kinds of keys. */
+  kind?: "transactional" | "raw";
   state: "CREATING" | "ENABLED" | "DISABLED" | "ARCHIVED";
   drop_at?: string;
   /** 0 means no limit. */
