@@ -8,7 +8,10 @@ import (
 )
 
 func TestReleasedFeaturesKeepTheirLevels(t *testing.T) {
-	for f, level := range map[Feature]uint64{Transactions: 1, AsyncCommit: 2, GarbageCollection: 2, SharedProgress: 2} {
+	for f, level := range map[Feature]uint64{
+		Transactions: 1, AsyncCommit: 2, GarbageCollection: 2, SharedProgress: 2,
+		PessimisticLocks: 3, Keyspaces: 4, ResetTimes: 5, Deadlines: 6, KeyspaceKinds: 6,
+	} {
 		require.False(t, f.In(level-1), "feature %d", f)
 		require.True(t, f.In(level), "feature %d", f)
 		require.True(t, f.In(level+1), "feature %d", f)
@@ -22,7 +25,7 @@ func TestNewestIsTheHighestLevelOfTheTable(t *testing.T) {
 }
 
 func TestEveryRecordedLevelHasItsOwnFormat(t *testing.T) {
-	for level, format := range map[uint64]int{2: 3, 3: 4} {
+	for level, format := range map[uint64]int{2: 3, 3: 4, 6: 7} {
 		require.Equal(t, format, Format(level))
 		require.Equal(t, level, OfFormat(format))
 	}

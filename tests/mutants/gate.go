@@ -21,6 +21,8 @@ var Gate = []Mutant{
 		"slices.ContainsFunc(r.Secondaries, foreign)", "slices.ContainsFunc(r.Secondaries[:0], foreign)"},
 	{"full-keeps-data", "a full keyspace refuses deletes", gateRules,
 		"k.Full && r.Op == Put", "k.Full && right == keyspace.Write"},
+	{"other-kind-served", "a keyspace with a kind serves the other kind of keys", gateRules,
+		"p.Keyspace.CheckMode(p.Mode)", "nil"},
 	{"missed-is-empty", "a keyspace whose creation the store has missed appears empty", gateRules,
 		"unlessUnknown(x, r, p, in, err)", "err"},
 	{"dropped-is-served", "the client of a dropped keyspace reaches the next owner of its prefix", gateRules,

@@ -22,10 +22,11 @@ func TestCommandsInAKeyspace(t *testing.T) {
 		w := newWorkplace(t, cluster)
 		w.run(0, "put k transactional --txn")
 		require.Contains(t, w.run(command.ExitNotFound, "get k"), "--txn")
+		w.run(0, "put k raw")
+		require.Equal(t, "0\n", w.run(0, "count --prefix other"))
 		for _, raw := range []string{"scan", "count", "rm --all --yes"} {
 			require.Contains(t, w.run(0, raw), "leaves out the transactional")
 		}
-		require.Equal(t, "0\n", w.run(0, "count --prefix other"))
 		w.run(0, "put k raw --ttl 1h")
 		w.run(0, "put k prefix --keyspace volume")
 		require.Regexp(t, "(?s)k,raw,.*leaves out the transactional", w.run(0, "export"))
