@@ -57,15 +57,17 @@ func (c Cluster) scan(ctx context.Context, at client.Timestamp, s client.Scan, v
 
 	if !c.Transactional {
 		for p, err := range c.KV.RangeTTL(ctx, s) {
-			if err != nil || !visit(Row{p.Key, p.Value, p.Expires}) {
+			if err != nil || !visit(Row{Key: p.Key, Value: p.Value, Expires: p.Expires}) {
 				return err
 			}
 		}
 		return nil
 	}
 	read := func(tx *client.Tx) error {
-		for p, err := range tx.Range(ctx, s) {
-			if err != nil || !visit(Row{Key: p.Key, Value: p.Value}) {
+		for e, err := range tx.Entries(ctx, s) {
+			row := Row{Key: e.Key, Value: e.Value}
+			row.SetExpiry(e.Deadline, true)
+			if err != nil || !visit(row) {
 				return err
 			}
 		}

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -14,7 +15,7 @@ const (
 )
 
 // Write writes a batch, whose rows may be in any order. If a key occurs twice, the last row wins. A
-// raw row that has expired removes its key. Transactional keys ignore Expires.
+// row that has expired removes its key.
 //
 // Write repeats a write whose outcome is unknown, so nobody else should write these keys meanwhile.
 // After an error, any of the rows may have been written.
@@ -35,11 +36,20 @@ func (c Cluster) commit(ctx context.Context, rows []Row) error {
 	return Retry(ctx, func() error {
 		return c.KV.Update(ctx, func(tx *client.Tx) error {
 			for _, row := range rows {
-				if err := tx.Put(row.Key, row.Value); err != nil {
+				if err := put(tx, row); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 	})
+}
+
+// put deletes an overdue key at once, because readers would see it until the stores did so. As in
+// the stores, two clocks must agree on that.
+func put(tx *client.Tx, row Row) error {
+	if row.ExpiredBy(tx.StartTS().Time()) && row.ExpiredBy(time.Now()) {
+		return tx.Delete(row.Key)
+	}
+	return tx.PutUntil(row.Key, row.Value, row.Expiry())
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
@@ -42,7 +41,7 @@ func (im *importer) fromEtcd() error {
 	defer reader.Close()
 	reader.NoExpiry = im.table.NoExpiry
 	if im.dryRun {
-		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, prefixBytes: im.previewPrefix(), done: checkpoint{Began: time.Now().Unix()}})
+		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, prefixBytes: im.previewPrefix()})
 	}
 	var done checkpoint
 	err = im.withBulk(im.command, func(ctx context.Context, cluster bulk.Cluster) error {
@@ -131,6 +130,7 @@ func (s *etcdRounds) nextRound(ctx context.Context) *round {
 			r.end = s.check(row)
 		}
 		if r.end == nil {
+			row.SetExpiry(row.Expiry(), s.transactional)
 			r.add(row, &s.done)
 			s.done.LastKey = row.Key
 		}
@@ -144,11 +144,7 @@ func (s *etcdRounds) nextRound(ctx context.Context) *round {
 func (s *etcdRounds) check(row bulk.Row) error {
 	limits := request.DefaultLimits()
 	limits.KeyBytes -= s.prefixBytes
-	switch {
-	case s.transactional && row.Expires != 0:
-		return command.Advise(command.NotMet(fmt.Sprintf("key number %d has a lease, but the keys of transactions do not expire", s.done.Rows+1)),
-			"--no-expiry to keep such keys permanently")
-	case len(row.Key) > limits.KeyBytes || len(row.Value) > limits.ValueBytes:
+	if len(row.Key) > limits.KeyBytes || len(row.Value) > limits.ValueBytes {
 		return command.Advise(command.NotMet(fmt.Sprintf("key number %d has %s and a value of %s, but the limits are %s and %s", s.done.Rows+1,
 			size(len(row.Key)), size(len(row.Value)), size(limits.KeyBytes), size(limits.ValueBytes))),
 			"a --prefix that leaves it out, or remove it from etcd and add --restart")

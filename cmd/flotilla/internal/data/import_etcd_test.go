@@ -85,12 +85,16 @@ func TestImportFromEtcd(t *testing.T) {
 
 	require.Contains(t, w.run(0, from+" --dry-run"), "would import 51 rows")
 	require.Empty(t, w.keys())
-	require.Contains(t, w.run(command.ExitPrecondition, from+" --dry-run --txn"), "key number 51 has a lease")
 	require.Equal(t, fmt.Sprintf("imported 51 keys as of etcd's revision %d\n", revision), w.run(0, from))
 	require.Equal(t, want, w.keys())
-	require.Regexp(t, `"ttl_seconds":(5\d\d|60[01])}`, w.run(0, "scan --prefix /app/lock -o json"))
+	require.Regexp(t, `"ttl_seconds":(5\d\d|60[0-2])}`, w.run(0, "scan --prefix /app/lock -o json"))
 	require.Contains(t, w.run(0, "import --no-expiry --from-etcd http://"+plain), "imported 53 keys")
 	require.NotContains(t, w.run(0, "scan --prefix /app/lock -o json"), "ttl")
+
+	other := workplace{t, testcluster.Start(t, testcluster.Stores(1))}
+	other.run(0, from+" --txn")
+	require.Regexp(t, `/app/49,49,\n/app/lock,held,.*Z\n$`, other.run(0, "export"))
+	require.Contains(t, other.run(command.ExitUsage, from+" --ttl 1h"), "--ttl is only for files")
 
 	w.cluster.PrefixKeyspace("copy", []byte("copy/"))
 	w.run(0, from+" --keyspace copy")

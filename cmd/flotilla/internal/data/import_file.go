@@ -114,7 +114,8 @@ func (s *fileSource) next(r *round) error {
 	row, err := s.Next()
 	if err == nil {
 		r.add(row, &s.done)
-		s.lengths = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(s.lengths[:0], int64(len(row.Key))), int64(len(row.Value))), row.Expires)
+		expiry := max(row.Expires, row.Deadline)
+		s.lengths = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(s.lengths[:0], int64(len(row.Key))), int64(len(row.Value))), expiry)
 		s.rowsSum.Write(s.lengths)
 		s.rowsSum.Write(row.Key)
 		s.rowsSum.Write(row.Value)
@@ -153,7 +154,7 @@ func (s *fileSource) nextRound() *round {
 
 // loadFile returns the state at the end of the input.
 func (j *importJob) loadFile(ctx context.Context, s *fileSource) (checkpoint, error) {
-	s.Now, s.Transactional = time.Unix(j.saved.Began, 0), j.cluster.Transactional
+	s.Now, s.Transactional = time.Unix(j.saved.Began, j.saved.BeganNanos), j.cluster.Transactional
 	s.PrefixBytes = len(j.keyspace.TxnPrefix)
 	var size uint64
 	if s.regular {

@@ -12,9 +12,10 @@ import (
 
 // checkpoint is the state of an import after a round, and a record of its journal.
 type checkpoint struct {
-	Began   int64  `json:"began"` // the Unix time of the first run
-	Rows    uint64 `json:"rows"`
-	Expired uint64 `json:"expired,omitempty"` // among Rows
+	Began      int64  `json:"began"`                 // the Unix time of the first run
+	BeganNanos int64  `json:"began_nanos,omitempty"` // within that second
+	Rows       uint64 `json:"rows"`
+	Expired    uint64 `json:"expired,omitempty"` // among Rows
 
 	// For a file.
 	FileSum  []byte `json:"file_sum,omitempty"` // of all of it; none if the user has to correct it
@@ -41,7 +42,10 @@ type importJob struct {
 
 // runJob calls do with a job. Runs with the same identity continue each other; without one, they cannot.
 func (im *importer) runJob(ctx context.Context, cluster bulk.Cluster, identity []any, do func(*importJob) error) error {
-	j := &importJob{importer: im, cluster: cluster, saved: checkpoint{Began: time.Now().Unix()}}
+	now := time.Now()
+	first := checkpoint{Began: now.Unix(), BeganNanos: int64(now.Nanosecond())}
+
+	j := &importJob{importer: im, cluster: cluster, saved: first}
 	if identity != nil {
 		if im.Keyspace != "" { // not the name, which a new keyspace may have taken
 			identity = append(identity, im.keyspace.ID, cluster.Transactional)
@@ -56,7 +60,8 @@ func (im *importer) runJob(ctx context.Context, cluster bulk.Cluster, identity [
 		}
 	}
 	if im.restart { // the file of bad rows stays this import's own
-		j.saved = checkpoint{Began: time.Now().Unix(), BadFile: j.saved.BadFile}
+		first.BadFile = j.saved.BadFile
+		j.saved = first
 	}
 	j.progress = im.con.StartProgress(&im.Format)
 	defer j.progress.Stop()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
@@ -37,9 +36,7 @@ func (im *importer) preview(p previewJSON, size uint64, next func() *round) (don
 		r := next()
 		for _, row := range r.rows[:min(len(r.rows), previewRows-len(p.First))] {
 			shown := previewRow{Key: tabular.Readable(row.Key), Value: tabular.Readable(row.Value)}
-			if row.Expires != 0 {
-				shown.Expires = time.Unix(row.Expires, 0).UTC().Format(time.RFC3339)
-			}
+			shown.Expires = string(tabular.AppendExpiry(nil, row))
 			p.First = append(p.First, shown)
 		}
 		for _, note := range r.notes {
@@ -96,7 +93,7 @@ func (im *importer) previewPrefix() int {
 
 // previewFile goes on after bad rows to count them, but has the exit code that the import would have.
 func (im *importer) previewFile(s *fileSource) error {
-	s.skipBad, s.Transactional, s.done.Began = true, im.txn, s.Now.Unix()
+	s.skipBad, s.Transactional = true, im.txn
 	s.PrefixBytes = im.previewPrefix()
 	done, err := im.preview(previewJSON{Layout: &s.Layout}, uint64(s.info.Size()), s.nextRound)
 	found := fmt.Sprintf("%s has %s", s.name, command.Count(int(done.Skipped), "bad row"))

@@ -43,9 +43,9 @@ func (c *recheck) add(ctx context.Context, r *round) error {
 			return err
 		}
 
-		expired := time.Now().Add(expiryMargin).Unix()
+		expired := time.Now().Add(expiryMargin)
 		for i, row := range rows {
-			c.setMissing(string(row.Key), values[i] == nil && (row.Expires == 0 || row.Expires > expired))
+			c.setMissing(string(row.Key), values[i] == nil && !row.ExpiredBy(expired))
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -41,7 +42,8 @@ func (r *round) full() bool { return len(r.rows) >= roundRows || r.size+len(r.ba
 // add counts a row in done, and keeps it.
 func (r *round) add(row bulk.Row, done *checkpoint) {
 	r.rows, r.size = append(r.rows, row), r.size+row.Size()
-	if done.Rows++; row.Expires != 0 && row.Expires <= done.Began {
+	done.Rows++
+	if !row.Expiry().IsZero() && row.ExpiredBy(time.Now()) {
 		done.Expired++
 	}
 }

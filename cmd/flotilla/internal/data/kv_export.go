@@ -171,8 +171,19 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 	progress := e.con.StartProgress(&e.Format)
 	defer progress.Stop()
 	shown := !stdout || !command.IsTerminal(os.Stdout) // a bar would be mixed with the rows
-	w := tabular.NewWriter(out, tabular.WriterOptions{Format: e.format, Expiry: !cluster.Transactional, BOM: !stdout})
 	limiter, size := bulk.NewLimiter(int64(e.rate.Size)), uint64(0)
+
+	// Scripts rely on two columns for transactional keys, so the third appears only if it is needed.
+	options := tabular.WriterOptions{Format: e.format, Expiry: true, BOM: !stdout}
+	if cluster.Transactional && e.format == tabular.CSV {
+		options.Expiry, err = cluster.HasDeadlines(ctx, at, e.from, e.to, limiter)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return 0, outOfTime()
+		} else if err != nil {
+			return 0, err
+		}
+	}
+	w := tabular.NewWriter(out, options)
 
 	var guard bulk.Guard
 	guarded := scantrace.With(ctx, &scantrace.Trace{Page: guard.Page})

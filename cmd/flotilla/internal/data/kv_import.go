@@ -36,7 +36,7 @@ type importer struct {
 // fileFlags are those that make no sense with --from-etcd.
 var fileFlags = []string{
 	"key", "value", "value-json", "literal", "format", "encoding", "separator", "columns", "no-quotes",
-	"skip-bad", "bad-file",
+	"skip-bad", "bad-file", "ttl",
 }
 
 func kvImport(con *command.Console, f *kvFlags) *cobra.Command {
@@ -48,9 +48,9 @@ func kvImport(con *command.Console, f *kvFlags) *cobra.Command {
 the separator and the header are detected; --dry-run shows them. If a key occurs twice, the last
 row wins. An import is not one transaction, and has no timeout unless you set one.
 
-The columns are key, value and, optionally, expires. Cells of the first two may be in text:, hex:,
-b64: or esc: notation. For other tables, build the key with --key, and choose the value with
---value or --value-json.
+The columns are key, value and, optionally, expires or ttl_seconds. Cells of the first two may be
+in text:, hex:, b64: or esc: notation. For other tables, build the key with --key, and choose the
+value with --value or --value-json.
 
 An import stops at the first bad row. With --skip-bad it collects such rows in a file, and exits
 with code 9. After any interruption the same command continues, unless it reads a pipe. See
@@ -82,6 +82,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&im.table.ValueJSON, "value-json", false, "store the whole row as a JSON object")
 	flags.BoolVar(&im.table.Literal, "literal", false, "take cells as they are: decode no notation, and accept keys that look damaged")
 	flags.BoolVar(&im.table.NoExpiry, "no-expiry", false, "ignore the columns expires and ttl_seconds, and etcd's leases")
+	flags.DurationVar(&im.table.TTL, "ttl", 0, "time to live of the rows that have none, from the start of the import")
 	flags.StringVar(&im.table.Format, "format", "", "csv or jsonl (default detected)")
 	flags.StringVar(&im.table.Encoding, "encoding", "", "encoding of a file without a byte order mark: "+tabular.Encodings())
 	flags.StringVar(&im.table.Separator, "separator", "", "character between the cells, or tab (default detected)")

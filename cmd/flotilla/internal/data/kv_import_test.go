@@ -142,6 +142,9 @@ func testRoundTrip(w workplace, raw bool) {
 	for _, p := range rows {
 		want = append(want, bulk.Row{Key: p.Key, Value: p.Value, Expires: p.Expires})
 	}
+	if !raw {
+		want[len(want)-1].Deadline = 253_402_300_799_999 // the latest, in the last row
+	}
 	require.NoError(w, c.Write(w.Context(), want))
 	require.Contains(w, w.run(0, "export a.jsonl"), "exported 22 keys")
 	w.run(0, "export a.csv")
@@ -158,7 +161,7 @@ func testRoundTrip(w workplace, raw bool) {
 		for row, err := range c.Rows(w.Context(), now, nil, nil) {
 			require.NoError(w, err)
 			require.True(w, bytes.Equal(want[i].Key, row.Key) && bytes.Equal(want[i].Value, row.Value), "%s: row %d", name, i)
-			require.Equal(w, want[i].Expires, row.Expires)
+			require.Equal(w, want[i].Expiry(), row.Expiry())
 			i++
 		}
 		require.Len(w, want, i)
@@ -336,11 +339,19 @@ func TestImportAndExportOfTransactionalKeys(t *testing.T) {
 	require.Contains(t, w.run(0, "count --txn"), "12")
 
 	w.write("a.csv", "key,value,ttl_seconds\nk0,new,60\n")
-	require.Contains(t, w.run(command.ExitPrecondition, "import a.csv"), "line 2, column 3 (ttl_seconds): the keys of transactions do not expire")
+	w.run(0, "import a.csv")
+	require.Regexp(t, `^key,value,expires\nk0,new,.*\.\d{3}Z\n$`, w.run(0, "export --prefix k0"))
 	at := strings.TrimSpace(w.run(0, "put k0 old --print-commit"))
 	w.run(0, "import a.csv --no-expiry")
 	require.Equal(t, "key,value\nk0,new\n", w.run(0, "export --prefix k0"))
 	require.Equal(t, "key,value\nk0,old\n", w.run(0, "export --prefix k0 --at "+at))
+
+	w.write("a.csv", "key,value,expires\nk0,overdue,2020-01-01T00:00:00Z\nk00,plain,\n")
+	began := time.Now()
+	require.Contains(t, w.run(0, "import a.csv --ttl 1h"), "1 row had expired already")
+	var only struct{ Expires time.Time }
+	require.NoError(t, json.Unmarshal([]byte(w.run(0, "export --prefix k0 --format jsonl")), &only))
+	require.WithinRange(t, only.Expires.Add(-time.Hour), began, time.Now().Add(time.Millisecond))
 
 	w.run(0, "rm --all --yes --txn")
 	testRoundTrip(w, false)
@@ -362,7 +373,7 @@ func TestImportAndExportOfTransactionalKeys(t *testing.T) {
 		require.Contains(t, holds(), "export-")
 	}}
 	require.Zero(t, command.Run(root, []string{"kv", "export", "--scheduler", w.cluster.Endpoint()}, out, os.Stderr))
-	require.Contains(t, out.String()[out.Len()-1000:], "\nz,old\n")
+	require.Contains(t, out.String()[out.Len()-1000:], "\nz,old,\n")
 	require.NotContains(t, holds(), "export-")
 
 	w.cluster.Advance(4 * time.Hour)

@@ -101,7 +101,7 @@ func (l *leases) end(ctx context.Context, lease int64) (int64, error) {
 		if err == nil && response.TTL < 0 {
 			l.ends[lease] = ended
 		} else if err == nil {
-			l.ends[lease] = time.Now().Unix() + min(response.TTL, maxTTL) + 1 // etcd rounds down
+			l.ends[lease] = time.Now().Unix() + min(response.TTL, maxTTL) + 2 // both are rounded down
 		}
 		return err
 	})

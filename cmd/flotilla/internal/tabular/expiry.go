@@ -2,9 +2,11 @@ package tabular
 
 import (
 	"bytes"
-	"math"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/bulk"
 )
 
 const (
@@ -16,35 +18,40 @@ const (
 	earliestExpiry = 1_000_000_000
 )
 
-// expiry returns the Unix time at which the row expires, or 0.
-func (r *Reader) expiry() (at int64, err error) {
-	if r.mapping.expires < 0 {
-		return 0, nil
-	}
+// expiry returns the time at which the row expires, or the zero time.
+func (r *Reader) expiry() (at time.Time, err error) {
+	const advice = ": correct it, or ignore it with --no-expiry"
+
+	var expires, ttl string
 	column := r.mapping.expires
-	expires, ttl := r.expiryCell(column), r.expiryCell(r.mapping.ttl)
+	if column >= 0 {
+		expires, ttl = r.expiryCell(column), r.expiryCell(r.mapping.ttl)
+	}
+
 	switch {
-	case expires == "" && ttl == "":
-		return 0, nil
 	case expires != "" && ttl != "":
-		return 0, r.bad(column, "the row also has "+ttlColumn+": keep one of them")
+		return at, r.bad(column, "the row also has "+ttlColumn+": keep one of them")
 	case expires != "":
-		if at = parseExpiry(expires); at < earliestExpiry {
-			return 0, r.bad(column, "this is not a time such as 2027-01-31T09:30:00Z, with its zone, or a Unix time in seconds: correct it, or ignore it with --no-expiry")
+		if at = parseExpiry(expires); at.Unix() < earliestExpiry {
+			return at, r.bad(column, "this is not a time such as 2027-01-31T09:30:00Z, with its zone, or a Unix time in seconds"+advice)
 		}
-	default:
+	case ttl != "":
 		column = r.mapping.ttl
 		seconds, err := strconv.ParseFloat(ttl, 64)
 		if err != nil || !(seconds > 0) {
-			return 0, r.bad(column, "this is not a positive number of seconds: correct it, or ignore it with --no-expiry")
+			return at, r.bad(column, "this is not a positive number of seconds"+advice)
 		}
-		at = r.Now.Unix() + int64(math.Ceil(min(seconds, longestTTL+1)))
+		at = r.Now.Add(time.Duration(min(seconds, longestTTL+1) * float64(time.Second)))
+	case r.ttl > 0:
+		return r.Now.Add(r.ttl), nil
+	default:
+		return time.Time{}, nil
 	}
-	switch {
-	case r.Transactional:
-		return 0, r.bad(column, "the keys of transactions do not expire: import them without expiry with --no-expiry")
-	case at > r.Now.Unix()+longestTTL:
-		return 0, r.bad(column, "the key would live longer than 100 years: give seconds, not milliseconds, or leave the cell empty")
+
+	// A deadline may be any date, and its export must come back. A number that large is a mistake.
+	anyDate := r.Transactional && strings.Contains(expires, "T")
+	if !anyDate && at.Unix() > r.Now.Unix()+longestTTL {
+		return at, r.bad(column, "the key would live longer than 100 years: give seconds, not milliseconds, or leave the cell empty")
 	}
 	return at, nil
 }
@@ -64,15 +71,22 @@ func (r *Reader) expiryCell(column int) string {
 	return string(text)
 }
 
-// parseExpiry returns 0 if text is no time.
-func parseExpiry(text string) int64 {
+// parseExpiry returns a time before earliestExpiry if text is no time.
+func parseExpiry(text string) time.Time {
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t.Unix()
+		return t
 	}
-	seconds, _ := strconv.ParseInt(text, 10, 64)
-	return seconds
+	seconds, _ := strconv.ParseInt(text, 10, 48) // it clamps a number that would overflow a time
+	return time.Unix(seconds, 0)
 }
 
-func appendExpiry(to []byte, at int64) []byte {
-	return time.Unix(at, 0).UTC().AppendFormat(to, time.RFC3339)
+// AppendExpiry appends the time at which a row expires, if it does. A deadline has milliseconds.
+func AppendExpiry(to []byte, row bulk.Row) []byte {
+	switch at := row.Expiry().UTC(); {
+	case row.Deadline != 0:
+		return at.AppendFormat(to, "2006-01-02T15:04:05.000Z")
+	case row.Expires != 0:
+		return at.AppendFormat(to, time.RFC3339)
+	}
+	return to
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -37,6 +38,8 @@ type Options struct {
 	ValueJSON bool   // the value is the whole row
 	Literal   bool   // no cell is in a notation
 	NoExpiry  bool   // the columns of expiry are ignored
+
+	TTL time.Duration // of the rows that have no expiry of their own
 }
 
 // normalize checks the options, and replaces other spellings.
@@ -51,6 +54,8 @@ func (o *Options) normalize() error {
 	switch {
 	case o.Separator != "" && (len(o.Separator) > 1 || !canSeparate(o.Separator[0])):
 		return fmt.Errorf("--separator %q is not tab or one punctuation mark, such as ';'", o.Separator)
+	case o.TTL < 0 || o.TTL > longestTTL*time.Second:
+		return errors.New("--ttl is negative or longer than 100 years: give a duration such as 1h")
 	case o.Value != "" && o.ValueJSON:
 		return errors.New("give either --value or --value-json")
 	}

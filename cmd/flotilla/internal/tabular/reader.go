@@ -33,10 +33,11 @@ type Reader struct {
 
 	// These may be set before the first row is read.
 	Now           time.Time // when a time to live begins
-	Transactional bool      // a row that expires is bad
+	Transactional bool      // a row that expires gets a deadline
 	PrefixBytes   int       // of the keyspace, in which a key is shorter, and may be empty if it is in a notation
 
 	literal bool
+	ttl     time.Duration
 	mapping *mapping
 	scanner *scanner
 	table   table
@@ -71,7 +72,7 @@ const (
 
 // NewReader reads the beginning of a file. An empty file has no rows.
 func NewReader(file io.Reader, o Options) (_ *Reader, err error) {
-	r := &Reader{Now: time.Now(), literal: o.Literal, scanner: new(scanner)}
+	r := &Reader{Now: time.Now(), literal: o.Literal, ttl: o.TTL, scanner: new(scanner)}
 	if err := o.normalize(); err != nil {
 		return nil, command.Usage(err)
 	}
@@ -116,9 +117,13 @@ func (r *Reader) Next() (row bulk.Row, err error) {
 	if row.Value, err = r.value(); err != nil {
 		return bulk.Row{}, err
 	}
-	if row.Expires, err = r.expiry(); err != nil {
+
+	expiry, err := r.expiry()
+	if err != nil {
 		return bulk.Row{}, err
 	}
+	row.SetExpiry(expiry, r.Transactional)
+
 	r.lastLine = r.Line()
 	return row, nil
 }

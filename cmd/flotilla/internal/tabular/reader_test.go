@@ -166,6 +166,21 @@ func TestExpiry(t *testing.T) {
 	readText(table, Options{}).require(t, want)
 }
 
+func TestNoRowExpiresEarly(t *testing.T) {
+	const table = "key,value,ttl_seconds,expires\na,,,2027-01-15T08:00:05.0001Z\nb,,1.5,\nc,,,\n"
+	for transactional, want := range map[bool][]int64{false: {6000, 3000, 61000}, true: {5001, 2200, 60700}} {
+		r, err := NewReader(strings.NewReader(table), Options{TTL: time.Minute})
+		require.NoError(t, err)
+		r.Now, r.Transactional = testNow.Add(700*time.Millisecond), transactional
+
+		for _, milliseconds := range want {
+			row, err := r.Next()
+			require.NoError(t, err)
+			require.Equal(t, milliseconds, row.Expiry().Sub(testNow).Milliseconds())
+		}
+	}
+}
+
 func TestBadRowsAreNamedAndTheNextRowIsRead(t *testing.T) {
 	check := func(header, row, last, want string) {
 		got := readText(header+"\n"+row+"\n"+last, Options{})

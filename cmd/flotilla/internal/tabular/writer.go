@@ -56,6 +56,10 @@ func NewWriter(file io.Writer, o WriterOptions) *Writer {
 
 // Write writes one row.
 func (w *Writer) Write(row bulk.Row) error {
+	if w.options.Format == CSV && !w.options.Expiry && !row.Expiry().IsZero() {
+		return command.Advise(command.NotMet("a key expires, but the file has no column for that"), "--format jsonl")
+	}
+
 	if w.rows++; w.options.Format == CSV {
 		w.line = w.appendCSV(w.line[:0], row)
 	} else {
@@ -86,9 +90,7 @@ func (w *Writer) appendCSV(line []byte, row bulk.Row) []byte {
 	}
 	line = appendCell(append(appendCell(line, key, ','), ','), value, ',')
 	if w.options.Expiry {
-		if line = append(line, ','); row.Expires != 0 {
-			line = appendExpiry(line, row.Expires)
-		}
+		line = AppendExpiry(append(line, ','), row)
 	}
 	return append(line, '\n')
 }
@@ -104,8 +106,8 @@ func appendCell(line []byte, text string, separator byte) []byte {
 func appendObject(line []byte, row bulk.Row) []byte {
 	line = appendJSON(append(line, `{"`+keyColumn+`":`...), cmp.Or(forJSON(row.Key), emptyKey))
 	line = appendJSON(append(line, `,"`+valueColumn+`":`...), forJSON(row.Value))
-	if row.Expires != 0 {
-		line = append(appendExpiry(append(line, `,"`+expiresColumn+`":"`...), row.Expires), '"')
+	if !row.Expiry().IsZero() {
+		line = append(AppendExpiry(append(line, `,"`+expiresColumn+`":"`...), row), '"')
 	}
 	return append(line, "}\n"...)
 }
