@@ -76,7 +76,8 @@ func (s *site) requireRestores(url, prefix string, o RestoreOptions, want ...bul
 
 func prefixed(prefix string, rows []bulk.Row) (result []bulk.Row) {
 	for _, r := range rows {
-		result = append(result, row(prefix+string(r.Key), string(r.Value)))
+		r.Key = append([]byte(prefix), r.Key...)
+		result = append(result, r)
 	}
 	return result
 }

@@ -97,8 +97,8 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 // inspect compares a part with the cluster. If the checksums differ, it reads the part's file,
 // because rows may only have expired, or lack the selected prefix.
 func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, error) {
-	if r.backup.merged != nil && r.backup.merged[i].changes != nil { // it has no checksum
-		found, err := r.compare(r.selectedRows(ctx, i), r.restoredRows(ctx, i))
+	if r.NoExpiry || r.backup.merged != nil && r.backup.merged[i].changes != nil { // it has no checksum
+		found, err := r.compare(ctx, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
 		return found, cmp.Or(err, m.pace(ctx, found.Keys, found.Bytes))
 	}
 	var sum rowfile.Summer
@@ -115,7 +115,7 @@ func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, er
 	if err := read.flush(ctx); err != nil || sum.Summary == r.backup.Parts[i].Summary {
 		return finding{Summary: sum.Summary}, err
 	}
-	return r.compare(r.selectedRows(ctx, i), r.restoredRows(ctx, i))
+	return r.compare(ctx, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
 }
 
 // restoredRows returns the cluster's rows in the range of a part, with the backup's prefix. A row is
@@ -139,16 +139,20 @@ func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 }
 
 // compare merges the rows of the backup with those of the cluster.
-func (r *restoration) compare(wanted, present iter.Seq2[bulk.Row, error]) (f finding, _ error) {
+func (r *restoration) compare(ctx context.Context, wanted, present iter.Seq2[bulk.Row, error]) (f finding, _ error) {
 	next, stop := iter.Pull2(wanted)
 	defer stop()
 	want, err, more := next()
+	var deadlines []int64 // of absent rows
+
 	// passOver counts the backup's rows before a key, or all of them for nil.
 	passOver := func(key []byte) {
 		for ; more && err == nil && area.Within(want.Key, nil, key); want, err, more = next() {
 			switch {
 			case r.expired(want):
 				f.expired++
+			case want.Deadline != 0:
+				deadlines = append(deadlines, want.Deadline)
 			case r.mayHaveExpired(want):
 				f.expired++
 				f.expiring++
@@ -173,11 +177,32 @@ func (r *restoration) compare(wanted, present iter.Seq2[bulk.Row, error]) (f fin
 		}
 	}
 	passOver(nil)
+	if err != nil || len(deadlines) == 0 {
+		return f, err
+	}
+
+	now, err := r.cluster.Now(ctx)
+	f.addAbsent(deadlines, now.Time())
 	return f, err
 }
 
-// equal allows for stores of earlier releases, which count a time to live from the moment of the write.
+// addAbsent counts absent rows by their deadlines, given the time of a timestamp from after the read.
+// A store deletes a key only when a timestamp has passed its deadline, so this needs no margin.
+func (f *finding) addAbsent(deadlines []int64, now time.Time) {
+	for _, deadline := range deadlines {
+		if deadline > now.UnixMilli() {
+			f.missing++
+		} else {
+			f.expired++
+			f.expiring++
+		}
+	}
+}
+
+// equal allows for stores of earlier releases, which count a raw time to live from the moment of the
+// write. Deadlines are exact.
 func equal(a, b bulk.Row) bool {
 	apart := max(a.Expires, b.Expires) - min(a.Expires, b.Expires)
-	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && apart <= int64(clockMargin.Seconds())
+	sameExpiry := a.Deadline == b.Deadline && apart <= int64(clockMargin.Seconds())
+	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && sameExpiry
 }

@@ -32,6 +32,7 @@ type piece struct {
 	First, Last []byte
 	LongestKey  int
 	Compared    bool `json:",omitempty"` // its run had CreateOptions.Compare
+	Deadlines   bool `json:",omitempty"` // one of its rows has one
 }
 
 // copier copies the spans of one run.
@@ -213,6 +214,7 @@ func (w *pieceWriter) add(row bulk.Row) error {
 		}
 	}
 	w.piece.Last, w.piece.LongestKey = row.Key, max(w.piece.LongestKey, len(row.Key))
+	w.piece.Deadlines = w.piece.Deadlines || row.Deadline != 0
 	w.sum.Add(row)
 	_, err := w.sealer.Write(w.sum.Encoded)
 	return err

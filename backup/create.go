@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -67,9 +68,13 @@ type record struct {
 	// KeyspacePlan takes the place of Plan if there is a catalog. An earlier release, which would
 	// misread the spans, then starts a new backup.
 	KeyspacePlan *plan `json:",omitempty"`
+
+	// DeadlinePlan takes the place of both if the cluster may have deadlines or kinds of keyspaces.
+	// An earlier release drops those, so neither release continues such a backup of the other.
+	DeadlinePlan *plan `json:",omitempty"`
 }
 
-func (r record) plan() *plan { return cmp.Or(r.Plan, r.KeyspacePlan) }
+func (r record) plan() *plan { return cmp.Or(r.Plan, r.KeyspacePlan, r.DeadlinePlan) }
 
 // plan is what all runs of one backup share.
 type plan struct {
@@ -226,8 +231,17 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 	case found.has(manifestName): // the last run was killed at its very end
 		return d.manifest(ctx)
 	}
+
+	deadlines, err := c.InForce(ctx, feature.Deadlines)
+	if err != nil {
+		return nil, err
+	}
+
 	pieces, files := c.piecesOf(earlier)
 	obstacle := d.requireFiles(found, files)
+	if deadlines && earlier[0].DeadlinePlan == nil {
+		obstacle = errors.New("it was begun without deadlines, which the cluster now allows")
+	}
 	if len(changed) > 0 {
 		obstacle = fmt.Errorf("the cluster has gained or lost the %s", problem.Keyspaces(changed))
 	}
@@ -297,7 +311,13 @@ func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
 	if err := c.journal.Reset(); err != nil {
 		return nil, err
 	}
-	if c.Catalog.Revision > 0 {
+
+	switch deadlines, err := c.InForce(ctx, feature.Deadlines); {
+	case err != nil:
+		return nil, err
+	case deadlines:
+		return c.complete(ctx, record{DeadlinePlan: &c.plan})
+	case c.Catalog.Revision > 0:
 		return c.complete(ctx, record{KeyspacePlan: &c.plan})
 	}
 	return c.complete(ctx, record{Plan: &c.plan})
@@ -432,6 +452,7 @@ func (c *creation) describe(omitted area.Changes) (*manifest, *index) {
 		m.Kind, m.Compared = kind.Transactional, c.Compare
 	}
 	x := &index{Catalog: c.storedCatalog(omitted.Dropped)}
+	m.KeyspaceKinds = area.HasKinds(&x.Catalog)
 	if c.Keyspace != "" {
 		m.Keyspace, m.KeyspaceID = c.Keyspace, x.Catalog.Keyspaces[0].ID
 	} else {
@@ -455,6 +476,7 @@ func (c *creation) describe(omitted area.Changes) (*manifest, *index) {
 		}
 		m.Rows, m.Keys, m.Bytes = append(m.Rows, p.File), m.Keys+p.Keys, m.Bytes+p.Bytes
 		x.Parts, last = append(x.Parts, part{from, p.LongestKey, p.Summary}), p.Last
+		m.Deadlines = m.Deadlines || p.Deadlines
 	}
 	return m, x
 }

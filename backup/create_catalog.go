@@ -24,6 +24,9 @@ func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) 
 		return problem.NotMet("the same command again", "the cluster has become transactional since the backup began")
 	case c.Keyspace != "" && !area.Exists(catalog.Named(c.Keyspace)):
 		return noKeyspace("flotilla keyspace list", "the cluster", c.Keyspace)
+	case c.chain && c.Keyspace != "" && catalog.Named(c.Keyspace).Kind == kind.Raw:
+		return problem.Because(ErrWrongKind, "flotilla backup create without --incremental",
+			"keyspace %q holds raw keys, which have no history, so only full backups can copy them", c.Keyspace)
 	case len(c.areasIn(catalog)) == 0:
 		return problem.Invalid("--keyspace, or another --prefix", "the prefix %q lies in the ranges of API V2, or in a keyspace that is being deleted", c.Prefix)
 	}
@@ -67,7 +70,8 @@ func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
 	switch {
 	case c.Keyspace != "":
 		k := stored.Named(c.Keyspace)
-		stored.Keyspaces, stored.Access = []keyspace.Keyspace{{ID: k.ID, Name: k.Name, Prefix: k.Prefix, State: k.State}}, keyspace.Access{}
+		stored.Keyspaces = []keyspace.Keyspace{{ID: k.ID, Name: k.Name, Prefix: k.Prefix, State: k.State, Kind: k.Kind}}
+		stored.Access = keyspace.Access{}
 	case !c.whole() || len(stored.Keyspaces) == 0 && !remote.HasRights(stored):
 		return keyspace.Catalog{}
 	}

@@ -14,7 +14,10 @@
 //
 // A backup of a transactional cluster shows one timestamp, which a service safe point keeps readable
 // while Create runs. A backup of raw keys is not one moment: each key has a value that it held during
-// the backup, and no key that existed throughout is missing. Raw values keep their times of expiry.
+// the backup, and no key that existed throughout is missing.
+//
+// Keys of both kinds keep their times of expiry, which are absolute. A restore leaves out those that
+// are overdue, unless it has [RestoreOptions].NoExpiry.
 //
 // If the deletion of a range takes transactional keys before they are read, Create starts again.
 //

@@ -38,6 +38,9 @@ func TestTheBytesOfRowsAreFixed(t *testing.T) {
 	plain, sum := encodeRows(goldenRows)
 	require.Equal(t, hex.EncodeToString([]byte("flotilla rows 1\n"))+"01000000"+"0503006170706c65726564"+"040580d0acf30e70656172677265656e", hex.EncodeToString(plain))
 	require.Equal(t, rowfile.Summary{Keys: 3, Bytes: 18, Checksum: 0x970bae456ad7ced6}, sum.Summary)
+
+	sum.Add(expiring("k", 300))
+	require.Equal(t, "0101"+"ac828080808080808001"+"6b76", hex.EncodeToString(sum.Encoded))
 }
 
 // The backups in testdata were written once. Every later release must restore them.
@@ -85,8 +88,8 @@ func TestTheBytesOfAManifestAreFixed(t *testing.T) {
 		_, err := decodeManifest(id, flipped)
 		require.ErrorContains(t, err, id+"/manifest", "bit %d", i)
 	}
-	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 4 "), 1))
-	require.ErrorContains(t, err, "has format 4, and this release reads up to 3")
+	_, err = decodeManifest(id, bytes.Replace(text, []byte("backup 1 "), []byte("backup 5 "), 1))
+	require.ErrorContains(t, err, "has format 5, and this release reads up to 4")
 	_, err = decodeManifest(strings.Replace(id, "2", "1", 1), text)
 	require.ErrorContains(t, err, "belongs to the backup "+id)
 

@@ -24,11 +24,14 @@ func (m move) forth(b, key []byte) []byte { return append(append(b, m.to...), ke
 // back reverses forth.
 func (m move) back(b, key []byte) []byte { return append(append(b, m.from...), key[len(m.to):]...) }
 
-// selectedRows returns the rows of a part that have the selected prefix.
+// selectedRows returns the rows of a part that have the selected prefix. It applies NoExpiry.
 func (r *restoration) selectedRows(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
 		prefix := r.targets[i].from
 		for row, err := range r.backup.load(ctx, i) {
+			if r.NoExpiry {
+				row.Expires, row.Deadline = 0, 0
+			}
 			if (err != nil || bytes.HasPrefix(row.Key, prefix)) && !yield(row, err) {
 				return
 			}
@@ -40,13 +43,13 @@ func (r *restoration) selectedRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 // cluster's timestamps may be far ahead of the clocks by which the stores let values expire.
 func (r *restoration) expired(row bulk.Row) bool { return expiresWithin(row, min(r.skew, 0)) }
 
-// mayHaveExpired reports whether a store may no longer have a row that was written.
+// mayHaveExpired reports whether a store may no longer have a raw row that was written.
 func (r *restoration) mayHaveExpired(row bulk.Row) bool {
 	return expiresWithin(row, r.skew+clockMargin)
 }
 
 func expiresWithin(row bulk.Row, d time.Duration) bool {
-	return row.Expires != 0 && row.Expires <= time.Now().Add(d).Unix()
+	return !row.Expiry().IsZero() && row.ExpiredBy(time.Now().Add(d))
 }
 
 // progress returns the beginning of a step that goes through all selected parts.
@@ -138,7 +141,8 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 			a, _ := t.areas.Find(key)
 			b.end, b.keyspace = a.End, a.ID
 		}
-		b.rows, b.bytes = append(b.rows, bulk.Row{Key: key, Value: memory[len(key):], Expires: row.Expires}), b.bytes+size
+		row.Key, row.Value = key, memory[len(key):]
+		b.rows, b.bytes = append(b.rows, row), b.bytes+size
 	}
 	if len(b.rows) == 0 {
 		return nil

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	newestFormat = 3
+	newestFormat = layer.NewestFormat
 	manifestName = "manifest"
 
 	maxFiles = 100_000
@@ -76,6 +76,7 @@ type manifest struct {
 	Info
 	Index seal.File   `json:"index"`
 	Rows  []seal.File `json:"rows"` // in the order of their keys
+	layer.Features
 
 	// What a writer of layers must know, although it cannot read the index.
 	RecipientsHash string   `json:"recipients_sha256,omitempty"`
@@ -90,7 +91,7 @@ type manifest struct {
 func (m *manifest) origin() *layer.Manifest {
 	return &layer.Manifest{
 		Chain: m.ID, UpTo: m.Timestamp, Changes: m.Keys, Bytes: m.Bytes, Files: m.files(), KeyspaceIDs: m.KeyspaceIDs, Hash: m.hash,
-		HoldSeconds: m.HoldSeconds, Gaps: layer.Gaps{}.With(m.gap()),
+		HoldSeconds: m.HoldSeconds, Gaps: layer.Gaps{}.With(m.gap()), Features: m.Features,
 	}
 }
 
@@ -102,6 +103,9 @@ const manifestHead = "flotilla backup %d %s\n"
 
 // format returns the earliest format that can hold the backup.
 func (m *manifest) format() int {
+	if m.Features.Any() {
+		return 4
+	}
 	if m.Chain { // an earlier release would restore it without its layers
 		return 3
 	}

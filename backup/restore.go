@@ -53,6 +53,9 @@ type RestoreOptions struct {
 	// ends the restore when a part of the keys is written.
 	SkipVerify bool
 
+	// NoExpiry restores all keys, also the overdue ones, without their deadlines or raw times to live.
+	NoExpiry bool
+
 	// Identities are secret keys of age, for an encrypted backup.
 	Identities []string
 
@@ -81,7 +84,7 @@ type RestoreOptions struct {
 type Restored struct {
 	Backup      Info
 	Keys, Bytes uint64    // that the range has now; the bytes are those of the backup's keys and values
-	Expired     uint64    // keys that are left out, because their time has passed
+	Expired     uint64    // keys that are left out or deleted again, because their time has passed
 	Keyspaces   []string  // those of the cluster that were restored into
 	Missing     []Missing // empty without AllowGaps
 
@@ -100,6 +103,8 @@ type claim struct {
 
 	At     uint64 `json:",omitempty"` // the timestamp that is restored
 	Chosen bool   `json:",omitempty"` // the caller has asked for it
+
+	NoExpiry bool `json:",omitempty"`
 }
 
 // restoration is one run of Restore.
@@ -208,6 +213,14 @@ func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
 	if m := r.moment(); r.at != 0 && !m.overlaps(r.at, r.at) || m.Last == 0 && earlier[0].Chosen {
 		return problem.Because(ErrNotEmpty, "--at "+showTime(r.at)+", which continues it", "the range has keys of an unfinished restore of the time %s", showTime(r.at))
 	}
+	if r.NoExpiry != earlier[0].NoExpiry {
+		how := "with"
+		if r.NoExpiry {
+			how = "without"
+		}
+		return problem.Because(ErrNotEmpty, "the command "+how+" --no-expiry, which continues it",
+			"the range has keys of an unfinished restore %s --no-expiry", how)
+	}
 	return nil
 }
 
@@ -233,7 +246,9 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 		return err
 	}
 
-	for _, check := range []func(context.Context) error{r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange} {
+	for _, check := range []func(context.Context) error{
+		r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange, r.checkRelease,
+	} {
 		if err := check(ctx); err != nil {
 			return err
 		}
@@ -421,7 +436,7 @@ func (r *restoration) begin(ctx context.Context, j *bulk.Journal[claim]) error {
 	if err := j.Reset(); err != nil {
 		return err
 	}
-	if err := j.Append(claim{r.backup.ID, r.prefixes().to, r.taken(), r.at, r.moment().Last != 0}); err != nil {
+	if err := j.Append(claim{r.backup.ID, r.prefixes().to, r.taken(), r.at, r.moment().Last != 0, r.NoExpiry}); err != nil {
 		return err
 	}
 	var keys [][]byte

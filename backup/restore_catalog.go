@@ -59,6 +59,15 @@ func (r *restoration) createKeyspaces(ctx context.Context) (err error) {
 	}
 	r.meter(Progress{Step: "creating keyspaces"})
 	missing := slices.DeleteFunc(slices.Clone(r.backup.Catalog.Keyspaces), func(k keyspace.Keyspace) bool { return area.Exists(r.catalog.Named(k.Name)) })
+
+	// Any other keyspace of API V2 would bring a DEFAULT without a kind. It has the lowest id.
+	if len(missing) > 0 && missing[0].Name == keyspace.DefaultName && missing[0].Kind != "" {
+		if err := r.cluster.CreateKeyspace(ctx, &missing[0], false); err != nil {
+			return err
+		}
+		missing = missing[1:]
+	}
+
 	err = Options{Parallel: keyspacesAtOnce}.each(ctx, len(missing), func(ctx context.Context, i int) error {
 		return r.cluster.CreateKeyspace(ctx, &missing[i], r.backup.Kind == kind.Raw)
 	})

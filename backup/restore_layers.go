@@ -35,6 +35,8 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 	if r.backup, r.layers = full.withCatalog(catalog), path.Last.Number; !r.backup.validCatalog() {
 		return full.Damaged(path.Last.Catalog.Name, "is malformed")
 	}
+	r.backup.Features = path.Last.Features
+
 	selected, err := r.checkEarly(ctx, full, path.Last)
 	if err != nil {
 		return err
@@ -114,7 +116,7 @@ func (r *restoration) replay(ctx context.Context, chain layer.Chain, path layer.
 	return chain.Replay(ctx, path, r.at, func(c layer.Change) (err error) {
 		switch _, found := selected.Find(c.Key); {
 		case c.Kind == layer.Put && found:
-			err = changes.Put(ctx, c.Key, c.Value)
+			err = changes.Put(ctx, c.Key, c.Value, c.Deadline)
 		case c.Kind == layer.Delete && found:
 			err = changes.Delete(ctx, c.Key)
 		case c.Kind == layer.Reset && (r.whole() || len(selected.Clip(c.Range())) > 0):

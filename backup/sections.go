@@ -88,6 +88,9 @@ func (r *restoration) addKeyspaces() (err error) {
 		case present == nil:
 		case !bytes.Equal(present.Prefix, k.Prefix):
 			return problem.NotMet("a new cluster, or --keyspace for each keyspace", "the cluster's keyspace %q has another prefix than the backup's", k.Name)
+		case k.Kind != "" && present.Kind != k.Kind:
+			return problem.Because(ErrWrongKind, "a new cluster, or --keyspace for each keyspace",
+				"the backup's keyspace %q has the kind %s, and the cluster's does not", k.Name, k.Kind)
 		case present.State == keyspace.Creating:
 		case k.V2():
 			err = r.addInto(k.Name, r.modesOf(&k))
@@ -145,6 +148,9 @@ func (r *restoration) addInto(name string, sources []section) error {
 	for _, s := range sources {
 		if i := slices.IndexFunc(modes, func(a area.Area) bool { return a.Transactional == s.transactional }); i >= 0 {
 			r.add(s, modes[i].Start, modes[i:i+1])
+		} else if len(s.parts) > 0 && k.Kind != "" {
+			return problem.Because(ErrWrongKind, "a keyspace that was created without --kind",
+				"keyspace %q takes only %s keys, and the backup has others", name, k.Kind)
 		} else if len(s.parts) > 0 {
 			return problem.Because(ErrWrongKind, "a keyspace of API V2", "the prefix keyspace %q takes only %s keys, and the backup has others", name, r.catalog.Kind)
 		}

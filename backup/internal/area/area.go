@@ -72,7 +72,7 @@ func (a Area) DroppedFrom(c *keyspace.Catalog) bool {
 func OfCluster(c *keyspace.Catalog, transactional bool) (all List) {
 	for r, place := range keyspace.NewIndex(c).Parts(keyspace.Range{}) {
 		switch k := place.Keyspace; {
-		case Exists(k):
+		case Exists(k) && k.CheckMode(place.Mode) == nil:
 			all = append(all, Area{keyspace.PrefixRange(r.Start), transactional && place.Mode != keyspace.Raw, k.Name, k.ID, k.V2()})
 		case k == nil && (place.Mode == 0 || c.Reservation != keyspace.Reserved):
 			all = append(all, Area{Range: r, Transactional: transactional})
@@ -81,10 +81,14 @@ func OfCluster(c *keyspace.Catalog, transactional bool) (all List) {
 	return all
 }
 
-// OfKeyspace returns the keys of a keyspace that its users see with a prefix, in one area for each mode.
+// OfKeyspace returns the keys of a keyspace that its users see with a prefix, in one area for each mode
+// that its kind allows.
 func OfKeyspace(c *keyspace.Catalog, k *keyspace.Keyspace, prefix []byte) (all List) {
 	for _, r := range k.Ranges() {
 		raw := c.Kind == kind.Raw || k.V2() && keyspace.Raw.Reserved().Contains(r.Start)
+		if k.Kind != "" && raw != (k.Kind == kind.Raw) {
+			continue
+		}
 		all = append(all, Area{keyspace.PrefixRange(slices.Concat(r.Start, prefix)), !raw, k.Name, k.ID, k.V2()})
 	}
 	return all

@@ -57,6 +57,11 @@ func NamesIn(c *keyspace.Catalog) (names []string) {
 	return names
 }
 
+// HasKinds reports whether a keyspace of a catalog is restricted to one kind of keys.
+func HasKinds(c *keyspace.Catalog) bool {
+	return slices.ContainsFunc(c.Keyspaces, func(k keyspace.Keyspace) bool { return k.Kind != "" })
+}
+
 // Lasting returns a catalog without some keyspaces, and without what is being created or deleted.
 func Lasting(c *keyspace.Catalog, dropped []string) *keyspace.Catalog {
 	stored := c.Clone()

@@ -22,6 +22,9 @@ const (
 	Put Kind = 1 + iota
 	Delete
 	Reset // deletes the keys in [Key, Value); an empty Value is no bound
+
+	// expiringPut occurs only in files. It is a Put whose deadline takes the place of DeletedAt.
+	expiringPut
 )
 
 // Change is an entry of a layer. The keys at some time result from the full backup and, in the
@@ -31,6 +34,7 @@ type Change struct {
 	Time       uint64
 	DeletedAt  uint64 // of a reset: before this time, its contents may lack keys
 	Key, Value []byte
+	Deadline   int64 // of a put, in Unix milliseconds; 0 means none
 }
 
 // Range returns the keys of a reset.
@@ -43,6 +47,9 @@ func (c Change) valid() bool {
 	if c.Time == 0 || len(c.Key) > rowfile.MaxKeyBytes || len(c.Value) > rowfile.MaxValueBytes {
 		return false
 	}
+	if c.Deadline < 0 || c.Deadline != 0 && c.Kind != Put {
+		return false
+	}
 	if c.Kind == Reset {
 		return c.Range().Contains(c.Key)
 	}
@@ -50,7 +57,12 @@ func (c Change) valid() bool {
 }
 
 func (c Change) appendTo(b []byte) []byte {
-	for _, n := range [...]uint64{uint64(c.Kind), c.Time, c.DeletedAt, uint64(len(c.Key)), uint64(len(c.Value))} {
+	kind, detail := c.Kind, c.DeletedAt
+	if c.Deadline != 0 {
+		kind, detail = expiringPut, uint64(c.Deadline)
+	}
+
+	for _, n := range [...]uint64{uint64(kind), c.Time, detail, uint64(len(c.Key)), uint64(len(c.Value))} {
 		b = binary.AppendUvarint(b, n)
 	}
 	return append(append(b, c.Key...), c.Value...)
@@ -83,7 +95,7 @@ type changeReader struct {
 
 func (r *changeReader) next() (Change, error) {
 	var numbers [5]uint64
-	for i, limit := range [5]uint64{uint64(Reset), math.MaxUint64, math.MaxUint64, rowfile.MaxKeyBytes, rowfile.MaxValueBytes} {
+	for i, limit := range [5]uint64{uint64(expiringPut), math.MaxUint64, math.MaxUint64, rowfile.MaxKeyBytes, rowfile.MaxValueBytes} {
 		n, err := binary.ReadUvarint(r.from)
 		if numbers[i] = n; err != nil || n > limit {
 			return Change{}, rowfile.ErrMalformed
@@ -91,7 +103,13 @@ func (r *changeReader) next() (Change, error) {
 	}
 	keyEnd, end := int(numbers[3]), int(numbers[3]+numbers[4])
 	r.memory = slices.Grow(r.memory[:0], end)[:end]
-	c := Change{Kind(numbers[0]), numbers[1], numbers[2], r.memory[:keyEnd:keyEnd], r.memory[keyEnd:]}
+	c := Change{Kind: Kind(numbers[0]), Time: numbers[1], Key: r.memory[:keyEnd:keyEnd], Value: r.memory[keyEnd:]}
+	if c.Kind == expiringPut && numbers[2] != 0 {
+		c.Kind, c.Deadline = Put, int64(numbers[2])
+	} else {
+		c.DeletedAt = numbers[2]
+	}
+
 	if _, err := io.ReadFull(r.from, r.memory); err != nil || !c.valid() {
 		return Change{}, rowfile.ErrMalformed
 	}

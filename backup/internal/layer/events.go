@@ -17,8 +17,14 @@ func (s *Events) Change(e client.Event) Change {
 		return Change{Kind: Reset, Time: s.reset, DeletedAt: uint64(e.DeletedAt), Key: e.From, Value: e.To}
 	case e.Kind == client.EventDelete:
 		return Change{Kind: Delete, Time: uint64(e.Commit), Key: e.Key}
-	case e.Contents:
-		return Change{Kind: Put, Time: s.reset, Key: e.Key, Value: e.Value}
 	}
-	return Change{Kind: Put, Time: uint64(e.Commit), Key: e.Key, Value: e.Value}
+
+	put := Change{Kind: Put, Time: uint64(e.Commit), Key: e.Key, Value: e.Value}
+	if e.Contents {
+		put.Time = s.reset
+	}
+	if !e.Expires.IsZero() {
+		put.Deadline = e.Expires.UnixMilli()
+	}
+	return put
 }

@@ -285,7 +285,7 @@ func FuzzManifest(f *testing.F) {
 }
 
 func FuzzChanges(f *testing.F) {
-	f.Add(Change{Put, 7, 0, []byte("k"), []byte("v")}.appendTo(Change{Kind: Reset, Time: 3, DeletedAt: 5}.appendTo([]byte(changesHead))))
+	f.Add(Change{Put, 7, 0, []byte("k"), []byte("v"), 9}.appendTo(Change{Kind: Reset, Time: 3, DeletedAt: 5}.appendTo([]byte(changesHead))))
 	f.Fuzz(func(t *testing.T, plain []byte) {
 		for c, err := range decodeChanges(bytes.NewReader(plain)) {
 			if err != nil {

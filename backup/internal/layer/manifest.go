@@ -65,6 +65,7 @@ type Manifest struct {
 	ChainBytes uint64 `json:"chain_bytes"` // of the files, without manifests
 	ChainFiles int    `json:"chain_files"`
 	Gaps       Gaps   `json:"gaps,omitempty"`
+	Features
 
 	Hash string `json:"-"` // of the manifest's file
 }
@@ -75,7 +76,27 @@ type Drop struct {
 	At uint64 `json:"at,string"`
 }
 
-const manifestHead = "flotilla layer 1 "
+// Features lists what a backup has that the readers of formats 1 to 3 would drop.
+type Features struct {
+	Deadlines     bool `json:"deadlines,omitempty"`
+	KeyspaceKinds bool `json:"keyspace_kinds,omitempty"`
+}
+
+// Any reports whether the manifest needs format 4.
+func (f Features) Any() bool { return f != Features{} }
+
+// NewestFormat is the highest format of a backup or a layer that this release reads.
+const NewestFormat = 4
+
+const manifestHead = "flotilla layer %d %s"
+
+// format returns the earliest format that can hold the chain up to this layer.
+func (m *Manifest) format() int {
+	if m.Features.Any() {
+		return 4
+	}
+	return 1
+}
 
 var nameForm = regexp.MustCompile(`^(?:layer-(\d{8})|(?:changes|catalog)-(\d{8})-[0-9a-f]{16})$`)
 
@@ -120,17 +141,22 @@ func (m *Manifest) DropGap(id uint32) Gap {
 func (m *Manifest) encode() []byte {
 	body, _ := json.Marshal(m) // it has only numbers and strings
 	body = append(body, '\n')
-	return append([]byte(manifestHead+seal.Hash(body)+"\n"), body...)
+	return append(fmt.Appendf(nil, manifestHead+"\n", m.format(), seal.Hash(body)), body...)
 }
 
 // decodeManifest returns an error that continues a sentence after the file's name.
 func decodeManifest(data []byte) (*Manifest, error) {
 	head, body, _ := bytes.Cut(data, []byte("\n"))
 	m := &Manifest{Hash: seal.Hash(data)}
+
+	var format int
+	_, err := fmt.Sscanf(string(head), manifestHead, &format, new(string))
 	switch {
-	case string(head) != manifestHead+seal.Hash(body):
+	case format > NewestFormat:
+		return nil, fmt.Errorf("has format %d, and this release reads up to %d", format, NewestFormat)
+	case err != nil || string(head) != fmt.Sprintf(manifestHead, format, seal.Hash(body)):
 		return nil, errors.New("has the wrong checksum")
-	case json.Unmarshal(body, m) != nil || !m.valid():
+	case json.Unmarshal(body, m) != nil || !m.valid() || format != m.format():
 		return nil, errors.New("is malformed")
 	}
 	return m, nil

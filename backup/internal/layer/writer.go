@@ -83,6 +83,7 @@ func (w *Writer) add(ctx context.Context, c Change) error {
 	}
 	w.written += len(w.encoded)
 	w.next.Changes++
+	w.next.Deadlines = w.next.Deadlines || c.Deadline != 0
 	w.next.Bytes += uint64(len(c.Key) + len(c.Value))
 	w.next.Gaps = w.next.Gaps.With(c.Gap())
 	if w.written < w.fileBytes && w.sealer.Stored.Len() < fileStoredBytes {
@@ -200,6 +201,7 @@ func (w *Writer) putCatalog(ctx context.Context, c *keyspace.Catalog) error {
 
 	c = area.Lasting(c, nil)
 	m.CatalogRevision, m.KeyspaceIDs = c.Revision, KeyspaceIDs(c)
+	m.KeyspaceKinds = m.KeyspaceKinds || area.HasKinds(c)
 	text, err := json.Marshal(c)
 	if err != nil {
 		return err

@@ -34,10 +34,10 @@ func NewBuilder(dir string, memory int) *Builder {
 	return &Builder{dir: dir, memory: memory, recent: make(map[string]entry)}
 }
 
-// Put sets the value of a key.
-func (b *Builder) Put(ctx context.Context, key, value []byte) error {
+// Put sets the value and the deadline of a key.
+func (b *Builder) Put(ctx context.Context, key, value []byte, deadline int64) error {
 	b.longestKey = max(b.longestKey, len(key))
-	return b.set(ctx, key, entry{value: bytes.Clone(value)})
+	return b.set(ctx, key, entry{value: bytes.Clone(value), deadline: deadline})
 }
 
 // Delete removes a key.

@@ -45,7 +45,8 @@ func (o *Overlay) Divide(keys keyspace.Range, size uint64) (bounds [][]byte) {
 func (o *Overlay) Apply(ctx context.Context, keys keyspace.Range, rows iter.Seq2[bulk.Row, error]) iter.Seq2[bulk.Row, error] {
 	earlier := func(yield func(entry, error) bool) {
 		for row, err := range rows {
-			if (err != nil || keys.Contains(row.Key)) && !yield(entry{key: row.Key, value: row.Value}, err) {
+			e := entry{key: row.Key, value: row.Value, deadline: row.Deadline}
+			if (err != nil || keys.Contains(row.Key)) && !yield(e, err) {
 				return
 			}
 		}
@@ -53,7 +54,7 @@ func (o *Overlay) Apply(ctx context.Context, keys keyspace.Range, rows iter.Seq2
 	return func(yield func(bulk.Row, error) bool) {
 		for e, err := range merge(earlier, o.run.entries(ctx, keys)) {
 			gone := e.deleted || e.resets < o.resets.last(e.key)
-			if (err != nil || !gone) && !yield(bulk.Row{Key: e.key, Value: e.value}, err) {
+			if (err != nil || !gone) && !yield(bulk.Row{Key: e.key, Value: e.value, Deadline: e.deadline}, err) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func TestAnOverlayEqualsAMap(t *testing.T) {
 			switch k, n := key(), random.IntN(100); {
 			case n < 70:
 				state[string(k)] = fmt.Sprint("secret", i)
-				require.NoError(t, b.Put(ctx, k, []byte(state[string(k)])))
+				require.NoError(t, b.Put(ctx, k, []byte(state[string(k)]), 0))
 			case n < 98:
 				delete(state, string(k))
 				require.NoError(t, b.Delete(ctx, k))

@@ -18,6 +18,7 @@ import (
 // entry is the last change of a key.
 type entry struct {
 	key, value []byte
+	deadline   int64
 	deleted    bool
 	resets     int // how many resets came before it
 }
@@ -93,7 +94,7 @@ func (e entry) appendTo(b []byte) []byte {
 	if e.deleted {
 		tag |= 1
 	}
-	for _, n := range [...]int{tag, len(e.key), len(e.value)} {
+	for _, n := range [...]int64{int64(tag), int64(len(e.key)), int64(len(e.value)), e.deadline} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
 	return append(append(b, e.key...), e.value...)
@@ -101,13 +102,13 @@ func (e entry) appendTo(b []byte) []byte {
 
 // cutEntry trusts its input, which the cipher has authenticated.
 func cutEntry(b []byte) (_ entry, rest []byte) {
-	var numbers [3]int
+	var numbers [4]int64
 	for i := range numbers {
 		n, size := binary.Uvarint(b)
-		numbers[i], b = int(n), b[size:]
+		numbers[i], b = int64(n), b[size:]
 	}
 	tag, keyEnd, end := numbers[0], numbers[1], numbers[1]+numbers[2]
-	return entry{b[:keyEnd:keyEnd], b[keyEnd:end:end], tag&1 == 1, tag >> 1}, b[end:]
+	return entry{b[:keyEnd:keyEnd], b[keyEnd:end:end], numbers[3], tag&1 == 1, int(tag >> 1)}, b[end:]
 }
 
 func (r *run) blocksIn(keys keyspace.Range) []block {

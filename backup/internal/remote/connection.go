@@ -30,6 +30,8 @@ type Connection struct {
 	HTTP      *http.Client
 	scheme    string
 	NewClient func(allKeyspaces bool) *client.Client
+
+	credentials grpc.DialOption
 }
 
 // Connect reaches the scheduler within a timeout.
@@ -57,9 +59,10 @@ func Connect(ctx context.Context, endpoints []string, tls *security.TLS, timeout
 	if config != nil {
 		conn.scheme = "https"
 	}
+	conn.credentials = grpc.WithTransportCredentials(credentials)
 	conn.NewClient = func(allKeyspaces bool) *client.Client {
 		return client.New(client.Scheduler(s), client.Options{
-			ClusterID: s.ClusterID(), AllKeyspaces: allKeyspaces, DialOptions: []grpc.DialOption{grpc.WithTransportCredentials(credentials)},
+			ClusterID: s.ClusterID(), AllKeyspaces: allKeyspaces, DialOptions: []grpc.DialOption{conn.credentials},
 			AtomicWrites: true,
 		})
 	}

@@ -14,7 +14,7 @@ import (
 
 // CreateKeyspace creates a keyspace like a backup's, without its quota and grants.
 func (c *Connection) CreateKeyspace(ctx context.Context, k *keyspace.Keyspace, raw bool) error {
-	request := keyspaceadmin.CreateRequest{Name: k.Name, Prefix: k.Prefix, Raw: raw}
+	request := keyspaceadmin.CreateRequest{Name: k.Name, Prefix: k.Prefix, Raw: raw, Kind: string(k.Kind)}
 	if k.Name != keyspace.DefaultName { // its creation may have begun with another's, and only an equal request joins that
 		request.Config = k.Config
 	}

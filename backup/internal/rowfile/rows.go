@@ -24,11 +24,19 @@ const (
 	MaxValueBytes = 8 << 20
 )
 
+// deadlineBit marks a time of expiry as a deadline. Earlier releases reject a number that large.
+const deadlineBit = 1 << 63
+
 // appendRow appends the form of a row in a file.
 func appendRow(b []byte, row bulk.Row) []byte {
+	expiry := uint64(row.Expires)
+	if row.Deadline != 0 {
+		expiry = deadlineBit | uint64(row.Deadline)
+	}
+
 	b = binary.AppendUvarint(b, uint64(len(row.Key)))
 	b = binary.AppendUvarint(b, uint64(len(row.Value)))
-	b = binary.AppendUvarint(b, uint64(row.Expires))
+	b = binary.AppendUvarint(b, expiry)
 	return append(append(b, row.Key...), row.Value...)
 }
 
@@ -82,7 +90,7 @@ type rowReader struct {
 
 func (r *rowReader) next() (bulk.Row, error) {
 	var numbers [3]uint64
-	for i, limit := range [3]uint64{MaxKeyBytes, MaxValueBytes, math.MaxInt64} {
+	for i, limit := range [3]uint64{MaxKeyBytes, MaxValueBytes, math.MaxUint64} {
 		n, err := binary.ReadUvarint(r.from)
 		if numbers[i] = n; err != nil || n > limit {
 			return bulk.Row{}, ErrMalformed
@@ -90,7 +98,13 @@ func (r *rowReader) next() (bulk.Row, error) {
 	}
 	keyEnd, end := int(numbers[0]), int(numbers[0]+numbers[1])
 	r.memory = slices.Grow(r.memory[:0], end)[:end]
-	row := bulk.Row{Key: r.memory[:keyEnd:keyEnd], Value: r.memory[keyEnd:], Expires: int64(numbers[2])}
+	row := bulk.Row{Key: r.memory[:keyEnd:keyEnd], Value: r.memory[keyEnd:]}
+	if expiry := numbers[2]; expiry&deadlineBit != 0 {
+		row.Deadline = int64(expiry &^ deadlineBit)
+	} else {
+		row.Expires = int64(expiry)
+	}
+
 	if _, err := io.ReadFull(r.from, r.memory); err != nil || bytes.Compare(row.Key, r.last) <= 0 {
 		return bulk.Row{}, ErrMalformed
 	}

@@ -82,6 +82,8 @@ A backup of the whole cluster brings back its keyspaces, quotas and grants, whic
 administrator. The command never turns rights on. With --keyspace it loads only keys, into a
 keyspace that exists.
 
+Keys expire at their original times, so the overdue ones are counted and left out.
+
 If the command is interrupted, run it again, and it continues. See docs/operate/restore.md.`,
 		Example: `  flotilla restore /mnt/backups
   flotilla restore /mnt/backups --at "2026-01-31 09:30 UTC"
@@ -99,6 +101,7 @@ If the command is interrupted, run it again, and it continues. See docs/operate/
 	c.Flags().BoolVar(&o.OldRawKeys, "old-raw-keys", false, "accept that the raw keys of a chain are those of its full backup")
 	c.Flags().BoolVar(&o.AllowGaps, "allow-gaps", false, "restore the keys outside a gap, and name the missing ones")
 	c.Flags().BoolVar(&o.AllowFuture, "allow-future", false, "accept a backup from the future; commit times then go back")
+	c.Flags().BoolVar(&o.NoExpiry, "no-expiry", false, "restore keys that expire or have expired as permanent ones")
 	c.Flags().BoolVar(&o.SkipVerify, "skip-verify", false, "start writing without verifying all files first")
 	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "restore into this keyspace; of a backup of all keyspaces, only the one with this name")
 	c.Flags().Var((*command.KeyspaceName)(&o.FromKeyspace), "from-keyspace", "restore only this keyspace of the backup")
