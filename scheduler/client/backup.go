@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
@@ -24,7 +25,9 @@ type BackupReport struct {
 // the last one. It does nothing if the scheduler's release does not keep such reports, or if
 // a newer backup was reported.
 func (c *Client) ReportBackup(ctx context.Context, r BackupReport) error {
-	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, extpb.BackupReport(r).Fields())
+	args := extpb.BackupReport(r).Fields()
+	args.AddLevel(feature.Newest)
+	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, args)
 	return err
 }
 

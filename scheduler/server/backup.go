@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -22,6 +23,13 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 	if extpb.GetClusterConfigRequest(req).BackupWithdrawn() {
 		err := t.backups.Withdraw(ctx, extpb.GetClusterConfigRequest(req).BackupReport())
 		return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)
+	}
+
+	// The stores cannot tell such a job from other readers, but the job prints this error.
+	if feature.Deadlines.In(t.cluster.Level()) && !feature.Deadlines.In(extpb.GetClusterConfigRequest(req).Level()) {
+		return nil, status.Error(codes.InvalidArgument,
+			"this program's release leaves out the deadlines of keys and the kinds of keyspaces, which the cluster uses: "+
+				"upgrade the program, and create a new full backup")
 	}
 
 	now, err := t.timestamp(ctx)
