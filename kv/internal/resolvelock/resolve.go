@@ -74,14 +74,12 @@ type resolution struct {
 // resolve uses now only to avoid needless work. A new timestamp and the primary lock decide whether
 // the transaction is alive.
 func (r *resolver) resolve(ctx context.Context, l *kvrpcpb.LockInfo, now uint64) (ended bool) {
-	start := kv.Timestamp(l.LockVersion)
-	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
-	expires := start.Time().Add(ttl)
-	if !kv.Timestamp(now).Time().After(expires) {
+	lock, expired := Expired(l, now)
+	if !expired {
 		return false
 	}
 
-	res := r.join(kv.Lock{Key: bytes.Clone(l.Key), Primary: bytes.Clone(l.PrimaryLock), Start: start, Expires: expires})
+	res := r.join(lock)
 	if res == nil {
 		return false
 	}
@@ -92,6 +90,17 @@ func (r *resolver) resolve(ctx context.Context, l *kvrpcpb.LockInfo, now uint64)
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// Expired converts a lock for the client's ResolveLocks, if it has expired at the timestamp now.
+func Expired(l *kvrpcpb.LockInfo, now uint64) (_ kv.Lock, expired bool) {
+	start := kv.Timestamp(l.LockVersion)
+	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
+	expires := start.Time().Add(ttl)
+	if !kv.Timestamp(now).Time().After(expires) {
+		return kv.Lock{}, false
+	}
+	return kv.Lock{Key: bytes.Clone(l.Key), Primary: bytes.Clone(l.PrimaryLock), Start: start, Expires: expires}, true
 }
 
 // join returns the resolution of a lock, and starts it if necessary. It returns nil if it cannot.
