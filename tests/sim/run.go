@@ -151,7 +151,12 @@ const (
 	EndedRanges
 	BrokenStreams
 	BlockedSends
-	NamedLocks // the last count of watches
+	NamedLocks  // the last count of watches
+	ExpiredKeys // the first count of deadlines
+	ContendedExpiries
+	LocksEndedForExpiry
+	WritesOfDueKeys
+	KeptDeadlines // the last count of deadlines
 	counts
 )
 
@@ -170,7 +175,8 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"watches", "watches resumed", "watches that reached their end", "watches too old", "changes watched", "contents watched",
 	"transactions watched", "raw changes watched", "marks judged", "ranges deleted", "ranges deleted before their feature level",
 	"resets for deleted keys", "scans after lost notes", "pages that end within a key", "snapshots under a stream", "ranges ended by a store",
-	"streams broken", "sends that blocked", "old locks named"}
+	"streams broken", "sends that blocked", "old locks named",
+	"keys expired", "contended keys expired", "locks ended for an expiry", "writes of due keys", "deadlines kept"}
 
 func (c Count) String() string { return countNames[c] }
 

@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions, watches or scheduler")
+	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions, watches, expiry or scheduler")
 	seedFlag    = flag.Uint64("seed", 0, "play this seed and no other")
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
@@ -74,6 +74,9 @@ func tenant(t *testing.T, name string) sim.Tenant {
 	}
 	if name == "watches" { // TestWatches runs it
 		return stores.Watches
+	}
+	if name == "expiry" { // TestExpiry runs it
+		return stores.Expiry
 	}
 	for _, tenant := range tenants {
 		if tenant.name == name {

@@ -17,6 +17,10 @@ type Tasks struct {
 	// Stepped is called after tasks have run.
 	Stepped func()
 
+	// TimeOfDay converts a reading of the clock to the time that tasks see. The difference of two
+	// results must be that of the readings.
+	TimeOfDay func(time.Duration) time.Time
+
 	world *World
 	clock *Clock
 	due   bool          // a step is planned
@@ -30,7 +34,7 @@ var Epoch = time.Unix(1_700_000_000, 0)
 // NewTasks returns a process without tasks that reads the given clock.
 func NewTasks(w *World, clock *Clock, seed uint64) *Tasks {
 	return &Tasks{Coroutines: env.NewCoroutines(Epoch.Add(clock.Now()), seed),
-		Paused: func() bool { return false }, Stepped: func() {}, world: w, clock: clock}
+		Paused: func() bool { return false }, Stepped: func() {}, TimeOfDay: Epoch.Add, world: w, clock: clock}
 }
 
 // Start runs f as a task, for a caller that is not one.
@@ -58,7 +62,7 @@ func (t *Tasks) step() {
 	if t.ended || t.Paused() {
 		return
 	}
-	t.SetNow(Epoch.Add(t.clock.Now()))
+	t.SetNow(t.TimeOfDay(t.clock.Now()))
 	ran := false
 	for t.Step() {
 		if ran = true; t.Rand().IntN(8) == 0 { // the other tasks come later
@@ -70,7 +74,7 @@ func (t *Tasks) step() {
 		t.Stepped()
 	}
 	next, sleeps := t.NextWake()
-	if at := t.clock.True(next.Sub(Epoch)); sleeps && (t.alarm <= t.world.now || at < t.alarm) {
+	if at := t.clock.True(next.Sub(t.TimeOfDay(0))); sleeps && (t.alarm <= t.world.now || at < t.alarm) {
 		t.alarm = at
 		t.world.At(at, t.Wake)
 	}

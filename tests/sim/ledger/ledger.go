@@ -30,6 +30,11 @@ type Ledger struct {
 
 	// First is the first stored key that the ledger judges. Earlier ones belong to package watches.
 	First []byte
+
+	// OnVersion sees each version once, when the first replica applies it. It may be nil.
+	OnVersion func(key string, v mvcc.Version)
+
+	stores Client // the owner of the transactions that delete due keys
 }
 
 // A Client is a process that sends requests. Its address identifies it.
@@ -217,6 +222,9 @@ func (l *Ledger) onVersion(e engine.Engine, row []byte) error {
 			}
 		}
 		l.decide(s.start, commit)
+		if l.OnVersion != nil {
+			l.OnVersion(string(key), v)
+		}
 		return nil
 	})
 }

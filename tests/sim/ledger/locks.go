@@ -24,7 +24,7 @@ func (l *Ledger) OnWrite(e engine.Engine, b *engine.Batch) (applied func()) {
 			case op.CF == engine.Lock:
 				err = p.addLock(r, op)
 			case op.CF == engine.Write && !op.Delete:
-				err = p.addVersion(r, op.Key)
+				err = p.addVersion(r, op)
 			}
 		}
 		return err
@@ -81,12 +81,15 @@ func (p *proposal) addLock(r *mvcc.Reader, op engine.Op) error {
 	return err
 }
 
-func (p *proposal) addVersion(r *mvcc.Reader, row []byte) error {
-	stored, commit := splitRow(row)
+func (p *proposal) addVersion(r *mvcc.Reader, op engine.Op) error {
+	stored, commit := splitRow(op.Key)
 	if commit == frontRow {
 		return nil
 	}
 	held, err := p.lock(r, stored)
+	if err == nil {
+		err = p.addExpiry(op, held)
+	}
 	if held.Start == 0 {
 		return err
 	}

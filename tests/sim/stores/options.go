@@ -117,8 +117,8 @@ func (o options) String() string {
 	more := ""
 	if o.txn != nil {
 		t := *o.txn
-		t.watches = nil
-		more, o.txn = fmt.Sprintf(" %+v %+v", t, o.txn.watches), nil
+		t.watches, t.deadlines = nil, nil
+		more, o.txn = fmt.Sprintf(" %+v %+v %+v", t, o.txn.watches, o.txn.deadlines), nil
 	}
 	if o.scheduled != nil {
 		more, o.scheduled = fmt.Sprintf(" %+v", *o.scheduled), nil

@@ -101,9 +101,10 @@ func (p *process) open() (err error) {
 	if err := p.mirror(); err != nil {
 		return err
 	}
+	followed := p.withIndex(p.withFeed(&watchedEngine{p.engine, p}))
 	p.store, err = raftstore.Open(raftstore.Options{
 		Follow: p.follow, AlignSplitKey: mvcc.AlignSplitKey,
-		StoreID: uint64(m.ID), ClusterID: 7, Config: o.config, Engine: p.withFeed(&watchedEngine{p.engine, p}), Log: p.log, Manual: true,
+		StoreID: uint64(m.ID), ClusterID: 7, Config: o.config, Engine: followed, Log: p.log, Manual: true,
 		Transport: transport{p}, Scheduler: p.scheduler(), Now: p.now, Rand: p.cluster.World.Rand(forStore, uint64(m.ID), m.Life()),
 		Logger: p.cluster.logger(), Snapshots: p.snapshots, OpenSnapshot: p.openSnapshot, NewRaft: o.newRaft,
 		Fatal: func(err error) { p.failed = err },

@@ -6,6 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/deadlines"
 	"github.com/flotillakv/flotilla/tests/sim/ledger"
 	"github.com/flotillakv/flotilla/tests/sim/watches"
 )
@@ -58,6 +59,8 @@ type transactions struct {
 	ledger   *ledger.Ledger
 	watches  *watches.Run // nil without them
 
+	deadlines *deadlines.Run // if not nil, it replaces the workload
+
 	collection collection
 	upset      upset
 
@@ -81,6 +84,7 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	t.workload = workload.New(workload.Options{Keys: keys, Now: w.Now, Kinds: t.options.kinds, Modes: t.options.modes, LockWait: t.options.lockWait})
 	t.ledger = ledger.New(w, &c.tally, keys, func() uint64 { return t.oracle.last })
 	t.collection = collection{transactions: t, database: storage.NewMemory()}
+	t.startDeadlines()
 	for range c.options.clients {
 		t.startClient()
 	}

@@ -33,6 +33,9 @@ func (t *transactions) newProcess() *txnProcess {
 	p := &txnProcess{transactions: t, clock: sim.DrawClock(t.world, t.rand)}
 	p.tasks = sim.NewTasks(t.world, &p.clock, t.rand.Uint64())
 	p.tasks.Paused = func() bool { return p.pauses > 0 }
+	if t.deadlines != nil {
+		t.deadlines.AddClient(p.tasks)
+	}
 	p.dialect = t.options.dialects[t.rand.IntN(len(t.options.dialects))]
 	p.client = kv.New(p, kv.Options{
 		Env: p.tasks, Transport: p, Budget: t.options.budget, Protocol: p.dialect.Protocol, Zone: zoneOf(len(t.processes)),
@@ -69,7 +72,12 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 		})
 	}
 	early := p.world.Now() < p.options.locksAt
-	err := p.workload.Step(ctx, p.client, number, r)
+	var err error
+	if p.deadlines != nil {
+		err = p.deadlines.Step(ctx, p.client, p.tasks)
+	} else {
+		err = p.workload.Step(ctx, p.client, number, r)
+	}
 	if p.world.Traced() {
 		p.world.Sayf("client %d: %v", number, err)
 	}
@@ -140,6 +148,9 @@ func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchComm
 	if p.ambushed && (prewrite != nil || lock != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
 		p.ambushed = false
 		p.world.After(p.upTo(10*time.Millisecond), p.disturb)
+	}
+	if p.deadlines != nil && r.GetCommit() != nil {
+		p.deadlines.DelayCommit(ctx, p.tasks)
 	}
 	if lock != nil {
 		return p.lock(ctx, int(store), r)

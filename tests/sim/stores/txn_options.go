@@ -7,6 +7,7 @@ import (
 
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
+	"github.com/flotillakv/flotilla/tests/sim/deadlines"
 	"github.com/flotillakv/flotilla/tests/sim/dialect"
 	"github.com/flotillakv/flotilla/tests/sim/watches"
 )
@@ -43,6 +44,8 @@ type txnOptions struct {
 	pullGap        time.Duration    // between two pulls of closed times
 	watchClosed    bool             // the ledger sees every closed time, so the pulls never stop
 	watches        *watches.Options // nil: nobody watches
+
+	deadlines *deadlines.Options // nil: no key expires
 }
 
 func (o *options) drawTransactions(r *rand.Rand) {

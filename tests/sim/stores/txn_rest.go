@@ -27,6 +27,9 @@ func (t *transactions) rest() error {
 	if t.watches != nil {
 		return t.catchUp()
 	}
+	if t.deadlines != nil {
+		return t.expire()
+	}
 	if err := c.await("no rest", func() error { return cmp.Or(t.idle(), c.level()) }); err != nil {
 		return err
 	}
@@ -94,12 +97,20 @@ func (p *txnProcess) takeOver(ctx context.Context) error {
 	return nil
 }
 
-// idle returns an error while a task of a client or a store runs, or a message is on its way.
-func (t *transactions) idle() error {
+// clientsIdle returns an error while a task of a client runs.
+func (t *transactions) clientsIdle() error {
 	for _, p := range t.processes {
 		if n := p.tasks.Len(); n > 0 {
 			return errors.Errorf("a client has %d tasks", n)
 		}
+	}
+	return nil
+}
+
+// idle returns an error while a task of a client or a store runs, or a message is on its way.
+func (t *transactions) idle() error {
+	if err := t.clientsIdle(); err != nil {
+		return err
 	}
 	for _, p := range t.cluster.running[1:] {
 		if p != nil && (len(p.service.open) > 0 || p.service.sweeping) {

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/deadlines"
 	"github.com/flotillakv/flotilla/tests/sim/watches"
 )
 
@@ -28,7 +29,8 @@ type service struct {
 	tasks   *sim.Tasks
 	server  *server.Server
 	open    []*served
-	feed    *watches.Store // nil without watches
+	feed    *watches.Store   // nil without watches
+	expiry  *deadlines.Store // nil without deadlines
 
 	executor *txn.KV
 	metrics  *prometheus.Registry
@@ -69,6 +71,9 @@ func (s *service) start() {
 	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: s.executor, Env: s.tasks})
 	if s.feed != nil {
 		s.feed.Start(watches.Parts{Tasks: s.tasks, Store: p.store, Backend: b, Executor: s.executor, Locks: s.locks})
+	}
+	if s.expiry != nil {
+		s.startExpirer()
 	}
 	if t.options.life > 0 {
 		s.tasks.Start(func() { s.collect(s.executor) })
@@ -112,6 +117,7 @@ func (b watchedBackend) Snapshot(ctx context.Context, ref region.Ref, o backend.
 	if err == nil && o.Fresh == nil && ctx.Value(reading{}) != nil {
 		b.process.cluster.tally.Counts[sim.WaitingReads]++
 	}
+	deadlines.Preempt(ctx)
 	return view, err
 }
 
@@ -127,7 +133,7 @@ func (b watchedBackend) Submit(ref region.Ref, w *backend.Write, done func(error
 
 // wake lets requests go on that the store may have answered.
 func (s *service) wake() {
-	if len(s.open) > 0 || s.sweeping || s.peerCalls > 0 || s.feed.Busy() {
+	if len(s.open) > 0 || s.sweeping || s.peerCalls > 0 || s.feed.Busy() || s.expiry != nil {
 		s.tasks.Wake()
 	}
 }

@@ -15,10 +15,16 @@ type oracle struct {
 	offset    time.Duration // the sum of the clock's steps
 	last      uint64
 	downUntil time.Duration // true time; the scheduler restarts
+
+	wall func() time.Time // if not nil, it replaces clock and offset
 }
 
 func (o *oracle) next() uint64 {
-	o.last = max(o.last+1, txn.Timestamp(sim.Epoch.Add(o.clock.Now()+o.offset).UnixMilli(), 0))
+	now := sim.Epoch.Add(o.clock.Now() + o.offset)
+	if o.wall != nil {
+		now = o.wall()
+	}
+	o.last = max(o.last+1, txn.Timestamp(now.UnixMilli(), 0))
 	return o.last
 }
 
@@ -49,7 +55,7 @@ func (t *transactions) disturbScheduler() {
 				}
 			})
 		}
-		if step != 0 {
+		if step != 0 && t.oracle.wall == nil {
 			t.oracle.offset += step
 			t.world.Sayf("the scheduler's clock steps by %v", step)
 			t.cluster.tally.Counts[sim.ClockSteps]++

@@ -1,11 +1,6 @@
 package watches
 
 import (
-	"bytes"
-	"context"
-	"errors"
-	"io"
-
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/tests/sim"
 )
@@ -47,30 +42,4 @@ func (e recordedEngine) DeleteRange(cf engine.CF, from, to []byte) (uint64, erro
 		}
 	}
 	return e.Engine.DeleteRange(cf, from, to)
-}
-
-// ingestingEngine takes snapshots as Pebble does, so that the buffer does not see their rows.
-type ingestingEngine struct{ recordedEngine }
-
-// IngestRange implements engine.RangeIngester.
-func (e ingestingEngine) IngestRange(_ context.Context, cf engine.CF, from, to []byte, next func() (key, value []byte, err error)) (uint64, error) {
-	var b engine.Batch
-	for key, value, err := next(); !errors.Is(err, io.EOF); key, value, err = next() {
-		if err != nil {
-			return 0, err
-		}
-		b.Put(cf, bytes.Clone(key), bytes.Clone(value))
-	}
-	if seq, err := e.DeleteRange(cf, from, to); err != nil || b.Len() == 0 {
-		return seq, err
-	}
-	return e.Write(&b)
-}
-
-// DiscardRange implements engine.RangeDiscarder.
-func (e ingestingEngine) DiscardRange(cf engine.CF, from, to []byte) error {
-	if _, err := e.DeleteRange(cf, from, to); err != nil {
-		return err
-	}
-	return e.Flush(context.Background())
 }

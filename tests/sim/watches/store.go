@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
+	"github.com/flotillakv/flotilla/tests/sim/ingest"
 )
 
 // Parts are the parts of a store that a feed and this package's writes need.
@@ -43,7 +44,7 @@ type Store struct {
 func (r *Run) NewStore(m *sim.Machine, e engine.Engine) (*Store, engine.Engine) {
 	s := &Store{run: r, machine: m, life: m.Life(), buffer: feed.NewChangeBuffer(r.options.bufferBytes)}
 	if r.options.ingests {
-		return s, s.buffer.Follow(ingestingEngine{recordedEngine{e, s}})
+		return s, s.buffer.Follow(ingest.Engine{Engine: recordedEngine{e, s}})
 	}
 	return s, s.buffer.Follow(recordedEngine{e, s})
 }
