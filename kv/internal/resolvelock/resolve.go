@@ -100,7 +100,12 @@ func Expired(l *kvrpcpb.LockInfo, now uint64) (_ kv.Lock, expired bool) {
 	if !kv.Timestamp(now).Time().After(expires) {
 		return kv.Lock{}, false
 	}
-	return kv.Lock{Key: bytes.Clone(l.Key), Primary: bytes.Clone(l.PrimaryLock), Start: start, Expires: expires}, true
+
+	// A pessimistic lock may name a former primary key, whose state is not the transaction's outcome.
+	return kv.Lock{
+		Key: bytes.Clone(l.Key), Primary: bytes.Clone(l.PrimaryLock), Start: start, Expires: expires,
+		Pessimistic: l.LockType == kvrpcpb.Op_PessimisticLock,
+	}, true
 }
 
 // join returns the resolution of a lock, and starts it if necessary. It returns nil if it cannot.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -140,4 +142,23 @@ func TestLocksOutliveAnOutageOfTheScheduler(t *testing.T) {
 			require.NotZero(t, ask(c, starts["live"], "live", c.now()).ttl)
 		})
 	}
+}
+
+// The store has seen a pessimistic lock on "c" that names the former primary key "a". Before it resolves
+// that lock, the transaction prewrites "c", and commits at its new primary key.
+func TestAStalePessimisticLockRollsNothingBack(t *testing.T) {
+	c := start(t)
+	c.prewrite("b", kvrpcpb.Op_Put, "c", false)("b")
+	seen := &kvrpcpb.LockInfo{Key: []byte("c"), PrimaryLock: []byte("a"), LockType: kvrpcpb.Op_PessimisticLock}
+	for l, err := range c.Client().Locks(t.Context(), nil, nil, client.Timestamp(c.now())) {
+		require.NoError(t, err)
+		seen.LockVersion = uint64(l.Start)
+	}
+	c.Advance(time.Second)
+
+	lock, expired := resolvelock.Expired(seen, c.now())
+	require.True(t, expired)
+	_, err := c.Client().ResolveLocks(t.Context(), []client.Lock{lock})
+	require.NoError(t, err)
+	require.Equal(t, []string{"b", "c"}, c.keys())
 }
