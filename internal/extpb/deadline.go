@@ -7,6 +7,12 @@ import "github.com/pingcap/kvproto/pkg/kvrpcpb"
 // an operation that it does not know.
 const OpExpiringPut kvrpcpb.Op = 50800
 
+// SetExpiringPut gives a new mutation that operation, and the capacity for its fields.
+func SetExpiringPut(m *kvrpcpb.Mutation) {
+	const encodedBytes = 24
+	m.Op, m.XXX_unrecognized = OpExpiringPut, make([]byte, 0, encodedBytes)
+}
+
 // DeadlinesNotUpgraded is the reason for rejecting [OpExpiringPut] during an upgrade.
 const DeadlinesNotUpgraded = "a time to live on transactional keys needs feature level 6: " +
 	"upgrade all schedulers, and the stores that flotilla status names"

@@ -85,8 +85,7 @@ func (tx *Tx) entry(key []byte, r row) Entry {
 // and the scheduler's clock. Thus no single wrong clock makes a deadline early, and only the
 // leader's can make it late.
 func (tx *Tx) addLifetime(m *kvrpcpb.Mutation, l lifetime, age time.Duration) {
-	const encodedBytes = 24
-	m.Op, m.XXX_unrecognized = extpb.OpExpiringPut, make([]byte, 0, encodedBytes)
+	extpb.SetExpiringPut(m)
 	if l.ttl == 0 {
 		extpb.Mutation(m).AddDeadline(l.deadline)
 		return
