@@ -83,6 +83,10 @@ LAST_SEED ?= 10000
 watch-sim: ## watches in the simulated world (FIRST_SEED=1 LAST_SEED=10000; 17 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestWatches$$' -first $(FIRST_SEED) -last $(LAST_SEED) $(SIM_FLAGS)
 
+.PHONY: expiry-sim
+expiry-sim: ## keys with deadlines in the simulated world (FIRST_SEED=1 LAST_SEED=10000; an hour of CPU)
+	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestExpiry$$' -first $(FIRST_SEED) -last $(LAST_SEED) $(SIM_FLAGS)
+
 .PHONY: catalog-sim
 catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers
 	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000

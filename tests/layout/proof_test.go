@@ -27,7 +27,8 @@ func TestWhatProofNamesExists(t *testing.T) {
 	for _, m := range mutants.Regions {
 		planted[m.Name] = true
 	}
-	for _, m := range slices.Concat(mutants.Levels, mutants.ResetTimes, mutants.SafePoints, mutants.Scheduler, mutants.ClosedTime, mutants.Feed) {
+	for _, m := range slices.Concat(mutants.Levels, mutants.ResetTimes, mutants.SafePoints, mutants.Scheduler, mutants.ClosedTime, mutants.Feed,
+		mutants.Expiry) {
 		planted[m.Name] = true
 	}
 	var rows []string

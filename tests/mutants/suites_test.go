@@ -146,6 +146,18 @@ var suites = []suite{
 		},
 	},
 	{
+		name:    "expiry",
+		title:   "the deadlines of transactional keys",
+		mutants: Expiry,
+		rigs: []rig{
+			unit("kv/internal/expiry"),
+			{name: "unit", pkg: "./kv/internal/resolvelock", run: "StalePessimisticLock", args: brief,
+				below: []string{"kv/internal/resolvelock"}},
+			{name: "sim", pkg: "./tests/sim", run: "TestExpiry$", args: []string{"-last=200", "-shrink=1"},
+				long: []string{"-last=1000", "-shrink=1"}},
+		},
+	},
+	{
 		name:    "wait",
 		title:   "waits for locks and deadlocks",
 		mutants: LockWaits,
