@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -108,6 +109,35 @@ func TestRawBatchThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
 	require.Equal(t, errcode.NotFound, codeOf(do(r, (*Call).Get, &gatewaypb.GetRequest{Key: []byte("k")})))
 	slices.Reverse(req.Operations)
 	require.Equal(t, errcode.OutcomeUnknown, codeOf(do(r, (*Call).Batch, req)))
+}
+
+func TestPrefixThatIsPartlyDeletedHasAnUnknownOutcome(t *testing.T) {
+	r := start(t, Options{})
+	r.SplitRaw()
+	r.PrefixKeyspace("shop", []byte("shop/"))
+	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/disable", "{}"))
+	var ops []*gatewaypb.Operation
+	for i := range rawDeleteGroup {
+		ops = append(ops, putOp(fmt.Sprint("s", i), nil))
+	}
+	must(r, (*Call).Batch, &gatewaypb.BatchRequest{Operations: ops})
+
+	req := &gatewaypb.DeleteRequest{Prefix: []byte("s")}
+	require.Equal(t, errcode.OutcomeUnknown, codeOf(do(r, (*Call).Delete, req)))
+	require.Equal(t, errcode.FailedPrecondition, codeOf(do(r, (*Call).Delete, req)))
+}
+
+func TestBranchThatDoesNotRunNeedsNoAccess(t *testing.T) {
+	r := start(t, Options{})
+	r.SplitTxn()
+	r.PrefixKeyspace("shop", []byte("shop/"))
+	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/disable", "{}"))
+
+	resp := must(r, (*Call).Txn, &gatewaypb.TxnRequest{
+		Success: []*gatewaypb.Operation{{Op: gatewaypb.Operation_INCREMENT, Key: []byte("n")}},
+		Failure: []*gatewaypb.Operation{getOp("shop/k")},
+	})
+	require.Equal(t, "1", string(resp.Results[0].Value))
 }
 
 func TestWatchOfANewClusterFollowsTheFirstTransaction(t *testing.T) {

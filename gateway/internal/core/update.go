@@ -99,25 +99,24 @@ func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
 		}
 	}
 
-	options.Pessimistic = true
-	err = kv.UpdateWith(ctx, options, func(tx *client.Tx) error {
-		last = tx
-		if err := c.lock(ctx, tx, p.keys); err != nil {
-			return err
-		}
-		return fn(tx)
-	})
-	if !errors.As(err, new(*client.Refused)) || client.IsOutcomeUnknown(err) {
-		return last, err
+	retry := func(lockFirst [][]byte) error {
+		return kv.UpdateWith(ctx, options, func(tx *client.Tx) error {
+			last = tx
+			if err := c.lock(ctx, tx, lockFirst); err != nil {
+				return err
+			}
+			return fn(tx)
+		})
 	}
+	options.Pessimistic = true
+	err = retry(p.keys)
 
 	// The locks may be all that was rejected: an old store has none, and the caller needs no right on
 	// the keys of the branch that does not run.
-	options.Pessimistic = false
-	err = kv.UpdateWith(ctx, options, func(tx *client.Tx) error {
-		last = tx
-		return fn(tx)
-	})
+	if errors.As(err, new(*client.Refused)) && !client.IsOutcomeUnknown(err) {
+		options.Pessimistic = false
+		err = retry(nil)
+	}
 	return last, err
 }
 

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
@@ -108,7 +109,7 @@ func responseOf(e client.Event, raw bool) *gatewaypb.WatchResponse {
 		Event: events[e.Kind], Key: e.Key, Value: e.Value, Contents: e.Contents, CommitTs: uint64(e.Commit), Start: e.From, End: e.To,
 	}
 	if !e.Expires.IsZero() {
-		resp.ExpiresUnix = e.Expires.Unix()
+		resp.ExpiresUnix = e.Expires.Add(time.Second - 1).Unix()
 		_, resp.Deadline = describeDeadline(e.Expires)
 	}
 	if e.Kind == client.EventResolved && !raw {

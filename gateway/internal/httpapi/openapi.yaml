@@ -591,7 +591,7 @@ components:
         value: {$ref: "#/components/schemas/Data"}
         contents: {type: boolean, description: The put belongs to a reset.}
         commit_ts: {type: string, pattern: "^[0-9]+$"}
-        expires_unix: {type: string, pattern: "^[0-9]+$", description: The second in which the value expires.}
+        expires_unix: {type: string, pattern: "^[0-9]+$", description: The deadline rounded up to Unix seconds.}
         deadline: {$ref: "#/components/schemas/Deadline"}
         start: {$ref: "#/components/schemas/Data"}
         end: {$ref: "#/components/schemas/Data"}
