@@ -8,4 +8,6 @@ var GatewayServer = []Mutant{
 		"for unwritten > 0 {", "for unwritten < 0 {"},
 	{"gateway-stops-at-once", "a shutdown cancels gRPC writes", "gateway/internal/grpcapi/server.go",
 		"time.Since(busy) < stopGrace", "time.Since(busy) < 0"},
+	{"gateway-never-queues", "guarded writes can starve the renewal of a lock", "gateway/internal/core/update.go",
+		"options.Pessimistic = true", "options.Pessimistic = false"},
 }
