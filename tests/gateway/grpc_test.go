@@ -113,7 +113,7 @@ func TestGRPCServesEveryMethod(t *testing.T) {
 	require.Contains(t, metrics, `flotilla_gateway_requests_total{call="get",code="not_found",protocol="grpc"} 1`)
 }
 
-func TestGRPCCountsAndReadsThePast(t *testing.T) {
+func TestGRPCIncrementsAndReadsThePast(t *testing.T) {
 	t.Parallel()
 	g := startGateway(t, testcluster.Start(t, testcluster.Stores(1)).Endpoint())
 	ctx, key := rpcContext(t), []byte("a/n")
