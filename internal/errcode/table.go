@@ -31,6 +31,7 @@ const (
 	WriteConflict        = "write_conflict"
 	Deadlock             = "deadlock"
 	LockWaitTimeout      = "lock_wait_timeout"
+	LockLost             = "lock_lost"
 	TooOld               = "too_old"
 	Rejected             = "rejected"
 	Canceled             = "canceled"
@@ -138,6 +139,9 @@ var Table = []Entry{
 	{LockWaitTimeout, ExitTimeout, 0,
 		"Another transaction held a lock for too long.",
 		"Find it with `flotilla txn locks`, or wait longer."},
+	{LockLost, ExitFailed, 0,
+		"A lock of `flotilla lock` or `kv/client/lock` was not renewed in time, or its key was changed.",
+		"Acquire it again, and check for unfinished work. A longer TTL survives longer outages."},
 	{TooOld, ExitFailed, 0,
 		"The read, transaction or watch is older than the GC safe point.",
 		"Begin a new transaction. Before a long one, run `flotilla gc hold`. Begin a watch again with its contents."},
