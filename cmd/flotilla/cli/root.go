@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/doctor"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/locked"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/ready"
@@ -56,12 +57,13 @@ To see a cluster at work, run flotilla demo --txn. The manual begins at docs/REA
 	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
-		data.KV(con), data.Txn(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
+		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
 		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), admin.Slow(con), plans.Command(con), admin.Transfers(con),
 		admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
 	root.AddCommand(offline.FsckWorker(con), manCommand(b.Version))
+	root.AddCommand(locked.HiddenCommands(con)...)
 	acceptDays(root)
 	return root
 }

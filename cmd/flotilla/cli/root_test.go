@@ -27,6 +27,7 @@ func TestEveryCommandWithAResultAcceptsJSON(t *testing.T) {
 		"flotilla backup", // only prints its help
 		"flotilla bench",  // only prints its help
 		"flotilla demo",   // a guided tour
+		"flotilla lock",   // the output is that of another program
 	}
 	for _, c := range allCommands() {
 		if !c.Hidden && !slices.Contains(without, c.CommandPath()) {

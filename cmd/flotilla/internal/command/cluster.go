@@ -57,7 +57,8 @@ func (f *Cluster) SetDefaultTimeout(c *cobra.Command, timeout time.Duration) {
 	c.PersistentFlags().Lookup("timeout").DefValue = timeout.String()
 }
 
-func (f *Cluster) add(c *cobra.Command) {
+// Add adds the flags to c and its subcommands.
+func (f *Cluster) Add(c *cobra.Command) {
 	endpoint := environmentScheduler()
 	if endpoint == "" {
 		endpoint = defaultScheduler
@@ -139,6 +140,22 @@ func (f *Cluster) Arguments() string {
 		}
 	}
 	return strings.Join(words, " ")
+}
+
+// Variables returns the environment with which a child process reaches the same cluster and keyspace.
+func (f *Cluster) Variables() []string {
+	variables := []string{SchedulerVariable + "=" + f.Scheduler}
+	if f.Keyspace != "" {
+		variables = append(variables, KeyspaceVariable+"="+f.Keyspace)
+	}
+
+	files := map[string]string{"ca-path": f.tls.CAPath, "cert-path": f.tls.CertPath, "key-path": f.tls.KeyPath}
+	for name, file := range files {
+		if path, err := filepath.Abs(file); file != "" && err == nil {
+			variables = append(variables, config.EnvName("security."+name)+"="+path)
+		}
+	}
+	return variables
 }
 
 // quoted returns text as one word of a POSIX shell.

@@ -17,7 +17,7 @@ type Flags struct {
 
 // Add adds the flags to c and its subcommands.
 func (f *Flags) Add(c *cobra.Command) {
-	f.Cluster.add(c)
+	f.Cluster.Add(c)
 	f.Format.Add(c)
 }
 

@@ -10,6 +10,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// ChildExit makes [Run] return the exit code of a child process, and print nothing.
+type ChildExit int
+
+func (e ChildExit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+
 // Run executes one command line on the commands that newRoot creates. It prints the error, if there
 // is one, and returns the exit code.
 func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io.Writer) int {
@@ -24,6 +29,9 @@ func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io
 	}
 
 	c, err := con.Execute(newRoot(con), args)
+	if code, ok := errors.AsType[ChildExit](err); ok {
+		return int(code)
+	}
 	if err == nil && out.failed != nil {
 		err = fmt.Errorf("not all of the output was written: %w", out.failed)
 	}
