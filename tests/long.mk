@@ -122,8 +122,8 @@ upgrade: build ## rolling upgrades under load from every release, and to the nex
 ##@ faults
 
 .PHONY: chaos
-chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions; two backups; watches and backup follow for 60 s
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -watch 60s -strangers cgv207 $(CHAOS_FLAGS)
+chaos: build ## processes under sixteen writers: 30 times kill -9; five stores killed, stopped and cut off for 60 s; one history of transactions; two backups; watches and backup follow for 60 s; locks with paused holders
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -watch 60s -lock-rounds 10 -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: backup
 backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values; 1,000 keyspaces; random faults against a model (12 minutes)
@@ -301,7 +301,7 @@ bench-chains: build ## an incremental backup with 1 % changed against a full one
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -run TestFigures -figures $(BENCH_FLAGS)
 
 .PHONY: bench-locks
-bench-locks: build ## 1,000 clients on one locked key against one, the time to report a deadlock, and late time-outs (2 minutes; BENCH_FLAGS="-pairs 3 -duration 5s")
+bench-locks: build ## 1,000 clients on one locked key against one, the time to report a deadlock, late time-outs, and the handover of a released lock (4 minutes; BENCH_FLAGS="-pairs 3 -duration 5s")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/lockwaits -run TestFigures -figures $(BENCH_FLAGS)
 
 .PHONY: bench-slow

@@ -21,6 +21,9 @@
 // TestGatewaysUnderChaos records histories through two gateways, over HTTP and gRPC, for the
 // checkers of linearizability and of isolation.
 //
+// TestLocksUnderChaos pauses the holders of locks beyond their deadlines, and checks their guarded
+// writes and tokens. It also checks a counter whose increments are retried with markers.
+//
 // Orders makes the scheduler split, merge and move regions during a test. ReadReplicas
 // and CompareReplicas inspect the data of stopped stores.
 //

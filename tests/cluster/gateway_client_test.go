@@ -176,6 +176,9 @@ func operationsJSON(ops []*pb.Operation) (all []jsonObject) {
 		if op.Op == pb.Operation_PUT {
 			object["value"] = string(op.Value)
 		}
+		if op.TtlSeconds != 0 {
+			object["ttl_seconds"] = op.TtlSeconds
+		}
 		all = append(all, object)
 	}
 	return all
@@ -191,10 +194,11 @@ func (h httpKV) post(ctx context.Context, path string, req jsonObject) (*pb.TxnR
 	}
 	var answer struct {
 		Succeeded bool
+		CommitTS  uint64 `json:"commit_ts,string"`
 		Results   []struct{ Value, ETag string }
 	}
 	err = json.Unmarshal(body, &answer)
-	resp := &pb.TxnResponse{Succeeded: answer.Succeeded}
+	resp := &pb.TxnResponse{Succeeded: answer.Succeeded, CommitTs: answer.CommitTS}
 	for _, r := range answer.Results {
 		resp.Results = append(resp.Results, &pb.Result{Value: []byte(r.Value), Etag: r.ETag})
 	}

@@ -37,6 +37,7 @@ func TestFigures(t *testing.T) {
 	c := connect(t, running.Scheduler.Address)
 	t.Run("rings", func(t *testing.T) { measureRings(t, c) })
 	t.Run("timeouts", func(t *testing.T) { measureTimeouts(t, c) })
+	t.Run("handover", func(t *testing.T) { measureHandovers(t, running.Endpoints()) })
 	t.Run("hot", func(t *testing.T) { measureHotKey(t, running.Endpoints()) })
 }
 

@@ -461,6 +461,16 @@ var suites = []suite{
 		},
 	},
 	{
+		name:    "elections",
+		title:   "locks, elections and safe retries",
+		mutants: Elections,
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/client/lock", run: "Former|Unknown|ContextEnds|SlowAndBlocked"},
+			{name: "chaos", pkg: "./tests/cluster", run: "TestLocksUnderChaos",
+				long: []string{"-lock-rounds=10"}, processes: true},
+		},
+	},
+	{
 		name:    "http",
 		title:   "the gateway's HTTP routes",
 		mutants: HTTP,
