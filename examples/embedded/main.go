@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"strconv"
 
 	"github.com/flotillakv/flotilla/embedded"
 )
@@ -33,18 +32,8 @@ func run(ctx context.Context, dir string) (err error) {
 	}
 	defer c.Close()
 
-	value, found, err := c.Get(ctx, []byte("runs"))
+	runs, _, err := c.Txn().Increment(ctx, []byte("runs"), 1)
 	if err != nil {
-		return err
-	}
-	runs := 0
-	if found {
-		if runs, err = strconv.Atoi(string(value)); err != nil {
-			return err
-		}
-	}
-	runs++
-	if err := c.Put(ctx, []byte("runs"), []byte(strconv.Itoa(runs))); err != nil {
 		return err
 	}
 	fmt.Printf("run %d on %d stores\n", runs, len(cluster.Stores()))

@@ -1,0 +1,5 @@
+// Command keys puts, gets, increments and scans transactional keys.
+//
+// Start a cluster with `flotilla dev`, and pass its scheduler's address in -scheduler. The cluster
+// must not hold raw keys.
+package main

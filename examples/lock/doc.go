@@ -1,0 +1,5 @@
+// Command lock acquires a lock, and writes a key only while it holds it.
+//
+// Start a cluster with `flotilla dev`, and pass its scheduler's address in -scheduler. The cluster
+// must not hold raw keys.
+package main
