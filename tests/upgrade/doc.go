@@ -20,7 +20,9 @@
 // report the range deletions from before and after its level came into force.
 //
 // A cluster of the third release runs the bank with all of these features from the start. Watches
-// must be right in every mixture of the two releases, and all processes can be downgraded.
+// must be right in every mixture of the two releases, and all processes can be downgraded. Puts with
+// a deadline and keyspaces with a kind are rejected in every mixture, whichever store leads. After
+// the upgrade they work, and the third release then rejects the directories.
 //
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -65,8 +66,8 @@ func (s *shop) settle(t *testing.T) int {
 }
 
 // createKeyspace runs this checkout's command, and returns its output.
-func (b *bank) createKeyspace() (string, error) {
-	args := append([]string{"keyspace", "create", shopName, "--yes"}, b.Flags()...)
+func (b *bank) createKeyspace(name string, flags ...string) (string, error) {
+	args := slices.Concat([]string{"keyspace", "create", name, "--yes"}, flags, b.Flags())
 	out, err := exec.CommandContext(within(b.t, 2*time.Minute), current(b.t), args...).CombinedOutput()
 	return string(out), err
 }
@@ -82,7 +83,7 @@ func (b *bank) nameOf(store *process.Role) string {
 // that has the older release.
 func (b *bank) requireKeyspaceTooEarly(older string) {
 	b.t.Helper()
-	out, err := b.createKeyspace()
+	out, err := b.createKeyspace(shopName)
 	require.Error(b.t, err, out)
 	require.Regexp(b.t, older, out)
 	require.Contains(b.t, out, "upgrade")
@@ -93,7 +94,7 @@ func (b *bank) requireKeyspaceTooEarly(older string) {
 func (b *bank) gainKeyspace() {
 	t := b.t
 	t.Helper()
-	out, err := b.createKeyspace()
+	out, err := b.createKeyspace(shopName)
 	require.NoError(t, err, out)
 	kv, err := client.Dial(within(t, time.Minute), b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: shopName})
 	require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// A cluster at level 5 is upgraded to a release of level 6, whose stores ask for that level all the
+// A cluster at level 6 is upgraded to a release of level 7, whose stores ask for that level all the
 // time.
 func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	skipIfShort(t)
@@ -32,11 +32,12 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.gainKeyspace()
 	b.startDeletingRanges()
 	b.requireWatchSeesDeletions()
+	b.requireExpiry()
 	before := identities(t, b.Cluster, b.dir)
 	roles := b.Roles()
 	upgraded, last := b.Stores[:2], b.Stores[2]
 
-	// One store holds level 6 back, whether it runs or not. The others keep all of level 5.
+	// One store holds level 7 back, whether it runs or not. The others keep all of level 6.
 	b.roll(next, roles[:len(roles)-1]...)
 	require.NoError(t, last.Stop(30*time.Second))
 	b.requireOneRound(upgraded)
@@ -45,22 +46,22 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	require.NoError(t, last.WaitReady(within(t, time.Minute)))
 	require.NoError(t, b.WaitCaughtUp(within(t, time.Minute)))
 	awaitLog(t, upgraded, "feature level is not in force: upgrade")
-	requireLevel(5)
+	requireLevel(6)
 	b.requireWatchSeesDeletions()
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 	b.roll(current(t), upgraded[0]) // it can still go back
 	b.roll(next, upgraded[0])
 
 	b.roll(next, last)
-	awaitFormat(t, b.Cluster, b.dir, 7)
-	requireLevel(6)
+	awaitFormat(t, b.Cluster, b.dir, 8)
+	requireLevel(7)
 	b.requireOneRound(b.Stores)
 	b.finish()
 
-	requireRefusedDirectories(t, b.Cluster, current(t), "format 7 is newer than 6")
+	requireRefusedDirectories(t, b.Cluster, current(t), "format 8 is newer than 7")
 	b.startAll(next)
-	requireLevel(6)
+	requireLevel(7)
 	b.check()
 	b.requireCollection()
-	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 6")
+	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 7")
 }

@@ -1,13 +1,16 @@
 package upgrade_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 // A cluster of the third release uses all its feature levels while it is upgraded, and downgraded
-// again. A short run downgrades one scheduler and one store.
+// again. A short run downgrades one scheduler and one store. A second upgrade takes the stores
+// first. Deadlines and kinds of keyspaces are rejected until it is complete, and then end the
+// ability to downgrade.
 func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	for _, s := range []shape{{}, {members: 3, tls: true, engine: "pebble"}} {
@@ -25,6 +28,7 @@ func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 
 			roles := b.Roles()
 			for _, role := range roles {
+				b.requireLevel6TooEarly()
 				b.roll(current(t), role)
 				b.requireWatchSeesDeletions()
 			}
@@ -37,7 +41,37 @@ func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 			b.roll(*third, roles...)
 			b.requireWatchSeesDeletions()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
+
+			for _, role := range slices.Backward(roles) {
+				b.requireLevel6TooEarly()
+				b.roll(current(t), role)
+			}
+			require.Contains(t, status(t, b.Cluster), "feature level 5 is in force.")
+
+			b.requireExpiry()
+			b.gainKind()
+			b.serve()
+			require.Contains(t, status(t, b.Cluster), "feature level 6 is in force.")
+			ends(t, startNewStore(t, b.Cluster, *third, b.dir), "this cluster writes data of level 6")
 			b.finish()
+			requireRefusedDirectories(t, b.Cluster, *third, "format 7 is newer than 6")
 		})
+	}
+}
+
+// requireLevel6TooEarly requires that the features of that level are rejected. A short run checks
+// that only when a single process has the third release.
+func (b *bank) requireLevel6TooEarly() {
+	b.t.Helper()
+	older := 0
+	for _, role := range b.Roles() {
+		if role.Path == *third {
+			older++
+		}
+	}
+
+	if older == 1 || !testing.Short() {
+		b.requireDeadlineTooEarly()
+		b.requireKindTooEarly()
 	}
 }
