@@ -50,12 +50,13 @@ expires keeps its deadline. Concurrent increments wait for each other, so none i
 			return err
 		}
 
-		return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+		run := func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 			if err := f.checkIncrement(ctx, s, c); err != nil {
 				return err
 			}
 			return f.increment(ctx, con, c, keys[0], delta)
-		})
+		}
+		return f.WithClients(f.Timeout, client.Options{}, run)
 	}
 	return c
 }
@@ -85,16 +86,18 @@ func (f *kvFlags) checkIncrement(ctx context.Context, s *scheduler.Client, c *cl
 	case err != nil:
 		return err
 	case is == kind.Raw:
-		return command.Advise(errcode.New(errcode.WrongDataKind, "incr needs transactional keys, and these keys are raw"),
-			"get the number, and write the sum with cas")
+		err = errcode.New(errcode.WrongDataKind, "incr needs transactional keys, and these keys are raw")
+		return command.Advise(err, "get the number, and write the sum with cas")
 	case is != kind.Transactional && !f.txn:
-		return command.Advise(errcode.New(errcode.WrongDataKind, "incr needs transactional keys, and the default here is raw"),
-			"add --txn")
+		err = errcode.New(errcode.WrongDataKind, "incr needs transactional keys, and the default here is raw")
+		return command.Advise(err, "add --txn")
 	}
 	return nil
 }
 
-func (f *kvFlags) increment(ctx context.Context, con *command.Console, c *client.Client, key []byte, delta int64) error {
+func (f *kvFlags) increment(
+	ctx context.Context, con *command.Console, c *client.Client, key []byte, delta int64,
+) error {
 	f.mode.Pessimistic = true
 	var sum int64
 	at, err := f.runner(c).Run(ctx, func(t *transaction.Attempt) (err error) {

@@ -56,7 +56,9 @@ which limits the whole command. After an interruption, the same command removes 
 			case f.txn && r.Ranged() && !askedForTxn:
 				return command.Advise(command.NotMet("this cluster is transactional, and removes a range only on request, as one transaction"), "add --txn")
 			case f.txn && r.Ranged():
-				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.RemoveRange(ctx, from, to) })
+				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error {
+					return t.RemoveRange(ctx, from, to)
+				})
 			case f.txn:
 				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.Remove(keys...) })
 			case r.Ranged():
@@ -87,7 +89,8 @@ func removeInBatches(ctx context.Context, con *command.Console, c *client.Client
 		var keys [][]byte
 		var next []byte
 		at, err := f.runner(c).Run(ctx, func(t *transaction.Attempt) (err error) {
-			if keys, next, err = transaction.FirstKeys(ctx, t.Tx, from, to, removalBatchKeys, removalBatchBytes); err != nil {
+			keys, next, err = transaction.FirstKeys(ctx, t.Tx, from, to, removalBatchKeys, removalBatchBytes)
+			if err != nil {
 				return err
 			}
 			return t.Remove(keys...)

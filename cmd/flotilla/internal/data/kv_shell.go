@@ -41,7 +41,8 @@ See docs/use/kv-shell.md.`,
 				o.Client, o.Txn = c, f.txn
 				o.Kind = func(ctx context.Context) (kind.Kind, error) { return f.kindOfKeys(ctx, s, c) }
 				o.KV = func(ctx context.Context, transactional bool) *cobra.Command {
-					line, root := &kvFlags{Flags: f.Flags, txn: transactional, halves: f.halves}, &cobra.Command{Use: "kv"}
+					line := &kvFlags{Flags: f.Flags, txn: transactional, halves: f.halves}
+					root := &cobra.Command{Use: "kv"}
 					line.Join(root, command.Session{Context: ctx, Scheduler: s, Client: c})
 					line.addCommands(con, root)
 					root.Flag("timeout").Changed = shellCommand.Flag("timeout").Changed // also for long commands

@@ -82,7 +82,7 @@ func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 		},
 	}
 	c.Flags().Var(&f.at, "at", momentHelp)
-	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that get, incr, cas, expect and absent read")
+	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that are read, except by scans")
 	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "run again if a key that the script has read changes")
 	f.addPrintCommit(c)
 	return c
@@ -102,7 +102,8 @@ func loadScript(con *command.Console, args []string) ([]script.Statement, error)
 		if runtime.GOOS == "windows" {
 			end = "Ctrl-Z and Enter"
 		}
-		con.Notef("type one command a line (such as get, put, rm and scan). %s on an empty line runs and commits them; Ctrl-C cancels", end)
+		con.Notef("type one command a line (such as get, put, rm and scan). "+
+			"%s on an empty line runs and commits them; Ctrl-C cancels", end)
 	}
 	return script.Read(os.Stdin)
 }

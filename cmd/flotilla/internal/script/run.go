@@ -93,7 +93,8 @@ func (r Run) require(ctx context.Context, s Statement, row Row) error {
 	case len(want) == 0 && found:
 		return command.NotMet(fmt.Sprintf("key %s is not absent: it holds %s", key, short(row.Value)))
 	case len(want) > 0 && !found:
-		return command.NotMet(fmt.Sprintf("key %s does not exist, and %s wants the value %s", key, s.Verb, short(want[0])))
+		return command.NotMet(fmt.Sprintf("key %s does not exist, and %s wants the value %s",
+			key, s.Verb, short(want[0])))
 	case found && !bytes.Equal(row.Value, want[0]):
 		return command.NotMet(fmt.Sprintf("key %s holds %s, not %s", key, short(row.Value), short(want[0])))
 	case s.Verb == "cas":

@@ -59,7 +59,8 @@ per second. It then replaces the replicas of a store that has been down for 20 s
 	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with more than one, the demo also changes their leader")
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
-	c.Flags().BoolVar(&d.transactions, "txn", false, "use transactional keys, as most programs should; the cluster then rejects raw requests")
+	c.Flags().BoolVar(&d.transactions, "txn", false,
+		"use transactional keys, as most programs should; the cluster then rejects raw requests")
 	c.Flags().BoolVar(&d.load, "load", false, "run six stores under a light load, to watch in the console")
 	logs.add(c)
 	return c

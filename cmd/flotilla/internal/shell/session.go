@@ -102,7 +102,8 @@ func (s *session) dispatch(ctx context.Context, runner transaction.Runner, line 
 	case isCommand(verb):
 		return s.statement(ctx, runner, line)
 	case !slices.Contains(ownVerbs, verb):
-		return command.Usage(fmt.Errorf("%q is not a command; the commands are %s", command.Abridged(line.Words[0]), strings.Join(allVerbs, ", ")))
+		return command.Usage(fmt.Errorf("%q is not a command; the commands are %s",
+			command.Abridged(line.Words[0]), strings.Join(allVerbs, ", ")))
 	case verb == "help":
 		return s.help(ctx, line.Words[1:])
 	case len(line.Words) > 1:

@@ -22,7 +22,9 @@ func (t *Attempt) RemoveRange(ctx context.Context, from, to []byte) error {
 }
 
 // FirstKeys returns the first keys in [from, to) that fit the limits, and the key after them, or nil.
-func FirstKeys(ctx context.Context, tx *client.Tx, from, to []byte, maxKeys, maxBytes int) (keys [][]byte, next []byte, _ error) {
+func FirstKeys(
+	ctx context.Context, tx *client.Tx, from, to []byte, maxKeys, maxBytes int,
+) (keys [][]byte, next []byte, _ error) {
 	size := 0
 	for p, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true, Limit: maxKeys + 1}) {
 		if err != nil {
