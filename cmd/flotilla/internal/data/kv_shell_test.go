@@ -103,7 +103,8 @@ func TestShellInTransactions(t *testing.T) {
 
 	cluster.Keyspace("app")
 	require.Contains(t, piped(t, cluster, command.ExitPrecondition, "put a raw\nbegin", "--keyspace=app"), "shell --txn --keyspace app")
-	require.Equal(t, "b\t1\n", piped(t, cluster, 0, "begin\nput b 1\ncommit\nscan", "--keyspace=app", "--txn"))
+	require.Regexp(t, "^flotilla: keyspace app has only raw keys.*\nb\t1\n$",
+		piped(t, cluster, 0, "begin\nput b 1\ncommit\nscan", "--keyspace=app", "--txn"))
 }
 
 func TestShellHistoryAndInterruptions(t *testing.T) {
