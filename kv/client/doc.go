@@ -3,9 +3,10 @@
 // Connect with [Dial], or with [New] and a custom [Locator]. Use [Client.Txn] to read and write
 // single keys, and [Client.Update] and [Client.View] for larger transactions. [Client.Get],
 // [Client.Put], [Client.Scan] and related methods work on raw keys instead.
-// A cluster holds only one of the two kinds of data, and
-// its first write decides which. A keyspace of API V2 holds both; see Options.Keyspace.
 // [Client.Watch] follows the changes of either kind.
+//
+// A cluster holds only one of the two kinds of data, and its first write decides which. A keyspace
+// of API V2 holds both, unless it was created with a kind; see Options.Keyspace.
 //
 // A Client is safe for concurrent use and should be shared, because it sends concurrent requests
 // in batches. It sends every request to a region's leader, except for the reads of [Client.ViewWith].

@@ -17,7 +17,7 @@ func (f *kvFlags) runner(c *client.Client) transaction.Runner {
 
 // commitWrite commits fn, and prints the commit timestamp if the flags ask for it.
 func commitWrite(ctx context.Context, con *command.Console, c *client.Client, f *kvFlags, fn func(*transaction.Attempt) error) error {
-	at, err := f.runner(c).Run(ctx, fn)
+	at, err := f.runner(c).Write(ctx, fn)
 	if err != nil {
 		return err
 	}

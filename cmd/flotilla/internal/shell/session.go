@@ -155,7 +155,7 @@ func (s *session) statement(ctx context.Context, runner transaction.Runner, line
 	case !statement.Writes():
 		return s.Client.View(ctx, func(tx *client.Tx) error { return runIn(&transaction.Attempt{Tx: tx}) })
 	}
-	_, err := runner.Run(ctx, runIn)
+	_, err := runner.Write(ctx, runIn)
 	return err
 }
 

@@ -83,6 +83,35 @@ func (r Runner) Run(ctx context.Context, fn func(*Attempt) error) (client.Timest
 	return r.outcome(ctx, &t, err)
 }
 
+// optimisticWrites is the number of conflicts after which Write waits for its turn.
+const optimisticWrites = 3
+
+var errContended = errors.New("the keys are contended")
+
+// Write is like Run for a function that only puts and removes keys. After a few conflicts it queues
+// for their locks. Otherwise nobody could reset a counter that is incremented all the time.
+func (r Runner) Write(ctx context.Context, fn func(*Attempt) error) (client.Timestamp, error) {
+	attempts := 0
+	at, err := r.Run(ctx, func(t *Attempt) error {
+		attempts++
+		if attempts > optimisticWrites {
+			return errContended
+		}
+		return fn(t)
+	})
+	if !errors.Is(err, errContended) {
+		return at, err
+	}
+
+	queueing := r
+	queueing.Mode.Pessimistic = true
+	at, err = queueing.Run(ctx, fn)
+	if errors.As(err, new(*client.Refused)) && !client.IsOutcomeUnknown(err) {
+		return r.Run(ctx, fn) // the stores of an earlier release have no such locks
+	}
+	return at, err
+}
+
 // Commit is like Run for a transaction that the caller has begun. A conflict is an error.
 func (r Runner) Commit(ctx context.Context, t *Attempt) (client.Timestamp, error) {
 	return r.outcome(ctx, t, t.Tx.Commit(ctx))
