@@ -23,7 +23,11 @@ func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
 	return expiry.New(expiry.Options{
 		Index: n.deadlines, Engine: n.engine, Replicas: n.store, KV: n.txn, Timestamp: n.timestamp, Resolve: resolve,
 		Kept: func(user []byte) bool {
-			k := n.catalog.Index().OfKey(user).Keyspace
+			catalog := n.catalog.Index()
+			if catalog == nil { // until it arrives, any keyspace may be disabled
+				return true
+			}
+			k := catalog.OfKey(user).Keyspace
 			return k != nil && k.State != keyspace.Enabled
 		},
 		Env: cmp.Or(n.host.Clock, env.Real()), Go: n.tasks.Go, Logger: n.log, Metrics: n.registry,
