@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
@@ -72,6 +73,26 @@ func TestOneClockThatIsAheadDeletesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailureWhileTheClockIsAheadDelaysNothing(t *testing.T) {
+	s := newStore(t, IndexBytes)
+	s.put(time.Second, "key")
+
+	// Deletions name an epoch that the region does not have.
+	right := s.region
+	s.region = &metapb.Region{Id: right.Id, RegionEpoch: &metapb.RegionEpoch{Version: 99}}
+	s.o.Env = hourAhead{s.world}
+	s.pass(2 * time.Second)
+	require.NotEmpty(t, s.keys())
+
+	s.region, s.o.Env = right, s.world
+	s.pass(time.Second)
+	require.Empty(t, s.keys())
+}
+
+type hourAhead struct{ *env.Coroutines }
+
+func (h hourAhead) Now() time.Time { return h.Coroutines.Now().Add(time.Hour) }
 
 func TestARenewalThatHoldsItsLockPastTheDeadlineWins(t *testing.T) {
 	s := newStore(t, IndexBytes)
