@@ -35,7 +35,8 @@ const (
 // KV reads and writes a cluster's keys through `flotilla gateway`.
 //
 // Every request may name a keyspace. It works on the kind of keys that the cluster holds. A new
-// cluster and a keyspace of API V2 offer both kinds: there the keys are raw unless txn is set.
+// cluster and a keyspace of API V2 without a kind offer both kinds:
+// there the keys are raw unless txn is set.
 //
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
 // without that trailer, a write may still take effect. After any other code this attempt had no
@@ -150,7 +151,8 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 // KV reads and writes a cluster's keys through `flotilla gateway`.
 //
 // Every request may name a keyspace. It works on the kind of keys that the cluster holds. A new
-// cluster and a keyspace of API V2 offer both kinds: there the keys are raw unless txn is set.
+// cluster and a keyspace of API V2 without a kind offer both kinds:
+// there the keys are raw unless txn is set.
 //
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
 // without that trailer, a write may still take effect. After any other code this attempt had no

@@ -265,7 +265,7 @@ components:
     txn:
       name: txn
       in: query
-      description: Selects transactional keys in a new cluster or a keyspace of API V2.
+      description: Selects transactional keys in a new cluster or a keyspace of API V2 without a kind.
       schema: {type: boolean}
     If-Match:
       name: If-Match
