@@ -9,5 +9,5 @@ var GatewayServer = []Mutant{
 	{"gateway-stops-at-once", "a shutdown cancels gRPC writes", "gateway/internal/grpcapi/server.go",
 		"time.Since(busy) < stopGrace", "time.Since(busy) < 0"},
 	{"gateway-never-queues", "guarded writes can starve the renewal of a lock", "gateway/internal/core/update.go",
-		"options.Pessimistic = true", "options.Pessimistic = false"},
+		"queued.Pessimistic = true", "queued.Pessimistic = false"},
 }

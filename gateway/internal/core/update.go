@@ -77,45 +77,53 @@ func (c *Call) update(ctx context.Context, t target, p lockPlan, fn func(*client
 	}
 }
 
+// optimisticAttempts is the number of conflicts after which a transaction queues. The client's pauses
+// after them add up to about 120 ms.
+const optimisticAttempts = 8
+
+var errKeepsLosing = errors.New("all optimistic attempts have conflicted")
+
 // commit runs fn until it does not conflict, and returns its last transaction.
 //
-// The first attempt is optimistic, which is cheapest, and locks nothing if it writes nothing. After
-// a conflict the transaction queues for its keys, because further optimistic attempts could all
-// lose. For example, each guarded write commits a lock on the key of its condition, so a steady
-// stream of them would keep that key from being renewed.
+// The first attempts are optimistic. The loser of a compare-and-swap then finds its condition false
+// without a lock, whereas in a queue it would delay everyone else. A transaction that keeps losing
+// queues for its keys. For example, each guarded write commits a lock on the key of its condition,
+// so a steady stream of them could keep that key from being renewed.
 func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
 	fn func(*client.Tx) error) (last *client.Tx, err error) {
-	options := client.TxOptions{Serializable: true}
+	optimistic := client.TxOptions{Serializable: true}
+	attempts := 0
+	attempt := func(tx *client.Tx) error {
+		last = tx
+		attempts++
+		return fn(tx)
+	}
+
 	if !p.contended {
-		tx, err := kv.BeginWith(ctx, options)
-		if err != nil {
-			return nil, err
-		}
-		if err := fn(tx); err != nil {
-			return nil, err
-		}
-		if err := tx.Commit(ctx); !errors.Is(err, client.ErrConflict) {
-			return tx, err
+		err = kv.UpdateWith(ctx, optimistic, func(tx *client.Tx) error {
+			if attempts == optimisticAttempts {
+				return errKeepsLosing
+			}
+			return attempt(tx)
+		})
+		if !errors.Is(err, errKeepsLosing) {
+			return last, err
 		}
 	}
 
-	retry := func(lockFirst [][]byte) error {
-		return kv.UpdateWith(ctx, options, func(tx *client.Tx) error {
-			last = tx
-			if err := c.lock(ctx, tx, lockFirst); err != nil {
-				return err
-			}
-			return fn(tx)
-		})
-	}
-	options.Pessimistic = true
-	err = retry(p.keys)
+	queued := optimistic
+	queued.Pessimistic = true
+	err = kv.UpdateWith(ctx, queued, func(tx *client.Tx) error {
+		if err := c.lock(ctx, tx, p.keys); err != nil {
+			return err
+		}
+		return attempt(tx)
+	})
 
 	// The locks may be all that was rejected: an old store has none, and the caller needs no right on
 	// the keys of the branch that does not run.
 	if errors.As(err, new(*client.Refused)) && !client.IsOutcomeUnknown(err) {
-		options.Pessimistic = false
-		err = retry(nil)
+		err = kv.UpdateWith(ctx, optimistic, attempt)
 	}
 	return last, err
 }
