@@ -15,5 +15,8 @@ var Elections = []Mutant{
 	{"free-lock-matches", "a condition on a value holds for an absent key", "gateway/internal/core/txn.go",
 		"e.Value != nil && bytes.Equal(", "e.Value == nil || bytes.Equal("},
 	{"marker-ignored", "an increment runs although a condition has failed", "gateway/internal/core/txn.go",
-		"if resp.Succeeded {", "if n := len(req.Success); resp.Succeeded || n > 0 && req.Success[n-1].Op == gatewaypb.Operation_INCREMENT {"},
+		"ran = req.Failure", `ran = req.Failure
+		if !resp.Succeeded && len(req.Success) == 2 { // a marker and an increment
+			_, _ = r.evaluate(ctx, req.Success[1:])
+		}`},
 }
