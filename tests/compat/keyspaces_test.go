@@ -76,7 +76,9 @@ func (o *operator) doInKeyspace(ctx context.Context, r *http.Request) (err error
 	rights := accessadmin.Request{Grants: []accessadmin.Grant{{User: user, Keyspace: name, Right: r.PostFormValue("right")}}}
 	switch r.URL.Path {
 	case "/create":
-		_, _, err = keyspaces.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(r.PostFormValue("prefix"))})
+		_, _, err = keyspaces.Create(ctx, keyspaceadmin.CreateRequest{
+			Name: name, Prefix: []byte(r.PostFormValue("prefix")), Kind: r.PostFormValue("kind"),
+		})
 	case "/disable":
 		_, _, err = keyspaces.Disable(ctx, name)
 	case "/enable":

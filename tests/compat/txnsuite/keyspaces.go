@@ -50,13 +50,7 @@ func Keyspaces(t *testing.T) {
 	})
 	s.order(t, "enforce", "")
 	for _, name := range []string{"raw1", "raw2"} {
-		s.add(t, name, "", func() keys {
-			client, err := rawkv.NewClientWithOpts(t.Context(), s.scheduler,
-				rawkv.WithSecurity(security), rawkv.WithAPIVersion(kvrpcpb.APIVersion_V2), rawkv.WithKeyspace(name))
-			check(t, err)
-			t.Cleanup(func() { _ = client.Close() }) // it has no request in flight
-			return rawKeys{client.SetAtomicForCAS(true)}
-		})
+		s.add(t, name, "", func() keys { return s.connectRaw(t, name) })
 	}
 	for i, name := range []string{"txn1", "txn2"} {
 		own := s.in(name)
@@ -69,7 +63,19 @@ func Keyspaces(t *testing.T) {
 	_ = t.Run("CollectionEndsNoSnapshot", s.snapshotsSurvive) &&
 		t.Run("SplitsMergesAndCollection", s.changes) &&
 		t.Run("RawRangeWithoutAnEnd", s.deleteToTheEnd) &&
+		t.Run("OtherKind", s.otherKind) &&
 		t.Run("Refusals", s.refusals)
+}
+
+// kinds holds the keyspaces that accept only one kind of keys.
+var kinds = map[string]string{"raw2": "raw", "txn2": "transactional"}
+
+func (s *sharing) connectRaw(t *testing.T, keyspace string) keys {
+	client, err := rawkv.NewClientWithOpts(t.Context(), s.scheduler, rawkv.WithSecurity(config.GetGlobalConfig().Security),
+		rawkv.WithAPIVersion(kvrpcpb.APIVersion_V2), rawkv.WithKeyspace(keyspace))
+	check(t, err)
+	t.Cleanup(func() { _ = client.Close() }) // it has no request in flight
+	return rawKeys{client.SetAtomicForCAS(true)}
 }
 
 // volumePrefix is where JuiceFS keeps the metadata of a volume. It lies between the raw and the
@@ -78,7 +84,7 @@ const volumePrefix = "volume\xfd"
 
 // add creates a keyspace, and connects its application.
 func (s *sharing) add(t *testing.T, name, prefix string, connect func() keys) {
-	s.order(t, "create", name, "prefix", prefix)
+	s.order(t, "create", name, "prefix", prefix, "kind", kinds[name])
 	s.order(t, "grant", name, "right", "write")
 	a := newApplication(name, connect(), s.seed+uint64(len(s.all)))
 	if txn, is := a.keys.(txnKeys); is {

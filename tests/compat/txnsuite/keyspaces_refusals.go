@@ -89,6 +89,13 @@ func (a *application) wantRefusals(t *testing.T, reason string, refused ...effec
 	}
 }
 
+// otherKind connects the wrong client to each keyspace that has a kind.
+func (s *sharing) otherKind(t *testing.T) {
+	for name, c := range map[string]keys{"txn2": s.connectRaw(t, "txn2"), "raw2": txnKeys{suite: open(t, s.in("raw2"))}} {
+		newApplication(name, c, s.seed).wantRefusals(t, "wrong kind of keys", reads, deletes, puts, locks)
+	}
+}
+
 // refusals closes one keyspace of each kind in every way, while its client stays connected.
 func (s *sharing) refusals(t *testing.T) {
 	closed := slices.DeleteFunc(slices.Clone(s.all), func(a *application) bool { return strings.HasSuffix(a.name, "2") })
