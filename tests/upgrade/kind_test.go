@@ -25,6 +25,10 @@ func TestThirdReleaseDoesNotLeadKeyspacesWithAKind(t *testing.T) {
 	b.stopLoad()
 	require.NoError(t, b.orders.Stop(within(t, time.Minute)))
 	late := b.Members[2].Role
+	replace(t, b.Cluster, late, *third) // while it runs, it holds the level back, even as a follower
+	b.requireDeadlineTooEarly()
+	b.requireKindTooEarly()
+
 	require.NoError(t, late.Stop(30*time.Second))
 	b.requireCollection() // another member leads
 	b.gainKind()
