@@ -75,11 +75,11 @@ func newestVersion(tables []badger.TableInfo) (newest uint64) {
 
 // Flush implements engine.Engine. Badger has no flush, but dropping a key prefix
 // writes all memtables first, if there is something to drop; so a scratch key is
-// written, at the version of the last batch, and dropped. It blocks writers and
-// compacts level zero: some ten milliseconds in a small engine.
+// written, at the version of the last batch, and dropped. That blocks readers and writers, and
+// compacts level zero: some ten milliseconds in a small engine. A large one pads its memtable instead.
 func (e *Engine) Flush(ctx context.Context) error {
 	if e.refusal() == nil && !e.opts.ReadOnly && e.durable.Load() < e.last.Load() {
-		if done, err := e.flushIfCrowded(ctx); done || err != nil {
+		if done, err := e.flushByPadding(ctx); done || err != nil {
 			return cmp.Or(e.refusal(), err)
 		}
 	}
@@ -113,12 +113,12 @@ func (e *Engine) Flush(ctx context.Context) error {
 	return e.refusal()
 }
 
-// flushIfCrowded waits until the disk has room for a flush. If the compaction of level 0 may not
-// fit, it writes the memtables without one, and returns true. Within DropPrefix that compaction
-// would wait for room while it blocks all reads and writes, also those that could make room.
-func (e *Engine) flushIfCrowded(ctx context.Context) (done bool, err error) {
+// flushByPadding waits until the disk has room for a flush. If the compaction of level 0 is large or
+// may not fit, it writes the memtables without one, and returns true. Within DropPrefix that compaction
+// would block all reads and writes for seconds, or while it waits for room that they could make.
+func (e *Engine) flushByPadding(ctx context.Context) (done bool, err error) {
 	err = e.awaitRoom(ctx, func() error {
-		if err := e.probeRoom(e.opts.MemtableBytes); err != nil || e.fitsFlush() {
+		if err := e.probeRoom(e.opts.MemtableBytes); err != nil || e.mayBlockForFlush() {
 			return err
 		}
 		_, err := e.writeMemtables(ctx)
@@ -128,12 +128,23 @@ func (e *Engine) flushIfCrowded(ctx context.Context) (done bool, err error) {
 	return done, err
 }
 
-// fitsFlush reports whether the compaction in a flush can end without waiting for room.
-func (e *Engine) fitsFlush() bool {
+// maxBlockingBytes is what a flush writes and compacts in about a quarter of a second.
+const maxBlockingBytes = 16 << 20
+
+// mayBlockForFlush reports whether the compaction in a flush can end without waiting for room, and
+// either ends soon or is all that fits.
+func (e *Engine) mayBlockForFlush() bool {
 	e.inUse.RLock()
 	defer e.inUse.RUnlock()
-	return e.refusal() == nil &&
-		e.mustFit(sizeOf(e.level0Input(e.db.Tables()))+e.unflushed.Load()+e.opts.MemtableBytes) == nil
+	if e.refusal() != nil {
+		return false
+	}
+
+	input := sizeOf(e.level0Input(e.db.Tables())) + e.unflushed.Load()
+	if input > maxBlockingBytes && e.mustFit(input+2*e.memtable.size) == nil {
+		return false
+	}
+	return e.mustFit(input+e.opts.MemtableBytes) == nil
 }
 
 // flush writes all memtables as tables, and compacts level 0.
