@@ -83,3 +83,14 @@ func abandonLock(t *testing.T, c *testcluster.Cluster, ttl time.Duration) {
 	require.Nil(t, response.RegionError)
 	require.Empty(t, response.Errors)
 }
+
+func TestAdvanceByExactlyTheTTL(t *testing.T) {
+	t.Parallel()
+	c, key := testcluster.Start(t, testcluster.Stores(1)), []byte("key")
+	require.NoError(t, c.Client().PutTTL(t.Context(), key, nil, time.Hour))
+
+	c.Advance(time.Hour)
+	_, found, err := c.Client().Get(t.Context(), key)
+	require.NoError(t, err)
+	require.False(t, found)
+}
