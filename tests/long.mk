@@ -269,7 +269,7 @@ bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 
 	$(GO) run ./tests/figures -flotilla $(BIN) -keyspaces '$(PARTS)' $(FIGURES_FLAGS)
 
 .PHONY: bench-expiry
-bench-expiry: build ## the delay of expiries, the memory of ten million deadlines, and the CPU of a put with one (8 minutes)
+bench-expiry: build ## the delay of expiries, the memory of ten million deadlines, and the CPU of a put with one (13 minutes)
 	$(GO) run ./tests/figures -flotilla $(BIN) -expiry delay,memory,put $(FIGURES_FLAGS)
 
 .PHONY: bench-txn
