@@ -79,7 +79,7 @@ func TestADeadlockIsReported(t *testing.T) {
 	var deadlock *env.Deadlock
 	require.ErrorAs(t, err, &deadlock)
 	require.Len(t, deadlock.Waits, 2)
-	require.Contains(t, err.Error(), "latch.(*Latches).Acquire:")
+	require.Contains(t, err.Error(), "latch.(*Guard).wait:")
 	w.Close()
 	require.Equal(t, 2, released, "deferred calls run")
 }

@@ -128,10 +128,15 @@ func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
 
 // Code returns "wrong_data_kind", "too_old", "permission_denied", "failed_precondition" or "rejected".
 func (e *Refused) Code() string {
-	if r := keyspace.ParseRefusal(e.Reason); r != nil {
-		return r.Code()
+	switch r := keyspace.ParseRefusal(e.Reason); {
+	case r == nil:
+		return errcode.FromStoreText(e.Reason)
+	case r.Reason == keyspace.Denied:
+		return errcode.PermissionDenied
+	case r.Reason == keyspace.WrongKind:
+		return errcode.WrongDataKind
 	}
-	return errcode.FromStoreText(e.Reason)
+	return errcode.FailedPrecondition
 }
 
 // Is reports whether target is the reason, such as [ErrTooOld] or [ErrPermissionDenied].
