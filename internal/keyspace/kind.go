@@ -19,8 +19,8 @@ func (k *Keyspace) CheckMode(m Mode) error {
 	return nil
 }
 
-// Feature returns the newest feature that a server needs to enforce the catalog.
-func (c *Catalog) Feature() feature.Feature {
+// FeatureOf returns the newest feature that a server needs to enforce a catalog.
+func FeatureOf(c *Catalog) feature.Feature {
 	if slices.ContainsFunc(c.Keyspaces, func(k Keyspace) bool { return k.Kind != "" }) {
 		return feature.KeyspaceKinds
 	}

@@ -176,7 +176,7 @@ func (k *Keeper) receive(ctx context.Context, body []byte, required bool) error 
 // enforce puts a catalog in force. ctx is that of the request, which Require may have ended.
 func (k *Keeper) enforce(ctx context.Context, c *keyspace.Catalog, body []byte, saved bool) error {
 	if c.Revision > 0 {
-		if err := k.o.Mark(c.Feature().Level(), c.Kind); err != nil {
+		if err := k.o.Mark(keyspace.FeatureOf(c).Level(), c.Kind); err != nil {
 			return err
 		}
 	}

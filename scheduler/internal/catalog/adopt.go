@@ -118,7 +118,7 @@ func (k *Keeper) adopt(ctx context.Context, c *keyspace.Catalog) error {
 		}
 	}
 	if c.Revision > 0 {
-		if err := k.o.Cluster.RaiseLevel(ctx, c.Feature().Level()); err != nil {
+		if err := k.o.Cluster.RaiseLevel(ctx, keyspace.FeatureOf(c).Level()); err != nil {
 			return err
 		}
 	}

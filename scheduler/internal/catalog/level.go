@@ -17,7 +17,7 @@ var errDecided = errors.New("the cluster's kind of data has just been decided")
 
 // prepare gives the cluster the feature level and the kind of data that a catalog needs.
 func (k *Keeper) prepare(ctx context.Context, c *keyspace.Catalog) error {
-	if err := k.raiseLevel(ctx, c.Feature()); err != nil || c.Kind == "" {
+	if err := k.raiseLevel(ctx, keyspace.FeatureOf(c)); err != nil || c.Kind == "" {
 		return err
 	}
 	is, err := k.o.Cluster.DecideKind(ctx, c.Kind)

@@ -139,7 +139,7 @@ func (r *record) write(ctx context.Context, kv storage.KV, old *record) (err err
 	h.Keyspaces, h.Access = nil, keyspace.Access{}
 	put(headPath, h)
 	put(accessPath, r.index.Access)
-	if f := r.index.Feature(); f != feature.Keyspaces {
+	if f := keyspace.FeatureOf(r.index.Catalog); f != feature.Keyspaces {
 		put(levelPath, f.Level())
 	}
 
