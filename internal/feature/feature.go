@@ -13,6 +13,7 @@ const (
 	Keyspaces                        // the catalog of keyspaces and rights, and raw rows in a transactional cluster
 	ResetTimes                       // the time of a region's last range deletion, which watches need
 	Deadlines                        // locks and versions that expire
+	BackupPermission                 // the users who may back up the cluster
 	KeyspaceKinds                    // keyspaces that hold only one kind of key
 )
 
@@ -26,6 +27,7 @@ var levels = [...]uint64{
 	Keyspaces:         4,
 	ResetTimes:        5,
 	Deadlines:         6,
+	BackupPermission:  6,
 	KeyspaceKinds:     6,
 }
 

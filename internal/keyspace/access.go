@@ -22,11 +22,13 @@ type Access struct {
 	Enabled bool     `json:"enabled,omitempty"` // otherwise every caller has every right
 	Outside Grants   `json:"outside,omitempty"` // on the keys outside all keyspaces
 	Hold    []string `json:"hold,omitempty"`    // the users who may hold back garbage collection, sorted
+	Backup  []string `json:"backup,omitempty"`  // the users who may back up the cluster, sorted
 	Revoked []string `json:"revoked,omitempty"` // serial numbers, sorted; in force even if rights are off
 }
 
 func (a Access) clone() Access {
-	a.Outside, a.Hold, a.Revoked = maps.Clone(a.Outside), slices.Clone(a.Hold), slices.Clone(a.Revoked)
+	a.Outside = maps.Clone(a.Outside)
+	a.Hold, a.Backup, a.Revoked = slices.Clone(a.Hold), slices.Clone(a.Backup), slices.Clone(a.Revoked)
 	return a
 }
 

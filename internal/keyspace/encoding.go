@@ -43,7 +43,7 @@ func (c *Catalog) Validate() error {
 		return errors.New("API V2 needs a transactional cluster")
 	case len(c.Keyspaces) > 0 && c.Kind != kind.Raw && c.Kind != kind.Transactional:
 		return errors.New("keyspaces need a cluster whose kind of data is decided")
-	case !slices.IsSorted(c.Access.Revoked) || !slices.IsSorted(c.Access.Hold):
+	case !slices.IsSorted(c.Access.Revoked) || !slices.IsSorted(c.Access.Hold) || !slices.IsSorted(c.Access.Backup):
 		return errors.New("a list of users or certificates is not sorted")
 	}
 	for i := range c.Keyspaces {

@@ -24,5 +24,8 @@ func FeatureOf(c *Catalog) feature.Feature {
 	if slices.ContainsFunc(c.Keyspaces, func(k Keyspace) bool { return k.Kind != "" }) {
 		return feature.KeyspaceKinds
 	}
+	if len(c.Access.Backup) > 0 {
+		return feature.BackupPermission
+	}
 	return feature.Keyspaces
 }

@@ -81,5 +81,8 @@ func grantsIn(c *keyspace.Catalog) (all []accessadmin.Grant) {
 	for _, user := range c.Access.Hold {
 		all = append(all, accessadmin.Grant{User: user, Right: accessadmin.Hold})
 	}
+	for _, user := range c.Access.Backup {
+		all = append(all, accessadmin.Grant{User: user, Right: accessadmin.Backup})
+	}
 	return all
 }

@@ -14,10 +14,14 @@ const (
 	Read  = "read"
 	Write = "write" // includes Read
 	Hold  = "hold"  // to set barriers and service safe points
+
+	// Backup permits reading all keys and grants, and holding and reporting backups. It needs
+	// feature level 6.
+	Backup = "backup"
 )
 
-// Grant is one right of a user. Read and Write need either Keyspace or Outside, and
-// Hold has neither.
+// Grant is one right of a user. Read and Write need either Keyspace or Outside. Hold and
+// Backup have neither.
 type Grant struct {
 	User     string `json:"user"`
 	Right    string `json:"right"`

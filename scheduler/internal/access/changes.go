@@ -70,19 +70,30 @@ func forEach(req accessadmin.Request, onGrant func(*keyspace.Catalog, accessadmi
 	}
 }
 
-// locate checks a grant, and returns the table that it belongs in, or nil for the right to hold.
+// usersWith returns the list of a permission on the whole cluster, or nil for any other permission.
+func usersWith(c *keyspace.Catalog, permission string) *[]string {
+	switch permission {
+	case accessadmin.Hold:
+		return &c.Access.Hold
+	case accessadmin.Backup:
+		return &c.Access.Backup
+	}
+	return nil
+}
+
+// locate checks a grant, and returns the table that it belongs in, or nil if it names no keys.
 func locate(c *keyspace.Catalog, g accessadmin.Grant) (table *keyspace.Grants, keys string, err error) {
 	switch {
 	case g.User == "" || len(g.User) > maxUserBytes:
 		return nil, "", invalid("the name of a user has 1 to %d bytes, not %d", maxUserBytes, len(g.User))
 	case strings.ContainsFunc(g.User, func(r rune) bool { return !unicode.IsPrint(r) }) || g.User != strings.TrimSpace(g.User):
 		return nil, "", invalid("the name %q has an invisible character", g.User)
-	case g.Right == accessadmin.Hold && (g.Outside || g.Keyspace != ""):
-		return nil, "", invalid("the right hold concerns the whole cluster: name no keys")
-	case g.Right == accessadmin.Hold:
+	case usersWith(c, g.Right) != nil && (g.Outside || g.Keyspace != ""):
+		return nil, "", invalid("the right %s concerns the whole cluster: name no keys", g.Right)
+	case usersWith(c, g.Right) != nil:
 		return nil, "", nil
 	case g.Right != accessadmin.Read && g.Right != accessadmin.Write:
-		return nil, "", invalid("the right %.40q is not read, write or hold", g.Right)
+		return nil, "", invalid("the right %.40q is not read, write, hold or backup", g.Right)
 	case g.Outside == (g.Keyspace != ""):
 		return nil, "", invalid("name either a keyspace or the keys outside all keyspaces")
 	case g.Outside:
@@ -100,8 +111,8 @@ func grant(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case table == nil && insert(&c.Access.Hold, g.User):
-		return fmt.Sprintf("user %q is granted hold", g.User), nil
+	case table == nil && insert(usersWith(c, g.Right), g.User):
+		return fmt.Sprintf("user %q is granted %s", g.User, g.Right), nil
 	case table == nil || (*table)[g.User] == keyspace.Right(g.Right):
 		return "", nil
 	case *table == nil:
@@ -118,10 +129,10 @@ func revoke(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case table == nil && remove(&c.Access.Hold, g.User):
-		return fmt.Sprintf("user %q loses hold", g.User), nil
+	case table == nil && remove(usersWith(c, g.Right), g.User):
+		return fmt.Sprintf("user %q loses %s", g.User, g.Right), nil
 	case table == nil:
-		return "", notFound("user %q does not have the right hold", g.User)
+		return "", notFound("user %q does not have the right %s", g.User, g.Right)
 	case (*table)[g.User] == "":
 		return "", notFound("user %q has no right on %s", g.User, keys)
 	}

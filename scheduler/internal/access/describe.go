@@ -66,6 +66,9 @@ func grantsOf(c *keyspace.Catalog) (grants []accessadmin.Grant, ungranted []stri
 	for _, user := range c.Access.Hold {
 		grants = append(grants, accessadmin.Grant{User: user, Right: accessadmin.Hold})
 	}
+	for _, user := range c.Access.Backup {
+		grants = append(grants, accessadmin.Grant{User: user, Right: accessadmin.Backup})
+	}
 	slices.SortStableFunc(grants, func(a, b accessadmin.Grant) int { return cmp.Compare(a.User, b.User) })
 	return grants, ungranted
 }

@@ -62,8 +62,11 @@ func (k *Keeper) raiseLevel(ctx context.Context, f feature.Feature) error {
 
 func heldBack(f feature.Feature, who string) error {
 	what := "keyspaces and rights"
-	if f == feature.KeyspaceKinds {
+	switch f {
+	case feature.KeyspaceKinds:
 		what = "keyspaces with a kind"
+	case feature.BackupPermission:
+		what = "grants of the permission to back up"
 	}
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(
 		"%s need feature level %d on every store and scheduler: upgrade or remove %s", what, f.Level(), who))

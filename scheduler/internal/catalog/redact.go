@@ -20,6 +20,6 @@ func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
 	}
 	maps.DeleteFunc(c.Access.Outside, foreign)
 	c.Access.Hold = slices.DeleteFunc(c.Access.Hold, func(user string) bool { return user != who.User })
-	c.Access.Revoked = nil
+	c.Access.Backup, c.Access.Revoked = nil, nil
 	return c
 }
