@@ -34,7 +34,7 @@ func (s *Store) carryOut(out *peer.Output, began time.Duration) {
 	for _, q := range out.Quarantined {
 		what := "replica quarantined; the scheduler will replace it"
 		if errors.As(q.Err, new(*raft.Forked)) {
-			what = "replica quarantined; it may hold the only copy of committed writes, and is kept until you decide: see \"A replica is kept\" in docs/operating.md"
+			what = "replica quarantined; it may hold the only copy of committed writes, and is kept until you decide: see docs/repair/lost-store.md#a-replica-is-kept"
 			s.ReportStore() // so that the scheduler resets the watches
 		}
 		s.logger.Error(what, "region", q.Region, "err", q.Err)

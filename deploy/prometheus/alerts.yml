@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: Some keys can be neither read nor written.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-majority.md
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#regions-without-majority
 
       - alert: FlotillaRegionsWithoutLeader
         expr: max by (job, code) (flotilla_scheduler_findings{code="regions-without-leader"}) > 0
@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: Some keys are not served.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#regions-without-leader
 
       - alert: FlotillaKeysWithoutRegion
         expr: max by (job, code) (flotilla_scheduler_findings{code="keys-without-region"}) > 0
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: No region is known for some keys.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-scheduler.md
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keys-without-region
 
       - alert: FlotillaDiskFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="disk-full"}) > 0
@@ -106,7 +106,7 @@ groups:
         annotations:
           summary: A store rejects writes because its disk is full.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/disk-full.md#free-some-space
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#disk-full
 
       # Stores of an earlier release do not tell the leader.
       - alert: FlotillaReplicasDiffer
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: The replicas of a region differ, and no majority agrees.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command. If it shows nothing, see flotilla_raftstore_inconsistent_regions.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/damage.md#no-majority-agrees
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#replicas-differ
 
       - alert: FlotillaWaitingForStores
         expr: max by (job, code) (flotilla_scheduler_findings{code="waiting-for-stores"}) > 0
@@ -133,7 +133,7 @@ groups:
         annotations:
           summary: The cluster waits for its stores.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/deploy.md#start-the-cluster
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#waiting-for-stores
 
       - alert: FlotillaStoreDown
         expr: max by (job, code) (flotilla_scheduler_findings{code="store-down"}) > 0
@@ -144,7 +144,7 @@ groups:
         annotations:
           summary: A store is down.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#a-store-is-silent-or-disconnected
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#store-down
 
       - alert: FlotillaLinkBroken
         expr: max by (job, code) (flotilla_scheduler_findings{code="link-broken"}) > 0
@@ -155,7 +155,7 @@ groups:
         annotations:
           summary: A process cannot reach another one.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/network.md#a-link-is-broken
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#link-broken
 
       - alert: FlotillaSchedulerDown
         expr: max by (job, code) (flotilla_scheduler_findings{code="scheduler-down"}) > 0
@@ -166,7 +166,7 @@ groups:
         annotations:
           summary: A scheduler is down.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/schedulers.md#replace-a-member
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#scheduler-down
 
       - alert: FlotillaRegionsShortOfReplicas
         expr: max by (job, code) (flotilla_scheduler_findings{code="regions-short-of-replicas"}) > 0
@@ -177,7 +177,7 @@ groups:
         annotations:
           summary: Some regions lack a replica.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#regions-short-of-replicas
 
       # A new leader does not know of a replica that has been repaired.
       - alert: FlotillaReplicaQuarantined
@@ -193,7 +193,7 @@ groups:
         annotations:
           summary: A store has found a damaged replica.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command. If it shows nothing, see flotilla_raftstore_quarantined_total.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/damage.md#a-replica-is-quarantined
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#replica-quarantined
 
       - alert: FlotillaStoreSlow
         expr: max by (job, code) (flotilla_scheduler_findings{code="store-slow"}) > 0
@@ -204,7 +204,7 @@ groups:
         annotations:
           summary: A store is slow.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/storage.md#a-disk-is-slow-hangs-or-fails
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#store-slow
 
       - alert: FlotillaSettingsUnconfirmed
         expr: max by (job, code) (flotilla_scheduler_findings{code="settings-unconfirmed"}) > 0
@@ -215,7 +215,7 @@ groups:
         annotations:
           summary: A recovered scheduler waits for its settings to be confirmed.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-scheduler.md#the-settings-are-not-confirmed
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#settings-unconfirmed
 
       - alert: FlotillaDrainStalled
         expr: max by (job, code) (flotilla_scheduler_findings{code="drain-stalled"}) > 0
@@ -226,7 +226,7 @@ groups:
         annotations:
           summary: The removal of a store makes no progress.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/scale.md#without-a-plan
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#drain-stalled
 
       - alert: FlotillaTransfersPaused
         expr: max by (job, code) (flotilla_scheduler_findings{code="transfers-paused"}) > 0
@@ -237,7 +237,7 @@ groups:
         annotations:
           summary: Transfers are paused, also for repairs.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/transfers.md#change-the-limits
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#transfers-paused
 
       - alert: FlotillaGCFailing
         expr: max by (job, code) (flotilla_scheduler_findings{code="gc-failing"}) > 0
@@ -248,7 +248,7 @@ groups:
         annotations:
           summary: Garbage collection fails, so the disks fill.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/gc.md#garbage-collection-fails
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#gc-failing
 
       - alert: FlotillaSafePointHeld
         expr: max by (job, code) (flotilla_scheduler_findings{code="safe-point-held"}) > 0
@@ -259,7 +259,7 @@ groups:
         annotations:
           summary: The safe point does not advance, so the disks fill.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/gc.md#see-what-holds-the-safe-point
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#safe-point-held
 
       # Processes of an earlier release do not tell the leader, and lack the two metrics after "unless".
       # No metric has the validity, so the most time that was left within 30 days stands in for it. That
@@ -280,7 +280,7 @@ groups:
         annotations:
           summary: A certificate expires soon.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command. If it shows nothing, see flotilla_certificate_expiry_seconds.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/renew.md
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#certificate-expiring
 
       - alert: FlotillaClocksDiffer
         expr: max by (job, code) (flotilla_scheduler_findings{code="clocks-differ"}) > 0
@@ -291,7 +291,7 @@ groups:
         annotations:
           summary: The clocks of the cluster's machines differ.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/reference/limits.md#clocks
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#clocks-differ
 
       - alert: FlotillaTimestampsAhead
         expr: max by (job, code) (flotilla_scheduler_findings{code="timestamps-ahead"}) > 0
@@ -302,7 +302,7 @@ groups:
         annotations:
           summary: Timestamps are ahead of the clock, so no lock or old version expires.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#timestamps-are-ahead-of-the-clock
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#timestamps-ahead
 
       - alert: FlotillaRegionHot
         expr: max by (job, code) (flotilla_scheduler_findings{code="region-hot"}) > 0
@@ -313,7 +313,7 @@ groups:
         annotations:
           summary: One region gets much of the traffic.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/balance.md#one-store-gets-most-of-the-traffic
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#region-hot
 
       - alert: FlotillaZoneShared
         expr: max by (job, code) (flotilla_scheduler_findings{code="zone-shared"}) > 0
@@ -324,7 +324,7 @@ groups:
         annotations:
           summary: The loss of one zone would cost several replicas of a region.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#plan-the-zones
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#zone-shared
 
       - alert: FlotillaLabelMissing
         expr: max by (job, code) (flotilla_scheduler_findings{code="label-missing"}) > 0
@@ -335,7 +335,7 @@ groups:
         annotations:
           summary: Stores lack a location label.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#label-the-stores
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#label-missing
 
       - alert: FlotillaLabelUnused
         expr: max by (job, code) (flotilla_scheduler_findings{code="label-unused"}) > 0
@@ -346,7 +346,7 @@ groups:
         annotations:
           summary: Replicas are not spread by a label that the stores have.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/zones.md#label-the-stores
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#label-unused
 
       - alert: FlotillaProcessUnsecured
         expr: max by (job, code) (flotilla_scheduler_findings{code="process-unsecured"}) > 0
@@ -357,7 +357,7 @@ groups:
         annotations:
           summary: A store or a scheduler cannot enforce the rights of users.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/access.md#a-process-is-unsecured
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#process-unsecured
 
       - alert: FlotillaKeyspacesUnknown
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspaces-unknown"}) > 0
@@ -368,7 +368,7 @@ groups:
         annotations:
           summary: A recovered scheduler does not know the keyspaces and rights.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/lost-scheduler.md#check-the-keyspaces-and-rights
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keyspaces-unknown
 
       - alert: FlotillaKeyspaceFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-full"}) > 0
@@ -379,7 +379,7 @@ groups:
         annotations:
           summary: A keyspace has exceeded its quota, and refuses puts.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/quotas.md#a-keyspace-is-full
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keyspace-full
 
       - alert: FlotillaKeyspaceNearlyFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-nearly-full"}) > 0
@@ -390,7 +390,7 @@ groups:
         annotations:
           summary: A keyspace uses at least 90 % of its quota.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/quotas.md#a-keyspace-is-full
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keyspace-nearly-full
 
       - alert: FlotillaBackupStalled
         expr: max by (job, code) (flotilla_scheduler_findings{code="backup-stalled"}) > 0
@@ -401,7 +401,7 @@ groups:
         annotations:
           summary: A continuous or incremental backup has stalled.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup-chains.md#a-chain-has-stalled
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#backup-stalled
 
       - alert: FlotillaBackupOld
         expr: max by (job, code) (flotilla_scheduler_findings{code="backup-old"}) > 0
@@ -412,4 +412,4 @@ groups:
         annotations:
           summary: The last backup is older than 26 hours.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup.md#run-it-every-night
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#backup-old

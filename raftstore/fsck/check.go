@@ -274,7 +274,7 @@ func (c *checker) describeLog(f *found, log *logstore.Region) {
 		f.Marks = append(f.Marks, "out of service") // a released value of the JSON report
 		do := "the scheduler replaces it once the store runs; flotilla region move-peer does so at once"
 		if log.State(peer.KeepMark) != nil {
-			do = "it may hold the only copy of committed writes, and stays until you discard it: see \"A replica is kept\" in docs/operating.md"
+			do = "it may hold the only copy of committed writes, and stays until you discard it: see docs/repair/lost-store.md#a-replica-is-kept"
 		}
 		c.report.Damaged(Finding{Region: f.ID, Where: fmt.Sprintf("region %d", f.ID), What: "this replica is quarantined: " + string(why),
 			Do: do})

@@ -16,6 +16,10 @@ type Kind struct {
 	linger time.Duration // how long it stays listed after it was last observed
 }
 
+func newKind(code, severity string, after, linger time.Duration) *Kind {
+	return &Kind{Code: code, Severity: severity, Manual: manual + "#" + code, after: after, linger: linger}
+}
+
 const (
 	// anElection is longer than a region needs to elect a leader and report it.
 	anElection = 5 * time.Second
@@ -29,50 +33,51 @@ const (
 	// calm is how long a measured value must stay below its threshold.
 	calm = 30 * time.Second
 
-	manual = "docs/operate/"
+	// manual is the page that has a section for each kind, whose anchor is the code.
+	manual = "docs/repair/troubleshoot.md"
 )
 
 // ProbeEvery is how often the leader should ask the other schedulers for State.Members.
 const ProbeEvery = 2 * time.Second
 
 var (
-	noMajority   = &Kind{"regions-without-majority", admin.SeverityCritical, manual + "lost-majority.md", 0, 0}
-	noLeader     = &Kind{"regions-without-leader", admin.SeverityCritical, manual + "troubleshoot.md#what-flotilla-status-says", anElection, 0}
-	noRegion     = &Kind{"keys-without-region", admin.SeverityCritical, manual + "lost-scheduler.md", anElection, 0}
-	diskFull     = &Kind{"disk-full", admin.SeverityCritical, manual + "disk-full.md#free-some-space", 0, 0}
-	inconsistent = &Kind{"replicas-differ", admin.SeverityCritical, manual + "damage.md#no-majority-agrees", 0, 0}
-	unsecured    = &Kind{"process-unsecured", admin.SeverityCritical, manual + "access.md#a-process-is-unsecured", 0, 0}
+	noMajority   = newKind("regions-without-majority", admin.SeverityCritical, 0, 0)
+	noLeader     = newKind("regions-without-leader", admin.SeverityCritical, anElection, 0)
+	noRegion     = newKind("keys-without-region", admin.SeverityCritical, anElection, 0)
+	diskFull     = newKind("disk-full", admin.SeverityCritical, 0, 0)
+	inconsistent = newKind("replicas-differ", admin.SeverityCritical, 0, 0)
+	unsecured    = newKind("process-unsecured", admin.SeverityCritical, 0, 0)
 
-	noStores      = &Kind{"waiting-for-stores", admin.SeverityWarning, manual + "deploy.md#start-the-cluster", anElection, 0}
-	storeDown     = &Kind{"store-down", admin.SeverityWarning, manual + "troubleshoot.md#a-store-is-silent-or-disconnected", 0, 0}
-	schedulerDown = &Kind{"scheduler-down", admin.SeverityWarning, manual + "schedulers.md#replace-a-member", twoProbes, 0}
-	linkBroken    = &Kind{"link-broken", admin.SeverityWarning, manual + "network.md#a-link-is-broken", twoProbes, 0}
-	short         = &Kind{"regions-short-of-replicas", admin.SeverityWarning, manual + "troubleshoot.md#what-flotilla-status-says", anElection, 0}
-	quarantined   = &Kind{"replica-quarantined", admin.SeverityWarning, manual + "damage.md#a-replica-is-quarantined", 0, time.Hour}
-	storeSlow     = &Kind{"store-slow", admin.SeverityWarning, manual + "storage.md#a-disk-is-slow-hangs-or-fails", twoHeartbeats, calm}
-	unconfirmed   = &Kind{"settings-unconfirmed", admin.SeverityWarning, manual + "lost-scheduler.md#the-settings-are-not-confirmed", 0, 0}
-	drainStalled  = &Kind{"drain-stalled", admin.SeverityWarning, manual + "scale.md#without-a-plan", time.Minute, 0}
-	paused        = &Kind{"transfers-paused", admin.SeverityWarning, manual + "transfers.md#change-the-limits", 0, 0}
-	gcFailing     = &Kind{"gc-failing", admin.SeverityWarning, manual + "gc.md#garbage-collection-fails", 0, 0}
-	safePointHeld = &Kind{"safe-point-held", admin.SeverityWarning, manual + "gc.md#see-what-holds-the-safe-point", twoHeartbeats, 0}
-	certificate   = &Kind{"certificate-expiring", admin.SeverityWarning, manual + "renew.md", 0, 0}
-	clocksDiffer  = &Kind{"clocks-differ", admin.SeverityWarning, "docs/reference/limits.md#clocks", twoHeartbeats, calm}
-	hotRegion     = &Kind{"region-hot", admin.SeverityWarning, manual + "balance.md#one-store-gets-most-of-the-traffic", calm, calm}
-	zoneShared    = &Kind{"zone-shared", admin.SeverityWarning, manual + "zones.md#plan-the-zones", 0, 0}
-	labelMissing  = &Kind{"label-missing", admin.SeverityWarning, manual + "zones.md#label-the-stores", 0, 0}
-	labelUnused   = &Kind{"label-unused", admin.SeverityWarning, manual + "zones.md#label-the-stores", 0, 0}
-	backupStalled = &Kind{"backup-stalled", admin.SeverityWarning, manual + "backup-chains.md#a-chain-has-stalled", 0, 0}
-	backupOld     = &Kind{"backup-old", admin.SeverityWarning, manual + "backup.md#run-it-every-night", 0, 0}
+	noStores      = newKind("waiting-for-stores", admin.SeverityWarning, anElection, 0)
+	storeDown     = newKind("store-down", admin.SeverityWarning, 0, 0)
+	schedulerDown = newKind("scheduler-down", admin.SeverityWarning, twoProbes, 0)
+	linkBroken    = newKind("link-broken", admin.SeverityWarning, twoProbes, 0)
+	short         = newKind("regions-short-of-replicas", admin.SeverityWarning, anElection, 0)
+	quarantined   = newKind("replica-quarantined", admin.SeverityWarning, 0, time.Hour)
+	storeSlow     = newKind("store-slow", admin.SeverityWarning, twoHeartbeats, calm)
+	unconfirmed   = newKind("settings-unconfirmed", admin.SeverityWarning, 0, 0)
+	drainStalled  = newKind("drain-stalled", admin.SeverityWarning, time.Minute, 0)
+	paused        = newKind("transfers-paused", admin.SeverityWarning, 0, 0)
+	gcFailing     = newKind("gc-failing", admin.SeverityWarning, 0, 0)
+	safePointHeld = newKind("safe-point-held", admin.SeverityWarning, twoHeartbeats, 0)
+	certificate   = newKind("certificate-expiring", admin.SeverityWarning, 0, 0)
+	clocksDiffer  = newKind("clocks-differ", admin.SeverityWarning, twoHeartbeats, calm)
+	hotRegion     = newKind("region-hot", admin.SeverityWarning, calm, calm)
+	zoneShared    = newKind("zone-shared", admin.SeverityWarning, 0, 0)
+	labelMissing  = newKind("label-missing", admin.SeverityWarning, 0, 0)
+	labelUnused   = newKind("label-unused", admin.SeverityWarning, 0, 0)
+	backupStalled = newKind("backup-stalled", admin.SeverityWarning, 0, 0)
+	backupOld     = newKind("backup-old", admin.SeverityWarning, 0, 0)
 
-	timestampsAhead = &Kind{"timestamps-ahead", admin.SeverityWarning, manual + "troubleshoot.md#timestamps-are-ahead-of-the-clock", 0, 0}
+	timestampsAhead = newKind("timestamps-ahead", admin.SeverityWarning, 0, 0)
 
-	keyspacesUnknown   = &Kind{"keyspaces-unknown", admin.SeverityCritical, manual + "lost-scheduler.md#check-the-keyspaces-and-rights", 0, 0}
-	keyspaceFull       = &Kind{"keyspace-full", admin.SeverityCritical, manual + "quotas.md#a-keyspace-is-full", 0, 0}
-	keyspaceNearlyFull = &Kind{"keyspace-nearly-full", admin.SeverityWarning, manual + "quotas.md#a-keyspace-is-full", twoHeartbeats, 0}
+	keyspacesUnknown   = newKind("keyspaces-unknown", admin.SeverityCritical, 0, 0)
+	keyspaceFull       = newKind("keyspace-full", admin.SeverityCritical, 0, 0)
+	keyspaceNearlyFull = newKind("keyspace-nearly-full", admin.SeverityWarning, twoHeartbeats, 0)
 
-	noReports = &Kind{"waiting-for-reports", admin.SeverityInfo, manual + "troubleshoot.md#what-flotilla-status-says", 0, 0}
-	diskLow   = &Kind{"disk-low", admin.SeverityInfo, manual + "storage.md#plan-the-disk-space", 0, calm}
-	noBackup  = &Kind{"no-backup", admin.SeverityInfo, manual + "backup.md#create-a-backup", 0, 0}
+	noReports = newKind("waiting-for-reports", admin.SeverityInfo, 0, 0)
+	diskLow   = newKind("disk-low", admin.SeverityInfo, 0, calm)
+	noBackup  = newKind("no-backup", admin.SeverityInfo, 0, 0)
 )
 
 // Kinds lists all kinds in the order of a list of findings: the worst first, and causes before their

@@ -1,9 +1,7 @@
 package finding
 
 import (
-	"fmt"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,22 +24,22 @@ func TestTheWorstKindsComeFirst(t *testing.T) {
 	require.True(t, slices.IsSortedFunc(Kinds, func(a, b *Kind) int { return slices.Index(order, a.Severity) - slices.Index(order, b.Severity) }))
 }
 
-// The manual has each code in the section of its severity, with the link of its findings.
-// TestLinksResolve in tests/layout follows these links and their anchors.
-func TestTheManualListsEveryKindWithItsLink(t *testing.T) {
-	row := regexp.MustCompile("^\\| \\[`([a-z-]+)`\\]\\((.*?)\\) ")
+// The manual has a section for each code, below the heading of its severity.
+func TestTheManualHasASectionForEveryKind(t *testing.T) {
+	heading := regexp.MustCompile(`^### ([a-z-]+)\n`)
 	var listed, want []string
-	section := ""
-	for line := range strings.Lines(readFromRoot(t, manual+"findings.md")) {
+	severity := ""
+	for line := range strings.Lines(readFromRoot(t, manual)) {
 		if title, is := strings.CutPrefix(line, "## "); is {
-			section = strings.ToLower(strings.TrimSpace(title))
+			severity = strings.ToLower(strings.TrimSpace(title))
 		}
-		if m := row.FindStringSubmatch(line); m != nil {
-			listed = append(listed, fmt.Sprint(m[1], " ", section, " ", path.Join(manual, m[2])))
+		if m := heading.FindStringSubmatch(line); m != nil {
+			listed = append(listed, m[1]+" "+severity)
 		}
 	}
+
 	for _, k := range Kinds {
-		want = append(want, fmt.Sprint(k.Code, " ", k.Severity, " ", k.Manual))
+		want = append(want, k.Code+" "+k.Severity)
 	}
 	require.Equal(t, want, listed)
 }
