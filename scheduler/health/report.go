@@ -125,9 +125,27 @@ func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 		}
 		r.Summary = fmt.Sprintf("healthy: %s up, %s, each with %s and a leader%s", stores, regions, replicas, r.leaving())
 	default:
-		r.Summary = fmt.Sprintf("not well: %d of %s up; of %s %d without a leader, %d short of replicas, %d without a majority%s",
-			c.Stores-c.StoresDown, stores, regions, c.WithoutLeader, c.Short, c.WithoutMajority, r.alsoWrong()+r.leaving())
+		r.Summary = fmt.Sprintf("not well: %d of %s up%s",
+			c.Stores-c.StoresDown, stores, c.regionFaults()+r.alsoWrong()+r.leaving())
 	}
+}
+
+// regionFaults counts the regions with each fault that at least one region has.
+func (c *Counts) regionFaults() string {
+	var faults []string
+	add := func(regions int, fault string) {
+		if regions > 0 {
+			faults = append(faults, fmt.Sprint(regions, " ", fault))
+		}
+	}
+	add(c.WithoutLeader, "without a leader")
+	add(c.Short, "short of replicas")
+	add(c.WithoutMajority, "without a majority")
+
+	if len(faults) == 0 {
+		return ""
+	}
+	return "; of " + count(c.Regions, "region") + " " + strings.Join(faults, ", ")
 }
 
 func (r *Report) countSilent() (n int) {

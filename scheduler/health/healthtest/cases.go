@@ -141,18 +141,18 @@ func Cases() []Case {
 	}, {
 		Name:    "each set of voters needs its majority",
 		State:   with3("1 2 3x 4x 5", region(7, "", "", "1 2 5I 3D 4D")),
-		Summary: "not well: 3 of 5 stores up; of 1 region 1 without a leader, 0 short of replicas, 1 without a majority",
+		Summary: "not well: 3 of 5 stores up; of 1 region 1 without a leader, 1 without a majority",
 		Counts:  health.Counts{Stores: 5, StoresDown: 2, Regions: 1, WithoutLeader: 1, WithoutMajority: 1},
 		Marked:  []string{"7 no majority, led by 0: 3 of 3 replicas well, store 3 is down, store 4 is down"},
 	}, {
 		Name:    "learners do not vote",
 		State:   with3("1 2 3 4x", region(7, "", "", "1 2 3 4L")),
-		Summary: "not well: 3 of 4 stores up; of 1 region 0 without a leader, 0 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 4 stores up",
 		Counts:  health.Counts{Stores: 4, StoresDown: 1, Regions: 1},
 	}, {
 		Name:    "nor do they make up for a voter",
 		State:   with3("1 2 3x 4", region(7, "", "", "1 2 3 4L")),
-		Summary: "not well: 3 of 4 stores up; of 1 region 0 without a leader, 1 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 4 stores up; of 1 region 1 short of replicas",
 		Counts:  health.Counts{Stores: 4, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 is down"},
 	}, {
@@ -168,7 +168,7 @@ func Cases() []Case {
 	}, {
 		Name:    "a store has just died",
 		State:   with3("1 2 3s", region(7, "", "m", "1 2 3p"), region(8, "m", "", "3 1 2")),
-		Summary: "not well: 2 of 3 stores up; of 2 regions 1 without a leader, 2 short of replicas, 0 without a majority; store 3 does not answer",
+		Summary: "not well: 2 of 3 stores up; of 2 regions 1 without a leader, 2 short of replicas; store 3 does not answer",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 2, WithoutLeader: 1, Short: 2},
 		Marked: []string{
 			"8 no leader, led by 0: 2 of 3 replicas well, store 3 does not answer",
@@ -177,29 +177,29 @@ func Cases() []Case {
 	}, {
 		Name:    "a store has died together with the scheduler's leader",
 		State:   early(with3("1 2 3ns", region(7, "", "", "1 2 3"))),
-		Summary: "not well: 2 of 3 stores up; of 1 region 0 without a leader, 1 short of replicas, 0 without a majority; store 3 does not answer",
+		Summary: "not well: 2 of 3 stores up; of 1 region 1 short of replicas; store 3 does not answer",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 does not answer"},
 	}, {
 		Name:    "full disks",
 		State:   with3("1f 2f 3f", region(7, "", "", "1 2 3")),
-		Summary: "not well: 3 of 3 stores up; of 1 region 0 without a leader, 0 short of replicas, 0 without a majority; writes rejected, disk full: stores 1, 2, 3",
+		Summary: "not well: 3 of 3 stores up; writes rejected, disk full: stores 1, 2, 3",
 		Counts:  health.Counts{Stores: 3, StoresFull: 3, Regions: 1},
 	}, {
 		Name:    "2,000 regions",
 		State:   with3("1 2 3x 4", many(2000, "1 2 3")...),
-		Summary: "not well: 3 of 4 stores up; of 2000 regions 0 without a leader, 2000 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 4 stores up; of 2000 regions 2000 short of replicas",
 		Counts:  health.Counts{Stores: 4, StoresDown: 1, Regions: 2000, Short: 2000},
 	}, {
 		Name:    "the last of 2,000 regions",
 		State:   with3("1 2 3 4", many(2000, "1 2d 3d")...),
-		Summary: "not well: 4 of 4 stores up; of 2000 regions 1 without a leader, 0 short of replicas, 1 without a majority",
+		Summary: "not well: 4 of 4 stores up; of 2000 regions 1 without a leader, 1 without a majority",
 		Counts:  health.Counts{Stores: 4, Regions: 2000, WithoutLeader: 1, WithoutMajority: 1},
 		Marked:  []string{"2099 no majority, led by 0: 1 of 3 replicas well, store 2 does not answer the leader, store 3 does not answer the leader"},
 	}, {
 		Name:    "damaged, and waiting for a snapshot",
 		State:   with3("1 2g 3", region(7, "", "m", "1 2 3"), region(8, "m", "", "1 2 3p")),
-		Summary: "not well: 3 of 3 stores up; of 2 regions 0 without a leader, 2 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 3 stores up; of 2 regions 2 short of replicas",
 		Counts:  health.Counts{Stores: 3, Regions: 2, Short: 2},
 		Marked: []string{
 			"7 short of replicas, led by 1: 2 of 3 replicas well, store 2 has a damaged replica",
@@ -217,13 +217,13 @@ func Cases() []Case {
 	}, {
 		Name:    "a region that never reported",
 		State:   with3("1 2 3", region(7, "", "", "- 1 2 3")),
-		Summary: "not well: 3 of 3 stores up; of 1 region 1 without a leader, 0 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 3 stores up; of 1 region 1 without a leader",
 		Counts:  health.Counts{Stores: 3, Regions: 1, WithoutLeader: 1},
 		Marked:  []string{"7 no leader, led by 0: 3 of 3 replicas well, no leader has reported"},
 	}, {
 		Name:    "the stores are up, and do not reach each other",
 		State:   with3("1 2 3", seen(20*time.Minute, region(7, "", "", "1 2 3"))),
-		Summary: "not well: 3 of 3 stores up; of 1 region 1 without a leader, 0 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 3 stores up; of 1 region 1 without a leader",
 		Counts:  health.Counts{Stores: 3, Regions: 1, WithoutLeader: 1},
 		Marked:  []string{"7 no leader, led by 0: 3 of 3 replicas well, no leader has reported for 20m0s"},
 	}, {
@@ -232,19 +232,19 @@ func Cases() []Case {
 	}, {
 		Name:    "a split has made a region that elects no leader",
 		State:   with3("1 2 3", region(7, "", "m", "1 2 3"), seen(time.Minute, region(8, "m", "", "- 1 2 3"))),
-		Summary: "not well: 3 of 3 stores up; of 2 regions 1 without a leader, 0 short of replicas, 0 without a majority",
+		Summary: "not well: 3 of 3 stores up; of 2 regions 1 without a leader",
 		Counts:  health.Counts{Stores: 3, Regions: 2, WithoutLeader: 1},
 		Marked:  []string{"8 no leader, led by 0: 3 of 3 replicas well, no leader has reported"},
 	}, {
 		Name:    "a store that is being restarted",
 		State:   with3("1 2 3e", region(7, "", "", "1 2 3")),
-		Summary: "not well: 2 of 3 stores up; of 1 region 0 without a leader, 1 short of replicas, 0 without a majority",
+		Summary: "not well: 2 of 3 stores up; of 1 region 1 short of replicas",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 is down"},
 	}, {
 		Name:    "a stopping store still leads the regions that it has not transferred",
 		State:   with3("1e 2 3", region(7, "", "", "1 2 3")),
-		Summary: "not well: 2 of 3 stores up; of 1 region 0 without a leader, 1 short of replicas, 0 without a majority",
+		Summary: "not well: 2 of 3 stores up; of 1 region 1 short of replicas",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 1 is down"},
 	}, {
@@ -254,7 +254,7 @@ func Cases() []Case {
 	}, {
 		Name:    "keys without a region",
 		State:   with3("1 2 3", region(7, "b", "m", "1 2 3"), region(8, "n", "x", "1 2 3")),
-		Summary: "not well: 3 of 3 stores up; of 2 regions 0 without a leader, 0 short of replicas, 0 without a majority; no region is known for 3 ranges of keys",
+		Summary: "not well: 3 of 3 stores up; no region is known for 3 ranges of keys",
 		Counts:  health.Counts{Stores: 3, Regions: 2, Gaps: 3},
 	}, {
 		Name:    "a new cluster waits for its first region",
