@@ -31,6 +31,9 @@ func (c *Cluster) Bootstrap(ctx context.Context, sent *metapb.Store, first *meta
 	if err := c.checkFirst(s, first); err != nil {
 		return err
 	}
+	if _, err := c.admit(ctx, s.Meta); err != nil {
+		return err
+	}
 	if err := c.writeBootstrap(ctx, s.Meta, first); err != nil {
 		return err
 	}
@@ -55,8 +58,8 @@ func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *me
 	if err != nil {
 		return err
 	}
-	k := kind.Undecided
-	if kindOf(s) == kind.Raw || c.hasRawStore() {
+	k := c.Kind()
+	if k == kind.Undecided && (kindOf(s) == kind.Raw || c.hasRawStore()) {
 		k = kind.Raw
 	}
 	revision, err := c.o.KV.Commit(ctx, storage.Txn{

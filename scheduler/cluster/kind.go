@@ -15,7 +15,8 @@ import (
 
 // A cluster holds raw keys or transactions, never both: clients read the bounds of regions
 // in one way or the other. A new cluster is undecided if all of its stores can hold both.
-// The first write decides, or the first store that registers and is of one kind already.
+// The first write decides, or the first store that registers and is of one kind already. A cluster
+// can also be created with its kind.
 
 // kindMark is the kind of the cluster as it is in storage.
 type kindMark struct {

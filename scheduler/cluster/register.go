@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -34,19 +35,26 @@ func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 	if err != nil {
 		return err
 	}
-	if c.Bootstrapped() {
-		k, err := kindWith(c.Kind(), m)
-		if err != nil {
-			return err
-		}
-		if err := c.admitLevel(ctx, m); err != nil {
-			return err
-		}
-		if k != c.Kind() {
-			return c.writeKind(ctx, k, op)
-		}
+
+	k, err := c.admit(ctx, m)
+	if err != nil {
+		return err
+	}
+	if c.Bootstrapped() && k != c.Kind() {
+		return c.writeKind(ctx, k, op)
 	}
 	return storage.Replace(ctx, c.o.KV, op)
+}
+
+// admit rejects a store that cannot hold the cluster's data, and returns the kind of the cluster
+// with that store. A cluster can have a kind and a level before its first region, if it was created
+// with them. REQUIRES: c.changing.
+func (c *Cluster) admit(ctx context.Context, m *metapb.Store) (kind.Kind, error) {
+	k, err := kindWith(c.Kind(), m)
+	if err != nil || !c.Bootstrapped() && c.level == 0 {
+		return k, err
+	}
+	return k, c.admitLevel(ctx, m)
 }
 
 // register validates a registration and returns the resulting Store. REQUIRES: c.changing.

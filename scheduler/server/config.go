@@ -84,12 +84,28 @@ type Config struct {
 	// QuotaBackendBytes limits the size of the embedded etcd's database.
 	QuotaBackendBytes quantity.Size `toml:"quota-backend-bytes"`
 
+	NewCluster  NewClusterConfig     `toml:"new-cluster"`
 	Replication settings.Replication `toml:"replication"`
 	Schedule    settings.Schedule    `toml:"schedule"`
 	GC          GCConfig             `toml:"gc"`
 	Console     ConsoleConfig        `toml:"console"`
 	Log         logging.Config       `toml:"log"`
 	Security    security.TLS         `toml:"security"`
+}
+
+// NewClusterConfig holds the state with which a cluster is created. It never changes an existing or
+// a recovered cluster. Give all members the same values.
+type NewClusterConfig struct {
+	// Kind is the kind of data of a new cluster: "transactional" or "raw". Empty means that the
+	// first write decides.
+	Kind string `toml:"kind"`
+
+	// Permissions creates the cluster with permissions on. It needs TLS with cert-admin-cn,
+	// cert-peer-cn and cert-scheduler-cn. To change an existing cluster, use flotilla access.
+	Permissions bool `toml:"permissions"`
+
+	// BackupUsers lists the users who have the permission to back up when the cluster is created.
+	BackupUsers []string `toml:"backup-users"`
 }
 
 // ConsoleConfig configures the web console.

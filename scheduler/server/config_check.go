@@ -31,6 +31,7 @@ func (c *Config) Validate() error {
 	c.checkTimes(&bad)
 	c.scheduling().Check(&bad)
 	c.checkSizes(&bad)
+	c.checkNewCluster(&bad)
 	return bad.Err()
 }
 

@@ -85,13 +85,16 @@ func (s *Server) joinCluster() (uint64, error) {
 		// Seconds in the high half and random bits in the low one, as in PD: ids of successive clusters
 		// are far apart, and positive as signed integers.
 		id := uint64(s.env.Now().Unix())&(1<<31-1)<<32 | uint64(s.env.Rand().Uint32()) | 1
-		var past []storage.Op
+		var state []storage.Op
 		if s.config.RecoverClusterID != 0 {
-			id, past = s.config.RecoverClusterID, recoveredPast(s.env.Now())
+			id, state = s.config.RecoverClusterID, recoveredPast(s.env.Now())
+		} else if state, err = s.newClusterState(); err != nil {
+			return 0, err
 		}
+
 		_, err = s.member.KV().Commit(s.ctx, storage.Txn{
 			If:   []storage.Cond{{Key: storage.ClusterIDPath}},
-			Then: append(past, storage.Put(storage.ClusterIDPath, storage.EncodeNumber(id))),
+			Then: append(state, storage.Put(storage.ClusterIDPath, storage.EncodeNumber(id))),
 		})
 		if err != nil && !errors.Is(err, storage.ErrConflict) {
 			return 0, err

@@ -182,7 +182,7 @@ func (s *Server) start(ctx context.Context) error {
 	if s.dir, err = member.OpenDir(s.config.DataDir); err != nil {
 		return err
 	}
-	if !feature.Keyspaces.In(feature.OfFormat(s.dir.Format())) {
+	if !feature.Keyspaces.In(feature.OfFormat(s.dir.Format())) && !s.config.NewCluster.Permissions {
 		s.followed.AssumeEmpty()
 	}
 	if s.dialing, err = s.config.Security.Credentials(s.log); err != nil {

@@ -29,6 +29,17 @@ func notMet(format string, args ...any) error {
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(format, args...))
 }
 
+// CheckUser returns an error unless a user can have the name.
+func CheckUser(name string) error {
+	switch {
+	case name == "" || len(name) > maxUserBytes:
+		return invalid("the name of a user has 1 to %d bytes, not %d", maxUserBytes, len(name))
+	case strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) || name != strings.TrimSpace(name):
+		return invalid("the name %q has an invisible character", name)
+	}
+	return nil
+}
+
 // parseSerial accepts the notations of openssl, and returns that of keyspace.Caller.
 func parseSerial(text string) (string, error) {
 	digits := strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(text)), "serial="), "0x")
@@ -83,11 +94,11 @@ func usersWith(c *keyspace.Catalog, permission string) *[]string {
 
 // locate checks a grant, and returns the table that it belongs in, or nil if it names no keys.
 func locate(c *keyspace.Catalog, g accessadmin.Grant) (table *keyspace.Grants, keys string, err error) {
+	if err := CheckUser(g.User); err != nil {
+		return nil, "", err
+	}
+
 	switch {
-	case g.User == "" || len(g.User) > maxUserBytes:
-		return nil, "", invalid("the name of a user has 1 to %d bytes, not %d", maxUserBytes, len(g.User))
-	case strings.ContainsFunc(g.User, func(r rune) bool { return !unicode.IsPrint(r) }) || g.User != strings.TrimSpace(g.User):
-		return nil, "", invalid("the name %q has an invisible character", g.User)
 	case usersWith(c, g.Right) != nil && (g.Outside || g.Keyspace != ""):
 		return nil, "", invalid("the right %s concerns the whole cluster: name no keys", g.Right)
 	case usersWith(c, g.Right) != nil:

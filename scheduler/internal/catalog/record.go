@@ -126,8 +126,19 @@ func firstRecord(ctx context.Context, kv storage.KV) (*record, error) {
 	return r, err
 }
 
+// InitialState returns the writes that store c in a database without a catalog.
+func InitialState(c *keyspace.Catalog) []storage.Op {
+	return newRecord(c, "").replacing(new(record)).Then
+}
+
 // write stores r, on condition that old is still stored.
 func (r *record) write(ctx context.Context, kv storage.KV, old *record) (err error) {
+	r.version, err = kv.Commit(ctx, r.replacing(old))
+	return err
+}
+
+// replacing fills r.parts, and returns the transaction that stores r in the place of old.
+func (r *record) replacing(old *record) storage.Txn {
 	txn := storage.Txn{If: []storage.Cond{{Key: headPath, Revision: old.version}}}
 	put := func(key string, value any) {
 		r.parts[key], _ = json.Marshal(value) // no field can fail
@@ -154,8 +165,7 @@ func (r *record) write(ctx context.Context, kv storage.KV, old *record) (err err
 			txn.Then = append(txn.Then, storage.Delete(key))
 		}
 	}
-	r.version, err = kv.Commit(ctx, txn)
-	return err
+	return txn
 }
 
 // visible returns the catalog by which callers are served. While a replacement scheduler waits for

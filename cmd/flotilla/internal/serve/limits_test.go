@@ -161,6 +161,10 @@ var schedulerLimits = map[string]limits{
 	"tso-save-interval":   {least: "'100ms'", most: "'1m0s'", bad: bad("'99ms'", "'1m1s'")},
 	"quota-backend-bytes": {least: "'16MiB'", most: "'64GiB'", bad: bad("'15MiB'", "'65GiB'")},
 
+	"new-cluster.kind":         {least: "''", most: "'transactional'", bad: bad("'undecided'", "'txn'")},
+	"new-cluster.permissions":  {least: "false", most: "false", bad: bad("true", "'perhaps'")}, // without TLS
+	"new-cluster.backup-users": {least: "[]", most: "['b', 'a', 'b']", bad: bad("['']", "[' a']")},
+
 	"replication.max-replicas":           {least: "1", most: "15", bad: bad("0", "16")},
 	"replication.location-labels":        {least: "[]", most: "['zone', 'rack', 'host']", bad: bad("'zone'", "['zone,host']", "['']")},
 	"schedule.enable-replica-checker":    truths,

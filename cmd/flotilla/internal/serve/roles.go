@@ -72,6 +72,7 @@ var newerKeys = []string{
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
+	"new-cluster.kind", "new-cluster.permissions", "new-cluster.backup-users",
 }
 
 // roleConfig is the configuration of a role.

@@ -1,0 +1,66 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// The section new-cluster is stored in the transaction that gives the cluster its id. So it applies
+// exactly once, and before any member leads. A new store reads the kind and the feature level before
+// it has an id, and with that level it serves no client until it has the catalog.
+
+// maxBackupUsers keeps the first catalog far below its limit.
+const maxBackupUsers = 100
+
+func (c *Config) checkNewCluster(bad *complaint.List) {
+	n := c.NewCluster
+	bad.When(!slices.Contains([]kind.Kind{"", kind.Transactional, kind.Raw}, kind.Kind(n.Kind)),
+		"new-cluster.kind", "%q is not transactional or raw", n.Kind)
+	bad.When(n.Permissions && !caller.Secured(&c.Security), "new-cluster.permissions",
+		"true needs TLS and the names of the roles: set security.ca-path, cert-path, key-path, "+
+			"cert-admin-cn, cert-peer-cn and cert-scheduler-cn")
+
+	bad.When(len(n.BackupUsers) > maxBackupUsers, "new-cluster.backup-users",
+		"names %d users, and %d are allowed", len(n.BackupUsers), maxBackupUsers)
+	for _, user := range n.BackupUsers {
+		if err := access.CheckUser(user); err != nil {
+			bad.Add("new-cluster.backup-users", "%v", err)
+		}
+	}
+}
+
+// access returns the permissions with which the cluster begins.
+func (n NewClusterConfig) access() keyspace.Access {
+	users := slices.Sorted(slices.Values(n.BackupUsers))
+	return keyspace.Access{Enabled: n.Permissions, Backup: slices.Compact(users)}
+}
+
+// newClusterState returns the writes that apply the section new-cluster. It first marks the data
+// directory, so that a release which would misread them rejects it.
+func (s *Server) newClusterState() ([]storage.Op, error) {
+	n := s.config.NewCluster
+	var state []storage.Op
+	if n.Kind != "" {
+		state = append(state, storage.Put(storage.KindPath, []byte(n.Kind)))
+	}
+	if kind.Kind(n.Kind) == kind.Transactional {
+		if err := s.becomeTransactional(); err != nil {
+			return nil, err
+		}
+	}
+	if !n.Permissions && len(n.BackupUsers) == 0 {
+		return state, nil
+	}
+
+	first := &keyspace.Catalog{Revision: 1, Kind: kind.Kind(n.Kind), Access: n.access()}
+	level := keyspace.FeatureOf(first).Level()
+	state = append(state, storage.Put(storage.LevelPath, storage.EncodeNumber(level)))
+	return append(state, catalog.InitialState(first)...), s.markLevel(level)
+}
