@@ -3,7 +3,7 @@
 // Each section with commands is a recipe that starts on fresh machines. `make readme` runs them
 // all, and this runs one page:
 //
-//	FLOTILLA_BIN=$PWD/bin/flotilla go test ./tests/readme -v -run TestManual/operate/deploy
+//	FLOTILLA_BIN=$PWD/bin/flotilla go test ./tests/readme -v -run TestManual/run/scale
 //
 // # Blocks
 //
@@ -12,8 +12,8 @@
 // `flotilla scheduler`, `store`, `gateway`, `dev`, `demo`, `console` or `backup follow`.
 //
 // A block marked `text` is the expected output of the block before it, which is repeated until
-// each expected line appears. Three dots match any text. A number of ten digits or more, a
-// duration in milliseconds and a path below /tmp each match any other.
+// each expected line appears. Words and counts must match. Ids, times, durations, sizes and the
+// widths of columns need not: samples.go has the list. Three dots match any text.
 //
 // Any other block needs one of the comments `file`, `from` or `not run`.
 //
@@ -30,22 +30,28 @@
 //	run: COMMAND                  set the scene; COMMAND is repeated until it succeeds
 //	for TEXT: COMMAND             like run, and its output replaces TEXT from here on
 //	needs: COMMAND                skip the rest of the recipe, and say so, if COMMAND fails
+//	varies: REGEXP                ignore its matches in the output of the previous block
 //	stop the store on 10.0.0.2    send SIGTERM and expect exit code 0
 //	start the store on 10.0.0.2   restart it with the same command, and wait until it has begun
 //	lose the store on 10.0.0.2    kill it and delete its directory
 //
-// The last three also accept "the scheduler". COMMAND finds the output of the machine's previous
-// block in the file `printed`. A page whose first comment has the word "generated" has no recipes,
-// because the test of its generator compares it with the code.
+// The last three also accept "the scheduler", "the gateway", and "the host" for all its services.
+// COMMAND finds the output of the machine's previous block in the file `printed`. A page whose
+// first comment has the word "generated" has no recipes, because the test of its generator compares
+// it with the code.
 //
 // # What the test changes
 //
 // It changes only addresses, ports and directories, to avoid conflicts with other programs.
-// 10.0.0.1 to 10.0.0.9 become loopback addresses, each with a directory for /var/lib/flotilla and
-// /etc/flotilla; scp and ssh act on these directories. `flotilla dev` and `demo` get a port offset,
-// which is added to every port of 127.0.0.1. They stop the one before, as a reader would with
-// Ctrl-C. make and go run at the root of the repository. grpcurl and jq are built from the module
-// in tools.
+// 10.0.0.1 to 10.0.0.9 become loopback addresses. Each has its own /etc/flotilla,
+// /var/lib/flotilla, /var/log/flotilla, /var/backups and /etc/systemd/system, and all share /mnt.
+// `flotilla dev` and `demo` get a port offset, which is added to every port of 127.0.0.1. They stop
+// the one before, as a reader would with Ctrl-C. make and go run at the root of the repository.
+// grpcurl and jq are built from the module in tools.
+//
+// ssh, scp, systemctl, journalctl, runuser and chown are stand-ins, so the test needs no root.
+// systemctl runs the commands of the units in deploy/systemd, but has no users, sandbox, timers or
+// automatic restarts. It starts stores one after another, so that their ids are predictable.
 //
 // Other tests check that the commands, flags, metrics, log messages and make targets exist that
 // the pages name. Those that need the binary run only when FLOTILLA_BIN names it.

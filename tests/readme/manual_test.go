@@ -19,14 +19,17 @@ func manual(t *testing.T) (root string, pages []Page, recipes []*recipe) {
 	check(t, err)
 	pages, err = Pages(os.DirFS(root))
 	check(t, err)
-	recipes, err = findRecipes(pages)
-	if err != nil {
-		t.Error(err) // the other recipes can still be tried
-	}
+	recipes, _ = findRecipes(pages) // TestEveryBlockIsUnderstood reports the errors
 	if len(recipes) == 0 {
 		t.Fatal("no page has commands: the test would test nothing")
 	}
 	return root, pages, recipes
+}
+
+func TestEveryBlockIsUnderstood(t *testing.T) {
+	_, pages, _ := manual(t)
+	_, err := findRecipes(pages)
+	check(t, err)
 }
 
 func needBinary(t *testing.T) string {
@@ -68,6 +71,7 @@ func TestManual(t *testing.T) {
 		running.Go(func() {
 			defer func() { <-turns }()
 			t.Run(page+"/"+notInName.ReplaceAllString(strings.ToLower(r.heading), "-"), func(t *testing.T) {
+				check(t, r.err())
 				reader := newReader(t, root, binary)
 				for _, s := range r.allSteps() {
 					for _, machine := range s.machines {
@@ -83,7 +87,7 @@ func TestManual(t *testing.T) {
 // lostStores counts the stores that a recipe loses. It must wait until they are disconnected.
 func (r *recipe) lostStores() (n int) {
 	for _, s := range r.allSteps() {
-		if s.action == byHand && s.text == "lose" && s.arg == "store" {
+		if s.action == byHand && s.text == "lose" && (s.arg == "store" || s.arg == "host") {
 			n++
 		}
 	}

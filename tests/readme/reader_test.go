@@ -1,6 +1,7 @@
 package readme
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -37,13 +38,15 @@ type reader struct {
 	offset  int                         // of the ports of 127.0.0.1, once dev or demo has started
 	running map[string]*process.Process // by role and machine
 	filled  []string                    // pairs of a text and what is typed in its place
+	systemd *systemd
 }
 
 func newReader(t *testing.T, root, binary string) *reader {
 	r := &reader{T: t, root: root, bin: filepath.Dir(binary), dir: t.TempDir(), running: make(map[string]*process.Process)}
 	check(t, os.Symlink(binary, filepath.Join(r.dir, "flotilla")))
-	check(t, os.WriteFile(filepath.Join(r.dir, "scp"), []byte(scp), 0o755))
-	check(t, os.WriteFile(filepath.Join(r.dir, "ssh"), []byte(ssh), 0o755))
+	check(t, os.MkdirAll(filepath.Join(r.dir, "mnt/backups"), 0o755))
+	installStandIns(t, r.dir)
+	r.systemd = startSystemd(t, root, site(r.dir))
 	t.Cleanup(func() {
 		for name, p := range r.running {
 			if t.Failed() {
@@ -60,23 +63,6 @@ func newReader(t *testing.T, root, binary string) *reader {
 	})
 	return r
 }
-
-// scp copies to the disk of another machine: scp -r FILES root@MACHINE:PATH, where PATH is
-// typed as it is on this one.
-const scp = `#!/bin/sh
-set -eu
-machine=${3#*@} machine=${machine%%:*}
-to=$(echo "${3#*:}" | sed "s/disk-[0-9]*/disk-${machine##*.}/")
-cp -r "$2" "$to"
-`
-
-// ssh runs a command on the disk of another machine: ssh root@MACHINE COMMAND.
-const ssh = `#!/bin/sh
-set -eu
-machine=${1#*@}
-shift
-sh -c "$(echo "$*" | sed "s/disk-[0-9]*/disk-${machine##*.}/g")"
-`
 
 func (r *reader) do(s step, machine string) {
 	r.Helper()
@@ -116,16 +102,15 @@ func (r *reader) need(place, command string) {
 
 // disk is the directory that a machine has in the place of its root. Commands are typed there.
 func (r *reader) disk(machine string) string {
-	dir := filepath.Join(r.dir, "disk-"+strings.TrimPrefix(machine, "10.0.0."))
-	if _, err := os.Stat(dir); err != nil {
-		check(r.T, os.Mkdir(dir, 0o755))
+	dir := site(r.dir).disk(machine)
+	if _, err := os.Lstat(filepath.Join(dir, "bin")); err != nil {
+		check(r.T, site(r.dir).install(machine))
 		check(r.T, os.Symlink(r.bin, filepath.Join(dir, "bin")))
 	}
 	return dir
 }
 
 var (
-	places    = regexp.MustCompile(`/(?:var/lib|etc)/flotilla\b`)
 	self      = regexp.MustCompile(`self=10\.0\.0\.\d`)
 	localPort = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 )
@@ -142,7 +127,17 @@ func (r *reader) translate(text, machine string) string {
 	})
 	text = self.ReplaceAllString(text, "self="+machine)
 	text = strings.NewReplacer(append(r.filled, "10.0.0.", r.network)...).Replace(text)
-	return places.ReplaceAllString(text, r.disk(machine)+"$0")
+	return site(r.dir).localize(text, machine)
+}
+
+// untranslate puts the manual's addresses and directories into an output.
+func (r *reader) untranslate(text string) string {
+	if r.network != "" {
+		cell := regexp.MustCompile(regexp.QuoteMeta(r.network) + `\S*  `)
+		text = cell.ReplaceAllString(text, "$0"+strings.Repeat(" ", len(r.network)-len("10.0.0.")))
+		text = strings.ReplaceAll(text, r.network, "10.0.0.")
+	}
+	return strings.ReplaceAll(site(r.dir).disks().ReplaceAllString(text, ""), r.dir, "")
 }
 
 // freeNetwork finds loopback addresses at which no program listens.
@@ -170,6 +165,7 @@ func buildTool(name string) func() ([]byte, error) {
 // shell precedes every script. no_proxy keeps curl and grpcurl on loopback.
 const shell = `set -eu
 export no_proxy='*' PATH='%[1]s':"$PATH" XDG_STATE_HOME='%[3]s/.state'
+export README_SITE='%[1]s' README_MACHINE=%[4]s
 go() (cd '%[2]s' && command go "$@")
 make() (cd '%[2]s' && command make "$@")
 cd '%[3]s'
@@ -191,7 +187,7 @@ func (r *reader) script(s step, machine string) string {
 			check(r.T, os.Symlink(strings.TrimSpace(string(built)), link))
 		}
 	}
-	return fmt.Sprintf(shell, r.dir, r.root, r.disk(machine)) + r.translate(s.text, machine)
+	return fmt.Sprintf(shell, r.dir, r.root, r.disk(machine), machine) + r.translate(s.text, machine)
 }
 
 // keepExports carries variables from block to block. A trap leaves the exit status to the block's
@@ -208,18 +204,25 @@ func (r *reader) run(s step, machine string) string {
 	}
 	s.text = keepExports + s.text
 	script, shows := r.script(s, machine), r.translate(s.shows, machine)
-	again := time.NewTicker(200 * time.Millisecond)
-	defer again.Stop()
-	for deadline := time.Now().Add(patience); ; <-again.C {
+
+	var first string
+	deadline := time.Now().Add(patience)
+	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
 		out, err := r.runOnce(script)
-		if err == nil && shownIn(out, shows) {
-			r.Log(out)
+		first = cmp.Or(first, out)
+		missing := missingLines(out, shows, s.varies)
+		if err == nil && missing == "" {
+			r.Log("\n" + r.untranslate(out))
 			check(r.T, os.WriteFile(filepath.Join(r.disk(machine), "printed"), []byte(out), 0o644))
 			return out
 		}
 		if shows == "" && s.action != prepare || time.Now().After(deadline) {
-			r.Fatalf("%s: %v; it prints:\n%s\nand not:\n%s", s.place, err, out, shows)
+			if first != out {
+				r.Logf("at first it printed:\n%s", r.untranslate(first))
+			}
+			r.Fatalf("%s: %v; it prints:\n%s\nand not:\n%s", s.place, err, r.untranslate(out), r.untranslate(missing))
 		}
+		<-time.After(pause)
 	}
 }
 
@@ -235,7 +238,7 @@ func (r *reader) runOnce(script string) (string, error) {
 // localCluster names the process of dev or demo.
 const localCluster = "local cluster"
 
-var server = regexp.MustCompile(`(?m)^(?:bin/)?flotilla (scheduler|store|gateway|dev|demo|console|backup follow)\b`)
+var server = regexp.MustCompile(`(?m)^(?:runuser -u flotilla -- )?(?:bin/)?flotilla (scheduler|store|gateway|dev|demo|console|backup follow)\b`)
 
 // begun is what a process prints when the reader may go on. The ids of stores follow that order,
 // and what is typed after dev or demo must work at once.
@@ -271,7 +274,7 @@ func (r *reader) start(s step, machine string) {
 	if strings.Contains(s.text, "--moved-members") {
 		return // it waits for the members that the next block starts
 	}
-	r.await(s.place, name, 0, begun[role], r.translate(s.shows, machine))
+	r.await(s.place, name, 0, begun[role], r.translate(s.shows, machine), s.varies)
 }
 
 // output returns all that a process has printed, also before it was restarted.
@@ -279,12 +282,12 @@ func output(p *process.Process) string { return string(p.Tail(math.MaxInt)) }
 
 // await waits until a process has printed the sign that it has begun, and what the manual shows.
 // It ignores the first bytes of the output, which an earlier run has printed.
-func (r *reader) await(place, name string, earlier int, sign, shows string) {
+func (r *reader) await(place, name string, earlier int, sign, shows string, varies *regexp.Regexp) {
 	r.Helper()
 	p := r.running[name]
 	look, limit := time.NewTicker(20*time.Millisecond), time.After(longestCommand)
 	defer look.Stop()
-	for out := ""; !strings.Contains(out, sign) || !shownIn(out, shows); out = output(p)[earlier:] {
+	for out := ""; !strings.Contains(out, sign) || missingLines(out, shows, varies) != ""; out = output(p)[earlier:] {
 		select {
 		case <-look.C:
 		case <-p.Ended():
@@ -310,9 +313,13 @@ func (r *reader) byHand(s step, machine string) {
 	r.Helper()
 	name := s.arg + " on " + machine
 	p := r.running[name]
-	if p == nil {
-		r.Fatalf("%s: no %s was started", s.place, name)
+	if p == nil || closed(p.Ended()) && len(r.systemd.find(machine, s.arg)) > 0 {
+		if err := r.systemd.byHand(s.text, s.arg, machine); err != nil {
+			r.Fatalf("%s: %v", s.place, err)
+		}
+		return
 	}
+
 	switch s.text {
 	case "stop":
 		check(r.T, p.Stop(patience))
@@ -321,7 +328,7 @@ func (r *reader) byHand(s step, machine string) {
 		again, err := p.Again()
 		check(r.T, err)
 		r.running[name] = again
-		r.await(s.place, name, earlier, begun[s.arg], "")
+		r.await(s.place, name, earlier, begun[s.arg], "", nil)
 	case "lose":
 		check(r.T, p.Kill())
 		check(r.T, os.RemoveAll(filepath.Join(r.disk(machine), "var/lib/flotilla", s.arg)))

@@ -15,6 +15,7 @@ type recipe struct {
 	after   string  // the heading of the section that was done before
 	before  *recipe // that section
 	steps   []step
+	wrong   []error // why it cannot be followed
 }
 
 // An action is what the test does in a step.
@@ -38,14 +39,15 @@ type step struct {
 	action   action
 	text     string
 	arg      string
-	shows    string // what the reader sees when it has worked
+	shows    string         // what the reader sees when it has worked
+	varies   *regexp.Regexp // what is not compared of that, or nil
 }
 
 const firstMachine = "10.0.0.1"
 
 var (
 	onMachines = regexp.MustCompile(`^on (10\.0\.0\.\d(?:, 10\.0\.0\.\d)*)$`)
-	handling   = regexp.MustCompile(`^(stop|start|lose) the (scheduler|store) on (10\.0\.0\.\d)$`)
+	handling   = regexp.MustCompile(`^(stop|start|lose) the (scheduler|store|gateway|host) on (10\.0\.0\.\d)$`)
 	fillsIn    = regexp.MustCompile(`^for (\S+)$`)
 
 	ofNextBlock = map[string]action{"file": save, "from": compare, "not run": skip}
@@ -61,9 +63,10 @@ func findRecipes(pages []Page) ([]*recipe, error) {
 			p.read(page)
 		}
 	}
-	p.found = slices.DeleteFunc(p.found, func(r *recipe) bool { return len(r.steps) == 0 })
+	p.found = slices.DeleteFunc(p.found, func(r *recipe) bool { return len(r.steps)+len(r.wrong) == 0 })
 	for _, r := range p.found {
 		if r.after != "" {
+			p.now = r
 			p.link(r)
 		}
 	}
@@ -79,7 +82,9 @@ type parser struct {
 }
 
 func (p *parser) complain(place, format string, args ...any) {
-	p.wrong = append(p.wrong, fmt.Errorf("%s: %s", place, fmt.Sprintf(format, args...)))
+	err := fmt.Errorf("%s: %s", place, fmt.Sprintf(format, args...))
+	p.wrong = append(p.wrong, err)
+	p.now.wrong = append(p.now.wrong, err)
 }
 
 func (p *parser) read(page Page) {
@@ -124,6 +129,12 @@ func (p *parser) comment(place, text string) {
 		p.add(place, a, rest, "")
 	} else if a, ok := ofNextBlock[word]; ok && rest != "" {
 		p.next.place, p.next.action, p.next.arg = place, a, rest
+	} else if word == "varies" && rest != "" && len(p.now.steps) > 0 {
+		varies, err := regexp.Compile("(?m)" + rest)
+		if err != nil {
+			p.complain(place, "%v", err)
+		}
+		p.now.steps[len(p.now.steps)-1].varies = varies
 	} else if word == "after" && rest != "" && p.now.after == "" {
 		p.now.after = rest
 	} else {
@@ -161,9 +172,14 @@ func (p *parser) add(place string, a action, text, arg string) {
 	p.next = step{}
 }
 
+var oldPage = regexp.MustCompile(`^docs/(operate/|use/|[^/]*$)`).MatchString
+
 // link finds the section that r continues.
 func (p *parser) link(r *recipe) {
 	named := slices.DeleteFunc(slices.Clone(p.found), func(other *recipe) bool { return other.heading != r.after })
+	if len(named) > 1 {
+		named = slices.DeleteFunc(named, func(other *recipe) bool { return oldPage(other.page) != oldPage(r.page) })
+	}
 	switch {
 	case len(named) != 1:
 		p.complain(r.page, "%q continues %q, and %d sections with commands have that heading", r.heading, r.after, len(named))
@@ -179,39 +195,20 @@ func (r *recipe) continues(other *recipe) bool {
 	return r.before != nil && (r.before == other || r.before.continues(other))
 }
 
+// err returns why r, or a section that it continues, cannot be followed.
+func (r *recipe) err() error {
+	if r == nil {
+		return nil
+	}
+	return errors.Join(r.before.err(), errors.Join(r.wrong...))
+}
+
 // allSteps returns the steps of the sections that r continues, and then its own.
 func (r *recipe) allSteps() []step {
 	if r.before == nil {
 		return r.steps
 	}
 	return slices.Concat(r.before.allSteps(), r.steps)
-}
-
-// varying lists what differs from run to run, each with the pattern that stands for it. Both are
-// applied to a line that is already quoted.
-var varying = []struct {
-	in      *regexp.Regexp
-	pattern string
-}{
-	{regexp.MustCompile(`/tmp/\S+`), `\S+`},
-	{regexp.MustCompile(`\d{10,}`), `\d+`},
-	{regexp.MustCompile(`\b\d+ms\b`), `\d[\d.m]*s`},
-	{regexp.MustCompile(`\\\.\\\.\\\.`), `.*`},
-	{regexp.MustCompile(` `), `\s+`},
-}
-
-// shownIn reports whether each line of an example is in what was printed.
-func shownIn(output, example string) bool {
-	for line := range strings.Lines(example) {
-		pattern := regexp.QuoteMeta(strings.Join(strings.Fields(line), " "))
-		for _, v := range varying {
-			pattern = v.in.ReplaceAllLiteralString(pattern, v.pattern)
-		}
-		if !regexp.MustCompile(`(?m)^\s*` + pattern + `\s*$`).MatchString(output) {
-			return false
-		}
-	}
-	return true
 }
 
 var indentation = regexp.MustCompile(`(?m)^[ \t]+`)

@@ -94,6 +94,8 @@ func TestOverlookedBlocksAreErrors(t *testing.T) {
 	}
 }
 
+func shownIn(output, sample string) bool { return missingLines(output, sample, nil) == "" }
+
 func TestExamplesAreComparedWithWhatIsPrinted(t *testing.T) {
 	output := "cluster 1234567890123 is healthy.\n\n store  state   heard \n     2  up      3s ago \nup after 1.2s in /var/x-1\n"
 	for example, want := range map[string]bool{
@@ -106,6 +108,41 @@ func TestExamplesAreComparedWithWhatIsPrinted(t *testing.T) {
 	} {
 		if shownIn(output, example) != want {
 			t.Errorf("%q: not %v", example, want)
+		}
+	}
+}
+
+func TestSamplesIgnoreOnlyWhatVaries(t *testing.T) {
+	for _, c := range []struct {
+		sample, output string
+		want           bool
+	}{
+		{"1 key, 11B, in 3ms", "1 key, 1.5KiB, in 1m2.5s", true},
+		{"1 key, 11B", "2 key, 11B", false},
+		{"took 3ms", "took never", false},
+		{"at 2026-01-02T03:04:05Z, 7% used", "at 2027-11-12T13:14:15.678+01:00, 12.5% used", true},
+		{"backup 20260102T030405.006Z-2f1cdef4 is intact", "backup 20271112T131415.762Z-0f0f0f0f is intact", true},
+		{"plan 3fa9c2d1 of region 4", "plan 00112233 of region 1007", true},
+		{"store 1004 is up", "store 8 is up", true},
+		{"store 2 is up", "store 3 is up", false},
+		{"10.0.0.1:20160 is up", "10.0.0.2:20160 is up", false},
+		{"REGION  KEYS\n4  2", "REGION KEYS\n  17    2", true},
+		{"REGION  KEYS\n4  2", "REGION KEYS\n   4    3", false},
+		{"REGION  KEYS\n\n4  2", "REGION KEYS\n\n17  2", false},
+	} {
+		if shownIn(c.output, c.sample) != c.want {
+			t.Errorf("%q in %q: not %v", c.sample, c.output, c.want)
+		}
+	}
+}
+
+func TestMistakeFailsOnlyItsRecipes(t *testing.T) {
+	const sh = "~~~sh\ntrue\n~~~\n"
+	text := "## A\n" + sh + "## B\n<!-- after: X -->\n" + sh + "## C\n<!-- after: B -->\n" + sh
+	recipes, _ := findRecipes([]Page{page("a", text)})
+	for _, r := range recipes {
+		if (r.err() == nil) != (r.heading == "A") {
+			t.Errorf("%s: %v", r.heading, r.err())
 		}
 	}
 }
