@@ -51,6 +51,10 @@ help:
 build: ## build the binary, bin/flotilla
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/flotilla
 
+.PHONY: demo
+demo: build ## build the binary, and run a temporary cluster until Ctrl-C (DEMO_FLAGS=--load)
+	$(BIN) demo --txn $(DEMO_FLAGS)
+
 .PHONY: packages
 packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64)
 	$(GO) -C tools/packages run . -source ../.. $(PLATFORMS)
