@@ -194,8 +194,48 @@ func (p *page) subcommands(h *help) {
 	}
 }
 
+// connectionFlags returns the flags with which commands find a cluster and identify their user.
+func connectionFlags(t *testing.T) []flagHelp {
+	names := []string{"--client-dir", "--scheduler", "--ca-path", "--cert-path", "--key-path"}
+	return slices.DeleteFunc(helpOf(t, "status").flags, func(f flagHelp) bool {
+		return !slices.Contains(names, f.name)
+	})
+}
+
+// flagsOf adds the flags of a command, with a link in place of the connection flags. It compares
+// descriptions too, so a flag such as a store's --scheduler, which means something else, stays.
+func (p *page) flagsOf(h, parent *help, connection []flagHelp) {
+	var own []flagHelp
+	var inherited, shared []string
+	for _, f := range slices.Concat(h.flags, h.inherited) {
+		switch {
+		case slices.Contains(connection, f):
+			shared = append(shared, code(f.name))
+		case slices.Contains(h.flags, f):
+			own = append(own, f)
+		default:
+			inherited = append(inherited, code(f.name))
+		}
+	}
+	p.flags(own)
+
+	const link = "the [connection flags](#connection-flags)"
+	var others []string
+	if len(inherited) > 0 {
+		others = append(others, strings.Join(inherited, ", ")+" from "+parent.link())
+	}
+	if len(shared) == len(connection) {
+		others = append(others, link)
+	} else if len(shared) > 0 {
+		others = append(others, strings.Join(shared, ", ")+" from "+link)
+	}
+	if len(others) > 0 {
+		p.printf("Shared flags: %s.", strings.Join(others, ", and "))
+	}
+}
+
 // command adds the section of a command, and those of its subcommands.
-func (p *page) command(h, parent *help) {
+func (p *page) command(h, parent *help, connection []flagHelp) {
 	p.printf("%s %s", strings.Repeat("#", min(3, 1+len(strings.Fields(h.path)))), h.title())
 	p.description(h.description)
 	p.printf("```text\n%s\n```", strings.Join(h.usage, "\n"))
@@ -203,19 +243,12 @@ func (p *page) command(h, parent *help) {
 		p.printf("Names: %s.", h.aliases)
 	}
 	p.subcommands(h)
-	p.flags(h.flags)
-	if len(h.inherited) > 0 {
-		var names []string
-		for _, f := range h.inherited {
-			names = append(names, code(f.name))
-		}
-		p.printf("Flags from %s: %s.", parent.link(), strings.Join(names, ", "))
-	}
+	p.flagsOf(h, parent, connection)
 	if h.examples != "" {
 		p.printf("Examples:\n\n```sh\n%s\n```", h.examples)
 	}
 	for _, sub := range h.subcommands {
-		p.command(sub, h)
+		p.command(sub, h, connection)
 	}
 }
 
@@ -228,15 +261,29 @@ func TestCommands(t *testing.T) {
 	p.subcommands(top)
 	p.printf("Without a command, `flotilla` has these flags:")
 	p.flags(top.flags)
+
+	connection := connectionFlags(t)
+	p.prose(connectionIntroduction)
+	p.flags(connection)
+
 	for _, h := range top.subcommands {
 		if !h.fromCobra() {
-			p.command(h, top)
+			p.command(h, top, connection)
 		}
 	}
+	assert.Equal(t, 1, strings.Count(p.text.String(), "| `--ca-path "), "the connection flags are repeated")
 	p.check(t, "commands.md")
 }
 
 const commandsIntroduction = `
 This page lists every command of ´flotilla´ with its flags. ´flotilla COMMAND --help´ prints the same text. Other pages list the
-[exit codes](errors.md) and the [configuration keys](configuration.md) of stores and schedulers.
+[exit codes](errors.md) and the [configuration keys](configuration.md) of the servers.
+`
+
+const connectionIntroduction = `
+## Connection flags
+
+The commands that call a cluster share these flags. For [a production cluster](../run/production.md), you need only
+´--client-dir´ or ´FLOTILLA_CLIENT_DIR´, because a client folder has the addresses and the certificate. A local
+cluster on the usual ports needs none of them.
 `

@@ -176,7 +176,8 @@ func TestConfiguration(t *testing.T) {
 
 const configurationIntroduction = `
 This page lists every configuration key with its default: those of a [store](#store), a [scheduler](#scheduler) and a [gateway](#gateway), and the
-[cluster settings](#cluster-settings) that ´flotilla config´ changes. [Configuring](../operate/configure.md) shows how to use them.
+[cluster settings](#cluster-settings) that ´flotilla config´ changes. [Sizing and settings](../run/settings.md)
+shows how to use them.
 
 You can set each key in a TOML file (´--config´), with its environment variable, or with ´--set KEY=VALUE´. Some keys also have a
 flag of their own. Flags override variables, and variables override the file. In the file, the key ´server.addr´ is ´addr´ in the
@@ -203,7 +204,8 @@ the member.
 const gatewayKeysIntroduction = `
 These are the keys of ´flotilla gateway´. ´FLOTILLA_SCHEDULER´ also sets ´pd.endpoints´. To change a key, restart the gateway.
 
-The gateway accepts the whole section ´[security]´ of a store, but only decides who may connect. The stores check roles and rights.
+A gateway accepts the same keys in ´[security]´ as a store. It checks only whether a caller may connect, and the
+stores check the caller's role and permissions.
 `
 
 const settingsIntroduction = `

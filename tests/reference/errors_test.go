@@ -40,7 +40,7 @@ for the command, the HTTP API and the Go client. Both are stable. Later releases
 
 - **Command:** set ´FLOTILLA_ERROR_FORMAT=json´. The command then prints its final error to standard error as one line of JSON,
   with the fields ´code´, ´error´ and, if there is advice, ´try´.
-- **HTTP:** the API's error responses have the header ´%s´, which ´curl -i´ shows. Earlier releases do not send it.
+- **HTTP:** the API's error responses have the header ´%s´, which ´curl -i´ shows.
 - **Go:** the errors of ´kv/client´ and ´scheduler/admin´ that have a code have the method ´Code() string´. Find it with
   ´errors.As´ and a variable of the type ´interface{ Code() string }´.
 

@@ -59,7 +59,7 @@ func routesOf(t *testing.T, dir string) (routes []route) {
 }
 
 // role asks the guard of the HTTP ports whether a route needs an administrator. The routes that
-// read keys or rights check that themselves.
+// read keys or permissions check that themselves.
 func (r route) role() string {
 	tls, response := security.TLS{CAPath: "ca.pem"}, httptest.NewRecorder()
 	tls.Guard(http.NotFoundHandler()).ServeHTTP(response, httptest.NewRequest(r.method, "http://localhost"+r.path, nil))
@@ -155,9 +155,9 @@ const httpIntroduction = `
 This page lists the HTTP routes of stores and schedulers. Each process serves them on its status port, which
 [´server.status-addr´](configuration.md#store) sets for a store and [´status-addr´](configuration.md#scheduler) for a scheduler.
 
-With [TLS](../operate/certificates.md), every request needs a client certificate. The role ´anyone´ admits every certificate that
+With [TLS](../run/security.md), every request needs a client certificate. The role ´anyone´ admits every certificate that
 may connect, and the role ´admin´ only those in ´security.cert-admin-cn´ or ´security.cert-scheduler-cn´. If
-´security.cert-admin-cn´ is empty, or without TLS, every caller is an administrator. While [rights](../operate/access.md) are on,
+´security.cert-admin-cn´ is empty, or without TLS, every caller is an administrator. While permissions are on,
 clients cannot read the events or the routes under ´/debug/´.
 
 A request that changes something is rejected with status 403 if it comes from a web page of another origin. On a loopback address
@@ -180,19 +180,19 @@ Bodies are JSON, and responses show keys in hexadecimal. A rejected request gets
 const callerSection = `
 ## Responses that depend on the caller
 
-The routes marked above respond differently to different programs, so that both PD's tools and programs written for Flotilla's
-first release work. No other route does, and no new route will.
+The routes marked above respond differently to different programs, so that both PD's tools and existing Go programs
+work. No other route does.
 
 | Route | Usually | Exception |
 | --- | --- | --- |
 | all that return stores | ´labels´ is an object. | ´labels´ is a list for PD's tools. |
-| ´GET /pd/api/v1/stores´ without ´?state=´ | Removed stores are left out. | A first-release program gets removed stores too. |
-| ´GET /pd/api/v1/region/key/{key}´ | The key ´7a´ is two characters. | For a first-release program, a key that is valid hexadecimal is decoded: ´7a´ is ´z´. |
+| ´GET /pd/api/v1/stores´ without ´?state=´ | Removed stores are left out. | A default Go client gets removed stores too. |
+| ´GET /pd/api/v1/region/key/{key}´ | The key ´7a´ is two characters. | For a default Go client, a key that is valid hexadecimal is decoded: ´7a´ is ´z´. |
 
 A request counts as one of **PD's tools** if it has the header ´X-Caller-ID´ or ´Component´, as those of ´pd-ctl´ do. To get the
 same response with curl, add ´-H 'X-Caller-ID: curl'´.
 
-Any other request counts as one of a **first-release program** if it has Go's default User-Agent, ´Go-http-client/1.1´, no parameter
+Any other request counts as one of a **default Go client** if it has Go's default User-Agent, ´Go-http-client/1.1´, no parameter
 ´format´, and no percent sign in its path. So **a new program in Go should set its own User-Agent**, or add ´?format=raw´.
 The ´flotilla´ command and the package ´scheduler/admin´ send the User-Agent ´flotilla´.
 `

@@ -194,7 +194,7 @@ func TestMetrics(t *testing.T) {
 
 const metricsIntroduction = `
 This page lists the Prometheus metrics of Flotilla. Every store and scheduler serves its own at [´/metrics´](http.md#every-status-port)
-on its status port, and a gateway on its only port. [Monitoring](../operate/monitor.md) says which ones to alert on.
+on its status port, and a gateway on its only port. [Monitoring](../run/monitoring.md) says which ones to alert on.
 
 A metric that starts with ´tikv_´ or ´raft_engine_´ has the name of TiKV's metric of the same meaning. A metric with labels may be
 missing until its first event. A histogram appears as three series, whose names end in ´_bucket´, ´_sum´ and ´_count´.
