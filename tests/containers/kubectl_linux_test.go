@@ -31,7 +31,8 @@ func (k *kubernetes) object(name string) *object {
 
 // commandsOf returns the first block of commands in a section of the manual.
 func (k *kubernetes) commandsOf(heading string) string {
-	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(readFile(k.t, repository, "docs/operate/kubernetes.md"))
+	page := readFile(k.t, repository, "docs/run/containers.md")
+	m := regexp.MustCompile("(?s)\n### " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(page)
 	require.NotNil(k.t, m, heading)
 	return m[1]
 }

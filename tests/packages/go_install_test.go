@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,8 +18,6 @@ import (
 
 	"github.com/flotillakv/flotilla/tests/process"
 )
-
-const modulePath = "github.com/flotillakv/flotilla"
 
 var install = flag.Bool("install", false, "run go install on the last commit")
 
@@ -48,11 +47,16 @@ func TestGoInstall(t *testing.T) {
 	require.NoError(t, err)
 	dir, commit := t.TempDir(), run(t, "git", "rev-parse", "HEAD")
 	run(t, "go", "mod", "download")
+
+	// The recipe's first line sets url and revision, which come from the environment here.
+	recipe := regexp.MustCompile("(?s)```sh\nurl=.*?\n(.*?)```").
+		FindStringSubmatch(read(t, repository+"/docs/start/install.md"))
+	require.NotNil(t, recipe, "the manual has no recipe for a git URL")
+
 	// The module comes from git, and its dependencies from this machine's cache.
 	run(t, "env", "-C", dir, "GOBIN="+dir, "GOMODCACHE="+dir+"/modules", "GOFLAGS=-trimpath -modcacherw",
-		"GONOPROXY="+modulePath, "GOSUMDB=off", "GOPROXY=file://"+run(t, "go", "env", "GOMODCACHE")+"/cache/download",
-		"GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+source+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+modulePath,
-		"go", "install", modulePath+"/cmd/flotilla@"+commit)
+		"GONOPROXY=", "GOSUMDB=off", "GOPROXY=file://"+run(t, "go", "env", "GOMODCACHE")+"/cache/download",
+		"url=file://"+source, "revision="+commit, "sh", "-euc", recipe[1])
 
 	want := `^flotilla v\S+\d{14}-` + commit[:12] + `\ncommit +` + commit[:12]
 	if run(t, "git", "tag", "--points-at", commit, "v[0-9]*") != "" {
