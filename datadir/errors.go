@@ -60,7 +60,7 @@ func (e *Damaged) Code() string { return errcode.DataDamaged }
 func (e *Damaged) Advice() string {
 	if e.Role == Scheduler {
 		return "keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir; " +
-			"if other members serve, flotilla member remove this one instead, and start it with --join"
+			"if other members serve, flotilla member remove this one instead, and let it join again"
 	}
 	return "keep the directory as it is, restore the disk, or start a new store in an empty one"
 }

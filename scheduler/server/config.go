@@ -40,7 +40,9 @@ type Config struct {
 	AdvertisePeerURLs string `toml:"advertise-peer-urls"`
 
 	// InitialCluster lists all members of a new cluster as name=peer-url, separated by commas.
-	// Empty means this member alone. It is ignored once the member has data.
+	// Empty means this member alone. It is ignored once the member has data. A member without data
+	// joins the cluster of the others if that exists and has removed it. With the section
+	// new-cluster, all members must run to create the cluster; without it, a majority is enough.
 	InitialCluster string `toml:"initial-cluster"`
 	// InitialClusterState is "new" for a member that creates a cluster together with the others in
 	// initial-cluster, or "existing" for one that a running cluster has already added. To add a
@@ -173,7 +175,7 @@ func (c *Config) member() *member.Config {
 		InitialCluster: c.InitialCluster, InitialClusterState: c.InitialClusterState, InitialClusterToken: c.InitialClusterToken,
 		Join: c.Join, MovedMembers: c.MovedMembers, RecoverClusterID: c.RecoverClusterID,
 		TickInterval: c.TickInterval.Std(), ElectionInterval: c.ElectionInterval.Std(), QuotaBackendBytes: int64(c.QuotaBackendBytes),
-		Security: &c.Security,
+		Security: &c.Security, NewCluster: c.NewCluster.text(),
 	}
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/flotillakv/flotilla/complaint"
@@ -40,6 +41,15 @@ func (c *Config) checkNewCluster(bad *complaint.List) {
 func (n NewClusterConfig) access() keyspace.Access {
 	users := slices.Sorted(slices.Values(n.BackupUsers))
 	return keyspace.Access{Enabled: n.Permissions, Backup: slices.Compact(users)}
+}
+
+// text is equal for sections with the same effect, and empty for one without any. Members of
+// different releases compare it.
+func (n NewClusterConfig) text() string {
+	if n.Kind == "" && !n.Permissions && len(n.BackupUsers) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%q %t %q", n.Kind, n.Permissions, n.access().Backup)
 }
 
 // newClusterState returns the writes that apply the section new-cluster. It first marks the data

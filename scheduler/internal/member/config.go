@@ -30,6 +30,9 @@ type Config struct {
 	MovedMembers        string
 	RecoverClusterID    uint64
 
+	// NewCluster is the section new-cluster as a text to compare, or empty if it sets nothing.
+	NewCluster string
+
 	TickInterval      time.Duration
 	ElectionInterval  time.Duration
 	QuotaBackendBytes int64

@@ -7,9 +7,9 @@
 // # Starting
 //
 // A member with data checks etcd's files and starts (embed.go). A member without data joins a
-// running cluster (join.go), or first makes sure that its own cluster is new (founding.go). A member
-// with a new peer URL has it recorded before it serves (move.go). A member that cannot be in its
-// cluster ends with [*Excluded].
+// running cluster (join.go), or asks the others of initial-cluster (founders.go) whether it must
+// create their cluster or join it (founding.go). A member with a new peer URL has it recorded before
+// it serves (move.go). A member that cannot be in its cluster ends with [*Excluded].
 //
 // The data directory belongs to one process (datadir.go). An interrupted first start is undone at
 // the next one (first_start.go).

@@ -19,7 +19,17 @@ func (e *Excluded) Error() string { return e.Why }
 func notMember(format string, args ...any) error { return &Excluded{fmt.Sprintf(format, args...)} }
 
 func (m *Member) removed() error {
-	return notMember("member %s was removed from its cluster: to add it again, empty %s and start it with --join", m.config.Name, m.config.DataDir)
+	how := " with --join"
+	if m.config.Join != "" || len(m.config.otherFounders()) > 0 {
+		how = ""
+	}
+	return notMember("member %s was removed from its cluster: to add it again, empty %s and start it%s",
+		m.config.Name, m.config.DataDir, how)
+}
+
+func (m *Member) unfinishedJoin() error {
+	return notMember("data directory %s has begun to join a cluster: start it with --join again, or empty it",
+		m.config.DataDir)
 }
 
 // NoMajority returns the error for a request that needs a leader while this member knows none.

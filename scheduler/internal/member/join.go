@@ -32,10 +32,13 @@ func (m *Member) joinURLs() []string {
 	})
 }
 
-// join starts etcd as a learner of a running cluster.
-func (m *Member) join(port *waitingPort) error {
+// join starts etcd as a learner of the cluster that the key join names.
+func (m *Member) join(port *waitingPort) error { return m.joinThrough(m.joinURLs(), port) }
+
+// joinThrough starts etcd as a learner of the cluster at some client URLs.
+func (m *Member) joinThrough(urls []string, port *waitingPort) error {
 	defer port.Close()
-	if len(m.joinURLs()) == 0 {
+	if len(urls) == 0 {
 		return notMember("join names only this member: give the client URL of a member that runs")
 	}
 	if err := m.dir.Write(joiningFile, nil); err != nil {
@@ -43,7 +46,7 @@ func (m *Member) join(port *waitingPort) error {
 	}
 	var joined *admin.Joined
 	err := m.Retry("this member cannot join yet", func(ctx context.Context) (err error) {
-		joined, err = m.askToJoin(ctx)
+		joined, err = m.askToJoin(ctx, urls)
 		return err
 	})
 	if err != nil {
@@ -69,9 +72,9 @@ func (m *Member) join(port *waitingPort) error {
 }
 
 // askToJoin asks one member after the other. Each forwards the request to the leader.
-func (m *Member) askToJoin(ctx context.Context) (joined *admin.Joined, err error) {
+func (m *Member) askToJoin(ctx context.Context, urls []string) (joined *admin.Joined, err error) {
 	req := admin.JoinRequest{Name: m.config.Name, PeerURL: m.config.peerURL(), Format: formatVersion}
-	for _, url := range m.joinURLs() {
+	for _, url := range urls {
 		limited, cancel := context.WithTimeout(ctx, changeTimeout/2)
 		joined, err = m.api(url).Join(limited, req)
 		cancel()

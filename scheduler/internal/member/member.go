@@ -71,12 +71,14 @@ func (m *Member) Start() error {
 	if err := m.dir.removeUnusedEtcd(); err != nil {
 		return err
 	}
-	c, begin := m.config, m.found
+	c, begin := m.config, m.foundAlone
 	switch fresh := !m.dir.hasData(); {
 	case fresh && c.Join != "":
 		begin = m.join
+	case fresh && len(c.otherFounders()) > 0:
+		begin = m.foundOrJoin
 	case fresh && m.dir.joining():
-		return notMember("data directory %s has begun to join a cluster: start it with --join again, or empty it", c.DataDir)
+		return m.unfinishedJoin()
 	case c.Join != "":
 		m.log.Info("join is ignored: this member stays in the cluster of its data directory", "dir", c.DataDir)
 		c.InitialCluster = ""
@@ -86,7 +88,7 @@ func (m *Member) Start() error {
 	}
 	if c.RecoverClusterID != 0 && (c.Join != "" || strings.Contains(c.InitialCluster, ",")) {
 		m.log.Warn("this member waits for other members; to recover the cluster with it alone, " +
-			"empty its data directory, and start it without join and initial-cluster")
+			"empty its data directory, and start it without join and initial-cluster (--join= --initial-cluster=)")
 	}
 	port, err := m.openWaitingPort()
 	if err != nil {

@@ -93,7 +93,7 @@ var otherExits = []releasedExit{
 	{&datadir.Foreign{Role: datadir.Store}, 4, "an empty --data-dir, or the directory of a single store"},
 	{&datadir.Damaged{Role: datadir.Scheduler}, 1,
 		"keep the directory as it is, and restore the disk, or take the cluster over with --recover-cluster-id and an empty --data-dir; " +
-			"if other members serve, flotilla member remove this one instead, and start it with --join"},
+			"if other members serve, flotilla member remove this one instead, and let it join again"},
 
 	// The clients wrap the error of their last attempt.
 	{&client.OutcomeUnknown{Cause: &client.Unavailable{}}, 7, "read the key to see whether the write took effect"},
