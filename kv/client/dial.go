@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"os"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -9,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -43,6 +46,21 @@ func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options)
 		return nil, err
 	}
 	return c, nil
+}
+
+// DialDir is like [Dial], with the addresses and the certificate of a client folder, such as one
+// that flotilla app add has written. If dir is empty, the variable FLOTILLA_CLIENT_DIR names the
+// folder. The client works in the folder's keyspace, unless o names another.
+func DialDir(ctx context.Context, dir string, o Options) (*Client, error) {
+	dir = cmp.Or(dir, os.Getenv(clientdir.Variable))
+	settings, err := clientdir.Read(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	tls := clientdir.TLS(dir)
+	o.Keyspace = cmp.Or(o.Keyspace, settings.Keyspace)
+	return Dial(ctx, settings.Schedulers, &tls, o)
 }
 
 func withCluster(o Options, id uint64) Options {

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
@@ -32,6 +33,7 @@ func environmentScheduler() string { return os.Getenv(SchedulerVariable) }
 
 // Cluster holds the flags that select a cluster, the certificates and a timeout.
 type Cluster struct {
+	ClientDir string // see UseClientDir
 	Scheduler string
 	Timeout   time.Duration
 	Keyspace  string        // of the clients; see AddKeyspace
@@ -72,6 +74,7 @@ func (f *Cluster) Add(c *cobra.Command) {
 func (f *Cluster) AddConnection(c *cobra.Command) {
 	flags := c.PersistentFlags()
 	flags.DurationVar(&f.Timeout, "timeout", defaultTimeout, "time limit for the command")
+	f.addClientDir(flags)
 	for _, file := range []struct {
 		path       *string
 		name, what string
@@ -124,7 +127,7 @@ func (f *Cluster) KeyspaceArgument() string {
 	if f.Keyspace == "" {
 		return ""
 	}
-	return " --keyspace " + quoted(f.Keyspace)
+	return " --keyspace " + ShellQuote(f.Keyspace)
 }
 
 // Arguments returns the flags with which a command in another terminal reaches the same cluster,
@@ -132,11 +135,11 @@ func (f *Cluster) KeyspaceArgument() string {
 func (f *Cluster) Arguments() string {
 	var words []string
 	if f.Scheduler != defaultScheduler {
-		words = append(words, "--scheduler", quoted(f.Scheduler))
+		words = append(words, "--scheduler", ShellQuote(f.Scheduler))
 	}
 	for _, file := range [][2]string{{"--ca-path", f.tls.CAPath}, {"--cert-path", f.tls.CertPath}, {"--key-path", f.tls.KeyPath}} {
 		if path, err := filepath.Abs(file[1]); file[1] != "" && err == nil {
-			words = append(words, file[0], quoted(path))
+			words = append(words, file[0], ShellQuote(path))
 		}
 	}
 	return strings.Join(words, " ")
@@ -149,6 +152,10 @@ func (f *Cluster) Variables() []string {
 		variables = append(variables, KeyspaceVariable+"="+f.Keyspace)
 	}
 
+	if dir, err := filepath.Abs(f.ClientDir); f.ClientDir != "" && err == nil {
+		variables = append(variables, clientdir.Variable+"="+dir)
+	}
+
 	files := map[string]string{"ca-path": f.tls.CAPath, "cert-path": f.tls.CertPath, "key-path": f.tls.KeyPath}
 	for name, file := range files {
 		if path, err := filepath.Abs(file); file != "" && err == nil {
@@ -158,8 +165,8 @@ func (f *Cluster) Variables() []string {
 	return variables
 }
 
-// quoted returns text as one word of a POSIX shell.
-func quoted(text string) string {
+// ShellQuote returns text as one word of a POSIX shell.
+func ShellQuote(text string) string {
 	special := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/:.,_-", r)
 	}

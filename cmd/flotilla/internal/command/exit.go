@@ -52,7 +52,7 @@ var adviceByCode = map[string]string{
 	errcode.OutcomeUnknown:      "read the key to see whether the write took effect",
 	errcode.Unavailable:         "flotilla status",
 	errcode.Timeout:             "a longer --timeout, or flotilla status",
-	errcode.CertificateRejected: "--ca-path, --cert-path and --key-path with files that the cluster accepts",
+	errcode.CertificateRejected: "--ca-path, --cert-path and --key-path with files that the cluster accepts, or --client-dir",
 	errcode.InvalidEndpoint:     "--scheduler " + defaultScheduler,
 	errcode.NotAScheduler:       "--scheduler with a scheduler's client port; another server listens there, perhaps a store or a gateway",
 	errcode.ClusterMismatch:     "check that all endpoints belong to the same cluster",
@@ -69,7 +69,7 @@ func Advice(err error) string {
 			return "ask an administrator to check your rights with flotilla access show"
 		}
 	case *scheduler.Unavailable:
-		return fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another", strings.Join(source.Endpoints, ","))
+		return fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another, and so does --client-dir", strings.Join(source.Endpoints, ","))
 	}
 	return adviceByCode[entry.Code]
 }

@@ -34,13 +34,13 @@ func (p Prefix) unescaped() []byte {
 func (p Prefix) Ambiguous() bool { return p.unescaped() != nil }
 
 func (p Prefix) spellings() string {
-	return fmt.Sprintf("%s to decode the escapes, or %s to keep the backslashes", quoted("esc:"+string(p)), quoted("text:"+string(p)))
+	return fmt.Sprintf("%s to decode the escapes, or %s to keep the backslashes", ShellQuote("esc:"+string(p)), ShellQuote("text:"+string(p)))
 }
 
 // Note tells the user how an ambiguous argument is read, where no keys show what was meant.
 func (p Prefix) Note(con *Console) {
 	if p.Ambiguous() {
-		con.Notef("the prefix %s is read as plain text; write %s", quoted(string(p)), p.spellings())
+		con.Notef("the prefix %s is read as plain text; write %s", ShellQuote(string(p)), p.spellings())
 	}
 }
 
@@ -65,7 +65,7 @@ func (p Prefix) decide(ctx context.Context, has KeyFinder) (decided bool, _ erro
 		return false, err
 	}
 
-	mistake := fmt.Sprintf("no key begins with the plain text %s, but some begin with the bytes that its escapes stand for", quoted(string(p)))
+	mistake := fmt.Sprintf("no key begins with the plain text %s, but some begin with the bytes that its escapes stand for", ShellQuote(string(p)))
 	return true, Advise(NotMet(mistake), "--prefix "+p.spellings())
 }
 

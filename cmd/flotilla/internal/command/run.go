@@ -45,7 +45,10 @@ func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io
 func (con *Console) Execute(root *cobra.Command, args []string) (*cobra.Command, error) {
 	started := false
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		started = true
+		return UseClientDir(c)
+	}
 	root.SetArgs(args)
 	root.SetOut(con.Out)
 	root.SetErr(con.Err)

@@ -63,7 +63,7 @@ func oneName(c *cobra.Command, args []string) error {
 
 // completeName offers the names of the cluster's keyspaces to a shell.
 func (p *commands) completeName(c *cobra.Command, args []string, typed string) (names []string, _ cobra.ShellCompDirective) {
-	if len(args) > 0 {
+	if len(args) > 0 || command.UseClientDir(c) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	if !c.Flags().Changed("timeout") {

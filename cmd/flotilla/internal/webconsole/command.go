@@ -31,7 +31,7 @@ The command prints a link that works once, and runs until you press Ctrl-C. It c
 another scheduler if one fails. --timeout limits only the start.
 
 Without TLS you can also open the address of any scheduler in a browser.`,
-		Example: "  flotilla console --scheduler 10.0.0.1:2379 --ca-path ca.pem --cert-path cert.pem --key-path key.pem",
+		Example: "  flotilla console --client-dir prod/admin",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			l, err := listen(addr)
