@@ -32,6 +32,9 @@ type Config struct {
 
 // PortConfig holds the network settings.
 type PortConfig struct {
+	// OnlyOnHost is the name or address of the machine that this configuration is for. The
+	// command rejects the configuration on any other machine.
+	OnlyOnHost string `toml:"only-on-host"`
 	// Addr is the address on which the gateway serves HTTP, gRPC, metrics and health checks. Port 0
 	// picks a free port.
 	Addr string `toml:"addr"`

@@ -23,6 +23,9 @@ type Config struct {
 
 // ServerConfig holds the network settings.
 type ServerConfig struct {
+	// OnlyOnHost is the name or address of the machine that this configuration is for. The
+	// command rejects the configuration on any other machine.
+	OnlyOnHost string `toml:"only-on-host"`
 	// Addr is the address on which the store listens for clients and other stores. Port 0 picks a
 	// free port.
 	Addr string `toml:"addr"`

@@ -12,6 +12,9 @@ import (
 
 // Config holds the settings of a member. A key has PD's name if PD has one of the same meaning.
 type Config struct {
+	// OnlyOnHost is the name or address of the machine that this configuration is for. The
+	// command rejects the configuration on any other machine.
+	OnlyOnHost string `toml:"only-on-host"`
 	// Name is the name of this member. It must be unique among the schedulers of a cluster.
 	Name string `toml:"name"`
 

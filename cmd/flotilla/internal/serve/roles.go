@@ -69,6 +69,7 @@ var newerKeys = []string{
 	"security.cert-scheduler-cn", "security.cert-gateway-cn", "server.slow-request-threshold", "storage.scrub-max-bytes-per-sec",
 	"server.labels", "server.staged", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
 	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval", "console.browse-keys",
+	"only-on-host", "server.only-on-host",
 	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
@@ -122,6 +123,9 @@ func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, er
 	errors.As(err, &wrong)
 	if places != nil {
 		wrong = append(wrong, locate(target.Validate(), places, wrong)...)
+	}
+	if !r.print {
+		wrong = append(wrong, checkHost(target, places)...)
 	}
 	sortByLine(wrong)
 	return wrong, nil

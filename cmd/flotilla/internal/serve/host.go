@@ -1,0 +1,57 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/scheduler/server"
+)
+
+const lookupTimeout = 5 * time.Second
+
+// checkHost rejects a configuration that is for another machine. A server that listens on all
+// interfaces would otherwise start, and advertise that machine's name.
+func checkHost(target roleConfig, places config.Places) config.Errors {
+	key, host := "server.only-on-host", ""
+	switch c := target.(type) {
+	case *node.Config:
+		host = c.Server.OnlyOnHost
+	case *gateway.Config:
+		host = c.Server.OnlyOnHost
+	case *server.Config:
+		key, host = "only-on-host", c.OnlyOnHost
+	}
+	if host == "" || !isOtherMachine(host) {
+		return nil
+	}
+
+	what := fmt.Sprintf("%s: this file is for the host %s, whose address this machine does not have: "+
+		"copy this machine's own folder here, or delete the key if the machine is behind NAT", key, host)
+	return config.Errors{&config.Error{Where: places[key], Key: key, What: what}}
+}
+
+// isOtherMachine is false for a name that does not resolve, because an outage of DNS must not keep
+// a server down.
+func isOtherMachine(host string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+
+	addresses, err := net.DefaultResolver.LookupIP(ctx, "ip", host)
+	return err == nil && !slices.ContainsFunc(addresses, canListenOn)
+}
+
+// canListenOn tries the address, because the systemd units do not allow listing the interfaces.
+func canListenOn(ip net.IP) bool {
+	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
+	if err != nil {
+		return false
+	}
+	socket.Close()
+	return true
+}
