@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ import (
 func storeRemove(con *command.Console) *cobra.Command {
 	f, wait := &clusterFlags{}, false
 	c := &cobra.Command{
-		Use:   "remove ID",
+		Use:   "remove ID|ADDRESS",
 		Short: "Drain a store and remove it permanently",
 		Long: `Move a store's replicas to other stores, and then remove the store permanently.
 
@@ -29,14 +30,14 @@ start at the same address. See docs/operate/lost-disk.md.`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		id, err := command.ParseIDs(args)
+		id, err := f.storeID(args[0])
 		if err != nil {
 			return err
 		}
 		var raw json.RawMessage
 		var s *admin.Store
 		err = f.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
-			s, raw, err = api.RemoveStore(ctx, id[0])
+			s, raw, err = api.RemoveStore(ctx, id)
 			return err
 		})
 		if err != nil {
@@ -48,16 +49,51 @@ start at the same address. See docs/operate/lost-disk.md.`,
 		f.WaitLong(c, drainTimeout)
 		return f.WithScheduler(func(ctx context.Context, c *scheduler.Client) error {
 			printRemoval(con.Err, s, time.Now())
-			raw, err := followDrain(ctx, con, s, func(ctx context.Context) (*admin.Store, json.RawMessage, error) { return f.pollStore(ctx, c, id[0]) })
+			raw, err := followDrain(ctx, con, s, func(ctx context.Context) (*admin.Store, json.RawMessage, error) { return f.pollStore(ctx, c, id) })
 			if err != nil {
 				return err
 			}
-			return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "store %d is removed: its process can be stopped\n", id[0]) })
+			return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "store %d is removed: its process can be stopped\n", id) })
 		})
 	}
 	f.Add(c)
 	c.Flags().BoolVar(&wait, "wait", false, "wait until the store is removed, and report progress")
 	return c
+}
+
+// storeID returns the id of the store that an argument names by its id, or as host:port.
+func (f *clusterFlags) storeID(arg string) (uint64, error) {
+	find := f.storesAt
+	if !strings.Contains(arg, ":") {
+		find = func(arg string) ([]uint64, error) { return command.ParseIDs([]string{arg}) }
+	}
+
+	ids, err := find(arg)
+	if err != nil {
+		return 0, err
+	}
+	if len(ids) != 1 {
+		why := fmt.Sprintf("%d stores have the address %s: give the store's id", len(ids), arg)
+		return 0, command.Advise(command.NotMet(why), "flotilla store list")
+	}
+	return ids[0], nil
+}
+
+// storesAt includes removed stores, so that repeating a removal does not remove the successor.
+func (f *clusterFlags) storesAt(address string) (ids []uint64, err error) {
+	err = f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		list, _, err := api.Stores(ctx)
+		if err != nil {
+			return err
+		}
+		for _, s := range list.Stores {
+			if strings.EqualFold(s.Store.Address, address) {
+				ids = append(ids, s.Store.ID)
+			}
+		}
+		return nil
+	})
+	return ids, err
 }
 
 // printRemoval prints the next steps of a removal, with advice for the user.
