@@ -242,3 +242,7 @@ func noBackups(b bucket.Bucket) error {
 func incomplete(e Entry) error {
 	return problem.Because(ErrNotFound, "its flotilla backup create again, which continues it", "backup %s is incomplete: %s/%s is not written yet", e.ID, e.ID, manifestName)
 }
+
+// CheckURL returns an error if url is not the address of a directory or an S3 bucket. It contacts
+// no service, so the place need not exist.
+func CheckURL(url string) error { return bucket.Check(url) }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"time"
@@ -37,7 +38,12 @@ func refuse(format string, args ...any) error { return &Refused{fmt.Sprintf(form
 func (d Dir) join(name string) string { return filepath.Join(string(d), name) }
 
 // KeyPath returns the path of the authority's key.
-func (d Dir) KeyPath() string { return d.join(authorityFile) }
+func (d Dir) KeyPath() string {
+	if d.HasHosts() {
+		return d.join(adminsKey)
+	}
+	return d.join(authorityFile)
+}
 
 // Init makes an authority and one certificate for each role, named after it, in a new or empty
 // directory. hosts are those of the schedulers, stores and gateways.
@@ -45,17 +51,7 @@ func (d Dir) Init(hosts []string, life time.Duration) error {
 	if _, err := request(string(Store), Store, hosts); err != nil {
 		return err
 	}
-	if entries, _ := os.ReadDir(string(d)); len(entries) > 0 { // the next steps report other faults
-		return refuse("%s is not empty: choose another directory, or add a certificate to its authority", d)
-	}
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
-		return err
-	}
-	a, err := newAuthority()
-	if err != nil {
-		return err
-	}
-	if err := write(d.KeyPath(), a.key, a.trusted...); err != nil {
+	if _, err := d.create(authorityFile); err != nil {
 		return err
 	}
 	for _, role := range Roles {
@@ -70,6 +66,22 @@ func (d Dir) Init(hosts []string, life time.Duration) error {
 	return nil
 }
 
+// create writes a new authority to the named file, if the directory is new or empty.
+func (d Dir) create(name string) (*Authority, error) {
+	if entries, _ := os.ReadDir(string(d)); len(entries) > 0 { // the next steps report other faults
+		return nil, refuse("%s is not empty: choose another directory, or add a certificate to its authority", d)
+	}
+	if err := os.MkdirAll(filepath.Dir(d.join(name)), 0o700); err != nil {
+		return nil, err
+	}
+
+	a, err := newAuthority()
+	if err != nil {
+		return nil, err
+	}
+	return a, write(d.join(name), a.key, a.trusted...)
+}
+
 // newAuthority makes one with a name of its own, by which TLS tells it from its predecessor.
 func newAuthority() (*Authority, error) {
 	now := time.Now()
@@ -78,7 +90,7 @@ func newAuthority() (*Authority, error) {
 
 // Add issues a certificate under a new name.
 func (d Dir) Add(name string, role Role, hosts []string, life time.Duration) error {
-	r, err := request(name, role, hosts)
+	r, err := request(d.withoutHost(name), role, hosts)
 	if err != nil {
 		return err
 	}
@@ -180,10 +192,24 @@ func (d Dir) Names() (names []string, err error) {
 	if _, err := d.Load(); err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(string(d))
+	return d.namesIn("")
+}
+
+// namesIn returns the names of the certificates in a host's folder, or all names if host is empty.
+func (d Dir) namesIn(host string) (names []string, err error) {
+	entries, err := os.ReadDir(d.join(host))
 	for _, e := range entries {
-		if _, err := os.Stat(d.Config(e.Name()).CertPath); e.IsDir() && !errors.Is(err, fs.ErrNotExist) && checkName(e.Name()) == nil {
-			names = append(names, e.Name())
+		name := path.Join(host, e.Name())
+		switch {
+		case !e.IsDir():
+		case mayExist(d.Config(name).CertPath) && checkName(e.Name()) == nil:
+			names = append(names, name)
+		case host == "" && d.isHost(name):
+			inner, err := d.namesIn(name)
+			if err != nil {
+				return nil, err
+			}
+			names = append(names, inner...)
 		}
 	}
 	return names, err
@@ -191,7 +217,7 @@ func (d Dir) Names() (names []string, err error) {
 
 // Certificate returns the named certificate.
 func (d Dir) Certificate(name string) (*x509.Certificate, error) {
-	if err := checkName(name); err != nil {
+	if err := checkName(d.withoutHost(name)); err != nil {
 		return nil, err
 	}
 	all, err := security.ReadCertificates(d.Config(name).CertPath)

@@ -33,6 +33,16 @@ func Open(_ context.Context, address string) (Bucket, error) {
 	}
 }
 
+// Check reports whether address has a form that Open accepts. It needs no credentials.
+func Check(address string) (err error) {
+	if scheme := schemePattern.FindString(address); strings.EqualFold(scheme, "s3://") {
+		_, err = parseAddress(address[len(scheme):], nil)
+	} else {
+		_, err = Open(context.Background(), address)
+	}
+	return err
+}
+
 func openFileURL(address string) (Bucket, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.User != nil || u.Host != "" && u.Host != "localhost" || strings.ContainsAny(address, "?#") {

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/ready"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/serve"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/setup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/webconsole"
 )
 
@@ -55,6 +56,7 @@ To see a cluster at work, run flotilla demo --txn. The manual begins at docs/REA
 	recovery.AddCommand(offline.Rows(con, recoveryFormat))
 
 	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
+	addGroup(root, "setup", "Set up a production cluster:", setup.Init(con), setup.App(con))
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),

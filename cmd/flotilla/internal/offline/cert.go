@@ -3,11 +3,13 @@ package offline
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -34,7 +36,7 @@ on files only, and do not connect to a cluster. See docs/operate/certificates.md
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.PersistentFlags().StringVar(&f.dir, "dir", "certs", "directory of the CA and its certificates")
+	c.PersistentFlags().StringVar(&f.dir, "dir", "certs", "directory of the CA and its certificates, or that of flotilla init")
 	f.Format.Add(c)
 	c.AddCommand(certInit(con, f), certAdd(con, f), certRenew(con, f), certShow(con, f), &cobra.Command{
 		Use:   "rotate",
@@ -109,8 +111,11 @@ configuration. Only the first gateway needs one: the stores must list it in cert
 			if err := printIssued(con, f, d, args[0]); err != nil {
 				return err
 			}
+			if d.HasHosts() && !authority.Role(role).Serves() {
+				return completeClientDir(con, f, args[0])
+			}
 			printUse(certAdvice(con, f), d, args[0], authority.Role(role))
-			if authority.Role(role) == authority.Gateway {
+			if authority.Role(role) == authority.Gateway && !d.HasHosts() {
 				fmt.Fprintf(certAdvice(con, f), "\nEvery store and scheduler needs this line under [security]. Add it where it is missing, and restart that process:\n"+
 					"  cert-gateway-cn = [%q]\n", role)
 			}
@@ -119,6 +124,21 @@ configuration. Only the first gateway needs one: the stores must list it in cert
 	}))
 	c.Flags().StringVar(&role, "role", "", "role of the certificate: scheduler, store, client, admin or gateway")
 	return c
+}
+
+// completeClientDir gives a new certificate the addresses in the administrator's folder.
+func completeClientDir(con *command.Console, f *certFlags, name string) error {
+	settings, err := clientdir.Read(filepath.Join(f.dir, string(authority.Admin)))
+	if err != nil {
+		return err
+	}
+
+	dir := filepath.Join(f.dir, name)
+	if err := clientdir.Write(dir, settings); err != nil {
+		return err
+	}
+	fmt.Fprintf(certAdvice(con, f), "\nTo connect with it, add --client-dir %s\n", command.ShellQuote(dir))
+	return nil
 }
 
 func certRenew(con *command.Console, f *certFlags) *cobra.Command {
@@ -184,6 +204,9 @@ func (f *certFlags) run(do func(authority.Dir, []string) error) func(*cobra.Comm
 		}
 		if f.dir == "" {
 			return command.Usage(errors.New("--dir is empty"))
+		}
+		if _, err := clientdir.Read(f.dir); err == nil { // a rotation here would miss all other folders
+			return command.Usage(fmt.Errorf("--dir %s is a client's folder: name the directory that you gave to flotilla init", f.dir))
 		}
 		err := do(authority.Dir(f.dir), args)
 		switch {

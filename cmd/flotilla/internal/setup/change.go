@@ -1,0 +1,166 @@
+package setup
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// replicas is the number of copies of all data, and the number of schedulers.
+const replicas = 3
+
+// change is what one run of flotilla init adds to a directory.
+type change struct {
+	cluster        // as it is afterwards
+	isNew   bool   // the run creates the cluster
+	added   []host // the new hosts
+	retired host   // the one that --replace names
+
+	backupHost string // gets the backup job
+	backupURL  string // empty if the job is that of the retired host
+}
+
+// decide checks the options against a cluster, and writes nothing.
+func decide(c cluster, o options) (*change, error) {
+	added, err := o.parseHosts()
+	if err != nil {
+		return nil, err
+	}
+
+	ch := &change{cluster: c, isNew: len(c.hosts) == 0, added: added}
+	if ch.isNew {
+		err = ch.create(o)
+	} else {
+		err = ch.extend(o)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	ch.hosts = append(ch.hosts, ch.added...)
+	if err := checkAlike(slices.Concat(c.hosts, ch.added)); err != nil {
+		return nil, err
+	}
+	return ch, ch.placeBackup(o.backup)
+}
+
+// create puts the schedulers on the first hosts that are in different zones.
+func (ch *change) create(o options) error {
+	switch {
+	case o.replace != "":
+		return usage("--replace needs the directory of an existing cluster, and %s has none", ch.dir)
+	case len(ch.added) < replicas:
+		return usage("a new cluster needs three hosts to survive the loss of one, and --hosts names %d: "+
+			"to add a host, name the cluster's directory; to try one machine, run flotilla dev", len(ch.added))
+	}
+
+	taken := make(map[string]bool)
+	for i := range ch.added {
+		h := &ch.added[i]
+		h.Engine = cmp.Or(h.Engine, "pebble")
+
+		place := strings.ToLower(cmp.Or(h.Zone, h.Name))
+		if len(taken) < replicas && !taken[place] {
+			h.Scheduler, taken[place] = true, true
+		}
+	}
+	if len(taken) < replicas {
+		return usage("a cluster needs three zones to survive the loss of one, and --zones names %d: "+
+			"add a zone, or omit the flag", len(taken))
+	}
+	return nil
+}
+
+// extend adds hosts to an existing cluster.
+func (ch *change) extend(o options) error {
+	if len(ch.added) == 0 && o.backup == "" {
+		return usage("%s has a cluster already: give --hosts to add hosts, or --backup to add a backup", ch.dir)
+	}
+
+	for i := range ch.added {
+		h := &ch.added[i]
+		if ch.has(h.Name) {
+			return notMet("%s exists, and is not overwritten: name only new hosts, or a new directory for a new cluster; "+
+				"a reinstalled machine uses its old folder again", ch.path(h.Name))
+		}
+		h.Engine = cmp.Or(h.Engine, ch.hosts[0].Engine)
+	}
+
+	if o.replace == "" {
+		return nil
+	}
+	return ch.replace(strings.ToLower(o.replace))
+}
+
+// replace gives the new host the duties of an old one.
+func (ch *change) replace(name string) error {
+	i := slices.IndexFunc(ch.hosts, named(name))
+	switch {
+	case len(ch.added) != 1:
+		return usage("--replace needs exactly one new host in --hosts")
+	case i < 0:
+		return notMet("--replace %s is not one of the cluster's hosts: %s", name, joinNames(ch.hosts, ", "))
+	}
+
+	ch.retired = ch.hosts[i]
+	ch.hosts = slices.Concat(ch.hosts[:i], ch.hosts[i+1:])
+
+	h := &ch.added[0]
+	h.Scheduler, h.Zone = ch.retired.Scheduler, cmp.Or(h.Zone, ch.retired.Zone)
+	return nil
+}
+
+// checkAlike rejects hosts that cannot be in one cluster.
+func checkAlike(hosts []host) error {
+	first := hosts[0]
+	for _, h := range hosts {
+		switch {
+		case h.isLoopback() != first.isLoopback():
+			return usage("only one of the hosts %s and %s is a loopback address, which other machines cannot reach: "+
+				"use such addresses for all hosts or for none", first.Name, h.Name)
+		case h.Zone == "" && first.Zone != "":
+			return usage("the cluster has zones, such as %s: give the zone of %s in --zones", first.Zone, h.Name)
+		case h.Zone != "" && first.Zone == "":
+			return usage("the cluster was created without zones: omit --zones, and label all stores with flotilla store label")
+		}
+	}
+	return nil
+}
+
+// placeBackup chooses the host of the backup job, if the run adds or moves one.
+func (ch *change) placeBackup(url string) (err error) {
+	if url == "" && !ch.retired.Backup {
+		return nil
+	}
+	if i := slices.IndexFunc(ch.hosts, func(h host) bool { return h.Backup }); i >= 0 && url != "" {
+		return notMet("the cluster has a backup already: its URL is in %s", ch.path(ch.hosts[i].Name, backupFile))
+	}
+
+	h := &ch.changed()[0]
+	h.Backup, ch.backupHost = true, h.Name
+	if ch.has(h.Name, backupUser) {
+		return notMet("%s exists, and is not overwritten: move it away", ch.path(h.Name, backupUser))
+	}
+
+	if url != "" {
+		ch.backupURL, err = parseBackupURL(url, h.isLoopback())
+	}
+	return err
+}
+
+// changed returns the hosts whose folders the run writes to. Without new hosts, it adds a backup
+// job to the first one.
+func (ch *change) changed() []host {
+	if len(ch.added) == 0 {
+		return ch.hosts[:1]
+	}
+	return ch.added
+}
+
+func joinNames(hosts []host, separator string) string {
+	names := make([]string, len(hosts))
+	for i, h := range hosts {
+		names[i] = h.Name
+	}
+	return strings.Join(names, separator)
+}

@@ -1,0 +1,149 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/clientdir"
+	"github.com/flotillakv/flotilla/internal/textfile"
+	"github.com/flotillakv/flotilla/security/authority"
+)
+
+const (
+	adminFolder  = string(authority.Admin)
+	backupUser   = "backup"
+	backupFile   = "backup.env"
+	hostFile     = "host.toml"
+	replacedFile = "replaced" // marks the folder of a host that has a successor
+	servicesFile = "services"
+
+	certificateLife = 365 * 24 * time.Hour
+)
+
+// host is one machine of the cluster. Its TOML form is the file host.toml.
+type host struct {
+	Name      string `toml:"name" json:"name"`
+	Zone      string `toml:"zone" json:"zone,omitempty"`
+	Engine    string `toml:"engine" json:"engine"`
+	Scheduler bool   `toml:"scheduler" json:"scheduler"`
+	Backup    bool   `toml:"-" json:"backup"` // its folder has backup.env
+}
+
+// roles returns the servers that run on the host.
+func (h host) roles() []authority.Role {
+	if h.Scheduler {
+		return []authority.Role{authority.Scheduler, authority.Store, authority.Gateway}
+	}
+	return []authority.Role{authority.Store, authority.Gateway}
+}
+
+// isLoopback reports whether the host belongs to a rehearsal on one machine.
+func (h host) isLoopback() bool { return net.ParseIP(h.Name).IsLoopback() }
+
+// cluster is what a directory says about its cluster.
+type cluster struct {
+	dir   string // as the user has typed it
+	abs   string
+	hosts []host // without those that were replaced; none if the directory is new
+}
+
+// readCluster reads a directory of flotilla init, which may also be empty or missing.
+func readCluster(dir string) (cluster, error) {
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return cluster{}, err
+	}
+
+	c := cluster{dir: dir, abs: abs}
+	entries, err := os.ReadDir(dir)
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return c, command.Usage(err)
+	case len(entries) == 0:
+		return c, nil
+	case !c.authority().HasHosts():
+		return c, notMet("%s is not empty, and has no admin/authority.key of an earlier flotilla init: "+
+			"choose a new directory", dir)
+	}
+
+	for _, entry := range entries {
+		if !c.has(entry.Name(), hostFile) || c.has(entry.Name(), replacedFile) {
+			continue
+		}
+		h, err := c.readHost(entry.Name())
+		if err != nil {
+			return c, err
+		}
+		c.hosts = append(c.hosts, h)
+	}
+
+	if len(c.schedulers()) == 0 {
+		return c, notMet("%s has no folder of a host with a scheduler: copy /etc/flotilla of each host back to %s",
+			dir, c.path("HOST"))
+	}
+	return c, nil
+}
+
+func (c cluster) readHost(folder string) (host, error) {
+	h := host{Backup: c.has(folder, backupFile)}
+	if err := textfile.ReadTOML(c.path(folder, hostFile), &h); err != nil {
+		return h, command.Usage(err)
+	}
+
+	switch {
+	case h.Name != folder:
+		return h, notMet("%s is the folder of the host %s: rename it, or move it away", c.path(folder), h.Name)
+	case !c.has(folder, servicesFile):
+		return h, notMet("%s is incomplete, as after an interrupted flotilla init: delete what that run has written",
+			c.path(folder))
+	}
+	return h, nil
+}
+
+func (c cluster) authority() authority.Dir { return authority.Dir(c.dir) }
+
+func (c cluster) path(names ...string) string { return filepath.Join(c.dir, filepath.Join(names...)) }
+
+func (c cluster) has(names ...string) bool {
+	_, err := os.Lstat(c.path(names...))
+	return err == nil
+}
+
+// schedulers returns the names of the hosts that run a scheduler.
+func (c cluster) schedulers() (names []string) {
+	for _, h := range c.hosts {
+		if h.Scheduler {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}
+
+// clientSettings returns the client.toml of a client that works in a keyspace, or in none.
+func (c cluster) clientSettings(keyspace string) clientdir.Settings {
+	s := clientdir.Settings{Keyspace: keyspace}
+	for _, h := range c.hosts {
+		s.Gateways = append(s.Gateways, "https://"+h.Name+":8379")
+		if h.Scheduler {
+			s.Schedulers = append(s.Schedulers, h.Name+":2379")
+		}
+	}
+	return s
+}
+
+// addClient writes a client folder. The last element of its name is the user.
+func (c cluster) addClient(name, keyspace string) error {
+	if err := c.authority().Add(name, authority.Client, nil, certificateLife); err != nil {
+		return err
+	}
+	return clientdir.Write(c.path(name), c.clientSettings(keyspace))
+}
+
+func usage(format string, args ...any) error  { return command.Usage(fmt.Errorf(format, args...)) }
+func notMet(format string, args ...any) error { return command.NotMet(fmt.Sprintf(format, args...)) }

@@ -1,0 +1,10 @@
+// Package setup has the commands init and app, which write the directory of a production cluster:
+//
+//	admin/    the administrator's client folder, with the authority's key
+//	HOST/     all that belongs in /etc/flotilla on one host
+//	APP/      an application's client folder
+//
+// Each host's folder has a file host.toml, from which a later run learns the cluster. Adding a
+// host therefore changes no existing file. A run first decides on a change, which checks all input,
+// and then writes it.
+package setup

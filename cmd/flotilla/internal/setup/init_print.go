@@ -1,0 +1,109 @@
+package setup
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/clientdir"
+)
+
+// print shows what was written, and the commands that put it to work.
+func (ch *change) print(con *command.Console) {
+	ch.printFolders(con)
+
+	if old := ch.retired; old.Name != "" {
+		con.Printf("\nKeep %s switched off, and remove it from the cluster:\n", old.Name)
+		if old.Scheduler {
+			con.Printf("  flotilla member remove %s\n", old.Name)
+		}
+		con.Printf("  flotilla store remove %s:20160\n", old.Name)
+	}
+
+	if ch.hosts[0].isLoopback() {
+		ch.printRehearsal(con)
+	} else {
+		ch.printStart(con)
+	}
+
+	con.Printf("\nThen check the cluster:\n")
+	con.Printf("  export %s=%s\n", clientdir.Variable, command.ShellQuote(filepath.Join(ch.abs, adminFolder)))
+	con.Printf("  flotilla status\n")
+	if ch.isNew {
+		con.Printf("\nWhen it is healthy, flotilla app add NAME adds an application.\n")
+	}
+}
+
+func (ch *change) printFolders(con *command.Console) {
+	if ch.isNew {
+		con.Printf("Wrote the folders of a new cluster:\n")
+	} else {
+		con.Printf("Added to the existing cluster:\n")
+	}
+
+	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
+	for _, h := range ch.changed() {
+		var duties []string
+		for _, role := range h.roles() {
+			duties = append(duties, string(role))
+		}
+		if h.Backup {
+			duties = append(duties, "backup")
+		}
+		fmt.Fprintf(table, "  %s\t%s\n", ch.path(h.Name), strings.Join(duties, ", "))
+	}
+	if ch.isNew {
+		fmt.Fprintf(table, "  %s\tyour certificate and the authority's key: keep it secret\n", ch.path(adminFolder))
+	}
+	table.Flush()
+}
+
+// printStart prints the commands for machines that have the package.
+func (ch *change) printStart(con *command.Console) {
+	switch {
+	case ch.backupHost == "":
+	case ch.backupURL == "":
+		con.Printf("\nThe backup moves to %s, which needs the same access to its URL.\n", ch.backupHost)
+	case isS3(ch.backupURL):
+		con.Printf("\nPut the bucket's region and credentials into %s.\n", ch.path(ch.backupHost, backupFile))
+	default:
+		con.Printf("\nOn %s, mount %s from another machine, and let the user flotilla write to it.\n",
+			ch.backupHost, ch.backupURL)
+	}
+
+	con.Printf(`
+With the package installed on each host, copy its folder and start its services:
+  for host in %[1]s; do
+    scp -r %[2]s/$host/* root@$host:/etc/flotilla/
+    ssh root@$host systemctl enable --now --no-block $(cat %[2]s/$host/services)
+  done
+`, joinNames(ch.changed(), " "), ch.argument())
+}
+
+// printRehearsal prints the commands that run all hosts on this machine.
+func (ch *change) printRehearsal(con *command.Console) {
+	con.Printf("\nStart the processes in this shell. To stop them later, run kill $(jobs -p).\n")
+	for _, h := range ch.added {
+		for _, role := range h.roles() {
+			con.Printf("  flotilla %s --config %[2]s.toml 2>>%[2]s.log &\n", role, ch.argument(h.Name, string(role)))
+		}
+	}
+
+	if ch.backupHost != "" {
+		con.Printf("\nWhen the cluster is healthy, start the backup:\n")
+		con.Printf("  (set -a; . %[1]s.env; exec flotilla backup follow \"$BACKUP_URL\" --client-dir %[1]s) >>%[1]s.log 2>&1 &\n",
+			ch.argument(ch.backupHost, backupUser))
+	}
+}
+
+// argument returns a path in the directory as a word for a shell. No command takes it for a flag,
+// and scp does not take it for a host.
+func (c cluster) argument(names ...string) string {
+	path := c.path(names...)
+	if !filepath.IsAbs(path) && (strings.HasPrefix(path, "-") || strings.Contains(path, ":")) {
+		path = "./" + path
+	}
+	return command.ShellQuote(path)
+}

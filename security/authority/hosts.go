@@ -1,0 +1,53 @@
+package authority
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+)
+
+// adminsKey is the authority's file in a directory with folders for hosts.
+const adminsKey = string(Admin) + "/" + authorityFile
+
+// InitForHosts is like Init for a directory that will have a folder for each host. It creates only
+// the administrator's certificate, and keeps the authority beside it.
+func (d Dir) InitForHosts(life time.Duration) error {
+	r, err := request(string(Admin), Admin, nil)
+	if err != nil {
+		return err
+	}
+
+	a, err := d.create(adminsKey)
+	if err != nil {
+		return err
+	}
+	return d.issue(a, string(Admin), r, life)
+}
+
+// HasHosts reports whether InitForHosts has created the directory. A certificate may then be named
+// HOST/NAME, where HOST is a folder with a file host.toml.
+func (d Dir) HasHosts() bool {
+	_, err := os.Stat(d.join(adminsKey))
+	return err == nil && !mayExist(d.join(authorityFile))
+}
+
+// isHost keeps renewals and rotations away from other folders, which may have other authorities.
+func (d Dir) isHost(name string) bool {
+	return validHost.MatchString(name) && d.HasHosts() && mayExist(d.join(name+"/host.toml"))
+}
+
+// withoutHost returns the NAME of HOST/NAME, and any other name unchanged.
+func (d Dir) withoutHost(name string) string {
+	if host, rest, found := strings.Cut(name, "/"); found && d.isHost(host) {
+		return rest
+	}
+	return name
+}
+
+// mayExist is also true of a file that cannot be examined, so that reading it reports the cause.
+func mayExist(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
