@@ -90,6 +90,10 @@ func checkInstalling(t *judge.T, s Solution) {
 	}
 	c.compact(low)
 	c.Recover()
+
+	c.Logf("a snapshot has a smaller range than the replica that it replaces")
+	c.ShrinkWithout(c.Follower(low), low, "e")
+	c.Recover()
 }
 
 func checkInterruptedSnapshot(t *judge.T, s Solution) {
