@@ -16,6 +16,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/embedded"
@@ -176,6 +177,16 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	require.Len(t, pairs, 1)
 }
 
+// burst sends enough requests at once for a split by load. A wait pauses too long between its
+// attempts to reach that rate with single requests.
+func burst(request func() error) error {
+	var group errgroup.Group
+	for range 64 {
+		group.Go(request)
+	}
+	return group.Wait()
+}
+
 func TestStoreSplitsRawKeyspacesAtEncodedKeys(t *testing.T) {
 	c := startOpenStores(t, 1, func(_ int, o *node.Options) {
 		o.Config.Regions.SplitKeys = 1000
@@ -194,8 +205,12 @@ func TestStoreSplitsRawKeyspacesAtEncodedKeys(t *testing.T) {
 		act  func(kv *client.Client, id uint32) error
 	}{
 		{"size", func(kv *client.Client, _ uint32) error { return kv.BatchPut(ctx, pairs, 0) }},
-		{"reads", func(kv *client.Client, _ uint32) error { _, err := kv.BatchGet(ctx, keys[:101]); return err }},
-		{"writes", func(kv *client.Client, _ uint32) error { return kv.BatchPut(ctx, pairs[:20], 0) }},
+		{"reads", func(kv *client.Client, _ uint32) error {
+			return burst(func() error { _, err := kv.BatchGet(ctx, keys[:101]); return err })
+		}},
+		{"writes", func(kv *client.Client, _ uint32) error {
+			return burst(func() error { return kv.BatchPut(ctx, pairs[:20], 0) })
+		}},
 		{"request", func(_ *client.Client, id uint32) error {
 			key := rawKeyOf(id, "middle")
 			_, err := store.SplitRegion(ctx, &kvrpcpb.SplitRegionRequest{Context: c.contextOf(0, key), SplitKeys: [][]byte{key}, IsRawKv: true})
