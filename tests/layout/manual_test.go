@@ -21,7 +21,7 @@ func checkPage(name, index string) (findings []string) {
 func TestPagesAreListed(t *testing.T) {
 	docs := os.DirFS(path.Join(root, "docs"))
 	index := readPage(t, docs, "README.md")
-	for _, pattern := range []string{"*.md", "use/*.md", "operate/*.md", "reference/*.md"} {
+	for _, pattern := range []string{"*.md", "start/*.md", "build/*.md", "run/*.md", "repair/*.md", "reference/*.md"} {
 		names, err := fs.Glob(docs, pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("no page matches %s: %v", pattern, err)
