@@ -162,8 +162,13 @@ func createKeyspace(ctx context.Context, api *keyspaceadmin.Client, name string)
 }
 
 func (a *appAdd) print(c cluster, grant accessadmin.Grant) {
+	may := "read and write"
+	if a.readOnly {
+		may = "read"
+	}
+
 	a.con.Printf(`User %[1]s may %[2]s keyspace %[3]s. Give the application the folder %[4]s, and try it:
   flotilla kv scan --client-dir %[4]s
-  curl --cacert %[4]s/ca.pem --cert %[4]s/cert.pem --key %[4]s/key.pem '%[5]s/v1/scan?keyspace=%[3]s'
-`, grant.User, grant.Right, grant.Keyspace, c.argument(grant.User), c.clientSettings("").Gateways[0])
+  curl -sS --cacert %[4]s/ca.pem --cert %[4]s/cert.pem --key %[4]s/key.pem '%[5]s/v1/scan?keyspace=%[3]s'
+`, grant.User, may, grant.Keyspace, c.argument(grant.User), c.clientSettings("").Gateways[0])
 }

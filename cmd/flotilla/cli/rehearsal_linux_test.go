@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// rehearsal is the shell of an administrator. TestMain has put flotilla on the PATH.
+type rehearsal struct {
+	t   *testing.T
+	dir string
+}
+
+func (r rehearsal) shell(script string) *exec.Cmd {
+	c := exec.Command("sh", "-ec", script)
+	c.Dir = r.dir
+	c.Env = append(os.Environ(), "FLOTILLA_CLIENT_DIR=prod/admin", "XDG_STATE_HOME="+r.dir, "GORACE=atexit_sleep_ms=0")
+	return c
+}
+
+func (r rehearsal) run(script string, code int, output string) string {
+	r.t.Helper()
+	c := r.shell(script)
+	out, _ := c.CombinedOutput() // the code says the same
+	require.Equal(r.t, code, c.ProcessState.ExitCode(), "%s", out)
+	require.Regexp(r.t, output, string(out))
+	return string(out)
+}
+
+func (r rehearsal) until(script, output string) {
+	r.t.Helper()
+	wait.NoError(r.t, script, func() error {
+		out, _ := r.shell(script).CombinedOutput() // a failure does not match
+		if strings.Contains(string(out), output) {
+			return nil
+		}
+		time.Sleep(150 * time.Millisecond) //sleep: each attempt starts a process, which is expensive
+		return fmt.Errorf("%q is not in: %s", output, out)
+	})
+}
+
+// startPrinted runs the background commands in the output of flotilla init, until the test ends.
+func (r rehearsal) startPrinted(output string) {
+	for _, line := range regexp.MustCompile(`(?m)^  (.*) &$`).FindAllStringSubmatch(output, -1) {
+		c := r.shell(line[1])
+		c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		c.Stdout = new(strings.Builder) // makes Wait last until the shell's child has ended too
+		require.NoError(r.t, c.Start())
+		r.t.Cleanup(func() {
+			require.NoError(r.t, syscall.Kill(-c.Process.Pid, syscall.SIGKILL))
+			require.ErrorContains(r.t, c.Wait(), "killed", line[1])
+		})
+	}
+}
+
+func TestRehearsal(t *testing.T) {
+	testlength.SkipIfShort(t)
+	t.Parallel()
+	r := rehearsal{t, t.TempDir()}
+	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(254), rand.IntN(255))
+
+	r.startPrinted(r.run(fmt.Sprintf("flotilla init prod --zones a,b,c --hosts %s.1,%[1]s.2,%[1]s.3", network), 0, "new cluster"))
+	r.until("flotilla status", "(transactional) is healthy")
+	r.until("flotilla status", "1 store or 1 zone or 1 scheduler")
+	r.startPrinted(r.run("flotilla init prod --backup backups", 0, "existing cluster"))
+	r.run("flotilla app add shop", 0, "shop may read and write keyspace shop")
+
+	// The application's folder works wherever it is, and only in its keyspace.
+	r.run("mv prod/shop moved", 0, "")
+	shop, err := client.DialDir(t.Context(), filepath.Join(r.dir, "moved"), client.Options{})
+	require.NoError(t, err)
+	defer shop.Close()
+	_, err = shop.Txn().Put(t.Context(), []byte("order"), []byte("paid"))
+	require.NoError(t, err)
+	r.run("flotilla kv get order --keyspace shop", 0, "paid")
+	r.run("! flotilla kv get order --client-dir moved --keyspace DEFAULT", 0, "permission denied")
+	r.run("flotilla lock job --client-dir moved -- flotilla kv get order", 0, "paid")
+
+	// Mistakes leave no folder behind.
+	r.run("flotilla app add shop", 4, "keyspace shop exists")
+	r.run("flotilla app add backup", 2, "the cluster itself uses the name")
+	r.run("flotilla app add ../x", 2, "cannot name an application")
+	r.run("flotilla app add reports --keyspace shpo", 3, "not found")
+	r.run("flotilla app add reports --client-dir moved", 2, "needs the authority's key")
+	r.run("flotilla cert rotate --dir prod/admin", 2, "is a client's folder")
+	r.run("flotilla store remove "+network+".9:20160", 4, "0 stores have the address")
+	r.run("ls prod | grep -v ^127", 0, "^admin\n$")
+
+	r.run("flotilla app add reports --keyspace shop --read-only", 0, "reports may read keyspace shop")
+	r.run("flotilla app add reports --keyspace shop", 4, "is not overwritten")
+	r.until("flotilla kv get order --client-dir prod/reports", "paid")
+	r.run("! flotilla kv put order open --client-dir prod/reports", 0, "permission denied")
+	r.run("flotilla cert add monitor --role client --dir prod; flotilla status --client-dir prod/monitor", 0, "3 stores up")
+	r.until("flotilla backup list backups", " complete")
+}
+
+func TestFolderOnTheWrongHost(t *testing.T) {
+	r := rehearsal{t, t.TempDir()}
+	r.run("flotilla init prod --hosts 198.51.100.1,198.51.100.2,198.51.100.3", 0, "new cluster")
+	for _, role := range []string{"scheduler", "store", "gateway"} {
+		r.run(fmt.Sprintf("flotilla %s --config prod/198.51.100.2/%[1]s.toml", role), 2, "is for the host 198.51.100.2")
+	}
+}
