@@ -41,6 +41,7 @@ func TestPackagedArchive(t *testing.T) {
 	require.Contains(t, run(t, "gzip", "-dc", dir+"/man/man1/flotilla-kv-put.1.gz"), `\-\-scheduler`)
 	require.Contains(t, run(t, "bash", "-c", `. "$0" && complete -p flotilla`, dir+"/completion/flotilla.bash"), "-F")
 	require.Equal(t, read(t, repository+"/LICENSE"), read(t, dir+"/LICENSE"))
+	requireManual(t, dir)
 
 	info, err := buildinfo.ReadFile(dir + "/flotilla")
 	require.NoError(t, err)

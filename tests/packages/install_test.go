@@ -5,6 +5,7 @@ package packages
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,7 +25,11 @@ func use(t *testing.T, root string) {
 	asFlotilla(t, root, "/bin/sh", "-c", "install -d /var/lib/flotilla/store && printf rows >"+dataFile)
 }
 
+// units returns the names of the files in deploy/systemd.
+func units(t *testing.T) []string { return strings.Fields(run(t, "ls", repository+"/deploy/systemd")) }
+
 func requireUpgraded(t *testing.T, root string) {
+	requireManual(t, root+"/usr/share/doc/flotilla")
 	require.Contains(t, read(t, root+storeConfig), edited)
 	require.Equal(t, "rows", read(t, root+dataFile))
 	require.Regexp(t, `^(daemon-reload\n)+$`, read(t, root+"/systemctl.log"), "no service may be started or stopped")
@@ -35,8 +40,10 @@ func requireRemoved(t *testing.T, root string) {
 	require.NoDirExists(t, root+"/usr/share/doc/flotilla")
 	require.Equal(t, "rows", read(t, root+dataFile))
 	require.Contains(t, read(t, root+"/etc/passwd"), "flotilla:")
-	for _, role := range roles {
-		require.Contains(t, read(t, root+"/systemctl.log"), "stop flotilla-"+role)
+	for _, unit := range units(t) {
+		for _, verb := range []string{"stop ", "disable "} {
+			require.Contains(t, read(t, root+"/systemctl.log"), verb+strings.TrimSuffix(unit, ".service")+"\n")
+		}
 	}
 }
 
@@ -119,11 +126,18 @@ func TestPackagedUnits(t *testing.T) {
 	root := t.TempDir()
 	run(t, "dpkg-deb", "--extract", hostPackage(t, "deb"), root)
 	write(t, root+"/usr/lib/systemd/system/sysinit.target", "[Unit]\n")
-	for _, role := range roles {
-		unit := root + "/usr/lib/systemd/system/flotilla-" + role + ".service"
+	run(t, "cp", "--parents", "--dereference", "/bin/chown", root)
+	for _, name := range units(t) {
+		unit := root + "/usr/lib/systemd/system/" + name
 		require.Empty(t, run(t, "systemd-analyze", "verify", "--man=no", "--root", root, unit))
+		if strings.HasSuffix(name, ".timer") {
+			continue
+		}
+
 		report := run(t, "systemd-analyze", "security", "--offline=yes", "--threshold=25", "--root", root, unit) // in tenths
 		t.Log(regexp.MustCompile(`Overall.*\d`).FindString(report))
-		require.FileExists(t, root+"/usr/share/man/man1/flotilla-"+role+".1.gz")
+		for _, m := range regexp.MustCompile(`man:(\S+)\(1\)`).FindAllStringSubmatch(read(t, unit), -1) {
+			require.FileExists(t, root+"/usr/share/man/man1/"+m[1]+".1.gz")
+		}
 	}
 }

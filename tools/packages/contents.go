@@ -23,7 +23,7 @@ type file struct {
 }
 
 func (f file) mode() fs.FileMode {
-	if f.installed == binDir {
+	if f.installed == binDir || path.Ext(f.archived) == ".sh" {
 		return 0o755
 	}
 	return 0o644
@@ -43,25 +43,22 @@ func (b builder) contents(p platform) ([]file, error) {
 	groups := []group{
 		{built, filepath.Base(binary), "", binDir},
 		{built, "THIRD_PARTY_LICENSES", "", docDir},
-		{".", "LICENSE", "", docDir},
-		{".", "README.md", "", docDir},
-		{".", "CHANGELOG.md", "", docDir},
 		{b.work, "*.1.gz", "man/man1", "/usr/share/man/man1"},
 		{b.work, "flotilla.bash", "completion", "/usr/share/bash-completion/completions"},
 		{b.work, "_flotilla", "completion", zshDir},
 		{b.work, "flotilla.fish", "completion", "/usr/share/fish/vendor_completions.d"},
 		{b.work, "flotilla.ps1", "completion", ""},
 	}
-	for _, dir := range []string{"docs", "docs/operate", "docs/reference", "docs/use"} { // the help refers to these pages
-		groups = append(groups, group{dir, "*.md", dir, path.Join(docDir, dir)})
-	}
 	if p.os == "linux" {
 		groups = append(groups,
 			group{"deploy/config", "*.toml", "config", configDir},
-			group{"deploy/nginx", "*.conf", "deploy/nginx", path.Join(docDir, "deploy/nginx")},
-			group{"deploy/systemd", "*.service", "systemd", "/usr/lib/systemd/system"})
+			group{"deploy/systemd", "flotilla-*", "systemd", "/usr/lib/systemd/system"})
 	}
-	var files []file
+
+	files, err := b.manual()
+	if err != nil {
+		return nil, err
+	}
 	for _, g := range groups {
 		sources, err := glob(g.dir, g.pattern)
 		if err != nil {

@@ -29,7 +29,7 @@ func (b builder) writePackage(format string, p platform, list []file) error {
 		License:       "Apache-2.0",
 		Description: "Replicated, transactional key-value store\n" +
 			"Flotilla speaks the protocols of TiKV and PD. This package has its command,\n" +
-			"and services for the scheduler, the store and the gateway.",
+			"and services for the scheduler, the store, the gateway and backups.",
 		MTime:           b.time,
 		DisableGlobbing: true,
 		Overridables: nfpm.Overridables{
@@ -60,7 +60,10 @@ func installedFiles(format string, list []file) files.Contents {
 		case format == "deb" && dir == zshDir:
 			dir = "/usr/share/zsh/vendor-completions"
 		case format == "deb" && name == "LICENSE":
-			name = "copyright"
+			// Debian looks for this name, and the pages link to the other.
+			contents = append(contents, &files.Content{
+				Source: f.source, Destination: path.Join(dir, "copyright"), FileInfo: &files.ContentFileInfo{Mode: f.mode()},
+			})
 		}
 
 		// rpm removes only the directories that a package lists.

@@ -1,0 +1,21 @@
+package main
+
+import (
+	"cmp"
+	"testing"
+)
+
+func TestOnlyLinksOutOfThePackageBecomeText(t *testing.T) {
+	packaged := map[string]bool{"docs/b.md": true, "deploy": true}
+	for text, want := range map[string]string{
+		"[b](b.md#top), [files](../deploy/)":     "",
+		"[up](#top), [Go](https://go.dev/)":      "",
+		"`f[T](x)`\n```go\ng[T](y)\n```":         "",
+		"[the\nformat](../kv/FORMAT.md#keys).":   "the\nformat (`kv/FORMAT.md` in the source).",
+		"`a` and [`kv/client`](../kv/client) do": "`a` and `kv/client` (in the source) do",
+	} {
+		if got := unlink("docs/a.md", text, packaged); got != cmp.Or(want, text) {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
