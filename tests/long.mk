@@ -32,6 +32,10 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 readme: build ## every command of the README and the manual, and the examples
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/readme
 
+.PHONY: production
+production: build ## follows the page on production on hosts in namespaces, each with its own systemd (needs root, systemd, ip, curl)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/readme -run TestProduction -systemd
+
 .PHONY: packages-test
 packages-test: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
 packages-test: packages ## builds the packages twice, and installs them in empty roots (needs root, dpkg, rpm, systemd-analyze)

@@ -53,6 +53,15 @@
 // systemctl runs the commands of the units in deploy/systemd, but has no users, sandbox, timers or
 // automatic restarts. It starts stores one after another, so that their ids are predictable.
 //
+// # The page on production
+//
+// `make production` also follows that page without any change. Each host has its own namespaces
+// and root directory, and boots this machine's systemd, which runs the packaged units as the user
+// flotilla. Only ssh and scp are stand-ins there. It needs root, and outside its namespaces it
+// creates only a temporary directory and a cgroup, which it removes.
+//
+// # Names
+//
 // Other tests check that the commands, flags, metrics, log messages and make targets exist that
 // the pages name. Those that need the binary run only when FLOTILLA_BIN names it.
 package readme

@@ -203,24 +203,34 @@ func (r *reader) run(s step, machine string) string {
 		s.text = fmt.Sprintf("export FLOTILLA_SCHEDULER=127.0.0.1:%d\n%s", process.SchedulerPort, s.text)
 	}
 	s.text = keepExports + s.text
-	script, shows := r.script(s, machine), r.translate(s.shows, machine)
+	s.shows = r.translate(s.shows, machine)
+	script := r.script(s, machine)
 
+	out := repeat(r.T, s, func() (string, error) { return r.runOnce(script) }, r.untranslate)
+	check(r.T, os.WriteFile(filepath.Join(r.disk(machine), "printed"), []byte(out), 0o644))
+	return out
+}
+
+// repeat tries a step until it succeeds and prints its sample. A block without a sample gets one
+// attempt. Outputs are logged as forLog returns them.
+func repeat(t *testing.T, s step, try func() (string, error), forLog func(string) string) string {
+	t.Helper()
 	var first string
 	deadline := time.Now().Add(patience)
 	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, time.Second) {
-		out, err := r.runOnce(script)
+		out, err := try()
 		first = cmp.Or(first, out)
-		missing := missingLines(out, shows, s.varies)
+		missing := missingLines(out, s.shows, s.varies)
 		if err == nil && missing == "" {
-			r.Log("\n" + r.untranslate(out))
-			check(r.T, os.WriteFile(filepath.Join(r.disk(machine), "printed"), []byte(out), 0o644))
+			t.Log("\n" + forLog(out))
 			return out
 		}
-		if shows == "" && s.action != prepare || time.Now().After(deadline) {
+
+		if s.shows == "" && s.action != prepare || time.Now().After(deadline) {
 			if first != out {
-				r.Logf("at first it printed:\n%s", r.untranslate(first))
+				t.Logf("at first it printed:\n%s", forLog(first))
 			}
-			r.Fatalf("%s: %v; it prints:\n%s\nand not:\n%s", s.place, err, r.untranslate(out), r.untranslate(missing))
+			t.Fatalf("%s: %v; it prints:\n%s\nand not:\n%s", s.place, err, forLog(out), forLog(missing))
 		}
 		<-time.After(pause)
 	}
