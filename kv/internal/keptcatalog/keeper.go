@@ -60,9 +60,11 @@ func (k *Keeper) Open(o Options, required bool) error {
 	switch {
 	case c != nil:
 		return k.enforce(context.Background(), c, body, true)
-	case err != nil || required:
+	case err == nil && required: // as on every new store of such a cluster
+		o.Logger.Info("waiting for the scheduler's catalog of keyspaces before serving clients")
+	case err != nil:
 		k.required = true
-		o.Logger.Warn("the catalog of keyspaces is missing or unreadable, clients are refused until the scheduler sends it", "err", err)
+		o.Logger.Warn("the catalog of keyspaces is unreadable, clients are refused until the scheduler sends it", "err", err)
 	default:
 		k.index.Store(keyspace.NewIndex(new(keyspace.Catalog)))
 	}

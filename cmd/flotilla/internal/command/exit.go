@@ -85,7 +85,8 @@ func adviceFor(err error, command string) string {
 	case known && GaveUp(err) && errcode.SaysDiskFull(err.Error()):
 		return "flotilla status to see the full stores; then free space on their disks, delete data, or add a store"
 	case known && errcode.SaysNoLeader(err.Error()):
-		return "start the scheduler's members that are down: one answers, but a leader needs a majority of them"
+		return "start the scheduler's members that are down: one answers, but a leader needs a majority of them, " +
+			"and a new cluster may need all"
 	case errors.As(err, &better):
 		return better.try
 	case errors.Is(err, client.ErrPermissionDenied):
