@@ -92,6 +92,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	s.tasks.Go(func() { s.followCluster(ctx) })
+	s.tasks.Go(func() { s.reportCallers(ctx) })
 	s.tasks.Go(func() { watchCertificate(ctx, o) })
 	s.tasks.Go(func() { _ = s.web.Serve(s.port.Web()) }) // fails only with the port
 	s.tasks.Go(func() { _ = s.rpc.Serve(s.port.RPC()) }) // likewise

@@ -1,13 +1,17 @@
 package gateway
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
+	"math/big"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -24,6 +28,7 @@ func TestRightsThroughAGateway(t *testing.T) {
 		}
 	}
 	t.Run("users", c.concurrentUsersKeepTheirOwnRights)
+	t.Run("recent users", c.theSchedulerKnowsTheUsersOfAGateway)
 	t.Run("unlisted gateway", c.anUnlistedGatewayIsToldWhatToConfigure)
 	t.Run("revoked right", c.aRevokedRightEndsWatches)
 	t.Run("revoked caller", c.aRevokedCallerLearnsNothing)
@@ -51,6 +56,25 @@ func (c *securedCluster) concurrentUsersKeepTheirOwnRights(t *testing.T) {
 		u := c.user(t, c.gateway, want.name, want.keyspace)
 		all.Go(func() { u.expect(want.reading, want.writing) })
 	}
+}
+
+func (c *securedCluster) theSchedulerKnowsTheUsersOfAGateway(t *testing.T) {
+	invented := caller.Identify(&x509.Certificate{Subject: pkix.Name{CommonName: "invented"}, SerialNumber: big.NewInt(1)})
+	_, err := c.As("client").Scheduler().IsBootstrapped(caller.WithRecent(c.ctx, []caller.Identity{invented}))
+	require.NoError(t, err)
+
+	c.issue("visitor", "client", "visitor")
+	c.user(t, c.gateway, "visitor", "orders").expect("may not read", "may not")
+	visitor, admin := c.BySerial("visitor").Serials[0], c.BySerial("admin").Serials[0]
+
+	wait.Passes(t, func(t *assert.CollectT) {
+		a, text, err := c.access.Show(c.ctx)
+		require.NoError(t, err)
+		require.Contains(t, a.LockedOut, "visitor")
+		require.Contains(t, string(text), visitor)
+		require.NotContains(t, string(text), admin)
+		require.NotContains(t, a.LockedOut, "invented", "only a gateway may name callers")
+	})
 }
 
 // Retries would end with the code unavailable.

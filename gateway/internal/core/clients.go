@@ -37,6 +37,7 @@ type clients struct {
 	locator client.Locator
 	options client.Options
 	limit   int
+	opened  chan struct{} // signals a new client; capacity 1
 
 	mu      sync.Mutex
 	open    map[clientKey]*pooled // nil after close
@@ -63,6 +64,11 @@ func (cs *clients) acquire(key clientKey) (*pooled, error) {
 		}
 		p = &pooled{kv: client.New(cs.locator, o)}
 		cs.open[key] = p
+
+		select {
+		case cs.opened <- struct{}{}:
+		default:
+		}
 	}
 	cs.uses++
 	p.calls++

@@ -48,7 +48,10 @@ func New(o Options) *Service {
 	}
 	o.Client.AtomicWrites = true
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
-	s.clients = &clients{locator: client.Scheduler(o.Scheduler), options: o.Client, limit: maxClients, open: map[clientKey]*pooled{}}
+	s.clients = &clients{
+		locator: client.Scheduler(o.Scheduler), options: o.Client, limit: maxClients,
+		opened: make(chan struct{}, 1), open: map[clientKey]*pooled{},
+	}
 	s.watching, s.endWatches = context.WithCancel(context.Background())
 	return s
 }

@@ -35,7 +35,7 @@ type Access struct {
 	Grants  []Grant  `json:"grants"`  // sorted by user
 	Revoked []string `json:"revoked"` // the serial numbers of certificates, in hexadecimal
 
-	// Seen lists the certificates of clients that have called a scheduler recently.
+	// Seen lists the certificates of clients that have called a scheduler or a gateway recently.
 	Seen []SeenCertificate `json:"seen"`
 
 	// LockedOut lists the users in Seen who may read no keys while rights are on, and Ungranted

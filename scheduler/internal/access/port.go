@@ -79,6 +79,9 @@ func (p *Port) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, n
 		return nil, err
 	}
 	p.seen.note(who, p.Env.Now(), 0)
+	for _, user := range caller.Recent(ctx, p.Guard.TLS) {
+		p.seen.note(user, p.Env.Now(), 0)
+	}
 	p.noteStore(who, info.FullMethod, req)
 	if err := p.checkCall(who, info.FullMethod, req); err != nil {
 		return nil, caller.Status(err)

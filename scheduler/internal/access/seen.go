@@ -14,7 +14,8 @@ const (
 	seenFor = 7 * 24 * time.Hour
 )
 
-// seenTable holds the certificates of the clients that have called this member.
+// seenTable holds the certificates of the clients that have called this member, or that a gateway
+// has named to it.
 type seenTable struct {
 	mu      sync.Mutex
 	callers map[keyspace.Caller]visit
