@@ -3,9 +3,9 @@ package backup
 import (
 	"context"
 
-	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
 // checkRelease rejects a cluster that would accept only a part of the restore, because one of its
@@ -13,13 +13,18 @@ import (
 func (r *restoration) checkRelease(ctx context.Context) error {
 	const advice = "an upgrade of every store and scheduler, or "
 
-	if r.withCatalog && area.HasKinds(&r.backup.Catalog) {
-		switch older, err := r.cluster.ServerWithout(ctx, feature.KeyspaceKinds); {
+	if needed := keyspace.FeatureOf(&r.backup.Catalog); r.withCatalog && needed != feature.Keyspaces {
+		what := "keyspaces with a kind"
+		if needed == feature.BackupPermission {
+			what = "the permission to back up"
+		}
+
+		switch older, err := r.cluster.ServerWithout(ctx, needed); {
 		case err != nil:
 			return err
 		case older != "":
 			return problem.NotMet(advice+"--keyspace for each keyspace",
-				"backup %s has keyspaces with a kind, which the release of %s lacks; nothing was restored", r.backup.ID, older)
+				"backup %s has %s, which the release of %s lacks; nothing was restored", r.backup.ID, what, older)
 		}
 	}
 

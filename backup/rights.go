@@ -16,12 +16,15 @@ func (c *creation) checkRights(ctx context.Context, catalog *keyspace.Catalog) e
 		return err
 	}
 	advice := "an administrator's certificate, or flotilla access grant"
-	if c.whole() && catalog.Access.Enabled {
+
+	// Only a complete catalog names the users who may back up.
+	if c.whole() && catalog.Access.Enabled && len(catalog.Access.Backup) == 0 {
 		is, err := c.IsAdministrator(ctx)
 		if err != nil {
 			return err
 		}
-		if advice = "an administrator's certificate, or --keyspace"; !is {
+		advice = "flotilla access grant USER backup, an administrator's certificate, or --keyspace"
+		if !is {
 			lacking = append(lacking, "the grants of other users")
 		}
 	}

@@ -1746,6 +1746,23 @@ func (f *ResolveLockRequestFields) HasDecided() bool { return has(f, fieldResolv
 // AddDecided appends a value of the field.
 func (f *ResolveLockRequestFields) AddDecided(v bool) { addBool(f, fieldResolveLockRequestDecided, v) }
 
+const fieldResolveLockRequestDelegatedStart = 50900
+
+// DelegatedStart returns the field "optional uint64 ResolveLockRequest.delegated_start = 50900".
+func (f *ResolveLockRequestFields) DelegatedStart() uint64 {
+	return getUint64(f, fieldResolveLockRequestDelegatedStart)
+}
+
+// HasDelegatedStart reports whether the field is present.
+func (f *ResolveLockRequestFields) HasDelegatedStart() bool {
+	return has(f, fieldResolveLockRequestDelegatedStart)
+}
+
+// AddDelegatedStart appends a value of the field.
+func (f *ResolveLockRequestFields) AddDelegatedStart(v uint64) {
+	addUint64(f, fieldResolveLockRequestDelegatedStart, v)
+}
+
 // ErrorFields are the encoded fields of the schema's message Error.
 type ErrorFields []byte
 

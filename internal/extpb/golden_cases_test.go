@@ -223,6 +223,9 @@ var goldenCases = []goldenCase{
 	viewCase("time to live",
 		func(f *extpb.MutationFields, n uint64) { f.AddTimeToLive(n) },
 		func(f *extpb.MutationFields) any { return f.TimeToLive() }),
+	viewCase("delegated start",
+		func(f *extpb.ResolveLockRequestFields, n uint64) { f.AddDelegatedStart(n) },
+		func(f *extpb.ResolveLockRequestFields) any { return f.DelegatedStart() }),
 }
 
 // viewCase returns a case that uses the accessors of a view.

@@ -25,6 +25,9 @@ const (
 // Clients recognize the text, and read from another replica.
 const AwaitsCatalog = "the store waits for the scheduler's catalog of keyspaces and rights"
 
+// ForeignHold is in the refusal to change another user's hold. Backups recognize the text.
+const ForeignHold = "belongs to another user"
+
 // Refusal is the error of a request that the catalog does not allow. The request had no effect, and
 // repeating it does not help. The text contains no keys.
 type Refusal struct {

@@ -45,15 +45,18 @@ func (c *Client) resolveLocks(ctx context.Context, infos []*kvrpcpb.LockInfo) (a
 		// Stores call ResolveLocks when they are asked about an expired lock that is not a primary
 		// lock. Unlike txStatus, followPrimaries does not cause that again.
 		status, err := c.followPrimaries(ctx, checkOf(held[0], 0, now))
+		if err == nil && !status.live {
+			err = c.endLocks(ctx, held, status.commit)
+		}
+		if mustDelegate(err) {
+			status, err = c.delegateLocks(ctx, held, 0, now)
+		}
+
 		switch {
 		case err != nil:
 			return 0, err
 		case status.live:
 			alive += len(held)
-		default:
-			if err := c.endLocks(ctx, held, status.commit); err != nil {
-				return 0, err
-			}
 		}
 	}
 	return alive, nil

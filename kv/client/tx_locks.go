@@ -67,6 +67,13 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 			return 0, err
 		}
 		status, err := tx.client.txStatus(ctx, checkOf(held[0], reader, now))
+		if err == nil && !status.live {
+			err = tx.client.endLocks(ctx, held, status.commit)
+		}
+		if mustDelegate(err) {
+			status, err = tx.client.delegateLocks(ctx, held, reader, now)
+		}
+
 		switch {
 		case err != nil:
 			return 0, err
@@ -77,10 +84,6 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 			return 0, ErrConflict
 		case status.live:
 			return start, nil
-		default:
-			if err := tx.client.endLocks(ctx, held, status.commit); err != nil {
-				return 0, err
-			}
 		}
 	}
 	return 0, nil

@@ -359,6 +359,7 @@ func (n *Node) serve() error {
 		Split:       n.splitRegion,
 		Destroy:     destroyer.destroy,
 		Resolve:     resolve,
+		Delegate:    resolvelock.NewDelegate(resolving),
 		InContact:   n.client.InContact,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,

@@ -76,6 +76,13 @@ var withRights = []situation{
 
 	{"writer", "archived", false, "E0EEEEE"},
 	{"admin", "archived", true, "+++++++"},
+
+	{"backup", "enabled", false, "++DDDDD"},
+	{"backup", "enabled", true, "++DDDDD"},
+	{"backup", "disabled", false, "E0DDDDD"},
+	{"backup", "disabled", true, "++DDDDD"},
+	{"backup", "archived", true, "++DDDDD"},
+	{"revoked", "enabled", true, "DDDDDDD"},
 }
 
 var withoutRights = []situation{
@@ -93,6 +100,7 @@ var v1InV2 = []situation{
 	{"reader", "enabled", true, "+++DDDD"},
 	{"stranger", "enabled", true, "DDDDDDD"},
 	{"admin", "archived", true, "+++++++"},
+	{"backup", "archived", true, "++DDDDD"},
 }
 
 const v1, v2 = kvrpcpb.APIVersion_V1, kvrpcpb.APIVersion_V2
@@ -104,6 +112,7 @@ var states = []string{"enabled", "full", "disabled", "archived"}
 func tableCatalog(of kind.Kind) *keyspace.Catalog {
 	grants := keyspace.Grants{"writer": keyspace.Write, "reader": keyspace.Read, "revoked": keyspace.Write}
 	c := &keyspace.Catalog{Revision: 1, Kind: of, Access: keyspace.Access{Enabled: true, Outside: grants}}
+	c.Access.Backup = []string{"backup", "revoked"}
 	add := func(name, state, prefix string) {
 		c.LastID++
 		k := keyspace.Keyspace{ID: c.LastID, Name: name, Prefix: []byte(prefix), State: keyspace.Enabled, Grants: grants, Full: state == "full"}
@@ -139,7 +148,7 @@ var outside = keyspace.PrefixRange([]byte("a"))
 
 func startTable(t *testing.T, of kind.Kind) *table {
 	b := &table{shared: startShared(t, tableCatalog(of)), doors: map[string][]caller{}}
-	for _, user := range []string{"writer", "reader", "stranger", "revoked", "admin"} {
+	for _, user := range []string{"writer", "reader", "stranger", "revoked", "admin", "backup"} {
 		conn := b.as(t, user)
 		stream, err := conn.BatchCommands(t.Context())
 		require.NoError(t, err)
@@ -262,6 +271,7 @@ func (b *table) checkOne(t *testing.T, call caller, req any, outcome byte, prope
 		require.True(t, outcome == '+' && secret == fmt.Sprintf("secret-%d-", in.Id), "%s reveals %s", name, text)
 	}
 	if b.effects.Load() > 0 {
+		require.False(t, strings.HasPrefix(name, "{backup"), "%s writes", name)
 		for _, key := range b.restore(t, b.before) {
 			require.True(t, outcome == '+' && region.Contains(in, []byte(key)), "%s changes %q", name, key)
 		}

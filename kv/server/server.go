@@ -134,6 +134,7 @@ type Options struct {
 	Split     SplitFunc     // nil: no region is split by request
 	Destroy   DestroyFunc   // nil: UnsafeDestroyRange is not served
 	Resolve   ResolveFunc   // nil: a lock that a client cannot resolve is only reported
+	Delegate  DelegateFunc  // nil: clients cannot leave the resolution of locks to the store
 	SlowScore func() uint64 // of the store, from 1 to 100; nil: always 1
 	Limits    Limits
 	Env       env.Env // nil: the real one

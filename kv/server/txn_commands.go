@@ -266,6 +266,10 @@ var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.Reso
 	method: "KvResolveLock", name: "kv_resolve_lock", access: security.Client, txn: true,
 	unwrap: (*fromClient).GetResolveLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ResolveLockRequest) (*kvrpcpb.ResolveLockResponse, error) {
+		if start := extpb.ResolveLockRequest(req).DelegatedStart(); start != 0 {
+			return &kvrpcpb.ResolveLockResponse{}, s.resolveDelegated(ctx, ref, start, req.Keys)
+		}
+
 		ended := txnwire.Resolutions(req)
 		if decided.Marked(req) {
 			return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveDecided(ctx, ref, ended, req.Keys)

@@ -385,9 +385,9 @@ func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/access", h.withAccess((*access.Service).Show))
 	// Returns this member's part of that. The leader sends this request.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/access/member", h.withAccess((*access.Service).Member))
-	// Gives rights, as in `{"grants": [{"user": "shop", "right": "write", "keyspace": "orders"}]}`.
-	// `"outside": true` replaces the keyspace, and the right `hold` has neither. `{"serials": ["1f"]}`
-	// admits revoked certificates again.
+	// Gives permissions, as in `{"grants": [{"user": "shop", "right": "write", "keyspace": "orders"}]}`.
+	// `"outside": true` replaces the keyspace, and `hold` and `backup` have neither.
+	// `{"serials": ["1f"]}` admits revoked certificates again.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/grant", h.changeAccess((*access.Service).Grant))
 	// Takes rights away, and revokes certificates. The body is the same. A certificate that the
 	// cluster's own processes use needs `"force": true`.

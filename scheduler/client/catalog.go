@@ -13,7 +13,7 @@ import (
 const noCatalogPause = 2 * time.Second
 
 // Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
-// its own grants. The catalog is empty if the scheduler's release has none.
+// its own grants, unless it may back up. The catalog is empty if the scheduler's release has none.
 func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
 	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.GetCatalog, nil)
 	switch {

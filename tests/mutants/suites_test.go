@@ -270,6 +270,8 @@ var suites = []suite{
 			{name: "table", pkg: "./kv/server", run: "Keyspace", args: brief,
 				below: []string{"kv/server/groups.go", "kv/internal/gate"}},
 			{name: "rules", pkg: "./kv/internal/gate", run: "Keyspace", args: brief, below: []string{gateRules}},
+			{name: "backup", pkg: "./tests/keyspaces", run: "^TestBackupPermissionDecides", args: brief,
+				below: []string{"kv/internal/gate/backup.go"}},
 			{name: "unit", pkg: "./kv/internal/keptcatalog", run: ".", args: brief, below: []string{keptCatalog}},
 			{name: "cluster", pkg: "./tests/keyspaces", run: "^TestStore", args: brief,
 				below: []string{"kv/node", "kv/server/split_region.go", "kv/internal/contexts"}},

@@ -34,11 +34,11 @@ import (
 
 // admitted lists the users that each right of testdata/rights.txt admits.
 var admitted = map[string][]string{
-	"none":          {"neighbour", "reader", "writer", "holder", "gateway"},
-	"unimplemented": {"neighbour", "reader", "writer", "holder", "gateway"},
-	"read-all":      {"reader"},
+	"none":          {"neighbour", "reader", "writer", "holder", "gateway", "backup"},
+	"unimplemented": {"neighbour", "reader", "writer", "holder", "gateway", "backup"},
+	"read-all":      {"reader", "backup"},
 	"write":         {"writer"},
-	"hold":          {"holder"},
+	"hold":          {"holder", "backup"},
 	"gateway":       {"gateway"},
 	"privileged":    {},
 }
@@ -60,17 +60,17 @@ func readRights(t *testing.T) map[string]string {
 }
 
 // requestFor returns a request that concerns the keyspace with the secret.
-func (c *shared) requestFor(method string) any {
+func (c *shared) requestFor(user, method string) any {
 	h, bounds := c.header(), [][]byte{mvcc.EncodeKey([]byte(prefix + "z"))}
 	switch path.Base(method) {
 	case "SetGCBarrier", "DeleteGCBarrier":
-		return &gcpb.BarrierRequest{Header: h, ID: "b", Timestamp: c.now, TTLSeconds: 600}
+		return &gcpb.BarrierRequest{Header: h, ID: user, Timestamp: c.now, TTLSeconds: 600}
 	case "SetGlobalGCBarrier", "DeleteGlobalGCBarrier":
-		return &gcpb.GlobalBarrierRequest{Header: h, ID: "b", Timestamp: c.now, TTLSeconds: 600}
+		return &gcpb.GlobalBarrierRequest{Header: h, ID: user, Timestamp: c.now, TTLSeconds: 600}
 	case "UpdateServiceGCSafePoint":
-		return &pdpb.UpdateServiceGCSafePointRequest{Header: h, ServiceId: []byte("s"), SafePoint: c.now, TTL: 600}
+		return &pdpb.UpdateServiceGCSafePointRequest{Header: h, ServiceId: []byte("service-" + user), SafePoint: c.now, TTL: 600}
 	case "UpdateServiceSafePointV2":
-		return &pdpb.UpdateServiceSafePointV2Request{Header: h, ServiceId: []byte("s"), SafePoint: c.now, Ttl: 600}
+		return &pdpb.UpdateServiceSafePointV2Request{Header: h, ServiceId: []byte("service-" + user), SafePoint: c.now, Ttl: 600}
 	case "SplitRegions":
 		return &pdpb.SplitRegionsRequest{Header: h, SplitKeys: bounds}
 	case "SplitAndScatterRegions":
@@ -145,7 +145,7 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 	for i := range size {
 		addrs[c.Addr(rig.StoreStatusPort, i)] = storeRoutes
 	}
-	for _, user := range []string{"neighbour", "reader", "writer", "holder", "gateway", "revoked"} {
+	for _, user := range []string{"neighbour", "reader", "writer", "holder", "gateway", "backup", "revoked"} {
 		reads := user == "reader" || user == "writer"
 		check := func(name, addr string, refused bool, answer string) {
 			assert.Equal(t, !slices.Contains(admitted[rights[name]], user), refused, "%s sends %s to %s: %.200q", user, name, addr, answer)
@@ -155,7 +155,7 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 		for _, addr := range []string{c.Addr(rig.SchedulerPort, leader), c.Addr(rig.SchedulerPort, follower)} {
 			conn := c.As(user).Dial(addr)
 			for _, method := range methods {
-				code, answer := exchange(ctx, conn, method, c.requestFor(method))
+				code, answer := exchange(ctx, conn, method, c.requestFor(user, method))
 				check(method, addr, code == codes.PermissionDenied, answer)
 				if user != "revoked" {
 					assert.Equal(t, rights[method] == "unimplemented", code == codes.Unimplemented, "%s: %.200q", method, answer)

@@ -63,7 +63,7 @@ func startShared(t *testing.T) *shared {
 	c := &shared{cluster: startCluster(t)}
 	for name, role := range map[string]authority.Role{
 		"neighbour": authority.Client, "reader": authority.Client, "writer": authority.Client, "holder": authority.Client,
-		"alice": authority.Admin, "revoked": authority.Scheduler,
+		"backup": authority.Client, "alice": authority.Admin, "revoked": authority.Scheduler,
 	} {
 		c.AddCertificate(name, role)
 	}
@@ -77,6 +77,7 @@ func startShared(t *testing.T) *shared {
 	_, _, err = c.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{
 		{User: "neighbour", Right: "write", Outside: true}, {User: "writer", Right: "write", Keyspace: "a"}, {User: "holder", Right: "hold"},
 		{User: "reader", Right: "read", Outside: true}, {User: "reader", Right: "read", Keyspace: "a"}, {User: "client", Right: "hold"},
+		{User: "backup", Right: "backup"},
 	}})
 	require.NoError(t, err)
 	_, _, err = c.access.Revoke(ctx, c.BySerial("revoked"))
@@ -137,6 +138,7 @@ func (c *shared) holdsBelongToTheirUsers(t *testing.T) {
 		require.ErrorContains(t, hold("holder", owner, 1), "belongs to another user")
 		require.ErrorContains(t, hold("holder", owner, 0), "belongs to another user")
 		require.ErrorContains(t, c.forward("holder", gcpb.DeleteGCBarrier, &gcpb.BarrierRequest{Header: c.header(), ID: owner}, new(gcpb.BarrierResponse)), "another user")
+		require.ErrorContains(t, hold("backup", owner, 0), "belongs to another user")
 		require.NoError(t, hold(owner, owner, 700))
 		require.NoError(t, hold("alice", owner, 0))
 	}

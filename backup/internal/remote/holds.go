@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -50,8 +51,13 @@ func (c *Connection) listHolds(ctx context.Context) (holds []admin.Hold, err err
 // HoldAt holds the versions at a timestamp, or at the present time for 0.
 func (c *Connection) HoldAt(ctx context.Context, name string, at client.Timestamp, ttl time.Duration) (*bulk.Hold, error) {
 	hold, err := c.Hold(ctx, name, at, ttl)
-	if ReasonOf(err) == keyspace.Denied {
-		return nil, problem.Denied("flotilla access grant USER hold, as an administrator", "a backup must keep old versions while it runs: %v", err)
+	switch {
+	case ReasonOf(err) != keyspace.Denied:
+		return hold, err
+	case strings.Contains(err.Error(), keyspace.ForeignHold):
+		return nil, problem.Denied("that user's certificate, or flotilla backup release with this URL as an administrator",
+			"the backup cannot be continued, because its hold %s %s", name, keyspace.ForeignHold)
 	}
-	return hold, err
+	return nil, problem.Denied("flotilla access grant USER hold, as an administrator",
+		"a backup must keep old versions while it runs: %v", err)
 }

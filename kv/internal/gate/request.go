@@ -38,6 +38,7 @@ type Request struct {
 	Secondaries [][]byte
 
 	prewrite *kvrpcpb.PrewriteRequest // if it is one that puts
+	neutral  bool                     // it is a Resolve that cannot decide a transaction; see isNeutral
 }
 
 // Message is a request of TiKV's protocol.
@@ -65,6 +66,8 @@ func Describe(m Message) Request {
 		}
 	case *kvrpcpb.PessimisticLockRequest:
 		r.Op, r.Primary = Change, m.PrimaryLock
+	case *kvrpcpb.CheckTxnStatusRequest, *kvrpcpb.ResolveLockRequest:
+		r.neutral = isNeutral(m)
 	case *kvrpcpb.SplitRegionRequest:
 		r.Op, r.Mode = Change, 0
 	}

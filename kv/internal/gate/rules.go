@@ -52,7 +52,7 @@ func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region
 
 // unrestricted reports whether a request is exempt from states and quotas.
 func unrestricted(x *keyspace.Index, who keyspace.Caller, r Request) bool {
-	return r.All && mayDoAll(x, who)
+	return r.All && (mayDoAll(x, who) || backsUp(x, who, r))
 }
 
 func mayDoAll(x *keyspace.Index, who keyspace.Caller) bool {
@@ -79,6 +79,9 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 	switch {
 	case err != nil && r.Op == ScanLocks && !r.All:
 		return ErrEmpty // stores delete versions only as far as the scheduler has ended all locks
+	case err != nil && r.Op == Resolve && !r.neutral && x.MayBackUp(who):
+		return keyspace.Denied.Errorf("user %q may only back up these keys, and %s: "+
+			"use the flotilla program of the cluster's release", who.User, keyspace.MustDelegate)
 	case err != nil:
 		return err
 	}
@@ -127,7 +130,7 @@ func checkKeyspace(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace
 			return ErrEmpty
 		}
 		return errVacant
-	case !x.Allows(who, k, right):
+	case !x.Allows(who, k, right) && !backsUp(x, who, r):
 		return keyspace.Denied.Errorf("user %q may not %s %s: ask an administrator to run flotilla access grant", who.User, right, nameOf(k))
 	case k == nil:
 		return nil

@@ -47,6 +47,10 @@ func readable(x *keyspace.Index, who keyspace.Caller, key []byte) bool {
 	if x == nil {
 		return false
 	}
+	if x.MayBackUp(who) {
+		return true
+	}
+
 	p := x.OfKey(key)
 	if p.Mode != 0 && p.Keyspace == nil { // another store may know a newer keyspace
 		return mayDoAll(x, who)

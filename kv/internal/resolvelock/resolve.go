@@ -94,18 +94,23 @@ func (r *resolver) resolve(ctx context.Context, l *kvrpcpb.LockInfo, now uint64)
 
 // Expired converts a lock for the client's ResolveLocks, if it has expired at the timestamp now.
 func Expired(l *kvrpcpb.LockInfo, now uint64) (_ kv.Lock, expired bool) {
+	lock := lockOf(l)
+	if !kv.Timestamp(now).Time().After(lock.Expires) {
+		return kv.Lock{}, false
+	}
+	return lock, true
+}
+
+func lockOf(l *kvrpcpb.LockInfo) kv.Lock {
 	start := kv.Timestamp(l.LockVersion)
 	ttl := time.Duration(min(l.LockTtl, uint64(math.MaxInt64/time.Millisecond))) * time.Millisecond
 	expires := start.Time().Add(ttl)
-	if !kv.Timestamp(now).Time().After(expires) {
-		return kv.Lock{}, false
-	}
 
 	// A pessimistic lock may name a former primary key, whose state is not the transaction's outcome.
 	return kv.Lock{
 		Key: bytes.Clone(l.Key), Primary: bytes.Clone(l.PrimaryLock), Start: start, Expires: expires,
 		Pessimistic: l.LockType == kvrpcpb.Op_PessimisticLock,
-	}, true
+	}
 }
 
 // join returns the resolution of a lock, and starts it if necessary. It returns nil if it cannot.

@@ -78,7 +78,7 @@ func checkBackup(x *keyspace.Index, who keyspace.Caller, partial bool) error {
 			all, some = all && reads, some || reads
 		}
 	}
-	if all || partial && some {
+	if all || partial && some || x.MayBackUp(who) {
 		return nil
 	}
 	return keyspace.Denied.Errorf("user %q may not read the keys of the backup that it reports", who.User)

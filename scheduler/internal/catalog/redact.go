@@ -8,9 +8,9 @@ import (
 )
 
 // VisibleTo returns the catalog as a caller may see it. While rights are on, an unprivileged caller
-// sees only its own grants.
+// sees only its own grants, unless it may back up.
 func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
-	if !c.Access.Enabled || who.Privileged {
+	if !c.Access.Enabled || who.Privileged || c.MayBackUp(who) {
 		return c
 	}
 	c = c.Clone()

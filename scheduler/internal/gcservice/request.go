@@ -58,10 +58,10 @@ func (r request) checkOwner(h safepoint.Hold) error {
 	switch {
 	case !r.restricted():
 		return nil
-	case !slices.Contains(r.index.Access.Hold, r.who.User):
+	case !slices.Contains(r.index.Access.Hold, r.who.User) && !r.index.MayBackUp(r.who):
 		return keyspace.Denied.Errorf("user %q needs the right hold to hold back garbage collection", r.who.User)
 	case slices.ContainsFunc(r.state.Holds, func(old safepoint.Hold) bool { return old.Key() == h.Key() && old.Owner != r.who.User }):
-		return keyspace.Denied.Errorf("%s %q belongs to another user: choose another name", h.Kind, h.Name)
+		return keyspace.Denied.Errorf("%s %q %s: choose another name", h.Kind, h.Name, keyspace.ForeignHold)
 	}
 	return nil
 }

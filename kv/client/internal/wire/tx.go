@@ -236,6 +236,22 @@ func (c *Resolve) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Req
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ResolveLock{ResolveLock: body}}
 }
 
+// Delegate is like Resolve, but the store finds out whether and how the transaction has finished.
+type Delegate struct {
+	Keys  [][]byte
+	Start uint64
+}
+
+func (*Delegate) Name() string { return "resolve lock" }
+func (*Delegate) writes() bool { return false }
+func (c *Delegate) bytes() int { return sizeOf(c.Keys) }
+
+func (c *Delegate) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
+	body := &kvrpcpb.ResolveLockRequest{Context: ctx, Keys: c.Keys}
+	extpb.ResolveLockRequest(body).AddDelegatedStart(c.Start)
+	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ResolveLock{ResolveLock: body}}
+}
+
 // Check asks for the status of a transaction at its primary key.
 type Check struct {
 	Primary []byte
