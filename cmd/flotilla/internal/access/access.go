@@ -23,8 +23,8 @@ func Command(con *command.Console) *cobra.Command {
 	g := &commands{con: con}
 	c := &cobra.Command{
 		Use:   "access",
-		Short: "Manage the rights of users, and revoke certificates",
-		Long: `Manage the rights of users on keyspaces, and revoke certificates.
+		Short: "Manage permissions, and revoke certificates",
+		Long: `Manage the permissions of users on keyspaces, and revoke certificates.
 
 A user is the name that flotilla cert add has given a client's certificate, or else the
 certificate's common name. These commands need an administrator. See docs/operate/access.md.`,

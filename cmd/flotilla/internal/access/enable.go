@@ -13,11 +13,12 @@ func (g *commands) enable() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "enable",
-		Short: "Turn rights on",
-		Long: `Turn rights on, so that a user may use only the keys on which it has a grant.
+		Short: "Turn permissions on",
+		Long: `Turn permissions on, so that a user may use only the keys on which it has a grant.
 
-The command first shows who would be locked out, and asks. It fails unless every store and every
-scheduler runs with TLS, cert-admin-cn, cert-peer-cn and cert-scheduler-cn.`,
+The command first shows which recent users of the schedulers and gateways would be locked out, and
+asks. It fails unless every store and every scheduler runs with TLS, cert-admin-cn, cert-peer-cn
+and cert-scheduler-cn.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			a, _, err := g.send((*accessadmin.Client).Show)
@@ -48,8 +49,8 @@ func (g *commands) disable() *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "disable",
-		Short: "Turn rights off",
-		Long: `Turn rights off, so that every user may read and write all keys.
+		Short: "Turn permissions off",
+		Long: `Turn permissions off, so that every user may read and write all keys.
 
 The grants are kept, and revoked certificates stay revoked.`,
 		Args: cobra.NoArgs,

@@ -49,8 +49,9 @@ func (s *selection) addFlags(c *cobra.Command) {
 // request returns the request for the selection. usage is the error for one that is incomplete or
 // ambiguous.
 func (s *selection) request(usage string) (req accessadmin.Request, err error) {
+	onCluster := s.grant.Right == accessadmin.Hold || s.grant.Right == accessadmin.Backup
 	objects := 0
-	for _, given := range []bool{s.grant.Keyspace != "", s.grant.Outside, s.grant.Right == accessadmin.Hold, s.file != "", s.serial != ""} {
+	for _, given := range []bool{s.grant.Keyspace != "", s.grant.Outside, onCluster, s.file != "", s.serial != ""} {
 		if given {
 			objects++
 		}
@@ -90,15 +91,19 @@ func serialIn(file string) (string, error) {
 }
 
 func (g *commands) grant() *cobra.Command {
-	const usage = "give a user and read or write with --keyspace or --outside, or a user and hold, or only --certificate or --serial"
+	const usage = "give a user and read or write with --keyspace or --outside, or a user and hold or backup, " +
+		"or only --certificate or --serial"
 	var s selection
 	c := &cobra.Command{
-		Use:   "grant [USER RIGHT]",
-		Short: "Give a user a right, or admit a revoked certificate again",
-		Long: `Give a user the right read, write or hold.
+		Use:   "grant [USER PERMISSION]",
+		Short: "Grant a permission, or admit a revoked certificate again",
+		Long: `Give a user the permission read, write, hold or backup.
 
-The rights read and write need --keyspace or --outside, and replace the user's right on those keys.
-The right hold permits GC barriers and service safe points.
+The permissions read and write need --keyspace or --outside, and replace the user's permission on
+those keys. The permission hold allows GC barriers and service safe points.
+
+The permission backup allows flotilla backup create, follow and release. Its user can read all keys
+and grants, also those of later keyspaces, but cannot write or restore.
 
 With --certificate or --serial and no arguments, undo the revocation of a certificate.`,
 		Args: cobra.MaximumNArgs(2),
@@ -115,32 +120,59 @@ With --certificate or --serial and no arguments, undo the revocation of a certif
 			if s.serial != "" {
 				return g.change((*accessadmin.Client).Grant, req, "certificate %s is admitted again", s.serial)
 			}
-			return g.change((*accessadmin.Client).Grant, req, "user %s may %s %s", s.grant.User, s.grant.Right, object(s.grant))
+			if s.grant.Right == accessadmin.Backup {
+				return g.change(g.grantTyped, req, "user %s may back up the cluster", s.grant.User)
+			}
+			return g.change(g.grantTyped, req, "user %s may %s %s", s.grant.User, s.grant.Right, object(s.grant))
 		},
 	}
 	s.addFlags(c)
 	return c
 }
 
+// grantTyped grants a permission, and warns if the name may be mistyped. That cannot be an error,
+// because a new user gets its grants before it connects.
+func (g *commands) grantTyped(c *accessadmin.Client, ctx context.Context, req accessadmin.Request) (*accessadmin.Access, json.RawMessage, error) {
+	a, raw, err := c.Grant(ctx, req)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	user := req.Grants[0].User
+	if !slices.ContainsFunc(a.Seen, func(seen accessadmin.SeenCertificate) bool { return seen.User == user }) {
+		g.con.Notef("no user named %s has connected recently; if the name is mistyped, undo this with flotilla access revoke",
+			command.AsTyped(user))
+	}
+	return a, raw, nil
+}
+
 func (g *commands) revoke() *cobra.Command {
+	const usage = "give a user with one of --keyspace, --outside, --hold and --backup, or only --certificate or --serial"
 	var s selection
-	var hold, force bool
+	var hold, backup, force bool
 	c := &cobra.Command{
 		Use:   "revoke [USER]",
-		Short: "Take a right from a user, or revoke a certificate",
-		Long: `Take a user's right on a keyspace or on the keys outside all keyspaces, or its right hold.
+		Short: "Take a permission from a user, or revoke a certificate",
+		Long: `Take a user's permission on a keyspace or on the keys outside all keyspaces, or its permission hold
+or backup.
 
 With --certificate or --serial and no user, revoke one certificate. Every port then rejects it,
-even while rights are off. flotilla access show lists the serial numbers of recent clients.`,
+even while permissions are off. flotilla access show lists the serial numbers of recent clients.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				s.grant.User = args[0]
 			}
-			if hold {
+			switch {
+			case hold && backup:
+				return command.Usage(errors.New(usage))
+			case hold:
 				s.grant.Right = accessadmin.Hold
+			case backup:
+				s.grant.Right = accessadmin.Backup
 			}
-			req, err := s.request("give a user with one of --keyspace, --outside and --hold, or only --certificate or --serial")
+
+			req, err := s.request(usage)
 			if err != nil {
 				return err
 			}
@@ -152,11 +184,15 @@ even while rights are off. flotilla access show lists the serial numbers of rece
 				}
 				return g.change(revoke, req, "certificate %s is revoked", s.serial)
 			}
+			if backup {
+				return g.change((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", s.grant.User)
+			}
 			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", s.grant.User, object(s.grant))
 		},
 	}
 	s.addFlags(c)
-	c.Flags().BoolVar(&hold, "hold", false, "select the right hold")
+	c.Flags().BoolVar(&hold, "hold", false, "select the permission hold")
+	c.Flags().BoolVar(&backup, "backup", false, "select the permission backup")
 	c.Flags().BoolVar(&force, "force", false, "revoke the certificate even if that cuts off stores or schedulers")
 	return c
 }

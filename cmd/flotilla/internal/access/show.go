@@ -54,6 +54,8 @@ func object(grant accessadmin.Grant) string {
 	switch {
 	case grant.Right == accessadmin.Hold:
 		return "the GC safe point"
+	case grant.Right == accessadmin.Backup:
+		return "the cluster"
 	case grant.Outside:
 		return "the keys outside all keyspaces"
 	}

@@ -21,8 +21,8 @@ func create(con *command.Console) *cobra.Command {
 		Long: `Copy the whole cluster, one keyspace, or the keys with a prefix into a new backup at URL. A backup
 of the whole cluster has all keyspaces, with their quotas and grants.
 
-A client's certificate is enough. While rights are on, its user needs the rights read and hold, and
-only an administrator can back up the whole cluster.
+A client's certificate is enough. While permissions are on, its user needs the permission backup.
+For one keyspace or a prefix, the permissions read and hold are enough.
 
 A backup of transactional keys shows one moment. A backup of raw keys does not: each key has
 a value that it held at some time during the backup.

@@ -79,7 +79,7 @@ A chain is restored up to its last layer, or up to --at. flotilla backup list sh
 times. A time without a zone is in this machine's zone, and a time ago is by this machine's clock.
 
 A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
-administrator. The command never turns rights on. With --keyspace it loads only keys, into a
+administrator. The command never turns permissions on. With --keyspace it loads only keys, into a
 keyspace that exists.
 
 Keys expire at their original times, so the overdue ones are counted and left out.

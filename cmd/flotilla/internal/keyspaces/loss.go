@@ -9,11 +9,11 @@ import (
 func (p *commands) acceptLoss() *cobra.Command {
 	return p.withYes(&cobra.Command{
 		Use:   "accept-loss",
-		Short: "Serve again after the keyspaces and rights are lost",
+		Short: "Serve again after the keyspaces and permissions are lost",
 		Long: `Serve again after the scheduler and all running stores have lost their copies of the keyspaces and
-rights. In any other cluster, the command fails and changes nothing.
+permissions. In any other cluster, the command fails and changes nothing.
 
-It turns rights off, admits revoked certificates, and forgets all keyspaces, but deletes no data.
+It turns permissions off, admits revoked certificates, and forgets all keyspaces, but deletes no data.
 The command asks first. In a script it needs --yes. See docs/operate/lost-scheduler.md.`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, _ []string) error {

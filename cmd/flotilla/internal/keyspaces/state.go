@@ -49,7 +49,7 @@ func (p *commands) drop() *cobra.Command {
 the drop. The name is free again when the data is deleted. DEFAULT cannot be dropped.
 
 Stop the application of a prefix keyspace first. After the deletion its prefix is outside all
-keyspaces, so it can write there again, unless rights forbid that.
+keyspaces, so it can write there again, unless permissions forbid that.
 
 The command asks first. In a script it needs --yes.`,
 		Example: `  flotilla keyspace drop orders
