@@ -13,7 +13,9 @@ func (p *commands) acceptLoss() *cobra.Command {
 		Long: `Serve again after the scheduler and all running stores have lost their copies of the keyspaces and
 permissions. In any other cluster, the command fails and changes nothing.
 
-It turns permissions off, admits revoked certificates, and forgets all keyspaces, but deletes no data.
+It turns permissions off, admits revoked certificates, and forgets all keyspaces. No data
+is deleted.
+
 The command asks first. In a script it needs --yes. See docs/operate/lost-scheduler.md.`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, _ []string) error {
