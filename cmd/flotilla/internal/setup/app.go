@@ -48,7 +48,7 @@ func appAddCommand(con *command.Console) *cobra.Command {
 	a := &appAdd{con: con}
 	c := &cobra.Command{
 		Use:   "add NAME",
-		Short: "Create an application's keyspace, user, grant and client folder",
+		Short: "Create the keyspace, user and folder of an application",
 		Long: `Create a transactional keyspace and a user of the given name, permit the user to read and write
 that keyspace, and write the user's client folder beside the administrator's.
 
