@@ -7,6 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/flotillakv/flotilla/probe"
 )
 
 type metrics struct {
@@ -39,6 +41,18 @@ func newMetrics(o Options) *metrics {
 		Name: "flotilla_gateway_connections", Help: "Open connections of clients.",
 	}, func() float64 { return float64(m.connections.Load()) })
 	return m
+}
+
+// addReadiness publishes the result of /readyz.
+func (m *metrics) addReadiness(checks func() []probe.Check) {
+	promauto.With(m.registry).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "flotilla_gateway_ready", Help: "1 if the gateway is ready, as /readyz reports it, and otherwise 0.",
+	}, func() float64 {
+		if firstFailure(checks()) != nil {
+			return 0
+		}
+		return 1
+	})
 }
 
 // observer returns the function that counts the requests of a protocol.

@@ -87,6 +87,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		IdleTimeout:       idleTimeout,
 	}
 	s.checks.Store(&[]probe.Check{{Name: "cluster", What: "no scheduler has responded yet"}})
+	m.addReadiness(s.readiness)
 	o.TLS.WarnOfPlaintext(s.log, o.Addr)
 	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled())
 

@@ -59,6 +59,55 @@ groups:
           description: No backup of all keys of {{ $labels.job }} has been reported. Check the job that creates them.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup.md#run-it-every-night
 
+  # Scrape the gateways in the job of their cluster. These rules are silent for a cluster without any.
+  - name: flotilla-gateways
+    rules:
+      # A stopped gateway has no metrics. It counts for a day, unless it is no longer a target.
+      - alert: FlotillaNoGatewayReady
+        expr: |
+          count by (job) (last_over_time(flotilla_gateway_ready[1d]) and on (job, instance) up)
+          unless on (job) flotilla_gateway_ready == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No gateway is ready.
+          description: All gateways of {{ $labels.job }} are down or not ready. Their logs and /readyz say why.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
+
+      - alert: FlotillaGatewayNotReady
+        expr: flotilla_gateway_ready == 0 and on (job) flotilla_gateway_ready == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A gateway is not ready.
+          description: The gateway {{ $labels.instance }} of {{ $labels.job }} is not ready, although others are. Its log and /readyz say why.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
+
+      # The other codes describe the caller's request, such as a missing key or a failed condition.
+      - alert: FlotillaGatewayErrors
+        expr: |
+          sum by (job, instance) (rate(flotilla_gateway_requests_total{code=~"unavailable|timeout|outcome_unknown"}[2m]))
+          / sum by (job, instance) (rate(flotilla_gateway_requests_total[2m])) > 0.05
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Requests through a gateway fail.
+          description: More than 5 % of the requests to {{ $labels.instance }} of {{ $labels.job }} fail. Run "flotilla status".
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
+
+      - alert: FlotillaGatewayRejectsConnections
+        expr: rate(flotilla_gateway_refused_connections_total[2m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A gateway has too many connections.
+          description: The gateway {{ $labels.instance }} of {{ $labels.job }} keeps reaching gateway.max-connections.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
+
   # One alert for each finding that is critical or a warning. A warning must outlast a restart of a
   # process. keep_firing_for bridges the time in which a new leader learns the state of the cluster.
   # Three also read the metrics of the processes. label_replace makes both sources one alert.
@@ -261,7 +310,7 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#safe-point-held
 
-      # Processes of an earlier release do not tell the leader, and lack the two metrics after "unless".
+      # Gateways and processes of an earlier release do not tell the leader, and lack the two metrics after "unless".
       # No metric has the validity, so the most time that was left within 30 days stands in for it. That
       # spares short-lived certificates. More than 45 days were left only of one that has been replaced.
       - alert: FlotillaCertificateExpiring

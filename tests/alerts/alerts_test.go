@@ -28,6 +28,7 @@ var stories = []struct {
 	tell func(*testing.T)
 }{
 	{"processes fail", processesFail},
+	{"a gateway is cut off", aGatewayIsCutOff},
 	{"a drain stalls", aDrainStalls},
 	{"a plan is paused", aPlanIsPaused},
 	{"a region is hot", aRegionIsHot},
@@ -71,7 +72,7 @@ func TestAlerts(t *testing.T) {
 }
 
 func processesFail(t *testing.T) {
-	c := start(t, process.ClusterOptions{Schedulers: 3})
+	c := startWithGateways(t, process.ClusterOptions{Schedulers: 3}, 1)
 	db, err := client.Dial(t.Context(), c.Endpoints(), nil, client.Options{})
 	require.NoError(t, err)
 	defer db.Close()
@@ -81,6 +82,7 @@ func processesFail(t *testing.T) {
 	c.awaitValue(`absent(ALERTS{alertname="` + noBackup + `"})`)
 	c.requireSilent(aMoment)
 	c.requireTrueRequests(db)
+	c.useGateway()
 	if !testing.Short() {
 		c.requireSilent(40 * time.Second) // longer than any measured condition waits
 	}
@@ -100,7 +102,8 @@ func processesFail(t *testing.T) {
 	require.NoError(t, c.Stores[1].Kill())
 	c.awaitFiring("RegionsWithoutMajority")
 	require.NoError(t, c.Members[0].Kill())
-	c.awaitFiring("NoLeader")
+	require.NoError(t, c.Gateways[0].Kill())
+	c.awaitFiring("NoLeader", "NoGatewayReady")
 }
 
 // requireTrueRequests sends so many requests at once that the stores serve them in groups. The

@@ -21,7 +21,9 @@ type cluster struct {
 }
 
 // start starts a cluster with three replicas, whose stores send a heartbeat every second.
-func start(t *testing.T, o process.ClusterOptions) *cluster {
+func start(t *testing.T, o process.ClusterOptions) *cluster { return startWithGateways(t, o, 0) }
+
+func startWithGateways(t *testing.T, o process.ClusterOptions, gateways int) *cluster {
 	o.Binary, o.Dir, o.Replicas, o.Stores = needPrograms(t), t.TempDir(), 3, max(o.Stores, 3)
 	o.RaftStore = `pd-store-heartbeat-tick-interval = "1s"`
 	processes, err := process.StartCluster(t.Context(), o)
@@ -35,6 +37,12 @@ func start(t *testing.T, o process.ClusterOptions) *cluster {
 		}
 		return err
 	})
+
+	for range gateways {
+		_, err := c.StartGateway(t.Context())
+		require.NoError(t, err)
+	}
+
 	var targets []string
 	for _, r := range c.Roles() {
 		targets = append(targets, r.Status)

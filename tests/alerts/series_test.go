@@ -19,6 +19,7 @@ const (
 	scheduler1 = `{job="flotilla",instance="scheduler-1"}`
 	scheduler2 = `{job="flotilla",instance="scheduler-2"}`
 	store1     = `{job="flotilla",instance="store-1"}`
+	gateway1   = `{job="flotilla",instance="gateway-1"}`
 
 	healthy     = "flotilla_scheduler_healthy" + scheduler1
 	hasFindings = `flotilla_scheduler_findings{job="flotilla",instance="scheduler-1",code="replica-quarantined"}`
@@ -54,6 +55,23 @@ var histories = []struct {
 	{"a chain of backups has stalled", "15m", "BackupStalled", samples{`flotilla_scheduler_findings{job="flotilla",code="backup-stalled"}`: always1}},
 	{"a clock was ahead", "15m", "TimestampsAhead", samples{`flotilla_scheduler_findings{job="flotilla",code="timestamps-ahead"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
+
+	{"the last gateway has stopped", "5m", "NoGatewayReady", samples{
+		"flotilla_gateway_ready" + gateway1: "1 stale", "up" + gateway1: "1 0x10",
+		"flotilla_scheduler_leader" + scheduler1: always1,
+	}},
+	{"the last gateway is retired", "5m", "", samples{
+		"flotilla_gateway_ready" + gateway1: "1 stale", "up" + gateway1: "1 stale",
+	}},
+	{"callers ask for missing keys", "10m", "", samples{
+		`flotilla_gateway_requests_total{job="flotilla",code="not_found"}`: "0+100x20",
+	}},
+	{"a gateway has too many connections", "10m", "GatewayRejectsConnections", samples{
+		"flotilla_gateway_refused_connections_total" + gateway1: "0+5x20",
+	}},
+	{"the certificate of a gateway expires", "20h", "CertificateExpiring", samples{
+		hasFindings: always0, expiry + gateway1: lastDay,
+	}},
 
 	{"an earlier leader is not healthy", "15m", "NotHealthy", samples{healthy: always0}},
 	{"a leader with findings needs no second alert", "15m", "", samples{healthy: always0, hasFindings: always0}},
