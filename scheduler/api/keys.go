@@ -29,7 +29,11 @@ func listKeys(b *keybrowser.Browser, r *http.Request, from []byte) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	return b.List(r.Context(), from, limit)
+	to, err := hexKeys(r.URL.Query().Get("to"))
+	if err != nil {
+		return nil, err
+	}
+	return b.ListRange(r.Context(), from, to[0], limit)
 }
 
 func keyDetail(b *keybrowser.Browser, r *http.Request, key []byte) (any, error) {

@@ -23,24 +23,34 @@ const (
 
 // List returns up to limit keys, beginning at from.
 func (b *Browser) List(ctx context.Context, from []byte, limit int) (*admin.Keys, error) {
+	return b.ListRange(ctx, from, nil, limit)
+}
+
+// ListRange is like List, and ends before the key to, unless that is empty.
+func (b *Browser) ListRange(ctx context.Context, from, to []byte, limit int) (*admin.Keys, error) {
 	switch {
+	case len(to) > 0 && bytes.Compare(from, to) >= 0:
+		return nil, invalid("from must be less than to")
 	case limit < 1 || limit > admin.MaxListedKeys:
 		return nil, invalid("limit %d is not between 1 and %d", limit, admin.MaxListedKeys)
 	case len(from) > maxKeyBytes+1: // the page after the longest key begins one byte later
 		return nil, invalid("from has %d bytes, and a key has at most %d", len(from), maxKeyBytes)
 	}
-	p := page{keys: []admin.ListedKey{}, next: from, limit: limit}
+	p := page{keys: []admin.ListedKey{}, next: from, to: to, limit: limit}
 	err := b.read(ctx, func(ctx context.Context, r reader) error {
 		if r.kind == kind.Undecided { // nothing was ever written
 			p.next = nil
 			return nil
 		}
 		for began := time.Now(); ; {
-			if err := p.addRegion(ctx, r); err != nil || len(p.next) == 0 || p.full() || time.Since(began) > pageTime {
+			if err := p.addRegion(ctx, r); err != nil || p.atEnd() || p.full() || time.Since(began) > pageTime {
 				return err
 			}
 		}
 	})
+	if p.atEnd() {
+		p.next = nil
+	}
 	return &admin.Keys{Keys: p.keys, Next: p.next}, err
 }
 
@@ -48,11 +58,17 @@ func (b *Browser) List(ctx context.Context, from []byte, limit int) (*admin.Keys
 type page struct {
 	keys  []admin.ListedKey
 	next  []byte // the first key that was not read
+	to    []byte // the end of the range, or empty
 	limit int
 	bytes int // of the values that were read
 }
 
 func (p *page) full() bool { return len(p.keys) >= p.limit || p.bytes >= pageBytes }
+
+// atEnd reports whether the range has no keys from p.next on.
+func (p *page) atEnd() bool {
+	return len(p.next) == 0 || len(p.to) > 0 && bytes.Compare(p.next, p.to) >= 0
+}
 
 // addRegion adds the keys from p.next to the end of their region, or until the page is full, and
 // advances p.next.
@@ -63,7 +79,11 @@ func (p *page) addRegion(ctx context.Context, r reader) error {
 		return err
 	}
 	p.next = end
-	for pair, err := range r.pairs(ctx, client.Scan{From: from, To: end, Limit: p.limit - len(p.keys)}) {
+	if p.atEnd() {
+		p.next = p.to
+	}
+
+	for pair, err := range r.pairs(ctx, client.Scan{From: from, To: p.next, Limit: p.limit - len(p.keys)}) {
 		if err != nil {
 			return err
 		}
