@@ -175,7 +175,7 @@ func (c *creation) create(ctx context.Context) (*manifest, error) {
 		return nil, err
 	}
 	if m.DeletedAt == 0 { // otherwise it needs a layer before it can be restored
-		c.report(ctx, m.Info, c.Timestamp, false)
+		c.report(ctx, m.Info, c.Timestamp, nil, false)
 	}
 	c.rememberBackup(m.ID)
 	return m, nil

@@ -2,18 +2,49 @@ package backup
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
+const (
+	// maxReportedIDs keeps a report small. The scheduler lists far fewer backups.
+	maxReportedIDs = 1024
+
+	// reportListTimeout keeps a slow destination from delaying a report for long.
+	reportListTimeout = 5 * time.Second
+)
+
 // report tells the scheduler that a backup can restore the keys of some time.
-func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, lacksKeys bool) {
+func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, gaps layer.Gaps, lacksKeys bool) {
 	report := scheduler.BackupReport{ID: i.ID, Time: at.Time().UTC(), Partial: lacksKeys || !c.whole(), Keys: i.Keys, Bytes: i.Bytes}
-	if err := c.Scheduler.ReportBackup(ctx, report); err != nil && ctx.Err() == nil {
+	if err := c.Scheduler.ReportBackupDetails(ctx, report, c.details(ctx, i, at, gaps)); err != nil && ctx.Err() == nil {
 		c.notef("the backup is complete, but the scheduler has not recorded it: %v", err)
 	}
+}
+
+// details returns the times that a backup can restore, and the backups that are still beside it.
+// Prune needs no cluster, so only this tells the scheduler what was removed.
+func (c *creation) details(ctx context.Context, i Info, end client.Timestamp, gaps layer.Gaps) scheduler.BackupDetails {
+	url := sha256.Sum256([]byte(c.bucket.String())) // the scheduler need not know where the files are
+	d := scheduler.BackupDetails{Destination: hex.EncodeToString(url[:8])}
+	if i.Kind != kind.Raw {
+		for from, to := range gaps.Around(i.Timestamp, uint64(end)) {
+			d.Restorable = append(d.Restorable, [2]time.Time{timeOf(from), timeOf(to)})
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, reportListTimeout)
+	defer cancel()
+	if ids, err := listIDs(ctx, c.bucket); err == nil { // otherwise a later report has them
+		d.Present = ids[max(0, len(ids)-maxReportedIDs):]
+	}
+	return d
 }
 
 // withdraw tells the scheduler that a backup can no longer restore what was reported.
@@ -31,6 +62,6 @@ func (c *creation) withdraw(ctx context.Context, id string) {
 // reportLayer reports the end of a layer, unless it lies in a gap.
 func (c *chainWriter) reportLayer(ctx context.Context, m *layer.Manifest, lacksRawKeys bool) {
 	if !m.Gaps.Contains(m.UpTo) {
-		c.report(ctx, c.full.Info, client.Timestamp(m.UpTo), lacksRawKeys)
+		c.report(ctx, c.full.Info, client.Timestamp(m.UpTo), m.Gaps, lacksRawKeys)
 	}
 }

@@ -38,3 +38,11 @@ func (f *GetClusterConfigRequestFields) BackupReport() BackupReport {
 		Bytes:   f.BackupBytes(),
 	}
 }
+
+// BackupDetails accompanies a BackupReport. The type of this name in scheduler/client describes the
+// fields.
+type BackupDetails struct {
+	Destination string         `json:"destination"`
+	Present     []string       `json:"present,omitempty"`
+	Restorable  [][2]time.Time `json:"restorable,omitempty"`
+}

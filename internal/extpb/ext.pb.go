@@ -346,6 +346,23 @@ func (f *GetClusterConfigRequestFields) AddBackupWithdrawn(v bool) {
 	addBool(f, fieldGetClusterConfigRequestBackupWithdrawn, v)
 }
 
+const fieldGetClusterConfigRequestBackupDetails = 50126
+
+// BackupDetails returns the field "optional bytes GetClusterConfigRequest.backup_details = 50126".
+func (f *GetClusterConfigRequestFields) BackupDetails() []byte {
+	return getBytes(f, fieldGetClusterConfigRequestBackupDetails)
+}
+
+// HasBackupDetails reports whether the field is present.
+func (f *GetClusterConfigRequestFields) HasBackupDetails() bool {
+	return has(f, fieldGetClusterConfigRequestBackupDetails)
+}
+
+// AddBackupDetails appends a value of the field.
+func (f *GetClusterConfigRequestFields) AddBackupDetails(v []byte) {
+	addBytes(f, fieldGetClusterConfigRequestBackupDetails, v)
+}
+
 const fieldGetClusterConfigRequestStoreID = 50400
 
 // StoreID returns the field "optional uint64 GetClusterConfigRequest.store_id = 50400".

@@ -157,6 +157,9 @@ var goldenCases = []goldenCase{
 			*f = append(*f, extpb.BackupWithdrawal(text(n), n != 0)...)
 		},
 		func(f *extpb.GetClusterConfigRequestFields) any { return all(f.BackupReport(), f.BackupWithdrawn()) }),
+	viewCase("backup details",
+		func(f *extpb.GetClusterConfigRequestFields, n uint64) { f.AddBackupDetails([]byte(text(n))) },
+		func(f *extpb.GetClusterConfigRequestFields) any { return string(f.BackupDetails()) }),
 	viewCase("catalog report",
 		func(f *extpb.GetClusterConfigRequestFields, n uint64) {
 			r := keyspace.Report{

@@ -46,6 +46,10 @@ type Options struct {
 	// Findings returns nil when this member does not lead, and may be nil.
 	Findings func(context.Context) *admin.Findings
 
+	// Backups and Gateways return nil when this member does not lead, and may be nil.
+	Backups  func(context.Context) (*admin.Backups, error)
+	Gateways func() *admin.Gateways
+
 	// Topology returns nil when this member does not lead, and may be nil. After the call, Health
 	// shows no state from before the revision atLeast.
 	Topology func(atLeast uint64) *topology.Feed

@@ -45,6 +45,10 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
 	// Lists what is wrong, the worst first and each with the next command, and the failures that the cluster survives.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/findings", h.findings)
+	// Lists the backups that jobs have reported, the newest first, with the times that each can restore.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/backups", h.backups)
+	// Lists the gateways that have reported to the leader within ten minutes, and what they cannot reach.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/gateways", h.gateways)
 	// Returns up to `?limit=` events of the audit log: the newest, those before the id `?before=`, or
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
 	// `?certificate=` and `?since=` select events.
@@ -339,8 +343,8 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 
 // addKeyRoutes adds the routes for browsing keys.
 func (h *handler) addKeyRoutes(mux *http.ServeMux) {
-	// Lists up to `?limit=` keys, at most 200, from the hexadecimal `?from=`. If more may follow, `next`
-	// says where. It needs `console.browse-keys` on the member that is asked.
+	// Lists up to `?limit=` keys, at most 200, from the hexadecimal `?from=` and before `?to=`. If more
+	// may follow, `next` says where. It needs `console.browse-keys` on the member that is asked.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
 	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))

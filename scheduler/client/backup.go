@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"time"
 
@@ -21,6 +22,19 @@ type BackupReport struct {
 	Keys, Bytes uint64
 }
 
+// BackupDetails lets the scheduler list a backup beside the earlier ones.
+type BackupDetails struct {
+	// Destination is equal for all backups at one URL. It has 1 to 128 visible ASCII characters.
+	Destination string
+
+	// Present has the ids of the backups at that URL, and the scheduler forgets its other ones. It is
+	// empty if they are unknown.
+	Present []string
+
+	// Restorable has the first and the last time of each period that can be restored, in order.
+	Restorable [][2]time.Time
+}
+
 // ReportBackup tells the scheduler about a backup, so that its status and metrics show the age of
 // the last one. It does nothing if the scheduler's release does not keep such reports, or if
 // a newer backup was reported.
@@ -28,6 +42,20 @@ func (c *Client) ReportBackup(ctx context.Context, r BackupReport) error {
 	args := extpb.BackupReport(r).Fields()
 	args.AddLevel(feature.Newest)
 	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, args)
+	return err
+}
+
+// ReportBackupDetails is like ReportBackup, and also updates the scheduler's list of backups.
+func (c *Client) ReportBackupDetails(ctx context.Context, r BackupReport, d BackupDetails) error {
+	details, err := json.Marshal(extpb.BackupDetails(d))
+	if err != nil {
+		return err
+	}
+
+	args := extpb.BackupReport(r).Fields()
+	args.AddLevel(feature.Newest)
+	args.AddBackupDetails(details)
+	_, err = c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, args)
 	return err
 }
 

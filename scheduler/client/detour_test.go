@@ -115,13 +115,13 @@ func TestOnlyBrokenLinksAreReported(t *testing.T) {
 		defer cancel()
 		var stores atomic.Value
 		stores.Store([]uint64{})
-		go g.connect(first).ReportLinks(ctx, client.LinkSource{Gateway: "g:1", UnreachableStores: func() []uint64 { return stores.Load().([]uint64) }})
+		go g.connect(first).ReportLinks(ctx, client.LinkSource{Store: 7, UnreachableStores: func() []uint64 { return stores.Load().([]uint64) }})
 
 		requireReport := func(within time.Duration, want ...uint64) {
 			t.Helper()
 			pass(within)
 			g.with(func() {
-				require.Equal(t, "g:1", g.links.GetFromGateway())
+				require.EqualValues(t, 7, g.links.GetFromStore())
 				require.Equal(t, want, slices.Concat(g.links.ClientPorts, g.links.Stores))
 				g.links = nil
 			})
@@ -138,5 +138,16 @@ func TestOnlyBrokenLinksAreReported(t *testing.T) {
 
 		stores.Store([]uint64{4})
 		requireReport(time.Second, 4)
+	})
+}
+
+func TestAGatewayReportsWhileAllLinksWork(t *testing.T) {
+	forEachCut(t, func(t *testing.T, g *group, _ func(string)) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go g.connect(first).ReportLinks(ctx, client.LinkSource{Gateway: "g:1"})
+
+		pass(5 * time.Second)
+		g.with(func() { require.Equal(t, "g:1", g.links.GetFromGateway()) })
 	})
 }

@@ -35,6 +35,7 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 		},
 		Stores: from.UnreachableStores,
 		Send:   func(ctx context.Context, r *schedulerpb.ReportLinksRequest) { c.sendLinks(ctx, from, r) },
+		Always: from.Gateway != "",
 		Env:    c.o.Env,
 	}.Run(ctx)
 }

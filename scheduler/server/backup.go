@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -20,8 +21,13 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 	if err != nil {
 		return nil, err
 	}
+
+	report := extpb.GetClusterConfigRequest(req).BackupReport()
 	if extpb.GetClusterConfigRequest(req).BackupWithdrawn() {
-		err := t.backups.Withdraw(ctx, extpb.GetClusterConfigRequest(req).BackupReport())
+		err := t.backups.Withdraw(ctx, report)
+		if err == nil {
+			err = t.backups.list(report.Partial).withdraw(ctx, report.ID)
+		}
 		return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)
 	}
 
@@ -34,10 +40,29 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 
 	now, err := t.timestamp(ctx)
 	if err == nil {
-		err = t.backups.Add(ctx, extpb.GetClusterConfigRequest(req).BackupReport(), safepoint.Time(now), s.env.Now())
+		err = t.backups.Add(ctx, report, safepoint.Time(now), s.env.Now())
+	}
+	if err == nil {
+		err = t.backups.list(report.Partial).add(ctx, report, extpb.GetClusterConfigRequest(req).BackupDetails())
 	}
 	if errors.Is(err, errInvalidBackupReport) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)
+}
+
+// listBackups returns nil if this member does not lead.
+func (s *Server) listBackups(ctx context.Context) (*admin.Backups, error) {
+	t := s.term.Load()
+	if t == nil || !t.valid() {
+		return nil, nil
+	}
+
+	last := t.backups.Show(s.env.Now())
+	whole, err := t.backups.list(false).show(ctx, last.Whole)
+	if err != nil {
+		return nil, err
+	}
+	partial, err := t.backups.list(true).show(ctx, last.Partial)
+	return &admin.Backups{Whole: whole, Partial: partial}, err
 }

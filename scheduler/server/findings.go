@@ -40,3 +40,11 @@ func (s *Server) findings(ctx context.Context) *admin.Findings {
 	}
 	return nil
 }
+
+// gateways returns nil if this member does not lead.
+func (s *Server) gateways() *admin.Gateways {
+	if in := s.inspector(); in != nil {
+		return in.Gateways()
+	}
+	return nil
+}

@@ -89,6 +89,8 @@ func (s *Server) statusHandler() http.Handler {
 		Locks:    s.ender,
 		Health:   s.Health,
 		Findings: s.findings,
+		Backups:  s.listBackups,
+		Gateways: s.gateways,
 		Checks:   s.checks,
 		Config:   s.configPage,
 		Change:   s.changeSettings,

@@ -58,6 +58,10 @@ const (
 	BackupPath        = root + "backup/whole"
 	PartialBackupPath = root + "backup/partial"
 
+	// BackupListPath and PartialBackupListPath hold the reported backups with their restorable times.
+	BackupListPath        = root + "backup/whole_list"
+	PartialBackupListPath = root + "backup/partial_list"
+
 	// EventPrefix begins the paths of the events of the audit log, and NewestEventPath holds the id
 	// of the newest.
 	EventPrefix     = root + "event/"

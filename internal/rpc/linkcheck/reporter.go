@@ -35,6 +35,9 @@ type Reporter struct {
 	// because the next one replaces it, and the last one expires.
 	Send func(context.Context, *schedulerpb.ReportLinksRequest)
 
+	// Always sends a report after every check, even if all links work.
+	Always bool
+
 	Env env.Env
 }
 
@@ -46,7 +49,7 @@ func (r Reporter) Run(ctx context.Context) {
 		wasBroken := broken
 		broken = !Empty(report)
 
-		if (broken || wasBroken) && ctx.Err() == nil {
+		if (broken || wasBroken || r.Always) && ctx.Err() == nil {
 			limited, cancel := env.WithTimeout(ctx, r.Env, reportTimeout)
 			r.Send(limited, report)
 			cancel()

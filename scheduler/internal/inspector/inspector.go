@@ -67,6 +67,7 @@ type Inspector struct {
 	members atomic.Pointer[[]finding.Member] // nil before the first probe
 
 	reported linkReports
+	gateways gatewayReports
 
 	mu      sync.Mutex // one inspection at a time
 	tracker finding.Tracker

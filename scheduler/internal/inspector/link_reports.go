@@ -59,6 +59,9 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 	add(r.PeerPorts, in.findScheduler, true)
 
 	in.reported.put(in.o.Env.Now(), from, links)
+	if from.Kind == admin.SubjectGateway {
+		in.gateways.put(in.o.Env.Now(), from.ID, links)
+	}
 	return nil
 }
 

@@ -1,0 +1,30 @@
+package api
+
+import "net/http"
+
+// backups serves what the backup jobs have reported.
+func (h *handler) backups(w http.ResponseWriter, r *http.Request) {
+	if h.Backups == nil {
+		refuse(w, errNotLeading)
+		return
+	}
+
+	switch list, err := h.Backups(r.Context()); {
+	case err != nil:
+		fail(w, err)
+	case list == nil:
+		refuse(w, errNotLeading)
+	default:
+		reply(w, http.StatusOK, list)
+	}
+}
+
+// gateways serves what the gateways have reported.
+func (h *handler) gateways(w http.ResponseWriter, _ *http.Request) {
+	list := optional(h.Gateways)
+	if list == nil {
+		refuse(w, errNotLeading)
+		return
+	}
+	reply(w, http.StatusOK, list)
+}

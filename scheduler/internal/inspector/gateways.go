@@ -1,0 +1,74 @@
+package inspector
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/finding"
+)
+
+const (
+	// gatewaySilentAfter is longer than three of a gateway's pauses between its reports.
+	gatewaySilentAfter = 15 * time.Second
+
+	// gatewayForgottenAfter lets a retired gateway leave the list, as no command removes one.
+	gatewayForgottenAfter = 10 * time.Minute
+)
+
+// gatewayReports holds the last report of up to maxLinkReports gateways.
+type gatewayReports struct {
+	mu        sync.Mutex
+	byAddress map[string]gatewayReport
+}
+
+type gatewayReport struct {
+	received time.Time
+	broken   []finding.Link
+}
+
+// Gateways returns the gateways that have reported recently, sorted by address.
+func (in *Inspector) Gateways() *admin.Gateways {
+	g := &in.gateways
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	now := in.o.Env.Now()
+	g.forgetOld(now)
+
+	list := &admin.Gateways{Gateways: []admin.Gateway{}}
+	for _, address := range slices.Sorted(maps.Keys(g.byAddress)) {
+		report := g.byAddress[address]
+		age := now.Sub(report.received)
+		shown := admin.Gateway{Address: address, AgeSeconds: age.Seconds(), Silent: age > gatewaySilentAfter}
+		for _, l := range report.broken {
+			shown.Unreachable = append(shown.Unreachable, l.To)
+		}
+		list.Gateways = append(list.Gateways, shown)
+	}
+	return list
+}
+
+func (g *gatewayReports) put(now time.Time, address string, broken []finding.Link) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	if g.byAddress == nil {
+		g.byAddress = make(map[string]gatewayReport)
+	}
+	if _, known := g.byAddress[address]; !known {
+		g.forgetOld(now)
+		if len(g.byAddress) >= maxLinkReports {
+			return
+		}
+	}
+	g.byAddress[address] = gatewayReport{now, broken}
+}
+
+func (g *gatewayReports) forgetOld(now time.Time) {
+	maps.DeleteFunc(g.byAddress, func(_ string, r gatewayReport) bool {
+		return now.Sub(r.received) > gatewayForgottenAfter
+	})
+}
