@@ -2,7 +2,8 @@
 
 import { own, pd, type Request } from "./api/client";
 import type { Body } from "./api/json";
-import type { Figures, Id, PlanChange, PlanPreview, Region, Store } from "./api/types";
+import type { Figures, Id, PlanChange, PlanPreview, PlanWork, Region, Store } from "./api/types";
+import type { Area } from "./areas";
 import { argument, readKey, storedKey } from "./text/keys";
 import { bytes, count } from "./text/numbers";
 import { hidden } from "./text/words";
@@ -144,15 +145,19 @@ export const restart = ({ id }: Store): Action => ({
   prepare: () => ({ request: post(`demo/stores/${id}/restart`) }),
 });
 
-export const split = ({ id }: Region, kind: Figures["kind"]): Action => ({
+export const split = ({ id }: Region, kind: Figures["kind"], area?: Area): Action => ({
   title: `Split region ${id}`,
   effect: "The region becomes two, which can have different leaders and stores.",
   verb: "Split",
   done: `Region ${id} is split.`,
   operatorOf: id,
-  field: { label: "First key of the second region", hint: "Leave it empty to split in the middle." },
+  field: {
+    label: `First key of the second region${area ? `, within ${area.name}` : ""}`,
+    hint: "Leave it empty to split in the middle.",
+  },
   prepare(typed) {
-    const key = readKey(typed);
+    const within = readKey(typed);
+    const key = within && (area?.prefix ?? "") + within;
     if (key && kind === "undecided") {
       throw new Error("before the first write, the kind of the keys is unknown: use flotilla region split with --kind");
     }
@@ -203,10 +208,11 @@ export const moveLeader = ({ id, peers, leader }: Region): Action => ({
 export const commit = ({ changes, work, tolerance, fingerprint }: PlanPreview): Action => ({
   warnings: tolerance.flatMap(({ of, before, during, after }) => {
     const [when, left] = after < before ? ["afterwards", after] : ["meanwhile", during];
+    if (left === 0 && before > 0) return `${when}, the cluster no longer survives the loss of a ${of}`;
     return left < before ? `${when}, the cluster survives the loss of ${count(left, of)} instead of ${before}` : [];
   }),
   title: "Commit the plan",
-  effect: `${changes.map(describeChange).join(". ")}. That copies ${count(work.replicas, "replica")} with ${bytes(work.bytes)}.`,
+  effect: `${changes.map(describeChange).join(". ")}. That copies ${describeWork(work)}.`,
   verb: "Commit",
   harmful: true,
   done: "The plan is committed.",
@@ -261,3 +267,7 @@ export const cancelTransfer = (region: Id): Action => ({
   next: "#/changes",
   prepare: () => ({ command: ["transfers", "cancel", region], request: remove(own(`transfers/${region}`)) }),
 });
+
+function describeWork(work: PlanWork): string {
+  return work.replicas > 0 ? `${count(work.replicas, "replica")} with ${bytes(work.bytes)}` : "nothing";
+}

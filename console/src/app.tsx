@@ -15,10 +15,12 @@ import { type Route, useRoute } from "./route";
 import { addSample, type Sample } from "./series";
 import { secondsOf } from "./text/numbers";
 import { chooseTheme, useTheme } from "./theme";
+import { Backups } from "./views/backups";
 import { Changes } from "./views/changes";
 import { Keys } from "./views/keys";
 import { Keyspaces } from "./views/keyspaces";
 import { Locks } from "./views/locks";
+import { Manual } from "./views/manual";
 import { Overview } from "./views/overview";
 import { SlowRequests } from "./views/slow";
 import { Stores } from "./views/stores";
@@ -36,15 +38,19 @@ const views: View[] = [
   { path: "keyspaces", name: "Keyspaces", Content: Keyspaces },
   { path: "keys", name: "Keys", Content: Keys },
   { path: "changes", name: "Changes", Content: Changes },
+  { path: "backups", name: "Backups", Content: Backups },
   { path: "locks", name: "Locks", Content: Locks },
   { path: "slow", name: "Slow requests", Content: SlowRequests },
 ];
+
+/** Findings and the footer lead here, and the navigation does not. */
+const manual: View = { path: "manual", name: "Manual", Content: Manual };
 
 const noticeLasts = 5000;
 
 export function App() {
   const route = useRoute();
-  const view = views.find((v) => v.path === route.view) ?? overview;
+  const view = [...views, manual].find((v) => v.path === route.view) ?? overview;
   const info = usePoll<Info>("info", 60_000).data;
   const findings = usePoll<Findings>(own("findings"), 1000);
   const { data: figures, at, failure } = usePoll<Figures>(own("figures"), 1000);
@@ -103,7 +109,7 @@ export function App() {
         <ThemeSwitch />
       </header>
       <Connection answer={findings} />
-      <main ref={main} tabIndex={-1} class={findings.failure && "outdated"}>
+      <main ref={main} tabIndex={-1} class={findings.failure && view !== manual ? "outdated" : undefined}>
         <h1 class="unseen">{view.name}</h1>
         <view.Content route={route} />
       </main>
@@ -111,6 +117,7 @@ export function App() {
         {figures && <span>{`Cluster ${figures.cluster_id} (${figures.kind})`}</span>}
         {info && <span>{`Served by ${info.member}, release ${info.release}`}</span>}
         {info && !info.admin && <span>Your certificate may look, but not change anything</span>}
+        <a href="#/manual">Manual</a>
       </footer>
       {action && <ActionDialog action={action} onClose={closed} />}
       <div class="notice" role="status">

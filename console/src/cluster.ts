@@ -4,6 +4,7 @@ import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Action } from "./actions";
 import type { Figures, Findings, Info } from "./api/types";
+import { areasIn } from "./areas";
 import type { Sample } from "./series";
 
 export interface Cluster {
@@ -24,3 +25,8 @@ export const useCluster = (): Cluster => useContext(ClusterContext);
 
 /** Reports whether the bounds of regions are encoded, as they are unless the cluster is raw. */
 export const useEncodedKeys = (): boolean => (useCluster().figures?.kind ?? "raw") !== "raw";
+
+/** The keyspaces by which keys are named. Only the view of the keys asks for them. */
+export const AreasContext = createContext(areasIn());
+
+export const useAreas = () => useContext(AreasContext);

@@ -22,6 +22,20 @@ export function useRoute(): Route {
   return route;
 }
 
-export const regionAddress = (id: string): string => `#/keys?region=${id}`;
+/** Returns the address of a region. The chosen keyspace stays chosen. */
+export function regionAddress(id: string): string {
+  const area = read().query.get("keyspace");
+  return `${keysAddress(area ?? "")}${area ? "&" : "?"}region=${id}`;
+}
 
 export const keyspaceAddress = (name: string): string => `#/keyspaces?name=${encodeURIComponent(name)}`;
+
+/** Returns the address of the keys in an area of a keyspace, or of all keys for an empty name. */
+export const keysAddress = (area: string): string => (area ? `#/keys?keyspace=${encodeURIComponent(area)}` : "#/keys");
+
+/** The scheduler writes the links within the manual in the same form. */
+export const manualAddress = (page: string, section = ""): string =>
+  `#/manual?page=${page}&section=${encodeURIComponent(section)}`;
+
+/** A finding's own path is not used, because the leader may have the manual of another release. */
+export const remedyAddress = (code: string): string => manualAddress("repair/troubleshoot.md", code);

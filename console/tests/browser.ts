@@ -6,7 +6,7 @@ import { delimiter, join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from "playwright-core";
 
-export const views = ["", "stores", "keyspaces", "keys", "changes", "locks", "slow"];
+export const views = ["", "stores", "keyspaces", "keys", "changes", "backups", "locks", "slow"];
 
 export const looks = {
   light: { colorScheme: "light", width: 1280 },

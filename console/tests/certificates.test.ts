@@ -50,5 +50,9 @@ test("a link works once, an administrator may change the cluster, and a client m
   const admin = await open("admin");
   await admin.confirm();
   await admin.card("Staged plan").getByText("rack=admin").waitFor();
+
+  await admin.page.getByRole("link", { name: "Overview" }).click();
+  await admin.page.locator("[data-code=no-backup]").getByRole("link", { name: "How to fix it" }).click();
+  await admin.page.locator("#manual-no-backup:focus").waitFor();
   assert.deepEqual([...client.faults, ...admin.faults], []);
 });

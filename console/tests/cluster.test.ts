@@ -315,7 +315,7 @@ step("a store of the same zone is offered as a replacement, and the commit names
   await tab.dialog.getByRole("combobox").selectOption(other);
   await tab.confirm();
   await tab.button("Commit the plan").click();
-  await tab.dialog.getByText("survives the loss of 0 zones instead of 1").waitFor();
+  await tab.dialog.getByText("no longer survives the loss of a zone").waitFor();
   await tab.page.keyboard.press("Escape");
   await cluster.run("plan", "clear");
 

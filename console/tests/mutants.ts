@@ -42,6 +42,13 @@ const mutants = [
     suite: "cluster",
     test: "a split that fails says why",
   },
+  {
+    file: "views/key-browser.tsx",
+    from: 'end={area?.end ?? ""}',
+    to: 'end=""',
+    suite: "operations",
+    test: "one keyspace can be chosen",
+  },
   { file: "api/json.ts", from: "idField.test(name)", to: "false", suite: "pure", test: "ids keep all their 64 bits" },
   {
     file: "series.ts",

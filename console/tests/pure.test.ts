@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { parse, stringify } from "../src/api/json";
 import type { Heat, History, Load } from "../src/api/types";
+import { areasOf, describeBound } from "../src/areas";
 import { around, busiest, pixels } from "../src/heat";
 import { series } from "../src/series";
 import { argument, readKey, show, storedKey, userKey } from "../src/text/keys";
@@ -111,4 +112,25 @@ test("a figure that rounds up changes its unit", () => {
   assert.deepEqual([0, 999, 1023.9, 1536, 2 ** 30].map(bytes), ["0 B", "999 B", "1 KiB", "1.5 KiB", "1 GiB"]);
   assert.deepEqual([0.123, 1234.5, 12_345, 999_600].map(rate), ["0.12", "1,235", "12.3K", "1M"]);
   assert.deepEqual([0.00025, 0.0009996, 0.0123, 0.9996].map(latency), ["250 µs", "1 ms", "12.3 ms", "1 s"]);
+});
+
+test("a bound is named after the keyspace of its region", () => {
+  const all = [
+    ...areasOf({ id: "255", name: "a", kind: "transactional" }),
+    ...areasOf({ id: "256", name: "b" }),
+    ...areasOf({ id: "257", name: "c", prefix: "6FFF" }),
+  ];
+  const bounds = [
+    ["780000FF", "start", undefined],
+    ["72000100", "end", "end of a (unused)"],
+    ["78000100", "end", "end of a"],
+    ["78000100", "start", undefined],
+    ["72000101", "start", "after b (raw)"],
+    ["70", "end", "end of c"],
+    ["78000007", "start", "no keyspace"],
+    ["780000ff61", "start", undefined],
+    ["7861", "start", undefined],
+  ] as const;
+  for (const [key, side, want] of bounds) assert.equal(describeBound(key, side, { all, reserved: true }), want, key);
+  assert.equal(describeBound("78000007", "start", { all: [], reserved: false }), undefined);
 });

@@ -19,10 +19,9 @@ export interface Finding {
   code: string;
   severity: Severity;
   since: Time;
-  subject: { kind: "cluster" | "store" | "scheduler" | "region" | "keyspace"; id?: string };
+  subject: { kind: "cluster" | "store" | "scheduler" | "gateway" | "region" | "keyspace"; id?: string };
   text: string;
   command: string;
-  manual: string;
 }
 
 export interface Findings {
@@ -305,5 +304,28 @@ export interface Keyspace {
 
 export interface KeyspaceList {
   keyspaces: Keyspace[];
+  /** The ranges of API V2 hold only keyspaces. */
+  reserved?: boolean;
   unconfirmed_stores?: number[];
+}
+
+export interface Backup {
+  id: string;
+  time: Time;
+  keys: number;
+  bytes: number;
+  restorable?: [Time, Time][];
+  omitted_periods?: number;
+}
+
+export interface BackupList {
+  whole: Backup[];
+  partial: Backup[];
+}
+
+export interface Gateway {
+  address: string;
+  age_seconds: number;
+  silent: boolean;
+  unreachable?: Finding["subject"][];
 }

@@ -4,7 +4,7 @@ import { visible } from "../text/words";
 import { Icon } from "./icon";
 
 /** Commands that call no scheduler, and so do not take its flags. */
-const offline = /^flotilla (cert|fsck|version)\b/;
+const offline = /^flotilla (backup list|cert|fsck|version)\b/;
 
 /** Shows a command line for this cluster, with a button that copies it. */
 export function Command({ line }: { line: string }) {

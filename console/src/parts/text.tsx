@@ -1,7 +1,8 @@
 // Text that comes from users. It cannot reorder its neighbors or widen the page.
 
 import type { Hex, Id } from "../api/types";
-import { useEncodedKeys } from "../cluster";
+import { areaOf, describeBound } from "../areas";
+import { useAreas, useEncodedKeys } from "../cluster";
 import { regionAddress } from "../route";
 import { show, userKey } from "../text/keys";
 import { visible } from "../text/words";
@@ -29,11 +30,31 @@ export function Bytes({ hex, cut }: { hex: Hex; cut?: boolean }) {
   );
 }
 
+/** Shows a key as its application knows it, after the name of its keyspace. */
+export function Key({ hex, cut }: { hex: Hex; cut?: boolean }) {
+  const area = areaOf(hex, useAreas());
+  if (!area) return <Bytes hex={hex} cut={cut} />;
+  return (
+    <span class="named-key">
+      <span class="keyspace">
+        <Name text={area.name} />
+      </span>
+      <Bytes hex={hex.slice(area.prefix.length)} cut={cut} />
+    </span>
+  );
+}
+
 /** Shows the bound of a region as the application's key. */
 export function Bound({ stored, cut, open }: { stored: Hex; cut?: boolean; open: "start" | "end" }) {
-  const encoded = useEncodedKeys();
-  if (!stored) return <span class="line muted">{open === "start" ? "first key" : "last key"}</span>;
-  return <Bytes hex={userKey(stored, encoded, cut)} cut={cut} />;
+  const key = userKey(stored, useEncodedKeys(), cut);
+  const words = describeBound(key, open, useAreas());
+  return words ? (
+    <span class="muted">
+      <Name text={words} />
+    </span>
+  ) : (
+    <Key hex={key} cut={cut} />
+  );
 }
 
 export function RegionLink({ id }: { id: Id }) {

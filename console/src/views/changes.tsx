@@ -67,8 +67,8 @@ function Committed({ plan }: { plan: CommittedPlan }) {
         <ChangeList changes={plan.changes} />
         {!ended && <Bar part={moved.replicas / all} />}
         <p class="facts">
-          <span>{`${integer(moved.replicas)} of ${count(all, "replica")} moved`}</span>
-          <span>{`${bytes(moved.bytes)} of ${bytes(moved.bytes + left.bytes)}`}</span>
+          {all > 0 && <span>{`${integer(moved.replicas)} of ${count(all, "replica")} moved`}</span>}
+          {all > 0 && <span>{`${bytes(moved.bytes)} of ${bytes(moved.bytes + left.bytes)}`}</span>}
           {plan.state === "running" && left.seconds ? <span>about {duration(left.seconds)} left</span> : null}
           <span>began at {moment(plan.began)}</span>
           {ended && <span>ended at {moment(ended)}</span>}

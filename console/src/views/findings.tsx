@@ -6,7 +6,7 @@ import { Command } from "../parts/command";
 import { Card } from "../parts/layout";
 import { Status } from "../parts/status";
 import { Name } from "../parts/text";
-import { keyspaceAddress, regionAddress } from "../route";
+import { keyspaceAddress, regionAddress, remedyAddress } from "../route";
 import { duration, moment, secondsOf } from "../text/numbers";
 import { sentence } from "../text/words";
 
@@ -47,7 +47,7 @@ function Kind({ findings, now }: { findings: Finding[]; now: number }) {
               <Subject of={f.subject} />
               <span title={`since ${moment(f.since)}`}>for {duration(now - secondsOf(f.since))}</span>
               <span>{f.code}</span>
-              <span>{f.manual}</span>
+              <a href={remedyAddress(f.code)}>How to fix it</a>
               {i === first - 1 && more}
             </p>
           </div>

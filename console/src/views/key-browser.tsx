@@ -4,20 +4,21 @@ import { useState } from "preact/hooks";
 import { asFailure, own } from "../api/client";
 import { useOnce } from "../api/poll";
 import type { Hex, KeyDetail, Keys } from "../api/types";
-import { useCluster } from "../cluster";
+import { type Area, areaOf } from "../areas";
+import { useAreas, useCluster } from "../cluster";
 import { Card, Empty, Loaded, Message } from "../parts/layout";
 import { Revealed } from "../parts/revealed";
 import { type Column, Table } from "../parts/table";
-import { Bytes, RegionLink } from "../parts/text";
+import { Bytes, Key, Name, RegionLink } from "../parts/text";
 import { readKey, show } from "../text/keys";
 import { bytes, duration, moment } from "../text/numbers";
 
 const pageSize = 10;
 
-export function KeyBrowser() {
+export function KeyBrowser({ area }: { area?: Area }) {
   const { info } = useCluster();
   if (!info) return null;
-  if (info.browse) return <Browser />;
+  if (info.browse) return <Browser prefix={area?.prefix ?? ""} end={area?.end ?? ""} />;
   return (
     <Card title="Keys and values">
       <Empty>
@@ -28,19 +29,19 @@ export function KeyBrowser() {
   );
 }
 
-function Browser() {
+function Browser({ prefix, end }: { prefix: Hex; end: Hex }) {
   const [typed, setTyped] = useState("");
   const [complaint, setComplaint] = useState<string>();
-  const [pages, setPages] = useState<Hex[]>([""]); // the first key of each page up to the present one
+  const [pages, setPages] = useState<Hex[]>([prefix]); // the first key of each page up to the present one
   const [chosen, setChosen] = useState<Hex>();
   const [reads, setReads] = useState(0);
-  const page = useOnce<Keys>(own(`keys?limit=${pageSize}&from=${pages.at(-1)}`), reads);
+  const page = useOnce<Keys>(own(`keys?limit=${pageSize}&from=${pages.at(-1)}&to=${end}`), reads);
   const next = page.data?.next;
 
   const list = (event: Event) => {
     event.preventDefault();
     try {
-      setPages([readKey(typed)]);
+      setPages([prefix + readKey(typed)]);
       setReads(reads + 1);
       setComplaint(undefined);
     } catch (error) {
@@ -53,7 +54,7 @@ function Browser() {
       kind: "wide",
       cell: ({ key }) => (
         <button type="button" class="link" aria-pressed={key === chosen} onClick={() => setChosen(key)}>
-          <Bytes hex={key} />
+          <Key hex={key} />
         </button>
       ),
     },
@@ -144,14 +145,21 @@ const versionColumns: Column<KeyDetail["versions"][number]>[] = [
 ];
 
 function ChosenKey({ hex, reads }: { hex: Hex; reads: number }) {
+  const area = areaOf(hex, useAreas());
   return (
     <Loaded answer={useOnce<KeyDetail>(own(`keys/detail?key=${hex}`), reads)}>
       {({ key, region, value, size, ttl_seconds: ttl, lock, versions, more_versions: more }) => (
         <>
           <dl class="properties single">
+            {area && <dt>Keyspace</dt>}
+            {area && (
+              <dd>
+                <Name text={area.name} />
+              </dd>
+            )}
             <dt>Key</dt>
             <dd>
-              <Whole label="Key" hex={key} />
+              <Whole label="Key" hex={key.slice(area?.prefix.length)} />
             </dd>
             <dt>Value</dt>
             <dd>{value === undefined ? "none" : <Whole label="Value" hex={value} />}</dd>
@@ -170,7 +178,7 @@ function ChosenKey({ hex, reads }: { hex: Hex; reads: number }) {
             {lock && (
               <dd>
                 {`A ${lock.kind} by the transaction ${lock.start_ts} of ${moment(lock.time)}, with the primary key `}
-                <Bytes hex={lock.primary} />
+                <Key hex={lock.primary} />
               </dd>
             )}
           </dl>

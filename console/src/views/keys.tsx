@@ -1,17 +1,19 @@
 // The key space: where the traffic goes, one region, and the keys themselves.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { asFailure, call, own, pd } from "../api/client";
 import { usePoll } from "../api/poll";
-import type { Heat, Hex, Id, Region } from "../api/types";
-import { useEncodedKeys } from "../cluster";
+import type { Heat, Hex, Id, KeyspaceList, Region } from "../api/types";
+import { type Area, areasIn } from "../areas";
+import { AreasContext, useAreas, useEncodedKeys } from "../cluster";
 import { busiest, type Zoom } from "../heat";
 import { Bar, Card, Choice, Empty, Loaded, Message, periods } from "../parts/layout";
 import { type Column, Table } from "../parts/table";
 import { Bound, RegionLink } from "../parts/text";
-import { type Route, regionAddress } from "../route";
+import { keysAddress, type Route, regionAddress } from "../route";
 import { readKey, storedKey } from "../text/keys";
 import { bytes, rate } from "../text/numbers";
+import { visible } from "../text/words";
 import { HeatMap } from "./heat-map";
 import { KeyBrowser } from "./key-browser";
 import { RegionCard } from "./region";
@@ -28,11 +30,56 @@ const traffics = [
 ] as const;
 
 export function Keys({ route }: { route: Route }) {
+  const list = usePoll<KeyspaceList>(own("keyspaces"), 10_000);
+  const areas = useMemo(() => areasIn(list.data), [list.data]);
+  const chosen = route.query.get("keyspace") ?? "";
+  const area = areas.all.find((a) => a.name === chosen);
+  if (!list.data && !list.failure) return <Empty>Loading…</Empty>;
+
+  return (
+    <AreasContext.Provider value={areas}>
+      {(areas.all.length > 0 || chosen) && <KeyspaceChooser chosen={chosen} />}
+      {chosen && !area ? (
+        <Message tone="warning" text={list.failure?.message ?? `there is no keyspace ${chosen}: choose another`} />
+      ) : (
+        <KeysOf key={area?.prefix ?? ""} area={area} route={route} />
+      )}
+    </AreasContext.Provider>
+  );
+}
+
+function KeyspaceChooser({ chosen }: { chosen: string }) {
+  const { all } = useAreas();
+  // The page is drawn each second, and a long list only when it has changed.
+  const options = useMemo(() => {
+    const names = all.filter((a) => !a.unused).map((a) => a.name);
+    return names.sort().map((name) => (
+      <option key={name} value={name}>
+        {visible(name)}
+      </option>
+    ));
+  }, [all]);
+
+  return (
+    <label class="inline chooser">
+      <strong>Keyspace</strong>
+      <select value={chosen} onChange={(e) => location.assign(keysAddress(e.currentTarget.value))}>
+        <option value="">All keys</option>
+        {options}
+      </select>
+    </label>
+  );
+}
+
+/** Shows one area of a keyspace, or all keys. */
+function KeysOf({ area, route }: { area?: Area; route: Route }) {
+  const encoded = useEncodedKeys();
+  const range = area && { start: storedKey(area.prefix, encoded), end: storedKey(area.end, encoded) };
   const [measure, setMeasure] = useState<"requests" | "bytes">("requests");
   const [traffic, setTraffic] = useState<"all" | "read" | "write">("all");
   const [minutes, setMinutes] = useState(5);
   const [zooms, setZooms] = useState<Zoom[]>([]);
-  const query = new URLSearchParams({ measure, traffic, minutes: String(minutes), ...zooms.at(-1) });
+  const query = new URLSearchParams({ measure, traffic, minutes: String(minutes), ...(zooms.at(-1) ?? range) });
   const heat = useLast(usePoll<Heat>(own(`heat?${query}`), 10_000), measure);
   // The first region of a zoom may have been merged.
   useEffect(() => {
@@ -65,7 +112,7 @@ export function Keys({ route }: { route: Route }) {
       <div class="columns">
         <Card title="Busiest ranges" about="on average">
           <Loaded answer={{ data: heat.data }}>{(data) => <Busiest heat={data} format={format} />}</Loaded>
-          <FindRegion />
+          <FindRegion prefix={area?.prefix ?? ""} />
         </Card>
         {region ? (
           <RegionCard key={region} id={region} />
@@ -75,7 +122,7 @@ export function Keys({ route }: { route: Route }) {
           </Card>
         )}
       </div>
-      <KeyBrowser />
+      <KeyBrowser area={area} />
     </>
   );
 }
@@ -107,7 +154,7 @@ function Busiest({ heat, format }: { heat: Heat; format(value: number): string }
   return <Table label="Busiest ranges" columns={columns} rows={rows} rowKey={(_, i) => i} />;
 }
 
-function FindRegion() {
+function FindRegion({ prefix }: { prefix: Hex }) {
   const encoded = useEncodedKeys();
   const [typed, setTyped] = useState("");
   const [failure, setFailure] = useState<string>();
@@ -120,7 +167,7 @@ function FindRegion() {
   const find = async (event: Event) => {
     event.preventDefault();
     try {
-      location.hash = regionAddress(/^#\d+$/.test(typed) ? typed.slice(1) : await regionOf(readKey(typed)));
+      location.hash = regionAddress(/^#\d+$/.test(typed) ? typed.slice(1) : await regionOf(prefix + readKey(typed)));
       setFailure(undefined);
     } catch (error) {
       setFailure(asFailure(error).message);

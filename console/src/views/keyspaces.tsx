@@ -3,13 +3,14 @@
 import { useMemo, useState } from "preact/hooks";
 import { own } from "../api/client";
 import type { Keyspace, KeyspaceList } from "../api/types";
+import { areasOf } from "../areas";
 import { Command } from "../parts/command";
 import { useHoldablePoll } from "../parts/hold";
 import { Bar, Card, Choice, Empty, Loaded, Message } from "../parts/layout";
 import { type State, Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Bytes, Name } from "../parts/text";
-import type { Route } from "../route";
+import { keysAddress, type Route } from "../route";
 import { bytes, count, integer, moment, rate } from "../text/numbers";
 
 const requests = (k: Keyspace): number => k.usage.reads_per_second + k.usage.writes_per_second;
@@ -87,7 +88,9 @@ function List({ list, order, filter }: { list: KeyspaceList; order: Order; filte
     [list, matching, limit],
   );
   if (list.keyspaces.length === 0)
-    return <Empty>The cluster has no keyspaces. A keyspace gives an application its own keys, quota and rights.</Empty>;
+    return (
+      <Empty>The cluster has no keyspaces. A keyspace gives an application its own keys, quota and permissions.</Empty>
+    );
   const late = list.unconfirmed_stores?.length ?? 0;
   return (
     <>
@@ -145,7 +148,9 @@ function Identity({ of: k }: { of: Keyspace }) {
   return (
     <>
       <strong>
-        <Name text={k.name} />
+        <a href={keysAddress(areasOf(k).find((a) => !a.unused)?.name ?? "")}>
+          <Name text={k.name} />
+        </a>
       </strong>
       <span class="facts">
         <span>id {k.id}</span>

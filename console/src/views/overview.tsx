@@ -42,21 +42,27 @@ function Health({ list }: { list: Findings }) {
         <h2>{text}</h2>
         <p>{sentence(list.summary.replace(/^(healthy|not well): /, ""))}</p>
       </div>
-      {list.survives.length > 0 && (
-        <div class="survives">
-          <h3>Survives the loss of</h3>
-          <ul>
-            {list.survives.map(({ of, failures }) => (
-              <li key={of}>
-                <Status tone={failures > 0 ? "good" : "idle"}>
-                  <Name text={count(failures, of)} />
-                </Status>
-              </li>
-            ))}
-          </ul>
-        </div>
-      )}
+      <Survives title="Survives the loss of" units={list.survives.filter((s) => s.failures > 0)} />
+      <Survives title="Does not survive the loss of" units={list.survives.filter((s) => s.failures === 0)} />
     </section>
+  );
+}
+
+function Survives({ title, units }: { title: string; units: Findings["survives"] }) {
+  if (units.length === 0) return null;
+  return (
+    <div class="survives">
+      <h3>{title}</h3>
+      <ul>
+        {units.map(({ of, failures }) => (
+          <li key={of}>
+            <Status tone={failures > 0 ? "good" : "idle"}>
+              <Name text={failures > 0 ? count(failures, of) : `a ${of}`} />
+            </Status>
+          </li>
+        ))}
+      </ul>
+    </div>
   );
 }
 
@@ -114,7 +120,11 @@ function Leaders({ stores }: { stores: Store[] }) {
   const well = (s: Store) => Number(storeState(s).tone === "good");
   const shown = stores.length > firstStores ? stores.toSorted((a, b) => well(a) - well(b)) : stores;
   return (
-    <Card title="Leaders" about="by store" tools={<a href="#/stores">{count(stores.length, "store")}</a>}>
+    <Card
+      title="Leaders"
+      about="by store"
+      tools={stores.length > 0 && <a href="#/stores">{count(stores.length, "store")}</a>}
+    >
       {stores.length === 0 && <Empty>No store has registered yet.</Empty>}
       <ul class="leaders">
         {shown.slice(0, firstStores).map((s) => (

@@ -4,7 +4,8 @@ import * as actions from "../actions";
 import { own, pd } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Explanation, Id, Region, RegionRaft, Replica } from "../api/types";
-import { useCluster } from "../cluster";
+import { areaOf } from "../areas";
+import { useAreas, useCluster } from "../cluster";
 import { ActionButton } from "../parts/action-dialog";
 import { Command } from "../parts/command";
 import { Card, Empty, Loaded } from "../parts/layout";
@@ -12,6 +13,7 @@ import { Revealed } from "../parts/revealed";
 import { Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Bound } from "../parts/text";
+import { userKey } from "../text/keys";
 import { bytes, count, moment, unknown } from "../text/numbers";
 import { commandLine, sentence } from "../text/words";
 
@@ -19,9 +21,10 @@ export function RegionCard({ id }: { id: Id }) {
   const kind = useCluster().figures?.kind ?? "undecided";
   const answer = usePoll<Region | null>(pd(`region/id/${id}`), 2000);
   const region = answer.failure?.status === 404 ? null : answer.data;
+  const area = areaOf(userKey(region?.start_key ?? "", kind !== "raw"), useAreas());
   const tools = region && (
     <>
-      <ActionButton action={actions.split(region, kind)}>Split</ActionButton>
+      <ActionButton action={actions.split(region, kind, area)}>Split</ActionButton>
       <ActionButton action={actions.scatter(region)}>Scatter</ActionButton>
       <ActionButton action={actions.moveLeader(region)}>Move the leader</ActionButton>
     </>

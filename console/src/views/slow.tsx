@@ -42,7 +42,8 @@ export function SlowRequests() {
     </>
   );
   const threshold = answer.data?.threshold_seconds;
-  const about = threshold ? `${integer(answer.data?.requests.length ?? 0)} over ${latency(threshold)}` : undefined;
+  const found = answer.data?.requests.length;
+  const about = threshold ? `${found ? `${integer(found)} ` : ""}over ${latency(threshold)}` : undefined;
   return (
     <Card title="Slow requests" about={about} tools={tools}>
       <Loaded answer={answer}>

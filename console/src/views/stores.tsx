@@ -1,4 +1,4 @@
-// The stores by zone, and the schedulers.
+// The stores by zone, the schedulers and the gateways.
 
 import * as actions from "../actions";
 import { pd } from "../api/client";
@@ -13,6 +13,7 @@ import { Name } from "../parts/text";
 import { bytes, count, duration, integer, latency, rate, unknown } from "../text/numbers";
 import { sentence } from "../text/words";
 import { isZone, zoneOf } from "../zones";
+import { Gateways } from "./gateways";
 
 /** The age in seconds from which a store's figures are shown as old. */
 const oldAfter = 3;
@@ -24,7 +25,10 @@ export function Stores() {
   const { figures } = useCluster();
   return (
     <>
-      <Card title="Stores" about={figures && `${figures.stores.length}, with ${count(figures.regions, "region")}`}>
+      <Card
+        title="Stores"
+        about={figures && figures.regions > 0 && `${figures.stores.length}, with ${count(figures.regions, "region")}`}
+      >
         <Loaded answer={{ data: figures?.stores }}>
           {(stores) =>
             stores.length === 0 ? (
@@ -36,6 +40,7 @@ export function Stores() {
         </Loaded>
       </Card>
       <Schedulers />
+      <Gateways />
     </>
   );
 }

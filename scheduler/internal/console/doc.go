@@ -4,5 +4,5 @@
 // dist. It reads the same HTTP API as the commands. It uses only relative addresses, so that
 // flotilla console can serve it below a secret path.
 //
-// A member serves the page and /console/info itself, so both work while no member leads.
+// A member serves the page, /console/info and the manual itself, so they work while no member leads.
 package console

@@ -1,0 +1,108 @@
+// The backups that jobs have reported, and the times to which they can restore.
+
+import { own } from "../api/client";
+import { usePoll } from "../api/poll";
+import type { Backup, BackupList, Time } from "../api/types";
+import { useCluster } from "../cluster";
+import { Command } from "../parts/command";
+import { Card, Empty, Loaded } from "../parts/layout";
+import { type Column, Table } from "../parts/table";
+import { Name } from "../parts/text";
+import { manualAddress } from "../route";
+import { bytes, count, duration, integer, secondsOf, unknown } from "../text/numbers";
+import { FindingList } from "./findings";
+
+export function Backups() {
+  const answer = usePoll<BackupList>(own("backups"), 5000);
+  const { findings } = useCluster();
+  const faults = findings?.findings.filter((f) => f.code.startsWith("backup-")) ?? [];
+  const partial = answer.data?.partial ?? [];
+
+  return (
+    <>
+      {findings && faults.length > 0 && <FindingList list={{ ...findings, findings: faults, omitted: 0 }} />}
+      <Card title="Backups of all keys" tools={<a href={manualAddress("run/restore.md")}>How to restore</a>}>
+        <Loaded answer={answer}>
+          {({ whole }) =>
+            whole.length > 0 ? (
+              <Table label="Backups of all keys" columns={columns} rows={whole} rowKey={(b) => b.id} />
+            ) : (
+              <Empty>
+                No backup of all keys has been reported. <a href={manualAddress("run/backup.md")}>Set one up</a>.
+              </Empty>
+            )
+          }
+        </Loaded>
+        <div class="card-foot">
+          <p class="muted">
+            This is what the jobs have reported. A pruned backup stays here until its job reports again. To see what the
+            files hold now, run:
+          </p>
+          <Command line="flotilla backup list URL" />
+        </div>
+      </Card>
+      {partial.length > 0 && (
+        <Card title="Partial backups" about="of a keyspace or a prefix, or without the changes of raw keys">
+          <Table label="Partial backups" columns={columns} rows={partial} rowKey={(b) => b.id} />
+        </Card>
+      )}
+    </>
+  );
+}
+
+const columns: Column<Backup>[] = [
+  {
+    name: "Backup",
+    kind: "wide",
+    cell: (b) => (
+      <strong>
+        <Name text={b.id} />
+      </strong>
+    ),
+  },
+  { name: "Restorable times", kind: "wide", cell: (b) => <Periods of={b} /> },
+  { name: "Newest data", cell: (b) => <Age of={b.time} /> },
+  { name: "Keys at start", kind: "number", cell: (b) => integer(b.keys) },
+  { name: "Size at start", kind: "number", cell: (b) => bytes(b.bytes) },
+];
+
+function Periods({ of: { restorable, omitted_periods: omitted, time } }: { of: Backup }) {
+  if (!restorable)
+    return (
+      <>
+        about <Instant at={time} />
+        <span class="facts">Restore it by its id.</span>
+      </>
+    );
+  return (
+    <ul class="periods">
+      {omitted && <li class="muted">{count(omitted, "earlier period")}, and</li>}
+      {restorable.map(([from, to]) => (
+        <li key={from}>
+          <Instant at={from} />
+          {to !== from && (
+            <>
+              {" "}
+              to <Instant at={to} />
+            </>
+          )}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** Shows a time in the form that flotilla restore --at takes. */
+function Instant({ at }: { at: Time }) {
+  const date = new Date(at);
+  return (
+    <time dateTime={at} title={date.toString()}>
+      {date.toISOString()}
+    </time>
+  );
+}
+
+function Age({ of }: { of: Time }) {
+  const { figures, outdatedBy } = useCluster();
+  return <>{figures ? `${duration(secondsOf(figures.now) + outdatedBy - secondsOf(of))} ago` : unknown}</>;
+}

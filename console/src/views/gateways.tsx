@@ -1,0 +1,48 @@
+// The gateways that report to the scheduler's leader.
+
+import { own } from "../api/client";
+import { usePoll } from "../api/poll";
+import type { Gateway } from "../api/types";
+import { Card, Empty, Loaded } from "../parts/layout";
+import { type State, Status } from "../parts/status";
+import { type Column, Table } from "../parts/table";
+import { Name } from "../parts/text";
+import { duration } from "../text/numbers";
+import { visible } from "../text/words";
+
+function stateOf({ silent, age_seconds: age, unreachable }: Gateway): State {
+  if (silent) return { tone: "warning", text: `No report for ${duration(age)}` };
+  if (!unreachable) return { tone: "good", text: "Up" };
+  return { tone: "warning", text: visible(`Cannot reach ${unreachable.map((s) => `${s.kind} ${s.id}`).join(", ")}`) };
+}
+
+export function Gateways() {
+  const answer = usePoll<{ gateways: Gateway[] }>(own("gateways"), 3000);
+  const state = (g: Gateway): State => (answer.failure ? { tone: "idle", text: "Unknown" } : stateOf(g));
+  const columns: Column<Gateway>[] = [
+    {
+      name: "Gateway",
+      kind: "wide",
+      cell: (g) => (
+        <strong>
+          <Name text={g.address} />
+        </strong>
+      ),
+    },
+    { name: "State", kind: "wide", cell: (g) => <Status tone={state(g).tone}>{state(g).text}</Status> },
+  ];
+
+  return (
+    <Card title="Gateways" about={answer.data?.gateways.length || undefined}>
+      <Loaded answer={answer}>
+        {({ gateways }) =>
+          gateways.length > 0 ? (
+            <Table label="Gateways" columns={columns} rows={gateways} rowKey={(g) => g.address} />
+          ) : (
+            <Empty>No gateway has reported recently. A gateway serves the keys over HTTP and gRPC.</Empty>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}
