@@ -32,7 +32,7 @@ func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, gaps
 // Prune needs no cluster, so only this tells the scheduler what was removed.
 func (c *creation) details(ctx context.Context, i Info, end client.Timestamp, gaps layer.Gaps) scheduler.BackupDetails {
 	url := sha256.Sum256([]byte(c.bucket.String())) // the scheduler need not know where the files are
-	d := scheduler.BackupDetails{Destination: hex.EncodeToString(url[:8])}
+	d := scheduler.BackupDetails{Destination: hex.EncodeToString(url[:8]), Keyspace: i.Keyspace}
 	if i.Kind != kind.Raw {
 		for from, to := range gaps.Around(i.Timestamp, uint64(end)) {
 			d.Restorable = append(d.Restorable, [2]time.Time{timeOf(from), timeOf(to)})

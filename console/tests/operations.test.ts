@@ -104,7 +104,7 @@ test("a backup shows times that can be restored, and leaves when it is pruned", 
   await backup("--incremental");
   await cluster.run("backup", "create", "mail", "--state-dir", "state", "--keyspace", "mail");
   await tab.page.reload();
-  await tab.card("Partial backups").locator("time").waitFor();
+  await tab.card("Partial backups").getByText("in keyspace mail").waitFor();
   assert.deepEqual([await rows.count(), await rows.locator("time").count()], [2, 3]);
 
   const [from = "", to = ""] = await rows.first().locator("time").allInnerTexts();

@@ -43,6 +43,7 @@ func (f *GetClusterConfigRequestFields) BackupReport() BackupReport {
 // fields.
 type BackupDetails struct {
 	Destination string         `json:"destination"`
+	Keyspace    string         `json:"keyspace,omitempty"`
 	Present     []string       `json:"present,omitempty"`
 	Restorable  [][2]time.Time `json:"restorable,omitempty"`
 }

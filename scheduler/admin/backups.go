@@ -14,6 +14,9 @@ type Backup struct {
 	ID   string    `json:"id"`
 	Time time.Time `json:"time"` // of its newest data
 
+	// Keyspace is set if the backup has only keys of that keyspace.
+	Keyspace string `json:"keyspace,omitempty"`
+
 	// Keys and Bytes are those of the full backup.
 	Keys  uint64 `json:"keys"`
 	Bytes uint64 `json:"bytes"`

@@ -27,6 +27,9 @@ type BackupDetails struct {
 	// Destination is equal for all backups at one URL. It has 1 to 128 visible ASCII characters.
 	Destination string
 
+	// Keyspace is set if the backup has only keys of that keyspace.
+	Keyspace string
+
 	// Present has the ids of the backups at that URL, and the scheduler forgets its other ones. It is
 	// empty if they are unknown.
 	Present []string

@@ -53,10 +53,13 @@ func (l backupList) add(ctx context.Context, report extpb.BackupReport, details 
 		return fmt.Errorf("%w: its details need a destination of 1 to 128 visible ASCII characters",
 			errInvalidBackupReport)
 	}
+	if d.Keyspace != "" && !validBackupID.MatchString(d.Keyspace) {
+		return fmt.Errorf("%w: %.100q is not the name of a keyspace", errInvalidBackupReport, d.Keyspace)
+	}
 
 	omitted := max(0, len(d.Restorable)-maxListedPeriods)
 	added := listedBackup{Destination: d.Destination, Backup: admin.Backup{
-		ID: report.ID, Time: report.Time, Keys: report.Keys, Bytes: report.Bytes,
+		ID: report.ID, Time: report.Time, Keyspace: d.Keyspace, Keys: report.Keys, Bytes: report.Bytes,
 		Restorable: d.Restorable[omitted:], OmittedPeriods: omitted,
 	}}
 

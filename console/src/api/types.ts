@@ -314,6 +314,7 @@ export interface Backup {
   time: Time;
   keys: number;
   bytes: number;
+  keyspace?: string;
   restorable?: [Time, Time][];
   omitted_periods?: number;
 }

@@ -55,9 +55,16 @@ const columns: Column<Backup>[] = [
     name: "Backup",
     kind: "wide",
     cell: (b) => (
-      <strong>
-        <Name text={b.id} />
-      </strong>
+      <>
+        <strong>
+          <Name text={b.id} />
+        </strong>
+        {b.keyspace && (
+          <span class="facts">
+            <Name text={`in keyspace ${b.keyspace}`} />
+          </span>
+        )}
+      </>
     ),
   },
   { name: "Restorable times", kind: "wide", cell: (b) => <Periods of={b} /> },
