@@ -1,15 +1,21 @@
 package keyspaces
 
 import (
+	"context"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/rig"
@@ -66,4 +72,66 @@ func TestTheSectionNewClusterAppliesOnce(t *testing.T) {
 
 	c.ReplaceScheduler()
 	requireAccess(t, c, false)
+}
+
+func backupAs(c *rig.Cluster, user string) backup.Cluster {
+	return backup.Cluster{Endpoints: c.Endpoints(), TLS: new(c.Certs.Config(user))}
+}
+
+// follow backs a cluster up continuously. Its result waits until the backup has reached the present.
+func follow(t *testing.T, c *rig.Cluster, user, dir string) (catchUp func()) {
+	var last atomic.Pointer[backup.Added]
+	o := backup.FollowOptions{Interval: 50 * time.Millisecond, Added: func(a backup.Added) { last.Store(&a) }}
+	o.StateDir, o.Notify = t.TempDir(), func(text string) { t.Log(text) }
+
+	var job sync.WaitGroup
+	job.Go(func() { assert.ErrorIs(t, backup.Follow(t.Context(), backupAs(c, user), dir, o), context.Canceled) })
+	t.Cleanup(job.Wait)
+
+	return func() {
+		now, err := c.As("admin").KV(client.Options{}).Now(t.Context())
+		require.NoError(t, err)
+		wait.Until(t, "the backup reaches the present", func() bool {
+			return t.Failed() || last.Load() != nil && last.Load().Timestamp >= uint64(now)
+		})
+		require.False(t, t.Failed())
+	}
+}
+
+func TestANewClusterIsRestoredWhileItsOwnBackupRuns(t *testing.T) {
+	testlength.SkipIfShort(t)
+	t.Parallel()
+	old, ctx, dir := startWithPermissions(t, "backup"), rig.Context(t), t.TempDir()
+	api := old.As("admin").Admin()
+	grants := []accessadmin.Grant{{User: "backup", Right: accessadmin.Backup}}
+	for _, req := range []keyspaceadmin.CreateRequest{{Name: "shop"}, {Name: "volume", Prefix: []byte("v/")}} {
+		_, _, err := keyspaceadmin.New(api).Create(ctx, req)
+		require.NoError(t, err)
+		require.NoError(t, old.As("admin").KV(client.Options{Keyspace: req.Name}).Update(ctx, putOne))
+		grants = append(grants, accessadmin.Grant{User: "shop", Right: accessadmin.Write, Keyspace: req.Name})
+	}
+	_, _, err := accessadmin.New(api).Grant(ctx, accessadmin.Request{Grants: grants})
+	require.NoError(t, err)
+	_, _, err = keyspaceadmin.New(api).Disable(ctx, "volume")
+	require.NoError(t, err)
+	_, _, err = accessadmin.New(api).Disable(ctx) // which a restore must not copy
+	require.NoError(t, err)
+	follow(t, old, "backup", dir)()
+
+	// The second round restores what the first round's job has written during its restore.
+	for _, user := range []string{"second", "third"} {
+		c, own := startWithPermissions(t, user), t.TempDir()
+		catchUp := follow(t, c, user, own)
+		catchUp()
+
+		o := backup.RestoreOptions{Options: backup.Options{StateDir: t.TempDir()}}
+		restored, err := backup.Restore(ctx, backupAs(c, "admin"), dir, o)
+		require.NoError(t, err)
+		require.EqualValues(t, 2, restored.Keys)
+
+		grants = append(grants, accessadmin.Grant{User: user, Right: accessadmin.Backup})
+		requireAccess(t, c, true, grants...)
+		catchUp()
+		dir = own
+	}
 }
