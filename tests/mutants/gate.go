@@ -38,7 +38,7 @@ var Gate = []Mutant{
 	{"lock-shown", "a lock shows its primary key in another keyspace", "kv/internal/gate/locks.go",
 		"hidden(l.PrimaryLock) || ", ""},
 	{"open-after-restart", "a store that has lost its catalog admits everybody", keptCatalog,
-		"case err != nil || required:", "case false:"},
+		"case err == nil && required:", "case false:"},
 	{"unsaved-confirmed", "a store confirms a catalog that a restart would lose", keptCatalog,
 		"body, unsaved == nil)", "body, true)"},
 	{"level-without-use", "an empty catalog puts the feature level in force", keptCatalog,

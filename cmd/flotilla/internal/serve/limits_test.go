@@ -67,6 +67,7 @@ var bothLimits = map[string]limits{
 }
 
 var storeLimits = map[string]limits{
+	"server.only-on-host":               {least: "''", most: "'127.0.0.1'", bad: bad("1")},
 	"server.addr":                       {least: "'127.0.0.1:0'", most: "'localhost:0'", bad: bad("''", "'127.0.0.1'", "'127.0.0.1:65536'", "'0.0.0.0:20160'", "20160")},
 	"server.advertise-addr":             {least: "''", most: "'localhost:65535'", bad: bad("'nowhere'", "'0.0.0.0:20160'")},
 	"server.status-addr":                {least: "''", most: "'127.0.0.1:0'", bad: bad("'nowhere'", "'127.0.0.1:20160'", "'0.0.0.0:20180'")},
@@ -134,6 +135,7 @@ var storeLimits = map[string]limits{
 }
 
 var schedulerLimits = map[string]limits{
+	"only-on-host":          {least: "''", most: "'127.0.0.1'", bad: bad("1")},
 	"name":                  {least: "'a'", most: "'Scheduler-1.example.org'", bad: bad("''", "'a b'", "'a=b'", "'a,b'")},
 	"data-dir":              {least: "'a'", most: "'b/c'", bad: bad("''")},
 	"recover-cluster-id":    countsFrom0,
