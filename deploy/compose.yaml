@@ -1,4 +1,4 @@
-# A cluster for development on one machine; see docs/operate/containers.md.
+# A cluster for development on one machine; see docs/run/containers.md.
 # It has no TLS, so its ports are published only on the loopback interface.
 # The servers wait for each other, and may start in any order.
 name: flotilla

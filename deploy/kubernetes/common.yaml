@@ -1,4 +1,4 @@
-# The namespace, and the settings that all servers share; see docs/operate/kubernetes.md.
+# The namespace, and the settings that all servers share; see docs/run/containers.md#run-on-kubernetes.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,4 +1,4 @@
-# The gateways; see docs/operate/kubernetes.md.
+# The gateways; see docs/run/containers.md#run-on-kubernetes.
 apiVersion: v1
 kind: Service
 metadata: {name: gateway, namespace: flotilla}

@@ -1,4 +1,4 @@
-# The three schedulers; see docs/operate/kubernetes.md.
+# The three schedulers; see docs/run/containers.md#run-on-kubernetes.
 apiVersion: v1
 kind: Service
 metadata: {name: scheduler, namespace: flotilla}

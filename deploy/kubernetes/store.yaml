@@ -1,4 +1,4 @@
-# The stores; see docs/operate/kubernetes.md.
+# The stores; see docs/run/containers.md#run-on-kubernetes.
 apiVersion: v1
 kind: Service
 metadata: {name: store, namespace: flotilla}

@@ -1,4 +1,4 @@
-# Alerts for Flotilla, for Prometheus 2.42 or later. See docs/operate/monitor.md.
+# Alerts for Flotilla, for Prometheus 2.42 or later. See docs/run/monitoring.md.
 #
 # Each cluster needs a scrape job of its own, with a name that begins with "flotilla".
 groups:
@@ -15,7 +15,7 @@ groups:
         annotations:
           summary: No scheduler leads.
           description: No scheduler of {{ or $labels.job "any cluster" }} leads, or the leader is not scraped. All other findings are unknown.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/scheduler-down.md
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/lost-scheduler.md
 
       - alert: FlotillaProcessNotScraped
         expr: up{job=~"flotilla.*"} == 0
@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: A process does not respond to Prometheus.
           description: The status port {{ $labels.instance }} of {{ $labels.job }} does not respond.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/monitor.md#scrape-the-metrics
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#scrape-the-metrics
 
       # A leader of an earlier release has no findings.
       - alert: FlotillaNotHealthy
@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: The cluster is not healthy.
           description: Run "flotilla status" on {{ $labels.job }} for the details.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/troubleshoot.md#what-flotilla-status-says
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#read-a-finding
 
       - alert: FlotillaWritesSlowed
         expr: flotilla_raftstore_engine_debt > 0.5
@@ -46,7 +46,7 @@ groups:
         annotations:
           summary: Clients write faster than a store can.
           description: The engine of the store {{ $labels.instance }} of {{ $labels.job }} is behind, so writes may be slowed.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/storage.md#writes-are-slow-or-get-serverisbusy
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/settings.md#writes-are-slow-or-get-serverisbusy
 
       # The range keeps a change of leader from restarting the 26 hours.
       - alert: FlotillaNoBackup
@@ -57,7 +57,7 @@ groups:
         annotations:
           summary: The cluster has no backup.
           description: No backup of all keys of {{ $labels.job }} has been reported. Check the job that creates them.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/operate/backup.md#run-it-every-night
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/backup.md#back-up-continuously
 
   # Scrape the gateways in the job of their cluster. These rules are silent for a cluster without any.
   - name: flotilla-gateways

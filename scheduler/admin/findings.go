@@ -30,7 +30,7 @@ const (
 	SeverityInfo     = "info"     // it may be intended, or end by itself
 )
 
-// Finding is one thing that needs attention. docs/operate/findings.md lists the codes.
+// Finding is one thing that needs attention. docs/repair/troubleshoot.md lists the codes.
 type Finding struct {
 	Code     string    `json:"code"`
 	Severity string    `json:"severity"`

@@ -37,7 +37,7 @@ func (s *Server) skipUsedID(t *term, used uint64) error {
 		return err
 	}
 	s.log.Error("a store uses an id that this scheduler has not allocated, so the scheduler's directory is an older copy; "+
-		"new ids skip those in use, but later settings and removals of stores are missing: see docs/operate/lost-scheduler.md", "id", used)
+		"new ids skip those in use, but later settings and removals of stores are missing: see docs/repair/lost-scheduler.md#recover-the-schedulers", "id", used)
 	return nil
 }
 

@@ -1,5 +1,5 @@
 // Command bench measures a cluster against a three-process etcd in the same run. It only
-// reports; the results are in docs/performance.md.
+// reports; the results are in docs/reference/performance.md.
 //
 // Both sides run as separate processes with their default settings: a scheduler and three
 // stores, and three members of embedded etcd (this command, as `bench etcdnode`). They
@@ -15,7 +15,7 @@
 // With -ops ycsb, the load is the unmodified go-ycsb, with one connection to each store or to
 // etcd's leader.
 //
-// With -ops gateway, puts and gets go over HTTP; docs/performance-gateway.md has the method.
+// With -ops gateway, puts and gets go over HTTP; docs/reference/performance.md#over-http has the method.
 //
 // With -ops txn it measures the figures of transactions instead, each against the raw
 // cluster, etcd or another load of transactions. Commits include their timestamps; reads

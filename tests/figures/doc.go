@@ -9,5 +9,5 @@
 // (-keyspaces).
 //
 // It prints a table with the goals, and exits with 1 if one is missed. The current
-// results are in docs/performance.md and docs/performance-operations.md.
+// results are in docs/reference/performance.md.
 package main

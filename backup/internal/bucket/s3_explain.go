@@ -129,7 +129,7 @@ func (s *s3) explainResponse(r *response, say func(what, advice string) problem)
 	case r.is("InvalidObjectState"):
 		return denied{say("the object is archived", "restore the backup's objects from their storage class, or use another backup")}
 	case r.status == http.StatusForbidden, r.status == http.StatusUnauthorized:
-		return denied{say("access is denied", "give "+keys+" the permissions in docs/operate/backup-s3.md")}
+		return denied{say("access is denied", "give "+keys+" the permissions in docs/run/backup.md#keep-backups-on-s3")}
 	case r.code == "", r.status/100 == 3:
 		return badSetting{say(errNotS3.Error(), checkEndpoint)}
 	}

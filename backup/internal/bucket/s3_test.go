@@ -63,7 +63,7 @@ func TestErrorsOfTheServiceAreExplained(t *testing.T) {
 	}{
 		{s3test.Reject(403, "SignatureDoesNotMatch"), 1, errcode.PermissionDenied, "the secret key is wrong"},
 		{s3test.Reject(403, "InvalidAccessKeyId"), 1, errcode.PermissionDenied, "credentials from the environment"},
-		{s3test.Reject(403, "AccessDenied"), 1, errcode.PermissionDenied, "docs/operate/backup-s3.md"},
+		{s3test.Reject(403, "AccessDenied"), 1, errcode.PermissionDenied, "docs/run/backup.md#keep-backups-on-s3"},
 		{s3test.Reject(400, "ExpiredToken"), 2, errcode.PermissionDenied, "has expired"},
 		{s3test.Reject(403, "RequestTimeTooSkewed"), 1, errcode.FailedPrecondition, "NTP"},
 		{respond(403, "", "Date", time.Now().UTC().Add(time.Hour).Format(http.TimeFormat)), 1, errcode.FailedPrecondition, "clock"},

@@ -27,7 +27,8 @@ func Command(con *command.Console) *cobra.Command {
 		Long: `Manage the permissions of users on keyspaces, and revoke certificates.
 
 A user is the name that flotilla cert add has given a client's certificate, or else the
-certificate's common name. These commands need an administrator. See docs/operate/access.md.`,
+certificate's common name. These commands need an administrator. See
+docs/run/security.md#give-a-program-access.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

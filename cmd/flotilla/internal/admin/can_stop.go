@@ -27,7 +27,7 @@ const canStopHelp = `
 
 The exit code is 0 if it can stop, and 4 if not, also when --wait runs out of time. Unless you set
 --timeout, the limit is one minute, or ten with --wait. The check reserves nothing, so check and
-stop one process at a time. See docs/operate/upgrade.md.`
+stop one process at a time. See docs/run/upgrade.md.`
 
 // stopCheck checks once whether a process can stop. api is a client of the leading scheduler.
 type stopCheck func(ctx context.Context, s *scheduler.Client, api *admin.Client, process string) (canstop.Verdict, error)

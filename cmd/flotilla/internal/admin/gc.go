@@ -24,7 +24,7 @@ func GC(con *command.Console) *cobra.Command {
 		Long: `Show, run and hold back the garbage collection (GC) of old versions.
 
 GC deletes the versions that were replaced before the GC safe point. It runs only on a
-transactional cluster. See docs/operate/gc.md.`,
+transactional cluster. See docs/run/disk-space.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

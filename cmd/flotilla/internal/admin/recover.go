@@ -26,7 +26,7 @@ func Recover(con *command.Console) (*cobra.Command, *command.Format) {
 		Long: `Restore service after regions have lost a majority of their replicas. PD calls this unsafe
 recovery, because recent writes may be lost.
 
-Read docs/operate/lost-majority.md first.`,
+Read docs/repair/lost-store.md#recover-from-a-lost-majority first.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -57,7 +57,7 @@ log. If that replica is an older copy, the writes made since the copy are lost.
 Regions that still have a majority are not changed. A replica does not count toward a majority
 if it is quarantined, or if its store has never received it.
 
-See docs/operate/lost-majority.md.`,
+See docs/repair/lost-store.md#recover-from-a-lost-majority.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().UintSliceVar(&lost, "lost-stores", nil, "IDs of the permanently lost stores")

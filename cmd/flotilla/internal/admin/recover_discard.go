@@ -26,7 +26,7 @@ func recoverDiscard(con *command.Console, f *clusterFlags) *cobra.Command {
 If a majority of a region's stores were restored from older copies of their disks, another
 replica may hold committed writes that the region has lost. Its store keeps that replica, and
 accepts no other replica of the same keys. First check whether you need its data: see
-docs/operate/kept-replica.md.
+docs/repair/lost-store.md#a-replica-is-kept.
 
 Without --region, the command lists the kept replicas. Without --yes, it changes nothing.`,
 		Args: cobra.NoArgs,

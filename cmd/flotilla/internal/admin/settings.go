@@ -25,7 +25,7 @@ func Config(con *command.Console) *cobra.Command {
 		Long: `Show and change the keys of the replication and schedule sections while the scheduler runs.
 
 A change is stored for all members of the scheduler cluster. It overrides their configuration
-files, environment variables and flags until you reset it. See docs/operate/configure.md.`,
+files, environment variables and flags until you reset it. See docs/run/settings.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

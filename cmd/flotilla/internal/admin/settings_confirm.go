@@ -21,7 +21,7 @@ func confirmSettings(con *command.Console, f *clusterFlags) *cobra.Command {
 
 Such a scheduler deletes neither surplus replicas nor old versions until its settings are
 confirmed. It normally confirms them itself, from the copy that the stores keep. If it cannot,
-flotilla status shows the reason. See docs/operate/lost-scheduler.md.`,
+flotilla status shows the reason. See docs/repair/lost-scheduler.md#recover-the-schedulers.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			report := new(health.Report)

@@ -117,7 +117,7 @@ attention. Each finding says what is wrong and what to run next.
 
 With --watch, the command redraws the status on a terminal. If the output is JSON, or goes to a
 file or a pipe, it prints the status only when it changes. With both --watch and --check, it
-exits as soon as the cluster is not healthy. See docs/operate/monitor.md.`,
+exits as soon as the cluster is not healthy. See docs/run/monitoring.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {

@@ -28,7 +28,7 @@ compact one store at a time.
 
 Compaction does not delete old versions; garbage collection does that. If the command is
 interrupted, the store stops compacting, and the space reclaimed so far stays free. See
-docs/operate/reclaim.md.`,
+docs/run/disk-space.md#compact-a-store.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := command.ParseIDs(args)

@@ -22,11 +22,11 @@ func storeRemove(con *command.Console) *cobra.Command {
 		Short: "Drain a store and remove it permanently",
 		Long: `Move a store's replicas to other stores, and then remove the store permanently.
 
-A store that is up must keep running until it is removed. See docs/operate/scale.md.
+A store that is up must keep running until it is removed. See docs/run/scale.md.
 
 A store that has lost its disk need not return if its regions have a majority without it,
 because its replicas are rebuilt from the others. A new store with an empty directory may then
-start at the same address. See docs/operate/lost-disk.md.`,
+start at the same address. See docs/repair/lost-store.md.`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.RunE = func(_ *cobra.Command, args []string) error {

@@ -20,7 +20,7 @@ func Backup(con *command.Console) *cobra.Command {
 		Long: `Back up a running cluster, and look after its backups. flotilla restore loads one.
 
 A URL is a directory or s3://bucket/prefix, and holds any number of backups. Credentials for S3
-come from the environment, as for AWS's own tools. See docs/operate/backup.md.`,
+come from the environment, as for AWS's own tools. See docs/run/backup.md.`,
 		Example: `  flotilla backup create /mnt/backups
   flotilla backup follow /mnt/backups
   flotilla backup verify /mnt/backups --id latest

@@ -27,7 +27,8 @@ have such a history.
 The command prints a line for each layer, and outlasts outages of the cluster and of the URL. It
 leaves a hold, which keeps old versions on the stores for at most --chain-hold, so that the next run
 continues without a gap. Without that hold it begins with a full backup. flotilla backup release
-ends the hold. --rate-limit applies only to full backups. See docs/operate/backup-chains.md.`,
+ends the hold. --rate-limit applies only to full backups. See
+docs/run/backup.md#back-up-continuously.`,
 		Example: `  flotilla backup follow /mnt/backups
   flotilla backup follow s3://backups/flotilla --recipients-file backup.pub --full-every 1d`,
 		Args: cobra.ExactArgs(1),

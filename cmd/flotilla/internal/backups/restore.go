@@ -84,7 +84,7 @@ keyspace that exists.
 
 Keys expire at their original times, so the overdue ones are counted and left out.
 
-If the command is interrupted, run it again, and it continues. See docs/operate/restore.md.`,
+If the command is interrupted, run it again, and it continues. See docs/run/restore.md.`,
 		Example: `  flotilla restore /mnt/backups
   flotilla restore /mnt/backups --at "2026-01-31 09:30 UTC"
   flotilla restore s3://backups/flotilla --identity backup.key --apply-settings

@@ -96,11 +96,12 @@ func KV(con *command.Console) *cobra.Command {
 
 A cluster holds either raw keys or transactional keys, and its first write decides which,
 permanently. That write is raw unless you give --txn. On a transactional cluster, each command
-runs as one transaction, and only the removal of a range needs --txn. See docs/use/shell.md.
+runs as one transaction, and only the removal of a range needs --txn. See
+docs/build/command-line.md.
 
 A keyspace that was created with --kind behaves like a cluster of that kind. Any other keyspace of
 API V2 holds both kinds of keys, separately. There each command works on the raw keys unless you
-give --txn. See docs/use/keyspaces.md.
+give --txn. See docs/build/keys.md#use-a-keyspace.
 
 ` + notationHelp,
 		Example: `  flotilla kv put --txn greeting hello

@@ -52,7 +52,7 @@ are written in text:, esc: or hex: notation.
 
 Transactional keys are read at one timestamp, which is held against garbage collection. Raw keys
 are read one after another, so their export is not one moment. FILE gets its name only when it is
-complete. There is no timeout unless you set one. See docs/use/export.md.`,
+complete. There is no timeout unless you set one. See docs/build/import-export.md#export-keys.`,
 		Example: `  flotilla kv export users.csv --prefix user/
   flotilla kv export --format jsonl --at 5m | gzip > all.jsonl.gz`,
 		Args: cobra.MaximumNArgs(1),

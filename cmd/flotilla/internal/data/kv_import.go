@@ -54,7 +54,7 @@ value with --value or --value-json.
 
 An import stops at the first bad row. With --skip-bad it collects such rows in a file, and exits
 with code 9. After any interruption the same command continues, unless it reads a pipe. See
-docs/use/load.md and docs/use/from-etcd.md.`,
+docs/build/import-export.md.`,
 		Example: `  flotilla kv import pairs.csv
   flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run
   gzip -dc all.jsonl.gz | flotilla kv import -

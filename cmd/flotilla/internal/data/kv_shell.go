@@ -25,7 +25,7 @@ func kvShell(con *command.Console, f *kvFlags) *cobra.Command {
 
 --timeout applies to each command. From a pipe or a file, the shell stops at the first error, and
 exits with its code. The history is in $XDG_STATE_HOME/flotilla or ~/.local/state/flotilla.
-See docs/use/kv-shell.md.`,
+See docs/build/command-line.md#the-interactive-shell.`,
 		Example: `  flotilla kv shell
   flotilla kv shell --keyspace orders --txn
   flotilla kv shell <commands.txt`,

@@ -39,7 +39,7 @@ their watch begins with their contents, and repeats those after a lost connectio
 A time is a timestamp, a time such as 2026-01-31T09:30:00Z, or a duration ago such as 5m.
 
 With -o json the output has every event, including the positions at which --since can resume.
-Use that form to keep a copy of the keys. See docs/use/watch.md.`,
+Use that form to keep a copy of the keys. See docs/build/watches.md.`,
 		Example: `  flotilla kv watch --prefix order/
   flotilla kv watch --key leader --contents
   flotilla kv watch --since 10m --until now --transactions

@@ -14,8 +14,8 @@ func Txn(con *command.Console) *cobra.Command {
 		Short: "Run transactions, and inspect and resolve locks",
 		Long: `Run transactions, inspect the versions of a key, and list and resolve locks.
 
-For a single read or write, use flotilla kv with --txn. See docs/use/shell.md for transactions,
-and docs/use/locks.md for locks.
+For a single read or write, use flotilla kv with --txn. See docs/build/command-line.md for
+transactions, and docs/build/transactions.md#find-old-locks for locks.
 
 ` + notationHelp,
 		Args: command.Subcommand,

@@ -148,7 +148,7 @@ func callGRPC(ctx context.Context, secure *security.TLS, addr string, call func(
 
 // judgePeer only warns of a refused connection, because some server has to start first.
 func judgePeer(peer setting, got contact) check {
-	const tlsAdvice = "use TLS on all servers or on none, and compare their [security] sections; see docs/operate/certificates.md"
+	const tlsAdvice = "use TLS on all servers or on none, and compare their [security] sections; see docs/run/security.md"
 	var (
 		c         = check{Name: "peer", Subject: peer.value}
 		timedOut  = errors.Is(got.err, context.DeadlineExceeded) || errors.Is(got.err, syscall.ETIMEDOUT)

@@ -16,7 +16,8 @@ permissions. In any other cluster, the command fails and changes nothing.
 It turns permissions off, admits revoked certificates, and forgets all keyspaces. No data
 is deleted.
 
-The command asks first. In a script it needs --yes. See docs/operate/lost-scheduler.md.`,
+The command asks first. In a script it needs --yes. See
+docs/repair/lost-scheduler.md#recover-the-schedulers.`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !p.yes {

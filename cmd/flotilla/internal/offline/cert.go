@@ -32,7 +32,7 @@ func Cert(con *command.Console) *cobra.Command {
 		Long: `Create, renew and show the TLS certificates of a test cluster or a small production cluster.
 
 The commands keep a certificate authority (CA) and its certificates in one directory. They work
-on files only, and do not connect to a cluster. See docs/operate/certificates.md.`,
+on files only, and do not connect to a cluster. See docs/run/security.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

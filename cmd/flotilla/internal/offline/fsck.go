@@ -50,7 +50,7 @@ It reads the store's identity, every record of the Raft log and every row of the
 checks that they are consistent with each other.
 
 The exit code is 0 if the store can start and nothing is lost. It is 4 if the directory is
-damaged, or if a running store uses it. See docs/operate/damage.md.`,
+damaged, or if a running store uses it. See docs/repair/disk.md#check-a-store.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error { return runFsck(con, f) },
 	}

@@ -23,7 +23,7 @@ several behind a load balancer.
 
 A flag overrides an environment variable, and a variable overrides the configuration file.
 
-See docs/operate/gateway.md for the setup, and docs/reference/configuration.md for all keys.`,
+See docs/run/settings.md#gateways for the setup, and docs/reference/configuration.md for all keys.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := gateway.DefaultConfig()

@@ -25,7 +25,7 @@ regions and stores, allocates timestamps, and repairs and balances the cluster.
 A flag overrides an environment variable, and a variable overrides the configuration file. To
 change the log level of a running process, send POST /config to its status port.
 
-See docs/operate/deploy.md for the setup, and docs/reference/configuration.md for all keys.`,
+See docs/run/production.md for the setup, and docs/reference/configuration.md for all keys.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := server.DefaultConfig()

@@ -22,7 +22,7 @@ clients, like a TiKV server. The subcommands manage the stores of a running clus
 A flag overrides an environment variable, and a variable overrides the configuration file. To
 change the log level of a running process, send POST /config to its status port.
 
-See docs/operate/deploy.md for the setup, and docs/reference/configuration.md for all keys.`,
+See docs/run/production.md for the setup, and docs/reference/configuration.md for all keys.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := node.DefaultConfig()
