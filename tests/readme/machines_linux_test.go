@@ -107,7 +107,8 @@ func (w *workstation) try(script string) (string, error) {
 	defer cancel()
 
 	script = "set -eu\numask 022\ncd\n" + keepExports + script
-	typed := exec.CommandContext(ctx, "nsenter", "-t", strconv.Itoa(w.pid), "--pid", "--net", "--mount", "sh", "-c", script)
+	typed := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(w.pid),
+		"--pid", "--net", "--mount", "sh", "-c", script)
 	typed.Env, typed.WaitDelay = machineEnv, time.Second
 	out, err := typed.CombinedOutput()
 	return string(out), err

@@ -172,14 +172,9 @@ func (p *parser) add(place string, a action, text, arg string) {
 	p.next = step{}
 }
 
-var oldPage = regexp.MustCompile(`^docs/(operate/|use/|[^/]*$)`).MatchString
-
 // link finds the section that r continues.
 func (p *parser) link(r *recipe) {
 	named := slices.DeleteFunc(slices.Clone(p.found), func(other *recipe) bool { return other.heading != r.after })
-	if len(named) > 1 {
-		named = slices.DeleteFunc(named, func(other *recipe) bool { return oldPage(other.page) != oldPage(r.page) })
-	}
 	switch {
 	case len(named) != 1:
 		p.complain(r.page, "%q continues %q, and %d sections with commands have that heading", r.heading, r.after, len(named))
