@@ -12,7 +12,8 @@ import (
 
 // documents selects the manual and the files that its readers need. The course needs a checkout.
 var documents = []string{
-	"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs", ":!docs/labs", "deploy", "examples",
+	"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "deploy", "examples",
+	"docs", ":!docs/labs", ":!docs/*.go",
 }
 
 // manual lists the documents. Its pages are copies without the links to files that stay behind.
