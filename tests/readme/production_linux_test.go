@@ -85,7 +85,6 @@ func TestProductionPage(t *testing.T) {
 	}
 	w.await("flotilla member list --client-dir prod/admin", "10.0.0.4 https://10.0.0.4:2379 up...")
 	w.await("ssh root@10.0.0.1 journalctl -o cat -u flotilla-backup-check", "...is intact...")
-	w.follow(w.section("A host does not start").steps...)
 }
 
 func TestProductionFolderOnWrongHost(t *testing.T) {
@@ -100,6 +99,8 @@ func TestProductionFolderOnWrongHost(t *testing.T) {
 	}
 	w.await("flotilla status --client-dir prod/admin", healthy)
 	w.awaitServices("10.0.0.2")
+
+	w.follow(w.section("A host does not start").steps...)
 }
 
 func TestProductionWithNames(t *testing.T) {
