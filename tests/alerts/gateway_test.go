@@ -31,6 +31,7 @@ func aGatewayIsCutOff(t *testing.T) {
 	c.useGateway()
 	c.requireSilent(aMoment)
 
+	c.Gateways[0].ToScheduler.Break()
 	for _, link := range c.Gateways[0].ToStores {
 		link.Break()
 	}
