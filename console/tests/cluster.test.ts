@@ -221,7 +221,7 @@ step("a killed store's finding appears within 5 s, and its figures stay with the
   const finding = tab.page.locator("[data-code=store-down]", { hasText: `store ${id}` });
   await finding.waitFor({ timeout: 5000 });
   t.diagnostic(`it appeared after ${Math.round(performance.now() - began)} ms`);
-  await tab.card("Health").getByText("0 stores", { exact: true }).waitFor();
+  await tab.card("Health").getByText("a store", { exact: true }).waitFor();
   assert.match(await cluster.paste(await finding.locator("code").innerText()), new RegExp(`\\b${id}\\b`));
   await tab.audit();
 
