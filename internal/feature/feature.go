@@ -14,6 +14,7 @@ const (
 	ResetTimes                       // the time of a region's last range deletion, which watches need
 	Deadlines                        // locks and versions that expire
 	BackupPermission                 // the users who may back up the cluster
+	BackupLists                      // the scheduler's lists of reported backups
 	KeyspaceKinds                    // keyspaces that hold only one kind of key
 )
 
@@ -28,6 +29,7 @@ var levels = [...]uint64{
 	ResetTimes:        5,
 	Deadlines:         6,
 	BackupPermission:  6,
+	BackupLists:       6,
 	KeyspaceKinds:     6,
 }
 

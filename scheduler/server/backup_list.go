@@ -137,7 +137,12 @@ func (l backupList) change(ctx context.Context, edit func([]listedBackup) []list
 		if err != nil {
 			return err
 		}
-		value, err := json.Marshal(edit(all))
+		all = edit(all)
+		if revision == 0 && len(all) == 0 {
+			return nil
+		}
+
+		value, err := json.Marshal(all)
 		if err != nil {
 			return err
 		}
