@@ -75,7 +75,7 @@ func (c *comparison) upTo(ctx context.Context, to []byte) error {
 	case deletedAt != 0:
 		return &bulk.Deleted{At: client.Timestamp(deletedAt)}
 	}
-	return problem.Because(errReplicasDiffer, "compare all replicas, as docs/repair/disk.md#check-a-store describes",
+	return problem.Because(errReplicasDiffer, "compare all replicas, as docs/repair/disk.md#compare-all-replicas-now describes",
 		"no backup was made, because the replicas of a range differ: store %d has %d keys with the checksum %016x, and another replica %d with %016x",
 		c.pending.Store, c.sum.Keys, c.sum.Checksum, other.Keys, other.Checksum)
 }

@@ -46,7 +46,7 @@ for the command, the HTTP API and the Go client. Both are stable. Later releases
 
 ## Error codes
 
-The statuses are those of schedulers and stores; [a gateway has its own](../use/http.md#handle-the-gateways-errors).
+The statuses are those of schedulers and stores; [a gateway has its own](../build/http.md#handle-the-gateways-errors).
 Schedulers and stores do not send the codes that have no status here. If such an error stops a request inside the scheduler,
 the response is ´unavailable´.`, errcode.Header)
 	p.table([]string{"error code", "exit code", "HTTP status", "meaning", "what to do"}, codes)
