@@ -2,27 +2,50 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// documents selects the manual and the files that its readers need. The course needs a checkout.
-var documents = []string{
-	"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "deploy", "examples",
-	"docs", ":!docs/labs", ":!docs/*.go",
+// documents selects the manual and the files that its readers need.
+var documents = []string{"CHANGELOG.md", "LICENSE", "README.md", "SECURITY.md", "deploy", "docs", "examples"}
+
+// needsSource matches the documents that are of no use without the rest of the source.
+var needsSource = regexp.MustCompile(`^docs/(labs/|.*\.go$)`)
+
+// sourceFiles lists the files below some paths. In a git repository, it leaves out untracked ones.
+func sourceFiles(roots []string) (names []string, err error) {
+	if _, err := os.Stat(".git"); err == nil {
+		listed, err := output(exec.Command("git", append([]string{"ls-files", "-z", "--"}, roots...)...))
+		return strings.Split(strings.TrimSuffix(listed, "\x00"), "\x00"), err
+	}
+
+	for _, root := range roots {
+		err := fs.WalkDir(os.DirFS("."), root, func(name string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() {
+				names = append(names, name)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
 }
 
 // manual lists the documents. Its pages are copies without the links to files that stay behind.
 func (b builder) manual() ([]file, error) {
-	listed, err := output(exec.Command("git", append([]string{"ls-files", "-z", "--"}, documents...)...))
+	names, err := sourceFiles(documents)
 	if err != nil {
 		return nil, err
 	}
-	names := strings.Split(strings.TrimSuffix(listed, "\x00"), "\x00")
+	names = slices.DeleteFunc(names, needsSource.MatchString)
 
 	packaged := map[string]bool{}
 	for _, name := range names {

@@ -2,7 +2,10 @@ package main
 
 import (
 	"cmp"
+	"os"
+	"slices"
 	"testing"
+	"testing/fstest"
 )
 
 func TestOnlyLinksOutOfThePackageBecomeText(t *testing.T) {
@@ -17,5 +20,17 @@ func TestOnlyLinksOutOfThePackageBecomeText(t *testing.T) {
 		if got := unlink("docs/a.md", text, packaged); got != cmp.Or(want, text) {
 			t.Errorf("%q became %q", text, got)
 		}
+	}
+}
+
+func TestDocumentsAreFoundWithoutGit(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.CopyFS(".", fstest.MapFS{"LICENSE": {}, "docs/run/a.md": {}, "kv/doc.go": {}}); err != nil {
+		t.Fatal(err)
+	}
+
+	names, err := sourceFiles([]string{"LICENSE", "docs"})
+	if err != nil || !slices.Equal(names, []string{"LICENSE", "docs/run/a.md"}) {
+		t.Errorf("found %q, %v", names, err)
 	}
 }
