@@ -27,7 +27,7 @@ var fences = []fence{
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
-	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server"}},
+	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server", "internal/clientdir", "internal/textfile"}},
 	{"go.uber.org/zap/...", nil, []string{"scheduler/internal/member", "tests/..."}}, // etcd's logger, bridged to slog
 	{"log", nil, nil},
 	{"C", nil, nil},
@@ -39,6 +39,7 @@ var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "internal/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
 	"backup/internal/bucket", "backup/internal/overlay", "internal/atomicfile", "tools/packages",
+	"internal/clientdir", "internal/textfile", // a client's configuration
 }
 
 // dialers lists who may open connections to others. Everybody else does so through package
