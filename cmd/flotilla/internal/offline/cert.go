@@ -51,7 +51,7 @@ only then run flotilla cert renew. To finish the rotation, run flotilla cert ret
 				return err
 			}
 			fmt.Fprintf(certAdvice(con, f), "%s holds a new authority, and every ca.pem trusts the old and the new one.\n"+
-				"Copy ca.pem to every process. Only then: flotilla cert renew\n", d.KeyPath())
+				"Copy ca.pem to every process. Only then: flotilla cert renew --dir %s\n", d.KeyPath(), command.ShellQuote(f.dir))
 			return printAuthorities(con, f, d)
 		}),
 	}, &cobra.Command{
