@@ -49,6 +49,25 @@ func (c *Cluster) checkStores(r *metapb.Region) error {
 	return nil
 }
 
+// LearnStores adds the stores that a recovery's report names to a recovered cluster, and reports
+// whether any was new. If the regions have lost their majority, no leader can report these stores,
+// and nobody could declare them lost.
+func (c *Cluster) LearnStores(report *pdpb.StoreReport) bool {
+	if len(report.GetPeerReports()) == 0 || c.KnowsAllStores() {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := len(c.stores)
+	for _, replica := range report.PeerReports {
+		if r := replica.GetRegionState().GetRegion(); checkDescriptor(r) == nil {
+			_ = c.checkStores(r) // a store with an impossible id stays unknown
+		}
+	}
+	return len(c.stores) > before
+}
+
 // put adds a region to the model, queues it for saving and returns the outdated regions
 // that it replaced. REQUIRES: c.mu.
 func (c *Cluster) put(r *Region) (gone []*Region, err error) {

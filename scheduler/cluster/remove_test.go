@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
@@ -125,6 +126,22 @@ func TestAStoreIsNotRemovedWhileItsRegionsMayBeUnknown(t *testing.T) {
 	removed, err = c.FinishRemovals(ctx)
 	require.NoError(t, err)
 	require.Equal(t, []uint64{4}, removed)
+}
+
+func TestARecoveredClusterLearnsOfLostStoresWithoutALeader(t *testing.T) {
+	kv, ctx := storage.NewMemory(), t.Context()
+	require.NoError(t, storage.Replace(ctx, kv, storage.Put(storage.BootstrapPath, storage.EncodeNumber(cluster.FirstRegionLost))))
+	c := load(t, kv)
+	require.NoError(t, c.PutStore(ctx, store(1)))
+	require.ErrorAs(t, c.Destroy(ctx, []uint64{2}), new(*cluster.StoreNotFound))
+
+	state := &raft_serverpb.RegionLocalState{Region: report(func(*pdpb.RegionHeartbeatRequest) {}).Region}
+	replicas := &pdpb.StoreReport{PeerReports: []*pdpb.PeerReport{{}, {RegionState: state}}}
+	require.True(t, c.LearnStores(replicas))
+	require.False(t, c.LearnStores(replicas))
+
+	require.NoError(t, c.Destroy(ctx, []uint64{2}))
+	require.ErrorAs(t, load(t, kv).PutStore(ctx, store(2)), new(*cluster.StoreRemoved))
 }
 
 // Of a forgotten store nothing is left but that its id is refused, in later terms too.

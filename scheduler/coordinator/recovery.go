@@ -79,7 +79,13 @@ func fullyReplicated(v *cluster.View, r *cluster.Region) bool {
 
 // HandleStoreReport handles a store's heartbeat and returns the store's recovery commands, or nil.
 func (c *Coordinator) HandleStoreReport(ctx context.Context, store uint64, report *pdpb.StoreReport) *pdpb.RecoveryPlan {
+	learned := c.o.Cluster.LearnStores(report)
+
 	c.mu.Lock()
+	if learned { // the plan would count their replicas as alive
+		c.recovery.Fail("the replicas name stores that have not registered, which flotilla store list now shows: " +
+			"start them, or name them as lost")
+	}
 	plan := c.recovery.Hear(c.o.Env.Now(), store, report, c.known)
 	lost, ids, due := c.recovery.Due()
 	c.mu.Unlock()
