@@ -53,8 +53,9 @@ func (r rehearsal) until(script, output string) {
 	})
 }
 
-// startPrinted runs the background commands in the output of flotilla init, until the test ends.
+// startPrinted runs the commands with which flotilla init starts processes, until the test ends.
 func (r rehearsal) startPrinted(output string) {
+	r.run(regexp.MustCompile(`mkdir .*`).FindString(output), 0, "")
 	for _, line := range regexp.MustCompile(`(?m)^  (.*) &$`).FindAllStringSubmatch(output, -1) {
 		c := r.shell(line[1])
 		c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -98,6 +99,7 @@ func TestRehearsal(t *testing.T) {
 	r.run("flotilla app add reports --client-dir moved", 2, "needs the authority's key")
 	r.run("flotilla cert rotate --dir prod/admin", 2, "is a client's folder")
 	r.run("flotilla store remove "+network+".9:20160", 4, "0 stores have the address")
+	r.run("flotilla store remove "+network+".1", 4, `store \d`) // the others could not take its replicas
 	r.run("ls prod | grep -v ^127", 0, "^admin\n$")
 
 	r.run("flotilla app add reports --keyspace shop --read-only", 0, "reports may read keyspace shop")
@@ -106,6 +108,7 @@ func TestRehearsal(t *testing.T) {
 	r.run("! flotilla kv put order open --client-dir prod/reports", 0, "permission denied")
 	r.run("flotilla cert add monitor --role client --dir prod; flotilla status --client-dir prod/monitor", 0, "3 stores up")
 	r.until("flotilla backup list backups", " complete")
+	r.until("cat prod/*/backup.log", "a second replica has the same")
 }
 
 func TestFolderOnTheWrongHost(t *testing.T) {

@@ -15,7 +15,7 @@ func (ch *change) print(con *command.Console) {
 	ch.printFolders(con)
 
 	if old := ch.retired; old.Name != "" {
-		con.Printf("\nKeep %s switched off, and remove it from the cluster:\n", old.Name)
+		con.Printf("\nKeep %s switched off. Half a minute after its loss, remove it from the cluster:\n", old.Name)
 		if old.Scheduler {
 			con.Printf("  flotilla member remove %s\n", old.Name)
 		}
@@ -84,18 +84,26 @@ With the package installed on each host, copy its folder and start its services:
 
 // printRehearsal prints the commands that run all hosts on this machine.
 func (ch *change) printRehearsal(con *command.Console) {
-	con.Printf("\nStart the processes in this shell. To stop them later, run kill $(jobs -p).\n")
+	if len(ch.added) > 0 {
+		con.Printf("\nStart the processes in this shell. To stop them later, run kill $(jobs -p).\n")
+	}
 	for _, h := range ch.added {
 		for _, role := range h.roles() {
 			con.Printf("  flotilla %s --config %[2]s.toml 2>>%[2]s.log &\n", role, ch.argument(h.Name, string(role)))
 		}
 	}
 
-	if ch.backupHost != "" {
-		con.Printf("\nWhen the cluster is healthy, start the backup:\n")
-		con.Printf("  (set -a; . %[1]s.env; exec flotilla backup follow \"$BACKUP_URL\" --client-dir %[1]s) >>%[1]s.log 2>&1 &\n",
-			ch.argument(ch.backupHost, backupUser))
+	if ch.backupHost == "" {
+		return
 	}
+	con.Printf("\nWhen the cluster is healthy, start the backup:\n")
+	if ch.backupURL != "" && !isS3(ch.backupURL) {
+		con.Printf("  mkdir -p %s\n", command.ShellQuote(ch.backupURL))
+	}
+
+	// The user's own shell may not split the flags into words.
+	const job = `. "$0.env"; exec flotilla backup follow "$BACKUP_URL" --client-dir "$0" $BACKUP_FOLLOW_FLAGS`
+	con.Printf("  sh -ac '%s' %s >>%[2]s.log 2>&1 &\n", job, ch.argument(ch.backupHost, backupUser))
 }
 
 // argument returns a path in the directory as a word for a shell. No command takes it for a flag,
