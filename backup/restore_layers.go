@@ -106,7 +106,8 @@ func (r *restoration) checkEarly(ctx context.Context, full *reader, last *layer.
 		return nil, problem.Because(ErrNotRestorable, "--old-raw-keys to restore them as they were then, or --id with a full backup",
 			"the raw keys of keyspaces have no history, so chain %s has them only as of %s", full.ID, showTime(full.Timestamp))
 	case len(raw) > 0:
-		r.notef("raw keys have no history: any that were written to keyspaces after %s are not restored", showTime(full.Timestamp))
+		r.notef("raw keys have no history: if you use them in keyspaces, those written after %s are not restored",
+			showTime(full.Timestamp))
 	}
 	return selected, nil
 }

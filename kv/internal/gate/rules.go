@@ -131,7 +131,11 @@ func checkKeyspace(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace
 		}
 		return errVacant
 	case !x.Allows(who, k, right) && !backsUp(x, who, r):
-		return keyspace.Denied.Errorf("user %q may not %s %s: ask an administrator to run flotilla access grant", who.User, right, nameOf(k))
+		advice := "ask an administrator to run flotilla access grant"
+		if k == nil {
+			advice = "name a keyspace in the request, or " + advice
+		}
+		return keyspace.Denied.Errorf("user %q may not %s %s: %s", who.User, right, nameOf(k), advice)
 	case k == nil:
 		return nil
 	case k.State == keyspace.Archived:

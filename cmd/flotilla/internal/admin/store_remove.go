@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -61,14 +62,13 @@ start at the same address. See docs/repair/lost-store.md.`,
 	return c
 }
 
-// storeID returns the id of the store that an argument names by its id, or as host:port.
+// storeID returns the id of the store that an argument names by its id, or by its address.
+// A host with a dot in it needs no port.
 func (f *clusterFlags) storeID(arg string) (uint64, error) {
-	find := f.storesAt
-	if !strings.Contains(arg, ":") {
-		find = func(arg string) ([]uint64, error) { return command.ParseIDs([]string{arg}) }
+	ids, err := command.ParseIDs([]string{arg})
+	if strings.ContainsAny(arg, ".:") {
+		ids, err = f.storesAt(arg)
 	}
-
-	ids, err := find(arg)
 	if err != nil {
 		return 0, err
 	}
@@ -87,7 +87,8 @@ func (f *clusterFlags) storesAt(address string) (ids []uint64, err error) {
 			return err
 		}
 		for _, s := range list.Stores {
-			if strings.EqualFold(s.Store.Address, address) {
+			host, _, _ := net.SplitHostPort(s.Store.Address) // empty for a store that has not registered
+			if strings.EqualFold(s.Store.Address, address) || strings.EqualFold(host, address) {
 				ids = append(ids, s.Store.ID)
 			}
 		}

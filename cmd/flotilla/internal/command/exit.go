@@ -69,7 +69,7 @@ func Advice(err error) string {
 			return "ask an administrator to check your rights with flotilla access show"
 		}
 	case *scheduler.Unavailable:
-		return fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another, and so does --client-dir", strings.Join(source.Endpoints, ","))
+		return fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another, as does --client-dir or FLOTILLA_CLIENT_DIR", strings.Join(source.Endpoints, ","))
 	}
 	return adviceByCode[entry.Code]
 }

@@ -57,7 +57,7 @@ var rankedExits = []releasedExit{
 	{&scheduler.BadEndpoint{}, 2, "--scheduler 127.0.0.1:2379"},
 	{&scheduler.Refused{Why: "unknown service pdpb.PD"}, 1, "--scheduler with a scheduler's client port; another server listens there, perhaps a store or a gateway"},
 	{&scheduler.Unavailable{Endpoints: []string{"localhost:1", "localhost:2"}, Cause: errOther}, 5,
-		"is a scheduler running at localhost:1,localhost:2? --scheduler or FLOTILLA_SCHEDULER names another, and so does --client-dir"},
+		"is a scheduler running at localhost:1,localhost:2? --scheduler or FLOTILLA_SCHEDULER names another, as does --client-dir or FLOTILLA_CLIENT_DIR"},
 	{&scheduler.ClusterMismatch{}, 4, "check that all endpoints belong to the same cluster"},
 	{&engine.NoRoom{Err: syscall.ENOSPC}, 1, "free space on that disk or enlarge it, then restart: no acknowledged write is lost"},
 	{&node.OtherEngine{Made: "pebble"}, 4, "--engine pebble"},
