@@ -159,6 +159,7 @@ func DefaultConfig() Config {
 		Lease:               3,
 		TSOSaveInterval:     quantity.Duration(3 * time.Second),
 		QuotaBackendBytes:   2 << 30,
+		NewCluster:          NewClusterConfig{BackupUsers: []string{}},
 		Replication:         settings.Default().Replication,
 		Schedule:            settings.Default().Schedule,
 		GC:                  GCConfig{Enable: true, LifeTime: quantity.Duration(3 * time.Hour), RunInterval: quantity.Duration(10 * time.Minute)},

@@ -24,6 +24,7 @@ func allCommands() []*cobra.Command {
 
 func TestEveryCommandWithAResultAcceptsJSON(t *testing.T) {
 	without := []string{
+		"flotilla app",    // only prints its help
 		"flotilla backup", // only prints its help
 		"flotilla bench",  // only prints its help
 		"flotilla demo",   // a guided tour
