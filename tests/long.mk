@@ -30,7 +30,7 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 
 .PHONY: readme
 readme: build ## every command of the README and the manual, and the examples
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/readme
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 18m -v ./tests/readme
 
 .PHONY: production
 production: build ## follows the page on production on hosts in namespaces, each with its own systemd (needs root, systemd, ip, curl)

@@ -1,6 +1,7 @@
 package readme
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -59,7 +60,9 @@ func TestManual(t *testing.T) {
 	binary := needBinary(t)
 	root, _, recipes := manual(t)
 	// The slowest recipes go first. t.Parallel would start them in any order.
-	slices.SortStableFunc(recipes, func(a, b *recipe) int { return b.lostStores() - a.lostStores() })
+	slices.SortStableFunc(recipes, func(a, b *recipe) int {
+		return cmp.Or(b.lostStores()-a.lostStores(), len(b.allSteps())-len(a.allSteps()))
+	})
 	var running sync.WaitGroup
 	turns := make(chan struct{}, recipesAtOnce)
 	for _, r := range recipes {

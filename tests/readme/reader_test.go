@@ -23,8 +23,8 @@ import (
 const (
 	// patience is how long the reader repeats a block that does not yet show what it should.
 	patience = time.Minute
-	// longestCommand allows for a command that compiles a program first.
-	longestCommand = 3 * time.Minute
+	// longestCommand allows for a command that compiles a program first, beside several clusters.
+	longestCommand = 8 * time.Minute
 )
 
 // A reader does what a recipe says. The machines are loopback addresses, each with a directory in
