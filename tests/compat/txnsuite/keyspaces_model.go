@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	tikverr "github.com/tikv/client-go/v2/error"
 )
 
 // probe is the lowest key of every application. The random steps leave it alone, so its versions
@@ -68,7 +70,15 @@ func (a *application) compare(ctx context.Context, from, to string) error {
 		}
 	}
 	for _, reverse := range []bool{false, true} {
-		if got, err := a.scan(ctx, from, to, reverse); err != nil || !slices.Equal(got, rows) {
+		got, err := a.scan(ctx, from, to, reverse)
+
+		// client-go sees that a region begins at a key, and then asks for the region before that key's.
+		// After a merge between the two calls, this can lie outside the keyspace, and it repeats only the
+		// second call until it gives up.
+		if reverse && errors.As(err, new(*tikverr.ErrPDServerTimeout)) {
+			got, err = a.scan(ctx, from, to, reverse)
+		}
+		if err != nil || !slices.Equal(got, rows) {
 			return fmt.Errorf("scan of [%q, %q), reverse %v: error %v, rows %.40q, want %.40q", from, to, reverse, err, got, rows)
 		}
 		slices.Reverse(rows)
