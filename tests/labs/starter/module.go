@@ -86,7 +86,8 @@ func read(source fs.FS) (files, error) {
 			}
 			return nil
 		}
-		embedded := path.Dir(name) == "scheduler/internal/console/dist" || name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml"
+		embedded := path.Dir(name) == "scheduler/internal/console/dist" || path.Dir(name) == "cmd/flotilla/internal/setup/templates" ||
+			name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml"
 		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
 			return nil
 		}
