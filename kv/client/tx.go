@@ -106,16 +106,26 @@ func (c *Client) BeginWith(ctx context.Context, o TxOptions) (*Tx, error) {
 	if err != nil {
 		return nil, err
 	}
-	began := c.options.Env.Now()
-	start, err := c.timestamp(ctx)
-	if err != nil {
+
+	tx := &Tx{client: c, keys: in, writable: true, serializable: o.Serializable}
+	if o.WriteOnly && !o.Pessimistic {
+		tx.writeOnly = true
+		return tx, nil
+	}
+
+	if err := tx.takeStart(ctx); err != nil {
 		return nil, err
 	}
-	tx := &Tx{client: c, keys: in, start: start, began: began, writable: true, serializable: o.Serializable}
 	if o.Pessimistic {
 		tx.locker = newLocker(tx, o.LockWait)
 	}
 	return tx, nil
+}
+
+func (tx *Tx) takeStart(ctx context.Context) (err error) {
+	tx.began = tx.client.options.Env.Now()
+	tx.start, err = tx.client.timestamp(ctx)
+	return err
 }
 
 // Tx is a transaction. It is not safe for concurrent use. A Tx that is passed to a function
@@ -132,6 +142,7 @@ type Tx struct {
 	aborted   error // the error that has ended it, such as a deadlock
 
 	serializable bool
+	writeOnly    bool    // start and began are zero until the commit
 	forUpdate    bool    // GetForUpdate has read a key
 	protected    readSet // keys that the commit locks even if they are not written
 	locker       *locker // nil unless it is pessimistic
@@ -143,7 +154,8 @@ type Tx struct {
 	passed []uint64   // transactions that hold locks and will commit after start
 }
 
-// StartTS returns the timestamp at which the transaction reads.
+// StartTS returns the timestamp at which the transaction reads. With TxOptions.WriteOnly it is 0
+// until the commit.
 func (tx *Tx) StartTS() Timestamp { return Timestamp(tx.start) }
 
 // CommitTS returns the timestamp from which the transaction's writes are visible. It returns 0

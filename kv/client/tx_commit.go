@@ -62,6 +62,12 @@ func (tx *Tx) prepare(ctx context.Context) (*committer, error) {
 	if len(items) == 0 {
 		return nil, nil
 	}
+	if tx.writeOnly {
+		if err := tx.takeStart(ctx); err != nil {
+			return nil, err
+		}
+	}
+
 	k := &committer{tx: tx, batch: batch{items: items}}
 	k.first = max(0, slices.IndexFunc(items, func(it item) bool { return !it.lockOnly }))
 	if l := tx.locker; l != nil {

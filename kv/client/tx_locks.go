@@ -13,6 +13,10 @@ import (
 
 // read repeats a read until no lock blocks it.
 func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
+	if tx.writeOnly {
+		return nil, nil, refused(t.name, "the transaction is write-only; begin it without WriteOnly to read")
+	}
+
 	p := tx.client.newRetrier(t.name)
 	return tx.send(ctx, t, &p, tx.start)
 }

@@ -34,6 +34,13 @@ type TxOptions struct {
 	// LockWait limits how long a pessimistic transaction waits for each lock before it gets
 	// [ErrLockWait]. Zero means Options.Budget, and a negative value means that it does not wait.
 	LockWait time.Duration
+
+	// WriteOnly saves a round trip for a transaction that reads nothing. The transaction starts only
+	// when it commits, and so needs one timestamp instead of two. It is still ordered after every
+	// transaction that has committed by then. Its reads return [*Refused].
+	//
+	// A pessimistic transaction ignores this option.
+	WriteOnly bool
 }
 
 // GetForUpdate is like [Tx.Get], but also ensures that no other transaction changes the key before

@@ -30,8 +30,9 @@ type plan struct {
 //
 // A store calculates a commit timestamp from the reads that it has served itself. Without a new
 // timestamp as the minimum, that could be below a commit that has already succeeded on another
-// store, or below the start of a transaction that began before Commit was called.
-func (k *committer) makePlan(ctx context.Context, oneGroup bool) error {
+// store, or below the start of a transaction that began before Commit was called. The start of a
+// write-only transaction is such a timestamp.
+func (k *committer) makePlan(ctx context.Context, oneGroup bool) (err error) {
 	c := k.tx.client
 	if !c.pushable() {
 		return nil // after a fallback, readers could push the locks
@@ -44,9 +45,12 @@ func (k *committer) makePlan(ctx context.Context, oneGroup bool) error {
 	if !k.plan.onePhase && !k.plan.async {
 		return nil
 	}
-	now, err := c.timestamp(ctx)
-	if err != nil {
-		return err
+
+	now := k.tx.start
+	if !k.tx.writeOnly {
+		if now, err = c.timestamp(ctx); err != nil {
+			return err
+		}
 	}
 	k.plan.minCommit = now + 1
 	k.plan.maxCommit = now + base.DurationTS(commitWindow)
