@@ -12,9 +12,11 @@
 // If the leader responds only through a follower, all calls and streams go through that follower,
 // within three seconds. They return to the direct link once it has worked for a few seconds.
 //
-// GetTS allocates timestamps; concurrent callers share one request on one stream. Heartbeats opens
-// the stream for region reports. Its Send never blocks and keeps only the newest report of each
-// region. After a reconnect the stream asks the store for all reports again.
+// GetTS allocates timestamps; concurrent callers share requests on one stream. Several requests are
+// in flight if the scheduler is distant, so that a call waits for about one round trip.
+//
+// Heartbeats opens the stream for region reports. Its Send never blocks and keeps only the newest
+// report of each region. After a reconnect the stream asks the store for all reports again.
 //
 // Rejected requests return the typed errors of errors.go.
 //

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,8 @@ type group struct {
 	listed  []string // the members that GetMembers lists
 	leader  string   // the member that GetMembers names; it serves unless it is deposed
 	counter int64    // of timestamps
+
+	delay time.Duration // of the responses with timestamps
 
 	links     *schedulerpb.ReportLinksRequest // the last report
 	responses []*pdpb.RegionHeartbeatResponse // sent on each new heartbeat stream
@@ -224,20 +227,38 @@ func (m *fakeMember) AllocID(ctx context.Context, _ *pdpb.AllocIDRequest) (*pdpb
 
 func (m *fakeMember) Tso(stream pdpb.PD_TsoServer) error {
 	m = m.target(stream.Context())
+	responses := make(chan delayedResponse, 1000)
+	defer close(responses)
+	go sendDelayed(stream, responses)
+
 	for {
 		req, err := stream.Recv()
 		if err != nil {
 			return err
 		}
-		resp := &pdpb.TsoResponse{Count: req.Count}
+		resp := delayedResponse{TsoResponse: &pdpb.TsoResponse{Count: req.Count}}
 		if err := m.serve(func() {
 			m.counter++
+			resp.due = time.Now().Add(m.delay)
 			resp.Timestamp = &pdpb.Timestamp{Physical: m.counter, Logical: int64(req.Count)}
 		}); err != nil {
 			return err
 		}
-		if err := stream.Send(resp); err != nil {
-			return err
+		responses <- resp
+	}
+}
+
+type delayedResponse struct {
+	*pdpb.TsoResponse
+	due time.Time
+}
+
+func sendDelayed(stream pdpb.PD_TsoServer, responses <-chan delayedResponse) {
+	for resp := range responses {
+		select {
+		case <-time.After(time.Until(resp.due)):
+			_ = stream.Send(resp.TsoResponse) // Recv fails too
+		case <-stream.Context().Done():
 		}
 	}
 }

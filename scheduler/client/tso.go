@@ -2,22 +2,20 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
-
-	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // maxBatch limits how many timestamps one request allocates.
 const maxBatch = 10_000
 
-// timestamps shares one stream among all callers. Calls that arrive during a request are
-// batched into the next one.
+// timestamps shares one stream among all callers. A call joins the next request, and never one that
+// has been sent: the scheduler may have served that one before the call began.
 type timestamps struct {
 	c     *Client
 	start sync.Once
@@ -27,10 +25,11 @@ type timestamps struct {
 	waiting []*timestampBatch // not requested yet; calls join the last
 	closed  bool
 
-	stream pdpb.PD_TsoClient
-	end    context.CancelFunc // of the stream
-	leader *leader
-	last   uint64 // the largest timestamp received; later ones must be greater
+	stream *timestampStream // belongs to run; may be nil
+
+	// last is the largest timestamp received; later ones must be greater. It belongs to the receiver
+	// of the stream, which has ended before the next stream is opened.
+	last uint64
 }
 
 // timestampBatch is the calls that one request serves.
@@ -39,6 +38,14 @@ type timestampBatch struct {
 	done  chan struct{}
 	last  *pdpb.Timestamp
 	err   error
+
+	sent    time.Time
+	timeout *time.Timer // ends the stream if the member hangs
+}
+
+func (b *timestampBatch) finish(err error) {
+	b.err = err
+	close(b.done)
 }
 
 func newTimestamps(c *Client) *timestamps { return &timestamps{c: c, wake: make(chan struct{}, 1)} }
@@ -104,38 +111,68 @@ func (t *timestamps) join(count int64) (b *timestampBatch, upTo int64) {
 	}
 	if n := len(t.waiting); n == 0 || t.waiting[n-1].count+count > maxBatch {
 		t.waiting = append(t.waiting, &timestampBatch{done: make(chan struct{})})
-		select {
-		case t.wake <- struct{}{}:
-		default:
-		}
+		t.signal()
 	}
 	b = t.waiting[len(t.waiting)-1]
 	b.count += count
 	return b, b.count
 }
 
-// run serves the batches until the client is closed. A failure ends all that waited with it.
+// signal tells run that a batch waits, or that the stream has become idle.
+func (t *timestamps) signal() {
+	select {
+	case t.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run sends the batches until the client is closed. A failure to connect ends all that waited.
 func (t *timestamps) run() {
 	defer t.drop()
 	for !t.closed {
-		select {
-		case <-t.wake:
-		case <-t.c.ctx.Done():
-		}
+		t.awaitTurn()
 		t.gather()
+
 		err := t.c.ctx.Err()
 		t.mu.Lock()
 		batches := t.waiting
 		t.waiting, t.closed = nil, err != nil
 		t.mu.Unlock()
+
+		if err == nil {
+			err = t.connect()
+		}
 		for _, b := range batches {
-			if err == nil {
-				if b.last, err = t.draw(uint32(b.count)); err != nil {
-					t.drop()
-				}
+			if err != nil {
+				b.finish(err)
+			} else {
+				t.stream.send(b)
 			}
-			b.err = err
-			close(b.done)
+		}
+	}
+}
+
+// awaitTurn returns when a batch waits and may be sent, or when the client is closed.
+func (t *timestamps) awaitTurn() {
+	for {
+		t.mu.Lock()
+		waits := len(t.waiting) > 0
+		t.mu.Unlock()
+
+		var due <-chan time.Time
+		if waits {
+			if t.stream == nil || t.stream.inflight.Load() == 0 {
+				return
+			}
+			due = t.stream.nextTurn()
+		}
+
+		select {
+		case <-t.wake:
+		case <-due:
+			return
+		case <-t.c.ctx.Done():
+			return
 		}
 	}
 }
@@ -154,62 +191,19 @@ func (t *timestamps) gather() {
 	}
 }
 
-// draw makes one request.
-func (t *timestamps) draw(count uint32) (*pdpb.Timestamp, error) {
-	if err := t.connect(); err != nil {
-		return nil, err
-	}
-	limited, cancel := context.WithTimeout(t.c.ctx, tryTimeout)
-	defer cancel()
-	defer context.AfterFunc(limited, t.end)() // a member that hangs
-	if err := t.stream.Send(&pdpb.TsoRequest{Header: t.c.header(), Count: count, DcLocation: "global"}); err != nil {
-		_, err = t.stream.Recv() // the stream's own error
-		return nil, errors.Wrap(err, "request timestamps")
-	}
-	resp, err := t.stream.Recv()
-	if err != nil {
-		return nil, err
-	}
-	ts := resp.Timestamp
-	now := base.ComposeTS(ts.GetPhysical(), ts.GetLogical())
-	switch {
-	case resp.Count != count || ts.GetLogical() < int64(count):
-		return nil, fmt.Errorf("scheduler: received %d timestamps, requested %d", resp.Count, count)
-	case now-uint64(count) < t.last:
-		return nil, fmt.Errorf("scheduler: timestamps went back from %d to %d", t.last, now)
-	}
-	t.last = now
-	return ts, nil
-}
-
-func (t *timestamps) connect() error {
-	if t.stream != nil && t.leader.ctx.Err() == nil {
+// connect opens a stream to the leader, unless the last one still works.
+func (t *timestamps) connect() (err error) {
+	if t.stream != nil && t.stream.ctx.Err() == nil {
 		return nil
 	}
 	t.drop()
-	limited, cancel := context.WithTimeout(t.c.ctx, tryTimeout)
-	defer cancel()
-	l, err := t.c.tracker.leader(limited)
-	if err != nil {
-		return err
-	}
-	ctx, end := context.WithCancel(l.ctx)
-	stream, err := l.pd.Tso(ctx)
-	if err != nil {
-		end()
-		t.c.tracker.suspect(l)
-		return err
-	}
-	t.stream, t.end, t.leader = stream, end, l
-	return nil
+	t.stream, err = openTimestampStream(t)
+	return err
 }
 
-// drop closes the stream and suspects the leader, which may have changed.
 func (t *timestamps) drop() {
-	if t.stream == nil {
-		return
+	if t.stream != nil {
+		t.stream.close()
+		t.stream = nil
 	}
-	t.end()
-	t.c.tracker.suspect(t.leader)
-	t.stream, t.end, t.leader = nil, nil, nil
 }
