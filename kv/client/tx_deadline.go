@@ -68,10 +68,10 @@ func deadlineOf(t time.Time) uint64 {
 }
 
 // entry converts a row. key is the row's key as the caller knows it.
-func (tx *Tx) entry(key []byte, r row) Entry {
+func (c *Client) entry(key []byte, r row) Entry {
 	e := Entry{Key: key, Value: r.Value}
 	if r.ttl != 0 {
-		e.Deadline = tx.client.options.Env.Now().Add(r.ttl)
+		e.Deadline = c.options.Env.Now().Add(r.ttl)
 	} else if r.deadline != 0 {
 		e.Deadline = time.UnixMilli(int64(r.deadline))
 	}

@@ -34,7 +34,7 @@ func (tx *Tx) Range(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 func (tx *Tx) Entries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
 	s.From, s.To = tx.keys.Range(s.From, s.To)
 	return func(yield func(Entry, error) bool) {
-		if err := tx.scan(ctx, s, func(r row) bool { return yield(tx.entry(r.Key, r), nil) }); err != nil {
+		if err := tx.scan(ctx, s, func(r row) bool { return yield(tx.client.entry(r.Key, r), nil) }); err != nil {
 			yield(Entry{}, err)
 		}
 	}

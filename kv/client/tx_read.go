@@ -20,7 +20,7 @@ func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, er
 // GetEntry is like [Tx.Get], and also returns the key's deadline.
 func (tx *Tx) GetEntry(ctx context.Context, key []byte) (e Entry, found bool, err error) {
 	r, err := tx.get(ctx, key)
-	return tx.entry(key, r), r.Value != nil, err
+	return tx.client.entry(key, r), r.Value != nil, err
 }
 
 func (tx *Tx) get(ctx context.Context, key []byte) (row, error) {
@@ -39,11 +39,14 @@ func (tx *Tx) get(ctx context.Context, key []byte) (row, error) {
 	if err := tx.noteRead("get", key); err != nil {
 		return row{}, err
 	}
-	get := a.(*kvrpcpb.GetResponse)
+	return rowOf(key, a.(*kvrpcpb.GetResponse)), nil
+}
+
+func rowOf(key []byte, get *kvrpcpb.GetResponse) row {
 	if get.NotFound {
-		return row{}, nil
+		return row{}
 	}
-	return storedRow(key, get.Value, extpb.GetResponse(get).Deadline()), nil
+	return storedRow(key, get.Value, extpb.GetResponse(get).Deadline())
 }
 
 // BatchGet returns the values in the order of the keys, nil for a missing key.
@@ -69,7 +72,7 @@ func (tx *Tx) BatchGetEntries(ctx context.Context, keys [][]byte) ([]Entry, erro
 
 	entries := make([]Entry, len(keys))
 	for i, k := range keys {
-		entries[i] = tx.entry(k, found[string(k)])
+		entries[i] = tx.client.entry(k, found[string(k)])
 	}
 	return entries, nil
 }
