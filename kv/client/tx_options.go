@@ -59,23 +59,53 @@ func (tx *Tx) GetForUpdate(ctx context.Context, key []byte) (value []byte, found
 	return r.Value, r.Value != nil, err
 }
 
+// BatchGetForUpdate is like [Tx.GetForUpdate] for several keys. It returns the values in the order of
+// the keys, nil for a missing key.
+//
+// A pessimistic transaction asks for up to 128 locks at once, so they take as long as one if the keys
+// are free. Otherwise it waits for them in key order. Transactions that lock all of their keys in one
+// call therefore do not deadlock. If the transaction continues after an error, it may hold some of
+// the locks.
+func (tx *Tx) BatchGetForUpdate(ctx context.Context, keys [][]byte) ([][]byte, error) {
+	if err := tx.reserve(ctx, "batch get for update", keys); err != nil {
+		return nil, err
+	}
+	return tx.BatchGet(ctx, keys)
+}
+
 func (tx *Tx) getForUpdate(ctx context.Context, op string, key []byte) (row, error) {
-	if err := tx.checkWritable(op); err != nil {
+	if err := tx.reserve(ctx, op, [][]byte{key}); err != nil {
 		return row{}, err
 	}
-	whole := tx.keys.Whole(key)
-	if err := tx.keys.Check(whole); err != nil {
-		return row{}, refused(op, err.Error())
+	return tx.get(ctx, key)
+}
+
+// reserve locks keys in a pessimistic transaction, and leaves that to the commit in an optimistic one.
+func (tx *Tx) reserve(ctx context.Context, op string, keys [][]byte) error {
+	if err := tx.checkWritable(op); err != nil || len(keys) == 0 {
+		return err
 	}
-	if tx.locker != nil {
-		if err := tx.locker.lockAndRead(ctx, whole); err != nil {
-			return row{}, err
+
+	items := newBatch(tx.keys, keys, nil).items
+	for _, it := range items {
+		if err := tx.keys.Check(it.key); err != nil {
+			return refused(op, err.Error())
 		}
-	} else if err := tx.protect(op, whole); err != nil {
-		return row{}, err
+	}
+
+	if tx.locker != nil {
+		if err := tx.locker.lockAndRead(ctx, items); err != nil {
+			return err
+		}
+	} else {
+		for _, it := range items {
+			if err := tx.protect(op, it.key); err != nil {
+				return err
+			}
+		}
 	}
 	tx.forUpdate = true
-	return tx.get(ctx, key)
+	return nil
 }
 
 // protect adds a key to those that the commit locks.

@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -33,10 +34,12 @@ const (
 // prewrite demands the same time of each lock. So it fails if the lock had expired, another
 // transaction has committed the key, and a late copy of the request has locked it again.
 type locker struct {
-	tx      *Tx
-	wait    time.Duration
-	read    readSet // from the snapshot
-	held    map[string]heldLock
+	tx   *Tx
+	wait time.Duration
+	read readSet // from the snapshot
+	held map[string]heldLock
+
+	mu      sync.Mutex      // guards the fields below while requests run concurrently
 	unsure  map[string]bool // keys that an unanswered request may have locked, or may still lock
 	primary []byte          // the first key that was certainly locked
 	renewal renewal
@@ -51,15 +54,10 @@ func newLocker(tx *Tx, wait time.Duration) *locker {
 	return &locker{tx: tx, wait: cmp.Or(wait, tx.client.options.Budget), held: map[string]heldLock{}, unsure: map[string]bool{}}
 }
 
-// lockAndRead locks a key. Unless the transaction has written it, it stores the key's value among the
-// writes, where all reads find it.
-func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
+// lockAndRead locks sorted items, and keeps their values.
+func (l *locker) lockAndRead(ctx context.Context, items []item) error {
 	tx := l.tx
-	if _, ok := l.held[string(key)]; ok {
-		return nil
-	}
-	_, written := tx.written(key)
-	newest, err := l.lockOne(ctx, key, written || tx.serializable)
+	err := l.lockItems(ctx, items, true)
 	switch {
 	case errors.Is(err, ErrDeadlock), errors.Is(err, ErrConflict):
 		tx.aborted = err
@@ -69,9 +67,6 @@ func (l *locker) lockAndRead(ctx context.Context, key []byte) error {
 		// another, client-rust would take the expiry of that lock for the rollback of all.
 		tx.aborted = err
 		return tx.endWith(ctx, err)
-	case err == nil && !written:
-		l.held[string(key)] = heldLock{forUpdate: l.held[string(key)].forUpdate, unwritten: true}
-		tx.buffer(newest)
 	}
 	return err
 }
@@ -83,25 +78,13 @@ func (l *locker) noteWrite(key []byte) {
 	}
 }
 
-// lockAll locks the items that have no lock yet. It goes in key order, so transactions that lock only
-// here cannot deadlock.
+// lockAll locks the items that have no lock yet. It waits in key order, so transactions that lock
+// only here cannot deadlock.
 func (l *locker) lockAll(ctx context.Context, items []item) error {
-	b := &batch{}
-	for _, it := range items {
-		if _, ok := l.held[string(it.key)]; !ok {
-			b.items, b.primary = append(b.items, item{key: it.key, place: it.place}), it.key
-		}
+	if err := l.lockItems(ctx, items, false); err != nil {
+		return err
 	}
-	for from := 0; from < len(b.items); {
-		if l.primary != nil {
-			b.primary = l.primary
-		}
-		taken, err := l.lockSome(ctx, b, from, l.tx.client.cut(b, from))
-		if err != nil {
-			return err
-		}
-		from += taken
-	}
+
 	for i := range items {
 		items[i].forUpdate = l.held[string(items[i].key)].forUpdate
 	}
@@ -111,9 +94,9 @@ func (l *locker) lockAll(ctx context.Context, items []item) error {
 // lockSome locks the first items of a group, and returns their number. A request for several keys does
 // not wait, and locks all or none. If a key is in the way, the keys before it are locked first, and
 // then that key alone.
-func (l *locker) lockSome(ctx context.Context, b *batch, from, to int) (taken int, err error) {
-	for to-from > 1 {
-		a, keys, err := l.send(ctx, b, from, to, func(*wire.Lock) {})
+func (l *locker) lockSome(ctx context.Context, b *batch, to int, reads bool) (taken int, err error) {
+	for to > 1 {
+		a, keys, err := l.send(ctx, b, 0, to, func(*wire.Lock) {})
 		if err != nil {
 			return 0, err
 		}
@@ -125,17 +108,15 @@ func (l *locker) lockSome(ctx context.Context, b *batch, from, to int) (taken in
 		if e.Locked == nil && e.Conflict == nil {
 			return 0, l.lockError(e)
 		}
-		to = from + slices.IndexFunc(keys, func(key []byte) bool {
+		to = slices.IndexFunc(keys, func(key []byte) bool {
 			return bytes.Equal(key, e.Locked.GetKey()) || bytes.Equal(key, e.Conflict.GetKey())
 		})
 	}
-	_, err = l.lockOne(ctx, b.items[from].key, true)
-	return 1, err
+	return 1, l.lockOne(ctx, b.items[0].key, reads)
 }
 
-// lockOne waits for the lock of a key, and returns the key's newest value. With unchanged, it returns
-// ErrConflict if the transaction has read an older one.
-func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (row, error) {
+// lockOne waits for the lock of a key, and passes it to granted.
+func (l *locker) lockOne(ctx context.Context, key []byte, reads bool) error {
 	c, b := l.tx.client, &batch{items: []item{txItem(key)}}
 	began := c.options.Env.Now()
 	left := func() time.Duration { return l.wait - c.options.Env.Now().Sub(began) }
@@ -153,15 +134,15 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (row, 
 		switch {
 		case errors.Is(err, errStoreBusy): // the key's queue may be full, which counts as waiting
 			if err := p.pause(ctx, locked, err, 0); err != nil {
-				return row{}, err
+				return err
 			}
 			continue
 		case err != nil:
-			return row{}, err
+			return err
 		case len(a.Errors) == 0:
-			return l.granted(key, a, unchanged)
+			return l.granted(key, a, reads)
 		case a.Errors[0].Locked == nil:
-			return row{}, l.lockError(a.Errors[0])
+			return l.lockError(a.Errors[0])
 		}
 		lock, early := a.Errors[0].Locked, c.options.Env.Now().Sub(asked) < wait/2
 		live, err := l.resolveUnlessBusy(ctx, lock)
@@ -176,7 +157,7 @@ func (l *locker) lockOne(ctx context.Context, key []byte, unchanged bool) (row, 
 			err = p.pause(ctx, locked, cause, 0)
 		}
 		if err != nil {
-			return row{}, err
+			return err
 		}
 	}
 }
@@ -198,55 +179,95 @@ func (l *locker) resolveUnlessBusy(ctx context.Context, lock *kvrpcpb.LockInfo) 
 	return false, c.endLocks(ctx, []*kvrpcpb.LockInfo{lock}, status.commit)
 }
 
-// granted records the lock of a single key, and returns its value.
-func (l *locker) granted(key []byte, a *kvrpcpb.PessimisticLockResponse, unchanged bool) (row, error) {
+// granted records the lock of a single key. It returns ErrConflict if the transaction relies on an
+// older value that it has read. With reads, it stores the value among the writes, where all reads find
+// it, unless the transaction has written the key.
+func (l *locker) granted(key []byte, a *kvrpcpb.PessimisticLockResponse, reads bool) error {
 	if len(a.Results) != 1 || a.Results[0].Type == kvrpcpb.PessimisticLockKeyResultType_LockResultFailed {
 		l.unsure[string(key)] = true
-		return row{}, refused("lock", "the store has not returned the result of a forced lock")
+		return refused("lock", "the store has not returned the result of a forced lock")
 	}
 	result := a.Results[0]
 	l.hold([][]byte{key}, max(l.tx.start, result.LockedWithConflictTs))
+
+	written := l.tx.writes != nil && l.tx.writes.Has(keyRow(key))
+	unchanged := written || l.tx.serializable
 	switch {
 	case unchanged && result.LockedWithConflictTs > l.tx.start && l.read.Covers(key):
-		return row{}, ErrConflict
-	case !result.Existence:
-		return keyRow(key), nil
+		return ErrConflict
+	case written || !reads:
+		return nil
 	}
-	return storedRow(key, result.Value, extpb.PessimisticLockKeyResult(result).Deadline()), nil
+
+	newest := keyRow(key)
+	if result.Existence {
+		newest = storedRow(key, result.Value, extpb.PessimisticLockKeyResult(result).Deadline())
+	}
+	l.held[string(key)] = heldLock{forUpdate: l.held[string(key)].forUpdate, unwritten: true}
+	l.tx.buffer(newest)
+	return nil
 }
 
 // send asks for the locks of the items in [from, to) that the first one's region holds, and returns
-// those keys. Until the transaction has a primary key, a request names its own first key.
+// those keys. It may run concurrently for different items.
 func (l *locker) send(ctx context.Context, b *batch, from, to int, complete func(*wire.Lock)) (_ *kvrpcpb.PessimisticLockResponse, keys [][]byte, _ error) {
 	tx, c := l.tx, l.tx.client
 	p := c.newRetrier("lock")
 	var taken, most int
 	a, _, err := c.retry(ctx, c.group(b, p.op, from, to, &taken, func(items []item, _ int) command {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+
 		keys, most = keysOf(items), max(most, len(items))
-		cmd := &wire.Lock{Keys: keys, Primary: l.primary, Start: tx.start, TTL: c.options.Env.Now().Sub(tx.began) + lockTTL}
-		if l.primary == nil {
-			cmd.Primary, cmd.First = keys[0], len(keys) == 1 && len(l.unsure) == 0 && !p.unanswered
+		cmd := &wire.Lock{
+			Keys: keys, Primary: l.primaryFor(b), Start: tx.start, TTL: c.options.Env.Now().Sub(tx.began) + lockTTL,
+			First: l.primary == nil && len(b.items) == 1 && len(l.unsure) == 0 && !p.unanswered,
 		}
 		complete(cmd)
 		p.endsIfBusy = cmd.Wait > 0
 		return cmd
 	}), &p)
 	if p.unanswered {
-		for _, it := range b.items[from : from+most] {
-			l.unsure[string(it.key)] = true
-		}
+		l.doubt(keysOf(b.items[from : from+most]))
 	}
 	response, _ := a.(*kvrpcpb.PessimisticLockResponse)
 	return response, keys, err
 }
 
-// hold records locks. The first one becomes the primary lock, and gets heartbeats.
+// primaryFor returns the primary key that the requests for a batch name. Until the transaction has
+// one, that is the batch's first key, without whose lock it keeps no other.
+func (l *locker) primaryFor(b *batch) []byte {
+	if l.primary != nil {
+		return l.primary
+	}
+	return b.items[0].key
+}
+
+// doubt records keys that may be locked.
+func (l *locker) doubt(keys [][]byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	for _, key := range keys {
+		l.unsure[string(key)] = true
+	}
+}
+
+// hold records locks.
 func (l *locker) hold(keys [][]byte, forUpdate uint64) {
 	for _, key := range keys {
 		l.held[string(key)] = heldLock{forUpdate: forUpdate}
 	}
+	l.keepAlive(keys[0])
+}
+
+// keepAlive makes a locked key the primary key and starts its heartbeats, unless there is one.
+func (l *locker) keepAlive(key []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
 	if l.primary == nil {
-		l.primary = keys[0]
+		l.primary = key
 		l.renewal = renewal{tx: l.tx, primary: l.primary, ttl: lockTTL, limit: maxLockAge}
 		l.tx.client.heartbeats.Add(&l.renewal.entry, &l.renewal)
 	}
