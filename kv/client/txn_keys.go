@@ -34,12 +34,12 @@ func (k TxnKeys) Put(ctx context.Context, key, value []byte) (Timestamp, error) 
 
 // PutTTL sets the value of key, with a time to live as in [Tx.PutTTL].
 func (k TxnKeys) PutTTL(ctx context.Context, key, value []byte, ttl time.Duration) (Timestamp, error) {
-	return k.update(ctx, func(tx *Tx) error { return tx.PutTTL(key, value, ttl) })
+	return k.update(ctx, TxOptions{WriteOnly: true}, func(tx *Tx) error { return tx.PutTTL(key, value, ttl) })
 }
 
 // Delete removes key. A missing key is not an error.
 func (k TxnKeys) Delete(ctx context.Context, key []byte) (Timestamp, error) {
-	return k.update(ctx, func(tx *Tx) error { return tx.Delete(key) })
+	return k.update(ctx, TxOptions{WriteOnly: true}, func(tx *Tx) error { return tx.Delete(key) })
 }
 
 // Increment is like [Tx.Increment]. Concurrent calls for one key wait for each other on its store.
@@ -69,7 +69,7 @@ func (k TxnKeys) CompareAndDelete(ctx context.Context, key, previous []byte) (Sw
 
 func (k TxnKeys) swap(ctx context.Context, key, previous []byte, write func(*Tx) error) (Swap, Timestamp, error) {
 	var swap Swap
-	commit, err := k.update(ctx, func(tx *Tx) error {
+	commit, err := k.update(ctx, TxOptions{}, func(tx *Tx) error {
 		read := tx.Get
 		if tx.locker != nil {
 			read = tx.GetForUpdate
@@ -138,7 +138,7 @@ func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, 
 
 // deleteAll reads nothing, so that keys which change all the time cannot keep it from committing.
 func (k TxnKeys) deleteAll(ctx context.Context, keys [][]byte) (Timestamp, error) {
-	return k.update(ctx, func(tx *Tx) error {
+	return k.update(ctx, TxOptions{WriteOnly: true}, func(tx *Tx) error {
 		for _, key := range keys {
 			if err := tx.Delete(key); err != nil {
 				return err
@@ -150,8 +150,8 @@ func (k TxnKeys) deleteAll(ctx context.Context, keys [][]byte) (Timestamp, error
 
 // update runs fn in an optimistic transaction, which is cheapest. After a conflict it waits for its
 // turn: a key that clients increment all the time is always locked, so each new try would fail too.
-func (k TxnKeys) update(ctx context.Context, fn func(*Tx) error) (Timestamp, error) {
-	tx, err := k.client.Begin(ctx)
+func (k TxnKeys) update(ctx context.Context, o TxOptions, fn func(*Tx) error) (Timestamp, error) {
+	tx, err := k.client.BeginWith(ctx, o)
 	if err != nil {
 		return 0, err
 	}

@@ -4,7 +4,7 @@ package mutants
 // replicas.
 var ClientLocks = []Mutant{
 	{"client-loses-update", "a key that was read from the snapshot overwrites a newer commit", "kv/client/tx_pessimistic.go",
-		"l.lockOne(ctx, b.items[from].key, true)", "l.lockOne(ctx, b.items[from].key, false)"},
+		"unchanged := written || l.tx.serializable", "unchanged := reads && (written || l.tx.serializable)"},
 	{"client-forgets-range", "a key in a scanned range counts as not read", "kv/client/tx_range.go",
 		"tx.locker.read.AddRange(s.From, s.To)", "_ = s"},
 	{"client-any-lock", "a prewrite accepts a lock that a late request has taken again", "kv/client/tx_prewrite.go",
