@@ -276,6 +276,10 @@ bench-keyspaces: build ## API V2 against V1, rights on against off, and the p99 
 bench-expiry: build ## the delay of expiries, the memory of ten million deadlines, and the CPU of a put with one (13 minutes)
 	$(GO) run ./tests/figures -flotilla $(BIN) -expiry delay,memory,put $(FIGURES_FLAGS)
 
+.PHONY: bench-raw
+bench-raw: build ## raw puts and gets on 1, 16 and 256 regions, against etcd (about 25 minutes)
+	$(GO) run ./tests/bench -flotilla $(BIN) -ops put,get $(BENCH_FLAGS)
+
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)

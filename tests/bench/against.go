@@ -30,10 +30,14 @@ func measureAgainst(ctx context.Context, p plan, engine string) (rows []row, err
 	return rows, nil
 }
 
+// ofOtherBinary returns the plan of the clusters of -against.
+func (p plan) ofOtherBinary() plan {
+	p.binary, p.dir = p.against, filepath.Join(p.dir, "against")
+	return p
+}
+
 func measureBoth(ctx context.Context, p plan, engine, op string, regions int) (rows []row, err error) {
-	other := p
-	other.binary, other.dir = p.against, filepath.Join(p.dir, "against")
-	both := [2]*clusters{{plan: p, engine: engine}, {plan: other, engine: engine}}
+	both := [2]*clusters{{plan: p, engine: engine}, {plan: p.ofOtherBinary(), engine: engine}}
 	defer func() { err = errors.Join(err, both[0].close(), both[1].close()) }()
 
 	trials, err := prepareBoth(ctx, both, op, regions)

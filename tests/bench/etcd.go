@@ -180,6 +180,32 @@ func (e *etcd) get(ctx context.Context, worker int, key []byte) ([]byte, error) 
 	return answer.Kvs[0].Value, nil
 }
 
+func (e *etcd) getLatest(ctx context.Context, worker int, key []byte) ([]byte, error) {
+	return e.get(ctx, worker, key)
+}
+
+func (e *etcd) modify(ctx context.Context, worker int, key []byte, change modifier) error {
+	for {
+		read, err := e.at(worker).Get(ctx, string(key))
+		if err != nil {
+			return err
+		}
+		if len(read.Kvs) != 1 {
+			return fmt.Errorf("%q is not there", key)
+		}
+		next, err := change(read.Kvs[0].Value)
+		if err != nil {
+			return err
+		}
+
+		unchanged := clientv3.Compare(clientv3.ModRevision(string(key)), "=", read.Kvs[0].ModRevision)
+		written, err := e.at(worker).Txn(ctx).If(unchanged).Then(clientv3.OpPut(string(key), string(next))).Commit()
+		if err != nil || written.Succeeded {
+			return err
+		}
+	}
+}
+
 func (e *etcd) commit(ctx context.Context, worker int, pairs []client.Pair) error {
 	var exist []clientv3.Cmp
 	var puts []clientv3.Op
@@ -226,16 +252,7 @@ func (e *etcd) tune(ctx context.Context, l load) error {
 
 func (e *etcd) connections() int { return len(e.clients) }
 
-func (e *etcd) cpu() (total time.Duration, err error) {
-	for _, m := range e.members {
-		used, err := m.CPU()
-		if err != nil {
-			return 0, err
-		}
-		total += used
-	}
-	return total, nil
-}
+func (e *etcd) cpu() (time.Duration, error) { return sumCPU(e.members) }
 
 func (e *etcd) stores() []*process.Process { return e.members }
 

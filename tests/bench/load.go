@@ -21,7 +21,7 @@ import (
 // load is one kind of work, closed loop: each worker sends its next request when
 // the last one was answered.
 type load struct {
-	op        string // put, insert, get, txn or scan
+	op        string // see worker.once
 	inFlight  int    // workers
 	first     int    // the number of the first key
 	keys      int
@@ -42,6 +42,10 @@ type result struct {
 	Ops      int64              `json:"ops"`
 	Checked  int                `json:"read_back"`
 	Counters map[string]float64 `json:"counters_per_op,omitempty"`
+
+	// Parts of CPU. The rest is the scheduler's, and the gateway's if there is one.
+	LoadCPU  time.Duration `json:"load_cpu_ns_per_op,omitempty"`
+	StoreCPU time.Duration `json:"store_cpu_ns_per_op,omitempty"`
 }
 
 const (
@@ -94,6 +98,13 @@ func (w *worker) own(l load, part, parts int) int {
 	return l.first + part*keys + (w.id*share+w.rand.IntN(share))%keys
 }
 
+// neighbours returns the numbers of consecutive keys of this worker, for one transaction.
+func (w *worker) neighbours(l load) []int {
+	groups := load{keys: l.keys / txnKeys, inFlight: l.inFlight}
+	first := l.first + txnKeys*w.own(groups, 0, 1)
+	return []int{first, first + 1, first + 2}
+}
+
 // inserted is the number of the last key that an insert has used. They lie above all others.
 var inserted atomic.Int64
 
@@ -102,8 +113,16 @@ const firstInserted = 10_000_000
 // once makes one request, and returns how many operations it counts for.
 func (w *worker) once(ctx context.Context, l load, s side, get reader, stamp uint64) (int, error) {
 	switch l.op {
-	case "get":
+	case "get": // in one transaction for the whole run
 		return 1, w.read(ctx, l, get)
+	case "lone-get":
+		return 1, w.read(ctx, l, s.get)
+	case "latest":
+		return 1, w.read(ctx, l, s.(transactor).getLatest)
+	case "modify":
+		return 1, w.modify(ctx, l, s.(transactor), stamp)
+	case "prefix":
+		return 1, w.write(ctx, l, s, stamp, w.neighbours(l)...)
 	case "scan":
 		rows := min(scanRows, l.keys)
 		k := l.first + w.rand.IntN(l.keys-rows+1)
@@ -127,8 +146,26 @@ func (w *worker) once(ctx context.Context, l load, s side, get reader, stamp uin
 func (w *worker) read(ctx context.Context, l load, get reader) error {
 	k := l.first + w.rand.IntN(l.keys)
 	v, err := get(ctx, w.id, key(k))
-	if err == nil && (len(v) != l.valueSize || binary.BigEndian.Uint64(v) != uint64(k)) {
-		err = fmt.Errorf("%s holds a value of another key", key(k))
+	if err != nil {
+		return err
+	}
+	return l.checkValue(k, v)
+}
+
+func (l load) checkValue(k int, v []byte) error {
+	if len(v) != l.valueSize || binary.BigEndian.Uint64(v) != uint64(k) {
+		return fmt.Errorf("%s holds a value of another key", key(k))
+	}
+	return nil
+}
+
+// modify reads one key and replaces its value, atomically.
+func (w *worker) modify(ctx context.Context, l load, s transactor, stamp uint64) error {
+	k := w.own(l, 0, 1)
+	next := value(l.valueSize, k, stamp, w.rand)
+	err := s.modify(ctx, w.id, key(k), func(old []byte) ([]byte, error) { return next, l.checkValue(k, old) })
+	if err == nil {
+		w.written[k] = next
 	}
 	return err
 }
@@ -219,6 +256,8 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	r.P50 = time.Duration(all.ValueAtQuantile(50)) * time.Microsecond
 	r.P99 = time.Duration(all.ValueAtQuantile(99)) * time.Microsecond
 	r.CPU = (after.cpu - before.cpu) / time.Duration(r.Ops)
+	r.LoadCPU = (after.loadCPU - before.loadCPU) / time.Duration(r.Ops)
+	r.StoreCPU = (after.storeCPU - before.storeCPU) / time.Duration(r.Ops)
 	r.Counters = after.since(before, r.Ops)
 	r.Checked, err = l.readBack(ctx, s, workers)
 	return r, err
@@ -227,12 +266,20 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 // meter is what is read before and after a run.
 type meter struct {
 	at       time.Time
-	cpu      time.Duration
+	cpu      time.Duration // of all processes
+	loadCPU  time.Duration
+	storeCPU time.Duration
 	counters map[string]uint64
 }
 
 func takeMeter(ctx context.Context, s side) (m meter, err error) {
 	if m.counters, err = s.counters(ctx); err != nil {
+		return m, err
+	}
+	if m.storeCPU, err = sumCPU(s.stores()); err != nil {
+		return m, err
+	}
+	if m.loadCPU, err = ownCPU(); err != nil {
 		return m, err
 	}
 	m.cpu, err = allCPU(s)

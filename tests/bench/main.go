@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -27,6 +28,9 @@ type plan struct {
 	engines   []string
 	ops       []string
 	only      string
+	workloads []workload // of the overview
+	withEtcd  bool       // in the overview
+	chart     string
 	inFlight  []int
 	pairs     int
 	duration  time.Duration
@@ -73,33 +77,48 @@ func exit(err error) {
 
 func readPlan() (p plan, err error) {
 	flag.StringVar(&p.binary, "flotilla", "bin/flotilla", "the binary to measure")
-	flag.StringVar(&p.against, "against", "", "another binary, such as that of a release, which gets the same loads and replaces etcd")
+	flag.StringVar(&p.against, "against", "", "another binary, such as that of a release, which gets the same loads; it replaces etcd, except in the overview")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
-	ops := flag.String("ops", "put,get", "kinds of load: put and get, or txn for the figures of transactions, or ycsb, or gateway")
+	ops := flag.String("ops", "overview", "kinds of load: overview, or put and get for raw keys, or txn for the figures of transactions, or ycsb, or gateway")
 	flag.StringVar(&p.only, "only", "", "only the figures whose name contains this")
-	inFlight := flag.String("inflight", "1,64,256", "requests under way at once")
+	rows := flag.String("rows", "", "rows of the overview: "+workloadIDs(workloads))
+	flag.BoolVar(&p.withEtcd, "etcd", true, "include etcd in the overview; false needs -against")
+	flag.StringVar(&p.chart, "chart", "", "file for the overview as an SVG chart")
+	inFlight := flag.String("inflight", "", "requests under way at once (default 256 in the overview, else 1,64,256)")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
 	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
-	flag.DurationVar(&p.rest, "rest", 30*time.Second, "between the last write and the gets after a rest; with -against, before the first run")
+	flag.DurationVar(&p.rest, "rest", 30*time.Second, "between the last write and the gets after a rest; with -against and -ops, before the first run")
 	flag.IntVar(&p.keys, "keys", 100_000, "distinct keys of puts and transactions")
 	flag.IntVar(&p.readKeys, "read-keys", 2_000_000, "distinct keys of raw gets")
-	regions := flag.String("regions", "1,16,256", "of our clusters")
+	regions := flag.String("regions", "", "of our clusters (default 256 in the overview, else 1,16,256)")
 	flag.IntVar(&p.valueSize, "value-size", 128, "bytes of a value")
 	flag.StringVar(&p.output, "o", "", "file for the result as JSON")
 	flag.StringVar(&p.profiles, "profiles", "", "directory for the profiles of each figure, which are taken in one more run")
 	flag.Parse()
 
+	usualInFlight, usualRegions := "1,64,256", "1,16,256"
+	if *ops == "overview" {
+		usualInFlight, usualRegions = "256", "256"
+	}
 	p.engines, p.ops = strings.Split(*engines, ","), strings.Split(*ops, ",")
-	if p.inFlight, err = numbers("inflight", *inFlight); err != nil {
+	if p.inFlight, err = numbers("inflight", cmp.Or(*inFlight, usualInFlight)); err != nil {
 		return p, err
 	}
-	if p.regions, err = numbers("regions", *regions); err != nil {
+	if p.regions, err = numbers("regions", cmp.Or(*regions, usualRegions)); err != nil {
+		return p, err
+	}
+	if *ops == "overview" {
+		err = p.selectOverview(*rows)
+	} else if *rows != "" || p.chart != "" || !p.withEtcd {
+		err = errors.New("-rows, -chart and -etcd belong to the overview: omit them, or omit -ops")
+	}
+	if err != nil {
 		return p, err
 	}
 	for _, op := range p.ops {
-		if op != "put" && op != "get" && *ops != "txn" && (*ops != "ycsb" && *ops != "gateway" || p.against != "") {
-			return p, fmt.Errorf("-ops %q: want put and get, or txn alone, or ycsb or gateway alone and without -against", op)
+		if op != "put" && op != "get" && *ops != "txn" && *ops != "overview" && (*ops != "ycsb" && *ops != "gateway" || p.against != "") {
+			return p, fmt.Errorf("-ops %q: want put and get, or overview or txn alone, or ycsb or gateway alone and without -against", op)
 		}
 	}
 	if p.pairs < 1 || min(p.keys, p.readKeys) < max(txnKeys, slices.Max(p.regions)) || p.valueSize < minValueSize || p.valueSize > maxValueSize || flag.NArg() > 0 {
@@ -136,6 +155,10 @@ func run(ctx context.Context, p plan) (err error) {
 	p.dir = dir
 	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // the regions stay as they are
 	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, ReadKeys: p.readKeys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
+	if p.ops[0] == "overview" {
+		return runOverview(ctx, p, r)
+	}
+
 	rowsOf := measureRaw
 	switch {
 	case p.against != "":
@@ -199,6 +222,14 @@ type entrant struct {
 	load
 }
 
+func (e entrant) run(ctx context.Context) (result, error) {
+	r, err := e.measure(ctx, e.side)
+	if err != nil {
+		return r, fmt.Errorf("%s: %w", e.name(), err)
+	}
+	return r, nil
+}
+
 // compare lets both sides find their best, then runs them in turn.
 func (p plan) compare(ctx context.Context, ours, theirs entrant) (row, error) {
 	both := [2]entrant{ours, theirs}
@@ -208,14 +239,7 @@ func (p plan) compare(ctx context.Context, ours, theirs entrant) (row, error) {
 		}
 	}
 
-	runs, err := measure.Alternate(p.pairs, func(i int) (result, error) {
-		e := both[i]
-		r, err := e.measure(ctx, e.side)
-		if err != nil {
-			return r, fmt.Errorf("%s: %w", e.name(), err)
-		}
-		return r, nil
-	})
+	runs, err := measure.Alternate(p.pairs, func(i int) (result, error) { return both[i].run(ctx) })
 	if err != nil {
 		return row{}, err
 	}

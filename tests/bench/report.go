@@ -65,10 +65,14 @@ func (r row) String() string {
 		r.title(), median(r.Ours, rate), median(r.Ours, cpu)/1000, median(r.Theirs, rate), median(r.Theirs, cpu)/1000, r.Against, r.ratio(rate), r.ratio(cpu))
 }
 
+func (r report) printConditions(w io.Writer) {
+	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %d keys (raw gets: %d), %d pairs of %g s; medians, ratios as median [low, high]\n",
+		r.Machine, r.GOMAXPROCS, r.ValueSize, r.Keys, r.ReadKeys, r.Pairs, r.Seconds)
+}
+
 // print writes the tables.
 func (r report) print(w io.Writer) {
-	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %d keys (raw gets: %d), %d pairs of %.0f s; medians, ratios as median [low, high]\n",
-		r.Machine, r.GOMAXPROCS, r.ValueSize, r.Keys, r.ReadKeys, r.Pairs, r.Seconds)
+	r.printConditions(w)
 	t := newTable(w, "engine", "op", "regions", "in flight", "ops/s", "p50", "p99", "CPU µs/op", "against", "ops/s", "p50", "p99", "CPU µs/op", "conns", "rate x", "CPU x", "p50 x", "p99 x")
 	for _, row := range r.Rows {
 		t.AppendRow(table.Row{row.Engine, row.Op, row.Regions, row.InFlight,

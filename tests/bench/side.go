@@ -40,6 +40,17 @@ type viewer interface {
 	view(ctx context.Context, read func(reader) error) error
 }
 
+// A transactor is a side that has transactions.
+type transactor interface {
+	// getLatest is the side's cheapest get that is linearizable for its key.
+	getLatest(ctx context.Context, worker int, key []byte) ([]byte, error)
+
+	// modify replaces a value with one that depends on it, and tries again after a conflict.
+	modify(ctx context.Context, worker int, key []byte, change modifier) error
+}
+
+type modifier func(old []byte) ([]byte, error)
+
 // flotilla is our side: a scheduler and three stores, one client.
 type flotilla struct {
 	cluster *process.Cluster
@@ -137,10 +148,27 @@ func (f *flotilla) close() error {
 
 // allCPU is the user and system time of a side's servers and of this process, the load.
 func allCPU(s side) (time.Duration, error) {
-	var own syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &own); err != nil {
+	own, err := ownCPU()
+	if err != nil {
 		return 0, err
 	}
 	servers, err := s.cpu()
-	return servers + time.Duration(own.Utime.Nano()+own.Stime.Nano()), err
+	return servers + own, err
+}
+
+func ownCPU() (time.Duration, error) {
+	var own syscall.Rusage
+	err := syscall.Getrusage(syscall.RUSAGE_SELF, &own)
+	return time.Duration(own.Utime.Nano() + own.Stime.Nano()), err
+}
+
+func sumCPU(processes []*process.Process) (total time.Duration, _ error) {
+	for _, p := range processes {
+		used, err := p.CPU()
+		if err != nil {
+			return 0, err
+		}
+		total += used
+	}
+	return total, nil
 }

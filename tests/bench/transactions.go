@@ -15,7 +15,8 @@ import (
 // transactions is a cluster of its own that holds transactional keys.
 type transactions struct {
 	*flotilla
-	scanAt client.Timestamp
+	scanAt    client.Timestamp
+	writeOnly bool // for put and commit
 }
 
 func (t transactions) name() string { return "txn" }
@@ -25,7 +26,7 @@ func (t transactions) put(ctx context.Context, worker int, key, value []byte) er
 }
 
 func (t transactions) commit(ctx context.Context, _ int, pairs []client.Pair) error {
-	return t.client.Update(ctx, func(tx *client.Tx) error {
+	return t.client.UpdateWith(ctx, client.TxOptions{WriteOnly: t.writeOnly}, func(tx *client.Tx) error {
 		for _, p := range pairs {
 			if err := tx.Put(p.Key, p.Value); err != nil {
 				return err
@@ -41,6 +42,28 @@ func (t transactions) get(ctx context.Context, worker int, key []byte) (value []
 		return err
 	})
 	return value, err
+}
+
+func (t transactions) getLatest(ctx context.Context, _ int, key []byte) ([]byte, error) {
+	value, found, err := t.client.Txn().GetLatest(ctx, key)
+	if err == nil && !found {
+		err = fmt.Errorf("%q is not there", key)
+	}
+	return value, err
+}
+
+func (t transactions) modify(ctx context.Context, _ int, key []byte, change modifier) error {
+	return t.client.Update(ctx, func(tx *client.Tx) error {
+		old, _, err := tx.Get(ctx, key)
+		if err != nil {
+			return err
+		}
+		next, err := change(old)
+		if err != nil {
+			return err
+		}
+		return tx.Put(key, next)
+	})
 }
 
 // view lets many reads share a transaction, so that they are measured without its

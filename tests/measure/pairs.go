@@ -3,7 +3,14 @@ package measure
 // Alternate runs side 0 and then side 1, once for each pair, and returns the results by side. It
 // stops at the first error.
 func Alternate[T any](pairs int, run func(side int) (T, error)) (runs [2][]T, _ error) {
-	for range pairs {
+	all, err := Rotate(pairs, len(runs), run)
+	return [2][]T(all), err
+}
+
+// Rotate is [Alternate] for any number of sides, each of which runs once in a round.
+func Rotate[T any](rounds, sides int, run func(side int) (T, error)) ([][]T, error) {
+	runs := make([][]T, sides)
+	for range rounds {
 		for side := range runs {
 			result, err := run(side)
 			if err != nil {
