@@ -42,6 +42,7 @@ type Role struct {
 	Address string // of its gRPC service
 	Status  string // address of its HTTP service
 
+	zone      string
 	secure    *http.Client // nil without TLS
 	junctions []*junction  // in front of its ports
 	pid       atomic.Int64 // for the junctions; 0 while a member is down
@@ -65,6 +66,9 @@ type ClusterOptions struct {
 	// StoreJunctions puts links in front of the stores' ports, as the members have them. See
 	// Role.LinksFrom. It is the alternative to Links for several schedulers, and needs Linux.
 	StoreJunctions bool
+
+	// Zones are given to the stores in turn, and likewise to the members. See Cluster.DelayZones.
+	Zones []string
 
 	// RaftStore is what the section [raftstore] of each store says, in TOML.
 	RaftStore string
@@ -147,7 +151,7 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) (err error) {
 	var roles []*Role
 	var addresses []string
 	for i := range o.Stores {
-		role := &Role{Address: Loopback(StorePort + offset + i), Status: Loopback(StatusPort + offset + i)}
+		role := &Role{Address: Loopback(StorePort + offset + i), Status: Loopback(StatusPort + offset + i), zone: o.zone(i)}
 		roles, addresses = append(roles, role), append(addresses, role.Address)
 	}
 	if o.Links {
@@ -173,7 +177,8 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) (err error) {
 			args := o.StoreArgs(filepath.Join(o.Dir, name), scheduler, store)
 			err = c.callers.start(store, Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: args, Env: o.Env})
 		} else {
-			err = c.start(o, name, store, "store", fmt.Sprintf(storeConfig, o.Dir, name, engine, scheduler, store.Address, store.Status, advertised, o.RaftStore))
+			err = c.start(o, name, store, "store", fmt.Sprintf(storeConfig, o.Dir, name, engine, scheduler, store.Address, store.Status,
+				advertised+store.zoneSetting("labels = { zone = %q }\n"), o.RaftStore))
 		}
 		if err != nil {
 			return err

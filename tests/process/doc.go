@@ -9,6 +9,7 @@
 // direction can fail separately. It needs no privileges. With several schedulers, each
 // Member can be cut off from the other members, or from everyone (Linux only). Role.LinksFrom
 // then returns the links from any process to a member, and with StoreJunctions to a store.
+// Link.Delay gives a link the round trip of a real network.
 //
 // The package does not use testing.T: callers decide what a failure means. It chooses
 // ports below the system's ephemeral range, so that a restarted process finds its port

@@ -16,6 +16,16 @@ func (r *Role) LinksFrom(from *Role) (links []*Link) {
 	return links
 }
 
+// AdvertisedStatus returns the address at which others reach the role's HTTP service.
+func (r *Role) AdvertisedStatus() string {
+	for _, j := range r.junctions {
+		if j.to == r.Status {
+			return j.address()
+		}
+	}
+	return r.Status
+}
+
 // callers are the processes that a cluster's junctions distinguish.
 type callers struct {
 	mu    sync.RWMutex

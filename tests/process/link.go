@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A Link is the way from one process to another: a proxy on a port of its own,
@@ -15,6 +16,7 @@ type Link struct {
 	listener net.Listener
 	running  sync.WaitGroup
 	carried  atomic.Uint64
+	delay    atomic.Int64 // of each direction, in nanoseconds
 
 	mu     sync.Mutex
 	open   chan struct{} // closed while bytes may pass
@@ -68,7 +70,7 @@ func (l *Link) Break() {
 	l.release()
 }
 
-// Heal makes the link as good as new.
+// Heal undoes Hold and Break.
 func (l *Link) Heal() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -160,15 +162,16 @@ func (l *Link) serve(caller net.Conn) {
 // pump carries bytes one way until either end closes.
 func (l *Link) pump(to, from net.Conn, carried *atomic.Uint64) {
 	buffer := make([]byte, 64<<10)
+	line := delayLine{to: to}
 	for {
 		n, err := from.Read(buffer)
 		if n > 0 {
 			l.pass()
 			carried.Add(uint64(n)) // before the receiver can see the bytes
-			_, writeErr := to.Write(buffer[:n])
-			err = errors.Join(err, writeErr)
+			err = errors.Join(err, line.write(buffer[:n], time.Duration(l.delay.Load())))
 		}
 		if err != nil {
+			line.close()
 			l.pass()                        // a held link does not deliver the end of a connection either
 			_, _ = to.Close(), from.Close() // the other pump ends too
 			return

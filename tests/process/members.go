@@ -102,7 +102,7 @@ func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
 	var err error
 	for i, m := range c.Members {
 		port := SchedulerPort + offset + i*memberPorts
-		m.Role = &Role{Address: Loopback(port), Status: Loopback(port + 2)}
+		m.Role = &Role{Address: Loopback(port), Status: Loopback(port + 2), zone: o.zone(i)}
 		if err == nil {
 			m.clients, err = c.addJunction(m.Role, m.Address)
 		}
@@ -119,6 +119,7 @@ func (c *Cluster) startMembers(o ClusterOptions, offset int) error {
 	c.Scheduler = c.Members[0].Role
 	for i, m := range c.Members {
 		config := fmt.Sprintf(memberConfig, o.scheme(), name(i), m.Advertised(), m.peers.to, m.peers.address(), strings.Join(initial, ",")) +
+			m.zoneSetting("zone = %q\n") +
 			fmt.Sprintf(schedulerConfig, o.Dir, name(i), o.scheme(), m.Address, m.Status, o.Replicas)
 		if err := c.start(o, name(i), m.Role, "scheduler", config); err != nil {
 			return err
