@@ -19,6 +19,7 @@ type minute struct {
 	Longest time.Duration `json:"longest_ns"`       // latency
 	Stall   time.Duration `json:"stall_ns"`         // the longest time in which no put was answered
 	Disk    time.Duration `json:"disk_stalled_ns"`  // the sum of the probe's slow syncs
+	Sync    time.Duration `json:"disk_longest_ns"`  // the longest of them
 	CPU     time.Duration `json:"cpu_ns_per_put"`   // of all processes, the load included
 	Memory  int64         `json:"anonymous_bytes"`  // of the largest store, at its highest
 	Written float64       `json:"written_per_byte"` // by the disk, for each byte of keys and values and replica
@@ -39,6 +40,7 @@ func (m *minute) add(o minute) {
 	m.Stall = max(m.Stall, o.Stall)
 	m.Memory = max(m.Memory, o.Memory)
 	m.Disk += o.Disk
+	m.Sync = max(m.Sync, o.Sync)
 	m.Failed += o.Failed
 	m.Failure = cmp.Or(m.Failure, o.Failure)
 	m.used.cpu += o.used.cpu
@@ -121,6 +123,7 @@ func (m *monitor) diskStalled(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.now.Disk += d
+	m.now.Sync = max(m.now.Sync, d)
 }
 
 func (m *monitor) failed(err error) {

@@ -60,6 +60,8 @@ func sustained(ctx context.Context, args []string) (err error) {
 				err = errors.Join(err, fmt.Errorf("%v: failed, see above", t))
 				fmt.Fprintf(f.progress, "%v: %v\n", t, failed)
 			}
+			t.Warnings = t.diskWarnings()
+			t.printWarnings(f.progress)
 			r.Turns = append(r.Turns, t)
 			if f.output != "" { // after each turn, because the next may take an hour
 				err = errors.Join(err, writeJSON(f.output, r))

@@ -43,6 +43,15 @@ func (r fillReport) print(w io.Writer) {
 	}
 	t.Render()
 	r.printSummary(w)
+	for _, turn := range r.Turns {
+		turn.printWarnings(w)
+	}
+}
+
+func (t turn) printWarnings(w io.Writer) {
+	for _, warning := range t.Warnings {
+		fmt.Fprintln(w, "WARNING:", warning)
+	}
 }
 
 func (r fillReport) printSummary(w io.Writer) {
@@ -73,7 +82,11 @@ func cpuOf(m minute) float64  { return float64(m.CPU) }
 func (r fillReport) against(t turn, side string, of func(minute) float64) string {
 	for _, o := range r.Turns {
 		if o.Side == side && side != t.Side && o.ValueSize == t.ValueSize && o.Full != nil {
-			return fmt.Sprintf("%.2f", of(t.Full.Whole)/of(o.Full.Whole))
+			ratio := fmt.Sprintf("%.2f", of(t.Full.Whole)/of(o.Full.Whole))
+			if t.Full.stalled() || o.Full.stalled() {
+				ratio += " (disk stalled)"
+			}
+			return ratio
 		}
 	}
 	return ""

@@ -103,6 +103,31 @@ func TestFillReportCompares(t *testing.T) {
 	}
 }
 
+func TestAStalledDiskMarksTheRunAndItsRatios(t *testing.T) {
+	for _, c := range []struct {
+		syncs   int
+		each    time.Duration
+		stalled bool
+	}{{20, 100 * time.Millisecond, false}, {70, 100 * time.Millisecond, true}, {1, 2 * time.Second, true}} {
+		m := monitor{now: newMinute()}
+		for range c.syncs {
+			m.diskStalled(c.each)
+		}
+		theirs := turn{Side: "etcd", Full: &stretch{Minutes: []minute{m.now}, Whole: newMinute()}}
+		theirs.Full.Whole.add(m.now)
+		theirs.Full.Whole.Seconds = 600
+		theirs.Warnings = theirs.diskWarnings()
+
+		var out bytes.Buffer
+		fillReport{Turns: []turn{{Side: "badger", Full: &stretch{Minutes: []minute{{}}}}, theirs}}.print(&out)
+		for _, mark := range []string{"(disk stalled)", "do not quote"} {
+			if strings.Contains(out.String(), mark) != c.stalled {
+				t.Errorf("%+v: %q is wrong or missing in\n%s", c, mark, &out)
+			}
+		}
+	}
+}
+
 func TestFillingRefusesWhatItCannotDo(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-sides=pebble,mysql":                "-sides",

@@ -23,6 +23,7 @@ type turn struct {
 	Half        *stretch `json:"half,omitempty"`
 	Keys        int      `json:"keys"` // at the end
 	Checked     int      `json:"read_back"`
+	Warnings    []string `json:"warnings,omitempty"`
 	Error       string   `json:"error,omitempty"`
 }
 
