@@ -280,6 +280,14 @@ bench-expiry: build ## the delay of expiries, the memory of ten million deadline
 bench-raw: build ## raw puts and gets on 1, 16 and 256 regions, against etcd (about 25 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops put,get $(BENCH_FLAGS)
 
+.PHONY: bench-zones
+bench-zones: build ## latencies with 2 ms and 30 ms between three zones, against etcd (Linux, 3 minutes)
+	$(GO) run ./tests/bench zones -flotilla $(BIN) $(BENCH_FLAGS)
+
+.PHONY: bench-scale
+bench-scale: build ## the capacity of 3, 6 and 12 stores, from the CPU of the busiest one (Linux, 4 minutes)
+	$(GO) run ./tests/bench scale -flotilla $(BIN) $(BENCH_FLAGS)
+
 .PHONY: bench-txn
 bench-txn: build ## transactions and their reads, against raw keys and etcd (about 20 minutes; BENCH_FLAGS="-only scan")
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops txn $(BENCH_FLAGS)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,7 +29,8 @@ func etcdNode(args []string) error {
 	name := flags.String("name", "", "of the member")
 	dir := flags.String("dir", "", "for its data")
 	clientURL := flags.String("client", "", "where clients reach it")
-	peerURL := flags.String("peer", "", "where members reach it")
+	peerURL := flags.String("peer", "", "where it listens for members")
+	advertised := flags.String("advertise-peer", "", "where members reach it, if not at -peer")
 	members := flags.String("members", "", "name=peer-url of all, comma separated")
 	history := flags.Duration("history", 0, "how much of its history it keeps, compacted as often; 0 keeps all of it, up to the default quota")
 	if err := flags.Parse(args); err != nil {
@@ -44,7 +46,8 @@ func etcdNode(args []string) error {
 		to   []*[]url.URL
 	}{
 		{*clientURL, []*[]url.URL{&config.ListenClientUrls, &config.AdvertiseClientUrls}},
-		{*peerURL, []*[]url.URL{&config.ListenPeerUrls, &config.AdvertisePeerUrls}},
+		{*peerURL, []*[]url.URL{&config.ListenPeerUrls}},
+		{cmp.Or(*advertised, *peerURL), []*[]url.URL{&config.AdvertisePeerUrls}},
 	} {
 		parsed, err := url.Parse(u.text)
 		if err != nil {
@@ -77,7 +80,14 @@ type etcd struct {
 	clients   []*clientv3.Client
 }
 
-func startEtcd(ctx context.Context, dir string, history time.Duration) (e *etcd, err error) {
+func startEtcd(ctx context.Context, dir string, history time.Duration) (*etcd, error) {
+	return startEtcdBehind(ctx, dir, history, func(url string) (string, error) { return url, nil })
+}
+
+// startEtcdBehind lets each member advertise the URL that proxy returns for its peer port.
+func startEtcdBehind(
+	ctx context.Context, dir string, history time.Duration, proxy func(url string) (string, error),
+) (e *etcd, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -87,15 +97,21 @@ func startEtcd(ctx context.Context, dir string, history time.Duration) (e *etcd,
 		return nil, err
 	}
 	port := func(i int) string { return "http://" + process.Loopback(process.StorePort+offset+i) }
-	var members []string
+	var members, advertised []string
 	for i := range 3 {
-		members = append(members, fmt.Sprintf("etcd-%d=%s", i, port(3+i)))
+		peer, err := proxy(port(3 + i))
+		if err != nil {
+			return nil, err
+		}
+		advertised = append(advertised, peer)
+		members = append(members, fmt.Sprintf("etcd-%d=%s", i, peer))
 	}
 	e = &etcd{}
 	for i := range 3 {
 		name := fmt.Sprintf("etcd-%d", i)
 		p, err := process.Start(process.Command{Name: name, Dir: dir, Path: self, Args: []string{"etcdnode",
-			"-name", name, "-dir", filepath.Join(dir, name), "-client", port(i), "-peer", port(3 + i), "-members", strings.Join(members, ","), "-history", history.String()}})
+			"-name", name, "-dir", filepath.Join(dir, name), "-client", port(i), "-peer", port(3 + i),
+			"-advertise-peer", advertised[i], "-members", strings.Join(members, ","), "-history", history.String()}})
 		if err != nil {
 			return nil, errors.Join(err, e.close())
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/measure"
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // load is one kind of work, closed loop: each worker sends its next request when
@@ -31,6 +33,7 @@ type load struct {
 
 	afterWrites bool    // puts for the same duration precede each run
 	rate        float64 // if not 0, requests are due at this rate, and latencies count from then
+	checks      int     // keys to read back; 0 means 2,000
 }
 
 // result of one run.
@@ -43,9 +46,12 @@ type result struct {
 	Checked  int                `json:"read_back"`
 	Counters map[string]float64 `json:"counters_per_op,omitempty"`
 
-	// Parts of CPU. The rest is the scheduler's, and the gateway's if there is one.
-	LoadCPU  time.Duration `json:"load_cpu_ns_per_op,omitempty"`
-	StoreCPU time.Duration `json:"store_cpu_ns_per_op,omitempty"`
+	// Parts of CPU.
+	SchedulerCPU time.Duration `json:"scheduler_cpu_ns_per_op,omitempty"`
+	LoadCPU      time.Duration `json:"load_cpu_ns_per_op,omitempty"`
+	StoreCPU     time.Duration `json:"store_cpu_ns_per_op,omitempty"`
+
+	latency *hdrhistogram.Histogram // in microseconds
 }
 
 const (
@@ -252,10 +258,12 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	if r.Ops == 0 {
 		return r, errors.New("nothing was answered")
 	}
+	r.latency = all
 	r.Rate = float64(r.Ops) / after.at.Sub(before.at).Seconds()
 	r.P50 = time.Duration(all.ValueAtQuantile(50)) * time.Microsecond
 	r.P99 = time.Duration(all.ValueAtQuantile(99)) * time.Microsecond
 	r.CPU = (after.cpu - before.cpu) / time.Duration(r.Ops)
+	r.SchedulerCPU = (after.schedulerCPU - before.schedulerCPU) / time.Duration(r.Ops)
 	r.LoadCPU = (after.loadCPU - before.loadCPU) / time.Duration(r.Ops)
 	r.StoreCPU = (after.storeCPU - before.storeCPU) / time.Duration(r.Ops)
 	r.Counters = after.since(before, r.Ops)
@@ -265,11 +273,12 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 
 // meter is what is read before and after a run.
 type meter struct {
-	at       time.Time
-	cpu      time.Duration // of all processes
-	loadCPU  time.Duration
-	storeCPU time.Duration
-	counters map[string]uint64
+	at           time.Time
+	cpu          time.Duration // of all processes
+	loadCPU      time.Duration
+	storeCPU     time.Duration
+	schedulerCPU time.Duration
+	counters     map[string]uint64
 }
 
 func takeMeter(ctx context.Context, s side) (m meter, err error) {
@@ -278,6 +287,11 @@ func takeMeter(ctx context.Context, s side) (m meter, err error) {
 	}
 	if m.storeCPU, err = sumCPU(s.stores()); err != nil {
 		return m, err
+	}
+	if ours, ok := s.(interface{ scheduler() *process.Role }); ok {
+		if m.schedulerCPU, err = ours.scheduler().CPU(); err != nil {
+			return m, err
+		}
 	}
 	if m.loadCPU, err = ownCPU(); err != nil {
 		return m, err
@@ -306,8 +320,9 @@ func (l load) readBack(ctx context.Context, s side, workers []*worker) (checked 
 	if l.keys < l.inFlight*txnKeys {
 		return 0, nil // workers share keys: the last one to write is not known
 	}
-	most := max(1, 2000/len(workers))
-	for _, w := range workers {
+	checks := cmp.Or(l.checks, max(2000, len(workers)))
+	most := max(1, checks/len(workers))
+	for _, w := range workers[:min(checks, len(workers))] {
 		left := most
 		for k, want := range w.written {
 			if left--; left < 0 {

@@ -20,6 +20,9 @@ import (
 	"github.com/flotillakv/flotilla/tests/measure"
 )
 
+// noLoadSplits is the variable that keeps the regions as they are.
+const noLoadSplits = "FLOTILLA_SPLIT_QPS_THRESHOLD=0"
+
 // plan is what to measure.
 type plan struct {
 	binary    string
@@ -59,6 +62,12 @@ func main() {
 	}
 	if len(os.Args) > 1 && os.Args[1] == "backup" {
 		exit(copyFigures(ctx, os.Args[2:]))
+	}
+	if len(os.Args) > 1 && os.Args[1] == "zones" {
+		exit(acrossZones(ctx, os.Args[2:]))
+	}
+	if len(os.Args) > 1 && os.Args[1] == "scale" {
+		exit(scale(ctx, os.Args[2:]))
 	}
 	p, err := readPlan()
 	if err == nil {
@@ -153,7 +162,7 @@ func run(ctx context.Context, p plan) (err error) {
 	}
 	defer func() { err = errors.Join(err, remove()) }()
 	p.dir = dir
-	p.env = []string{"FLOTILLA_SPLIT_QPS_THRESHOLD=0"} // the regions stay as they are
+	p.env = []string{noLoadSplits}
 	r := report{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys, ReadKeys: p.readKeys, Pairs: p.pairs, Seconds: p.duration.Seconds()}
 	if p.ops[0] == "overview" {
 		return runOverview(ctx, p, r)

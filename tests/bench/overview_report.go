@@ -68,7 +68,7 @@ func printCosts(w io.Writer, rows []row) {
 			op, side, fmt.Sprintf("%.0f", median(runs, rate)), millis(median(runs, p50)), millis(median(runs, p99)),
 			micros(median(runs, func(r result) time.Duration { return r.CPU })),
 			micros(median(runs, func(r result) time.Duration { return r.StoreCPU })),
-			micros(median(runs, func(r result) time.Duration { return max(0, r.CPU-r.StoreCPU-r.LoadCPU) })),
+			micros(median(runs, func(r result) time.Duration { return r.SchedulerCPU })),
 			micros(median(runs, func(r result) time.Duration { return r.LoadCPU })),
 			count(runs, "proposed_entries"), count(runs, "messages"), count(runs, "log_writes"),
 			count(runs, "allocations"),

@@ -132,6 +132,8 @@ func (f *flotilla) stores() (all []*process.Process) {
 	return all
 }
 
+func (f *flotilla) scheduler() *process.Role { return f.cluster.Scheduler }
+
 func (f *flotilla) roles() []*process.Role {
 	return append([]*process.Role{f.cluster.Scheduler}, f.cluster.Stores...)
 }
