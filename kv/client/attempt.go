@@ -28,6 +28,8 @@ type target struct {
 	find    func(context.Context) (*region, error)
 	command func(*region) command
 	avoid   uint64 // a store that must not serve the read of a transaction, or 0
+
+	queued *queuedAttempt // the first attempt, if that is on its way already
 }
 
 // do retries until an attempt is served, and returns the response and its region.
@@ -42,6 +44,13 @@ func (c *Client) newRetrier(op string) retrier {
 
 // retry is like do, for an operation that has already used part of its budget.
 func (c *Client) retry(ctx context.Context, t target, p *retrier) (answer, *region, error) {
+	if q := t.queued; q.pending() {
+		a, err := q.await(ctx)
+		if a, r, err := c.afterExchange(ctx, t, p, q.region, q.command, a, err); a != nil || err != nil {
+			return a, r, err
+		}
+	}
+
 	for {
 		if err := ctxError(ctx, p); err != nil {
 			return nil, nil, err
@@ -67,6 +76,13 @@ func (c *Client) attempt(ctx context.Context, t target, p *retrier) (answer, *re
 	}
 	cmd := t.command(r)
 	a, err := c.exchange(ctx, store, r, cmd)
+	return c.afterExchange(ctx, t, p, r, cmd, a, err)
+}
+
+// afterExchange is the second half of attempt, for the response or the error of a command.
+func (c *Client) afterExchange(
+	ctx context.Context, t target, p *retrier, r *region, cmd command, a answer, err error,
+) (answer, *region, error) {
 	if err != nil {
 		return nil, nil, c.afterFailure(ctx, p, r, cmd, err)
 	}

@@ -134,6 +134,8 @@ type item struct {
 	lockOnly   bool   // the commit leaves the key's value as it is
 	forUpdate  uint64 // of the key's pessimistic lock; 0 if it has none
 	lifetime   lifetime
+
+	queued *queuedAttempt // for the group that begins with this item; may be nil
 }
 
 func txItem(key []byte) item { return item{key: key, place: mvcc.EncodeKey(key)} }
@@ -164,7 +166,15 @@ func newTxBatch(keys [][]byte) *batch { return newBatch(scope.WholeTxn, keys, ni
 
 // cut returns the end of the group that begins at from.
 func (c *Client) cut(b *batch, from int) int {
-	r, size := c.regions.Cached(b.items[from].place), 0
+	if from+1 == len(b.items) {
+		return len(b.items)
+	}
+	return b.cut(c.regions.Cached(b.items[from].place), from)
+}
+
+// cut returns the end of the group that begins at from, in the region r if that is not nil.
+func (b *batch) cut(r *region, from int) int {
+	size := 0
 	for i := from; i < len(b.items); i++ {
 		size += len(b.items[i].key) + len(b.items[i].value) + len(b.primary)
 		if i > from && (size > groupBytes || i-from >= groupPairs || r != nil && !r.Contains(b.items[i].place)) {
@@ -176,19 +186,33 @@ func (c *Client) cut(b *batch, from int) int {
 
 // group targets the region of the first item, with as many items as that region holds.
 func (c *Client) group(b *batch, name string, from, to int, taken *int, ask func([]item, int) command) target {
+	queued := b.items[from].queued
+	if queued.pending() {
+		*taken = queued.to - from
+	}
+
 	return target{
-		name: name,
-		find: func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, b.items[from].place) },
+		name:   name,
+		queued: queued,
+		find:   func(ctx context.Context) (*region, error) { return c.regions.Locate(ctx, b.items[from].place) },
 		command: func(r *region) command {
-			end, size := from, wire.Overhead
+			end := from
 			for end < to && r.Contains(b.items[end].place) {
-				size += len(b.items[end].key) + len(b.items[end].value)
 				end++
 			}
 			*taken = end - from
-			return ask(b.items[from:end], size)
+			return ask(b.items[from:end], requestSize(b.items[from:end]))
 		},
 	}
+}
+
+// requestSize returns the approximate size of a request with these items.
+func requestSize(items []item) int {
+	size := wire.Overhead
+	for i := range items {
+		size += len(items[i].key) + len(items[i].value)
+	}
+	return size
 }
 
 func keysOf(items []item) [][]byte {

@@ -8,8 +8,18 @@ import (
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
-// maxGroups limits the concurrent requests of one batch.
-const maxGroups = 16
+// maxGroups limits the concurrent requests of one batch. A small batch may have maxSmallGroups, so
+// that keys in many regions still take one round trip.
+const (
+	maxGroups      = 16
+	maxSmallGroups = 256
+)
+
+// small reports whether the whole batch is no larger than maxGroups full requests.
+func (b *batch) small() bool {
+	return len(b.items) <= maxGroups*groupPairs &&
+		requestSize(b.items)+len(b.items)*len(b.primary) <= maxGroups*groupBytes
+}
 
 // serveGroup sends a request for the items in [from, to) of a batch. The group may turn out
 // to span several regions, so it returns the number of items that it handled.
@@ -24,6 +34,9 @@ func (c *Client) inGroups(ctx context.Context, b *batch, serve serveGroup) error
 	groups := &tasks.Batch{
 		Env: c.options.Env, Len: len(b.items), Workers: maxGroups, Serve: serve, Prefer: IsOutcomeUnknown,
 		Cut: func(from int) int { return c.cut(b, from) },
+	}
+	if b.small() {
+		groups.Workers = maxSmallGroups
 	}
 	return groups.Run(ctx)
 }

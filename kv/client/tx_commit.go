@@ -39,7 +39,7 @@ func (tx *Tx) commit(ctx context.Context) error {
 	case err == nil:
 		tx.committed = version
 		if len(k.items) > 0 {
-			c.followUps.Run(ctx, func(ctx context.Context) { _ = k.unlock(ctx, version) })
+			k.commitRest(ctx, version)
 		}
 	case IsOutcomeUnknown(err):
 		c.followUps.Run(ctx, func(ctx context.Context) {
@@ -185,6 +185,33 @@ func (tx *Tx) rollingBack(items []item, _ int) command {
 	return &wire.Rollback{Keys: keysOf(items), Start: tx.start}
 }
 
+// commitRest commits the remaining keys of a transaction that has committed, which are all locked.
+// It waits only if the client has too many tasks in the background.
+func (k *committer) commitRest(ctx context.Context, version uint64) {
+	c, ask := k.tx.client, k.tx.committing(version)
+	if !c.followUps.Begin() {
+		_ = k.unlock(ctx, version)
+		return
+	}
+
+	q := c.queue(c.ctx, &k.batch, func(from, to int) command { return ask(k.items[from:to], 0) })
+	if q == nil {
+		c.followUps.Continue(func(ctx context.Context) { _ = k.unlock(ctx, version) })
+		return
+	}
+
+	q.calls.Then(func(good bool) {
+		if good {
+			q.answers(func(command, answer) {})
+			c.followUps.End()
+			return
+		}
+		c.followUps.Continue(func(ctx context.Context) {
+			_ = k.tx.logRemains(q.serve(ctx, c.sending("commit", &k.batch, ask)))
+		})
+	})
+}
+
 // unlock commits the transaction's locks at version. If version is 0, it rolls them back, which
 // also prevents late ones. After an error, other clients resolve the locks that remain.
 func (k *committer) unlock(ctx context.Context, version uint64) error {
@@ -207,12 +234,17 @@ func (tx *Tx) logRemains(err error) error {
 
 // sendAll sends a command for all keys, region by region.
 func (c *Client) sendAll(ctx context.Context, name string, b *batch, ask func([]item, int) command) error {
-	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+	return c.inGroups(ctx, b, c.sending(name, b, ask))
+}
+
+// sending returns the function that serves one group for sendAll.
+func (c *Client) sending(name string, b *batch, ask func([]item, int) command) serveGroup {
+	return func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, name, from, to, &taken, ask))
 		if err == nil {
 			_, err = blockingLocks(name, wire.KeyErrors(a)...)
 		}
 		return taken, err
-	})
+	}
 }

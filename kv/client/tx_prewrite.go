@@ -74,26 +74,46 @@ type prewritten struct {
 }
 
 // prewrite locks all keys, in all regions concurrently, or commits them in one phase. It is
-// idempotent. The first error ends all groups, so that a doomed transaction does not wait for
-// other locks.
+// idempotent.
 func (k *committer) prewrite(ctx context.Context) error {
 	c := k.tx.client
 	oneGroup := c.cut(&k.batch, 0) == len(k.items)
 	if err := k.makePlan(ctx, oneGroup); err != nil {
 		return err
 	}
-	abort := func() {}
-	if !oneGroup {
-		ctx, abort = context.WithCancel(ctx)
-		defer abort()
+
+	q := c.queue(ctx, &k.batch, func(from, to int) command { return k.prewriteOf(from, to, to-from == len(k.items)) })
+	if q == nil || !q.succeeds(ctx) {
+		return k.prewriteInGroups(ctx, q)
 	}
-	_ = c.inGroups(ctx, &k.batch, func(ctx context.Context, from, to int) (int, error) { // its error may be a later one
+
+	q.answers(func(cmd command, a answer) { k.got.succeed(cmd.(*wire.Prewrite), a.(*kvrpcpb.PrewriteResponse)) })
+	for i := range k.items {
+		k.items[i].reached, k.items[i].locked = true, true
+	}
+	return nil
+}
+
+// prewriteInGroups retries each group until it succeeds. q has the first attempts, or is nil. The
+// first error ends all groups, so that a doomed transaction does not wait for other locks.
+func (k *committer) prewriteInGroups(ctx context.Context, q *queuedBatch) error {
+	ctx, abort := context.WithCancel(ctx)
+	defer abort()
+
+	serve := func(ctx context.Context, from, to int) (int, error) {
 		taken, err := k.prewriteGroup(ctx, from, to)
 		if err != nil {
 			abort()
 		}
 		return taken, err
-	})
+	}
+
+	// The error of these calls may be a later one.
+	if q != nil {
+		_ = q.serve(ctx, serve)
+	} else {
+		_ = k.tx.client.inGroups(ctx, &k.batch, serve)
+	}
 	return k.got.err
 }
 
@@ -101,8 +121,12 @@ func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int,
 	c := k.tx.client
 	p := c.newRetrier("prewrite")
 	var last *wire.Prewrite
-	a, _, err := k.tx.send(ctx, c.group(&k.batch, p.op, from, to, &taken, func(items []item, size int) command {
-		last = k.prewriteOf(items, size, from <= k.first && k.first < from+len(items), to-from == len(k.items))
+	if q := k.items[from].queued; q.pending() {
+		last = q.command.(*wire.Prewrite)
+	}
+
+	a, _, err := k.tx.send(ctx, c.group(&k.batch, p.op, from, to, &taken, func(items []item, _ int) command {
+		last = k.prewriteOf(from, from+len(items), to-from == len(k.items))
 		return last
 	}), &p, 0)
 	for i := from; i < to; i++ {
@@ -120,11 +144,12 @@ func (k *committer) prewriteGroup(ctx context.Context, from, to int) (taken int,
 
 // prewriteOf returns the command for some items of a group. If the group has all keys and one
 // region still holds them, it asks for one phase.
-func (k *committer) prewriteOf(items []item, size int, hasPrimary, groupHasAll bool) *wire.Prewrite {
+func (k *committer) prewriteOf(from, to int, groupHasAll bool) *wire.Prewrite {
+	items, hasPrimary := k.items[from:to], from <= k.first && k.first < to
 	age := max(k.plan.age, k.tx.client.options.Env.Now().Sub(k.tx.began)) // a lock's time counts from the start
 	cmd := &wire.Prewrite{
-		Mutations: mutationsOf(items), Size: size, Primary: k.primary, Start: k.tx.start, TTL: age + k.renewal.ttl,
-		MinCommit: k.plan.minCommit, MaxCommit: k.plan.maxCommit, ForUpdate: k.forUpdate,
+		Mutations: mutationsOf(items), Size: requestSize(items), Primary: k.primary, Start: k.tx.start,
+		TTL: age + k.renewal.ttl, MinCommit: k.plan.minCommit, MaxCommit: k.plan.maxCommit, ForUpdate: k.forUpdate,
 	}
 	if groupHasAll && k.plan.onePhase {
 		k.got.divided = k.got.divided || len(items) < len(k.items)

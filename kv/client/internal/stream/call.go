@@ -21,6 +21,7 @@ type call struct {
 	request *tikvpb.BatchCommandsRequest_Request
 	bytes   int           // approximate size in a frame
 	region  *cache.Region // the destination
+	set     *Set          // may be nil
 
 	id     uint64    // on its stream; 0 until it was packed into a frame
 	sentAt time.Time // when it was packed, or first seen waiting in the queue
@@ -45,9 +46,22 @@ func (c *call) release() {
 	calls.Put(c)
 }
 
+// result releases a call whose done was received, and returns its result.
+func (c *call) result() (Answer, error) {
+	a, err := c.answer, c.err
+	c.release()
+	return a, err
+}
+
 func (c *call) finish(a Answer, err error) {
+	set := c.set // the caller owns the call and its answer once it is done
+	good := set != nil && err == nil && set.Good(a)
+
 	c.answer, c.err = a, err
 	c.done <- struct{}{}
+	if set != nil {
+		set.finished(good)
+	}
 }
 
 // Unpack returns the wrapped response, or nil for a kind that this client never requests.

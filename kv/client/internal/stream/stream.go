@@ -102,12 +102,17 @@ func (s *stream) add(c *call) bool {
 // await waits until the call finishes or ctx is done. The call must not be used afterwards.
 func (s *stream) await(ctx context.Context, c *call) (Answer, error) {
 	select {
+	case <-c.done: // a response that has arrived counts, even if ctx is done too
+		return c.result()
+	default:
+	}
+
+	select {
 	case <-c.done:
-		a, err := c.answer, c.err
-		c.release()
-		return a, err
+		return c.result()
 	case <-ctx.Done():
 	}
+
 	taken, sent := s.cancel(c)
 	if taken {
 		c.release()

@@ -27,17 +27,23 @@ type Background struct {
 // Run runs a task in the background. If too many are running, it runs the task
 // synchronously until ctx is done, which slows callers down before tasks pile up.
 func (b *Background) Run(ctx context.Context, task func(context.Context)) {
-	if !b.begin() {
+	if !b.Begin() {
 		task(ctx)
 		return
 	}
+	b.Continue(task)
+}
+
+// Continue is like End, but first runs the rest of the task in the background.
+func (b *Background) Continue(task func(context.Context)) {
 	b.Env.Go(func() {
-		defer b.end()
+		defer b.End()
 		task(b.Client)
 	})
 }
 
-func (b *Background) begin() bool {
+// Begin counts a task that may need no goroutine, or returns false if too many are running.
+func (b *Background) Begin() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.running == maxBackground || b.idle != nil {
@@ -47,7 +53,8 @@ func (b *Background) begin() bool {
 	return true
 }
 
-func (b *Background) end() {
+// End ends a task that Begin has counted.
+func (b *Background) End() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.running--

@@ -66,6 +66,19 @@ func KeyErrors(a stream.Answer) (errs []*kvrpcpb.KeyError) {
 	return nil
 }
 
+// Succeeded reports whether the response to a prewrite, a commit or a rollback has no error.
+func Succeeded(a stream.Answer) bool {
+	switch a := a.(type) {
+	case *kvrpcpb.PrewriteResponse:
+		return a.RegionError == nil && len(a.Errors) == 0
+	case *kvrpcpb.CommitResponse:
+		return a.RegionError == nil && a.Error == nil
+	case *kvrpcpb.BatchRollbackResponse:
+		return a.RegionError == nil && a.Error == nil
+	}
+	return false
+}
+
 // LockLost reports whether a key error says that another client has ended a pessimistic lock of the
 // transaction. The protocol has no field for that.
 func LockLost(e *kvrpcpb.KeyError) bool {

@@ -198,8 +198,14 @@ func (*Commit) writes() bool { return false }
 func (c *Commit) bytes() int { return sizeOf(c.Keys) }
 
 func (c *Commit) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.CommitRequest{Context: ctx, Keys: c.Keys, StartVersion: c.Start, CommitVersion: c.Commit}
-	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Commit{Commit: body}}
+	m := new(struct { // see raw.go
+		wrapper tikvpb.BatchCommandsRequest_Request
+		kind    tikvpb.BatchCommandsRequest_Request_Commit
+		body    kvrpcpb.CommitRequest
+	})
+	m.body = kvrpcpb.CommitRequest{Context: ctx, Keys: c.Keys, StartVersion: c.Start, CommitVersion: c.Commit}
+	m.kind.Commit, m.wrapper.Cmd = &m.body, &m.kind
+	return &m.wrapper
 }
 
 // Rollback ends a transaction on keys permanently.
