@@ -42,6 +42,9 @@ func (n *notifier) afterWrite(b *Batch) {
 	var ops []Op
 	for i := range b.ops {
 		if b.ops[i].CF == n.cf {
+			if ops == nil {
+				ops = make([]Op, 0, len(b.ops)-i)
+			}
 			ops = append(ops, b.ops[i])
 		}
 	}

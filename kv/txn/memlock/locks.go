@@ -11,37 +11,62 @@ import (
 // locks is a set of locks, ordered by key and by transaction, and the range that it does
 // not track. In byStart, the pessimistic locks follow all others.
 type locks struct {
-	byKey, byStart *btree.BTreeG[*Lock]
-	gap            *span // nil: every lock is here. It holds no lock and is never changed
+	byKey   *btree.BTreeG[*Lock]
+	byStart *btree.BTreeG[*Lock] // nil while there are few locks
+	gap     *span                // nil: every lock is here. It holds no lock and is never changed
 }
 
 const treeDegree = 16
 
-func newLocks(gap *span) locks {
-	return locks{
-		byKey: btree.NewG(treeDegree, func(a, b *Lock) bool { return bytes.Compare(a.Key, b.Key) < 0 }),
-		byStart: btree.NewG(treeDegree, func(a, b *Lock) bool {
-			if a.pessimistic() != b.pessimistic() {
-				return b.pessimistic()
-			}
-			return a.Start < b.Start || a.Start == b.Start && bytes.Compare(a.Key, b.Key) < 0
-		}),
-		gap: gap,
+func newLocks(gap *span) locks { return locks{byKey: btree.NewG(treeDegree, lessByKey), gap: gap} }
+
+func lessByKey(a, b *Lock) bool { return bytes.Compare(a.Key, b.Key) < 0 }
+
+func lessByStart(a, b *Lock) bool {
+	if a.pessimistic() != b.pessimistic() {
+		return b.pessimistic()
 	}
+	return a.Start < b.Start || a.Start == b.Start && lessByKey(a, b)
 }
 
 // clone returns an independent copy in constant time.
-func (s *locks) clone() locks { return locks{s.byKey.Clone(), s.byStart.Clone(), s.gap} }
+func (s *locks) clone() locks {
+	c := locks{byKey: s.byKey.Clone(), gap: s.gap}
+	if s.byStart != nil {
+		c.byStart = s.byStart.Clone()
+	}
+	return c
+}
+
+// adaptIndex builds byStart when there are more than few locks, and drops it below a quarter of
+// that. Among few locks, a rare search by transaction costs less than the index costs every write.
+func (s *locks) adaptIndex(few int) {
+	switch n := s.byKey.Len(); {
+	case n < few/4:
+		s.byStart = nil
+	case n > few && s.byStart == nil:
+		s.byStart = btree.NewG(treeDegree, lessByStart)
+		s.byKey.Ascend(func(l *Lock) bool {
+			s.byStart.ReplaceOrInsert(l)
+			return true
+		})
+	}
+}
 
 func (s *locks) put(l *Lock) {
-	if old, found := s.byKey.ReplaceOrInsert(l); found {
+	old, found := s.byKey.ReplaceOrInsert(l)
+	if s.byStart == nil {
+		return
+	}
+
+	if found {
 		s.byStart.Delete(old)
 	}
 	s.byStart.ReplaceOrInsert(l)
 }
 
 func (s *locks) remove(key []byte) {
-	if old, found := s.byKey.Delete(&Lock{Key: key}); found {
+	if old, found := s.byKey.Delete(&Lock{Key: key}); found && s.byStart != nil {
 		s.byStart.Delete(old)
 	}
 }

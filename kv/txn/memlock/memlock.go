@@ -31,6 +31,9 @@ const (
 	mostRows = 4 << 10
 )
 
+// fewLocks is the number of locks up to which the table needs no index by transaction.
+const fewLocks = 4 << 10
+
 // Table holds the locks of all replicas of a store. Its methods may be called from any
 // goroutine.
 type Table struct {
@@ -128,6 +131,7 @@ func (t *Table) LargestRead() uint64 { return t.largest.Load() }
 func (t *Table) View() View { return View{t.published.Load()} }
 
 func (t *Table) publish() {
+	t.locks.adaptIndex(min(fewLocks, t.limit/2))
 	now := t.locks.clone()
 	t.published.Store(&now)
 }

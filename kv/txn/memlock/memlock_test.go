@@ -159,7 +159,9 @@ func TestTableEqualsEngine(t *testing.T) {
 					require.True(rt, table.Lacks([]byte("d")))
 				}
 				require.LessOrEqual(rt, v.locks.byKey.Len(), limit)
-				require.Equal(rt, v.locks.byKey.Len(), v.locks.byStart.Len())
+				if v.locks.byStart != nil {
+					require.Equal(rt, v.locks.byKey.Len(), v.locks.byStart.Len())
+				}
 				if kept.locks != nil {
 					require.Equal(rt, keptLocks, collect(func(visit func(Lock) bool) { kept.Scan(nil, nil, false, visit) }))
 				}

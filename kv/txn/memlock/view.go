@@ -62,6 +62,11 @@ func (v View) Scan(from, to []byte, reverse bool, visit func(Lock) (more bool)) 
 // OfTransaction calls visit with the locks of [from, to) that the transaction holds, in
 // order, until visit returns false.
 func (v View) OfTransaction(start uint64, from, to []byte, visit func(Lock) (more bool)) {
+	if v.locks.byStart == nil {
+		v.Scan(from, to, false, func(l Lock) bool { return l.Start != start || visit(l) })
+		return
+	}
+
 	each := func(first *Lock, to []byte, visit func(Lock) bool) (more bool) {
 		more = true
 		v.locks.byStart.AscendGreaterOrEqual(first, func(l *Lock) bool {
@@ -85,9 +90,19 @@ func (v View) OfTransaction(start uint64, from, to []byte, visit func(Lock) (mor
 	}
 }
 
-// Oldest returns the smallest start time of the locks in [from, to) that are not pessimistic. It
-// looks once or twice at each older transaction, however many locks that has.
+// Oldest returns the smallest start time of the locks in [from, to) that are not pessimistic. Among
+// many locks, it looks once or twice at each older transaction, however many locks that has.
 func (v View) Oldest(from, to []byte) (start uint64, found bool) {
+	if v.locks.byStart == nil {
+		v.Scan(from, to, false, func(l Lock) bool {
+			if !l.pessimistic() && (!found || l.Start < start) {
+				start, found = l.Start, true
+			}
+			return true
+		})
+		return start, found
+	}
+
 	for next := (&Lock{Key: from}); next != nil; {
 		at := next
 		next = nil
