@@ -60,9 +60,13 @@ const (
 	fieldRequestIDs = 2
 
 	fieldTxnGet    = 1
+	fieldPrewrite  = 3
+	fieldCommit    = 4
 	fieldRawGet    = 13
 	fieldRawPut    = 15
 	fieldRawDelete = 17
+
+	fieldContext = 1 // of every command
 )
 
 // maxCommands is far above what clients put into a frame. Tiny commands take much more memory
@@ -133,16 +137,16 @@ func (f *frame) consume(number protowire.Number, body []byte) error {
 	}
 	f.commands = append(f.commands, incoming{})
 	c := &f.commands[len(f.commands)-1]
-	if f.consumeSingle(c, body) {
+	if f.consumeFrequent(c, body) {
 		return nil
 	}
 	*c = incoming{other: new(tikvpb.BatchCommandsRequest_Request)}
 	return c.other.Unmarshal(body)
 }
 
-// consumeSingle decodes a request that holds one single and nothing else; false
-// means that the generated code must look at it.
-func (f *frame) consumeSingle(c *incoming, body []byte) bool {
+// consumeFrequent decodes a request that holds one single, prewrite or commit, and nothing else.
+// false means that the generated code must look at it.
+func (f *frame) consumeFrequent(c *incoming, body []byte) bool {
 	number, wire, n := protowire.ConsumeTag(body)
 	if n < 0 || wire != protowire.BytesType {
 		return false
@@ -155,6 +159,9 @@ func (f *frame) consumeSingle(c *incoming, body []byte) bool {
 	switch number {
 	case fieldTxnGet:
 		c.kind = singleTxnGet
+	case fieldPrewrite, fieldCommit:
+		c.other = f.consumeChange(number, fields)
+		return c.other != nil
 	case fieldRawGet:
 		c.kind = singleGet
 	case fieldRawPut:
@@ -197,7 +204,7 @@ func (f *frame) consumeFields(c *incoming, data []byte) bool {
 		}
 		data = data[n:]
 		switch {
-		case number == 1:
+		case number == fieldContext:
 			if !f.consumeContext(value) {
 				return false
 			}

@@ -95,8 +95,7 @@ func (g *groups) addOther(id uint64, r *fromClient) {
 	if s, m := g.stream.server, smallChange(r); m != nil {
 		call, err := s.open(m.GetContext(), true)
 		if err == nil && s.admit(true) == nil && s.o.Gate.Try(g.stream.caller, gate.Describe(m), call.ref) {
-			group := g.change(call, r.GetCommit() != nil)
-			group.members = append(group.members, member{id: id, request: r})
+			g.change(call, r.GetCommit() != nil).add(member{id: id, request: r})
 			return
 		}
 	}
@@ -143,7 +142,7 @@ func (g *groups) addWrite(c *incoming) {
 	l.write.add(c)
 }
 
-// start hands the groups to workers. A worker takes the gets or the writes of many regions.
+// start hands the groups to workers. A worker takes the groups of one kind for many regions.
 func (g *groups) start() {
 	st, in := g.stream, g.in
 	for gets := range workers.Runs(st.startFollowerGets(g.gets), groupGets) {
@@ -152,8 +151,8 @@ func (g *groups) start() {
 	for writes := range workers.Runs(g.writes, groupWrites) {
 		st.server.workers.Run(func() { st.serveWrites(in, writes) })
 	}
-	for _, group := range g.changes {
-		st.server.workers.Start(group)
+	for changes := range workers.Runs(g.changes, groupCommands) {
+		st.server.workers.Start(&txnRun{stream: st, in: in, groups: changes})
 	}
 }
 

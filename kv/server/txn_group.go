@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -27,7 +28,11 @@ type txnGroup struct {
 	call    call
 	commits bool
 	members []member
-	trace   phase.Trace
+	first   [1]member // memory for members: with many regions, most groups have one
+
+	trace    phase.Trace
+	joined   *txn.Group
+	outcomes chan<- txnOutcome // of its txnRun
 }
 
 // member is a request of a txnGroup.
@@ -58,22 +63,38 @@ func smallChange(r *fromClient) gate.Message {
 	return p
 }
 
-// Run implements workers.Job.
-func (g *txnGroup) Run() {
-	s, start := g.stream.server, time.Now()
-	g.trace.Context = g.stream.ctx
+func (g *txnGroup) add(m member) {
+	if g.members == nil {
+		g.members = g.first[:0]
+	}
+	g.members = append(g.members, m)
+}
+
+// Size implements workers.Group.
+func (g *txnGroup) Size() (timeout time.Duration, commands int) {
+	return g.call.timeout, len(g.members)
+}
+
+// Serve implements workers.Task. It decides the requests, and submits their write.
+func (g *txnGroup) Serve(ctx context.Context) {
+	g.trace.Context = ctx
 	g.trace.Begin(&g.in.Arrival)
-	ctx, cancel := g.call.limit(&g.trace)
-	defer cancel()
-	group := s.o.Txn.Group()
+
+	g.joined = g.stream.server.o.Txn.Group()
 	for i := range g.members {
 		m := &g.members[i]
-		if m.join(group); m.outcome == nil {
+		if m.join(g.joined); m.outcome == nil {
 			g.stream.serve(g.in, m.id, m.request)
 		}
 	}
-	group.Execute(ctx, g.call.ref)
-	answers, succeeded := make([]answer, 0, len(g.members)), 0
+	g.joined.Submit(&g.trace, g.call.ref, func(err error) { g.outcomes <- txnOutcome{g, err} })
+}
+
+// conclude appends the answers of a group whose write has ended with err.
+func (g *txnGroup) conclude(answers []answer, err error, took time.Duration) []answer {
+	s, before, succeeded := g.stream.server, len(answers), 0
+	g.joined.Finish(err)
+
 	slow := s.slow.End(&g.trace)
 	for i := range g.members {
 		switch m := &g.members[i]; {
@@ -91,13 +112,16 @@ func (g *txnGroup) Run() {
 			}
 		}
 	}
+
 	s.served(g.call.ref, g.query(), succeeded)
-	if len(answers) > 0 {
-		g.metric().add(len(answers), time.Since(start))
-		g.stream.answer(g.in, answers...)
+	if len(answers) > before {
+		g.metric().add(len(answers)-before, took)
 	}
-	g.in, g.members = nil, nil // see phase.Trace
+	g.in, g.joined, g.members, g.first[0] = nil, nil, nil, member{} // see phase.Trace
+	return answers
 }
+
+func (g *txnGroup) concluded() bool { return g.members == nil }
 
 func (m *member) join(group *txn.Group) {
 	if c := m.request.GetCommit(); c != nil {

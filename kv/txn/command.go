@@ -72,13 +72,22 @@ func (kv *KV) execute(ctx context.Context, ref region.Ref, c *command) error {
 // view. A command keeps its latches until the outcome of its write is known.
 // REQUIRES: the commands hold their latches, and are in the order of their first keys.
 func (kv *KV) run(ctx context.Context, ref region.Ref, all commands) {
+	if change, writing := kv.decide(ctx, ref, all); len(writing) > 0 {
+		writing.fail(request.Write(ctx, kv.backend, kv.env, ref, change, writing))
+	}
+}
+
+// decide is the first half of run. It returns the write and the commands that have rows in it. The
+// other commands have ended.
+func (kv *KV) decide(ctx context.Context, ref region.Ref, all commands) (_ *backend.Write, writing commands) {
 	d, err := kv.newDraft(ctx, ref, all)
 	if err != nil {
 		all.Release()
 		all.fail(err)
-		return
+		return nil, nil
 	}
-	writing := make(commands, 0, len(all))
+
+	writing = make(commands, 0, len(all))
 	for _, c := range all {
 		if d.add(c) {
 			writing = append(writing, c)
@@ -86,9 +95,7 @@ func (kv *KV) run(ctx context.Context, ref region.Ref, all commands) {
 			c.release()
 		}
 	}
-	if change := d.finish(); len(writing) > 0 {
-		writing.fail(request.Write(ctx, kv.backend, kv.env, ref, change, writing))
-	}
+	return d.finish(), writing
 }
 
 func (kv *KV) latch(ctx context.Context, ref region.Ref, c *command) (err error) {

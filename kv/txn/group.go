@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -16,15 +18,16 @@ import (
 // passes it to KV.Prewrite or KV.Commit. A group should hold only prewrites or only commits,
 // because a store that is short of space still takes commits.
 type Group struct {
-	kv  *KV
-	all commands
+	kv      *KV
+	all     commands
+	writing commands // those of them that wait for the write
 }
 
 // ErrApart is in the Outcome of a request that the group could not serve. Nothing was written,
 // and the caller serves the request by itself.
 var ErrApart = errors.New("the request cannot be served in a group")
 
-// Group returns an empty group. Once a request has joined, the caller must call Execute.
+// Group returns an empty group. Once a request has joined, the caller must call Execute or Submit.
 func (kv *KV) Group() *Group { return &Group{kv: kv} }
 
 // Prewrite adds a request, and returns where Execute will leave its outcome. It returns nil
@@ -58,11 +61,47 @@ func (g *Group) join(c *command, latest uint64) *Outcome {
 
 // Execute serves the requests that have joined.
 func (g *Group) Execute(ctx context.Context, ref region.Ref) {
+	known, outcome := env.NewEvent(g.kv.env), error(nil)
+	g.Submit(ctx, ref, func(err error) {
+		outcome = err
+		known.Wake()
+	})
+
+	if err := known.Wait(ctx); err != nil {
+		g.Finish(&region.Undetermined{Region: ref.Region, Why: err.Error()})
+	} else {
+		g.Finish(outcome)
+	}
+}
+
+// Submit is like Execute, but does not wait for the write. It calls done once, on any goroutine, when
+// the outcome is known and the keys are released. done must not block. The caller must then call Finish.
+func (g *Group) Submit(ctx context.Context, ref region.Ref, done func(error)) {
 	if len(g.all) == 0 {
+		done(nil)
 		return
 	}
+
 	slices.SortFunc(g.all, func(a, b *command) int { return bytes.Compare(a.keys[0].Stored, b.keys[0].Stored) })
-	g.kv.run(ctx, ref, g.all)
+	change, writing := g.kv.decide(ctx, ref, g.all)
+	if err := ctx.Err(); err != nil || len(writing) == 0 {
+		writing.Release()
+		writing.fail(err)
+		done(nil)
+		return
+	}
+
+	g.writing, change.Trace = writing, phase.From(ctx)
+	g.kv.backend.Submit(ref, change, func(err error) {
+		g.writing.Release()
+		done(err)
+	})
+}
+
+// Finish completes the outcomes of the requests with the error that done has received. A caller that
+// stops waiting after Submit has returned passes region.Undetermined instead.
+func (g *Group) Finish(err error) {
+	g.writing.fail(err)
 	for _, c := range g.all {
 		if tooLarge(c.Err) {
 			c.Err = ErrApart
