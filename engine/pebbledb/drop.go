@@ -79,6 +79,7 @@ func (e *Engine) dropSome(ctx context.Context, spans []span) (rest []span, dropp
 		}
 		newest, shown := newestOf(ls.within(s)), false
 		err := e.until(ctx, "wait for snapshots", func() (bool, error) {
+			e.views.retire()
 			open := e.db.Metrics().Snapshots
 			shown = open.Count > 0 && open.EarliestSeqNum <= newest
 			return !shown || time.Since(began) > dropTurn, nil

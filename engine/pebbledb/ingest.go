@@ -104,6 +104,7 @@ func (e *Engine) ingest(ctx context.Context, paths []string) (uint64, error) {
 	if err := e.db.Set(seqKey, binary.BigEndian.AppendUint64(nil, seq), pebble.NoSync); err != nil {
 		return 0, e.fail(errors.Wrapf(err, "write batch %d", seq))
 	}
+	e.views.retire()
 	e.last.Store(seq)
 	return seq, nil
 }

@@ -35,6 +35,8 @@ type Engine struct {
 	readers int   // open snapshots
 	refused error // ErrClosed, or the first failure; nil while in service
 
+	views views
+
 	last, durable atomic.Uint64
 	flushed       atomic.Bool // a memtable became a table since durable was looked up
 	unflushed     unflushed
@@ -275,6 +277,7 @@ func (e *Engine) close() error {
 	}
 	e.inUse.Lock()
 	defer e.inUse.Unlock()
+	e.views.retire()
 	if err := e.db.Close(); err != nil {
 		return e.fail(errors.Wrap(err, "close the engine"))
 	}

@@ -12,7 +12,7 @@ import (
 
 type snapshot struct {
 	engine *Engine
-	view   *pebble.Snapshot
+	view   *view
 	closed atomic.Bool
 }
 
@@ -21,7 +21,7 @@ func (e *Engine) Snapshot() engine.Snapshot {
 	if err := e.addReader(); err != nil {
 		return engine.Broken(err)
 	}
-	return &snapshot{engine: e, view: e.db.NewSnapshot()}
+	return &snapshot{engine: e, view: e.views.acquire(e.db)}
 }
 
 // addReader registers a reader. Close fails while one is registered.
@@ -38,7 +38,7 @@ func (s *snapshot) Close() {
 	if s.closed.Swap(true) {
 		return
 	}
-	_ = s.view.Close() // it never fails
+	s.view.release()
 	s.engine.mu.Lock()
 	defer s.engine.mu.Unlock()
 	s.engine.readers--

@@ -50,6 +50,7 @@ func garbageOf(m *pebble.Metrics) float64 {
 // database does not notice that a value file has become old enough to be rewritten.
 func (e *Engine) nudge() error {
 	e.room.measure()
+	e.views.retire()
 	return e.db.NewSnapshot().Close()
 }
 

@@ -104,6 +104,7 @@ func (e *Engine) apply(bytes int, fill func(*pebble.Batch) error) (uint64, error
 	if err != nil {
 		return 0, e.fail(errors.Wrapf(err, "write batch %d", seq))
 	}
+	e.views.retire()
 	e.last.Store(seq)
 	return seq, nil
 }
