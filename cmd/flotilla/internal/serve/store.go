@@ -36,6 +36,10 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 				return err
 			}
 			limitMemory(cfg.InForce().Storage.MemoryLimit)
+			pacing, stop := context.WithCancel(context.Background())
+			defer stop()
+			go paceCollector(pacing, cfg.InForce().Storage.MemoryLimit)
+
 			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
 				return node.Start(ctx, node.Options{
 					Config: cfg, Logger: log.Logger, LogLevel: log.level, GitHash: b.Commit, Release: b.Release, NewRaft: b.NewRaft,
