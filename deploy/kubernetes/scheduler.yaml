@@ -77,12 +77,16 @@ spec:
               scheduler-2=https://scheduler-2.scheduler.flotilla.svc:2380"
             - --status-addr=0.0.0.0:2381
             - --set=replication.location-labels=zone
+            - --set=zone=$(ZONE)
           envFrom:
             - configMapRef: {name: common}
           env:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             # The probes and kubectl exec use these files too.
             - {name: FLOTILLA_SECURITY_CA_PATH, value: /etc/flotilla/$(POD)/ca.pem}
             - {name: FLOTILLA_SECURITY_CERT_PATH, value: /etc/flotilla/$(POD)/cert.pem}

@@ -397,6 +397,28 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#label-unused
 
+      - alert: FlotillaLeaderZoneUnknown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="leader-zone-unknown"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: No store is in a zone that is preferred for leaders.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#leader-zone-unknown
+
+      - alert: FlotillaIsolationUnmet
+        expr: max by (job, code) (flotilla_scheduler_findings{code="isolation-unmet"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The isolation level leaves too few places for the replicas.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#isolation-unmet
+
       - alert: FlotillaProcessUnsecured
         expr: max by (job, code) (flotilla_scheduler_findings{code="process-unsecured"}) > 0
         for: 1m

@@ -1094,6 +1094,17 @@ func (f *GetMembersResponseFields) AddForwardsOwnService(v bool) {
 	addBool(f, fieldGetMembersResponseForwardsOwnService, v)
 }
 
+const fieldGetMembersResponseZone = 50970
+
+// Zone returns the field "optional string GetMembersResponse.zone = 50970".
+func (f *GetMembersResponseFields) Zone() string { return getString(f, fieldGetMembersResponseZone) }
+
+// HasZone reports whether the field is present.
+func (f *GetMembersResponseFields) HasZone() bool { return has(f, fieldGetMembersResponseZone) }
+
+// AddZone appends a value of the field.
+func (f *GetMembersResponseFields) AddZone(v string) { addString(f, fieldGetMembersResponseZone, v) }
+
 const fieldGetMembersResponseClock = 50340
 
 // Clock returns the field "optional uint64 GetMembersResponse.clock = 50340".

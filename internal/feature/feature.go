@@ -16,6 +16,7 @@ const (
 	BackupPermission                 // the users who may back up the cluster
 	BackupLists                      // the scheduler's lists of reported backups
 	KeyspaceKinds                    // keyspaces that hold only one kind of key
+	ZoneSettings                     // leader-zones and isolation-level, which only the schedulers must know
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -31,6 +32,7 @@ var levels = [...]uint64{
 	BackupPermission:  6,
 	BackupLists:       6,
 	KeyspaceKinds:     6,
+	ZoneSettings:      6,
 }
 
 // Newest is the level of this release, which is the highest in the table.

@@ -38,6 +38,9 @@ type MemberHealth struct {
 	ClientURLs []string `json:"client_urls"`
 	Health     bool     `json:"health"`
 	Release    string   `json:"release,omitempty"` // of Flotilla; empty if the member is down or reports none
+
+	// Zone is empty if the member has none, or is down.
+	Zone string `json:"zone,omitempty"`
 }
 
 // PriorityRequest sets a member's priority. The healthy member with the highest one leads.

@@ -95,6 +95,7 @@ func (e *explainer) Region(id uint64) error {
 		}
 		e.state("store %d%s %s, and has a %s", p.StoreId, describeLabels(s), e.condition(s, string(e.v.Health(p.StoreId))), role)
 	}
+	e.shown.State = append(e.shown.State, e.ExplainLeaderZone(e.v, r)...)
 	e.noteChecker()
 	e.operators(func(o operator.Record) bool { return o.Region == id || o.Also == id })
 	own := e.Verdicts(id)

@@ -24,6 +24,9 @@ type Seat struct {
 	Learner  bool   // it is joining, and has no vote
 	Healthy  bool   // false unless it was probed
 	Release  string // empty unless it has reported one to a probe
+
+	Zone     string // like Release
+	ZoneRank int    // of Zone in replication.leader-zones; lower is better
 }
 
 // Roster changes the members and their leader. A refusal is an *admin.Error.
@@ -89,7 +92,10 @@ func (h *handler) health(r *http.Request, list *pdpb.GetMembersResponse) (any, e
 	shown := make([]admin.MemberHealth, 0, len(list.Members))
 	for _, m := range list.Members {
 		seat := seatOf(seats, m)
-		shown = append(shown, admin.MemberHealth{Name: m.Name, MemberID: m.MemberId, ClientURLs: m.ClientUrls, Health: seat.Healthy, Release: seat.Release})
+		shown = append(shown, admin.MemberHealth{
+			Name: m.Name, MemberID: m.MemberId, ClientURLs: m.ClientUrls,
+			Health: seat.Healthy, Release: seat.Release, Zone: seat.Zone,
+		})
 	}
 	return shown, nil
 }

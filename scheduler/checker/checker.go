@@ -38,6 +38,7 @@ func Check(f *placement.Forecast, r *cluster.Region, newID func() (uint64, error
 		if !slices.Contains(e.goal.Voters, r.Leader.StoreId) {
 			e.goal.Leader = f.NextLeader(r, slices.DeleteFunc(slices.Clone(e.goal.Voters), func(s uint64) bool { return r.Peer(s) == nil }), nil)
 		}
+		e.goal.Voters, e.goal.Leader = f.ByZone(r, e.goal.Voters, e.goal.Leader)
 		if o, err = operator.Build(f.View, name, r, e.goal, newID); err != nil {
 			return nil, err
 		}
@@ -104,7 +105,10 @@ func (e *examination) examine() (name string) {
 	if name := e.avoidBrokenLink(); name != "" {
 		return name
 	}
-	return e.improveLocation()
+	if name := e.improveLocation(); name != "" {
+		return name
+	}
+	return e.coverLeaderZone()
 }
 
 // unblockMerge transfers leadership to a store on which a neighbour can finish its merge.
@@ -234,6 +238,11 @@ func (e *examination) silent() []uint64 {
 // addVoter promotes a learner that has caught up, or adds a new replica.
 func (e *examination) addVoter() (name string) {
 	for _, store := range e.goal.Learners {
+		if err := e.Isolated(store, e.goal.Voters); err != nil {
+			e.goal.Learners = placement.Without(e.goal.Learners, store)
+			e.because("its learner cannot become a voter: %v", err)
+			return "remove-extra-learner"
+		}
 		if p := e.r.Peer(store); !e.r.Pending(p) && e.r.DownFor(p) == 0 && !e.CutOff(e.r, store) {
 			e.goal.Learners, e.goal.Voters = placement.Without(e.goal.Learners, store), append(e.goal.Voters, store)
 			return "promote-learner"

@@ -7,6 +7,7 @@
 //  4. Remove a surplus replica, a silent one first.
 //  5. Transfer leadership away from the quarantined replica of a neighbour, or from a slow disk.
 //  6. Move a replica to a store whose labels are farther from those of the other replicas.
+//  7. Move a replica into a zone that is preferred for leaders, if the region has none there.
 //
 // The goal is the configured number of voters, spread over the labels, and no learners. Check
 // depends only on its inputs, and says why it leaves a region that needs repair.

@@ -50,12 +50,14 @@ func (e *examination) missingLabel() string {
 }
 
 // leastUseful returns the store whose replica adds least to the isolation of the voters. Among equals it
-// prefers a follower, and then the store with the most bytes.
+// prefers one that replication.leader-zones does not need, then a follower, and then
+// the store with the most bytes.
 func (e *examination) leastUseful(candidates []uint64) uint64 {
 	rank := func(store uint64) []int64 {
-		r := []int64{e.Apart(e.Store(store), placement.Without(e.goal.Voters, store)), 0, -e.ExpectedBytes(store), -int64(store)}
+		others := placement.Without(e.goal.Voters, store)
+		r := []int64{e.Apart(e.Store(store), others), e.ZoneGain(store, others), 0, -e.ExpectedBytes(store), -int64(store)}
 		if e.r.LeadsOn(store) {
-			r[1] = 1
+			r[2] = 1
 		}
 		return r
 	}

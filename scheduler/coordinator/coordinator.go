@@ -60,6 +60,10 @@ type Options struct {
 	// Schedulers take their turns in this order. Nil means schedulers.All.
 	Schedulers []schedulers.Scheduler
 
+	// Probation, if not nil, has the failures of stores that this member saw in its earlier terms.
+	// Only Step uses it.
+	Probation *placement.Probation
+
 	Env    env.Env
 	Logger *slog.Logger
 }
@@ -83,6 +87,8 @@ type Coordinator struct {
 	queue     scatterQueue
 	planGate  gate
 	revision  int64 // of the stored settings that are in force
+
+	onProbation map[uint64]time.Time // under mu; forecasts share it, so it is only replaced
 
 	transfers transferReports
 
@@ -108,6 +114,9 @@ type Coordinator struct {
 func Open(ctx context.Context, o Options) (*Coordinator, error) {
 	if o.Schedulers == nil {
 		o.Schedulers = schedulers.All()
+	}
+	if o.Probation == nil {
+		o.Probation = new(placement.Probation)
 	}
 	c := &Coordinator{
 		o: o, ctl: operator.NewController(operator.Limits{}), drains: make(map[uint64]drainStart),
@@ -136,6 +145,7 @@ func (c *Coordinator) Step(ctx context.Context) {
 	now := c.o.Env.Now()
 	tick := now.Sub(c.ticked) >= tickEvery
 	c.noteDrains(c.o.Cluster.View())
+	c.noteFailures()
 	c.beginPlanned(ctx) // before the patrol, which removes the learners that the plan does not take over
 	if c.Settings().Schedule.EnableReplicaChecker {
 		c.patrol(ctx)
@@ -155,6 +165,7 @@ func (c *Coordinator) forecast(origin operator.Origin) *placement.Forecast {
 	v := c.o.Cluster.View() // under the lock, so that an operator is either running or shown as done
 	f := placement.NewForecast(v, c.Settings(), c.ctl.Room(v, origin))
 	f.Plan = c.planner.ForChecker()
+	f.OnProbation = c.onProbation
 	c.ctl.Outcomes(v, f.Expect)
 	return f
 }

@@ -20,5 +20,10 @@ func (c *Coordinator) Loads() *load.Loads {
 	f := c.forecast(operator.Balance)
 	c.tracking.Lock()
 	defer c.tracking.Unlock()
-	return c.tracker.Loads(f.View, f.Placed)
+
+	loads := c.tracker.Loads(f.View, f.Placed)
+	for rank := range f.Settings.Replication.LeaderZones {
+		loads.ExpectLeadersOn(f.View, func(store uint64) bool { return f.ZoneRank(store) == rank })
+	}
+	return loads
 }

@@ -24,7 +24,11 @@ func (e *RegionNotFound) Code() string { return errcode.NotFound }
 // TransferLeader transfers the leadership of a region to a store.
 func (c *Coordinator) TransferLeader(region, store uint64) (operator.Record, error) {
 	return c.submit(region, func(v *cluster.View, r *cluster.Region) (*operator.Operator, error) {
-		return operator.NewTransfer(v, r, store)
+		o, err := operator.NewTransfer(v, r, store)
+		if err == nil {
+			o.Then = c.afterTransfer(v, r, store)
+		}
+		return o, err
 	})
 }
 
@@ -94,6 +98,9 @@ func (c *Coordinator) Merge(ctx context.Context, source, target uint64) (operato
 		if into == nil {
 			return nil, &RegionNotFound{target}
 		}
+		if err := c.snapshot(v).KeepsIsolated(r, operator.GoalOf(into).Voters); err != nil {
+			return nil, err
+		}
 		return operator.NewMerge(v, r, into, c.newID(ctx))
 	})
 }
@@ -121,6 +128,12 @@ func (c *Coordinator) submit(region uint64, plan func(*cluster.View, *cluster.Re
 }
 
 func (c *Coordinator) build(ctx context.Context, v *cluster.View, name string, r *cluster.Region, goal operator.Goal) (*operator.Operator, error) {
+	f := c.snapshot(v)
+	if err := f.KeepsIsolated(r, goal.Voters); err != nil {
+		return nil, err
+	}
+
+	goal.Voters, goal.Leader = f.ByZone(r, goal.Voters, goal.Leader)
 	o, err := operator.Build(v, name, r, goal, c.newID(ctx))
 	if err == nil {
 		o.Then = c.then(v.Replicas, len(goal.Voters))
@@ -150,7 +163,16 @@ func (c *Coordinator) then(wanted, has int) string {
 }
 
 func (c *Coordinator) fit(v *cluster.View, r *cluster.Region, store uint64) error {
-	return placement.NewForecast(v, c.Settings(), nil).Fit(r, store)
+	return c.snapshot(v).Fit(r, store)
+}
+
+// snapshot returns a forecast of a view without the running operators and the limits.
+func (c *Coordinator) snapshot(v *cluster.View) *placement.Forecast {
+	f := placement.NewForecast(v, c.Settings(), nil)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f.OnProbation = c.onProbation
+	return f
 }
 
 func (c *Coordinator) newID(ctx context.Context) func() (uint64, error) {

@@ -103,6 +103,7 @@ func (c *Coordinator) begin(ctx context.Context, by string, s *schedulers.State,
 	if p.Into != nil {
 		o, err = operator.NewMerge(s.View, p.Region, p.Into, c.newID(ctx))
 	} else {
+		p.Goal.Voters, p.Goal.Leader = s.ByZone(p.Region, p.Goal.Voters, p.Goal.Leader)
 		o, err = operator.Build(s.View, p.Name, p.Region, p.Goal, c.newID(ctx))
 	}
 	if err != nil {

@@ -5,9 +5,11 @@ type AdviceKind int
 
 // The kinds of Advice.
 const (
-	LabelMissing   AdviceKind = iota // stores lack a location label
-	LabelUnused                      // the stores differ in a label that is no location label
-	LocationShared                   // replicas of a region share the widest location
+	LabelMissing      AdviceKind = iota // stores lack a location label
+	LabelUnused                         // the stores differ in a label that is no location label
+	LocationShared                      // replicas of a region share the widest location
+	LeaderZoneUnknown                   // no store is in a zone of replication.leader-zones
+	IsolationUnmet                      // there are fewer places at replication.isolation-level than replicas
 )
 
 // Advice is a warning about locations, in its parts.

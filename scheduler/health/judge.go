@@ -3,6 +3,7 @@ package health
 import (
 	"bytes"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -27,6 +28,9 @@ type State struct {
 	LocationLabels []string        // replication.location-labels
 	RepairAfter    time.Duration   // schedule.max-store-down-time; 0 if the settings are unknown
 	RepairOff      string          // why no replica is replaced, if so
+
+	LeaderZones     []string // replication.leader-zones
+	IsolationLabels []string // replication.isolation-level, after the wider location labels
 }
 
 // Judge returns the health report for a state.
@@ -53,7 +57,7 @@ func Judge(s State) *Report {
 		j.planRepair(store)
 	}
 	if s.RepairAfter > 0 {
-		j.report.Advice = j.locations.advice(s.Replicas)
+		j.report.Advice = slices.Concat(j.locations.advice(s.Replicas), j.zoneAdvice())
 	}
 	for _, a := range j.report.Advice {
 		j.report.Warnings = append(j.report.Warnings, a.String())

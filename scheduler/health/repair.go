@@ -34,6 +34,10 @@ func (j *judgment) planRepair(s *cluster.Store) {
 		return
 	case fit < j.state.Replicas:
 		d.Repair = fmt.Sprintf("its repair is due %s, but needs %s up: start it, or add a store", when, count(j.state.Replicas, "store"))
+	case j.lacksPlaces():
+		d.Repair = "its replicas are not replaced, because replication.isolation-level allows no other store: " +
+			"start it, or add a store"
+		return
 	case left > 0:
 		d.Repair = "the replacement of its replicas begins " + when
 	default:

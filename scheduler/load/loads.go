@@ -50,14 +50,30 @@ func (t *Tracker) Loads(v *cluster.View, placed func(*cluster.Region) cluster.Pl
 			}
 		}
 	}
+	l.Mean = l.meanOf(v, func(uint64) bool { return true })
+	return l
+}
+
+func (l *Loads) meanOf(v *cluster.View, counts func(store uint64) bool) Rates {
+	var sum Rates
 	serving := 0.0
 	for _, s := range v.Stores {
-		if l.measured[s.Meta.Id] && !s.Leaving() && !s.Staged() {
-			l.Mean, serving = l.Mean.plus(l.stores[s.Meta.Id], 1), serving+1
+		if l.measured[s.Meta.Id] && !s.Leaving() && !s.Staged() && counts(s.Meta.Id) {
+			sum, serving = sum.plus(l.stores[s.Meta.Id], 1), serving+1
 		}
 	}
-	l.Mean = Rates{}.plus(l.Mean, 1/max(serving, 1))
-	return l
+	return Rates{}.plus(sum, 1/max(serving, 1))
+}
+
+// ExpectLeadersOn raises Mean to the mean of some stores, for the traffic that only leaders bear.
+// Stores that are meant to have all leaders would otherwise look hot beside those that have none.
+func (l *Loads) ExpectLeadersOn(v *cluster.View, stores func(id uint64) bool) {
+	mean := l.meanOf(v, stores)
+	for d := range Dims {
+		if d.LeaderOnly() {
+			l.Mean[d] = max(l.Mean[d], mean[d])
+		}
+	}
 }
 
 func (l *Loads) add(region uint64, at cluster.Placement, by float64) {

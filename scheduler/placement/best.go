@@ -11,9 +11,22 @@ import (
 // LowSpace is the free part of its disk below which a store is low on space.
 const LowSpace = 0.20
 
+// Roomy is the free part of its disk that a store keeps when it takes replicas from a store with more
+// room. The distance to LowSpace keeps it from giving them away again.
+const Roomy = 0.25
+
+// Alike is more than the free parts of two stores differ by when they share a disk.
+const Alike = 0.01
+
+// HasSpace reports whether a store has the space to take over a replica that need not move.
+func (f *Forecast) HasSpace(r *cluster.Region, from, to *cluster.Store) bool {
+	return f.Free(to, f.Weight(r)) >= min(Roomy, f.Free(from, 0)-Alike)
+}
+
 // Best returns the store for a new replica of a region beside replicas on others, or 0 if there is
 // none now. Of the stores that fit it prefers, in this order, one that is far from the others, is named
-// by a plan as the replacement, is not low on space, has room in its limits, and has the fewest bytes.
+// by a plan as the replacement, is not low on space, adds a zone that is preferred for leaders, has
+// room in its limits, and has the fewest bytes.
 // If the best store has no room, the region waits for it: a second move would cost more.
 func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (best uint64, waits bool) {
 	var successor uint64
@@ -26,7 +39,7 @@ func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (
 			successor = cmp.Or(successor, f.Plan.Drains[p.StoreId])
 		}
 	}
-	var least [5]int64
+	var least [6]int64
 	for _, s := range f.all() {
 		id, apart := s.Meta.Id, int64(0)
 		for _, other := range beside {
@@ -35,17 +48,20 @@ func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (
 		if best != 0 && -apart > least[0] {
 			continue
 		}
-		rank := [5]int64{-apart, one(id != successor), one(s.free(0) < LowSpace), 0, f.expectedBytes(s)}
+		rank := [6]int64{
+			-apart, one(id != successor), one(s.free(0) < LowSpace), -f.ZoneGain(id, others), 0, f.expectedBytes(s),
+		}
 		better := func() bool { return best == 0 || slices.Compare(rank[:], least[:]) < 0 }
 		if !better() || s.unavailable != "" || slices.Contains(others, id) || f.Fit(r, id) != nil { // the cheap questions first
 			continue
 		}
-		if rank[3] = one(f.Room.NoAdd(id) != ""); better() {
+		rank[4] = one(f.Room.NoAdd(id) != "")
+		if better() && f.Isolated(id, others) == nil {
 			best, least = id, rank
 		}
 	}
 	if best == 0 {
-		f.explainNone(r, why)
+		f.explainNone(r, others, why)
 	} else if text := f.Room.NoAdd(best); text != "" {
 		why.Add(r.ID(), best, "region %d waits for store %d, which %s", r.ID(), best, text)
 		return 0, true
@@ -53,14 +69,14 @@ func (f *Forecast) Best(r *cluster.Region, others []uint64, why *verdict.List) (
 	return best, false
 }
 
-func (f *Forecast) explainNone(r *cluster.Region, why *verdict.List) {
+func (f *Forecast) explainNone(r *cluster.Region, others []uint64, why *verdict.List) {
 	if why == nil {
 		return
 	}
 	tried := false
 	for _, s := range f.Stores {
 		if id := s.Meta.Id; !s.Removed() && r.Peer(id) == nil {
-			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), f.Fit(r, id))
+			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), cmp.Or(f.Fit(r, id), f.Isolated(id, others)))
 			tried = true
 		}
 	}
@@ -77,16 +93,20 @@ func one(b bool) int64 {
 }
 
 // NextLeader returns the store that should lead a region out of some stores, or 0 if none can:
-// the fit one with the fewest leaders.
+// of the fit ones with the best LeaderRank, the one with the fewest leaders.
 func (f *Forecast) NextLeader(r *cluster.Region, stores []uint64, why *verdict.List) (best uint64) {
 	for _, id := range stores {
 		if err := f.FitToLead(r, id); err != nil {
 			why.Add(r.ID(), id, "region %d keeps its leader: %v", r.ID(), err)
-		} else if best == 0 || f.ExpectedLeaders(id) < f.ExpectedLeaders(best) {
+		} else if best == 0 || f.compareLeaders(r, id, best) < 0 {
 			best = id
 		}
 	}
 	return best
+}
+
+func (f *Forecast) compareLeaders(r *cluster.Region, a, b uint64) int {
+	return cmp.Or(f.LeaderRank(r, a)-f.LeaderRank(r, b), f.ExpectedLeaders(a)-f.ExpectedLeaders(b))
 }
 
 // Without returns a copy of stores that lacks one of them.

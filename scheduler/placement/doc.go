@@ -5,5 +5,8 @@
 // Isolation rates how well stores are spread over their labels. Best picks the store for a new
 // replica: by isolation, then by free space, then by bytes.
 //
-// All are pure functions of their arguments.
+// replication.isolation-level is a filter, Isolated. replication.leader-zones gives each store a
+// LeaderRank, which every choice of a leader compares first, and a ZoneGain for new replicas.
+//
+// Probation remembers the failures of stores. All others are pure functions of their arguments.
 package placement

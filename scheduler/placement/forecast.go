@@ -1,6 +1,8 @@
 package placement
 
 import (
+	"time"
+
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/replica"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -19,6 +21,10 @@ type Forecast struct {
 	Settings *settings.Settings
 	Room     Room
 	Plan     Plan
+
+	// OnProbation has the stores that have failed lately, each with the time at which it may get
+	// leaders again. It is a result of Probation.Observe.
+	OnProbation map[uint64]time.Time
 
 	going   map[uint64]cluster.Placement // by region
 	stores  map[uint64]*forecastStore    // those that were asked about

@@ -1,6 +1,13 @@
 package placement
 
-import "github.com/flotillakv/flotilla/scheduler/cluster"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+)
 
 // levelBits is how far the levels of labels are apart in an isolation. Fifteen replicas form 105
 // pairs, so no number of pairs in different racks outweighs one pair in different zones.
@@ -40,4 +47,41 @@ func distance(a, b *forecastStore) int64 {
 		}
 	}
 	return 0
+}
+
+// Isolated returns an error if replication.isolation-level forbids a replica on a store beside
+// replicas on others. A store without the labels gets no replica. One that it already holds excludes
+// no other store, so that a missing label does not stop all repairs.
+func (f *Forecast) Isolated(store uint64, others []uint64) error {
+	replication := &f.Settings.Replication
+	if replication.IsolationLevel == "" {
+		return nil
+	}
+
+	place := f.of(store).place
+	if place == "" {
+		labels := strings.Join(replication.IsolationLabels(), ", ")
+		return &NotFit{Store: store, Why: "lacks a label that replication.isolation-level needs (" + labels + ")"}
+	}
+	for _, id := range others {
+		if id != store && f.of(id).place == place {
+			why := fmt.Sprintf("shares %s with store %d, and replication.isolation-level forbids that", place, id)
+			return &NotFit{Store: store, Why: why}
+		}
+	}
+	return nil
+}
+
+// KeepsIsolated is Isolated for each new voter of a region. Voters that already share a place may
+// stay, because two replicas there are safer than one.
+func (f *Forecast) KeepsIsolated(r *cluster.Region, voters []uint64) error {
+	for _, id := range voters {
+		if p := r.Peer(id); p != nil && p.Role != metapb.PeerRole_Learner {
+			continue
+		}
+		if err := f.Isolated(id, voters); err != nil {
+			return err
+		}
+	}
+	return nil
 }

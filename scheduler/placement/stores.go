@@ -6,6 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/replica"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // forecastStore is what a Forecast knows of one store. A decision asks about every store several
@@ -16,6 +17,8 @@ type forecastStore struct {
 	unavailable    string
 	weakness       fitness.Weakness
 	location       []string // its values of replication.location-labels, in lower case
+	place          string   // at replication.isolation-level; empty without one, or if a label is missing
+	zoneRank       int      // in replication.leader-zones
 }
 
 // of returns the entry of a store.
@@ -31,6 +34,14 @@ func (f *Forecast) of(id uint64) *forecastStore {
 			s.location = append(s.location, strings.ToLower(s.Label(key)))
 		}
 	}
+
+	replication := &f.Settings.Replication
+	s.place = replica.Place(s.Store, replication.IsolationLabels())
+	s.zoneRank = len(replication.LeaderZones)
+	if s.Store != nil && f.PrefersZones() {
+		s.zoneRank = replication.ZoneRank(s.Label(settings.ZoneLabel))
+	}
+
 	f.stores[id] = s
 	return s
 }

@@ -16,10 +16,17 @@ import (
 // leaderTolerance is the part of the mean by which the leaders of two stores may differ.
 const leaderTolerance = 0.03
 
-// balanceLeader evens out the number of leaders. It searches from both ends, because in a large
-// cluster the store with the most leaders may share no region with the store with the fewest.
+// balanceLeader moves leaders to the preferred zones, and then evens out their number among the stores
+// whose zones have the same rank. Without replication.leader-zones those are all stores.
 type balanceLeader struct {
 	leaderLimit
+	preference zonePreference
+	groups     []leaderGroup // by the rank of their zones
+}
+
+// leaderGroup balances the stores of one rank. It searches from both ends, because in a large
+// cluster the store with the most leaders may share no region with the store with the fewest.
+type leaderGroup struct {
 	giving, taking sampler
 	ranking        ranking
 	givers         []scored // of the last turn, for their memory
@@ -28,9 +35,39 @@ type balanceLeader struct {
 func (*balanceLeader) Name() string { return settings.BalanceLeader }
 
 func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
+	if p := b.preference.propose(s, why); p != nil {
+		return p
+	}
+
+	if n := len(s.Settings.Replication.LeaderZones) + 1; len(b.groups) != n {
+		b.groups = make([]leaderGroup, n)
+	}
+	for rank := range b.groups {
+		if p := b.groups[rank].propose(s, rank, why); p != nil {
+			return p
+		}
+	}
+	return nil
+}
+
+// groupName describes the stores of a rank.
+func groupName(zones []string, rank int) string {
+	switch {
+	case len(zones) == 0:
+		return "stores"
+	case rank == len(zones):
+		return "stores in other zones"
+	}
+	return "stores in zone " + zones[rank]
+}
+
+func (b *leaderGroup) propose(s *State, rank int, why *verdict.List) *Proposal {
 	stores, mean := b.ranking.update(s, why != nil, func(store *cluster.Store) (float64, bool) {
 		id := store.Meta.Id
-		if text := s.CannotLead(id); text != "" {
+		if s.ZoneRank(id) != rank {
+			return 0, false
+		}
+		if text := s.CannotAttract(id); text != "" {
 			why.Add(0, id, "store %d gets no leaders, because it %s", id, text)
 			return 0, false
 		}
@@ -41,7 +78,8 @@ func (b *balanceLeader) Propose(s *State, why *verdict.List) *Proposal {
 	}
 	gap := max(2, math.Ceil(leaderTolerance*mean)) // with 1 the stores would only swap their counts
 	least, most := stores[0], stores[len(stores)-1]
-	why.Add(0, 0, "stores lead %.0f to %.0f regions; a difference of %.0f is worth a transfer", least.score, most.score, gap)
+	why.Add(0, 0, "%s lead %.0f to %.0f regions; a difference of %.0f is worth a transfer",
+		groupName(s.Settings.Replication.LeaderZones, rank), least.score, most.score, gap)
 	if why != nil {
 		for _, store := range stores {
 			why.Add(0, store.id, "store %d leads %.0f regions; the mean is %.1f", store.id, store.score, mean)

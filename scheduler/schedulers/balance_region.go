@@ -64,7 +64,7 @@ func (b *balanceRegion) Propose(s *State, why *verdict.List) *Proposal {
 	if len(t.stores) == 0 {
 		return nil
 	}
-	t.room = slices.ContainsFunc(t.stores, func(s scored) bool { return s.free >= roomy })
+	t.room = slices.ContainsFunc(t.stores, func(s scored) bool { return s.free >= placement.Roomy })
 	t.describe()
 	b.givers = t.sources(b.givers[:0])
 	return b.search(s.Now, b.givers, "holds more than the emptiest store", why, func(from scored) (*Proposal, bool) {
@@ -163,7 +163,7 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 	}
 	p = &Proposal{Name: "balance-region", Region: r,
 		Why: fmt.Sprintf("store %d held %s, and store %d held %s", first.id, size(first.score), to.id, size(to.score))}
-	if t.low(first) && t.Free(to.Store, 0) >= roomy {
+	if t.low(first) && t.Free(to.Store, 0) >= placement.Roomy {
 		p.Why = fmt.Sprintf("store %d was low on space", first.id)
 	}
 	staying := placement.Without(goal.Voters, first.id)
@@ -187,6 +187,11 @@ func (t *regionTurn) plan(r *cluster.Region, first scored) (p *Proposal, waits b
 	if !slices.Contains(staying, r.Leader.StoreId) {
 		eligible := slices.DeleteFunc(slices.Clone(goal.Voters), func(id uint64) bool { return t.Moves.leaderLeft(r, id) })
 		if goal.Leader = t.NextLeader(r, eligible, t.why); goal.Leader == 0 {
+			return nil, false
+		}
+		if text := t.outranked(r, goal.Leader); text != "" && !t.low(first) {
+			t.why.Add(r.ID(), goal.Leader, "region %d does not move, because its next leader, store %d, %s",
+				r.ID(), goal.Leader, text)
 			return nil, false
 		}
 	}
@@ -217,7 +222,7 @@ func (t *regionTurn) target(r *cluster.Region, goal operator.Goal, from scored, 
 		case !worth && !low:
 			reject(to, "holds about as much, or more")
 			return best, waits
-		case !worth && t.Free(to.Store, weight) < roomy:
+		case !worth && t.Free(to.Store, weight) < placement.Roomy:
 			reject(to, "has too little free space")
 			continue
 		case r.Tiny() && !t.evensTiny(from, to):

@@ -7,13 +7,15 @@
 //	grant_leader.go    gives a store all leaders that it can have
 //	balance_hot.go     relieves the store with the most traffic
 //	balance_region.go  evens out bytes, and relieves full disks
-//	balance_leader.go  evens out the number of leaders
+//	balance_leader.go  evens out the number of leaders, after leader_zones.go has chosen their zone
 //	merge_region.go    merges small and idle neighbours
 //
 // Scatter is no Scheduler: it places a group of new regions once, on request.
 //
-// Seven rules keep the schedulers from undoing their own work or each other's:
+// Eight rules keep the schedulers from undoing their own work or each other's:
 //   - A move must narrow a gap, and the gap must exceed a tolerance.
+//   - No leader moves down in replication.leader-zones, and no region loses its replica in the first
+//     two of them, except off a full disk.
 //   - Running operators count as done.
 //   - No move for bytes or leaders takes a store's traffic near the level at which it is relieved.
 //   - Nothing returns to a store that it left within schedule.region-rest-time. Only the leader of

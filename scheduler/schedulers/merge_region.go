@@ -83,6 +83,12 @@ func refusesMerge(s *State, r, into *cluster.Region) string {
 	if s.Isolation(into.Placement().Stores) < s.Isolation(r.Placement().Stores) {
 		return "is spread less well over the labels"
 	}
+	if err := s.KeepsIsolated(r, into.Placement().Stores); err != nil {
+		return fmt.Sprintf("is out of reach: %v", err)
+	}
+	if to := into.Leader.StoreId; s.ZoneRank(to) > s.ZoneRank(r.Leader.StoreId) && !s.Settings.Grants(to) {
+		return "is led from a zone that replication.leader-zones prefers less"
+	}
 	for _, p := range into.Meta.Peers {
 		facts := s.Store(p.StoreId).Facts()
 		switch {

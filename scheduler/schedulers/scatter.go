@@ -46,18 +46,21 @@ func (g *Scatter) store(f *placement.Forecast, r *cluster.Region, from uint64, o
 			order = cmp.Compare(f.ExpectedBytes(id), f.ExpectedBytes(best))
 		}
 		if order < 0 && !slices.Contains(others, id) && f.Fit(r, id) == nil && f.Apart(s, others) >= apart &&
-			f.Free(s, 0) >= min(placement.LowSpace, f.Free(cmp.Or(f.Store(from), s), 0)-alike) {
+			f.Isolated(id, others) == nil && f.ZoneGain(id, others) >= f.ZoneGain(from, others) &&
+			f.Free(s, 0) >= min(placement.LowSpace, f.Free(cmp.Or(f.Store(from), s), 0)-placement.Alike) {
 			best = id
 		}
 	}
 	return best
 }
 
-// leader returns the store with the fewest of the group's leaders, or 0. The leader stays in a tie.
+// leader returns the store in the most preferred zone that has the fewest of the group's leaders, or 0.
+// The leader stays in a tie.
 func (g *Scatter) leader(f *placement.Forecast, r *cluster.Region, stores []uint64) (best uint64) {
 	for _, id := range stores {
 		fit := f.FitToLead(r, id) == nil || r.Pending(r.Peer(id)) && f.CannotLead(id) == "" // new parts catch up at once
-		if fit && (best == 0 || g.leaders[id] < g.leaders[best] || g.leaders[id] == g.leaders[best] && r.LeadsOn(id)) {
+		order := cmp.Or(f.LeaderRank(r, id)-f.LeaderRank(r, best), g.leaders[id]-g.leaders[best])
+		if fit && (best == 0 || order < 0 || order == 0 && r.LeadsOn(id)) {
 			best = id
 		}
 	}

@@ -69,13 +69,6 @@ func (s *State) replicasFixed(r *cluster.Region) string {
 	return ""
 }
 
-// roomy is the free part of its disk that a store keeps when it takes replicas from a store with more
-// room. The distance to placement.LowSpace keeps it from giving them away again.
-const roomy = 0.25
-
-// alike is more than the free parts of two stores differ by when they share a disk.
-const alike = 0.01
-
 const replicaReturns = "gave up its replica within schedule.region-rest-time"
 
 const hadShare = "got its share when the region was scattered, within schedule.region-rest-time"
@@ -86,6 +79,11 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 		return err.Why
 	}
 	others := placement.Without(goal.Voters, from.Meta.Id)
+	if err, not := s.Isolated(to.Meta.Id, others).(*placement.NotFit); not {
+		return err.Why
+	}
+
+	relieves := s.Free(from, 0) < placement.LowSpace && s.Free(to, 0) >= placement.Roomy
 	switch {
 	case s.MissedReplicas(r, to.Meta.Id) > 0:
 		return "is cut off from another replica"
@@ -93,9 +91,11 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 		return "is closer to the other replicas, by its labels"
 	case s.Apart(to, others) == s.Apart(from, others) && s.repairsLocation(goal.Voters, to):
 		return "should replace another replica, by its labels"
-	case s.Free(to, s.Weight(r)) < min(roomy, s.Free(from, 0)-alike):
+	case s.ZoneGain(to.Meta.Id, others) < s.ZoneGain(from.Meta.Id, others) && !relieves:
+		return "would take the only replica out of a zone of replication.leader-zones"
+	case !s.HasSpace(r, from, to):
 		return "has too little free space"
-	case s.Moves.hadShare(r, to.Meta.Id) && (s.Free(from, 0) >= placement.LowSpace || s.Free(to, 0) < roomy):
+	case s.Moves.hadShare(r, to.Meta.Id) && !relieves:
 		return hadShare
 	case s.Moves.replicaLeft(r, to.Meta.Id):
 		return replicaReturns
@@ -120,17 +120,22 @@ func (s *State) cannotTakeLead(r *cluster.Region, store uint64) string {
 	if err, not := s.FitToLead(r, store).(*placement.NotFit); not {
 		return err.Why
 	}
+	if text := s.outranked(r, store); text != "" {
+		return text
+	}
 	if s.Moves.hadShare(r, store) && s.Moves.leadsAsScattered(r) {
 		return hadShare
 	}
 	if s.BlocksMerge(r, store) {
 		return "has a quarantined replica of a neighbour"
 	}
-	if s.Tally(store).Leaders < s.Store(store).Led*3/4 {
+	if s.mayBeDead(store) {
 		return "has lost many leaders since its last heartbeat, and may be dead"
 	}
 	return ""
 }
+
+func (s *State) mayBeDead(store uint64) bool { return s.Tally(store).Leaders < s.Store(store).Led*3/4 }
 
 // cannotLeadAgain is cannotTakeLead for a move that must not undo another.
 func (s *State) cannotLeadAgain(r *cluster.Region, store uint64) string {

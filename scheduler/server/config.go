@@ -17,6 +17,9 @@ type Config struct {
 	OnlyOnHost string `toml:"only-on-host"`
 	// Name is the name of this member. It must be unique among the schedulers of a cluster.
 	Name string `toml:"name"`
+	// Zone is the zone of this member, like the label zone of a store. Among members of equal
+	// priority, replication.leader-zones decides by it which one leads.
+	Zone string `toml:"zone"`
 
 	// DataDir is the data directory, which only this member may use. A member that has lost its
 	// directory must be replaced.

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -30,6 +31,7 @@ func (c *Config) Validate() error {
 	}
 	c.checkTimes(&bad)
 	c.scheduling().Check(&bad)
+	c.Replication.CheckIsolation(&bad)
 	c.checkSizes(&bad)
 	c.checkNewCluster(&bad)
 	return bad.Err()
@@ -56,6 +58,9 @@ func (c *Config) CheckFiles() error {
 
 func (c *Config) checkIdentity(bad *complaint.List) {
 	c.member().CheckName(bad)
+	if c.Zone != "" {
+		settings.CheckZone(bad, "zone", c.Zone)
+	}
 	bad.When(c.DataDir == "", "data-dir", "must not be empty")
 	c.Log.Check(bad.Add)
 }

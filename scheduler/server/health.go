@@ -59,6 +59,7 @@ func (c *healthCache) report(set *settings.Settings) *health.Report {
 			Stores: v.Stores, Regions: v.Regions(), Splits: v.Splits, GCFailure: c.rounds().Failure,
 			LocationLabels: set.Replication.LocationLabels,
 			RepairAfter:    set.Schedule.MaxStoreDownTime.Std(), RepairOff: repairOff(&set.Schedule, allPaused),
+			LeaderZones: set.Replication.LeaderZones, IsolationLabels: set.Replication.IsolationLabels(),
 			Unconfirmed: c.unconfirmed(),
 		})
 		for _, text := range pauses {

@@ -54,6 +54,9 @@ func (s *Server) members() (*pdpb.GetMembersResponse, error) {
 	}
 	extpb.GetMembersResponse(resp).AddRelease(s.release)
 	extpb.GetMembersResponse(resp).AddLevel(kind.Level)
+	if s.config.Zone != "" {
+		extpb.GetMembersResponse(resp).AddZone(s.config.Zone)
+	}
 	return resp, nil
 }
 
@@ -71,14 +74,15 @@ func decodeMember(value []byte) (*pdpb.Member, error) {
 	return m, errors.Wrap(m.Unmarshal(value), "decode leader key")
 }
 
-// ownReport returns the leader that this member knows, and its release.
+// ownReport returns the leader that this member knows, its release and its zone.
 func (s *Server) ownReport() member.Report {
 	list, _ := s.members() // nil without a leader
-	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: s.release}
+	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: s.release, Zone: s.config.Zone}
 }
 
 // reportOf is like ownReport for the member at a client URL.
 func (s *Server) reportOf(ctx context.Context, url string) member.Report {
 	list := s.membersKnownTo(ctx, url)
-	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: extpb.GetMembersResponse(list).Release()}
+	own := extpb.GetMembersResponse(list)
+	return member.Report{Leader: list.GetLeader().GetMemberId(), Release: own.Release(), Zone: own.Zone()}
 }

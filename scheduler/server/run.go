@@ -24,7 +24,9 @@ func (s *Server) newMember() {
 		Env: s.env, Logger: s.log, Go: s.task, Fail: s.fail, Run: s.run, NoSync: s.host.NoSync, WrapKV: s.host.wrap,
 		Guard: s.access.Guard.Handler,
 	})
-	s.roster = member.NewRoster(s.member, member.RosterOptions{Lease: s.config.leaseTime(), Self: s.ownReport, Ask: s.reportOf})
+	s.roster = member.NewRoster(s.member, member.RosterOptions{
+		Lease: s.config.leaseTime(), Self: s.ownReport, Ask: s.reportOf, ZoneRank: s.zoneRank,
+	})
 }
 
 // run joins the cluster and campaigns until the server closes.

@@ -29,6 +29,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/locks"
+	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -121,6 +122,9 @@ type Server struct {
 	done    chan error
 	closing sync.Once
 	closed  error
+
+	// probation outlasts a term, because a zone that keeps failing also keeps ending terms.
+	probation placement.Probation
 }
 
 // Start starts a member. A member without a peer port leads when Start returns. Any other joins

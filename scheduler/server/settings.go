@@ -55,7 +55,8 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 		if t == nil {
 			return errors.New("not leader")
 		}
-		if err := t.coordinator.Change(ctx, func(c *settings.Changes) error { return c.Set(stored) }); err != nil {
+		set := func(c *settings.Changes) error { return s.setValues(ctx, c, stored) }
+		if err := t.coordinator.Change(ctx, set); err != nil {
 			return err
 		}
 		s.log.Info("settings changed", "keys", slices.Sorted(maps.Keys(stored)))
@@ -69,6 +70,15 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 		}
 	}
 	return nil
+}
+
+// setValues is Changes.Set with the checks that depend on other keys and on other members.
+func (s *Server) setValues(ctx context.Context, c *settings.Changes, values map[string]json.RawMessage) error {
+	before := s.config.scheduling().With(*c).Replication
+	if err := c.Set(values); err != nil {
+		return err
+	}
+	return s.checkZoneChange(ctx, before, s.config.scheduling().With(*c).Replication)
 }
 
 // confirmSettings serves an administrator's confirmation.

@@ -168,7 +168,8 @@ func ofTerm[T any](s *Server, part func(*term) *T) func() *T {
 
 func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*coordinator.Coordinator, error) {
 	return coordinator.Open(ctx, coordinator.Options{
-		Cluster: t.cluster, KV: kv, Config: s.config.scheduling(),
+		Probation: &s.probation,
+		Cluster:   t.cluster, KV: kv, Config: s.config.scheduling(),
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
 		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,

@@ -26,6 +26,16 @@ type Replication struct {
 	// LocationLabels are the names of the store labels over which the replicas of a region are
 	// spread, the widest first: for example zone, rack, host.
 	LocationLabels []string `toml:"location-labels"`
+
+	// IsolationLevel is one of replication.location-labels, such as zone. The scheduler never adds a
+	// replica where the region already has one at that level, even if the region then stays short of
+	// a replica. Empty means that replicas are spread as far as possible.
+	IsolationLevel string `toml:"isolation-level"`
+
+	// LeaderZones lists the zones that should have the leaders, the most preferred first. The zone of
+	// a store is its label zone, and that of a scheduler is its key zone. Empty means that leaders
+	// are spread over all stores.
+	LeaderZones []string `toml:"leader-zones"`
 }
 
 // Schedule configures automatic scheduling.
@@ -80,7 +90,7 @@ type Schedule struct {
 // Default returns the default configuration.
 func Default() Config {
 	return Config{
-		Replication: Replication{MaxReplicas: 3, LocationLabels: []string{}},
+		Replication: Replication{MaxReplicas: 3, LocationLabels: []string{}, LeaderZones: []string{}},
 		Schedule: Schedule{
 			EnableReplicaChecker: true,
 			MaxStoreDownTime:     30 * quantity.Minute,
@@ -97,6 +107,7 @@ func Default() Config {
 // The limits of the keys.
 const (
 	maxLocationLabels = 8
+	maxLeaderZones    = 16
 	maxOperators      = 4096
 	maxInterval       = 365 * 24 * time.Hour
 )
@@ -118,6 +129,7 @@ func (c Config) Check(bad *complaint.List) {
 		bad.When(!labelKey.MatchString(key), "replication.location-labels", `%q is not the key of a label: write ["zone", "host"]`, key)
 		bad.When(slices.ContainsFunc(labels[:i], func(k string) bool { return strings.EqualFold(k, key) }), "replication.location-labels", "names %q twice", key)
 	}
+	c.Replication.checkZones(bad)
 	bad.When(s.MaxStoreDownTime < quantity.Second, "schedule.max-store-down-time", "%s is shorter than a second", s.MaxStoreDownTime)
 	span("schedule.patrol-region-interval", s.PatrolRegionInterval, time.Millisecond, time.Minute)
 	count("schedule.replica-schedule-limit", s.ReplicaScheduleLimit, 0, maxOperators)

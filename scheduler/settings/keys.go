@@ -49,10 +49,16 @@ func parse(raw json.RawMessage, field any) (err error) {
 		if *field, err = strconv.ParseUint(text, 10, 64); err != nil {
 			return errors.New("not a whole number from 0")
 		}
+	case *string:
+		if !quoted {
+			return errors.New("not a string")
+		}
+		*field = text
 	case *quantity.Duration:
 		return field.UnmarshalText([]byte(text))
 	case *[]string:
-		if *field = nil; quoted { // the old list is shared
+		*field = nil                                                         // the old list is shared
+		if _, err := strconv.ParseUint(text, 10, 64); quoted || err == nil { // some clouds number their zones
 			*field = strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })
 		} else if json.Unmarshal(raw, field) != nil {
 			return errors.New(`not a list like ["zone", "host"] or "zone,host"`)

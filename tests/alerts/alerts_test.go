@@ -222,10 +222,11 @@ func upkeepIsNeglected(t *testing.T) {
 		c.run("store", "label", c.id(i), "zone="+zone)
 	}
 	c.awaitFiring("LabelUnused")
-	c.run("config", "set", "location-labels=zone,rack")
-	c.awaitFiring("ZoneShared", "LabelMissing")
+	c.run("config", "set", "location-labels=zone,rack", "isolation-level=zone", "leader-zones=c")
+	c.awaitFiring("ZoneShared", "LabelMissing", "IsolationUnmet", "LeaderZoneUnknown")
 	c.run("store", "label", c.id(1), "zone=c")
 	c.run("config", "set", "location-labels=zone")
+	c.run("config", "reset", "isolation-level", "leader-zones")
 	c.awaitSilence()
 
 	s, err := scheduler.New(t.Context(), c.Endpoints(), scheduler.Options{})

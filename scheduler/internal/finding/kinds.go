@@ -71,6 +71,9 @@ var (
 
 	timestampsAhead = newKind("timestamps-ahead", admin.SeverityWarning, 0, 0)
 
+	leaderZoneUnknown = newKind("leader-zone-unknown", admin.SeverityWarning, 0, 0)
+	isolationUnmet    = newKind("isolation-unmet", admin.SeverityWarning, 0, 0)
+
 	keyspacesUnknown   = newKind("keyspaces-unknown", admin.SeverityCritical, 0, 0)
 	keyspaceFull       = newKind("keyspace-full", admin.SeverityCritical, 0, 0)
 	keyspaceNearlyFull = newKind("keyspace-nearly-full", admin.SeverityWarning, twoHeartbeats, 0)
@@ -86,6 +89,6 @@ var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
 	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
-	backupStalled, backupOld, keyspaceNearlyFull,
+	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, keyspaceNearlyFull,
 	noReports, diskLow, noBackup,
 }

@@ -98,6 +98,14 @@ var faults = []struct {
 	{"a label is not used", func(w *world) { w.label("zone", "a", "b", "c") }},
 	{"labels are missing", func(w *world) { w.judged.LocationLabels = []string{"zone", "rack"}; w.label("zone", "a", "b") }},
 	{"too few zones", func(w *world) { w.judged.LocationLabels = []string{"zone"}; w.label("zone", "a", "a", "b") }},
+	{"a preferred zone is misspelled", func(w *world) {
+		w.judged.LocationLabels, w.judged.LeaderZones = []string{"zone"}, []string{"A", "x"}
+		w.label("zone", "a", "b", "c")
+	}},
+	{"too few zones for the isolation level", func(w *world) {
+		w.judged.LocationLabels, w.judged.IsolationLabels = []string{"zone"}, []string{"zone"}
+		w.label("zone", "a", "a", "b")
+	}},
 	{"a zone is not used yet", func(w *world) {
 		w.stores = append(w.stores, new(store))
 		w.judged.LocationLabels = []string{"zone"}

@@ -11,7 +11,10 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-var adviceKinds = [...]*Kind{health.LabelMissing: labelMissing, health.LabelUnused: labelUnused, health.LocationShared: zoneShared}
+var adviceKinds = [...]*Kind{
+	health.LabelMissing: labelMissing, health.LabelUnused: labelUnused, health.LocationShared: zoneShared,
+	health.LeaderZoneUnknown: leaderZoneUnknown, health.IsolationUnmet: isolationUnmet,
+}
 
 // settings observes what an administrator has set, or has yet to set.
 func (o *observer) settings() {

@@ -34,7 +34,7 @@ func (m *Member) Await(ctx context.Context, ours bool) error {
 	}
 }
 
-// HoldOffice serves one term with lead, and yields it to a member of higher priority.
+// HoldOffice serves one term with lead, and yields it to a member that is preferred.
 func (r *Roster) HoldOffice(ctx context.Context, l *election.Leadership, lead func(context.Context, *election.Leadership) error) error {
 	r.leadership.Store(l)
 	defer r.leadership.Store(nil)
@@ -53,12 +53,12 @@ func (r *Roster) followPriorities(ctx context.Context) {
 	r.preference.healthy = nil
 	for r.member.env.Sleep(ctx, r.options.Lease/3) == nil {
 		seats := r.Seats(ctx, false)
-		if outranked(seats, self) {
+		if outranked(seats, self) || r.options.ZoneRank(r.options.Self().Zone) > 0 {
 			seats = r.Seats(ctx, true)
 		}
 		if id := r.preference.next(r.member.env.Now(), seats, self); id != 0 {
 			if err := r.Transfer(ctx, id); err != nil && ctx.Err() == nil {
-				r.member.log.Warn("the member of the highest priority has not taken over", "id", id, "err", err)
+				r.member.log.Warn("the preferred member has not taken over", "id", id, "err", err)
 			}
 		}
 	}

@@ -24,12 +24,16 @@ type RosterOptions struct {
 
 	Self func() Report                                // returns this member's report
 	Ask  func(ctx context.Context, url string) Report // asks the member at a client URL
+
+	// ZoneRank returns how much the leader should be in a zone. Lower is better, and 0 is the best.
+	ZoneRank func(zone string) int
 }
 
 // Report is what a scheduler says about itself. It is zero if the scheduler does not respond.
 type Report struct {
 	Leader  uint64 // the id of the scheduler that serves as the leader; 0 if none is known
 	Release string // of Flotilla; empty if it is unknown
+	Zone    string
 }
 
 // Roster lists and changes the members and their leader. It implements api.Roster.
@@ -70,17 +74,18 @@ func (r *Roster) Seats(ctx context.Context, probe bool) []api.Seat {
 		switch {
 		case !probe:
 		case seat.ID == e.id():
-			report := r.options.Self()
-			seat.Healthy, seat.Release = report.Leader != 0, report.Release
+			r.fill(seat, r.options.Self())
 		case seat.URL != "":
-			probes.Go(func() {
-				report := r.options.Ask(ctx, seat.URL)
-				seat.Healthy, seat.Release = report.Leader != 0, report.Release
-			})
+			probes.Go(func() { r.fill(seat, r.options.Ask(ctx, seat.URL)) })
 		}
 	}
 	probes.Wait()
 	return seats
+}
+
+func (r *Roster) fill(seat *api.Seat, report Report) {
+	seat.Healthy, seat.Release = report.Leader != 0, report.Release
+	seat.Zone, seat.ZoneRank = report.Zone, r.options.ZoneRank(report.Zone)
 }
 
 // change runs one change at a time, on the leader. kv is guarded by its term.

@@ -43,7 +43,7 @@ func checkRemoval(seats []api.Seat, id uint64) error {
 }
 
 // successor returns the member to which self hands the leadership: the one with the wanted id,
-// or for 0 the healthy voter of the highest priority.
+// or for 0 the healthy voter that is preferred most.
 func successor(seats []api.Seat, self, wanted uint64) (api.Seat, error) {
 	if wanted != 0 {
 		x, err := findSeat(seats, wanted)
@@ -56,14 +56,20 @@ func successor(seats []api.Seat, self, wanted uint64) (api.Seat, error) {
 	if len(fit) == 0 {
 		return api.Seat{}, refuse(http.StatusConflict, "no other member is healthy, so none can take over")
 	}
-	return slices.MaxFunc(fit, func(a, b api.Seat) int { return cmp.Compare(a.Priority, b.Priority) }), nil
+	return slices.MaxFunc(fit, byPreference), nil
+}
+
+// byPreference orders members by their priority and then by their zone, the preferred one last. The
+// priority comes first because earlier releases know only that, and would hand the leadership back.
+func byPreference(a, b api.Seat) int {
+	return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(b.ZoneRank, a.ZoneRank))
 }
 
 // forgiveAfter is the longest wait of a preferred member. Twice that time without a transfer to
 // it resets its wait.
 const forgiveAfter = 10 * time.Minute
 
-// preference decides when a leader yields to a member of higher priority. That member must have
+// preference decides when a leader yields to a member that is preferred. That member must have
 // been healthy for a while, which doubles with each transfer to it: one that keeps failing does
 // not keep taking the leadership.
 type preference struct {
@@ -96,7 +102,7 @@ func (p *preference) next(now time.Time, seats []api.Seat, self uint64) uint64 {
 		if y, ok := p.yielded[x.ID]; ok && now.Sub(y.at) < 2*forgiveAfter {
 			wait = y.wait
 		}
-		if x.Priority > best.Priority && now.Sub(healthy[x.ID]) >= wait {
+		if byPreference(x, best) > 0 && now.Sub(healthy[x.ID]) >= wait {
 			best, waited = x, wait
 		}
 	}

@@ -69,6 +69,21 @@ func TestPreferredMemberDoesNotFlap(t *testing.T) {
 	require.Equal(t, 1, yields(100, up), "it has been healthy since")
 }
 
+func TestZonesDecideBetweenEqualPriorities(t *testing.T) {
+	next := func(seats []api.Seat) uint64 {
+		for i := range seats {
+			seats[i].ZoneRank = len(seats) - 1 - i
+		}
+		p := preference{yielded: make(map[uint64]yield)}
+		return p.next(time.Unix(1000, 0), seats, 1)
+	}
+
+	require.EqualValues(t, 3, next(seatsOf("uuu", 0, 0, 0)))
+	require.EqualValues(t, 2, next(seatsOf("uud", 0, 0, 0)))
+	require.EqualValues(t, 2, next(seatsOf("uuu", 0, 1, 0)))
+	require.Zero(t, next(seatsOf("uuu", 1, 0, 0)))
+}
+
 func TestAdmission(t *testing.T) {
 	member := &Member{config: Config{PeerURLs: "http://m0:2380", Security: new(security.TLS)}, dir: &Dir{format: 1}}
 	var members []*membership.Member

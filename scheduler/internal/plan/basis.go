@@ -66,6 +66,8 @@ func RunningBasisOf(in Input, r *Record) Basis {
 	}
 	b[settingsPart][ReplicasKey] = fmt.Sprint(in.View.Replicas)
 	b[settingsPart]["replication.location-labels"] = text(in.Settings.Replication.LocationLabels)
+	b[settingsPart]["replication.isolation-level"] = text(in.Settings.Replication.IsolationLevel)
+	b[settingsPart]["replication.leader-zones"] = text(in.Settings.Replication.LeaderZones)
 	return b
 }
 

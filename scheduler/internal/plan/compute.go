@@ -97,6 +97,9 @@ func (s *simulation) run(balance bool, during, after *tolerance) ([]Move, error)
 	if len(unfinished) > 0 {
 		return nil, s.explain(unfinished)
 	}
+	if err := s.keepsIsolation(); err != nil {
+		return nil, err
+	}
 	moves := s.moves()
 	for _, m := range moves {
 		o, err := m.Operator(s.forecast, s.first[m.Region.Id], s.newID)
@@ -106,6 +109,28 @@ func (s *simulation) run(balance bool, during, after *tolerance) ([]Move, error)
 		during.addSteps(m.Voters, o.Steps)
 	}
 	return moves, nil
+}
+
+// keepsIsolation returns an error if new labels leave a region in breach of replication.isolation-level.
+func (s *simulation) keepsIsolation() error {
+	if s.in.Settings.Replication.IsolationLevel == "" {
+		return nil
+	}
+
+	breach := func(f *placement.Forecast, r *cluster.Region) (err error) {
+		voters := operator.GoalOf(r).Voters
+		for _, id := range voters {
+			err = cmp.Or(err, f.Isolated(id, voters))
+		}
+		return err
+	}
+	before := placement.NewForecast(s.in.View, s.in.Settings, nil)
+	for r := range s.draft.Regions() {
+		if err := breach(s.forecast, r); err != nil && breach(before, before.Region(r.ID())) == nil {
+			return Reject("the replicas of region %d cannot be kept apart: %v", r.ID(), err)
+		}
+	}
+	return nil
 }
 
 func (s *simulation) isLeaving(p *metapb.Peer) bool {

@@ -88,6 +88,11 @@ func (m *Move) Operator(f *placement.Forecast, r *cluster.Region, newID func() (
 	if slices.Contains(m.Remove, r.Leader.StoreId) {
 		goal.Leader = f.NextLeader(r, goal.Voters, nil)
 	}
+	if err := f.KeepsIsolated(r, goal.Voters); err != nil { // the level may be newer than the move
+		return nil, err
+	}
+
+	goal.Voters, goal.Leader = f.ByZone(r, goal.Voters, goal.Leader)
 	o, err := operator.Build(f.View, "planned-move", r, goal, newID)
 	if err != nil {
 		return nil, err

@@ -17,7 +17,9 @@ func (c *Cluster) addSettingChecks(checks Checks) {
 	checks["GetReplicateConfig"] = func(t *testing.T) {
 		for _, labels := range []string{"zone,rack", ""} {
 			check(t, c.HTTP.SetConfig(Context(t), map[string]any{"location-labels": labels}))
-			equal(t, "the section", must(c.HTTP.GetReplicateConfig(Context(t))).of(t), map[string]any{"max-replicas": 3.0, "location-labels": labels})
+			equal(t, "the section", must(c.HTTP.GetReplicateConfig(Context(t))).of(t), map[string]any{
+				"max-replicas": 3.0, "location-labels": labels, "isolation-level": "", "leader-zones": "",
+			})
 		}
 	}
 	checks["SetConfig"] = func(t *testing.T) {

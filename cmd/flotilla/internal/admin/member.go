@@ -78,7 +78,7 @@ than the current leader.`,
 			Use:   "priority NAME N",
 			Short: "Set the leader priority of a member",
 			Long: `Set the leader priority of a member. The healthy member with the highest priority becomes the
-leader.
+leader. Among members of equal priority, replication.leader-zones decides.
 
 Put -- before a negative priority, so that it is not taken for a flag.`,
 			Args: cobra.MatchAll(cobra.ExactArgs(2), checkPriority),
@@ -105,6 +105,7 @@ func transferLeader(ctx context.Context, con *command.Console, api *admin.Client
 				con.Notef("%s has a higher priority, and takes over again while it is healthy", m.Name)
 			}
 		}
+		notePreferredZone(ctx, con, api)
 	}
 	return nil
 }

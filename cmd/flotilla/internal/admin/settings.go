@@ -55,7 +55,13 @@ files, environment variables and flags until you reset it. See docs/run/settings
 						return asUsage(err)
 					}
 				}
-				if slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "location-labels") }) {
+				names := func(key string) bool {
+					return slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, key) })
+				}
+				if names("leader-zones") {
+					defer warnOfMemberZones(ctx, con, api)
+				}
+				if names("location-labels") || names("leader-zones") || names("isolation-level") {
 					defer warnOfLocations(ctx, con, api)
 				}
 				list, raw, err := api.Settings(ctx)

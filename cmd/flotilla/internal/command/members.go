@@ -24,6 +24,7 @@ type Member struct {
 	State     string `json:"state"` // up, down, joining, or unknown if the leader's release cannot tell
 	Priority  int32  `json:"priority"`
 	Release   string `json:"release,omitempty"` // empty if it is down, or if it or the leader is too old to tell
+	Zone      string `json:"zone,omitempty"`    // likewise, or if it has none
 }
 
 // FetchMembers returns the members sorted by name. It retries if their leader changes.
@@ -56,7 +57,7 @@ func ReadMembers(ctx context.Context, api *admin.Client) (members []Member, err 
 		}
 		for _, h := range health {
 			if h.MemberID == m.MemberID {
-				line.Release = h.Release
+				line.Release, line.Zone = h.Release, h.Zone
 			}
 		}
 		switch {

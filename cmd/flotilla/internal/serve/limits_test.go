@@ -167,6 +167,11 @@ var schedulerLimits = map[string]limits{
 	"new-cluster.permissions":  {least: "false", most: "false", bad: bad("true", "'perhaps'")}, // without TLS
 	"new-cluster.backup-users": {least: "[]", most: "['b', 'a', 'b']", bad: bad("['']", "[' a']")},
 
+	"zone":                     {least: "''", most: "'eu-west-1a'", bad: bad("'a b'")},
+	"replication.leader-zones": {least: "[]", most: "['a', 'b']", bad: bad("'a'", "['a,b']", "['']")},
+	"replication.isolation-level": {least: "''", most: "'zone'", bad: bad("'rack'"), alone: true,
+		with: "replication.location-labels = ['zone']"},
+
 	"replication.max-replicas":           {least: "1", most: "15", bad: bad("0", "16")},
 	"replication.location-labels":        {least: "[]", most: "['zone', 'rack', 'host']", bad: bad("'zone'", "['zone,host']", "['']")},
 	"schedule.enable-replica-checker":    truths,
