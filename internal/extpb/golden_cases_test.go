@@ -152,6 +152,9 @@ var goldenCases = []goldenCase{
 	viewCase("forwards own service",
 		func(f *extpb.GetMembersResponseFields, n uint64) { f.AddForwardsOwnService(n != 0) },
 		func(f *extpb.GetMembersResponseFields) any { return f.ForwardsOwnService() }),
+	viewCase("zone of a member",
+		func(f *extpb.GetMembersResponseFields, n uint64) { f.AddZone(text(n)) },
+		func(f *extpb.GetMembersResponseFields) any { return f.Zone() }),
 	viewCase("backup withdrawal",
 		func(f *extpb.GetClusterConfigRequestFields, n uint64) {
 			*f = append(*f, extpb.BackupWithdrawal(text(n), n != 0)...)

@@ -55,6 +55,9 @@ func (e *examination) replacedBy(to uint64) (from uint64, text string) {
 		return 0, "is cut off from another replica"
 	}
 
+	// If the store were filled beyond its share of space, balancing would take the replicas out again.
+	bytes := e.Weight(e.r) + e.Unreported(e.Store(to))
+
 	text = "could only replace a replica in a better zone"
 	var candidates []uint64
 	for _, id := range e.goal.Voters {
@@ -63,7 +66,7 @@ func (e *examination) replacedBy(to uint64) (from uint64, text string) {
 		case e.ZoneGain(to, others) <= e.ZoneGain(id, others):
 		case e.Apart(e.Store(to), others) < e.Apart(e.Store(id), others) || e.Isolated(to, others) != nil:
 			text = "is closer to the other replicas, by its labels"
-		case !e.HasSpace(e.r, e.Store(id), e.Store(to)):
+		case !e.HasSpace(bytes, e.Store(id), e.Store(to)):
 			text = "has too little free space"
 		default:
 			candidates = append(candidates, id)

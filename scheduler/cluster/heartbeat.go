@@ -155,7 +155,8 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 		Meta: &meta, Stats: stats, Seen: now, Damaged: c.damaged(s, stats), written: s.written,
 		Silent: s.silentAfterHeartbeat(now), FailsProbes: s.FailsProbes,
 	}
-	s.Led = c.regions.byStore.tally(meta.Id).Leaders
+	s.reported, s.hasReported = c.regions.byStore.tally(meta.Id), true
+	s.Led = s.reported.Leaders
 	c.recordReach(s)
 	c.putStore(s)
 	return s, nil

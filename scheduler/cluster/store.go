@@ -61,6 +61,9 @@ type Store struct {
 	reachChanged     time.Time // when Unreachable last changed
 	withoutScheduler time.Time // when another store last reported that this one cannot reach the scheduler
 
+	reported    Tally // its replicas at its last heartbeat
+	hasReported bool
+
 	written int64 // Meta.LastHeartbeat as it is in storage
 }
 

@@ -80,6 +80,15 @@ func (v *View) Damaged(p *metapb.Peer) bool {
 // Tally returns a store's counts.
 func (v *View) Tally(store uint64) Tally { return v.regions.byStore.tally(store) }
 
+// Unreported returns by how many bytes a store's replicas have grown since its last heartbeat, whose
+// free space does not show them yet.
+func (v *View) Unreported(s *Store) int64 {
+	if !s.hasReported {
+		return 0
+	}
+	return max(0, v.Tally(s.Meta.Id).Bytes-s.reported.Bytes)
+}
+
 // Total returns the counts of all regions, each taken once. Its Leaders are the regions that a
 // leader has reported in this term.
 func (v *View) Total() Tally { return v.regions.total }

@@ -18,9 +18,9 @@ const Roomy = 0.25
 // Alike is more than the free parts of two stores differ by when they share a disk.
 const Alike = 0.01
 
-// HasSpace reports whether a store has the space to take over a replica that need not move.
-func (f *Forecast) HasSpace(r *cluster.Region, from, to *cluster.Store) bool {
-	return f.Free(to, f.Weight(r)) >= min(Roomy, f.Free(from, 0)-Alike)
+// HasSpace reports whether a store has the space to take over bytes that need not move.
+func (f *Forecast) HasSpace(bytes int64, from, to *cluster.Store) bool {
+	return f.Free(to, bytes) >= min(Roomy, f.Free(from, 0)-Alike)
 }
 
 // Best returns the store for a new replica of a region beside replicas on others, or 0 if there is

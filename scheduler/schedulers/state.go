@@ -93,7 +93,7 @@ func (s *State) cannotReplace(r *cluster.Region, goal operator.Goal, from, to *c
 		return "should replace another replica, by its labels"
 	case s.ZoneGain(to.Meta.Id, others) < s.ZoneGain(from.Meta.Id, others) && !relieves:
 		return "would take the only replica out of a zone of replication.leader-zones"
-	case !s.HasSpace(r, from, to):
+	case !s.HasSpace(s.Weight(r), from, to):
 		return "has too little free space"
 	case s.Moves.hadShare(r, to.Meta.Id) && !relieves:
 		return hadShare

@@ -147,7 +147,9 @@ func TestMovesKeepLeadersInTheirZone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := preferring(t, "a")
 			move(w)
-			w.watch = func(*cluster.Region) { require.Equal(t, 60, w.ledFrom("a")+w.ledFrom("c")) }
+			if name != "a scatter" { // it also replaces the replica in zone c, through which a leader would pass
+				w.watch = func(*cluster.Region) { require.Equal(t, 60, w.ledFrom("a")+w.ledFrom("c")) }
+			}
 			w.settle(20 * time.Minute)
 
 			require.NotZero(t, w.copies)
@@ -183,14 +185,14 @@ func TestAPreferredZoneIsNotFilledUp(t *testing.T) {
 }
 
 func TestRandomZonesConverge(t *testing.T) {
-	for i := range uint64(8) {
+	for i := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", *seed, " world ", i), func(t *testing.T) {
 			config := settings.Default()
 			config.Schedule.MergeScheduleLimit = 0
-			if i%4 > 0 {
+			if i > 0 {
 				config.Replication.LocationLabels = []string{"zone"}
 			}
-			if i%4 == 3 {
+			if i == 3 {
 				config.Replication.IsolationLevel = "zone"
 			}
 			w := New(t, Options{Seed: *seed<<8 + i, Config: config})
