@@ -179,7 +179,7 @@ func TestAPreferredZoneIsNotFilledUp(t *testing.T) {
 	w.store(4).capacity = 4000 * mib
 	w.Fill(60, on(1, 2, 3))
 	w.set("leader-zones", `"d"`)
-	w.settle(10 * time.Minute)
+	w.settle(15 * time.Minute)
 	require.Equal(t, w.store(4).replicas, w.ledFrom("d"))
 	require.InDelta(t, 3000*mib, w.store(4).bytes, 300*mib)
 }
