@@ -94,6 +94,7 @@ func TestAsAStudent(t *testing.T) {
 	out, err := command(source, "make", "starter", "DIR="+dir)
 	require.NoError(t, err, out)
 	require.NoError(t, os.RemoveAll(source))
+	shareBuildCache(t, dir)
 
 	for _, step := range grades(t, dir, false) {
 		assert.Equal(t, judge.Unwritten, step.Verdict, step.Reason)
@@ -121,6 +122,18 @@ func TestAsAStudent(t *testing.T) {
 	for _, step := range grades(t, dir, false, "STRICT=1") {
 		assert.EqualValues(t, "borrowed", step.Verdict)
 	}
+}
+
+// shareBuildCache puts a student's module and its copy of the product into one workspace. A module's
+// version is a part of the key in the build cache. In a workspace the copy has no version, like this
+// checkout, so its packages are not compiled again.
+func shareBuildCache(t *testing.T, dir string) {
+	// The workspace would hide a requirement or a checksum that the student's module lacks.
+	out, err := command(dir, "go", "list", "-deps", "-test", "./...")
+	require.NoError(t, err, out)
+
+	out, err = command(dir, "go", "work", "init", ".", copied)
+	require.NoError(t, err, out)
 }
 
 // packaged returns a directory of read-only files without version control.
