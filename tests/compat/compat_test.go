@@ -187,7 +187,8 @@ func (j job) test(t *testing.T, env ...string) bool {
 	arguments := []string{"test", "-vet=", "-count=1", "-timeout=15m", "-short=" + strconv.FormatBool(testing.Short()), cmp.Or(j.packages, "./...")}
 	tests := exec.Command("go", append(arguments, j.flags...)...)
 	tests.Dir = j.module
-	tests.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "FLOTILLA_KEYS=" + strconv.Itoa(keys), "FLOTILLA_IDLE=" + idle}, env, j.env)
+	settings := []string{"CGO_ENABLED=0", "GOGC=400", "FLOTILLA_KEYS=" + strconv.Itoa(keys), "FLOTILLA_IDLE=" + idle}
+	tests.Env = slices.Concat(os.Environ(), settings, env, j.env)
 	out, err := tests.CombinedOutput()
 	t.Logf("%s", out)
 	if err != nil {

@@ -34,9 +34,9 @@ func Build(dir, commit string) (string, error) {
 	for _, c := range []*exec.Cmd{
 		exec.Command("git", "-C", root, "archive", "-o", archive, commit),
 		exec.Command("tar", "-xf", archive, "-C", source),
-		exec.Command("go", "-C", source, "build", "-trimpath", "-o", binary, "./cmd/flotilla"),
+		exec.Command("go", "-C", source, "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/flotilla"),
 	} {
-		c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
+		c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOGC=400")
 		if out, err := c.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%s: %w: %s", c, err, out)
 		}
