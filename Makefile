@@ -49,7 +49,7 @@ help:
 
 .PHONY: build
 build: ## build the binary, bin/flotilla
-	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/flotilla
+	GOGC=400 $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/flotilla
 
 .PHONY: demo
 demo: build ## build the binary, and run a temporary cluster until Ctrl-C (DEMO_FLAGS=--load)
@@ -80,7 +80,7 @@ stress: ## repeat tests beside a CPU load (PKG=./kv/node RUN=TestName COUNT=20)
 	@GO='$(GO)' tools/stress.sh '$(PKG)' '$(value RUN)' '$(or $(COUNT),20)' $(STRESS_FLAGS)
 
 .PHONY: lint
-lint: export GOGC = 200
+lint: export GOGC = 400
 lint: ## run gofmt, go vet and staticcheck, and check the module files
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	$(GO) vet ./...
@@ -91,11 +91,13 @@ lint: ## run gofmt, go vet and staticcheck, and check the module files
 	$(GO) mod tidy -diff
 	staticcheck=$$($(TOOL) -n staticcheck) && cd tools/packages && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 
+GO_RACE = CGO_ENABLED=1 $(GO_TEST) -race -short -timeout 15m $(TEST_FLAGS)
+
 # By default, each process under the race detector sleeps for a second before it exits.
 .PHONY: race
-race: export GORACE ?= atexit_sleep_ms=0
+race race-short: export GORACE ?= atexit_sleep_ms=0
 race: ## run the short tests under the race detector (needs a C compiler)
-	@CGO_ENABLED=1 $(GO_TEST) -race -short -timeout 15m $(TEST_FLAGS) $(RACE_FLAGS) $(RACE_PKGS)
+	@$(GO_RACE) $(RACE_FLAGS) $(RACE_PKGS)
 
 ##@ generate
 

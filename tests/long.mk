@@ -15,7 +15,7 @@ layout: ## the prohibited imports, the deterministic core, package comments, lin
 
 .PHONY: api
 api: ## compares the exported names with those of the last release (needs git's history)
-	$(GO) test -count=1 -v ./tests/api -release $(LAST_RELEASE)
+	$(GO_TEST) -count=1 -v ./tests/api -release $(LAST_RELEASE)
 
 .PHONY: cross
 cross: ## cgo-free builds for every platform we promise
@@ -28,9 +28,10 @@ cross: ## cgo-free builds for every platform we promise
 cross-check: ## type-checks our code for the same platforms, which is much faster
 	$(GO_TEST) -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
 
+# The recipes start thousands of short processes, which need not collect their garbage.
 .PHONY: readme
 readme: build ## every command of the README and the manual, and the examples
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 18m -v ./tests/readme
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO_TEST) -count=1 -timeout 18m -v ./tests/readme
 
 .PHONY: production
 production: build ## follows the page on production on hosts in namespaces, each with its own systemd (needs root, systemd, ip, curl)
@@ -46,14 +47,27 @@ packages-test: packages ## builds the packages twice, and installs them in empty
 go-install-test: ## go install from a local git URL, which compiles the product once more
 	$(GO) test -count=1 -timeout 30m -v ./tests/packages -run TestGoInstall -install
 
-# Most tests of the engines write until tables are compacted, which takes ten minutes of CPU under the
-# race detector.
-ENGINES = ./engine/badgerdb ./engine/pebbledb
+# make race-short takes the packages that import sync, sync/atomic or errgroup, except the commands.
+# It leaves out models and tables, which it knows by their names.
+CONCURRENT_PKGS = $(shell $(GO) list -f '{{.ImportPath}} {{join .Imports " "}}' $(RACE_PKGS) | \
+	awk '/[ \/]sync( |\/|$$)/ && $$1 !~ /\/cmd\// { print $$1 }')
+RACE_MODELS := Model|Simulation|Equals?The|Table(Of|$$)
+
+# In these packages most tests start the same servers, or write until tables are compacted. It takes
+# only those that start a goroutine themselves, or have one of these words in their names.
+RACE_SAMPLED := backup scheduler/server kv/node engine/badgerdb engine/pebbledb embedded snap \
+	gateway/internal/core gateway/internal/httpapi kv/internal/expiry raftstore/logstore
+RACE_WORDS := Suite|Beside|Concurren|Context|Stopped|During|AtOnce|Stream|Watch|Followers|Leaders
 
 .PHONY: race-short
-race-short: ## like make race, but of the engines' tests only the common suite and those of concurrent calls
-	@$(MAKE) -s race RACE_PKGS="$(filter-out $(addprefix %,$(ENGINES:.%=%)),$(RACE_PKGS))"
-	@$(MAKE) -s race RACE_PKGS="$(ENGINES)" RACE_FLAGS="-run 'Suite|Beside|Concurren|Context|Stopped' -skip TestSuite/apart=1"
+race-short: ## like make race, but only the tests of concurrent code (5 minutes)
+	@$(GO_RACE) -skip '$(RACE_MODELS)' $(filter-out $(RACE_SAMPLED:%=$(MODULE)/%),$(CONCURRENT_PKGS))
+	@$(GO_RACE) -skip '$(RACE_MODELS)|TestSuite/apart=1' $(RACE_SAMPLED:%=./%) \
+		-run "$(RACE_WORDS)$$(awk -f tools/concurrent_tests.awk $(RACE_SAMPLED:%=%/*_test.go))"
+
+.PHONY: race-build
+race-build: ## compiles the tests of make race-short into the build cache, and runs none
+	@CGO_ENABLED=1 GOGC=400 $(GO) list -race -test -export $(CONCURRENT_PKGS) >/dev/null
 
 FUZZ_DIR ?= .
 # With a time limit, Go's fuzzer sometimes reports its own deadline as a failure.
