@@ -31,6 +31,8 @@ type serveGroup func(ctx context.Context, from, to int) (int, error)
 // No group starts after a failure. Running groups are awaited, because canceling a
 // write would leave its outcome unknown.
 func (c *Client) inGroups(ctx context.Context, b *batch, serve serveGroup) error {
+	c.locateAll(ctx, b)
+
 	groups := &tasks.Batch{
 		Env: c.options.Env, Len: len(b.items), Workers: maxGroups, Serve: serve, Prefer: IsOutcomeUnknown,
 		Cut: func(from int) int { return c.cut(b, from) },

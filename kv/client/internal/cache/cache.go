@@ -69,6 +69,35 @@ func (c *Cache) Locate(ctx context.Context, key []byte) (*Region, error) {
 		func() (*metapb.Region, *metapb.Peer, error) { return c.locator.Region(ctx, key) })
 }
 
+// Found is a region as the scheduler reports it. Leader may be nil.
+type Found struct {
+	Meta   *metapb.Region
+	Leader *metapb.Peer
+}
+
+// LocateMany is like Locate, but calls scan for the region of key and some that follow. It caches
+// those that are new. The result is nil if scan has not found the region of key.
+func (c *Cache) LocateMany(ctx context.Context, key []byte, scan func() ([]Found, error)) (*Region, error) {
+	if err := c.lookups.Acquire(ctx); err != nil {
+		return nil, err
+	}
+	defer c.lookups.Release()
+	if r := c.Cached(key); r != nil {
+		return r, nil
+	}
+
+	found, err := scan()
+	if err != nil {
+		return nil, err
+	}
+	for i, f := range found {
+		if r := NewRegion(c.cluster, f.Meta, f.Leader); r != nil && (i == 0 || c.Cached(f.Meta.StartKey) == nil) {
+			c.insert(r, f.Leader.GetId())
+		}
+	}
+	return c.Cached(key), nil
+}
+
 // Refresh looks up the region that holds key, even if it is cached. After an error the entry remains.
 func (c *Cache) Refresh(ctx context.Context, key []byte) error {
 	_, err := c.lookup(ctx,
