@@ -269,3 +269,21 @@ func TestAQuickCommitStartsNoTask(t *testing.T) {
 	}
 	require.Equal(t, before, e.tasks.Load())
 }
+
+func TestAWriteOnlyTransactionStartsWhenItCommits(t *testing.T) {
+	for _, protocol := range protocols {
+		ctx, f := withTimeout(t), newFake(t, 1)
+		c := f.client(client.Options{Protocol: protocol})
+		blind, err := c.BeginWith(ctx, client.TxOptions{WriteOnly: true})
+		require.NoError(t, err)
+		require.NoError(t, blind.Put([]byte("a"), nil))
+
+		_, _, err = blind.Get(ctx, []byte("b"))
+		require.ErrorContains(t, err, "write-only")
+
+		earlier := begin(ctx, t, c, "a")
+		require.NoError(t, earlier.Commit(ctx))
+		require.NoError(t, blind.Commit(ctx), "it has read nothing, so the other write is no conflict")
+		require.Greater(t, blind.CommitTS(), earlier.CommitTS(), protocol)
+	}
+}

@@ -50,6 +50,10 @@ func wrapped(cmd any) *tikvpb.BatchCommandsRequest_Request {
 		r.Cmd = &tikvpb.BatchCommandsRequest_Request_RawDelete{RawDelete: c}
 	case *kvrpcpb.GetRequest:
 		r.Cmd = &tikvpb.BatchCommandsRequest_Request_Get{Get: c}
+	case *kvrpcpb.PrewriteRequest:
+		r.Cmd = &tikvpb.BatchCommandsRequest_Request_Prewrite{Prewrite: c}
+	case *kvrpcpb.CommitRequest:
+		r.Cmd = &tikvpb.BatchCommandsRequest_Request_Commit{Commit: c}
 	case *kvrpcpb.RawScanRequest:
 		r.Cmd = &tikvpb.BatchCommandsRequest_Request_RawScan{RawScan: c}
 	}
@@ -61,7 +65,7 @@ func sampleFrame() *tikvpb.BatchCommandsRequest {
 	other := &kvrpcpb.Context{RegionId: 9, RequestSource: "test"}
 	k, v := []byte("key"), []byte("value")
 	return &tikvpb.BatchCommandsRequest{
-		RequestIds: []uint64{1, 2, 3, 1 << 60, 5, 6, 7, 8, 9, 10, 11, 12},
+		RequestIds: []uint64{1, 2, 3, 1 << 60, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15},
 		Requests: []*tikvpb.BatchCommandsRequest_Request{
 			wrapped(&kvrpcpb.RawGetRequest{Context: c, Key: k}),
 			wrapped(&kvrpcpb.RawGetRequest{Context: c, Key: k, Cf: "default"}),
@@ -75,6 +79,9 @@ func sampleFrame() *tikvpb.BatchCommandsRequest {
 			wrapped(&kvrpcpb.RawDeleteRequest{}),
 			wrapped(&kvrpcpb.GetRequest{Context: c, Key: k, Version: 1 << 60, NeedCommitTs: true}),
 			wrapped(&kvrpcpb.GetRequest{Key: k}),
+			wrapped(&kvrpcpb.PrewriteRequest{Context: c, Mutations: []*kvrpcpb.Mutation{{Key: k, Value: v}}, TryOnePc: true}),
+			wrapped(&kvrpcpb.CommitRequest{Context: c, Keys: [][]byte{k}, StartVersion: 1, CommitVersion: 2}),
+			wrapped(&kvrpcpb.CommitRequest{Keys: [][]byte{k}}),
 		},
 	}
 }
@@ -96,7 +103,9 @@ func TestFrameIsDecodedAlike(t *testing.T) {
 	}
 	require.Equal(t, []singleKind{
 		singleGet, singleGet, singlePut, singlePut, notSingle, singleDelete, notSingle, notSingle, singleGet, singleDelete, singleTxnGet, singleTxnGet,
+		notSingle, notSingle, notSingle,
 	}, kinds)
+	require.Same(t, f.commands[12].other.GetPrewrite().Context, f.commands[13].other.GetCommit().Context)
 	require.Same(t, f.commands[0].context, f.commands[1].context)
 	require.NotSame(t, f.commands[1].context, f.commands[2].context)
 }

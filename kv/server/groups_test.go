@@ -24,6 +24,7 @@ type manyRegions struct {
 	release chan struct{}
 	writes  atomic.Int32
 	waits   atomic.Bool // a read has reached the stuck region
+	stuck   atomic.Bool // so has a write
 }
 
 func (b *manyRegions) wrap(o *server.Options) { b.Backend, o.Backend = o.Backend, b }
@@ -42,6 +43,9 @@ func (b *manyRegions) Snapshot(ctx context.Context, ref region.Ref, o backend.Re
 func (b *manyRegions) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 	b.writes.Add(1)
 	stuck := ref.Region == stuckRegion
+	if stuck {
+		b.stuck.Store(true)
+	}
 	ref.Region = regionID
 	go func() {
 		if stuck {
