@@ -38,6 +38,14 @@ func (s *shelf) get(_ context.Context, _ int, key []byte) ([]byte, error) {
 	}
 	return nil, errors.New("not there")
 }
+func (s *shelf) getLatest(ctx context.Context, worker int, key []byte) ([]byte, error) {
+	return s.get(ctx, worker, key)
+}
+func (s *shelf) modify(ctx context.Context, worker int, key []byte, change modifier) error {
+	old, _ := s.get(ctx, worker, key)
+	next, err := change(old)
+	return errors.Join(err, s.put(ctx, worker, key, next))
+}
 func (s *shelf) commit(ctx context.Context, worker int, pairs []client.Pair) error {
 	for _, p := range pairs {
 		if err := s.put(ctx, worker, p.Key, p.Value); err != nil {
@@ -86,7 +94,7 @@ func TestForgottenWritesFailTheRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.forget = true
-	for _, op := range []string{"put", "txn"} {
+	for _, op := range []string{"put", "txn", "prefix", "modify"} {
 		if _, err := testLoad(op).measure(t.Context(), s); err == nil || !strings.Contains(err.Error(), "read back") {
 			t.Errorf("%s: a side that forgets: %v", op, err)
 		}

@@ -9,8 +9,15 @@
 // of 1, 4 and 16 connections. After each run of puts, the acknowledged writes are read
 // back. We run one cluster for each number of regions, with the leaders spread evenly and balancing
 // off. A figure is the median of three pairs of three seconds. A single pair can be a third above
-// or below it. Gets are measured right after a run of puts, and after a rest. A cluster that waits
-// for its turn is idle, so its engine may have compacted the rows of the first fill by then.
+// or below it. A cluster that waits for its turn is idle, so its engine may have compacted the rows
+// of the first fill by then.
+//
+// The default is an overview with 256 regions and 256 operations in flight: transactions, and then
+// raw keys. Each transactional get takes its own timestamp. workloads.go has the requests of both
+// sides, -rows selects among them, and -chart draws the result. The tables are in Markdown.
+//
+// With -ops put,get it measures raw keys with several numbers of regions and of requests in flight.
+// Gets are measured right after a run of puts, and after a rest.
 //
 // With -ops ycsb, the load is the unmodified go-ycsb, with one connection to each store or to
 // etcd's leader.
@@ -26,11 +33,35 @@
 // and both get the same loads. This shows smaller changes than two runs against etcd do. What a
 // cluster does in the background during the other's turn does not count as its CPU. Both clusters
 // are filled at once, and wait for -rest before the first run. To tell a difference from noise,
-// raise -pairs, and repeat the run with the binaries swapped.
+// raise -pairs, and repeat the run with the binaries swapped. Both sides use the client that is
+// compiled into this command, so only the servers differ. The overview does not rest, and keeps
+// etcd unless -etcd=false: it then runs after each of the two binaries.
 //
 // CPU is the user and system time of all processes, including the load, per answered
 // operation. The result is a table of medians and, with -o, JSON. With -profiles, each figure
 // gets a directory with the CPU profiles of all processes.
+//
+// # Zones
+//
+// The subcommand zones puts a store and a scheduler, or a member of etcd, into each of three zones.
+// All traffic passes proxies in this process. They delay it between different zones, without jitter,
+// loss or a limit on bandwidth. The client is in the zone that leader-zones prefers, and at etcd's
+// leader. A further cluster has no preference: its leaders are spread evenly, and the scheduler's is
+// in another zone than the client. The sides take turns, with one connection to each server.
+//
+// Timers and proxies add to the delay, so the report includes the round trip that a probe has seen.
+// The command fails if the probe or any write is faster than the delay allows, or if a leader is in
+// the wrong zone after a run. A region hibernates after five idle seconds, and its next read needs a
+// quorum. Because the turns of the other sides would cause that, all regions are read before each run.
+//
+// # More stores
+//
+// One machine cannot show the rate of many, so the subcommand scale measures the CPU that the busiest
+// store spends for each operation of the cluster. With four times as many stores, that should be a
+// quarter. Clusters of all sizes take turns. Each has 100 regions from `flotilla region presplit`,
+// with balancing on, and gets 85 operations in flight for each store from `flotilla bench`. The keys
+// of a transaction are random, so a larger cluster also has more conflicts. The report states the
+// assumptions of this model.
 //
 // # Sustained writes
 //
@@ -46,7 +77,9 @@
 // Each minute's row shows the longest time without a response, a store's anonymous
 // memory, and the bytes that the disk wrote per byte put. The disk's counters include all
 // processes, so nothing else may run on the machine. A probe syncs one block fifty times
-// a second; "disk stalled" is the total time of its syncs that took more than 50 ms.
+// a second; "disk stalled" is the total time of its syncs that took more than 50 ms. If that
+// exceeds 1 % of a load's time, or one sync takes a second, the report warns against quoting the run
+// and marks its ratios. The probe cannot tell whether the side's own writes have caused the stall.
 //
 // # Large stores
 //
