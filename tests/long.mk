@@ -299,7 +299,7 @@ bench-zones: build ## latencies with 2 ms and 30 ms between three zones, against
 	$(GO) run ./tests/bench zones -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-scale
-bench-scale: build ## the capacity of 3, 6 and 12 stores, from the CPU of the busiest one (Linux, 4 minutes)
+bench-scale: build ## the capacity of 3, 6 and 12 stores, from the CPU of the busiest one (Linux, 5 minutes)
 	$(GO) run ./tests/bench scale -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-txn

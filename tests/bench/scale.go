@@ -70,7 +70,7 @@ func readScaling(args []string) (s scaling, err error) {
 	flags.IntVar(&s.regions, "regions", 100, "of each cluster")
 	flags.IntVar(&s.inFlight, "inflight", 85, "operations in flight for each store")
 	flags.IntVar(&s.rounds, "pairs", 3, "runs of each size for each load")
-	flags.DurationVar(&s.duration, "duration", 4*time.Second, "of each run")
+	flags.DurationVar(&s.duration, "duration", 5*time.Second, "of each run")
 	flags.StringVar(&s.output, "o", "", "file for the result as JSON")
 	_ = flags.Parse(args) // it exits
 
