@@ -138,11 +138,14 @@ func (WatchResponse_Event) EnumDescriptor() ([]byte, []int) {
 
 // A missing key is the error "not_found".
 type GetRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Txn           bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
-	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	Past          *PastKey               `protobuf:"bytes,4,opt,name=past,proto3" json:"past,omitempty"` // instead of key
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Txn      bool                   `protobuf:"varint,2,opt,name=txn,proto3" json:"txn,omitempty"`
+	Key      []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Past     *PastKey               `protobuf:"bytes,4,opt,name=past,proto3" json:"past,omitempty"` // instead of key
+	// Saves a round trip by taking no timestamp. The read is linearizable for its key, but promises
+	// no order relative to reads of other keys. It excludes past, and has no effect on raw keys.
+	Latest        bool `protobuf:"varint,5,opt,name=latest,proto3" json:"latest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -203,6 +206,13 @@ func (x *GetRequest) GetPast() *PastKey {
 		return x.Past
 	}
 	return nil
+}
+
+func (x *GetRequest) GetLatest() bool {
+	if x != nil {
+		return x.Latest
+	}
+	return false
 }
 
 // A transactional key as it was at an earlier time.
@@ -1623,13 +1633,14 @@ var File_proto_gatewaypb_gateway_proto protoreflect.FileDescriptor
 
 const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\n" +
-	"\x1dproto/gatewaypb/gateway.proto\x12\vflotilla.v1\"v\n" +
+	"\x1dproto/gatewaypb/gateway.proto\x12\vflotilla.v1\"\x8e\x01\n" +
 	"\n" +
 	"GetRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12(\n" +
-	"\x04past\x18\x04 \x01(\v2\x14.flotilla.v1.PastKeyR\x04past\"+\n" +
+	"\x04past\x18\x04 \x01(\v2\x14.flotilla.v1.PastKeyR\x04past\x12\x16\n" +
+	"\x06latest\x18\x05 \x01(\bR\x06latest\"+\n" +
 	"\aPastKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\tR\x02at\"t\n" +

@@ -18,6 +18,9 @@ func (c *Call) Get(ctx context.Context, req *gatewaypb.GetRequest) (*gatewaypb.G
 			if len(key) > 0 {
 				return nil, Invalid("the request has both key and past: give the key only in past")
 			}
+			if req.Latest {
+				return nil, Invalid("the request has both latest and a time to read at: give only one")
+			}
 			key = req.Past.Key
 			if when, err = c.past(ctx, &t, req.Past.At); err != nil {
 				return nil, err
@@ -28,12 +31,16 @@ func (c *Call) Get(ctx context.Context, req *gatewaypb.GetRequest) (*gatewaypb.G
 		}
 
 		var e client.Entry
-		if t.txn {
+		switch {
+		case t.txn && req.Latest:
+			e, _, err = t.kv.Txn().GetLatestEntry(ctx, key)
+			err = cmp.Or(err, c.hold(len(e.Value)))
+		case t.txn:
 			err = t.view(ctx, when.at, func(tx *client.Tx) (err error) {
 				e, _, err = tx.GetEntry(ctx, key)
 				return cmp.Or(err, c.hold(len(e.Value)))
 			})
-		} else {
+		default:
 			e.Value, err = c.get(ctx, t.kv, key)
 		}
 		if err != nil || e.Value == nil {
@@ -89,7 +96,7 @@ func (c *Call) write(ctx context.Context, t target, ch change, p precondition) (
 	case !t.txn:
 		return 0, c.swap(ctx, t.kv, ch, p)
 	case p.empty():
-		return c.update(ctx, t, lockPlan{}, func(tx *client.Tx) error { return ch.addTo(tx) })
+		return c.update(ctx, t, lockPlan{writeOnly: true}, func(tx *client.Tx) error { return ch.addTo(tx) })
 	}
 
 	return c.update(ctx, t, lockPlan{keys: [][]byte{ch.key}}, func(tx *client.Tx) error {

@@ -7,41 +7,6 @@ import (
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
-// readGroup is the most keys that one request to the stores reads. Their values are in memory before
-// they can be counted.
-const readGroup = 32
-
-// reader reads the values for one attempt at a batch or transaction, within MaxRead.
-type reader struct {
-	call  *Call
-	from  source
-	bytes int
-}
-
-func (r *reader) count(value []byte) error {
-	if r.bytes += len(value); r.bytes > MaxRead {
-		return TooLarge("the values that the request reads exceed the limit of %d MiB: read fewer keys, or scan them", MaxRead>>20)
-	}
-	return r.call.hold(r.bytes)
-}
-
-// read returns the entries of keys. It begins with a few, in case the values are large.
-func (r *reader) read(ctx context.Context, keys [][]byte) (entries []client.Entry, err error) {
-	for n := 4; len(keys) > 0; n = min(2*n, readGroup) {
-		group, err := r.from.BatchGetEntries(ctx, keys[:min(n, len(keys))])
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range group {
-			if err := r.count(e.Value); err != nil {
-				return nil, err
-			}
-		}
-		entries, keys = append(entries, group...), keys[len(group):]
-	}
-	return entries, nil
-}
-
 func isWrite(op *gatewaypb.Operation) bool { return op.Op != gatewaypb.Operation_GET }
 
 // evaluate returns the results of operations. Their writes stay in the source's buffer.
@@ -62,11 +27,9 @@ func (r *reader) evaluate(ctx context.Context, ops []*gatewaypb.Operation) ([]*g
 	return results, nil
 }
 
-// readAhead serves in groups the gets that follow no write of their key. The other results are nil.
-func (r *reader) readAhead(ctx context.Context, ops []*gatewaypb.Operation) ([]*gatewaypb.Result, error) {
+// firstGets returns the gets that follow no write of their key.
+func firstGets(ops []*gatewaypb.Operation) (keys [][]byte, indexes []int) {
 	written := map[string]bool{}
-	var keys [][]byte
-	var indexes []int
 	for i, op := range ops {
 		if isWrite(op) {
 			written[string(op.Key)] = true
@@ -74,7 +37,12 @@ func (r *reader) readAhead(ctx context.Context, ops []*gatewaypb.Operation) ([]*
 			keys, indexes = append(keys, op.Key), append(indexes, i)
 		}
 	}
+	return keys, indexes
+}
 
+// readAhead serves the first gets in groups. The other results are nil.
+func (r *reader) readAhead(ctx context.Context, ops []*gatewaypb.Operation) ([]*gatewaypb.Result, error) {
+	keys, indexes := firstGets(ops)
 	entries, err := r.read(ctx, keys)
 	results := make([]*gatewaypb.Result, len(ops))
 	for i, e := range entries {

@@ -52,6 +52,9 @@ func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest
 	var ran []*gatewaypb.Operation
 	at, err := c.update(ctx, t, planLocks(req), func(tx *client.Tx) (err error) {
 		r := &reader{call: c, from: tx}
+		if err := r.expectSuccess(ctx, req); err != nil {
+			return err
+		}
 		if resp.Succeeded, err = r.allHold(ctx, req.Conditions); err != nil {
 			return err
 		}
@@ -71,12 +74,16 @@ func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest
 	return resp, err
 }
 
-func (r *reader) allHold(ctx context.Context, conditions []*gatewaypb.Condition) (bool, error) {
+func conditionKeys(conditions []*gatewaypb.Condition) [][]byte {
 	keys := make([][]byte, len(conditions))
 	for i, c := range conditions {
 		keys[i] = c.Key
 	}
-	entries, err := r.read(ctx, keys)
+	return keys
+}
+
+func (r *reader) allHold(ctx context.Context, conditions []*gatewaypb.Condition) (bool, error) {
+	entries, err := r.read(ctx, conditionKeys(conditions))
 	if err != nil {
 		return false, err
 	}

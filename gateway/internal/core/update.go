@@ -22,14 +22,13 @@ const (
 type lockPlan struct {
 	keys      [][]byte // to lock before the first read; they are sorted, which prevents deadlocks
 	contended bool     // an optimistic attempt would probably be wasted
+	writeOnly bool     // it writes something, and reads nothing
 }
 
 func planLocks(req *gatewaypb.TxnRequest) lockPlan {
-	var deciding, others [][]byte
-	for _, c := range req.Conditions {
-		deciding = append(deciding, c.Key)
-	}
+	deciding := conditionKeys(req.Conditions)
 
+	var others [][]byte
 	var increments, gets bool
 	for _, op := range slices.Concat(req.Success, req.Failure) {
 		if isIncrement(op) {
@@ -41,7 +40,7 @@ func planLocks(req *gatewaypb.TxnRequest) lockPlan {
 		}
 	}
 	if len(deciding) == 0 && !gets {
-		return lockPlan{} // it reads nothing, and the commit also locks in key order
+		return lockPlan{writeOnly: len(req.Success) > 0} // the commit also locks in key order
 	}
 
 	if all := sortedSet(append(others, deciding...)); len(all) <= smallTxn {
@@ -91,7 +90,7 @@ var errKeepsLosing = errors.New("all optimistic attempts have conflicted")
 // so a steady stream of them could keep that key from being renewed.
 func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
 	fn func(*client.Tx) error) (last *client.Tx, err error) {
-	optimistic := client.TxOptions{Serializable: true}
+	optimistic := client.TxOptions{Serializable: true, WriteOnly: p.writeOnly}
 	attempts := 0
 	attempt := func(tx *client.Tx) error {
 		last = tx
@@ -132,13 +131,16 @@ func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
 // remaining keys are left to the commit.
 func (c *Call) lock(ctx context.Context, tx *client.Tx, keys [][]byte) error {
 	size := 0
-	for _, key := range keys {
-		value, _, err := tx.GetForUpdate(ctx, key)
+	for n := firstGroup; len(keys) > 0; n = nextGroup(n, size) {
+		values, err := tx.BatchGetForUpdate(ctx, keys[:min(n, len(keys))])
 		if err != nil {
 			return err
 		}
 
-		size += len(value)
+		keys = keys[len(values):]
+		for _, value := range values {
+			size += len(value)
+		}
 		if err := c.hold(size); err != nil || size > MaxRead {
 			return err
 		}

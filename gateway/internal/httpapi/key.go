@@ -44,7 +44,8 @@ func parseTarget(r *http.Request, more ...field) (t target, err error) {
 
 func (x *exchange) get() error {
 	var at []byte
-	t, err := parseTarget(x.r, bind("at", &at))
+	var latest bool
+	t, err := parseTarget(x.r, bind("at", &at), bind("latest", &latest))
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func (x *exchange) get() error {
 		return err
 	}
 
-	req := &gatewaypb.GetRequest{Keyspace: t.keyspace, Txn: t.txn}
+	req := &gatewaypb.GetRequest{Keyspace: t.keyspace, Txn: t.txn, Latest: latest}
 	if at == nil {
 		req.Key = t.key
 	} else {

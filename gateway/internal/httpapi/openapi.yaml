@@ -29,6 +29,7 @@ paths:
       summary: Read a key
       parameters:
         - {$ref: "#/components/parameters/at"}
+        - {$ref: "#/components/parameters/latest"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -40,6 +41,7 @@ paths:
       summary: Read the ETag and the length of a value
       parameters:
         - {$ref: "#/components/parameters/at"}
+        - {$ref: "#/components/parameters/latest"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -79,6 +81,7 @@ paths:
       summary: Read a key
       parameters:
         - {$ref: "#/components/parameters/at"}
+        - {$ref: "#/components/parameters/latest"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -90,6 +93,7 @@ paths:
       summary: Read the ETag and the length of a value
       parameters:
         - {$ref: "#/components/parameters/at"}
+        - {$ref: "#/components/parameters/latest"}
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/NotModified"}
@@ -291,6 +295,13 @@ components:
       in: query
       description: Reads transactional keys as they were at a commit_ts, a position, a time in RFC 3339, or a duration ago such as 5m.
       schema: {type: string, minLength: 1}
+    latest:
+      name: latest
+      in: query
+      description: >-
+        Saves a round trip by taking no timestamp. The read is linearizable for its key, but promises no order relative to reads of
+        other keys. It excludes at, and has no effect on raw keys.
+      schema: {type: boolean}
     prefix:
       name: prefix
       in: query

@@ -117,6 +117,10 @@ func TestAllPagesShowThePast(t *testing.T) {
 	f.cluster.Advance(time.Hour)
 	later := f.expect(204, "PUT /v1/kv/b", "new").Get(commitHeader)
 
+	require.Equal(t, "new", f.expect(200, "GET /v1/kv/b?latest=true", "").body)
+	f.expect(404, "GET /v1/kv/missing?latest=true", "")
+	f.expect(400, "GET /v1/kv/b?latest=true&at="+commit, "")
+
 	for _, at := range []string{commit, position.String(), position.Time.Time().UTC().Format(time.RFC3339Nano), "30m"} {
 		first := f.expect(200, "GET /v1/scan?limit=1&at="+at, "")
 		next := "GET /v1/scan?page_token=" + f.member(first, "next_page_token")

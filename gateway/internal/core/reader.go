@@ -1,0 +1,98 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+// The values of a group of keys are in memory before they can be counted. So the first group is
+// small, and the groups grow slowly if the values are large.
+const (
+	firstGroup  = 4
+	readGroup   = 32
+	smallValues = 64 << 10 // bytes
+)
+
+// nextGroup returns the number of keys that follow a group of n, after so many bytes of values.
+func nextGroup(n, bytes int) int {
+	if 0 < bytes && bytes <= smallValues {
+		return readGroup
+	}
+	return min(2*n, readGroup)
+}
+
+// reader reads the values for one attempt at a batch or transaction, within MaxRead.
+type reader struct {
+	call  *Call
+	from  source
+	bytes int
+	known map[string]client.Entry // as they were before the attempt's writes
+}
+
+func (r *reader) count(value []byte) error {
+	if r.bytes += len(value); r.bytes > MaxRead {
+		return TooLarge("the values that the request reads exceed the limit of %d MiB: read fewer keys, or scan them", MaxRead>>20)
+	}
+	return r.call.hold(r.bytes)
+}
+
+// read returns the entries of keys. It must precede the attempt's writes.
+func (r *reader) read(ctx context.Context, keys [][]byte) (entries []client.Entry, err error) {
+	for n := firstGroup; len(keys) > 0; n = nextGroup(n, r.bytes) {
+		group := keys[:min(n, len(keys))]
+		if err := r.fetch(ctx, group); err != nil {
+			return nil, err
+		}
+
+		for _, key := range group {
+			e := r.known[string(key)]
+			if err := r.count(e.Value); err != nil {
+				return nil, err
+			}
+			entries = append(entries, e)
+		}
+		keys = keys[len(group):]
+	}
+	return entries, nil
+}
+
+// fetch reads those of the keys that are not known yet.
+func (r *reader) fetch(ctx context.Context, keys [][]byte) error {
+	missing := slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool {
+		_, known := r.known[string(key)]
+		return known
+	})
+	entries, err := r.from.BatchGetEntries(ctx, missing)
+
+	if r.known == nil {
+		r.known = make(map[string]client.Entry, len(entries))
+	}
+	for _, e := range entries {
+		r.known[string(e.Key)] = e
+	}
+	return err
+}
+
+// expectSuccess fetches the keys of a small transaction's conditions together with those that it
+// reads if they hold. It does not if the other branch writes, whose commit would lock all of them.
+func (r *reader) expectSuccess(ctx context.Context, req *gatewaypb.TxnRequest) error {
+	if len(req.Conditions) == 0 || slices.ContainsFunc(req.Failure, isWrite) {
+		return nil
+	}
+
+	gets, _ := firstGets(req.Success)
+	keys := sortedSet(append(conditionKeys(req.Conditions), gets...))
+	if len(gets) == 0 || len(keys) > firstGroup {
+		return nil
+	}
+
+	err := r.fetch(ctx, keys)
+	if errors.As(err, new(*client.Refused)) {
+		return nil // the caller needs no permission for a branch that does not run
+	}
+	return err
+}
