@@ -143,6 +143,7 @@ func TestTransactionsInAKeyspace(t *testing.T) {
 			for name, story := range map[string]func(*testing.T, *realStore){
 				"newest value": newestValue, "no lost update": noLostUpdate, "lock wait": lockWait, "deadlock": deadlock,
 				"dead holder": deadHolder, "ahead of a loop": lockAheadOfALoop, "settle": settlePessimistic, "serializable": serializableStories,
+				"together": lockedTogether, "latest": latestValues, "latest, 2 phases": latestDuringTwoPhases,
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()

@@ -43,6 +43,12 @@ func TestPessimisticStories(t *testing.T) {
 		"late prewrite":     latePrewrite,
 		"settle":            settlePessimistic,
 		"bad input":         badLockInput,
+		"together":          lockedTogether,
+		"key order":         waitsInKeyOrder,
+		"first key taken":   firstKeyIsTaken,
+		"latest":            latestValues,
+		"latest, 2 phases":  latestDuringTwoPhases,
+		"latest, async":     latestAfterAsyncCommit,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
