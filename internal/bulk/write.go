@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
@@ -34,7 +35,10 @@ func (c Cluster) Write(ctx context.Context, rows []Row) error {
 // the earlier transaction cannot commit after the later one.
 func (c Cluster) commit(ctx context.Context, rows []Row) error {
 	return Retry(ctx, func() error {
-		return c.KV.Update(ctx, func(tx *client.Tx) error {
+		now := time.Now()
+		overdue := slices.ContainsFunc(rows, func(row Row) bool { return row.ExpiredBy(now) }) // put then needs the start
+
+		return c.KV.UpdateWith(ctx, client.TxOptions{WriteOnly: !overdue}, func(tx *client.Tx) error {
 			for _, row := range rows {
 				if err := put(tx, row); err != nil {
 					return err

@@ -32,6 +32,7 @@ type options struct {
 	fill        bool
 	keysPerTxn  int // 0 in a raw run
 	pessimistic bool
+	latest      bool
 }
 
 // report is the outcome of one run.

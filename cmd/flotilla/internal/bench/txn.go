@@ -1,13 +1,11 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -30,16 +28,18 @@ Each transaction chooses its keys at random, so a lower --keys causes more confl
 conflict the transaction is retried, and its latency includes all attempts. The keys stay in the
 cluster after the run.
 
-With --pessimistic, an update locks its keys one by one in their order, and waits for them instead
-of being retried. That raises the cluster's feature level to 3.`,
+With --pessimistic, an update locks its keys together, and waits for them instead of being retried.
+That raises the cluster's feature level to 3.`,
 		Example: `  flotilla bench txn --verify
   flotilla bench txn --keys 10 --inflight 8
   flotilla bench txn --keys 1 --keys-per-txn 1 --pessimistic
+  flotilla bench txn --op get --keys-per-txn 1 --latest
   flotilla bench txn --op put --keys-per-txn 100 -o json`,
 	}
 	c.Flags().StringVar(&o.op, "op", "update", "operation: update (read each key and add 1 to it), put or get")
 	c.Flags().IntVar(&o.keysPerTxn, "keys-per-txn", 2, "number of keys in a transaction")
 	c.Flags().BoolVar(&o.pessimistic, "pessimistic", false, "use pessimistic transactions")
+	c.Flags().BoolVar(&o.latest, "latest", false, "get one key without a timestamp")
 	return newCommand(con, c, o, o.checkTxn, func(r *run) workload { return &txnLoad{run: r} })
 }
 
@@ -56,6 +56,8 @@ func (o *options) checkTxn() error {
 		return errors.New("--inflight transactions of --keys-per-txn values of --value-size bytes exceed 1 GiB")
 	case o.pessimistic && o.op == "get":
 		return errors.New("--pessimistic needs --op update or put: a get takes no locks")
+	case o.latest && (o.op != "get" || o.keysPerTxn != 1):
+		return errors.New("--latest needs --op get --keys-per-txn 1: only a get of one key needs no timestamp")
 	case o.verify && o.op != "update":
 		return errors.New("--verify needs --op update: it compares the keys' sum with the number of commits")
 	}
@@ -75,7 +77,9 @@ func (r *txnLoad) prepare(ctx context.Context) (err error) {
 	}
 	if r.op != "put" && r.fill {
 		err := r.inBatches(func(keys [][]byte) error {
-			return r.client.Update(ctx, func(tx *client.Tx) error { return r.increment(tx, keys, make([][]byte, len(keys))) })
+			return r.client.UpdateWith(ctx, client.TxOptions{WriteOnly: true}, func(tx *client.Tx) error {
+				return r.increment(tx, keys, make([][]byte, len(keys)))
+			})
 		})
 		if err != nil {
 			return fmt.Errorf("fill: %w", err)
@@ -89,12 +93,18 @@ func (r *txnLoad) prepare(ctx context.Context) (err error) {
 
 func (r *txnLoad) operate(ctx context.Context, _ int, rnd *rand.Rand) error {
 	keys := r.choose(rnd)
+	if r.latest {
+		_, _, err := r.client.Txn().GetLatest(ctx, keys[0])
+		return err
+	}
 	if r.op == "get" {
 		_, err := r.read(ctx, keys)
 		return err
 	}
+
 	again := false
-	return r.client.UpdateWith(ctx, client.TxOptions{Pessimistic: r.pessimistic}, func(tx *client.Tx) (err error) {
+	mode := client.TxOptions{Pessimistic: r.pessimistic, WriteOnly: r.op == "put"}
+	return r.client.UpdateWith(ctx, mode, func(tx *client.Tx) (err error) {
 		if again {
 			r.conflicts.Add(1)
 		}
@@ -109,19 +119,11 @@ func (r *txnLoad) operate(ctx context.Context, _ int, rnd *rand.Rand) error {
 	})
 }
 
-// readForUpdate returns the values of keys. It sorts keys before it locks them, which avoids deadlocks.
-func (r *txnLoad) readForUpdate(ctx context.Context, tx *client.Tx, keys [][]byte) (values [][]byte, err error) {
-	if !r.pessimistic {
-		return tx.BatchGet(ctx, keys)
+func (r *txnLoad) readForUpdate(ctx context.Context, tx *client.Tx, keys [][]byte) ([][]byte, error) {
+	if r.pessimistic {
+		return tx.BatchGetForUpdate(ctx, keys)
 	}
-	slices.SortFunc(keys, bytes.Compare)
-	values = make([][]byte, len(keys))
-	for i, key := range keys {
-		if values[i], _, err = tx.GetForUpdate(ctx, key); err != nil {
-			return nil, err
-		}
-	}
-	return values, nil
+	return tx.BatchGet(ctx, keys)
 }
 
 // finish checks that each commit added 1 to each of its keys, and that nothing else did.

@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,18 +15,22 @@ import (
 )
 
 func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
-	var withTTL, raw *bool
+	var withTTL, raw, latest *bool
 	c := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if *latest && f.at.Given() {
+				return command.Usage(errors.New("--latest reads the present, and --at the past: give only one"))
+			}
+
 			keys, err := f.parseKeys(args[0])
 			if err != nil {
 				return err
 			}
 			return f.withKeys(func(ctx context.Context, c *client.Client) error {
-				row, err := f.get(ctx, c, keys[0], *withTTL)
+				row, err := f.get(ctx, c, keys[0], *withTTL, *latest)
 				if err != nil {
 					return err
 				}
@@ -52,10 +57,18 @@ func kvGet(con *command.Console, f *kvFlags) *cobra.Command {
 	}
 	withTTL = keyflags.ShowTTL(c.Flags())
 	raw = c.Flags().Bool("raw", false, "print only the bytes of the value, without a newline")
+	latest = c.Flags().Bool("latest", false,
+		"save a round trip by taking no timestamp; linearizable for this key only")
 	return c
 }
 
-func (f *kvFlags) get(ctx context.Context, c *client.Client, key []byte, withTTL bool) (row script.Row, err error) {
+func (f *kvFlags) get(
+	ctx context.Context, c *client.Client, key []byte, withTTL, latest bool,
+) (row script.Row, err error) {
+	if f.transactional() && latest {
+		row, err = script.GetLatest(ctx, c, key)
+		return row, adviseBlocked(err)
+	}
 	if f.transactional() {
 		err = f.view(ctx, c, func(tx *client.Tx) (err error) {
 			row, err = script.Get(ctx, tx, key)

@@ -30,6 +30,7 @@ func kvPut(con *command.Console, f *kvFlags) *cobra.Command {
 		}
 		return f.withKeys(func(ctx context.Context, c *client.Client) error {
 			if f.txn {
+				f.mode.WriteOnly = true
 				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error {
 					return t.Put(pair[0], pair[1], *ttl)
 				})

@@ -60,6 +60,7 @@ which limits the whole command. After an interruption, the same command removes 
 					return t.RemoveRange(ctx, from, to)
 				})
 			case f.txn:
+				f.mode.WriteOnly = true
 				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error { return t.Remove(keys...) })
 			case r.Ranged():
 				f.noteTransactionalKeys(ctx, con, c, from, to)

@@ -54,11 +54,7 @@ func printCommit(con *command.Console, f *kvFlags, at client.Timestamp) error {
 
 // view runs fn in a read-only transaction at the time of --at, or else at the present time.
 func (f *kvFlags) view(ctx context.Context, c *client.Client, fn func(*client.Tx) error) (err error) {
-	defer func() {
-		if command.GaveUp(err) {
-			err = command.Advise(err, transaction.BlockedAdvice)
-		}
-	}()
+	defer func() { err = adviseBlocked(err) }()
 	if !f.at.Given() {
 		return c.View(ctx, fn)
 	}
@@ -74,4 +70,12 @@ func (f *kvFlags) view(ctx context.Context, c *client.Client, fn func(*client.Tx
 		return err
 	}
 	return c.ViewAt(ctx, at, fn)
+}
+
+// adviseBlocked adds advice to the error of a read that gave up.
+func adviseBlocked(err error) error {
+	if command.GaveUp(err) {
+		return command.Advise(err, transaction.BlockedAdvice)
+	}
+	return err
 }

@@ -110,6 +110,8 @@ func loadScript(con *command.Console, args []string) ([]script.Statement, error)
 
 // commitScript runs a script that writes. It holds the output back until the commit.
 func commitScript(ctx context.Context, con *command.Console, c *client.Client, f *kvFlags, statements []script.Statement) error {
+	f.mode.WriteOnly = !slices.ContainsFunc(statements, script.Statement.Reads)
+
 	var held heldOutput
 	at, err := f.runner(c).Run(ctx, func(t *transaction.Attempt) error {
 		held.text.Reset()

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"context"
 	"iter"
 
@@ -13,6 +14,8 @@ type Keys interface {
 	Rows(context.Context, client.Scan) iter.Seq2[Row, error]
 	get(ctx context.Context, key []byte) (Row, error)
 	write(context.Context, Statement) error
+	// readAhead prepares the reads of the first commands, and returns their number, which is not 0.
+	readAhead(context.Context, []Statement) (int, error)
 	// keep is called with the key of a condition that holds.
 	keep(context.Context, Row) error
 }
@@ -45,7 +48,8 @@ type InTransaction struct {
 	Locks   bool // lock the single keys that are read
 
 	wrote   bool
-	pending []Row // of the conditions before the first write
+	pending []Row          // of the conditions before the first write
+	ahead   []client.Entry // for the next gets, in their order
 }
 
 // Rows returns the keys that s selects.
@@ -54,6 +58,12 @@ func (t *InTransaction) Rows(ctx context.Context, s client.Scan) iter.Seq2[Row, 
 }
 
 func (t *InTransaction) get(ctx context.Context, key []byte) (Row, error) {
+	if len(t.ahead) > 0 && bytes.Equal(t.ahead[0].Key, key) {
+		row := rowOf(t.Attempt.Tx.StartTS(), t.ahead[0])
+		t.ahead = t.ahead[1:]
+		return row, nil
+	}
+
 	if t.Locks { // the transaction remembers what it has locked, so Get sends no second request
 		if _, _, err := t.Attempt.Tx.GetForUpdate(ctx, key); err != nil {
 			return Row{}, err

@@ -17,13 +17,19 @@ type Row struct {
 // Get reads a transactional key.
 func Get(ctx context.Context, tx *client.Tx, key []byte) (Row, error) {
 	e, _, err := tx.GetEntry(ctx, key)
-	return rowOf(tx, e), err
+	return rowOf(tx.StartTS(), e), err
+}
+
+// GetLatest reads a transactional key without a timestamp.
+func GetLatest(ctx context.Context, c *client.Client, key []byte) (Row, error) {
+	e, _, err := c.Txn().GetLatestEntry(ctx, key)
+	return rowOf(0, e), err
 }
 
 // Rows reads transactional keys.
 func Rows(ctx context.Context, tx *client.Tx, s client.Scan) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		tx.Entries(ctx, s)(func(e client.Entry, err error) bool { return yield(rowOf(tx, e), err) })
+		tx.Entries(ctx, s)(func(e client.Entry, err error) bool { return yield(rowOf(tx.StartTS(), e), err) })
 	}
 }
 
@@ -38,11 +44,11 @@ func RawRows(pairs iter.Seq2[client.PairTTL, error]) iter.Seq2[Row, error] {
 
 // rowOf rounds the time left up. It counts from the later of this machine's clock and the
 // transaction's start, because either may lag, and show more time than the write has asked for.
-func rowOf(tx *client.Tx, e client.Entry) Row {
+func rowOf(start client.Timestamp, e client.Entry) Row {
 	if e.Deadline.IsZero() {
 		return Row{Entry: e}
 	}
 
-	now := max(time.Now().UnixMilli()+1, tx.StartTS().Time().UnixMilli()) // rounded up, like a deadline
+	now := max(time.Now().UnixMilli()+1, start.Time().UnixMilli()) // rounded up, like a deadline
 	return Row{e, max((e.Deadline.UnixMilli()-now+999)/1000, 1)}
 }

@@ -18,10 +18,18 @@ type Run struct {
 
 // All runs a script up to its first error.
 func (r Run) All(ctx context.Context, script []Statement) error {
-	for _, s := range script {
-		if err := r.One(ctx, s); err != nil {
-			return fmt.Errorf("line %d: %w", s.Line, err)
+	for len(script) > 0 {
+		covered, err := r.Keys.readAhead(ctx, script)
+		if err != nil {
+			return fmt.Errorf("line %d: reading the keys up to line %d: %w", script[0].Line, script[covered-1].Line, err)
 		}
+
+		for _, s := range script[:covered] {
+			if err := r.One(ctx, s); err != nil {
+				return fmt.Errorf("line %d: %w", s.Line, err)
+			}
+		}
+		script = script[covered:]
 	}
 	return nil
 }

@@ -47,6 +47,11 @@ func (s Statement) Writes() bool {
 	return slices.Contains([]string{"put", "rm", "cas", "incr"}, s.Verb)
 }
 
+// Reads reports whether s reads a key. The removal of a range does.
+func (s Statement) Reads() bool {
+	return s.Verb != "put" && (s.Verb != "rm" || len(s.args) == 0)
+}
+
 // form describes the arguments of a command.
 type form struct {
 	usage       string

@@ -155,6 +155,8 @@ func (s *session) statement(ctx context.Context, runner transaction.Runner, line
 	case !statement.Writes():
 		return s.Client.View(ctx, func(tx *client.Tx) error { return runIn(&transaction.Attempt{Tx: tx}) })
 	}
+
+	runner.Mode.WriteOnly = !statement.Reads()
 	_, err := runner.Write(ctx, runIn)
 	return err
 }

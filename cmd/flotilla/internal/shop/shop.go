@@ -34,7 +34,7 @@ func (s *Shop) put(ctx context.Context, pairs ...client.Pair) error {
 	if !s.transactions {
 		return s.client.BatchPut(ctx, pairs, 0)
 	}
-	return s.client.Update(ctx, func(tx *client.Tx) error {
+	return s.client.UpdateWith(ctx, client.TxOptions{WriteOnly: true}, func(tx *client.Tx) error {
 		for _, p := range pairs {
 			if err := tx.Put(p.Key, p.Value); err != nil {
 				return err
