@@ -40,7 +40,7 @@ func runGatewayHistory(t *testing.T, txn bool, seed uint64) {
 		load.clients = append(load.clients, dialGateway(t, g.Address)...)
 	}
 	w := load.worker(load.clients[0])
-	load.until(func() error { return w.record(call{key: "first", kind: put, value: w.unique()}) }) // decides the kind of the cluster
+	load.until(func() error { return w.record(call{key: firstKey, kind: put, value: w.unique()}) }) // decides the kind of the cluster
 	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, seed)
 	check(t, err)
 	defer orders.End()

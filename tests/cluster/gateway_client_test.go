@@ -114,7 +114,8 @@ func conditionHeaders(ifMatch, ifNoneMatch []string) http.Header {
 }
 
 func (h httpKV) Get(ctx context.Context, r *pb.GetRequest, _ ...grpc.CallOption) (*pb.GetResponse, error) {
-	value, etag, err := h.send(ctx, http.MethodGet, "kv/"+string(r.Key), http.Header{}, nil)
+	path := fmt.Sprintf("kv/%s?latest=%t", r.Key, r.Latest)
+	value, etag, err := h.send(ctx, http.MethodGet, path, http.Header{}, nil)
 	return &pb.GetResponse{Value: value, Etag: etag}, err
 }
 
@@ -150,7 +151,7 @@ type jsonObject = map[string]any
 
 func (h httpKV) Batch(ctx context.Context, r *pb.BatchRequest, _ ...grpc.CallOption) (*pb.BatchResponse, error) {
 	resp, err := h.post(ctx, "batch", jsonObject{"operations": operationsJSON(r.Operations)})
-	return &pb.BatchResponse{Results: resp.GetResults()}, err
+	return &pb.BatchResponse{Results: resp.GetResults(), CommitTs: resp.GetCommitTs()}, err
 }
 
 func (h httpKV) Txn(ctx context.Context, r *pb.TxnRequest, _ ...grpc.CallOption) (*pb.TxnResponse, error) {

@@ -29,6 +29,9 @@ type gatewayLoad struct {
 	registerKeys              sync.Map
 	workers, appends, batches atomic.Int64
 
+	lastCommit atomic.Uint64 // of the batch with a register that was acknowledged last
+	sums       sync.Map      // that increments have returned
+
 	mu    sync.Mutex
 	lists isolation.History
 	calls map[string]map[string]int // by protocol and call, and by code
@@ -98,6 +101,7 @@ func (l *gatewayLoad) awaitProgress(n int) {
 	names := []string{"get", "put", "delete", "conditional put", "conditional delete", "failed condition"}
 	if l.txn {
 		names = append(names, "batch", "batch of gets", "scan", "txn", "txn with a failed condition")
+		names = append(names, "latest get", "blind batch", "locking batch")
 	}
 	wanted := map[string]int{}
 	for _, kv := range l.clients {

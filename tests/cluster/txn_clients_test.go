@@ -41,7 +41,7 @@ func startTxnClients(t *testing.T, s *stage, mode txnMode, keys [][]byte) *txnCl
 		Keys:  keys,
 		Now:   func() time.Duration { return time.Since(began) },
 		Kinds: []workload.Kind{workload.Bank, workload.Lists, workload.LongFork, workload.Skew, workload.Lists, workload.Mixed},
-		Modes: workload.AllModes(),
+		Modes: workload.AllModes(), Shortcuts: true,
 	})}
 	for program := range programs {
 		check(t, c.start(program))

@@ -75,7 +75,10 @@ func requireAllModes(t *testing.T, clients *txnClients) {
 		reads[outcome] = clients.stage.sumOf(t, fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome))
 	}
 	t.Logf("reads on replicas: %v; %d deadlocks", reads, clients.deadlocks.Load())
-	if r := clients.Check(); min(r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads, reads["closed"], reads["asked"]) == 0 {
+
+	r := clients.Check()
+	if min(r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads,
+		r.WriteOnly, r.LatestReads, reads["closed"], reads["asked"]) == 0 {
 		t.Errorf("a mode is missing from the history: %v", r)
 	}
 }

@@ -20,8 +20,10 @@ import (
 //   - A commit timestamp is after its start timestamp, and timestamps follow real time. Starts are
 //     unique. A commit may equal another commit, or the start of a transaction that sees it.
 //   - One commit time explains all that was and was not seen of an unknown outcome.
+//   - A read without a timestamp is linearizable for its key.
 //
-// The check takes O(n log n) for n reads and writes.
+// The check takes O(n log n) for n reads and writes, and compares each read without a timestamp
+// with all uses of its key.
 func Exact(h History) []Finding {
 	e := &exact{h: h, keys: map[Bytes]*versions{}, writes: map[Pair]write{}, windows: make([]window, len(h))}
 	e.checkTimestamps()
@@ -42,6 +44,7 @@ func Exact(h History) []Finding {
 	for _, r := range e.later {
 		e.checkLater(r)
 	}
+	e.checkLatest()
 	return e.findings
 }
 
@@ -53,6 +56,7 @@ type exact struct {
 	writes  map[Pair]write
 	reads   []read   // without reads of a transaction's own writes
 	later   []read   // locking reads of which only the earliest possible time is known
+	latest  []read   // without a timestamp
 	windows []window // by transaction; only for unknown outcomes
 }
 
@@ -143,6 +147,8 @@ func (e *exact) collectReads(i int) {
 		switch {
 		case op.writes():
 			own[op.Key] = op.Value
+		case t.Latest:
+			e.latest = append(e.latest, read{txn: i, Pair: Pair{op.Key, op.Value}})
 		case op.Kind == Get:
 			note(&op, Pair{op.Key, op.Value})
 		default:

@@ -10,7 +10,7 @@ func (e *exact) checkTimestamps() {
 		if t.Outcome == Committed && t.writes() && t.Commit <= t.Start {
 			e.add(BadTimestamp, "%s did not commit after its start", e.describe(i))
 		}
-		if t.Past {
+		if !t.fresh() {
 			continue
 		}
 		if other, ok := starts[t.Start]; ok {
@@ -24,7 +24,7 @@ func (e *exact) checkTimestamps() {
 // sees their commits. A commit timestamp that a store has calculated may equal that start.
 // Equal real times order only the transactions of one client.
 func (e *exact) checkRealTime() {
-	counts := func(t *Txn) bool { return t.Outcome != Unknown && !t.Past }
+	counts := func(t *Txn) bool { return t.Outcome != Unknown && t.fresh() }
 	next := func(i int) uint64 { return max(e.h[i].Start+1, e.h[i].Commit) } // the least start of a successor
 	ended := e.h.byEnd(counts)
 	greatest := slices.Clone(ended) // the transaction with the greatest timestamp in each prefix of ended
@@ -39,7 +39,7 @@ func (e *exact) checkRealTime() {
 		if n > 0 && (before < 0 || next(greatest[n-1]) > next(before)) {
 			before = greatest[n-1]
 		}
-		if !t.Past && before >= 0 && next(before) > t.Start {
+		if t.fresh() && before >= 0 && next(before) > t.Start {
 			e.add(RealTime, "%s ended at %v, but %s began at %v and got the start %d", e.describe(before), e.h[before].Ended, Name(i), t.Began, t.Start)
 		}
 	}

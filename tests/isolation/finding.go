@@ -27,6 +27,8 @@ const (
 	RealTime     Anomaly = "real-time"      // timestamps contradict the order in real time
 	NoCommitTime Anomaly = "no-commit-time" // no commit time explains an unknown outcome
 	Unprotected  Anomaly = "unprotected"    // a key was overwritten between a read that protects it and the commit
+
+	NotLinearizable Anomaly = "not-linearizable" // a read without a timestamp contradicts real time
 )
 
 // Anomalies that only Lists reports. The name of a cycle ends in "-process" if the cycle

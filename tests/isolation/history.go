@@ -22,9 +22,14 @@ type Txn struct {
 	Outcome Outcome `json:"outcome"`
 	Error   string  `json:"error,omitempty"` // for the reader; the checks ignore it
 
-	Start  uint64 `json:"start"`
+	Start  uint64 `json:"start"`            // 0 if it has taken no timestamp
 	Commit uint64 `json:"commit,omitempty"` // 0 unless the transaction is known to have committed writes
 	Past   bool   `json:"past,omitempty"`   // the client chose Start, to read at an earlier time
+
+	// Latest marks a single get without a timestamp, which is ordered only among the uses of its key.
+	Latest bool `json:"latest,omitempty"`
+
+	WriteOnly bool `json:"write_only,omitempty"` // its commit has asked for Start
 
 	Replica bool `json:"replica,omitempty"` // it asked for a follower or the nearest replica; the checks ignore it
 
@@ -88,6 +93,9 @@ func (o *Op) writes() bool { return o.Kind == Put || o.Kind == Append || o.Kind 
 func (t *Txn) writes() bool {
 	return slices.ContainsFunc(t.Ops, func(op Op) bool { return op.writes() })
 }
+
+// fresh reports whether the transaction has got a new timestamp as its start.
+func (t *Txn) fresh() bool { return !t.Past && !t.Latest && (!t.WriteOnly || t.Start != 0) }
 
 // A Pair is a key and its value.
 type Pair struct {

@@ -14,6 +14,13 @@ import (
 // the order of a key's versions. That order gives the dependencies between transactions.
 // The check takes time nearly linear in the size of the history.
 func Lists(h History) (found []Finding, skews int) {
+	h = slices.Clone(h)
+	for i := range h {
+		if h[i].Latest { // it has no place in the order of transactions
+			h[i].Ops = nil
+		}
+	}
+
 	l := &lists{h: h, keys: map[Bytes]*list{}, effective: make([]bool, len(h))}
 	l.index()
 	for i := range h {

@@ -5,6 +5,8 @@ package mutants
 var ClientLocks = []Mutant{
 	{"client-loses-update", "a key that was read from the snapshot overwrites a newer commit", "kv/client/tx_pessimistic.go",
 		"unchanged := written || l.tx.serializable", "unchanged := reads && (written || l.tx.serializable)"},
+	{"client-waits-out-of-order", "a transaction waits for a key while it holds a later one", "kv/client/tx_lock_together.go",
+		"if err == nil && len(beyond) > 0 {", "if false {"},
 	{"client-forgets-range", "a key in a scanned range counts as not read", "kv/client/tx_range.go",
 		"tx.locker.read.AddRange(s.From, s.To)", "_ = s"},
 	{"client-any-lock", "a prewrite accepts a lock that a late request has taken again", "kv/client/tx_prewrite.go",

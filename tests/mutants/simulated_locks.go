@@ -14,6 +14,10 @@ var SimulatedLocks = append(named(slices.Concat(Pessimistic, ClosedTime),
 		"if len(flights) == 0 {", "if true {"},
 	Mutant{"sim-reads-unprotected", "a serializable transaction does not protect what it reads", "kv/client/tx_options.go",
 		"if tx.serializable {", "if false {"},
+	Mutant{"sim-latest-ignores-lock", "a get without a timestamp takes a locked key for empty", "kv/client/latest.go",
+		"if len(locks) == 0 {", "if len(locks) >= 0 {"},
+	Mutant{"sim-batch-reads-snapshot", "keys that are locked together return old values", "kv/client/tx_lock_together.go",
+		"g.response, s.reads)", "g.response, false)"},
 )
 
 // named returns the mutants of a list that have these names. It panics if one is missing.

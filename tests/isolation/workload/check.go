@@ -29,6 +29,9 @@ type Report struct {
 	Pessimistic, Serializable, FollowerReads, StaleReads int
 	LockingReads                                         int // in committed transactions
 
+	WriteOnly   int // committed transactions
+	LatestReads int // gets without a timestamp, which do not count as transactions
+
 	// Snapshot isolation allows write skew, and a run without it had too little concurrency, unless
 	// no mode allows it. Write skew in spite of protected reads is also a finding.
 	WriteSkews int // pairs of Skew transactions that each overwrote what the other had read
@@ -40,6 +43,9 @@ func (r Report) String() string {
 	if r.Pessimistic+r.Serializable+r.LockingReads+r.FollowerReads+r.StaleReads > 0 {
 		modes = fmt.Sprintf(" %d pessimistic, %d serializable, %d locking reads, %d follower reads, %d stale reads;",
 			r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads)
+	}
+	if r.WriteOnly+r.LatestReads > 0 {
+		modes += fmt.Sprintf(" %d write-only, %d reads without a timestamp;", r.WriteOnly, r.LatestReads)
 	}
 	return fmt.Sprintf("%d committed (%d with writes), %d failed, %d unknown;%s %d write skews of pairs, %d of lists; %d anomalies",
 		r.Committed, r.Wrote, r.Failed, r.Unknown, modes, r.WriteSkews, r.ListSkews, len(r.Findings))
@@ -64,6 +70,11 @@ func Check(h isolation.History) Report {
 	cycles, skews := isolation.Lists(h)
 	r := Report{Findings: slices.Concat(isolation.Exact(h), cycles, checkTotals(h), checkForks(h)), WriteSkews: countSkews(h), ListSkews: skews}
 	for _, t := range h {
+		if t.Latest {
+			r.LatestReads++
+			continue
+		}
+
 		switch t.Outcome {
 		case isolation.Committed:
 			r.Committed++
@@ -86,6 +97,7 @@ func (r *Report) countMode(t *isolation.Txn) {
 			*n++
 		}
 	}
+	count(&r.WriteOnly, t.WriteOnly)
 	count(&r.Pessimistic, t.Pessimistic)
 	count(&r.Serializable, t.Serializable)
 	count(&r.FollowerReads, t.Replica && !t.Past)

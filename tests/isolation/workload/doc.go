@@ -18,5 +18,6 @@
 //
 // The same code runs against real processes and in the deterministic simulator. It takes
 // time and randomness from its caller, starts no goroutine, and holds no lock during a call
-// of the client. The history stays correct if such a call never returns.
+// of the client. The history stays correct if such a call never returns, provided that the commit of
+// a write-only transaction runs its deferred calls before the history is checked.
 package workload

@@ -41,6 +41,7 @@ type manner struct {
 	options   client.TxOptions
 	view      client.ViewOptions
 	forUpdate bool
+	together  bool // it locks the keys of a batch in one call
 	givesUp   bool // it rolls back in place of its commit
 }
 
@@ -59,6 +60,7 @@ func (w *Workload) drawUpdate(r *rand.Rand) manner {
 			Pessimistic: mode >= Pessimistic, Serializable: mode == Serializable || mode == PessimisticSerializable, LockWait: w.lockWait,
 		},
 		forUpdate: mode.forUpdate(), givesUp: mode >= Pessimistic && r.IntN(20) == 0,
+		together: w.shortcuts && r.IntN(2) == 0,
 	}
 }
 

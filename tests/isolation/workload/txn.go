@@ -36,6 +36,7 @@ func (w *Workload) run(ctx context.Context, c *client.Client, number int, p plan
 	record := isolation.Txn{
 		Client: number, Label: p.label, Outcome: isolation.Failed, Began: w.now(),
 		Past: m.past(), Replica: m.view.Replica != client.Leader, Pessimistic: m.options.Pessimistic, Serializable: m.options.Serializable,
+		WriteOnly: m.options.WriteOnly,
 	}
 	t := &txn{manner: m, ctx: ctx, w: w}
 	body := func(tx *client.Tx) error {
@@ -80,7 +81,18 @@ func (t *txn) commit(c *client.Client, body func(*client.Tx) error) error {
 		return err
 	}
 	t.w.update(t.index, func(r *isolation.Txn) { r.Outcome, t.earliest = isolation.Unknown, t.w.earliest })
+	defer t.recordStart() // also if the simulation kills the client
 	return tx.Commit(t.ctx)
+}
+
+// recordStart completes the record of a write-only transaction. Without a start it has sent nothing.
+func (t *txn) recordStart() {
+	t.w.update(t.index, func(r *isolation.Txn) {
+		r.Start = uint64(t.tx.StartTS())
+		if r.Start == 0 {
+			r.Outcome = isolation.Failed
+		}
+	})
 }
 
 // end records the outcome.
@@ -154,7 +166,7 @@ func (t *txn) batchGet(keys ...string) []string {
 	if t.err != nil {
 		return values
 	}
-	if t.forUpdate { // one by one, in an order that may lead to a deadlock
+	if t.forUpdate && !t.together { // one by one, in an order that may lead to a deadlock
 		for i, key := range keys {
 			values[i] = t.get(key)
 		}
@@ -164,7 +176,11 @@ func (t *txn) batchGet(keys ...string) []string {
 	for _, key := range keys {
 		asked = append(asked, []byte(key))
 	}
-	stored, t.err = t.tx.BatchGet(t.ctx, asked)
+	if t.forUpdate {
+		stored, t.err = t.tx.BatchGetForUpdate(t.ctx, asked)
+	} else {
+		stored, t.err = t.tx.BatchGet(t.ctx, asked)
+	}
 	for i, value := range stored {
 		values[i] = t.got(keys[i], value, value != nil)
 	}

@@ -46,6 +46,10 @@ type Options struct {
 
 	// LockWait is client.TxOptions.LockWait.
 	LockWait time.Duration
+
+	// Shortcuts adds the calls that save round trips: gets without a timestamp, locking reads of
+	// several keys at once, and write-only transactions among those of Mixed.
+	Shortcuts bool
 }
 
 // A Workload runs transactions and records them. It is safe for concurrent use.
@@ -55,8 +59,9 @@ type Workload struct {
 	all   []string // sorted, and followed by the end of the workload's range
 	keys  [kinds][]string
 
-	modes    []Mode
-	lockWait time.Duration
+	modes     []Mode
+	lockWait  time.Duration
+	shortcuts bool
 
 	mu        sync.Mutex
 	history   isolation.History
@@ -77,7 +82,7 @@ const groupSize = 4
 
 // New returns a workload with an empty history. It panics if a kind gets too few keys.
 func New(o Options) *Workload {
-	w := &Workload{now: o.Now, kinds: o.Kinds, modes: o.Modes, lockWait: o.LockWait}
+	w := &Workload{now: o.Now, kinds: o.Kinds, modes: o.Modes, lockWait: o.LockWait, shortcuts: o.Shortcuts}
 	if len(w.kinds) == 0 {
 		w.kinds = []Kind{Bank, LongFork, Lists, Skew, Mixed}
 	}
@@ -101,8 +106,20 @@ func New(o Options) *Workload {
 // such as client.ErrConflict, ErrDeadlock and ErrLockWait are part of a correct history. Concurrent
 // calls need different numbers, which must not be negative.
 func (w *Workload) Step(ctx context.Context, c *client.Client, number int, r *rand.Rand) error {
+	if err := w.transact(ctx, c, number, r); err != nil || !w.shortcuts || r.IntN(4) > 0 {
+		return err
+	}
+	return w.getLatest(ctx, c, number, w.recentKey(r))
+}
+
+func (w *Workload) transact(ctx context.Context, c *client.Client, number int, r *rand.Rand) error {
+	kind := w.kinds[r.IntN(len(w.kinds))]
+	if w.shortcuts && kind == Mixed && r.IntN(3) == 0 {
+		return w.run(ctx, c, number, w.blind(r), manner{options: client.TxOptions{WriteOnly: true}})
+	}
+
 	plans := [kinds]func(*rand.Rand) plan{w.bank, w.longFork, w.lists, w.skew, w.mixed}
-	p := plans[w.kinds[r.IntN(len(w.kinds))]](r)
+	p := plans[kind](r)
 	if p.readOnly {
 		return w.run(ctx, c, number, p, w.drawView(r))
 	}
@@ -122,6 +139,9 @@ func (w *Workload) earlier(r *rand.Rand) uint64 {
 		back = 1 + r.IntN(len(w.history))
 	}
 	t := &w.history[len(w.history)-1-r.IntN(back)]
+	if t.Start == 0 {
+		return 0
+	}
 	return max(t.Start, t.Commit) - r.Uint64N(2)
 }
 

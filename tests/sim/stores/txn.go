@@ -81,7 +81,10 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	if t.options.watches != nil {
 		keys = watches.Spread(registerKeys[:], len(keys))
 	}
-	t.workload = workload.New(workload.Options{Keys: keys, Now: w.Now, Kinds: t.options.kinds, Modes: t.options.modes, LockWait: t.options.lockWait})
+	t.workload = workload.New(workload.Options{
+		Keys: keys, Now: w.Now, Kinds: t.options.kinds, Modes: t.options.modes, LockWait: t.options.lockWait,
+		Shortcuts: true,
+	})
 	t.ledger = ledger.New(w, &c.tally, keys, func() uint64 { return t.oracle.last })
 	t.collection = collection{transactions: t, database: storage.NewMemory()}
 	t.startDeadlines()
