@@ -3,6 +3,7 @@ package roundtrips
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -32,6 +33,11 @@ type call func(ctx context.Context, n int) error
 var value = []byte("1")
 
 func TestRoundTrips(t *testing.T) {
+	// Two collections empty every sync.Pool. With -count, those hold channels of the previous run,
+	// which synctest rejects.
+	runtime.GC()
+	runtime.GC()
+
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t)
 		all := append(clientCalls(c.kv), gatewayRequests(c.gateway)...)
