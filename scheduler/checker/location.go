@@ -55,7 +55,9 @@ func (e *examination) missingLabel() string {
 func (e *examination) leastUseful(candidates []uint64) uint64 {
 	rank := func(store uint64) []int64 {
 		others := placement.Without(e.goal.Voters, store)
-		r := []int64{e.Apart(e.Store(store), others), e.ZoneGain(store, others), 0, -e.ExpectedBytes(store), -int64(store)}
+		r := []int64{
+			e.Apart(e.Store(store), others), e.ZoneGain(store, others), 0, -e.ExpectedBytes(store), -int64(store),
+		}
 		if e.r.LeadsOn(store) {
 			r[2] = 1
 		}

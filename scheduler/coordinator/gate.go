@@ -12,6 +12,10 @@ import (
 type gate struct {
 	began time.Time
 	open  bool
+
+	// skipsSilent means not to wait for a store that fails its probes. The loss of the preferred zone
+	// also begins a new term, and the leaders should not wait until its stores count as disconnected.
+	skipsSilent bool
 }
 
 // After gatePatience, gateShare of the regions are enough: the others may have lost their majority.
@@ -28,7 +32,7 @@ func (g *gate) closed(v *cluster.View) string {
 	// A recovered scheduler has loaded no regions, so it learns their number from the stores.
 	held, heard := 0, 0
 	for _, s := range v.Stores {
-		if s.Health(v.Now) != cluster.Up {
+		if s.Health(v.Now) != cluster.Up || g.skipsSilent && !s.Answers(v.Now) {
 			continue
 		}
 		if s.Stats == nil {

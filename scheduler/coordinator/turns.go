@@ -61,6 +61,7 @@ func (c *Coordinator) state(tick bool) *schedulers.State {
 	c.mu.Unlock()
 	if tick {
 		c.moves.Forget(f.Now.Add(-f.Settings.Schedule.RegionRestTime.Std()))
+		c.gate.skipsSilent = f.PrefersZones()
 		c.unknown = c.gate.closed(f.View)
 		if c.loadsLast--; c.loadsLast < 0 {
 			c.loads = c.Loads()

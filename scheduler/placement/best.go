@@ -76,7 +76,8 @@ func (f *Forecast) explainNone(r *cluster.Region, others []uint64, why *verdict.
 	tried := false
 	for _, s := range f.Stores {
 		if id := s.Meta.Id; !s.Removed() && r.Peer(id) == nil {
-			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), cmp.Or(f.Fit(r, id), f.Isolated(id, others)))
+			err := cmp.Or(f.Fit(r, id), f.Isolated(id, others))
+			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), err)
 			tried = true
 		}
 	}

@@ -234,7 +234,8 @@ func TestSettingRoutesOfPD(t *testing.T) {
 	p := newPDTool(t)
 	p.ok("POST config/replicate", `{"location-labels": "zone,host"}`)
 	p.ok("POST config/schedule", `{"leader-schedule-limit": 5}`)
-	require.Equal(t, `{"isolation-level":"","leader-zones":"","location-labels":"zone,host","max-replicas":3}`, p.ok("GET config/replicate", ""))
+	require.Equal(t, `{"isolation-level":"","leader-zones":"","location-labels":"zone,host","max-replicas":3}`,
+		p.ok("GET config/replicate", ""))
 	require.Contains(t, p.ok("GET config", ""), `"location-labels":"zone,host"`)
 	p.ok("POST config/replicate", `{"isolation-level": "host", "leader-zones": "a,b"}`)
 	require.Contains(t, p.ok("GET config/replicate", ""), `"isolation-level":"host","leader-zones":"a,b"`)

@@ -88,6 +88,14 @@ func TestLeadersLeaveAFailedZoneAndReturnCalmly(t *testing.T) {
 	require.Zero(t, w.toDead)
 }
 
+func TestANewTermDoesNotWaitForAFailedZone(t *testing.T) {
+	w := preferring(t)
+	w.setZoneUp("a", false)
+	w.failOver()
+	w.setZoneUp("a", false)
+	w.until(cluster.DisconnectedAfter, "leaders in the next zone", func() bool { return w.ledFrom("c") == 60 })
+}
+
 func TestAFlappingZoneAttractsNoLeaders(t *testing.T) {
 	w := preferring(t)
 	w.setZoneUp("a", false)
