@@ -86,10 +86,12 @@ func exit(err error) {
 
 func readPlan() (p plan, err error) {
 	flag.StringVar(&p.binary, "flotilla", "bin/flotilla", "the binary to measure")
-	flag.StringVar(&p.against, "against", "", "another binary, such as that of a release, which gets the same loads; it replaces etcd, except in the overview")
+	flag.StringVar(&p.against, "against", "",
+		"another binary, such as that of a release, which gets the same loads; it replaces etcd, except in the overview")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
 	engines := flag.String("engines", "badger,pebble", "engines of the stores")
-	ops := flag.String("ops", "overview", "kinds of load: overview, or put and get for raw keys, or txn for the figures of transactions, or ycsb, or gateway")
+	ops := flag.String("ops", "overview",
+		"kinds of load: overview, or put and get for raw keys, or txn for the figures of transactions, or ycsb, or gateway")
 	flag.StringVar(&p.only, "only", "", "only the figures whose name contains this")
 	rows := flag.String("rows", "", "rows of the overview: "+workloadIDs(workloads))
 	flag.BoolVar(&p.withEtcd, "etcd", true, "include etcd in the overview; false needs -against")
@@ -97,7 +99,8 @@ func readPlan() (p plan, err error) {
 	inFlight := flag.String("inflight", "", "requests under way at once (default 256 in the overview, else 1,64,256)")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
 	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
-	flag.DurationVar(&p.rest, "rest", 30*time.Second, "between the last write and the gets after a rest; with -against and -ops, before the first run")
+	flag.DurationVar(&p.rest, "rest", 30*time.Second,
+		"between the last write and the gets after a rest; with -against and -ops, before the first run")
 	flag.IntVar(&p.keys, "keys", 100_000, "distinct keys of puts and transactions")
 	flag.IntVar(&p.readKeys, "read-keys", 2_000_000, "distinct keys of raw gets")
 	regions := flag.String("regions", "", "of our clusters (default 256 in the overview, else 1,16,256)")
@@ -126,7 +129,8 @@ func readPlan() (p plan, err error) {
 		return p, err
 	}
 	for _, op := range p.ops {
-		if op != "put" && op != "get" && *ops != "txn" && *ops != "overview" && (*ops != "ycsb" && *ops != "gateway" || p.against != "") {
+		if op != "put" && op != "get" && *ops != "txn" && *ops != "overview" &&
+			(*ops != "ycsb" && *ops != "gateway" || p.against != "") {
 			return p, fmt.Errorf("-ops %q: want put and get, or overview or txn alone, or ycsb or gateway alone and without -against", op)
 		}
 	}

@@ -45,7 +45,8 @@ func (c *scaled) start(ctx context.Context, engine string) (err error) {
 	if c.workload.data == txnData {
 		kind = "transactional"
 	}
-	_, err = c.command(ctx, "region presplit %d --prefix %s --alphabet digits --kind %s", c.plan.regions, scalePrefix, kind)
+	_, err = c.command(ctx, "region presplit %d --prefix %s --alphabet digits --kind %s",
+		c.plan.regions, scalePrefix, kind)
 	if err != nil {
 		return err
 	}

@@ -72,10 +72,11 @@ func (r scaleRow) schedulerLimit() string {
 const scaleAssumptions = `
 This is a model of capacity, because all processes share one machine. It assumes that each store has
 a machine of its own, that the CPU of the busiest store limits the cluster before a disk or the
-network does, and that an operation would cost there what it costs here.
+network does, and that an operation would cost there what it costs here. The number of regions is
+fixed while the operations in flight grow, so a larger cluster puts more of them into one log entry.
 
 The scheduler's limit is the rate at which it would fill one core, if all its CPU grew with the rate.
-That is pessimistic for heartbeats, which do not grow with it, and raw puts cause no other work. It is
+That is pessimistic for heartbeats and lookups of regions, which are all its work for raw puts. It is
 optimistic for timestamps: here one client asks for many in each request, and many clients with few
 transactions each would send more requests.
 `

@@ -39,7 +39,8 @@ func (z zoning) printConditions(w io.Writer) {
 
 // print writes tables in Markdown.
 func (r zoneReport) print(w io.Writer) {
-	fmt.Fprintf(w, "\nMedian / p99 in ms with a round trip of %v, and the median as a multiple of etcd's:\n\n", r.RoundTrip)
+	fmt.Fprintf(w, "\nMedian / p99 in ms with a round trip of %v, and the median as a multiple of etcd's:\n\n",
+		r.RoundTrip)
 	header := []any{"load", "callers", r.Sides[0]}
 	for _, side := range r.Sides[1:] {
 		header = append(header, side, "× etcd")
