@@ -91,7 +91,8 @@
 //     everything else: Persisted may come several Readys later, and entries that
 //     were replaced meanwhile are not taken for durable (see unstable).
 //   - Section 6.4: reads are confirmed by numbered heartbeat rounds. A number is
-//     used once; an answer never speaks for a round that was sent later.
+//     used once; an answer never speaks for a round that was sent later. After OfferRound, a
+//     new entry carries a round in place of a heartbeat.
 //   - Section 6.4.1: a follower's read index request has a unique number and a nonce for
 //     the node's run, so that no response confirms a read that began after the request
 //     was sent.

@@ -130,6 +130,7 @@ func (n *Node) onAppendResponse(p *tracker.Progress, m *eraftpb.Message) error {
 		if p.State == tracker.Snapshot && p.Match+1 >= n.log.firstIndex() {
 			p.BecomeReplicate()
 		}
+		n.confirmAppendRound(p) // before advanceCommit, which delivers the confirmed reads
 		n.advanceCommit()
 		if p.ID == n.leading.transfer.to {
 			n.maybeAskToCampaign()

@@ -104,6 +104,10 @@ func (n *Node) Learn(index, term uint64, entries []*eraftpb.Entry) error {
 // Nothing happens if this node does not lead.
 func (n *Node) Announce() { n.announce() }
 
+// OfferRound lets the new entries of the next Ready take the place of a heartbeat, also for the lease.
+// The followers may then wait for HeartbeatTicks and one more until they hear of the commit.
+func (n *Node) OfferRound() { n.leading.roundOffered = true }
+
 // TransferLeader starts a transfer of leadership to another voter. No lease counts and no
 // proposal is taken (Transferring) until that member leads, or an election time-out has
 // passed; RoleState.Transferee tells which.

@@ -101,6 +101,9 @@ type leading struct {
 	rounds rounds
 	reads  reads
 
+	appendRound  appendRound
+	roundOffered bool // since the last Ready
+
 	transfer  transfer
 	settled   uint64 // the last transfer that is over
 	leaseFrom uint64 // the first round that a lease may stand on

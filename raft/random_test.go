@@ -277,6 +277,9 @@ func clone(t *testing.T, m *eraftpb.Message) *eraftpb.Message {
 func (w *weather) propose(m *rafttest.Member) {
 	w.sent++
 	_, _, _ = m.Node.Propose(fmt.Appendf(nil, "%d-%d", m.ID, w.sent), nil) // not leader, or too much
+	if w.sent%4 != 0 {
+		m.Node.OfferRound()
+	}
 }
 
 func (w *weather) read(m *rafttest.Member) {

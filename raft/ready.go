@@ -84,7 +84,10 @@ func (n *Node) ready() Ready {
 	if n.role == Leader {
 		if n.leading.rounds.wanted {
 			rd.SentRound = n.sendRound()
+		} else {
+			rd.SentRound = n.beginAppendRound()
 		}
+		n.leading.roundOffered = false
 		for _, p := range n.tracker.Members() {
 			n.replicate(p)
 		}

@@ -17,7 +17,8 @@ type Config struct {
 	// TickInterval is the length of a tick, the unit of Raft's timeouts. A shorter tick detects a
 	// lost leader sooner and causes more heartbeats.
 	TickInterval quantity.Duration `toml:"raft-base-tick-interval"`
-	// HeartbeatTicks is the number of ticks between a leader's heartbeats to its followers.
+	// HeartbeatTicks is the number of ticks between a leader's heartbeats to its followers. Writes
+	// that all followers acknowledge take the place of heartbeats.
 	HeartbeatTicks int `toml:"raft-heartbeat-ticks"`
 	// ElectionTicks is the shortest time, in ticks, that a follower waits for its leader before it
 	// starts an election. Low values cause needless elections on a busy machine.

@@ -871,10 +871,12 @@ func TestAClaimWaitsForTheMergeItIsOf(t *testing.T) {
 		s := lost.statusOf(source)
 		return s.MergesInto == 0 && s.Epoch.Version > 2
 	})
+	lost.idles = true // so its engine is not flushed again
 	m.begin(source, 3)
 	m.await("the merge", m.merged(source))
 	m.mustWrite(3, "a", "3")
 	m.tick(3)
+	lost.idles = false
 
 	require.NoError(t, lost.store.Close(context.Background()))
 	_ = lost.log.Close()

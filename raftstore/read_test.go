@@ -68,7 +68,7 @@ func TestAReplicaWaitsForTheIndexOfItsRead(t *testing.T) {
 	follower := m.nodes[1]
 	follower.lags = true
 	m.write(m.nodes[0], "k", "v")
-	m.tick(2) // the follower hears of the commit
+	m.tick(3) // the follower hears of the commit
 	ref, index := firstRef, m.nodes[0].status().Committed
 	ref.Replica = true
 	for lag, want := range []string{"v", "absent"} { // one entry back, and what was applied before is enough

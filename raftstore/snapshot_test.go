@@ -166,7 +166,7 @@ func TestAReplicaThatNeedsASnapshotKnowsThatItIsBehind(t *testing.T) {
 func TestAFollowerThatMissedTheLogGetsASnapshot(t *testing.T) {
 	m := newManual(t, 3).withSnapshots().boot()
 	m.nodes[0].submit(put("old", "1"))
-	m.tick(3)
+	m.tick(4)
 	m.nodes[0].submit(&raftstore.Write{Ranges: []engine.Range{{CF: engine.Raw, From: []byte("old"), To: []byte("ole")}}})
 	m.missMuch(64, 300)
 	require.Equal(t, "1", engineGet(t, m.nodes[2].engine, "old"))
@@ -183,7 +183,7 @@ func TestAFollowerThatMissedTheLogGetsASnapshot(t *testing.T) {
 	a := m.nodes[0].submit(put("after", "1"))
 	m.run()
 	require.Equal(t, answer{given: true}, *a)
-	m.tick(2)
+	m.tick(3)
 	require.Equal(t, "1", engineGet(t, m.nodes[2].engine, "after"), "the log goes on behind it")
 
 	require.NoError(t, m.nodes[2].engine.Flush(context.Background()))

@@ -42,3 +42,9 @@ type Config struct {
 	RegionMaxBytes  uint64 // a region that may hold more is measured
 	RegionMaxKeys   uint64
 }
+
+// appendRounds reports whether writes may take the place of heartbeats. That can delay the renewal of
+// the lease by a tick, so half of the lease must then still be left.
+func (c *Config) appendRounds() bool {
+	return c.TickInterval > 0 && time.Duration(c.HeartbeatTicks+1)*c.TickInterval <= c.Lease/2
+}

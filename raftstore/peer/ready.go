@@ -91,6 +91,7 @@ func (p *Peer) proposeWaiting(out *Output) {
 			continue
 		}
 		p.proposals.place(index, term, commands)
+		p.offerRound()
 		out.Counters.Proposals += uint64(len(commands))
 		out.Counters.Proposed++
 	}

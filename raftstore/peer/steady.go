@@ -29,6 +29,14 @@ func (p *Peer) noteEventful(entries []*eraftpb.Entry) {
 	}
 }
 
+// offerRound lets the writes that were just proposed replace a heartbeat. Other entries do not, so
+// that the followers hear of their commit no later than usual.
+func (p *Peer) offerRound() {
+	if node, native := p.raft.(*raft.Node); native && p.config.appendRounds() && p.appliedIndex >= p.eventfulIndex {
+		node.OfferRound()
+	}
+}
+
 // maxDelayed bounds the delayed entries of a region. It is well below the lag at which a starting
 // store is not ready (kv/node).
 const maxDelayed = 64
