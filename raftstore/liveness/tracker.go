@@ -63,6 +63,7 @@ type otherStore struct {
 	unanswered int  // ticks since its last answer
 	trust      peer.Trust
 	heard      time.Duration
+	roundTrip  roundTrip
 
 	oneWay int // ticks for which its pings have arrived, and our messages have not
 }
@@ -251,6 +252,7 @@ func (t *Tracker) onAnswer(from uint64, a answer) {
 		return // a late answer under an older trust
 	}
 	o.unanswered = 0
+	o.roundTrip.observe(t.options.Now() - a.at)
 	if silent {
 		t.changed = append(t.changed, from)
 	}
@@ -269,6 +271,7 @@ func (t *Tracker) publish() {
 		known := peer.StoreLiveness{
 			Trusted: o.trusted, Trust: o.trust, Heard: o.heard, Shared: o.shared, Disk: o.disk,
 			Condition: o.remarks.condition,
+			RoundTrip: o.roundTrip.least,
 			OneWay:    o.oneWay > broken-t.options.ElectionTicks, // the count began after that time-out
 			Unheard:   o.shared && o.unanswered >= broken && o.trusted == 0,
 		}

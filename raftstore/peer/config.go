@@ -19,7 +19,7 @@ type Config struct {
 
 	MergedEntryBytes int // waiting commands share an entry up to here
 	MergedEntryOps   int
-	InflightEntries  int // proposed entries in flight; further commands wait, and share the next one
+	InflightEntries  int // entries in flight to a near quorum; further commands wait, and share the next one
 	InflightReads    int // read index rounds in progress; further reads wait, and share the next one
 
 	HibernateTicks int // idle ticks before a region hibernates; 0 means never

@@ -64,7 +64,7 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 // entries in flight, the rest waits and shares the next entry. During a transfer all
 // commands wait.
 func (p *Peer) proposeWaiting(out *Output) {
-	for len(p.proposals.waiting) > 0 && len(p.proposals.placed) < p.config.InflightEntries && !p.transferring() {
+	for len(p.proposals.waiting) > 0 && p.mayPropose(out.Stores) && !p.transferring() {
 		p.refuseOtherTerms(out)
 		commands, bytes, ops := p.proposals.take(p.config.MergedEntryBytes, p.config.MergedEntryOps)
 		if len(commands) == 0 {

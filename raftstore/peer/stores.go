@@ -21,6 +21,9 @@ type StoreLiveness struct {
 	Trust Trust
 	Heard time.Duration
 
+	// RoundTrip is the shortest time in which it has recently responded; 0 if it never has.
+	RoundTrip time.Duration
+
 	// Shared is true if the stores share a region, and so exchange heartbeats.
 	Shared bool
 
