@@ -94,10 +94,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-const (
-	maxMessageBytes = 256 << 20 // a page of a scan with large values
-	windowBytes     = 4 << 20
-)
+const maxMessageBytes = 256 << 20 // a page of a scan with large values
 
 func (o *Options) dialOptions() []grpc.DialOption {
 	d := []grpc.DialOption{
@@ -105,8 +102,6 @@ func (o *Options) dialOptions() []grpc.DialOption {
 		grpc.WithDefaultCallOptions(codec.CallOption(),
 			grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxCallSendMsgSize(maxMessageBytes)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
-		grpc.WithInitialWindowSize(windowBytes),
-		grpc.WithInitialConnWindowSize(windowBytes),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			MinConnectTimeout: 3 * time.Second,
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},

@@ -146,6 +146,11 @@ func (s shares) largestAnswer() int {
 // much again. Both come out of what the shares leave, so a store without watches loses nothing.
 func (s shares) watches() int64 { return min(max(s.spare/8/mib, 8), 128) * mib }
 
+// window returns the flow control window of incoming streams. A stream carries at most that much in a
+// round trip, and holds that much while the store does not read it. gRPC has one size for all streams,
+// so the window grows only as far as 128 full ones fit into what the shares leave.
+func (s shares) window() int { return int(min(max(s.spare/128/mib, 2), 16) * mib) }
+
 // rawAnswerBytes is the largest raw answer. kv/client accepts messages of up to 256 MiB.
 const rawAnswerBytes = 192 * mib
 
@@ -186,6 +191,7 @@ func (c *Config) checkMemory(bad *complaint.List) {
 func (s shares) server(limit quantity.Size) server.Limits {
 	l := server.DefaultLimits()
 	l.RequestBytes, l.AnswerBytes = s.requests, s.answers
+	l.WindowBytes = s.window()
 	l.CommandBytes = min(l.CommandBytes, max(int(limit/4), 64*mib))
 	return l
 }

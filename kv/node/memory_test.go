@@ -81,6 +81,16 @@ func TestLargestAnswerGrowsWithTheLimit(t *testing.T) {
 	}
 }
 
+func TestWindowGrowsWithTheLimit(t *testing.T) {
+	for _, engine := range []string{Badger, Pebble} {
+		for limit, want := range map[quantity.Size]int{512 * mib: 2, 1 << 30: 2, 5 << 30: 16, 64 << 30: 16} {
+			config := DefaultConfig()
+			s, _ := divide(int64(limit), engine, &config)
+			require.Equal(t, want*mib, s.server(limit).WindowBytes, "%s with %v", engine, limit)
+		}
+	}
+}
+
 func TestTooSmallALimitNamesItsKeys(t *testing.T) {
 	c := DefaultConfig()
 	c.Storage.Engine, c.Storage.MemoryLimit = Pebble, 100*mib

@@ -47,6 +47,7 @@ type Limits struct {
 	AnswerBytes       int64         // of all large answers that are being made or wait to be sent
 	FrameBytes        int           // about, of one frame of answers
 	IdleWorkers       int           // goroutines kept for the next command
+	WindowBytes       int           // that a client or store may send on a stream before the server reads them
 }
 
 // DefaultLimits returns limits for a store with some gigabytes of memory.
@@ -62,6 +63,7 @@ func DefaultLimits() Limits {
 		AnswerBytes:       256 << 20,
 		FrameBytes:        1 << 20,
 		IdleWorkers:       256,
+		WindowBytes:       2 << 20,
 	}
 }
 
@@ -77,6 +79,7 @@ func (l *Limits) fill() {
 	setDefault(&l.AnswerBytes, d.AnswerBytes)
 	setDefault(&l.FrameBytes, d.FrameBytes)
 	setDefault(&l.IdleWorkers, d.IdleWorkers)
+	setDefault(&l.WindowBytes, d.WindowBytes)
 }
 
 func setDefault[T int | int64 | time.Duration](field *T, value T) {
@@ -235,8 +238,8 @@ func (s *Server) GRPCOptions(tls *security.TLS, log *slog.Logger) ([]grpc.Server
 		grpc.UnaryInterceptor(policy.Unary()),
 		grpc.StreamInterceptor(policy.Stream()),
 		grpc.MaxRecvMsgSize(s.limits.CommandBytes),
-		grpc.InitialWindowSize(2 << 20),
-		grpc.InitialConnWindowSize(2 << 20),
+		grpc.InitialWindowSize(int32(s.limits.WindowBytes)),
+		grpc.InitialConnWindowSize(int32(s.limits.WindowBytes)),
 		grpc.ReadBufferSize(64 << 10),
 		grpc.WriteBufferSize(64 << 10),
 		grpc.ConnectionTimeout(10 * time.Second),

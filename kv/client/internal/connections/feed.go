@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/internal/feedgrpc"
-	"github.com/flotillakv/flotilla/network"
 )
 
 // Feed is a stream of a store's change feed.
@@ -41,7 +40,7 @@ func (s *Store) feedConn(p *Pool) (_ *grpc.ClientConn, err error) {
 		return nil, p.ErrClosed
 	}
 	if s.feeds == nil {
-		s.feeds, err = network.Dial(s.Addr, p.DialOptions...)
+		s.feeds, err = p.connect(s.Addr, watchWindow)
 	}
 	return s.feeds, err
 }

@@ -26,10 +26,26 @@ type lane struct {
 	stream.Lane
 }
 
+// A flow control window is the most that a store can send in a round trip. Only a stream that is not
+// read holds its window in memory. Responses to commands are always read, but a watcher may stall.
+const (
+	connectionWindow = 16 << 20
+	watchWindow      = 4 << 20
+)
+
+// connect creates a connection. DialOptions can override its windows.
+func (p *Pool) connect(addr string, streamWindow int32) (*grpc.ClientConn, error) {
+	windows := []grpc.DialOption{
+		grpc.WithInitialWindowSize(streamWindow),
+		grpc.WithInitialConnWindowSize(connectionWindow),
+	}
+	return network.Dial(addr, append(windows, p.DialOptions...)...)
+}
+
 func (p *Pool) dial(id uint64, addr string) (*Store, error) {
 	s := &Store{Addr: addr}
 	for range p.Connections {
-		conn, err := network.Dial(addr, p.DialOptions...)
+		conn, err := p.connect(addr, connectionWindow)
 		if err != nil {
 			s.close(p.ErrClosed)
 			return nil, errors.Wrapf(err, "store %d at %s", id, addr)
