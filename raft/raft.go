@@ -303,6 +303,9 @@ func (n *Node) onOldTerm(m *eraftpb.Message) {
 // send queues a message that vouches for nothing.
 func (n *Node) send(m *eraftpb.Message) {
 	n.sign(m)
+	if n.messages == nil && n.role == Leader {
+		n.messages = make([]*eraftpb.Message, 0, len(n.tracker.Members())) // usually one for each follower
+	}
 	n.messages = append(n.messages, m)
 }
 

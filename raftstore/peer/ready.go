@@ -78,7 +78,7 @@ func (p *Peer) proposeWaiting(out *Output) {
 			}
 		}
 		index, term, err := p.raft.Propose(data, nil)
-		if errors.As(err, new(*raft.Transferring)) { // since this round, so no Ready has said it yet
+		if err != nil && errors.As(err, new(*raft.Transferring)) { // since this round, so no Ready has said it yet
 			p.proposals.waiting = slices.Concat(commands, p.proposals.waiting)
 			return
 		}
