@@ -24,7 +24,7 @@ func staggered(n int, pause time.Duration, call func()) {
 	var calls sync.WaitGroup
 	for range n {
 		calls.Go(call)
-		time.Sleep(pause)
+		time.Sleep(pause) //sleep: the clock is virtual
 	}
 	calls.Wait()
 }
