@@ -226,6 +226,9 @@ func (m *members) dial(r route) (*member, error) {
 	creds := m.creds.Clone()
 	options := m.dialOptions(creds,
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true}),
+		// With adaptive windows, gRPC would send a ping for each response with timestamps.
+		grpc.WithStaticStreamWindowSize(4<<20),
+		grpc.WithStaticConnWindowSize(4<<20),
 		// A search dials again after each of its own pauses; gRPC's must not grow beyond them.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: lastPause, Multiplier: 1, Jitter: 0.2, MaxDelay: lastPause},
