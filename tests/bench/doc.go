@@ -51,8 +51,7 @@
 //
 // Timers and proxies add to the delay, so the report includes the round trip that a probe has seen.
 // The command fails if the probe or any write is faster than the delay allows, or if a leader is in
-// the wrong zone after a run. A region hibernates after five idle seconds, and its next read needs a
-// quorum. Because the turns of the other sides would cause that, all regions are read before each run.
+// the wrong zone after a run.
 //
 // # More stores
 //

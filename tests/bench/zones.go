@@ -22,7 +22,6 @@ type zoning struct {
 	plan
 	roundTrips []time.Duration
 	spread     bool // also measure a cluster without a preferred zone
-	wake       bool
 }
 
 // A zoned is a side with a server in each of three zones.
@@ -36,8 +35,6 @@ type zoned interface {
 	// checkLeaders fails unless all leaders are where the method says.
 	checkLeaders(ctx context.Context) error
 
-	// wake ends the hibernation that the turns of the other sides may have caused.
-	wake(ctx context.Context) error
 	close() error
 }
 
@@ -92,7 +89,6 @@ func readZoning(args []string) (z zoning, err error) {
 	flags.IntVar(&z.pairs, "pairs", 3, "runs of each side for each load")
 	flags.DurationVar(&z.duration, "duration", 500*time.Millisecond, "of each run")
 	flags.BoolVar(&z.spread, "no-preference", true, "also measure the first engine without a preferred zone")
-	flags.BoolVar(&z.wake, "wake", true, "read a key of every region before each run, so that none hibernates")
 	flags.StringVar(&z.output, "o", "", "file for the result as JSON")
 	_ = flags.Parse(args) // it exits
 
@@ -179,12 +175,6 @@ func (z zoning) measure(ctx context.Context, sides []zoned, roundTrip time.Durat
 
 // run measures once, and verifies the conditions.
 func (z zoning) run(ctx context.Context, s zoned, e entrant, roundTrip time.Duration) (result, error) {
-	if z.wake {
-		if err := s.wake(ctx); err != nil {
-			return result{}, err
-		}
-	}
-
 	e.checks = 2 // each may take two round trips
 	r, err := e.measure(ctx, e.side)
 	if err != nil {

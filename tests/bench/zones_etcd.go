@@ -41,9 +41,8 @@ func (z *zonedEtcd) start(ctx context.Context, p plan) (err error) {
 	return p.load("put", 0).fillInBulk(ctx, z.etcd)
 }
 
-func (z *zonedEtcd) title() string              { return "etcd" }
-func (z *zonedEtcd) served() side               { return z.etcd }
-func (z *zonedEtcd) wake(context.Context) error { return nil }
+func (z *zonedEtcd) title() string { return "etcd" }
+func (z *zonedEtcd) served() side  { return z.etcd }
 
 func (z *zonedEtcd) delay(ctx context.Context, roundTrip time.Duration) (probed, error) {
 	for _, link := range z.peers {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -115,14 +114,6 @@ func (z *zonedFlotilla) delay(ctx context.Context, roundTrip time.Duration) (pro
 
 	url := func(store int) string { return "http://" + z.cluster.Stores[store].AdvertisedStatus() + "/readyz" }
 	return probeZones(ctx, url(0), url(1))
-}
-
-func (z *zonedFlotilla) wake(ctx context.Context) error {
-	firstKeys := append(z.plan.borders("raw", z.plan.regions[0]), key(0))
-	return measure.Each(firstKeys, func(key []byte) error {
-		_, _, err := z.client.Txn().GetLatest(ctx, key)
-		return err
-	})
 }
 
 func (z *zonedFlotilla) close() error {

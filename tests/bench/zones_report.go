@@ -32,9 +32,6 @@ func (z zoning) printConditions(w io.Writer) {
 	if z.spread {
 		fmt.Fprintln(w, "Without a preference, its zone leads a third of the regions, and another leads the schedulers.")
 	}
-	if z.wake {
-		fmt.Fprintln(w, "All regions are awake. The first read of a hibernating region takes one more round trip.")
-	}
 }
 
 // print writes tables in Markdown.
