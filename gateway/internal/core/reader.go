@@ -2,11 +2,9 @@ package core
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
 // The values of a group of keys are in memory before they can be counted. So the first group is
@@ -14,7 +12,8 @@ import (
 const (
 	firstGroup  = 4
 	readGroup   = 32
-	smallValues = 64 << 10 // bytes
+	lockGroup   = readGroup / 2 // a transaction keeps a second copy of what it has locked
+	smallValues = 64 << 10      // bytes
 )
 
 // nextGroup returns the number of keys that follow a group of n, after so many bytes of values.
@@ -73,26 +72,6 @@ func (r *reader) fetch(ctx context.Context, keys [][]byte) error {
 	}
 	for _, e := range entries {
 		r.known[string(e.Key)] = e
-	}
-	return err
-}
-
-// expectSuccess fetches the keys of a small transaction's conditions together with those that it
-// reads if they hold. It does not if the other branch writes, whose commit would lock all of them.
-func (r *reader) expectSuccess(ctx context.Context, req *gatewaypb.TxnRequest) error {
-	if len(req.Conditions) == 0 || slices.ContainsFunc(req.Failure, isWrite) {
-		return nil
-	}
-
-	gets, _ := firstGets(req.Success)
-	keys := sortedSet(append(conditionKeys(req.Conditions), gets...))
-	if len(gets) == 0 || len(keys) > firstGroup {
-		return nil
-	}
-
-	err := r.fetch(ctx, keys)
-	if errors.As(err, new(*client.Refused)) {
-		return nil // the caller needs no permission for a branch that does not run
 	}
 	return err
 }

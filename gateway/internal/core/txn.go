@@ -52,9 +52,6 @@ func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest
 	var ran []*gatewaypb.Operation
 	at, err := c.update(ctx, t, planLocks(req), func(tx *client.Tx) (err error) {
 		r := &reader{call: c, from: tx}
-		if err := r.expectSuccess(ctx, req); err != nil {
-			return err
-		}
 		if resp.Succeeded, err = r.allHold(ctx, req.Conditions); err != nil {
 			return err
 		}

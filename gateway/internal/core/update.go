@@ -131,7 +131,7 @@ func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
 // remaining keys are left to the commit.
 func (c *Call) lock(ctx context.Context, tx *client.Tx, keys [][]byte) error {
 	size := 0
-	for n := firstGroup; len(keys) > 0; n = nextGroup(n, size) {
+	for n := firstGroup; len(keys) > 0; n = min(2*n, lockGroup) {
 		values, err := tx.BatchGetForUpdate(ctx, keys[:min(n, len(keys))])
 		if err != nil {
 			return err

@@ -36,6 +36,8 @@ type cluster struct {
 	stores  []*node.Node
 	kv      *client.Client
 	gateway *core.Service
+
+	newClient func() *client.Client
 }
 
 func start(t *testing.T) *cluster {
@@ -57,7 +59,8 @@ func start(t *testing.T) *cluster {
 	require.NoError(t, err)
 	wait.NoError(t, "the split", func() error { return c.split(t.Context()) })
 
-	c.kv = client.New(client.Scheduler(s), client.Options{DialOptions: dial})
+	c.newClient = func() *client.Client { return client.New(client.Scheduler(s), client.Options{DialOptions: dial}) }
+	c.kv = c.newClient()
 	t.Cleanup(c.kv.Close)
 	c.gateway = core.New(core.Options{Scheduler: s, Client: client.Options{DialOptions: dial}})
 	t.Cleanup(c.gateway.Close)

@@ -58,7 +58,20 @@ func TestRoundTrips(t *testing.T) {
 			slices.Sort(counts)
 			assert.Equal(t, op.trips, counts[len(counts)/2], op.name)
 		}
+
+		assert.LessOrEqual(t, firstPut(t, c), 10, "a new client must not find one region after another")
 	})
+}
+
+// firstPut returns the round trips of a put into all regions, by a client that knows none of them.
+func firstPut(t *testing.T, c *cluster) int {
+	kv := c.newClient()
+	defer kv.Close()
+
+	calls := clientCalls(kv)
+	trips := calls[slices.IndexFunc(calls, func(op operation) bool { return op.name == "put of 200 keys" })].run(t)
+	t.Logf("put of 200 keys by a new client: %d", trips)
+	return trips
 }
 
 // run starts the callers evenly over one round trip, and returns the round trips of the slowest.
@@ -160,7 +173,7 @@ func gatewayRequests(s *core.Service) []operation {
 		{"gateway: three gets", 2, 1, batch(gets)},
 		{"gateway: 36 gets", 3, 1, batch(each(pb.Operation_GET, nil, 36))},
 		{"gateway: three increments", 6, 1, batch(each(pb.Operation_INCREMENT, nil, 3))},
-		{"gateway: a condition, gets and puts", 5, 1, txn(true)},
+		{"gateway: a condition, gets and puts", 6, 1, txn(true)},
 		{"gateway: a failed condition and a get", 2, 1, txn(false)},
 	}
 }

@@ -54,6 +54,11 @@ func (t *InTransaction) nextReads(script []Statement) (keys [][]byte, covered in
 		for _, key := range s.args[:s.Commands()] { // only rm has several keys
 			used[string(key)] = true
 		}
+
+		// A condition may end the script, which must then not have waited for later keys.
+		if s.Verb == "cas" || s.Verb == "expect" || s.Verb == "absent" {
+			return keys, i + 1
+		}
 	}
 	return keys, len(script)
 }

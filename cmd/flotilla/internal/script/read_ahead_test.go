@@ -14,7 +14,7 @@ func TestKeysThatAreReadTogether(t *testing.T) {
 		locks        bool
 		covered      int
 	}{
-		{"get b;put x 1;expect a 1;cas c 1 2", "b a c", false, 4},
+		{"get b;put x 1;expect a 1;cas c 1 2", "b a", false, 3},
 		{"get a;rm x b;get b", "a", false, 2},
 		{"get a;incr b;get b", "a", false, 2},
 		{"get a;rm --yes --prefix b;get b", "a", false, 1},
