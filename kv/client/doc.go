@@ -76,7 +76,8 @@
 // A cache maps the key to its region and leader. The request joins the queue of a BatchCommands
 // stream to the leader's store. The stream's sender packs the queued requests into frames, and its
 // receiver delivers each response to the calling goroutine. Commands that BatchCommands lacks
-// (compare-and-swap, checksum, time to live) are unary calls.
+// (compare-and-swap, checksum, time to live) are unary calls. A commit queues the requests for all
+// its regions at once, and starts goroutines for them only after a failure (queued.go).
 //
 // From the age of one second, a client watches the scheduler, and updates the regions and addresses
 // that it has cached. If the scheduler has no watch, or Options.NoWatch is set, the client corrects

@@ -2,10 +2,14 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
+
+// scanPatience is short, because the groups whose regions are cached wait too.
+const scanPatience = 500 * time.Millisecond
 
 // locateAll caches the regions of a batch, many with one call. Without it, a new client would find and
 // serve one region after another. It ignores errors, because each group looks its region up again.
@@ -19,7 +23,7 @@ func (c *Client) locateAll(ctx context.Context, b *batch) {
 		rest := b.items[from:]
 		r := c.regions.Cached(rest[0].place)
 		if r == nil {
-			r, _ = c.regions.LocateMany(ctx, rest[0].place, func() ([]cache.Found, error) { return c.scanRegions(ctx, l, rest) })
+			r, _ = c.scanRegions(ctx, l, rest)
 		}
 		if r == nil {
 			return
@@ -28,19 +32,18 @@ func (c *Client) locateAll(ctx context.Context, b *batch) {
 	}
 }
 
-// scanRegions returns the first regions in the range of some items, at most one for each item.
-func (c *Client) scanRegions(ctx context.Context, l locator, items []item) ([]cache.Found, error) {
-	ctx, cancel := either(ctx, c.ctx)
-	defer cancel()
-	ctx, cancel = context.WithTimeout(ctx, lookupTimeout)
+// scanRegions caches the first regions in the range of some items, at most one for each item. It
+// returns the region of the first item, or nil.
+func (c *Client) scanRegions(ctx context.Context, l locator, items []item) (*region, error) {
+	ctx, cancel := context.WithTimeout(ctx, min(scanPatience, c.options.Budget))
 	defer cancel()
 
 	from, to := items[0].place, base.NextKey(items[len(items)-1].place)
-	regions, err := l.scheduler.ScanRegions(ctx, from, to, min(len(items), maxSmallGroups))
-
-	found := make([]cache.Found, len(regions))
-	for i, r := range regions {
-		found[i] = cache.Found{Meta: r.Meta, Leader: r.Leader}
-	}
-	return found, err
+	return c.regions.LocateMany(ctx, from, func() (found []cache.Found, _ error) {
+		regions, err := l.scheduler.ScanRegions(ctx, from, to, min(len(items), maxSmallGroups))
+		for _, r := range regions {
+			found = append(found, cache.Found{Meta: r.Meta, Leader: r.Leader})
+		}
+		return found, err
+	})
 }
