@@ -104,6 +104,8 @@ func (e *Engine) rewrite(ctx context.Context, tables []table) error {
 			return err
 		}
 	}
+	e.views.retire() // an older snapshot would keep the marks
+
 	for _, t := range tables {
 		if err := e.compactAt(ctx, t.lower); err != nil {
 			return err
