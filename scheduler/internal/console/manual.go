@@ -45,6 +45,7 @@ func renderPage(pages fs.FS, name string) (string, error) {
 	ids := parser.NewContext(parser.WithIDs(headingIDs{}))
 	page := markdown.Parser().Parse(text.NewReader(source), parser.WithContext(ids))
 
+	var images []*ast.Image
 	_ = ast.Walk(page, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // it returns no error
 		if !entering {
 			return ast.WalkContinue, nil
@@ -52,6 +53,8 @@ func renderPage(pages fs.FS, name string) (string, error) {
 		switch n := n.(type) {
 		case *ast.Link:
 			redirectLink(n, pages, name)
+		case *ast.Image:
+			images = append(images, n)
 		case *ast.RawHTML:
 			if string(n.Segments.Value(source)) == "<br>" {
 				lineBreak := ast.NewText()
@@ -62,9 +65,25 @@ func renderPage(pages fs.FS, name string) (string, error) {
 		return ast.WalkContinue, nil
 	})
 
+	for _, image := range images {
+		redirectLink(replaceWithLink(image), pages, name)
+	}
+
 	var html strings.Builder
 	err = markdown.Renderer().Render(&html, source, page)
 	return html.String(), err
+}
+
+// replaceWithLink turns an image into a link with its description, because images are not embedded.
+func replaceWithLink(image *ast.Image) *ast.Link {
+	link := ast.NewLink()
+	link.Destination = image.Destination
+	for image.HasChildren() {
+		link.AppendChild(link, image.FirstChild())
+	}
+
+	image.Parent().ReplaceChild(image.Parent(), image, link)
+	return link
 }
 
 // redirectLink points a link of the page from at the console's view of the manual. A link that

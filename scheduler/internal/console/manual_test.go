@@ -75,3 +75,9 @@ func TestOnlyPagesOfTheManualAreServed(t *testing.T) {
 		require.Contains(t, w.Body.String(), "has no page")
 	}
 }
+
+func TestAnImageBecomesALink(t *testing.T) {
+	html, err := renderPage(fstest.MapFS{"run/a.md": {Data: []byte("![A *new* chart](a.svg)")}}, "run/a.md")
+	require.NoError(t, err)
+	require.Regexp(t, `<a href="`+repository+`docs/run/a.svg"[^>]*>A <em>new</em> chart`, html)
+}
