@@ -1,10 +1,14 @@
 package upgrade_test
 
 import (
+	"os/exec"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // A cluster of the third release uses all its feature levels while it is upgraded, and downgraded
@@ -73,5 +77,21 @@ func (b *bank) requireLevel6TooEarly() {
 	if older == 1 || !testing.Short() {
 		b.requireDeadlineTooEarly()
 		b.requireKindTooEarly()
+		b.requireZonesTooEarly()
 	}
+}
+
+// requireZonesTooEarly requires that leader-zones is rejected while one of several schedulers would
+// ignore it.
+func (b *bank) requireZonesTooEarly() {
+	b.t.Helper()
+	if !slices.ContainsFunc(b.Members, func(m *process.Member) bool { return m.Path == *third }) {
+		return
+	}
+
+	args := append([]string{"config", "set", "leader-zones=a"}, b.Flags()...)
+	out, err := exec.CommandContext(within(b.t, time.Minute), current(b.t), args...).CombinedOutput()
+	require.Error(b.t, err, "%s", out)
+	require.Contains(b.t, string(out), "leader-zones")
+	b.t.Logf("%s", out)
 }
