@@ -42,7 +42,7 @@ type Ready struct {
 	// dropped, and in no later Ready will they come.
 	Role *RoleState
 
-	// SentRound is the heartbeat round that Messages carry, 0 if none. A lease counts from
+	// SentRound is the round that heartbeats or appends in Messages carry, or 0. A lease counts from
 	// the moment this Ready was taken once ConfirmedRound, the newest round of this
 	// leadership that a quorum has answered, reaches it. While leadership is transferred no
 	// round counts, and after a transfer that failed only those that were sent later.

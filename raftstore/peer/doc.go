@@ -26,7 +26,7 @@
 //     waiting; it is answered StaleCommand only when it certainly had no effect.
 //   - Entries are handed to apply only when this store's own log has them
 //     durable, so a restart never finds more applied than logged.
-//   - The lease is counted from the moment a heartbeat round was about to be
+//   - The lease is counted from the moment a round of heartbeats or appends was about to be
 //     sent, and is open only after an entry of the leader's own term was applied.
 //   - A peer that sleeps is woken by its leader, or because this store has stopped
 //     trusting its leader's store, and by nothing else (quiesce.go).
