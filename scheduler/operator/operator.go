@@ -110,7 +110,13 @@ func (o *Operator) overtaken(r *cluster.Region) error {
 		if r.PeerByID(s.Peer.Id) != nil {
 			expected += s.confChanges()
 		}
-	case *PromoteLearner, *DemoteVoter, *RemovePeer, *EnterJoint, *LeaveJoint, *TransferLeader, *Split:
+	case *TransferLeader: // Raft leaves a joint configuration by itself, and may do so first
+		if o.at+1 < len(o.Steps) {
+			if leave, next := o.Steps[o.at+1].(*LeaveJoint); next && leave.done(r) {
+				expected += leave.confChanges()
+			}
+		}
+	case *PromoteLearner, *DemoteVoter, *RemovePeer, *EnterJoint, *LeaveJoint, *Split:
 		// not done means nothing has happened
 	}
 	if now := r.Meta.RegionEpoch.ConfVer; now > expected {
