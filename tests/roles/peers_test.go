@@ -29,9 +29,14 @@ func (c *cluster) requireMembersDial(stopped int, old *tls.Config) {
 		wait.Until(c.t, "a member requests "+path, func() bool { _, ok := own.paths.Load(path); return ok })
 	}
 	own.close()
+
+	hellos := int64(10)
+	if long() {
+		hellos = 300 // these last until the members have checked their links
+	}
 	for name, config := range map[string]*tls.Config{"the old authority": old, "a store's certificate": c.tlsOf("store")} {
 		wrong := c.standIn(stopped, config)
-		wait.Until(c.t, "the members dial a server with "+name, func() bool { return wrong.hellos.Load() >= 10 })
+		wait.Until(c.t, "the members dial a server with "+name, func() bool { return wrong.hellos.Load() >= hellos })
 		wrong.close()
 		for path := range wrong.paths.Range {
 			require.Failf(c.t, "a member accepts "+name, "it requests %s", path)

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -148,11 +149,18 @@ func (p *peerPort) close() {
 	}
 }
 
-// Reaches reports whether another member's peer port responds before ctx ends.
+// Reaches reports whether another member's peer port responds before ctx ends. Like etcd's own
+// connections, it accepts only a member's certificate.
 func (m *Member) Reaches(ctx context.Context, peerURL string) bool {
-	_, err := m.api(peerURL).Do(ctx, http.MethodGet, rafthttp.ProbingPrefix, nil, nil)
+	client := m.options.HTTP
+	if p := m.etcd.Load().peers; p != nil && p.tls != nil {
+		client = &http.Client{Transport: p.transports[0]}
+	}
+
+	api := admin.NewClient(strings.TrimSuffix(peerURL, "/"), client.Do)
+	_, err := api.Do(ctx, http.MethodGet, rafthttp.ProbingPrefix, nil, nil)
 	if ctx.Err() != nil {
-		m.options.HTTP.CloseIdleConnections() // also ends the dial, which outlives its request
+		client.CloseIdleConnections() // also ends the dial, which outlives its request
 	}
 	return err == nil
 }
