@@ -152,9 +152,9 @@ func (p *peerPort) close() {
 // Reaches reports whether another member's peer port responds before ctx ends. Like etcd's own
 // connections, it accepts only a member's certificate.
 func (m *Member) Reaches(ctx context.Context, peerURL string) bool {
-	client := m.options.HTTP
+	client := *m.options.HTTP
 	if p := m.etcd.Load().peers; p != nil && p.tls != nil {
-		client = &http.Client{Transport: p.transports[0]}
+		client.Transport = p.transports[0] // it uses no proxy
 	}
 
 	api := admin.NewClient(strings.TrimSuffix(peerURL, "/"), client.Do)
