@@ -85,7 +85,7 @@ func (m *Member) membersAt(url, intent string) (members []membership.Member, err
 		return nil, err
 	}
 	req.Close = true // the port changes hands
-	resp, err := m.options.HTTP.Do(req)
+	resp, err := m.peerClient.Do(req)
 	if err != nil {
 		return nil, err
 	}

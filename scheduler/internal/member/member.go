@@ -23,7 +23,7 @@ type Options struct {
 
 	ClientURL  string       // where clients dial this scheduler
 	ClientAddr string       // where it listens to them
-	HTTP       *http.Client // calls the other members
+	HTTP       *http.Client // calls the client ports of the other members
 
 	Env    env.Env
 	Logger *slog.Logger
@@ -58,6 +58,8 @@ type Member struct {
 
 	ctx  context.Context           // ends the tasks
 	etcd atomic.Pointer[localEtcd] // nil until etcd has started
+
+	peerClient *http.Client // calls the peer ports of the other members; nil until Start
 }
 
 // New returns a member whose tasks end with ctx. Nothing runs before Start.
@@ -71,6 +73,10 @@ func (m *Member) Start() error {
 	if err := m.dir.removeUnusedEtcd(); err != nil {
 		return err
 	}
+	if err := m.openPeerClient(); err != nil {
+		return err
+	}
+
 	c, begin := m.config, m.foundAlone
 	switch fresh := !m.dir.hasData(); {
 	case fresh && c.Join != "":
@@ -162,9 +168,12 @@ func (m *Member) Close() {
 	if e := m.etcd.Load(); e != nil {
 		e.close()
 	}
+	if m.peerClient != nil {
+		m.peerClient.CloseIdleConnections()
+	}
 }
 
-// api returns a client of the HTTP routes at another member's URL.
+// api returns a client of the HTTP routes at another member's client URL.
 func (m *Member) api(url string) *admin.Client {
 	return admin.NewClient(strings.TrimSuffix(url, "/"), m.options.HTTP.Do)
 }

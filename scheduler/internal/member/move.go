@@ -54,7 +54,7 @@ func (m mover) self() whereabouts {
 func (m mover) whoIsAt(ctx context.Context, url string) (w whereabouts, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()
-	_, err = m.api(url).Do(ctx, http.MethodGet, whoRoute, nil, &w)
+	_, err = m.peerAPI(url).Do(ctx, http.MethodGet, whoRoute, nil, &w)
 	return w, err
 }
 
@@ -132,7 +132,7 @@ func (m mover) askToMove(others []*membership.Member) error {
 	var refusal, silence error
 	for _, x := range others {
 		ctx, cancel := context.WithTimeout(m.ctx, changeTimeout/2)
-		_, err := m.api(x.PeerURLs[0]).Do(ctx, http.MethodPost, moveRoute, m.self(), nil)
+		_, err := m.peerAPI(x.PeerURLs[0]).Do(ctx, http.MethodPost, moveRoute, m.self(), nil)
 		if errors.As(err, new(*admin.NoRoute)) { // an earlier release, so only this member can check the URL
 			err = m.record(ctx, m.self())
 		}

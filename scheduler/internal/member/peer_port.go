@@ -17,7 +17,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -147,20 +146,4 @@ func (p *peerPort) close() {
 	for _, t := range p.transports {
 		t.CloseIdleConnections()
 	}
-}
-
-// Reaches reports whether another member's peer port responds before ctx ends. Like etcd's own
-// connections, it accepts only a member's certificate.
-func (m *Member) Reaches(ctx context.Context, peerURL string) bool {
-	client := *m.options.HTTP
-	if p := m.etcd.Load().peers; p != nil && p.tls != nil {
-		client.Transport = p.transports[0] // it uses no proxy
-	}
-
-	api := admin.NewClient(strings.TrimSuffix(peerURL, "/"), client.Do)
-	_, err := api.Do(ctx, http.MethodGet, rafthttp.ProbingPrefix, nil, nil)
-	if ctx.Err() != nil {
-		client.CloseIdleConnections() // also ends the dial, which outlives its request
-	}
-	return err == nil
 }
