@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
@@ -17,6 +18,9 @@ import (
 //
 // For example, T1 and T2 both want a and b. T1 gets a, and T2 gets b. T1 keeps a and waits for b,
 // while T2 releases b and waits for a.
+//
+// Until the primary key is locked, no heartbeat keeps the other locks alive. If that takes long, they
+// may have expired, so the client also releases them and asks again.
 //
 // A late copy of the release may remove a lock that the transaction has taken again. The prewrite
 // notices that, as it does after an expiry.
@@ -43,6 +47,7 @@ type lockSet struct {
 type grant struct {
 	keys     [][]byte
 	response *kvrpcpb.PessimisticLockResponse
+	received time.Time
 }
 
 // lockItems locks those of the sorted items that have no lock yet. With reads, it keeps their values.
@@ -84,10 +89,16 @@ func (s *lockSet) cut(from int) int {
 // removes their items.
 func (s *lockSet) tryAll(ctx context.Context) error {
 	l := s.locker
+	hadPrimary, asked := l.primary != nil, l.tx.client.options.Env.Now()
 	grants, err := s.askAll(ctx)
 
+	alive := len(grants)
+	if first := grants[0]; !hadPrimary && first.received.Sub(asked) > lockTTL/2 {
+		alive = len(first.keys)
+	}
+
 	kept := 0
-	for kept < len(grants) && grants[kept].keys != nil {
+	for kept < alive && grants[kept].keys != nil {
 		g := grants[kept]
 		kept += len(g.keys)
 		if len(g.keys) > 1 {
@@ -127,7 +138,7 @@ func (s *lockSet) askAll(ctx context.Context) ([]grant, error) {
 			l.keepAlive(keys[0]) // another region may take longer than this lock lives
 		}
 
-		grants[from] = grant{keys: keys, response: a}
+		grants[from] = grant{keys: keys, response: a, received: l.tx.client.options.Env.Now()}
 		return len(keys), nil
 	}
 

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -94,5 +96,34 @@ func firstKeyIsTaken(t *testing.T, s *realStore) {
 	require.Empty(t, s.locks(t, "taken/"))
 
 	set(t, tx, "mine", "taken/b")
+	require.NoError(t, tx.Commit(ctx))
+}
+
+// A lock that has expired before the primary key was locked is taken again, with its new value.
+func firstKeyIsSlow(t *testing.T, s *realStore) {
+	c, ctx := s.relay(t, client.Options{Patience: time.Minute}), t.Context()
+	tx := c.begin(t, pessimistic)
+	_, resume := c.delay(t, locksKey("slow/a"))
+	c.once(locksKey("slow/b"), func(ctx context.Context, q *request) (*response, error) {
+		q.GetPessimisticLock().LockTtl -= uint64(time.Hour.Milliseconds()) // which the relay has added
+		return s.call(ctx, q)
+	})
+
+	var got [][]byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = tx.BatchGetForUpdate(ctx, bytesOf("slow/a", "slow/b"))
+		done <- err
+	}()
+
+	wait.Until(t, "the second key is locked", func() bool { return len(s.locks(t, "slow/")) == 1 })
+	other := c.begin(t, pessimistic)
+	set(t, other, "new", "slow/b")
+	require.NoError(t, other.Commit(ctx))
+
+	resume()
+	require.NoError(t, <-done)
+	require.Equal(t, [][]byte{nil, []byte("new")}, got)
 	require.NoError(t, tx.Commit(ctx))
 }

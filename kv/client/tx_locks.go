@@ -13,8 +13,8 @@ import (
 
 // read repeats a read until no lock blocks it.
 func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
-	if tx.writeOnly {
-		return nil, nil, refused(t.name, "the transaction is write-only; begin it without WriteOnly to read")
+	if err := tx.checkReadable(t.name); err != nil {
+		return nil, nil, err
 	}
 
 	p := tx.client.newRetrier(t.name)

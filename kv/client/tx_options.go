@@ -37,7 +37,8 @@ type TxOptions struct {
 
 	// WriteOnly saves a round trip for a transaction that reads nothing. The transaction starts only
 	// when it commits, and so needs one timestamp instead of two. It is still ordered after every
-	// transaction that has committed by then. Its reads return [*Refused].
+	// transaction that has committed by then. Its reads return [*Refused], except for plain gets of
+	// keys that it has written.
 	//
 	// A pessimistic transaction ignores this option.
 	WriteOnly bool
@@ -85,6 +86,9 @@ func (tx *Tx) reserve(ctx context.Context, op string, keys [][]byte) error {
 	if err := tx.checkWritable(op); err != nil || len(keys) == 0 {
 		return err
 	}
+	if err := tx.checkReadable(op); err != nil {
+		return err
+	}
 
 	items := newBatch(tx.keys, keys, nil).items
 	for _, it := range items {
@@ -105,6 +109,14 @@ func (tx *Tx) reserve(ctx context.Context, op string, keys [][]byte) error {
 		}
 	}
 	tx.forUpdate = true
+	return nil
+}
+
+// checkReadable refuses an operation that needs a snapshot if the transaction has none.
+func (tx *Tx) checkReadable(op string) error {
+	if tx.writeOnly {
+		return refused(op, "the transaction is write-only; begin it without WriteOnly to read")
+	}
 	return nil
 }
 

@@ -46,6 +46,7 @@ func TestPessimisticStories(t *testing.T) {
 		"together":          lockedTogether,
 		"key order":         waitsInKeyOrder,
 		"first key taken":   firstKeyIsTaken,
+		"first key slow":    firstKeyIsSlow,
 		"latest":            latestValues,
 		"latest, 2 phases":  latestDuringTwoPhases,
 		"latest, async":     latestAfterAsyncCommit,

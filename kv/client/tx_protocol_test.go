@@ -287,3 +287,14 @@ func TestAWriteOnlyTransactionStartsWhenItCommits(t *testing.T) {
 		require.Greater(t, blind.CommitTS(), earlier.CommitTS(), protocol)
 	}
 }
+
+func TestARefusedReadLeavesNothingToCommit(t *testing.T) {
+	ctx, c := withTimeout(t), newFake(t, 1).client(client.Options{})
+	blind, err := c.BeginWith(ctx, client.TxOptions{WriteOnly: true})
+	require.NoError(t, err)
+
+	_, _, err = blind.GetForUpdate(ctx, []byte("a"))
+	require.ErrorContains(t, err, "write-only")
+	require.NoError(t, blind.Commit(ctx))
+	require.Zero(t, blind.CommitTS())
+}
