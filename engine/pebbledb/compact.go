@@ -99,12 +99,14 @@ func (e *Engine) compactAt(ctx context.Context, key []byte) error {
 // from above, so each table is sent a deletion of range keys, of which the engine has none.
 func (e *Engine) rewrite(ctx context.Context, tables []table) error {
 	for _, t := range tables {
-		err := e.use(ctx, "mark a table", func() error { return e.db.RangeKeyDelete(t.lower, base.NextKey(t.lower), pebble.NoSync) })
+		err := e.use(ctx, "mark a table", func() error {
+			defer e.views.retire() // an older snapshot would keep the mark
+			return e.db.RangeKeyDelete(t.lower, base.NextKey(t.lower), pebble.NoSync)
+		})
 		if err != nil {
 			return err
 		}
 	}
-	e.views.retire() // an older snapshot would keep the marks
 
 	for _, t := range tables {
 		if err := e.compactAt(ctx, t.lower); err != nil {
