@@ -48,6 +48,21 @@ func (c *Coordinator) afterTransfer(v *cluster.View, r *cluster.Region, to uint6
 		f.Settings.Schedule.RegionRestTime, "schedule.region-rest-time")
 }
 
+// afterMove says what becomes of a region whose last replica a user moves out of a preferred zone.
+func afterMove(f *placement.Forecast, r *cluster.Region, voters []uint64) string {
+	if !f.Settings.Schedule.EnableReplicaChecker {
+		return ""
+	}
+
+	for _, id := range f.MissingZoneStores(voters) {
+		if r.Peer(id) != nil {
+			return fmt.Sprintf("that leaves no replica in zone %s, which replication.leader-zones prefers: "+
+				"the scheduler then moves one back if it can", f.Store(id).Label(settings.ZoneLabel))
+		}
+	}
+	return ""
+}
+
 // ExplainLeaderZone says why a region is not led from each zone that is preferred to its leader's.
 func (c *Coordinator) ExplainLeaderZone(v *cluster.View, r *cluster.Region) (texts []string) {
 	f := c.snapshot(v)

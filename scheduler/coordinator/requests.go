@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -136,7 +137,7 @@ func (c *Coordinator) build(ctx context.Context, v *cluster.View, name string, r
 	goal.Voters, goal.Leader = f.ByZone(r, goal.Voters, goal.Leader)
 	o, err := operator.Build(v, name, r, goal, c.newID(ctx))
 	if err == nil {
-		o.Then = c.then(v.Replicas, len(goal.Voters))
+		o.Then = cmp.Or(c.then(v.Replicas, len(goal.Voters)), afterMove(f, r, goal.Voters))
 	}
 	return o, err
 }

@@ -35,7 +35,7 @@ func (j *judgment) planRepair(s *cluster.Store) {
 	case fit < j.state.Replicas:
 		d.Repair = fmt.Sprintf("its repair is due %s, but needs %s up: start it, or add a store", when, count(j.state.Replicas, "store"))
 	case j.lacksPlaces():
-		d.Repair = "its replicas are not replaced, because replication.isolation-level allows no other store: " +
+		d.Repair = "its replicas may not be replaced, because replication.isolation-level allows too few stores: " +
 			"start it, or add a store"
 		return
 	case left > 0:

@@ -3,6 +3,7 @@ package placement
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -65,15 +66,19 @@ func (f *Forecast) PreferredLeader(r *cluster.Region) uint64 {
 
 // ByZone adapts the voters and the leader of an operator's goal to replication.leader-zones. It sorts
 // the voters by rank, because a leader whose replica is removed hands over to the first that remains.
-// In that case it also chooses the final leader, unless the given one is as good.
+// In that case it also chooses the final leader, unless the given one is as good. Stores whose leaders
+// are evicted come last, also without that setting.
 func (f *Forecast) ByZone(r *cluster.Region, voters []uint64, leader uint64) ([]uint64, uint64) {
-	if !f.PrefersZones() {
-		return voters, leader
+	rank := func(store uint64) int {
+		if f.Settings.Evicts(store) {
+			return math.MaxInt
+		}
+		return f.LeaderRank(r, store)
 	}
+	byRank := func(a, b uint64) int { return cmp.Compare(rank(a), rank(b)) }
 
-	byRank := func(a, b uint64) int { return cmp.Compare(f.LeaderRank(r, a), f.LeaderRank(r, b)) }
 	voters = slices.SortedStableFunc(slices.Values(voters), byRank)
-	if slices.Contains(voters, r.Leader.GetStoreId()) {
+	if !f.PrefersZones() || slices.Contains(voters, r.Leader.GetStoreId()) {
 		return voters, leader
 	}
 

@@ -131,6 +131,46 @@ func TestOrdersOverrideLeaderZones(t *testing.T) {
 	require.Equal(t, w.store(2).replicas, w.store(2).leaders)
 }
 
+func TestNoLeaderPassesThroughAnEvictedStore(t *testing.T) {
+	for name, move := range map[string]func(*World){
+		"a drain": func(w *World) { w.Remove(1) },
+		"a plan":  func(w *World) { w.commit(replace(1, 7)) },
+		"a join":  func(w *World) { w.AddStores("a") },
+	} {
+		for _, zones := range []string{`"a,c"`, `""`} {
+			t.Run(name+" with the zones "+zones, func(t *testing.T) {
+				w := preferring(t, "a")
+				w.set("leader-zones", zones)
+				w.change(func(c *settings.Changes) error { return c.Add(settings.EvictLeader, 3) })
+				w.settle(time.Minute)
+
+				w.watch = func(*cluster.Region) { require.Zero(t, w.store(3).leaders) }
+				move(w)
+				w.settle(20 * time.Minute)
+				require.NotZero(t, w.copies)
+			})
+		}
+	}
+}
+
+func TestAMoveOutOfAPreferredZoneSaysThatItIsUndone(t *testing.T) {
+	w := preferring(t)
+	w.AddStores("d")
+	w.heartbeat(w.store(7))
+
+	for i, zone := range []string{"a", "b", "c"} {
+		r := w.regions[w.order[i]]
+		o, err := w.c.TransferPeer(t.Context(), r.ID(), w.replicaIn(r, zone), 7)
+		require.NoError(t, err)
+		require.Equal(t, zone != "b", strings.Contains(o.Then, "replication.leader-zones"), zone)
+	}
+
+	w.Pass(11 * time.Minute)
+	w.settle(time.Hour)
+	require.Equal(t, 2, w.operators["move-to-leader-zone"])
+	require.Equal(t, 60, w.ledFrom("a"))
+}
+
 func TestMovesKeepLeadersInTheirZone(t *testing.T) {
 	for name, move := range map[string]func(*World){
 		"a store joins": func(w *World) { w.AddStores("a") },

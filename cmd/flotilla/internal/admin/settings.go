@@ -61,7 +61,7 @@ files, environment variables and flags until you reset it. See docs/run/settings
 				if names("leader-zones") {
 					defer warnOfMemberZones(ctx, con, api)
 				}
-				if names("location-labels") || names("leader-zones") || names("isolation-level") {
+				if names("location-labels") || names("leader-zones") || names("isolation-level") || names("max-replicas") {
 					defer warnOfLocations(ctx, con, api)
 				}
 				list, raw, err := api.Settings(ctx)
