@@ -77,14 +77,14 @@ spec:
               scheduler-2=https://scheduler-2.scheduler.flotilla.svc:2380"
             - --status-addr=0.0.0.0:2381
             - --set=replication.location-labels=zone
-            - --set=zone=$(ZONE)
           envFrom:
             - configMapRef: {name: common}
           env:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
-            - name: ZONE
+            # An older image ignores this variable, but would reject a flag.
+            - name: FLOTILLA_ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             # The probes and kubectl exec use these files too.
