@@ -227,7 +227,9 @@ func (b *bank) serve() {
 		goals = append(goals, done.Load()+keptMessages)
 	}
 	for i, done := range b.steps {
-		require.Eventually(b.t, func() bool { return b.t.Failed() || done.Load() >= goals[i] }, time.Minute, poll)
+		if !assert.Eventually(b.t, func() bool { return b.t.Failed() || done.Load() >= goals[i] }, time.Minute, poll) {
+			b.t.Fatalf("client %d has %d of its %d steps left", i, goals[i]-done.Load(), keptMessages)
+		}
 	}
 	require.False(b.t, b.t.Failed(), "a client has failed")
 }
