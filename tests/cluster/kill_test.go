@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -150,6 +151,7 @@ func (s *stage) compareReplicas(t *testing.T) (all []Replica) {
 	t.Helper()
 	rows := 0
 	for _, store := range s.Stores {
+		requireNoDamage(t, store)
 		replicas, err := ReadReplicas(s.dir, *kindOfEngine, store.Name)
 		if err != nil {
 			t.Error(err)
@@ -167,6 +169,20 @@ func (s *stage) compareReplicas(t *testing.T) (all []Replica) {
 		t.Error("no two replicas of a region with rows were found")
 	}
 	return all
+}
+
+// requireNoDamage fails if a store has distrusted one of its replicas. No fault damages a disk, and
+// the repair of a wrong replica would hide it from the comparison.
+func requireNoDamage(t *testing.T, store *process.Role) {
+	t.Helper()
+	for line := range strings.Lines(string(store.Tail(1 << 20))) {
+		switch {
+		case strings.Contains(line, "which it would take over"): // see raftstore/stale_replicas.go
+			t.Logf("%s has missed a merge: %s", store.Name, line)
+		case strings.Contains(line, "quarantined"), strings.Contains(line, "older copy"):
+			t.Errorf("%s: %s", store.Name, line)
+		}
+	}
 }
 
 func TestKilledStoresLoseNothing(t *testing.T) {

@@ -145,7 +145,7 @@ func runFaults(t *testing.T, clients *txnClients, kv *client.Client) (faults int
 }
 
 // readUntilUnlocked makes the final read, and repeats it until the locks of dead transactions
-// have expired and a read has removed them.
+// have expired and a read has removed them. A pessimistic lock blocks only a locking read.
 func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
 	ctx := within(t, 15*time.Second)
 	for locked := true; locked; {
@@ -161,6 +161,14 @@ func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
 			check(t, err)
 			if locked = true; now.Time().Sub(lock.Start.Time()) > 30*time.Second {
 				t.Fatalf("reads do not remove the lock on %s from %d", lock.Key, lock.Start)
+			}
+			if lock.Pessimistic {
+				tx, err := kv.BeginWith(ctx, client.TxOptions{Pessimistic: true})
+				check(t, err)
+				_, _, err = tx.GetForUpdate(ctx, lock.Key)
+				if err = errors.Join(err, tx.Rollback(ctx)); !errors.Is(err, client.ErrTooOld) {
+					check(t, err)
+				}
 			}
 		}
 		if locked {
