@@ -47,7 +47,7 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	require.NoError(t, b.WaitCaughtUp(within(t, time.Minute)))
 	awaitLog(t, upgraded, "feature level is not in force: upgrade")
 	requireLevel(6)
-	b.requireWatchSeesDeletions()
+	b.requireWatchSeesDeletionsIn(7)
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 	b.roll(current(t), upgraded[0]) // it can still go back
 	b.roll(next, upgraded[0])

@@ -139,6 +139,12 @@ func (b *bank) requireWatchTooEarly() {
 // requireWatchSeesDeletions twice deletes a range, and watches from a time before that. The first time
 // may be before the level was in force.
 func (b *bank) requireWatchSeesDeletions() {
+	b.t.Helper()
+	b.requireWatchSeesDeletionsIn(6)
+}
+
+// requireWatchSeesDeletionsIn is the same for directories that must have this format afterwards.
+func (b *bank) requireWatchSeesDeletionsIn(format int) {
 	t := b.t
 	t.Helper()
 	b.deleting.Lock()
@@ -181,5 +187,5 @@ func (b *bank) requireWatchSeesDeletions() {
 		require.Equal(t, map[string]bool{"trash/later": true}, kept)
 		require.NoError(t, b.emptyTrash())
 	}
-	awaitFormat(t, b.Cluster, b.dir, 6)
+	awaitFormat(t, b.Cluster, b.dir, format)
 }
