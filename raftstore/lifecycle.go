@@ -227,6 +227,11 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 		}
 		s.remove(m)
 	}
+	if c := s.claims.Find(id); c != nil { // it came between the removal and the tombstone
+		if _, err := s.missSource(c); err != nil {
+			s.fail(errors.WithMessage(err, "read the state of a merge's source"))
+		}
+	}
 	s.claims.Remove(id)
 	for _, source := range s.claims.Drop(id) {
 		s.router.send(source, peer.Tombstone{TakenOver: true})

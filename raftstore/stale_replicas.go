@@ -96,6 +96,9 @@ func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 	}
 	if by := s.router.find(m.MergeTarget.Id); by != nil {
 		now := by.published.View()
+		if !now.Initialised() && now.Installing {
+			return // its snapshot may be older than the merge; the source will ask again
+		}
 		if now.Initialised() && region.EpochOf(now.Region).Version < m.MergeTarget.RegionEpoch.Version {
 			return
 		}
@@ -152,6 +155,10 @@ func (s *Store) missSource(c *apply.Claim) (missed bool, err error) {
 	if err != nil || local.GetState() != raft_serverpb.PeerState_Tombstone {
 		return false, err
 	}
+	if self := region.PeerOn(c.Source, s.options.StoreID); self != nil && !apply.Forbids(local, self) {
+		return false, nil // an earlier peer's tombstone stays until this one has installed its snapshot
+	}
+
 	s.router.send(c.Target, &peer.SourceLost{
 		Err: errors.Errorf("region %d, which it would take over, was destroyed on this store", c.Source.Id),
 	})
