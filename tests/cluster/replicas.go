@@ -157,17 +157,22 @@ func walk(view engine.Snapshot, cf engine.CF, from, to []byte, visit func(key, v
 	return it.Err()
 }
 
-// CompareReplicas finds replicas of one region and version that differ, and says how
-// many there are that had another one to be compared with. It leaves out replicas
-// that were removed: those that know it, and those that have missed a change of members.
-func CompareReplicas(all []Replica) (compared int, err error) {
+// withoutRemoved leaves out replicas that were removed: those that know it, and those that have
+// missed a change of members.
+func withoutRemoved(all []Replica) []Replica {
 	newest := map[string]uint64{}
 	for _, r := range all {
 		newest[r.shape()] = max(newest[r.shape()], r.Region.GetRegionEpoch().GetConfVer())
 	}
-	all = slices.DeleteFunc(slices.Clone(all), func(r Replica) bool {
+	return slices.DeleteFunc(slices.Clone(all), func(r Replica) bool {
 		return r.Removed || r.Region.GetRegionEpoch().GetConfVer() < newest[r.shape()]
 	})
+}
+
+// CompareReplicas finds replicas of one region and version that differ, and says how
+// many there are that had another one to be compared with. It ignores removed replicas.
+func CompareReplicas(all []Replica) (compared int, err error) {
+	all = withoutRemoved(all)
 	slices.SortFunc(all, func(a, b Replica) int {
 		return cmp.Or(cmp.Compare(a.shape(), b.shape()), cmp.Compare(a.Store, b.Store))
 	})

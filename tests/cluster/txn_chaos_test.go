@@ -108,7 +108,7 @@ func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	check(t, s.WaitCaughtUp(within(t, 30*time.Second)))
 	check(t, s.Stop(20*time.Second))
 	regions := map[uint64]bool{}
-	for _, r := range s.compareReplicas(t) {
+	for _, r := range withoutRemoved(s.compareReplicas(t)) {
 		if regions[r.Region.Id] = true; r.Locks > 0 {
 			t.Errorf("%s has %d locks in region %d", r.Store, r.Locks, r.Region.Id)
 		}
