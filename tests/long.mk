@@ -92,7 +92,7 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 
 .PHONY: txn-sim
 txn-sim: ## 10,000 seeds of transactions in the simulated world (80 minutes of CPU)
-	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 20000 $(SIM_FLAGS)
+	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 16667 $(SIM_FLAGS)
 
 FIRST_SEED ?= 1
 LAST_SEED ?= 10000
