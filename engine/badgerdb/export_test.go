@@ -99,9 +99,25 @@ func RenderLog(format string, args ...any) string { return render(format, args) 
 // IsFailedCompaction is what the logger makes of a warning.
 var IsFailedCompaction = isFailedCompaction
 
+// awaitGoroutines lets the goroutines of a failed engine end, because they may still read tables that
+// closing Badger unmaps. One that waits for a flush never ends.
+func (e *Engine) awaitGoroutines() {
+	ended := make(chan struct{})
+	go func() {
+		e.watched.Wait()
+		close(ended)
+	}()
+
+	select {
+	case <-ended:
+	case <-time.After(10 * time.Second):
+	}
+}
+
 // Release gives up the files of an engine that has failed, or not.
 func (e *Engine) Release() {
 	if e.Close() != nil {
+		e.awaitGoroutines()
 		_ = e.closeBadger()
 		_ = e.lock.Close()
 		if e.blobs != nil {
