@@ -252,14 +252,25 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	args := append([]string{"region", "split", fmt.Sprint(id)}, c.Flags()...)
+	args := []string{"region", "split", fmt.Sprint(id)}
 	for _, k := range keys {
 		args = append(args, fmt.Sprintf("hex:%x", k))
 	}
-	if out, err := exec.CommandContext(ctx, c.Scheduler.Path, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("flotilla region split: %w: %s", err, out)
+	_, err = c.Run(ctx, args...)
+	return err
+}
+
+// Run runs a command of the binary against the cluster, and returns its standard output.
+func (c *Cluster) Run(ctx context.Context, args ...string) ([]byte, error) {
+	var stderr strings.Builder
+	command := exec.CommandContext(ctx, c.Scheduler.Path, slices.Concat(args, c.Flags())...)
+	command.Stderr = &stderr
+
+	out, err := command.Output()
+	if err != nil {
+		return out, fmt.Errorf("flotilla %.80s: %w: %s%s", strings.Join(args, " "), err, out, &stderr)
 	}
-	return nil
+	return out, nil
 }
 
 // Roles are all processes, the scheduler first.

@@ -10,6 +10,7 @@ import (
 // Gateway is a process of `flotilla gateway`.
 type Gateway struct {
 	*Role
+	Etcd string // address of etcd's API, see StartEtcdGateway
 
 	// The gateway's own links, if the cluster has a Network.
 	ToStores    []*Link
