@@ -1,0 +1,92 @@
+package etcdstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// A batch takes no further write after either limit. An entry of up to 1 MiB commits in one phase.
+const (
+	batchBytes = 768 << 10
+	batchTime  = 50 * time.Millisecond
+)
+
+// batch builds the next entry, and the state that follows it.
+type batch struct {
+	*state
+	entry *entry
+
+	// replaced has an element for each change of the write in progress: what the tail had for its row.
+	replaced []*change
+}
+
+func newBatch(last *state, start client.Timestamp) *batch {
+	b := &batch{state: last.clone(), entry: last.nextEntry(start)}
+	b.apply(b.entry)
+	return b
+}
+
+// nextEntry returns an entry without changes that follows the state.
+func (st *state) nextEntry(start client.Timestamp) *entry {
+	return &entry{
+		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted,
+		history: st.base.history.id, start: start, own: true, arrived: time.Now(),
+	}
+}
+
+// take evaluates the first writes, completes the entry, and returns their number.
+func (b *batch) take(writes []*write) (taken int) {
+	for _, w := range writes {
+		b.evaluate(w)
+		taken++
+		if b.entry.size >= batchBytes || time.Since(b.entry.arrived) >= batchTime {
+			break
+		}
+	}
+
+	b.entry.to, b.entry.compacted = b.position, b.compacted
+	b.size += b.entry.size
+	return taken
+}
+
+// evaluate runs one write. If that fails, it leaves no change.
+func (b *batch) evaluate(w *write) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.err = w.ctx.Err()
+	if w.err != nil {
+		return
+	}
+
+	revision := b.revision
+	b.replaced = b.replaced[:0]
+	w.err = w.run(b.state, b, w.evaluate)
+	if w.err != nil {
+		b.undo()
+		b.revision = revision
+	}
+}
+
+func (b *batch) add(c *change) {
+	replaced, _ := b.tail.ReplaceOrInsert(c)
+	b.replaced = append(b.replaced, replaced)
+	b.entry.changes = append(b.entry.changes, c)
+	b.entry.size += c.size()
+}
+
+// undo removes the changes of the write in progress.
+func (b *batch) undo() {
+	first := len(b.entry.changes) - len(b.replaced)
+	for i, c := range slices.Backward(b.entry.changes[first:]) {
+		b.entry.size -= c.size()
+		if replaced := b.replaced[i]; replaced != nil {
+			b.tail.ReplaceOrInsert(replaced)
+		} else {
+			b.tail.Delete(c)
+		}
+	}
+	b.entry.changes = slices.Delete(b.entry.changes, first, len(b.entry.changes))
+}

@@ -1,0 +1,132 @@
+package etcdstore
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+)
+
+const (
+	shortCount     = 256 // rows that are counted before the scheduler is asked for the regions
+	countWorkers   = 8
+	maxKnownCounts = 512
+)
+
+// count returns the number of a state's rows in [from, to).
+func (s *Store) count(ctx context.Context, st *state, from, to []byte) (int, error) {
+	first := 0
+	err := st.scan(ctx, s.kv, client.Scan{From: from, To: to, KeyOnly: true}, func(row, _ []byte) bool {
+		from = row
+		first++
+		return first < shortCount
+	})
+	if err != nil || first < shortCount {
+		return first, err
+	}
+
+	var rest atomic.Int64
+	bounds := s.regionBounds(ctx, base.NextKey(from), to)
+	workers, ctx := errgroup.WithContext(ctx)
+	workers.SetLimit(countWorkers)
+	for i := range len(bounds) - 1 {
+		workers.Go(func() error {
+			return st.scan(ctx, s.kv, client.Scan{From: bounds[i], To: bounds[i+1], KeyOnly: true}, func(_, _ []byte) bool {
+				rest.Add(1)
+				return true
+			})
+		})
+	}
+	err = workers.Wait()
+	return first + int(rest.Load()), err
+}
+
+// regionBounds returns from, the bounds of regions in between, and to. Any bounds give the same
+// count, so it ignores errors.
+func (s *Store) regionBounds(ctx context.Context, from, to []byte) [][]byte {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+
+	bounds := [][]byte{from}
+	in, err := s.kv.Keyspace(ctx)
+	if err != nil || s.scheduler == nil {
+		return append(bounds, to)
+	}
+
+	start, end := mvcc.EncodeKey(slices.Concat(in.TxnPrefix, from)), mvcc.EncodeKey(slices.Concat(in.TxnPrefix, to))
+	regions, _ := s.scheduler.ScanRegions(ctx, start, end, 4096)
+	for _, r := range regions {
+		key, _ := mvcc.DecodeKey(r.Meta.GetStartKey())
+		row := bytes.TrimPrefix(key, in.TxnPrefix)
+		if bytes.Compare(bounds[len(bounds)-1], row) < 0 && bytes.Compare(row, to) < 0 {
+			bounds = append(bounds, row)
+		}
+	}
+	return append(bounds, to)
+}
+
+// knownCounts remembers how many keys follow the latest pages. Every page of a list must count all
+// remaining keys, which would otherwise take quadratic time.
+type knownCounts struct {
+	mu     sync.Mutex
+	counts []knownCount // the newest last
+}
+
+type knownCount struct {
+	history  client.Timestamp
+	revision int64
+	from, to string
+	keys     int
+}
+
+// add records the number of keys in a range of a committed state.
+func (k *knownCounts) add(st *state, from, to []byte, keys int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	if len(k.counts) == maxKnownCounts {
+		k.counts = k.counts[1:]
+	}
+	k.counts = append(k.counts, knownCount{st.base.history.id, st.revision, string(from), string(to), keys})
+}
+
+// get returns the number of keys in a range, if it is known for a revision from the state's base on.
+func (k *knownCounts) get(st *state, from, to []byte) (keys int, found bool) {
+	known, found := k.find(st, from, to)
+	if !found {
+		return 0, false
+	}
+
+	keys = known.keys
+	for c := range st.changesAfter(known.revision) {
+		switch {
+		case bytes.Compare(c.row, from) < 0 || bytes.Compare(c.row, to) >= 0:
+		case c.previous == nil:
+			keys++
+		case c.value == nil:
+			keys--
+		}
+	}
+	return keys, true
+}
+
+func (k *knownCounts) find(st *state, from, to []byte) (knownCount, bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+
+	for _, c := range slices.Backward(k.counts) {
+		usable := c.history == st.base.history.id && st.base.folded.revision <= c.revision && c.revision <= st.revision
+		if usable && c.from == string(from) && c.to == string(to) {
+			return c, true
+		}
+	}
+	return knownCount{}, false
+}

@@ -1,0 +1,118 @@
+package etcdstore
+
+import (
+	"encoding/binary"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	// rowOverhead estimates the memory of a row beside its bytes.
+	rowOverhead = 160
+
+	// maxEntryBytes is above the size of a full batch that ends with the largest write.
+	maxEntryBytes = 64 << 20
+)
+
+// position is a point between two entries of the journal.
+type position struct {
+	revision int64
+	index    int64 // counts the entries; those for leases and compactions take no revision
+}
+
+// change is the new value of a row. A nil value means that the row does not exist.
+type change struct {
+	row, value, previous []byte
+	revision             int64 // 0 unless it is the row of a key
+}
+
+func (c *change) size() int { return rowOverhead + len(c.row) + len(c.value) + len(c.previous) }
+
+// entry is one element of the journal. It does not change after its commit.
+type entry struct {
+	from, to  position
+	history   client.Timestamp // the id of the history that it belongs to
+	start     client.Timestamp // of its transaction, whose snapshot has exactly the entries before it
+	compacted int64
+	changes   []*change
+
+	// The other fields are not stored.
+	size    int // of the changes
+	own     bool
+	arrived time.Time
+	decoded struct {
+		sync.Once
+		events []*mvccpb.Event
+		err    error
+	}
+}
+
+// encode returns all stored fields but from, which is in the key.
+func (e *entry) encode() []byte {
+	body := make([]byte, 0, e.size)
+	for _, c := range e.changes {
+		body = binary.AppendUvarint(body, uint64(c.revision))
+		for _, field := range [][]byte{c.row, c.value, c.previous} {
+			body = append(binary.AppendUvarint(body, uint64(len(field))), field...)
+		}
+	}
+	return rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
+}
+
+func decodeEntry(from position, encoded []byte) (*entry, error) {
+	e := &entry{from: from, to: position{index: from.index + 1}, arrived: time.Now()}
+	var history, start int64
+	compressed, err := parseRowValue(encoded, &e.to.revision, &history, &start, &e.compacted)
+	if err != nil {
+		return nil, err
+	}
+	e.history, e.start = client.Timestamp(history), client.Timestamp(start)
+
+	if size, err := s2.DecodedLen(compressed); err != nil || size > maxEntryBytes || e.to.revision < from.revision {
+		return nil, errDamaged
+	}
+	body, err := s2.Decode(nil, compressed)
+	if err != nil {
+		return nil, errDamaged
+	}
+
+	for len(body) > 0 {
+		c := new(change)
+		if body, err = c.decode(body); err != nil {
+			return nil, err
+		}
+		e.changes = append(e.changes, c)
+		e.size += c.size()
+	}
+	return e, nil
+}
+
+func (c *change) decode(body []byte) (rest []byte, _ error) {
+	revision, n := binary.Uvarint(body)
+	if n <= 0 {
+		return nil, errDamaged
+	}
+	c.revision, body = int64(revision), body[n:]
+
+	for _, field := range []*[]byte{&c.row, &c.value, &c.previous} {
+		length, n := binary.Uvarint(body)
+		if n <= 0 || length > uint64(len(body)-n) {
+			return nil, errDamaged
+		}
+
+		body = body[n:]
+		if length > 0 {
+			*field, body = body[:length:length], body[length:]
+		}
+	}
+
+	if c.row == nil {
+		return nil, errDamaged
+	}
+	return body, nil
+}

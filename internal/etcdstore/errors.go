@@ -1,0 +1,69 @@
+package etcdstore
+
+import (
+	"errors"
+	"fmt"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
+	etcdlease "go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+)
+
+// failure is an error that etcd does not have. It has a status for etcd's clients, and a code for
+// our commands.
+type failure struct {
+	status codes.Code
+	text   string
+}
+
+func (f *failure) Error() string              { return f.text }
+func (f *failure) GRPCStatus() *status.Status { return status.New(f.status, f.text) }
+func (f *failure) Code() string               { return errcode.FailedPrecondition }
+
+var (
+	errNoHistory error = &failure{codes.Unavailable,
+		"the keyspace is not set up for etcd's API: wait for its restore, or run flotilla keyspace create --etcd"}
+	errImporting error = &failure{codes.Unavailable,
+		"an import into the keyspace has not finished: wait for it, or run it again"}
+	errCopied error = &failure{codes.Unavailable, "the keyspace was restored or copied, so its revisions could repeat: " +
+		"when the copy is complete, run flotilla keyspace restart-history"}
+	errStalled error = &failure{codes.Unavailable, "the keyspace's journal does not respond: see flotilla status"}
+
+	errForeignKeys error = &failure{codes.FailedPrecondition,
+		"the keyspace has keys that were not written through etcd's API: use a new keyspace"}
+	errInUse error = &failure{codes.FailedPrecondition,
+		"the keyspace has revisions or leases of its own: import into a new keyspace"}
+	errOtherHistory error = &failure{codes.FailedPrecondition,
+		"another import or a restore has replaced the history of the keyspace: run one at a time"}
+	errClockBehind error = &failure{codes.FailedPrecondition,
+		"the clocks are behind the keyspace's last write, so revisions could repeat: correct the clocks"}
+
+	errDamaged error = &failure{codes.DataLoss,
+		"a row of the keyspace is missing or was not written through etcd's API: restore the keyspace from a backup"}
+	errUnknownFormat error = &failure{codes.FailedPrecondition,
+		"a row of the keyspace has an unknown format: upgrade Flotilla, or restore the keyspace from a backup"}
+
+	errLongKey       error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
+	errWriteTooLarge error = &failure{codes.InvalidArgument,
+		fmt.Sprintf("a write can read or change up to %d MiB: divide its range", maxWriteBytes>>20)}
+)
+
+// asStatus replaces the errors of etcd's evaluator by those that its clients know.
+func asStatus(err error) error {
+	switch {
+	case errors.Is(err, mvcc.ErrCompacted):
+		return rpctypes.ErrGRPCCompacted
+	case errors.Is(err, mvcc.ErrFutureRev):
+		return rpctypes.ErrGRPCFutureRev
+	case errors.Is(err, etcdlease.ErrLeaseNotFound):
+		return rpctypes.ErrGRPCLeaseNotFound
+	case errors.Is(err, etcderrors.ErrKeyNotFound):
+		return rpctypes.ErrGRPCKeyNotFound
+	}
+	return err
+}

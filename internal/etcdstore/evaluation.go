@@ -1,0 +1,254 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	// maxWriteBytes limits what one write reads, and what it changes, with the previous values.
+	maxWriteBytes = 32 << 20
+
+	// A request fetches its rows in groups, and stops in advance after so many bytes.
+	fetchRows  = 32
+	fetchBytes = 8 << 20
+
+	// serializableWait is how long a serializable read waits for a round.
+	serializableWait = 250 * time.Millisecond
+)
+
+type holdKey struct{}
+
+// WithHold returns a context whose calls tell hold how many bytes they have read so far. An error of
+// hold ends the call without effect. hold must not block. One call never runs it concurrently, or
+// after its return.
+func WithHold(ctx context.Context, hold func(total int) error) context.Context {
+	return context.WithValue(ctx, holdKey{}, hold)
+}
+
+// evaluation gives one request access to the rows.
+//
+// Its methods return no errors, because etcd's evaluator takes an error for a false comparison. They
+// call check instead, which unwinds the stack up to run.
+type evaluation struct {
+	store *Store
+	ctx   context.Context
+	hold  func(total int) error // may be nil
+
+	// fetched has the values that some rows had in a committed state.
+	fetched struct {
+		values  map[string][]byte
+		size    int
+		history client.Timestamp
+		index   int64
+	}
+
+	// These fields belong to one call of run.
+	state         *state
+	batch         *batch // nil for a read
+	began         int64  // the revision before the request
+	read, written int
+}
+
+func (s *Store) newEvaluation(ctx context.Context) *evaluation {
+	hold, _ := ctx.Value(holdKey{}).(func(int) error)
+	return &evaluation{store: s, ctx: ctx, hold: hold}
+}
+
+// serveRead evaluates a request on the state of a new round. It fetches the named rows meanwhile. A
+// serializable request settles for the last state if the round fails or takes long.
+func serveRead[R any](
+	ctx context.Context, s *Store, named [][]byte, serializable bool, evaluate func(*evaluation) (R, error),
+) (R, error) {
+	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
+		round := s.joinRound()
+		if err := e.prefetch(named); err != nil {
+			return err
+		}
+
+		st, err := s.awaitState(ctx, round, serializable)
+		if err != nil {
+			return err
+		}
+		return e.run(st, nil, evaluate)
+	})
+}
+
+func (s *Store) awaitState(ctx context.Context, round *barrier, serializable bool) (*state, error) {
+	if serializable {
+		if s.Head().Err == nil {
+			brief, cancel := context.WithTimeout(ctx, serializableWait)
+			defer cancel()
+			_, _ = round.wait(brief)
+		}
+		if st := s.current.Load(); st != nil {
+			return st, nil
+		}
+	}
+	return round.wait(ctx)
+}
+
+// serveWrite fetches the named rows, so that no round has to wait for them, and then lets a round
+// evaluate the request.
+func serveWrite[R any](ctx context.Context, s *Store, named [][]byte, evaluate func(*evaluation) (R, error)) (R, error) {
+	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
+		if err := e.prefetch(named); err != nil {
+			return err
+		}
+		return s.submit(e, evaluate)
+	})
+}
+
+// serve makes an attempt, and another one on a new state if garbage collection has passed the base.
+func serve[R any](
+	ctx context.Context, s *Store, evaluate func(*evaluation) (R, error),
+	attempt func(*evaluation, func(*evaluation) error) error,
+) (none R, _ error) {
+	var response R
+	keep := func(e *evaluation) (err error) {
+		response, err = evaluate(e)
+		return err
+	}
+
+	err := attempt(s.newEvaluation(ctx), keep)
+	if errors.Is(err, client.ErrTooOld) && !client.IsOutcomeUnknown(err) {
+		s.mustReload.Store(true)
+		if _, err = s.Sync(ctx); err == nil {
+			err = attempt(s.newEvaluation(ctx), keep)
+		}
+	}
+
+	if err != nil {
+		return none, err
+	}
+	return response, nil
+}
+
+// aborted is the value with which check panics.
+type aborted struct{ err error }
+
+// check ends the evaluation unless err is nil.
+func check(err error) {
+	if err != nil {
+		panic(aborted{err})
+	}
+}
+
+// run evaluates the request on a state. It also survives a panic of etcd's evaluator, which some
+// requests cause although they pass etcd's checks.
+func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) (err error) {
+	e.state, e.batch, e.began, e.read, e.written = st, b, st.revision, 0, 0
+	defer func() {
+		e.state, e.batch = nil, nil
+		switch p := recover().(type) {
+		case nil:
+		case aborted:
+			err = p.err
+		default:
+			e.store.log.Debug("the evaluation of a request panicked", "stack", string(debug.Stack()))
+			err = &failure{codes.Internal, "the request cannot be evaluated: check that it changes each key only once"}
+		}
+	}()
+
+	// A row that has changed since it was fetched is in the tail, unless the base has moved further.
+	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > st.index {
+		f.values, f.size = nil, 0
+		f.history, f.index = st.base.history.id, st.index
+		if b != nil {
+			f.index = b.entry.from.index
+		}
+	}
+	return asStatus(evaluate(e))
+}
+
+// prefetch reads rows from the latest state.
+func (e *evaluation) prefetch(rows [][]byte) error {
+	st := e.store.current.Load()
+	if st == nil || len(rows) == 0 {
+		return nil
+	}
+
+	return e.run(st, nil, func(e *evaluation) error {
+		for group := range slices.Chunk(rows, fetchRows) {
+			if e.fetched.size < fetchBytes {
+				e.fetch(group)
+			}
+		}
+		return nil
+	})
+}
+
+// fetch reads those of the rows that are not in memory.
+func (e *evaluation) fetch(rows [][]byte) {
+	var missing [][]byte
+	for _, row := range rows {
+		if _, known := e.known(row); !known {
+			missing = append(missing, row)
+		}
+	}
+	if len(missing) == 0 {
+		return
+	}
+
+	values, err := e.state.getBase(e.ctx, e.store.kv, missing)
+	check(err)
+
+	if e.fetched.values == nil {
+		e.fetched.values = make(map[string][]byte, len(missing))
+	}
+	for i, row := range missing {
+		e.fetched.values[string(row)] = values[i]
+		e.fetched.size += len(values[i])
+	}
+	e.account(0)
+}
+
+func (e *evaluation) known(row []byte) (value []byte, known bool) {
+	if value, known = e.state.changed(row); !known {
+		value, known = e.fetched.values[string(row)]
+	}
+	return value, known
+}
+
+// get returns the value of a row, or nil.
+func (e *evaluation) get(row []byte) []byte {
+	value, known := e.known(row)
+	if !known {
+		e.fetch([][]byte{row})
+		value = e.fetched.values[string(row)]
+	}
+	return value
+}
+
+// account records that the response may need more memory.
+func (e *evaluation) account(bytes int) {
+	e.read += bytes
+	if e.batch != nil && e.read > maxWriteBytes {
+		check(errWriteTooLarge)
+	}
+	if e.hold != nil {
+		check(e.hold(max(e.read, e.fetched.size)))
+	}
+}
+
+// set changes a row. The first change of a key gives the request the next revision.
+func (e *evaluation) set(row, value, previous []byte) {
+	c := &change{row: row, value: value, previous: previous}
+	if row[0] == keyPrefix {
+		c.revision = e.began + 1
+		e.batch.revision = c.revision
+	}
+	e.batch.add(c)
+
+	e.written += c.size()
+	if e.written > maxWriteBytes {
+		check(errWriteTooLarge)
+	}
+}

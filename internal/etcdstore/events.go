@@ -1,0 +1,112 @@
+package etcdstore
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sort"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+)
+
+// eventBytes is the size after which a result of Events takes no further revision.
+const eventBytes = 1 << 20
+
+// Events returns the events of all keys in the revisions [from, next), in order and with their
+// previous values. The caller must not change them. next equals from if the store does not know that
+// revision yet.
+//
+// The error is rpctypes.ErrGRPCCompacted if the events are gone. Events serves compacted revisions as
+// long as it has them, because it may learn of a change together with its compaction.
+func (s *Store) Events(ctx context.Context, from int64) (events []*mvccpb.Event, next int64, err error) {
+	st := s.current.Load()
+	if st == nil {
+		if st, err = s.joinRound().wait(ctx); err != nil {
+			return nil, from, err
+		}
+	}
+	if from < st.base.history.firstEvent {
+		return nil, from, rpctypes.ErrGRPCCompacted
+	}
+
+	page := eventPage{next: max(from, emptyRevision+1)}
+	if page.next <= st.base.folded.revision {
+		err = s.readJournal(ctx, st, page.next, page.add)
+	} else {
+		i := sort.Search(len(st.entries), func(i int) bool { return st.entries[i].to.revision >= page.next })
+		for more := true; more && i < len(st.entries); i++ {
+			more, err = page.add(st.entries[i])
+		}
+	}
+
+	if err != nil {
+		return nil, from, err
+	}
+	return page.events, page.next, nil
+}
+
+// eventPage collects a result of Events.
+type eventPage struct {
+	events []*mvccpb.Event
+	next   int64
+	size   int
+}
+
+// add takes the events of an entry, and reports whether the page has capacity for more.
+func (p *eventPage) add(e *entry) (more bool, _ error) {
+	e.decoded.Do(func() { e.decoded.events, e.decoded.err = decodeEvents(e.changes) })
+	if e.decoded.err != nil {
+		return false, e.decoded.err
+	}
+
+	events := e.decoded.events
+	events = events[sort.Search(len(events), func(i int) bool { return events[i].Kv.ModRevision >= p.next }):]
+	for i, event := range events {
+		if p.size >= eventBytes && event.Kv.ModRevision >= p.next {
+			events = events[:i]
+			break
+		}
+		p.next = event.Kv.ModRevision + 1
+		p.size += rowOverhead + len(event.Kv.Key) + len(event.Kv.Value) + len(event.PrevKv.GetValue())
+	}
+
+	if len(p.events) == 0 {
+		p.events = slices.Clip(events)
+	} else {
+		p.events = append(p.events, events...)
+	}
+	return p.size < eventBytes, nil
+}
+
+func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {
+	for _, c := range changes {
+		if c.revision == 0 {
+			continue
+		}
+
+		event := new(mvccpb.Event)
+		if c.value == nil {
+			event.Type, event.Kv = mvccpb.Event_DELETE, &mvccpb.KeyValue{Key: c.row[1:], ModRevision: c.revision}
+		} else if event.Kv, err = decodeKeyValue(c.row, c.value); err != nil {
+			return nil, err
+		}
+
+		if c.previous != nil {
+			if event.PrevKv, err = decodeKeyValue(c.row, c.previous); err != nil {
+				return nil, err
+			}
+		}
+
+		// If a transaction changes a key twice, both events have the value of the revision before.
+		if event.PrevKv.GetModRevision() == c.revision {
+			for i := len(events) - 1; i >= 0 && events[i].Kv.ModRevision == c.revision; i-- {
+				if bytes.Equal(events[i].Kv.Key, event.Kv.Key) {
+					event.PrevKv = events[i].PrevKv
+				}
+			}
+		}
+		events = append(events, event)
+	}
+	return events, nil
+}

@@ -1,0 +1,176 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	expiryTick    = 500 * time.Millisecond
+	expiryLeases  = 2048 // in one step
+	expiryWorkers = 32
+
+	// outage is the delay from which a store assumes that clients could not renew their leases.
+	outage = 2 * time.Second
+
+	// maxGrace limits the seconds that a lease gets after an outage.
+	maxGrace = 30
+)
+
+// expiry decides when leases end. Times are Unix milliseconds.
+//
+// There are two clocks: that of the machine, and the scheduler's in its timestamps. A deadline counts
+// from the later one, and is due when both have passed it. So one wrong clock ends no lease early.
+type expiry struct {
+	now func() time.Time // the machine's clock
+
+	mu        sync.Mutex
+	recovered time.Time // the end of the last outage
+
+	// No lease has a deadline below earliest. The index has a deleted row there for each renewal, which
+	// a scan would have to pass.
+	earliest int64
+
+	// After the scheduler's clock was ahead, its timestamps stand still until the clock reaches them.
+	standing  bool
+	sample    client.Timestamp
+	sampledAt time.Time
+}
+
+// latestTime returns the time from which a new deadline counts.
+func (x *expiry) latestTime(recent client.Timestamp) int64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	now := x.now().UnixMilli()
+	if x.standing && recent.Time().Sub(x.sample.Time()) < expiryTick {
+		return now
+	}
+	return max(now, recent.Time().UnixMilli())
+}
+
+// earliestTime returns the time that both clocks have passed. fresh was requested at asked.
+func (x *expiry) earliestTime(fresh client.Timestamp, asked time.Time) int64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	// A scheduler that has just been elected, or is busy, stands still for some seconds only.
+	if fresh.Time().Sub(x.sample.Time()) >= expiryTick {
+		x.sample, x.sampledAt = fresh, x.now()
+	}
+	x.standing = asked.Sub(x.sampledAt) > 5*time.Second
+	return min(x.now().UnixMilli(), fresh.Time().UnixMilli())
+}
+
+func (x *expiry) noteOutage() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.recovered = x.now()
+}
+
+// spares reports whether the holder of a lease may not have had the time to renew it since an outage.
+func (x *expiry) spares(l lease) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return l.live() && x.now().Sub(x.recovered) < time.Duration(min(l.ttl, maxGrace))*time.Second
+}
+
+// noteChanges looks for new deadlines after a state has been published in place of last.
+func (x *expiry) noteChanges(last, st *state) {
+	if last == nil || last.base.history != st.base.history || last.index < st.base.folded.index {
+		x.noteDeadline(0)
+		return
+	}
+
+	for _, e := range st.entriesAfter(last.position) {
+		for _, c := range e.changes {
+			if c.row[0] == duePrefix && c.value != nil {
+				l, _ := decodeLease(c.value) // the scan reports a damaged row
+				x.noteDeadline(l.deadline)
+			}
+		}
+	}
+}
+
+func (x *expiry) noteDeadline(deadline int64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.earliest = min(x.earliest, deadline)
+}
+
+// takeEarliest returns where a scan must begin. The caller then notes where the next one must begin.
+func (x *expiry) takeEarliest() (deadline int64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	deadline, x.earliest = x.earliest, math.MaxInt64
+	return deadline
+}
+
+// expireLeases revokes the leases that are due. Every store does so.
+func (s *Store) expireLeases(ctx context.Context, _ *state) error {
+	began := time.Now()
+	due, err := s.dueLeases(ctx)
+	if err != nil || time.Since(began) > outage {
+		s.expiry.noteOutage()
+		return err
+	}
+
+	var workers errgroup.Group
+	workers.SetLimit(expiryWorkers)
+	for _, l := range due {
+		workers.Go(func() error { return s.expire(ctx, l) })
+	}
+	return workers.Wait()
+}
+
+func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
+	asked := s.expiry.now()
+	fresh, err := s.kv.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now := s.expiry.earliestTime(fresh, asked)
+
+	// In this order, a new deadline is either in the state, or noted for the next scan.
+	from := s.expiry.takeEarliest()
+	st := s.current.Load()
+	if st == nil {
+		return nil, nil
+	}
+
+	var damaged error
+	err = st.scan(ctx, s.kv, client.Scan{From: rowKey(duePrefix, from), To: rowKey(duePrefix, now)}, func(_, value []byte) bool {
+		var l lease
+		l, damaged = decodeLease(value)
+		s.expiry.noteDeadline(l.deadline)
+		if !s.expiry.spares(l) {
+			due = append(due, l)
+		}
+		return damaged == nil && len(due) < expiryLeases
+	})
+
+	if err = errors.Join(err, damaged); err != nil {
+		s.expiry.noteDeadline(from)
+		return nil, err
+	}
+	s.expiry.noteDeadline(now)
+	return due, nil
+}
+
+// expire revokes a lease that was found to be due, unless it has changed since.
+func (s *Store) expire(ctx context.Context, l lease) error {
+	ended, err := serveWrite(ctx, s, [][]byte{leaseRow(l.id)}, func(e *evaluation) (bool, error) {
+		return e.lease(l.id) == l && !s.expiry.spares(l) && e.revoke(l), nil
+	})
+	if ended {
+		s.totals.expired.Add(1)
+	}
+	return err
+}

@@ -1,0 +1,134 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	foldTick = 500 * time.Millisecond
+
+	// The store that has written the last entry folds after foldAge or foldBytes. Others wait until the
+	// fold is overdue, because two folds at a time conflict.
+	foldAge      = time.Second
+	foldBytes    = 4 << 20
+	foldOverdue  = 3 * time.Second
+	maxFoldBytes = 16 << 20
+
+	// baseAge is how long a checkpoint waits to become the base. By then its fold has removed its locks.
+	baseAge = 900 * time.Millisecond
+)
+
+// folder folds the journal into the rows, and gives the state new bases. An idle store needs them
+// too, or garbage collection would pass its base.
+type folder struct {
+	*Store
+	waiting []agingCheckpoint // the oldest first
+}
+
+type agingCheckpoint struct {
+	checkpoint
+	since time.Time
+}
+
+func (f *folder) step(ctx context.Context, st *state) error {
+	tx, err := f.kv.Begin(ctx)
+	if err != nil {
+		return err
+	}
+
+	present, err := readCheckpoint(ctx, tx)
+	if _, unservable := errors.AsType[*failure](err); err != nil && !unservable {
+		return err
+	}
+	if err != nil || present.history != st.base.history || present.folded.index < st.base.folded.index {
+		f.mustReload.Store(true)
+		return err
+	}
+
+	if unfolded := st.entriesAfter(present.folded); foldIsDue(unfolded) {
+		present, err = f.fold(ctx, tx, present, unfolded)
+	}
+	f.offer(present, st.size > maxTailBytes/2 && present.folded != st.base.folded)
+	return err
+}
+
+func foldIsDue(unfolded []*entry) bool {
+	if len(unfolded) == 0 {
+		return false
+	}
+
+	size := 0
+	for _, e := range unfolded {
+		size += e.size
+	}
+	age := time.Since(unfolded[0].arrived)
+	return age >= foldOverdue || unfolded[len(unfolded)-1].own && (age >= foldAge || size >= foldBytes)
+}
+
+// fold writes the first of the entries that follow the transaction's checkpoint. It returns the new
+// checkpoint, or the old one with an error.
+func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries []*entry) (checkpoint, error) {
+	size := 0
+	for i, e := range entries {
+		if size >= maxFoldBytes {
+			entries = entries[:i]
+			s.foldDue.raise()
+			break
+		}
+		size += e.size
+	}
+
+	last := entries[len(entries)-1]
+	if err := errors.Join(putChanges(tx, entries), putFolded(tx, last)); err != nil {
+		return old, err
+	}
+	if err := tx.Commit(ctx); err != nil {
+		return old, err
+	}
+
+	s.totals.folds.Add(1)
+	return checkpoint{at: tx.CommitTS(), history: old.history, folded: last.to, compacted: last.compacted}, nil
+}
+
+// putChanges writes the last value of each changed row.
+func putChanges(tx *client.Tx, entries []*entry) error {
+	type span struct{ first, last *change }
+	rows := make(map[string]span)
+	for _, e := range entries {
+		for _, c := range e.changes {
+			if earlier, found := rows[string(c.row)]; found {
+				rows[string(c.row)] = span{earlier.first, c}
+			} else {
+				rows[string(c.row)] = span{c, c}
+			}
+		}
+	}
+
+	for _, r := range rows {
+		var err error
+		if r.last.value != nil {
+			err = tx.Put(r.last.row, r.last.value)
+		} else if r.first.previous != nil {
+			err = tx.Delete(r.last.row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// offer adds a checkpoint, and passes those that are old enough to the rounds. If memory is short,
+// none waits.
+func (f *folder) offer(c checkpoint, urgent bool) {
+	f.waiting = append(f.waiting, agingCheckpoint{c, time.Now()})
+	for len(f.waiting) > 0 && (urgent || time.Since(f.waiting[0].since) >= baseAge) {
+		f.nextBase.Store(new(f.waiting[0].checkpoint))
+		f.waiting = f.waiting[1:]
+		f.roundDue.raise()
+	}
+}

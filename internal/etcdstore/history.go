@@ -1,0 +1,177 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	emptyRevision  = 1 // of a keyspace that has never had a key
+	neverCompacted = -1
+
+	// unfinished is the firstEvent of a history whose import has not finished.
+	unfinished = -1
+)
+
+// history is the value of the row that identifies a sequence of revisions.
+type history struct {
+	// id is the start of the transaction that wrote the row. A copy of the row has another start.
+	id client.Timestamp
+
+	firstEvent int64 // the events of lower revisions belong to another history
+
+	// origin is a time in Unix microseconds. No copy of the keyspace has ever had a revision above the
+	// number of microseconds since then, because no journal takes a million revisions in a second.
+	origin int64
+}
+
+func (h history) encode() []byte { return rowValue(nil, int64(h.id), h.firstEvent, h.origin) }
+
+func decodeHistory(value []byte) (h history, err error) {
+	var id int64
+	_, err = parseRowValue(value, &id, &h.firstEvent, &h.origin)
+	h.id = client.Timestamp(id)
+	return h, err
+}
+
+// originOf returns the origin of a history that begins now at a revision. An early origin is safe.
+func originOf(tx *client.Tx, revision int64) int64 {
+	return min(time.Now().UnixMicro(), tx.StartTS().Time().UnixMicro()) - revision
+}
+
+// checkServable returns an error if the history's import has not finished, or its rows are a copy.
+func (h history) checkServable(ctx context.Context, kv *client.Client) error {
+	if h.firstEvent == unfinished {
+		return errImporting
+	}
+
+	versions, _, err := kv.RecentHistory(ctx, rowKey(historyPrefix), 256)
+	if err != nil {
+		return err
+	}
+	for _, r := range versions.Records {
+		if r.Effect == client.EffectPut && r.Start == h.id {
+			return nil
+		} else if r.Effect == client.EffectPut {
+			break
+		}
+	}
+
+	if versions.Lock != nil && versions.Lock.Start == h.id { // it has committed, because it was read
+		return nil
+	}
+	return errCopied
+}
+
+// expectHistory reads the history with a method of a transaction, and checks its id.
+func expectHistory(ctx context.Context, get func(context.Context, []byte) ([]byte, bool, error), id client.Timestamp) error {
+	value, _, err := get(ctx, rowKey(historyPrefix))
+	if err != nil {
+		return err
+	}
+
+	if h, err := decodeHistory(value); err != nil || h.id != id {
+		return errOtherHistory
+	}
+	return nil
+}
+
+// beginHistory writes a history and its first entry, which follows st and leads to a revision. The
+// entry conflicts with the next one of any open store, which then finds the new history.
+func beginHistory(tx *client.Tx, st *state, h history, revision, compacted int64) (*entry, error) {
+	h.id = tx.StartTS()
+	e := st.nextEntry(h.id)
+	e.history, e.to.revision, e.compacted = h.id, revision, compacted
+	return e, errors.Join(tx.Put(rowKey(historyPrefix), h.encode()), putEntry(tx, e))
+}
+
+// beginFoldedHistory is like beginHistory, and discards the changes that are not folded.
+func beginFoldedHistory(tx *client.Tx, st *state, h history, revision, compacted int64) error {
+	e, err := beginHistory(tx, st, h, revision, compacted)
+	if err != nil {
+		return err
+	}
+	return putFolded(tx, e)
+}
+
+// updateHistory runs a transaction on the present state, which is zero in an empty keyspace. It claims
+// turns like a store, so that it also succeeds beside one that is busy.
+func updateHistory(ctx context.Context, kv *client.Client, update func(*client.Tx, *state) error) error {
+	var turn turn
+	for {
+		began := time.Now()
+		tx, err := kv.Begin(ctx)
+		if err != nil {
+			return err
+		}
+
+		st, err := loadAnyState(ctx, tx)
+		if err != nil {
+			return err
+		}
+		if err := update(tx, st); err != nil {
+			return err
+		}
+
+		if err := commitAndSettle(ctx, kv, tx); !errors.Is(err, client.ErrConflict) {
+			return err
+		}
+		if st.revision != 0 {
+			turn.lost(ctx, kv, tx.StartTS(), time.Since(began))
+		}
+	}
+}
+
+func loadAnyState(ctx context.Context, tx *client.Tx) (*state, error) {
+	base, err := readCheckpoint(ctx, tx)
+	if err == nil {
+		return loadState(ctx, tx, base)
+	}
+	if !errors.Is(err, errNoHistory) {
+		return nil, err
+	}
+
+	for _, err := range tx.Range(ctx, client.Scan{KeyOnly: true, Limit: 1}) {
+		if err == nil {
+			err = errForeignKeys
+		}
+		return nil, err
+	}
+	return new(state), nil
+}
+
+// Create sets an empty keyspace up for a Store. It does nothing if that has been done.
+func Create(ctx context.Context, kv *client.Client) error {
+	return updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
+		if st.revision != 0 {
+			return nil
+		}
+		return beginFoldedHistory(tx, st, history{origin: originOf(tx, emptyRevision)}, emptyRevision, neverCompacted)
+	})
+}
+
+// Restart begins a new history with the same keys and leases, and returns its revision. That is above
+// every revision that any copy of the keyspace has had, also if one backup is restored twice. All
+// earlier revisions are compacted, so their watchers start again.
+func Restart(ctx context.Context, kv *client.Client) (revision int64, err error) {
+	err = updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
+		origin := st.base.history.origin
+		revision = max(time.Now().UnixMicro(), tx.StartTS().Time().UnixMicro()) - origin
+
+		switch {
+		case st.revision == 0:
+			return errNoHistory
+		case st.base.history.firstEvent == unfinished:
+			return errImporting
+		case revision <= st.revision+1:
+			return errClockBehind
+		}
+
+		_, err := beginHistory(tx, st, history{firstEvent: revision + 1, origin: origin}, revision, revision)
+		return err
+	})
+	return revision, err
+}

@@ -1,0 +1,147 @@
+package etcdstore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// importBytes is the size of one transaction of an import.
+const importBytes = 4 << 20
+
+// Import fills a keyspace with the keys and leases that an etcd has at one revision. No Store serves
+// the keyspace until it has finished. An Import is not safe for concurrent use, or after an error.
+type Import struct {
+	kv      *client.Client
+	history client.Timestamp
+	began   time.Time // before the timestamp of history was taken
+	leases  map[int64]bool
+	newest  int64 // the highest revision of a key
+
+	rows []client.Pair // not yet written
+	size int
+}
+
+// BeginImport starts an import into a keyspace that is empty or has never been used. It also replaces
+// an import that has not finished.
+func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
+	i := &Import{kv: kv, began: time.Now(), leases: make(map[int64]bool), newest: emptyRevision}
+	err := updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
+		if st.revision != 0 && st.base.history.firstEvent != unfinished {
+			if err := checkUnused(ctx, kv, st); err != nil {
+				return err
+			}
+		}
+
+		i.history = tx.StartTS()
+		return beginFoldedHistory(tx, st, history{firstEvent: unfinished}, emptyRevision, neverCompacted)
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	if _, err := deleteRows(ctx, kv, i.history, rowKey(leasePrefix), rowKey(journalPrefix)); err != nil {
+		return nil, err
+	}
+	return i, nil
+}
+
+func checkUnused(ctx context.Context, kv *client.Client, st *state) error {
+	used := st.revision != emptyRevision
+	err := st.scan(ctx, kv, client.Prefix(rowKey(leasePrefix)), func(_, _ []byte) (more bool) {
+		used = true
+		return false
+	})
+	if used {
+		return errInUse
+	}
+	return err
+}
+
+// AddLease adds a lease, before any of its keys. The times are seconds. A lease that has none left
+// ends soon after the import.
+func (i *Import) AddLease(ctx context.Context, id, grantedTTL, remainingTTL int64) error {
+	if i.leases[id] {
+		return nil
+	}
+	i.leases[id] = true
+
+	// etcd rounds the remaining time down. The scheduler's clock may be ahead of this machine's.
+	now := max(time.Now().UnixMilli(), i.history.Time().Add(time.Since(i.began)).UnixMilli())
+	l := lease{id: id, ttl: max(grantedTTL, minTTL)}
+	if grantedTTL > 0 {
+		l.deadline = now + 1000*(min(max(remainingTTL, 0), grantedTTL)+1)
+	}
+
+	i.add(leaseRow(id), l.encode())
+	i.add(l.dueRow(), l.encode())
+	return i.flushIfFull(ctx)
+}
+
+// AddKey adds a key with its revisions, its version and its lease.
+func (i *Import) AddKey(ctx context.Context, kv *mvccpb.KeyValue) error {
+	if len(kv.Key) > MaxKey {
+		return fmt.Errorf("the key of revision %d has %d bytes: %w", kv.ModRevision, len(kv.Key), errLongKey)
+	}
+	if kv.Lease != 0 && !i.leases[kv.Lease] {
+		return fmt.Errorf("the key of revision %d has lease %x, which was not imported", kv.ModRevision, kv.Lease)
+	}
+
+	i.newest = max(i.newest, kv.ModRevision)
+	i.add(keyRow(kv.Key), encodeKeyValue(kv))
+	if kv.Lease != 0 {
+		i.add(boundRow(kv.Lease, kv.Key), boundValue)
+	}
+	return i.flushIfFull(ctx)
+}
+
+func (i *Import) add(row, value []byte) {
+	i.rows = append(i.rows, client.Pair{Key: row, Value: value})
+	i.size += rowOverhead + len(row) + len(value)
+}
+
+func (i *Import) flushIfFull(ctx context.Context) error {
+	if i.size < importBytes {
+		return nil
+	}
+	return i.flush(ctx)
+}
+
+// flush also locks the history, so that it adds no rows after another import has begun.
+func (i *Import) flush(ctx context.Context) error {
+	err := updateHistory(ctx, i.kv, func(tx *client.Tx, _ *state) error {
+		err := expectHistory(ctx, tx.GetForUpdate, i.history)
+		for _, r := range i.rows {
+			if err == nil {
+				err = tx.Put(r.Key, r.Value)
+			}
+		}
+		return err
+	})
+	i.rows, i.size = nil, 0
+	return err
+}
+
+// Finish lets stores serve the keyspace from the revision at which the keys were read. Earlier
+// revisions are compacted.
+func (i *Import) Finish(ctx context.Context, revision int64) error {
+	if revision < i.newest {
+		return fmt.Errorf("the import is of revision %d, but has a key of revision %d", revision, i.newest)
+	}
+	if err := i.flush(ctx); err != nil {
+		return err
+	}
+
+	return updateHistory(ctx, i.kv, func(tx *client.Tx, st *state) error {
+		if st.base.history.id != i.history {
+			return errOtherHistory
+		}
+
+		h := history{firstEvent: revision + 1, origin: originOf(tx, revision)}
+		return beginFoldedHistory(tx, st, h, revision, revision)
+	})
+}

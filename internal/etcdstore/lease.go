@@ -1,0 +1,231 @@
+package etcdstore
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	etcdlease "go.etcd.io/etcd/server/v3/lease"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	// minTTL is the shortest lease in seconds, as in an etcd with the default election timeout.
+	minTTL = 2
+
+	// One revision deletes the keys of a lease up to these limits.
+	revokeKeys  = 16384
+	revokeBytes = maxWriteBytes / 2
+)
+
+// lease is the value of a lease's row.
+type lease struct {
+	id       int64
+	ttl      int64 // in seconds; 0 if the lease does not exist
+	deadline int64 // in Unix milliseconds; 0 if it is revoked, and some of its keys remain
+}
+
+func (l lease) exists() bool { return l.ttl != 0 }
+func (l lease) live() bool   { return l.deadline != 0 }
+
+func leaseRow(id int64) []byte             { return rowKey(leasePrefix, id) }
+func boundRow(id int64, key []byte) []byte { return append(rowKey(boundPrefix, id), key...) }
+func (l lease) dueRow() []byte             { return rowKey(duePrefix, l.deadline, l.id) }
+
+// boundValue is the value of the rows that list the keys of a lease.
+var boundValue = rowValue(nil)
+
+// encode returns the value of both the lease's row and its row in the index of deadlines.
+func (l lease) encode() []byte {
+	if !l.exists() {
+		return nil
+	}
+	return rowValue(nil, l.id, l.ttl, l.deadline)
+}
+
+func decodeLease(value []byte) (l lease, err error) {
+	_, err = parseRowValue(value, &l.id, &l.ttl, &l.deadline)
+	return l, err
+}
+
+func (e *evaluation) lease(id int64) lease {
+	value := e.get(leaseRow(id))
+	if value == nil {
+		return lease{id: id}
+	}
+
+	l, err := decodeLease(value)
+	check(err)
+	return l
+}
+
+func (e *evaluation) replaceLease(last, next lease) {
+	previous, value := last.encode(), next.encode()
+	e.set(leaseRow(last.id), value, previous)
+	if last.exists() {
+		e.set(last.dueRow(), nil, previous)
+	}
+	if next.exists() {
+		e.set(next.dueRow(), value, nil)
+	}
+}
+
+// extend lets a lease live for ttl seconds from now on.
+func (e *evaluation) extend(l lease, ttl int64) {
+	now := e.store.expiry.latestTime(e.batch.entry.start)
+	e.replaceLease(l, lease{id: l.id, ttl: ttl, deadline: now + 1000*ttl})
+}
+
+// rebind moves a key from one lease to another. The id 0 means none.
+func (e *evaluation) rebind(key []byte, from, to int64) {
+	if from != to && from != 0 {
+		e.set(boundRow(from, key), nil, boundValue)
+	}
+	if from != to && to != 0 {
+		e.set(boundRow(to, key), boundValue, nil)
+	}
+}
+
+// visitBound visits the keys of a lease in order.
+func (e *evaluation) visitBound(id int64, visit func(key []byte) (more bool)) {
+	rows := client.Prefix(boundRow(id, nil))
+	rows.KeyOnly = true
+	check(e.state.scan(e.ctx, e.store.kv, rows, func(row, _ []byte) bool { return visit(row[len(rows.From):]) }))
+}
+
+// revoke deletes a lease and its keys. If they are too many for one revision, it leaves the lease
+// revoked and due, so that any store continues the work.
+func (e *evaluation) revoke(l lease) (complete bool) {
+	var rows [][]byte
+	size := 0
+	complete = true
+	e.visitBound(l.id, func(key []byte) bool {
+		rows = append(rows, keyRow(key))
+		size += len(key)
+		complete = len(rows) < revokeKeys && size < revokeBytes
+		return complete
+	})
+
+	for i, row := range rows {
+		if e.written >= revokeBytes {
+			complete = false
+			break
+		}
+		if i%fetchRows == 0 {
+			e.fetch(rows[i:min(i+fetchRows, len(rows))])
+		}
+		e.deleteKey(row, e.get(row))
+	}
+
+	if complete {
+		e.replaceLease(l, lease{id: l.id})
+	} else {
+		e.replaceLease(l, lease{id: l.id, ttl: l.ttl})
+	}
+	return complete
+}
+
+// LeaseGrant creates a lease.
+func (s *Store) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
+	if req.TTL > etcdlease.MaxLeaseTTL {
+		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
+	}
+	id, ttl := cmp.Or(req.ID, 1+rand.Int64N(math.MaxInt64)), max(req.TTL, minTTL)
+
+	return serveWrite(ctx, s, [][]byte{leaseRow(id)}, func(e *evaluation) (*pb.LeaseGrantResponse, error) {
+		l := e.lease(id)
+		if l.exists() {
+			return nil, rpctypes.ErrGRPCLeaseExist
+		}
+
+		e.extend(l, ttl)
+		return &pb.LeaseGrantResponse{Header: header(e.state.revision), ID: id, TTL: ttl}, nil
+	})
+}
+
+// LeaseRenew gives a lease its full time again. The response has the TTL 0 if the lease has ended.
+func (s *Store) LeaseRenew(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
+	return serveWrite(ctx, s, [][]byte{leaseRow(req.ID)}, func(e *evaluation) (*pb.LeaseKeepAliveResponse, error) {
+		resp := &pb.LeaseKeepAliveResponse{Header: header(e.state.revision), ID: req.ID}
+		if l := e.lease(req.ID); l.live() {
+			e.extend(l, l.ttl)
+			resp.TTL = l.ttl
+		}
+		return resp, nil
+	})
+}
+
+// LeaseRevoke deletes a lease and its keys. A large lease takes several revisions.
+func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	ctx = WithHold(ctx, nil) // the response has no values, and the tail accounts for them
+
+	for begun := false; ; begun = true {
+		resp, err := serveWrite(ctx, s, [][]byte{leaseRow(req.ID)}, func(e *evaluation) (*pb.LeaseRevokeResponse, error) {
+			switch l := e.lease(req.ID); {
+			case !l.exists() && !begun:
+				return nil, rpctypes.ErrGRPCLeaseNotFound
+			case !l.exists(), begun && l.live(): // another store has completed it
+			case !e.revoke(l):
+				return nil, nil
+			}
+			return &pb.LeaseRevokeResponse{Header: header(e.state.revision)}, nil
+		})
+
+		if err != nil && begun {
+			return nil, &client.OutcomeUnknown{Op: "revoke the lease", Cause: err}
+		}
+		if err != nil || resp != nil {
+			return resp, err
+		}
+	}
+}
+
+// LeaseTimeToLive describes a lease. The response has the TTL -1 if the lease does not exist.
+func (s *Store) LeaseTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	named := [][]byte{leaseRow(req.ID)}
+	return serveRead(ctx, s, named, false, func(e *evaluation) (*pb.LeaseTimeToLiveResponse, error) {
+		resp := &pb.LeaseTimeToLiveResponse{Header: header(e.state.revision), ID: req.ID, TTL: -1}
+		l := e.lease(req.ID)
+		if !l.exists() {
+			return resp, nil
+		}
+
+		remaining := l.deadline - s.expiry.latestTime(e.state.base.at) - 1
+		resp.GrantedTTL, resp.TTL = l.ttl, min(max(remaining/1000, 0), l.ttl)
+		if req.Keys {
+			e.visitBound(l.id, func(key []byte) bool {
+				e.account(rowOverhead + len(key))
+				resp.Keys = append(resp.Keys, key)
+				return true
+			})
+		}
+		return resp, nil
+	})
+}
+
+// LeaseLeases lists the leases in the order of their deadlines.
+func (s *Store) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	return serveRead(ctx, s, nil, false, func(e *evaluation) (*pb.LeaseLeasesResponse, error) {
+		// The index of deadlines has this order, but also a deleted row for each renewal.
+		var leases []lease
+		check(e.state.scan(ctx, s.kv, client.Prefix(rowKey(leasePrefix)), func(_, value []byte) bool {
+			l, err := decodeLease(value)
+			check(err)
+			e.account(rowOverhead)
+			leases = append(leases, l)
+			return true
+		}))
+		slices.SortStableFunc(leases, func(a, b lease) int { return cmp.Compare(a.deadline, b.deadline) })
+
+		resp := &pb.LeaseLeasesResponse{Header: header(e.state.revision)}
+		for _, l := range leases {
+			resp.Leases = append(resp.Leases, &pb.LeaseStatus{ID: l.id})
+		}
+		return resp, nil
+	})
+}

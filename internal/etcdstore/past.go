@@ -1,0 +1,167 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+const (
+	maxPastStates = 64
+	maxPastBytes  = 64 << 20
+	pastStateLife = time.Minute // after its last use
+
+	// journalReaders limits the calls that read old entries at a time, and so their memory.
+	journalReaders = 4
+)
+
+// stateAt returns a state that has the keys of a revision, which must not be above that of st.
+func (s *Store) stateAt(ctx context.Context, st *state, revision int64) (*state, error) {
+	switch {
+	case revision == st.revision:
+		return st, nil
+	case revision >= st.base.folded.revision:
+		return st.rewind(revision), nil
+	}
+
+	past := s.past.get(st.base.history.id, revision)
+	if past != nil {
+		return past, nil
+	}
+
+	err := s.readJournal(ctx, st, revision+1, func(e *entry) (more bool, err error) {
+		past, err = s.stateAfter(ctx, e)
+		return false, err
+	})
+	if err != nil {
+		return nil, compactedIfCollected(err)
+	}
+
+	past = past.rewind(revision)
+	s.past.add(past)
+	return past, nil
+}
+
+// stateAfter rebuilds the state that an entry has produced, from the snapshot that its writer had.
+func (s *Store) stateAfter(ctx context.Context, e *entry) (st *state, err error) {
+	err = s.kv.ViewWith(ctx, client.ViewOptions{At: e.start}, func(tx *client.Tx) error {
+		base, err := readCheckpoint(ctx, tx)
+		if err == nil {
+			st, err = loadState(ctx, tx, base)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	if st.position != e.from || st.base.history.id != e.history {
+		return nil, errDamaged
+	}
+	st.apply(e)
+	return st, nil
+}
+
+// readJournal visits the entry that has a revision, and then the following ones. The revision must
+// be folded in the base of st. It reads at that base, where no later compaction has trimmed anything.
+func (s *Store) readJournal(ctx context.Context, st *state, revision int64, visit func(*entry) (bool, error)) error {
+	if err := s.readers.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.readers.Release(1)
+
+	return s.kv.ViewWith(ctx, client.ViewOptions{At: st.base.at}, func(tx *client.Tx) error {
+		journal := journalReader{tx: tx}
+		from, err := journal.find(ctx, revision)
+		if err != nil {
+			return err
+		}
+
+		next := revision
+		for e, err := range journal.entries(ctx, from) {
+			if err != nil {
+				return err
+			}
+			if e.from.revision >= next || e.to.revision > st.revision {
+				break
+			}
+			if e.to.revision < next {
+				continue
+			}
+
+			if more, err := visit(e); err != nil || !more {
+				return err
+			}
+			next = e.to.revision + 1
+		}
+
+		if next == revision {
+			return rpctypes.ErrGRPCCompacted
+		}
+		return nil
+	})
+}
+
+// compactedIfCollected reports a past that garbage collection has deleted as etcd's clients expect it.
+func compactedIfCollected(err error) error {
+	if errors.Is(err, client.ErrTooOld) {
+		return rpctypes.ErrGRPCCompacted
+	}
+	return err
+}
+
+// pastStates keeps the states of old revisions, because a list reads all its pages at one revision.
+type pastStates struct {
+	mu     sync.Mutex
+	states []pastState // the most recently used last
+	size   int
+}
+
+type pastState struct {
+	*state
+	used time.Time
+}
+
+func (p *pastStates) get(history client.Timestamp, revision int64) *state {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for i, past := range p.states {
+		if past.revision == revision && past.base.history.id == history {
+			p.states = append(slices.Delete(p.states, i, i+1), pastState{past.state, time.Now()})
+			return past.state
+		}
+	}
+	return nil
+}
+
+func (p *pastStates) add(st *state) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.size += st.size
+	for len(p.states) > 0 && (len(p.states) >= maxPastStates || p.size > maxPastBytes) {
+		p.dropOldest()
+	}
+	p.states = append(p.states, pastState{st, time.Now()})
+}
+
+func (p *pastStates) dropUnused() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for len(p.states) > 0 && time.Since(p.states[0].used) > pastStateLife {
+		p.dropOldest()
+	}
+}
+
+func (p *pastStates) dropOldest() {
+	p.size -= p.states[0].size
+	p.states = slices.Delete(p.states, 0, 1)
+}

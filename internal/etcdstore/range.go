@@ -1,0 +1,213 @@
+package etcdstore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
+	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// chunkBytes is the size after which a message of RangeStream takes no further key.
+const chunkBytes = 1 << 20
+
+// keyReader reads the keys of one revision.
+type keyReader struct {
+	*evaluation
+	at       *state
+	keysOnly bool
+}
+
+// keysAt returns a reader of a revision, or of the latest one for 0 and below.
+func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
+	switch {
+	case revision <= 0:
+		revision = e.state.revision
+	case revision > e.state.revision:
+		check(rpctypes.ErrGRPCFutureRev)
+	case revision < e.state.compacted:
+		check(rpctypes.ErrGRPCCompacted)
+	}
+
+	at, err := e.store.stateAt(e.ctx, e.state, revision)
+	check(err)
+	return keyReader{e, at, keysOnly}
+}
+
+// Range reads one key if end is nil. An empty end means no upper bound.
+func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
+	keys := e.keysAt(o.Rev, o.FastKeysOnly)
+	result := &mvcc.RangeResult{Rev: e.state.revision}
+
+	if end == nil {
+		result.KVs = keys.one(keyRow(key))
+		result.Count = len(result.KVs)
+		if o.CountOnly {
+			result.KVs = nil
+		}
+		return result, nil
+	}
+
+	from, to := keyRows(key, end)
+	if !o.CountOnly {
+		keys.visit(from, to, o.Limit, func(kv *mvccpb.KeyValue) (more bool) {
+			result.KVs = append(result.KVs, kv)
+			return int64(len(result.KVs)) != o.Limit
+		})
+		result.Count = len(result.KVs)
+	}
+
+	if o.CountOnly || o.Limit > 0 && int64(len(result.KVs)) == o.Limit {
+		result.Count = keys.count(from, to, result.KVs)
+	}
+	return result, nil
+}
+
+// one returns the key of a row, or nothing.
+func (r keyReader) one(row []byte) []*mvccpb.KeyValue {
+	var value []byte
+	var changed bool
+	if r.at == r.state {
+		value = r.get(row)
+	} else if value, changed = r.at.changed(row); !changed {
+		values, err := r.at.getBase(r.ctx, r.store.kv, [][]byte{row})
+		r.checkRead(err)
+		value = values[0]
+	}
+
+	if value == nil {
+		return nil
+	}
+	return []*mvccpb.KeyValue{r.decode(row, value)}
+}
+
+// visit passes the keys of the rows in [from, to) to a function, which is expected to take limit.
+func (r keyReader) visit(from, to []byte, limit int64, take func(*mvccpb.KeyValue) (more bool)) {
+	rows := client.Scan{From: from, To: to, Limit: int(min(max(limit, 0), 1<<30))}
+	r.checkRead(r.at.scan(r.ctx, r.store.kv, rows, func(row, value []byte) bool { return take(r.decode(row, value)) }))
+}
+
+func (r keyReader) decode(row, value []byte) *mvccpb.KeyValue {
+	kv, err := decodeKeyValue(row, value)
+	check(err)
+
+	if r.keysOnly { // etcd omits the lease too; the copy releases the memory of the value
+		kv.Key, kv.Value, kv.Lease = bytes.Clone(kv.Key), nil, 0
+	}
+	r.account(rowOverhead + len(kv.Key) + len(kv.Value))
+	return kv
+}
+
+// count returns the number of keys in the rows [from, to), of which page has the first ones.
+func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) int {
+	total, known := r.store.counts.get(r.at, from, to)
+	if !known {
+		rest := from
+		if len(page) > 0 {
+			rest = rowAfter(page[len(page)-1])
+		}
+
+		n, err := r.store.count(r.ctx, r.at, rest, to)
+		r.checkRead(err)
+		total = len(page) + n
+	}
+
+	// The revisions of a batch may never commit. The evaluator reads one key more than it returns, so
+	// the client's next page begins with the last one.
+	if r.batch == nil && total > shortCount {
+		r.store.counts.add(r.at, from, to, total)
+		if returned := len(page) - 1; returned > 0 {
+			r.store.counts.add(r.at, rowAfter(page[returned-1]), to, total-returned)
+		}
+	}
+	return total
+}
+
+func (r keyReader) checkRead(err error) {
+	if r.at.base.at != r.state.base.at {
+		err = compactedIfCollected(err)
+	}
+	check(err)
+}
+
+func rowAfter(kv *mvccpb.KeyValue) []byte { return base.NextKey(keyRow(kv.Key)) }
+
+// RangeStream serves a request without sorting or filters in several messages, of which the last has
+// the header and the count. It holds no state while send waits, so a compaction can end it.
+func (s *Store) RangeStream(ctx context.Context, req *pb.RangeRequest, send func(*pb.RangeResponse) error) error {
+	if req.CountOnly || len(req.RangeEnd) == 0 {
+		resp, err := s.Range(ctx, req)
+		if err != nil {
+			return err
+		}
+		return send(resp)
+	}
+
+	stream := rangeStream{request: req}
+	stream.from, stream.to = keyRows(req.Key, req.RangeEnd)
+	if bytes.Equal(req.RangeEnd, []byte{0}) {
+		stream.from, stream.to = keyRows(req.Key, nil)
+	}
+
+	for {
+		chunk, err := serveRead(ctx, s, nil, req.Serializable, stream.next)
+		if err != nil {
+			return err
+		}
+
+		last := chunk.Header != nil
+		if err := send(chunk); err != nil || last {
+			return err
+		}
+	}
+}
+
+type rangeStream struct {
+	request  *pb.RangeRequest
+	from, to []byte // the remaining rows
+	revision int64  // the latest one when the stream began
+	sent     int64
+	lastKeys int64 // of the last message
+}
+
+func (s *rangeStream) next(e *evaluation) (*pb.RangeResponse, error) {
+	s.revision = cmp.Or(s.revision, e.state.revision)
+	keys := e.keysAt(cmp.Or(max(s.request.Revision, 0), s.revision), s.request.KeysOnly)
+
+	chunk := new(pb.RangeResponse)
+	from, sent := s.from, s.sent
+	keys.visit(from, s.to, s.lastKeys, func(kv *mvccpb.KeyValue) (more bool) {
+		chunk.Kvs = append(chunk.Kvs, kv)
+		sent++
+		return e.read < chunkBytes && sent != s.request.Limit
+	})
+	if len(chunk.Kvs) > 0 {
+		from = rowAfter(chunk.Kvs[len(chunk.Kvs)-1])
+	}
+
+	switch {
+	case sent > 0 && sent == s.request.Limit:
+		rest := keys.countAfterStream(keyRow(s.request.Key), from, s.to, int(sent))
+		chunk.Header, chunk.Count, chunk.More = header(s.revision), sent+int64(rest), rest > 0
+	case e.read < chunkBytes:
+		chunk.Header, chunk.Count = header(s.revision), sent
+	}
+
+	s.from, s.sent, s.lastKeys = from, sent, int64(len(chunk.Kvs))
+	return chunk, nil
+}
+
+// countAfterStream returns the number of keys in [next, to), after a stream has sent those in
+// [from, next).
+func (r keyReader) countAfterStream(from, next, to []byte, sent int) int {
+	if total, known := r.store.counts.get(r.at, from, to); known {
+		r.store.counts.add(r.at, next, to, total-sent)
+	}
+	return r.count(next, to, nil)
+}

@@ -1,0 +1,103 @@
+package etcdstore
+
+import (
+	"encoding/binary"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+)
+
+// MaxKey is the length of the longest key. The rest of the cluster's 8 KiB is for prefixes.
+const MaxKey = 8000
+
+// formatVersion is the first byte of every value. No value is empty, so nil means a missing row.
+const formatVersion = 1
+
+// The first byte of a row's key. None of them is text, so a stray key is not mistaken for a row.
+const (
+	foldPrefix byte = 1 + iota
+	leasePrefix
+	duePrefix
+	boundPrefix
+	keyPrefix
+	journalPrefix
+	historyPrefix // these two follow the journal, so that a round reads all three in one scan
+	turnPrefix
+	endPrefix
+)
+
+// rowKey returns a prefix followed by numbers. Those that are not negative sort in their order.
+func rowKey(prefix byte, numbers ...int64) []byte {
+	row := append(make([]byte, 0, 1+8*len(numbers)), prefix)
+	for _, n := range numbers {
+		row = binary.BigEndian.AppendUint64(row, uint64(n))
+	}
+	return row
+}
+
+// parseRowKey is the inverse of rowKey.
+func parseRowKey(row []byte, numbers ...*int64) error {
+	if len(row) != 1+8*len(numbers) {
+		return errDamaged
+	}
+
+	for i, n := range numbers {
+		*n = int64(binary.BigEndian.Uint64(row[1+8*i:]))
+	}
+	return nil
+}
+
+// keyRow returns the row of a key or a bound. It shortens those that are longer than any stored key,
+// which keeps their order relative to the stored keys.
+func keyRow(key []byte) []byte {
+	key = key[:min(len(key), MaxKey+1)]
+	return append(append(make([]byte, 0, 1+len(key)), keyPrefix), key...)
+}
+
+// keyRows returns the bounds of the rows of the keys in [key, end). An empty end means no bound.
+func keyRows(key, end []byte) (from, to []byte) {
+	if len(end) == 0 {
+		return keyRow(key), rowKey(keyPrefix + 1)
+	}
+	return keyRow(key), keyRow(end)
+}
+
+// rowValue returns the format version, the numbers and then the payload.
+func rowValue(payload []byte, numbers ...int64) []byte {
+	var buffer [64]byte
+	head := append(buffer[:0], formatVersion)
+	for _, n := range numbers {
+		head = binary.AppendVarint(head, n)
+	}
+	return append(append(make([]byte, 0, len(head)+len(payload)), head...), payload...)
+}
+
+// parseRowValue is the inverse of rowValue. The payload is a part of value.
+func parseRowValue(value []byte, numbers ...*int64) (payload []byte, err error) {
+	if len(value) == 0 {
+		return nil, errDamaged
+	}
+	if value[0] != formatVersion {
+		return nil, errUnknownFormat
+	}
+
+	payload = value[1:]
+	for _, n := range numbers {
+		var size int
+		if *n, size = binary.Varint(payload); size <= 0 {
+			return nil, errDamaged
+		}
+		payload = payload[size:]
+	}
+	return payload, nil
+}
+
+func encodeKeyValue(kv *mvccpb.KeyValue) []byte {
+	return rowValue(kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
+}
+
+// decodeKeyValue returns a message that shares the memory of its arguments.
+func decodeKeyValue(row, value []byte) (kv *mvccpb.KeyValue, err error) {
+	kv = &mvccpb.KeyValue{Key: row[1:len(row):len(row)]}
+	kv.Value, err = parseRowValue(value, &kv.CreateRevision, &kv.ModRevision, &kv.Version, &kv.Lease)
+	return kv, err
+}

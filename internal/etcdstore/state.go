@@ -1,0 +1,163 @@
+package etcdstore
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/google/btree"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// checkpoint says which entries the rows contain in the snapshot at a timestamp.
+type checkpoint struct {
+	at        client.Timestamp
+	history   history
+	folded    position
+	compacted int64 // at that position
+}
+
+func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
+	c := checkpoint{at: tx.StartTS()}
+	values, err := tx.BatchGet(ctx, [][]byte{rowKey(historyPrefix), rowKey(foldPrefix)})
+	if err != nil {
+		return c, err
+	}
+	if values[0] == nil {
+		return c, errNoHistory
+	}
+
+	if c.history, err = decodeHistory(values[0]); err != nil {
+		return c, err
+	}
+	_, err = parseRowValue(values[1], &c.folded.revision, &c.folded.index, &c.compacted)
+	return c, err
+}
+
+// putFolded records that the rows contain all entries up to and including e.
+func putFolded(tx *client.Tx, e *entry) error {
+	return tx.Put(rowKey(foldPrefix), rowValue(nil, e.to.revision, e.to.index, e.compacted))
+}
+
+// state is the contents of the keyspace at one position. A state that other goroutines can see is
+// never changed: change a clone.
+type state struct {
+	position
+	compacted int64
+
+	base    checkpoint
+	entries []*entry               // from base.folded to position
+	tail    *btree.BTreeG[*change] // the last change of each row in the entries
+	size    int                    // of the entries
+}
+
+// loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
+func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, error) {
+	st := &state{
+		position: base.folded, compacted: base.compacted, base: base,
+		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
+	}
+
+	journal := journalReader{tx: tx}
+	for e, err := range journal.entries(ctx, base.folded) {
+		if err != nil {
+			return nil, err
+		}
+		if e.from != st.position { // only folded entries are trimmed
+			return nil, errDamaged
+		}
+		st.apply(e)
+	}
+	return st, nil
+}
+
+// clone takes constant time. The clone is valid as long as st does not change. Only one clone at a
+// time may add entries, because they share the list's array.
+func (st *state) clone() *state {
+	next := *st
+	tail := *st.tail // Clone writes to its receiver, which other goroutines may be reading
+	next.tail = tail.Clone()
+	return &next
+}
+
+// apply adds the entry that follows the state's position.
+func (st *state) apply(e *entry) {
+	for _, c := range e.changes {
+		st.tail.ReplaceOrInsert(c)
+	}
+
+	st.entries = append(st.entries, e)
+	st.position, st.compacted = e.to, e.compacted
+	st.size += e.size
+}
+
+// entriesAfter returns the entries that follow p, which must not precede the base.
+func (st *state) entriesAfter(p position) []*entry {
+	return st.entries[min(p.index, st.index)-st.base.folded.index:]
+}
+
+// withBase returns the same contents on a later base, without the entries that it contains.
+func (st *state) withBase(base checkpoint) *state {
+	next := st.clone()
+	next.base, next.entries = base, slices.Clone(st.entriesAfter(base.folded))
+
+	for _, e := range st.entries[:len(st.entries)-len(next.entries)] {
+		next.size -= e.size
+		for _, c := range e.changes {
+			if last, _ := next.tail.Get(c); last == c {
+				next.tail.Delete(c)
+			}
+		}
+	}
+	return next
+}
+
+// changesAfter returns the changes of keys after a revision and up to the state's own, the newest
+// first. The revision must not precede the base.
+func (st *state) changesAfter(revision int64) iter.Seq[*change] {
+	return func(yield func(*change) bool) {
+		for _, e := range slices.Backward(st.entries) {
+			for _, c := range slices.Backward(e.changes) {
+				if c.revision > revision && c.revision <= st.revision && !yield(c) {
+					return
+				}
+			}
+			if e.from.revision <= revision {
+				return
+			}
+		}
+	}
+}
+
+// rewind returns a state whose keys are those of an earlier revision, which must not precede the
+// base. It serves only to read keys.
+func (st *state) rewind(revision int64) *state {
+	past := st.clone()
+	past.revision = revision
+	for c := range st.changesAfter(revision) {
+		past.tail.ReplaceOrInsert(&change{row: c.row, value: c.previous})
+	}
+	return past
+}
+
+// changed returns the value of a row, if the tail has it.
+func (st *state) changed(row []byte) (value []byte, found bool) {
+	if c, found := st.tail.Get(&change{row: row}); found {
+		return c.value, true
+	}
+	return nil, false
+}
+
+// firstChange returns the tail's first row in [from, to), or nil.
+func (st *state) firstChange(from, to []byte) (first *change) {
+	st.tail.AscendRange(&change{row: from}, &change{row: to}, func(c *change) bool {
+		first = c
+		return false
+	})
+	return first
+}
+
+// firstEvent returns the lowest revision at which a new watch may start.
+func (st *state) firstEvent() int64 { return max(st.compacted, st.base.history.firstEvent) }
