@@ -20,6 +20,10 @@ type Keyspace struct {
 
 	// The client puts these before raw and transactional keys. The bounds of regions include them.
 	RawPrefix, TxnPrefix []byte
+
+	// Etcd is true if gateways serve the keyspace through etcd's API. Its rows then have an internal
+	// format, and any write by another program damages it.
+	Etcd bool
 }
 
 // Keyspace returns the keyspace that Options.Keyspace names, or the zero value if that is empty.
@@ -30,7 +34,7 @@ func (c *Client) Keyspace(ctx context.Context) (Keyspace, error) {
 		return Keyspace{}, err
 	}
 	return Keyspace{
-		Name: k.Name, ID: k.ID, V2: k.V2(), Kind: k.Kind,
+		Name: k.Name, ID: k.ID, V2: k.V2(), Kind: k.Kind, Etcd: k.Etcd(),
 		RawPrefix: c.scope.Cached(keyspace.Raw).Whole(nil), TxnPrefix: txn.Whole(nil),
 	}, nil
 }

@@ -3,6 +3,7 @@ package keyspaceadmin
 import (
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -37,6 +38,9 @@ type Keyspace struct {
 	// Unconfirmed lists the stores that do not enforce the newest change yet. It is empty in a List.
 	Unconfirmed []uint64 `json:"unconfirmed_stores,omitempty"`
 }
+
+// Etcd reports whether the keyspace is served through etcd's API.
+func (k *Keyspace) Etcd() bool { return k.Config[keyspace.ConfigAPI] == keyspace.APIEtcd }
 
 // Quota limits a keyspace. Zero means no limit.
 type Quota struct {

@@ -40,6 +40,7 @@ type Cluster struct {
 	connect   time.Duration // if not 0, a shorter time-out for reaching the scheduler
 	tls       security.TLS
 	session   *Session // nil outside the shell
+	allowEtcd bool     // see AllowingEtcd
 }
 
 // defaultTimeout is the time-out of the commands that do not wait for long operations.
@@ -114,7 +115,7 @@ func (*KeyspaceName) Type() string { return "string" }
 // LookUpKeyspace returns the keyspace that --keyspace names, or the zero value without one.
 func (f *Cluster) LookUpKeyspace() (k client.Keyspace, err error) {
 	if f.Keyspace != "" {
-		err = f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) (err error) {
+		err = f.AllowingEtcd().WithClient(client.Options{}, func(ctx context.Context, c *client.Client) (err error) {
 			k, err = c.Keyspace(ctx)
 			return err
 		})
@@ -240,8 +241,13 @@ func (f *Cluster) Connect(ctx context.Context, o client.Options, do func(*schedu
 	o.Keyspace = f.Keyspace
 	c := client.New(client.Scheduler(s), o)
 	defer c.Close()
-	if _, err := c.Keyspace(ctx); err != nil {
+
+	k, err := c.Keyspace(ctx)
+	if err != nil {
 		return err
+	}
+	if k.Etcd && !f.allowEtcd {
+		return onlyForEtcd(k.Name)
 	}
 	return do(s, c)
 }

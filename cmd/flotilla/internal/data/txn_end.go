@@ -92,7 +92,7 @@ func checkLocksInKeyspace(f *kvFlags, start uint64) error {
 	if f.Keyspace == "" {
 		return nil
 	}
-	return f.WithClient(client.Options{AllKeyspaces: true}, func(ctx context.Context, c *client.Client) error {
+	return f.AllowingEtcd().WithClient(client.Options{AllKeyspaces: true}, func(ctx context.Context, c *client.Client) error {
 		if plan, err := c.PlanEnd(ctx, client.Timestamp(start)); err != nil || len(plan.Parts) > 0 {
 			return err
 		}

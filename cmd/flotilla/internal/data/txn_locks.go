@@ -59,7 +59,7 @@ command again to resolve the remaining locks.`,
 			}
 			bounds = append(bounds, nil, nil)
 			q.from, q.to = bounds[0], bounds[1]
-			return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+			return f.AllowingEtcd().WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 				if q.waits {
 					return listWaits(ctx, con, c, f, q)
 				}

@@ -25,6 +25,8 @@ func (s *Spec) check(holds kind.Kind) error {
 	if err := keyspace.CheckName(s.Name); err != nil {
 		return invalidf("%v", err)
 	}
+
+	etcd := s.Config[keyspace.ConfigAPI] == keyspace.APIEtcd
 	switch v2 := len(s.Prefix) == 0; {
 	case len(s.Prefix) > MaxPrefixBytes:
 		return invalidf("the prefix has %d bytes, and the limit is %d", len(s.Prefix), MaxPrefixBytes)
@@ -36,6 +38,10 @@ func (s *Spec) check(holds kind.Kind) error {
 		return invalidf("the kind %.40q is not transactional or raw", s.Kind)
 	case !v2 && s.Kind != "":
 		return invalidf("a prefix keyspace has the kind of its cluster: leave out the kind or the prefix")
+	case etcd && s.Kind != kind.Transactional:
+		return invalidf("api=etcd needs the transactional kind: use flotilla keyspace create --etcd")
+	case etcd && s.Name == keyspace.DefaultName:
+		return invalidf("clients that name no keyspace write to DEFAULT: choose another name for etcd's API")
 	case v2 && s.Raw:
 		return invalidf("raw is only for a prefix keyspace: for one of API V2, set the kind to raw")
 	case v2 && holds == kind.Raw:

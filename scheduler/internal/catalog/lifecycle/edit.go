@@ -69,6 +69,11 @@ func SetQuota(k *keyspace.Keyspace, q keyspace.Quota, size uint64) {
 
 // SetConfig sets the given keys of a keyspace's configuration, and deletes those without a value.
 func SetConfig(k *keyspace.Keyspace, changes map[string]*string) error {
+	if api, changed := changes[keyspace.ConfigAPI]; changed && k.Etcd() != (api != nil && *api == keyspace.APIEtcd) {
+		return refusedf("api=etcd describes the format of the data in keyspace %s, and cannot be added or removed: "+
+			"create another keyspace", k.Name)
+	}
+
 	if k.Config == nil {
 		k.Config = make(map[string]string)
 	}

@@ -1,0 +1,23 @@
+package command
+
+import "fmt"
+
+// AllowingEtcd returns a copy of the flags whose clients may enter a keyspace of etcd's API.
+// Connect otherwise rejects such a keyspace, so a new command cannot damage one by default.
+func (f *Cluster) AllowingEtcd() *Cluster {
+	allowed := *f
+	allowed.allowEtcd = true
+	return &allowed
+}
+
+func onlyForEtcd(name string) error {
+	text := fmt.Sprintf("keyspace %s is for etcd's API, and this command cannot read or write its keys", name)
+	return Advise(NotMet(text), "etcdctl with the keyspace's endpoint on a gateway; "+
+		"flotilla kv import --from-etcd needs --keep-revisions here")
+}
+
+// NotForEtcd returns the error of a command that needs a keyspace of etcd's API.
+func NotForEtcd(name string) error {
+	return Advise(NotMet(fmt.Sprintf("keyspace %s is not for etcd's API", name)),
+		"a keyspace from flotilla keyspace create --etcd")
+}
