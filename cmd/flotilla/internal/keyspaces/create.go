@@ -16,6 +16,7 @@ import (
 
 func (p *commands) create() *cobra.Command {
 	var req keyspaceadmin.CreateRequest
+	var etcd bool
 	c := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a keyspace",
@@ -26,12 +27,16 @@ With --kind, the keyspace holds only transactional keys, or only raw ones. Comma
 then use that kind without --txn, and stores reject the other. The kind cannot be changed later.
 Without --kind, the keyspace has both kinds of keys, separately.
 
+With --etcd, create a keyspace for etcd's clients, which gateways serve. If that is interrupted, run
+the command again. See docs/build/etcd.md.
+
 With --prefix, create a keyspace for V1 clients instead. It consists of the keys that begin with
 the prefix, including those that exist already.
 
 After the first keyspace, the cluster cannot go back to a release without keyspaces. The command
 warns before each step that is permanent, and asks if it runs in a terminal.`,
 		Example: `  flotilla keyspace create orders --kind transactional --bytes 50GiB --requests 2000
+  flotilla keyspace create kube --etcd
   flotilla keyspace create DEFAULT
   flotilla keyspace create vol1 --prefix 'vol1\xfd'`,
 		Args: oneName, ValidArgsFunction: cobra.NoFileCompletions,
@@ -39,6 +44,7 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 	c.Flags().StringVar(&req.Kind, "kind", "", "the only kind of keys that the keyspace accepts: transactional or raw")
 	c.Flags().Var((*prefixFlag)(&req.Prefix), "prefix", `the prefix of a V1 client's keys, with escapes such as \xfd, or as hex:, b64: or text:`)
 	c.Flags().BoolVar(&req.Raw, "raw", false, "with --prefix: make a cluster without data raw, instead of transactional")
+	c.Flags().BoolVar(&etcd, "etcd", false, "create the keyspace for clients of etcd's API")
 	addQuotaFlags(c, &req.Quota)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		req.Name = args[0]
@@ -53,6 +59,12 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 				return err
 			}
 		}
+		if etcd {
+			if len(req.Prefix) > 0 || req.Kind == string(kind.Raw) {
+				return command.Usage(errors.New("--etcd cannot be combined with --prefix or --kind raw"))
+			}
+			req = EtcdRequest(req.Name, req.Quota)
+		}
 
 		p.WaitLong(c, changeTimeout)
 		if !p.yes {
@@ -60,14 +72,19 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 				return err
 			}
 		}
+		if etcd {
+			return p.createEtcd(req)
+		}
 		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
 			k, raw, err := api.Create(ctx, req)
 			return k, raw, command.StoppedWaiting(ctx, err, "the keyspace is not ready yet", "flotilla keyspace list")
-		}, func(k *keyspaceadmin.Keyspace) {
-			p.con.Printf("keyspace %s is created (id %d, %s)\n", k.Name, k.ID, keysOf(k))
-		})
+		}, p.printCreated)
 	}
 	return p.withYes(c)
+}
+
+func (p *commands) printCreated(k *keyspaceadmin.Keyspace) {
+	p.con.Printf("keyspace %s is created (id %d, %s)\n", k.Name, k.ID, keysOf(k))
 }
 
 // parseKind checks the argument of --kind, and gives it the spelling of the API.

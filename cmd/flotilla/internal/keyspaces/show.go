@@ -75,6 +75,8 @@ func (p *commands) printDetails(k *keyspaceadmin.Keyspace) {
 
 func keysOf(k *keyspaceadmin.Keyspace) string {
 	switch {
+	case k.Etcd():
+		return "etcd's API"
 	case k.Kind != "":
 		return "API V2, " + k.Kind
 	case len(k.Prefix) == 0:

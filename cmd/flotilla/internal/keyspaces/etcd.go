@@ -1,0 +1,82 @@
+package keyspaces
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// EtcdRequest describes a keyspace of etcd's API. Its creation must be followed by InitializeEtcd.
+func EtcdRequest(name string, quota keyspaceadmin.Quota) keyspaceadmin.CreateRequest {
+	return keyspaceadmin.CreateRequest{
+		Name: name, Kind: string(kind.Transactional), Quota: quota,
+		Config: map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd},
+	}
+}
+
+// InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them.
+func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string) error {
+	return inEtcd(ctx, cluster, name, func(c *client.Client) error {
+		if err := etcdstore.Create(ctx, c); err != nil {
+			return fmt.Errorf("initialize keyspace %s: %w", name, err)
+		}
+		return nil
+	})
+}
+
+// inEtcd calls do with a client of a keyspace, which must be one of etcd's API. An administrator
+// can use the client even if the keyspace is disabled or full.
+func inEtcd(ctx context.Context, cluster *command.Cluster, name string, do func(*client.Client) error) error {
+	cluster = cluster.AllowingEtcd()
+	cluster.Keyspace = name
+
+	return cluster.Connect(ctx, client.Options{AllKeyspaces: true}, func(_ *scheduler.Client, c *client.Client) error {
+		k, err := c.Keyspace(ctx)
+		if err != nil {
+			return err
+		}
+		if !k.Etcd {
+			return command.NotForEtcd(name)
+		}
+		return do(c)
+	})
+}
+
+// createEtcd accepts a keyspace that matches the request, because an earlier run may have ended
+// between the two steps.
+func (p *commands) createEtcd(req keyspaceadmin.CreateRequest) error {
+	var existed bool
+	create := func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
+		k, raw, err := api.Show(ctx, req.Name)
+		existed = err == nil && k.Etcd() && k.State == keyspaceadmin.Enabled &&
+			(req.Quota == k.Quota || req.Quota == keyspaceadmin.Quota{})
+		if !existed {
+			k, raw, err = api.Create(ctx, req)
+		}
+
+		if err == nil {
+			err = InitializeEtcd(ctx, &p.Cluster, req.Name)
+		}
+		if err != nil && ctx.Err() != nil {
+			p.con.Notef("keyspace %s is not ready yet; the same command completes it", req.Name)
+		}
+		return k, raw, err
+	}
+
+	return p.send(create, func(k *keyspaceadmin.Keyspace) {
+		if existed {
+			p.con.Printf("keyspace %s exists already (id %d, %s), and keeps its keys\n", k.Name, k.ID, keysOf(k))
+		} else {
+			p.printCreated(k)
+		}
+		p.con.Printf("To serve it, run flotilla gateway --etcd %s=HOST:PORT.\n", k.Name)
+	})
+}
