@@ -3,6 +3,7 @@ package data
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -24,6 +25,10 @@ type etcdRounds struct {
 }
 
 func (im *importer) fromEtcd() error {
+	if im.keepRevisions && im.Keyspace == "" {
+		return command.Usage(errors.New("--keep-revisions needs --keyspace, with one from flotilla keyspace create --etcd"))
+	}
+
 	prefix, err := command.ParseBytes(im.prefix)
 	if err != nil {
 		return err
@@ -39,6 +44,10 @@ func (im *importer) fromEtcd() error {
 		return err
 	}
 	defer reader.Close()
+	if im.keepRevisions {
+		return im.moveEtcd(reader)
+	}
+
 	reader.NoExpiry = im.table.NoExpiry
 	if im.dryRun {
 		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, prefixBytes: im.previewPrefix()})

@@ -25,8 +25,9 @@ type importer struct {
 	skipBad bool
 	badPath string
 
-	etcd   etcdsource.Options
-	prefix string
+	etcd          etcdsource.Options
+	prefix        string
+	keepRevisions bool
 
 	dryRun, restart bool
 	stateDir        string
@@ -54,11 +55,15 @@ value with --value or --value-json.
 
 An import stops at the first bad row. With --skip-bad it collects such rows in a file, and exits
 with code 9. After any interruption the same command continues, unless it reads a pipe. See
-docs/build/import-export.md.`,
+docs/build/import-export.md.
+
+With --keep-revisions, the command moves an etcd into an unused keyspace of etcd's API, with its
+revisions and leases. Such an import starts over after an interruption. See docs/build/etcd.md.`,
 		Example: `  flotilla kv import pairs.csv
   flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run
   gzip -dc all.jsonl.gz | flotilla kv import -
-  flotilla kv import --from-etcd 10.0.0.9:2379 --prefix /app/`,
+  flotilla kv import --from-etcd 10.0.0.9:2379 --prefix /app/
+  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --keyspace kube`,
 	}
 	im := &importer{kvFlags: f, con: con, command: c}
 	im.addFlags(c.Flags())
@@ -93,6 +98,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 
 	flags.StringVar(&im.etcd.Endpoint, "from-etcd", "", "copy from the etcd member at host:port or https://host:port")
 	flags.StringVar(&im.prefix, "prefix", "", "copy only etcd's keys with this prefix")
+	flags.BoolVar(&im.keepRevisions, "keep-revisions", false, "keep revisions and leases, in a keyspace of etcd's API")
 	flags.StringVar(&im.etcd.CAPath, "etcd-ca-path", "", "path of etcd's CA certificate in PEM format")
 	flags.StringVar(&im.etcd.CertPath, "etcd-cert-path", "", "path of the client certificate for etcd in PEM format")
 	flags.StringVar(&im.etcd.KeyPath, "etcd-key-path", "", "path of that certificate's private key in PEM format")
@@ -112,6 +118,10 @@ func (im *importer) checkArgs(args []string) (err error) {
 		return errors.New("give either FILE or --from-etcd; --prefix selects etcd's keys")
 	case !etcd && len(args) != 1:
 		return errors.New("give one FILE, - for standard input, or --from-etcd")
+	case im.keepRevisions && !etcd:
+		return errors.New("--keep-revisions is only for --from-etcd")
+	case im.keepRevisions && im.table.NoExpiry:
+		return errors.New("--keep-revisions keeps the leases, and cannot be combined with --no-expiry")
 	case im.badPath != "" && !im.skipBad:
 		return errors.New("--bad-file needs --skip-bad")
 	case im.badPath == "-":

@@ -3,4 +3,6 @@
 // A [Reader] asks for one small page at a time, to spare etcd's memory. It turns the lease of a
 // key into the time at which that lease would end without renewal. It only reads, and it uses only the
 // messages of etcd's API: etcd's own client would connect through the environment's proxy.
+//
+// For --keep-revisions, [Reader.NextExact] and [Reader.Leases] return keys and leases unchanged.
 package etcdsource

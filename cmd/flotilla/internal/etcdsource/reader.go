@@ -26,6 +26,7 @@ type Reader struct {
 	NoExpiry  bool // leases are ignored; set it before the first key is read
 
 	conn     *connection
+	first    []byte // a key that the user may read
 	cursor   cursor
 	pageKeys int64
 	page     []*mvccpb.KeyValue
@@ -39,6 +40,8 @@ func Open(ctx context.Context, o Options, prefix []byte) (*Reader, error) {
 		return nil, command.Usage(err)
 	}
 	r := &Reader{conn: conn, cursor: newCursor(prefix), pageKeys: mostPageKeys, leases: leases{conn: conn, ends: make(map[int64]int64)}}
+	r.first = r.cursor.from
+
 	first, err := r.fetch(ctx, 1)
 	if err != nil {
 		r.Close()
@@ -53,13 +56,8 @@ func (r *Reader) Close() { _ = r.conn.Close() } // nothing was written
 
 // Next returns the next key, or io.EOF.
 func (r *Reader) Next(ctx context.Context) (row bulk.Row, err error) {
-	for len(r.page) == 0 {
-		if r.cursor.done {
-			return row, io.EOF
-		}
-		if err := r.nextPage(ctx); err != nil {
-			return row, r.conn.explain(ctx, err)
-		}
+	if err := r.fill(ctx); err != nil {
+		return row, err
 	}
 
 	kv := r.page[0]
@@ -71,6 +69,19 @@ func (r *Reader) Next(ctx context.Context) (row bulk.Row, err error) {
 	}
 	r.page = r.page[1:]
 	return row, nil
+}
+
+// fill reads until r.page has a key, or returns io.EOF.
+func (r *Reader) fill(ctx context.Context) error {
+	for len(r.page) == 0 {
+		if r.cursor.done {
+			return io.EOF
+		}
+		if err := r.nextPage(ctx); err != nil {
+			return r.conn.explain(ctx, err)
+		}
+	}
+	return nil
 }
 
 func (r *Reader) nextPage(ctx context.Context) error {

@@ -1,0 +1,175 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// movedJSON is the result of an import with --keep-revisions.
+type movedJSON struct {
+	importJSON
+	Leases  int  `json:"leases"`
+	Changed bool `json:"etcd_changed"` // etcd has later revisions, which the copy lacks
+}
+
+// etcdMove is one run of an import with --keep-revisions.
+type etcdMove struct {
+	*importer
+	source   *etcdsource.Reader
+	target   *etcdstore.Import // nil for --dry-run
+	progress *command.Progress
+
+	copiedLeases map[int64]bool
+	result       movedJSON
+}
+
+func (im *importer) moveEtcd(source *etcdsource.Reader) error {
+	defer command.LimitMemory(0)()
+
+	m := &etcdMove{importer: im, source: source, copiedLeases: make(map[int64]bool)}
+	m.result.Revision = source.Revision
+	if err := im.AllowingEtcd().WithClient(client.Options{}, m.run); err != nil {
+		return err
+	}
+
+	verb := "imported"
+	if im.dryRun {
+		verb = "would import"
+	}
+	return im.con.PrintResult(&im.Format, m.result, func() {
+		im.con.Printf("%s %s and %s as of etcd's revision %d\n",
+			verb, command.Count(int(m.result.Rows), "key"), command.Count(m.result.Leases, "lease"), source.Revision)
+	})
+}
+
+func (m *etcdMove) run(ctx context.Context, c *client.Client) error {
+	k, err := c.Keyspace(ctx)
+	if err != nil {
+		return err
+	}
+	if !k.Etcd {
+		return command.NotForEtcd(k.Name)
+	}
+
+	m.progress = m.con.StartProgress(&m.Format)
+	defer m.progress.Stop()
+	if m.dryRun {
+		return m.copyAll(ctx)
+	}
+
+	if m.target, err = etcdstore.BeginImport(ctx, c); err != nil {
+		return err
+	}
+	if err := m.copyAll(ctx); err != nil {
+		m.progress.Notef("gateways do not serve keyspace %s until an import has finished; "+
+			"the same command starts over", k.Name)
+		return err
+	}
+	return m.target.Finish(ctx, m.source.Revision)
+}
+
+func (m *etcdMove) copyAll(ctx context.Context) error {
+	// Leases come first, because they expire while etcd's clients are stopped. They are listed again
+	// after the keys, because a grant takes no revision, so checkSource would not notice one.
+	for _, step := range []func(context.Context) error{m.copyLeases, m.copyKeys, m.copyLeases, m.checkSource} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *etcdMove) copyLeases(ctx context.Context) error {
+	ids, err := m.source.Leases(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, id := range ids {
+		if err := m.copyLease(ctx, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyLease also copies a lease that has ended since the revision. Its keys then expire in the
+// keyspace, where watchers see that.
+func (m *etcdMove) copyLease(ctx context.Context, id int64) error {
+	if id == 0 || m.copiedLeases[id] {
+		return nil
+	}
+	m.copiedLeases[id] = true
+	m.result.Leases++
+
+	granted, remaining, err := m.source.TimeToLive(ctx, id)
+	if err != nil || m.dryRun {
+		return err
+	}
+	return m.target.AddLease(ctx, id, granted, remaining)
+}
+
+func (m *etcdMove) copyKeys(ctx context.Context) error {
+	limiter := bulk.NewLimiter(int64(m.rate.Size))
+	var read uint64
+	for {
+		kv, err := m.source.NextExact(ctx)
+		switch {
+		case err == io.EOF:
+			return nil
+		case command.ExitCode(err) == command.ExitPrecondition: // the revision is compacted
+			return command.Advise(err, "stop etcd's clients and its automatic compaction, and import again")
+		case err != nil:
+			return err
+		}
+
+		bytes := len(kv.Key) + len(kv.Value)
+		if limiter.Wait(ctx, bytes) != nil {
+			return outOfTime()
+		}
+		if err := m.copyKey(ctx, kv); err != nil {
+			return err
+		}
+
+		m.result.Rows++
+		read += uint64(bytes)
+		m.progress.Set("reading etcd", m.result.Rows, read, 0)
+	}
+}
+
+func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
+	if len(kv.Key) > etcdstore.MaxKey {
+		text := fmt.Sprintf("key number %d has %d bytes, but the limit is %d", m.result.Rows+1, len(kv.Key), etcdstore.MaxKey)
+		return command.Advise(command.NotMet(text), "a --prefix that leaves it out, or remove it from etcd")
+	}
+
+	if err := m.copyLease(ctx, kv.Lease); err != nil || m.dryRun {
+		return err
+	}
+	return m.target.AddKey(ctx, kv)
+}
+
+// checkSource only warns, because expiring leases change even an etcd without clients.
+func (m *etcdMove) checkSource(ctx context.Context) error {
+	present, err := m.source.PresentRevision(ctx)
+	if err != nil {
+		return err
+	}
+
+	m.result.Changed = present != m.source.Revision
+	if m.result.Changed && !m.dryRun {
+		m.progress.Notef("etcd has changed during the import, and the copy lacks its revisions %d to %d; "+
+			"unless only leases have expired, stop etcd's clients and import into a new keyspace",
+			m.source.Revision+1, present)
+	}
+	return nil
+}
