@@ -97,6 +97,9 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 // inspect compares a part with the cluster. If the checksums differ, it reads the part's file,
 // because rows may only have expired, or lack the selected prefix.
 func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, error) {
+	if r.hasMatched(i) {
+		return r.compare(ctx, r.selectedRows(ctx, i), r.selectedRows(ctx, i)) // only to count the rows
+	}
 	if r.NoExpiry || r.backup.merged != nil && r.backup.merged[i].changes != nil { // it has no checksum
 		found, err := r.compare(ctx, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
 		return found, cmp.Or(err, m.pace(ctx, found.Keys, found.Bytes))

@@ -24,6 +24,8 @@ func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) 
 		return problem.NotMet("the same command again", "the cluster has become transactional since the backup began")
 	case c.Keyspace != "" && !area.Exists(catalog.Named(c.Keyspace)):
 		return noKeyspace("flotilla keyspace list", "the cluster", c.Keyspace)
+	case c.Keyspace != "" && len(c.Prefix) > 0 && catalog.Named(c.Keyspace).Etcd():
+		return problem.Invalid("no --prefix", "keyspace %q is for etcd's API, and can only be backed up whole", c.Keyspace)
 	case c.chain && c.Keyspace != "" && catalog.Named(c.Keyspace).Kind == kind.Raw:
 		return problem.Because(ErrWrongKind, "flotilla backup create without --incremental",
 			"keyspace %q holds raw keys, which have no history, so only full backups can copy them", c.Keyspace)
@@ -71,6 +73,9 @@ func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
 	case c.Keyspace != "":
 		k := stored.Named(c.Keyspace)
 		stored.Keyspaces = []keyspace.Keyspace{{ID: k.ID, Name: k.Name, Prefix: k.Prefix, State: k.State, Kind: k.Kind}}
+		if k.Etcd() {
+			stored.Keyspaces[0].Config = map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd}
+		}
 		stored.Access = keyspace.Access{}
 	case !c.whole() || len(stored.Keyspaces) == 0 && !remote.HasRights(stored):
 		return keyspace.Catalog{}

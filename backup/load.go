@@ -72,14 +72,20 @@ func (r *restoration) load(ctx context.Context) error {
 	m := r.meter(begun)
 	room := int64(batchesPerFile * r.parallel())
 	inFlight := semaphore.NewWeighted(room)
-	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
+	var roots etcdRoots
+	err := r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		i := r.parts[n]
-		if _, done := r.loaded[i]; done {
+		if _, done := r.loaded[i]; done || r.hasMatched(i) {
 			return nil
 		}
 		group, ctx := errgroup.WithContext(ctx)
 		group.Go(func() error {
 			return r.eachBatch(ctx, i, func(b batch) error {
+				roots.withhold(r.targets[i].section, &b)
+				if len(b.rows) == 0 {
+					return nil
+				}
+
 				weight := min(int64(1+b.bytes>>20), room)
 				if err := m.limiter.Wait(ctx, b.bytes); err != nil {
 					return err
@@ -97,6 +103,10 @@ func (r *restoration) load(ctx context.Context) error {
 		})
 		return group.Wait()
 	})
+	if err != nil {
+		return err
+	}
+	return roots.write(ctx, r.cluster.Keys(true))
 }
 
 // batch holds rows in their restored form.

@@ -37,7 +37,10 @@ type Options struct {
 
 // Progress is the state of one step of a job.
 type Progress struct {
-	Step        string // "copying", "copying changes", "verifying", "reading layers", "comparing", "creating keyspaces", "splitting", "loading" or "checking"
+	// Step is "copying", "copying changes", "verifying", "reading layers", "comparing",
+	// "creating keyspaces", "splitting", "loading", "checking" or "restarting histories".
+	Step string
+
 	Keys, Bytes uint64
 	TotalBytes  uint64 // an estimate while copying; 0 if unknown
 }

@@ -88,13 +88,16 @@ type Restored struct {
 	Keyspaces   []string  // those of the cluster that were restored into
 	Missing     []Missing // empty without AllowGaps
 
+	// EtcdRevisions has the new revision of each keyspace of etcd's API, by name.
+	EtcdRevisions map[string]int64
+
 	// The time that was restored, and the number of layers up to it.
 	Timestamp uint64
 	Time      time.Time
 	Layers    int
 }
 
-// claim is the only record of a restore's journal. It says that the range was empty, so a later run
+// claim is the first record of a restore's journal. It says that the range was empty, so a later run
 // may find rows of the backup there.
 type claim struct {
 	ID     string
@@ -105,6 +108,10 @@ type claim struct {
 	Chosen bool   `json:",omitempty"` // the caller has asked for it
 
 	NoExpiry bool `json:",omitempty"`
+
+	// Matched is the only field of later records. It has the ids of keyspaces of etcd's API whose rows
+	// have matched the backup. They may have changed since, and must not be loaded or compared again.
+	Matched []uint32 `json:",omitempty"`
 }
 
 // restoration is one run of Restore.
@@ -121,6 +128,7 @@ type restoration struct {
 	targets  map[int]target          // of those parts
 	loaded   map[int]rowfile.Summary // the parts that an earlier run has completed
 	resumed  bool
+	matched  []uint32 // as in claim
 
 	entries      []Entry // all backups at the URL
 	identities   []age.Identity
@@ -139,6 +147,9 @@ type restoration struct {
 // The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
 // it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
 // It also revokes the certificates that are revoked in the newest backup of that cluster at the URL.
+//
+// A keyspace of etcd's API is restored only whole, and only into an unused one of that API. Its
+// history then starts again, above all of its earlier revisions.
 //
 // The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind], [ErrNotRestorable] and [ErrNotEmpty] come
 // before anything is written. Restored transactional keys have new commit times, and no older versions.
@@ -183,6 +194,9 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	}
 	result, err := r.check(ctx)
 	if err == nil {
+		result.EtcdRevisions, err = r.restartHistories(ctx, j)
+	}
+	if err == nil {
 		err = r.finishCatalog(ctx)
 	}
 	if err != nil {
@@ -209,7 +223,7 @@ func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
 		return err
 	}
 	r.resumed, r.ID = true, earlier[0].ID
-	r.at = earlier[0].At
+	r.at, r.matched = earlier[0].At, earlier[len(earlier)-1].Matched
 	if m := r.moment(); r.at != 0 && !m.overlaps(r.at, r.at) || m.Last == 0 && earlier[0].Chosen {
 		return problem.Because(ErrNotEmpty, "--at "+showTime(r.at)+", which continues it", "the range has keys of an unfinished restore of the time %s", showTime(r.at))
 	}
@@ -422,6 +436,8 @@ func (r *restoration) requireEmpty(ctx context.Context, a area.Area) error {
 	switch empty, err := r.cluster.AreEmpty(ctx, area.List{a}); {
 	case err != nil || empty:
 		return err
+	case a.V2 && r.catalog.WithID(a.ID).Etcd():
+		return r.requireUnused(ctx, a.Keyspace)
 	case len(prefix) == 0:
 		return problem.Because(ErrNotEmpty, advice, "%s is not empty, and nothing was restored", owner)
 	}
@@ -436,7 +452,15 @@ func (r *restoration) begin(ctx context.Context, j *bulk.Journal[claim]) error {
 	if err := j.Reset(); err != nil {
 		return err
 	}
-	if err := j.Append(claim{r.backup.ID, r.prefixes().to, r.taken(), r.at, r.moment().Last != 0, r.NoExpiry}); err != nil {
+	if err := r.vacateEtcd(ctx); err != nil {
+		return err
+	}
+
+	first := claim{
+		ID: r.backup.ID, Target: r.prefixes().to, Areas: r.taken(),
+		At: r.at, Chosen: r.moment().Last != 0, NoExpiry: r.NoExpiry,
+	}
+	if err := j.Append(first); err != nil {
 		return err
 	}
 	var keys [][]byte

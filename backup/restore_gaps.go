@@ -54,6 +54,11 @@ func (r *restoration) checkGap(what string, keys keyspace.Range, g layer.Gap) er
 		if !a.Transactional { // layers have no raw keys in any case
 			continue
 		}
+		if k := r.backup.Catalog.Named(a.Keyspace); k != nil && k.Etcd() && !r.whole() {
+			return problem.Because(ErrNotRestorable, "--at with a time that flotilla backup list shows",
+				"%s cannot be restored: keyspace %q is for etcd's API and must be whole, but has a gap between %s and %s",
+				showTime(r.at), k.Name, showTime(g.After), showTime(g.Before))
+		}
 		if !r.AllowGaps {
 			return problem.Because(ErrNotRestorable, "--allow-gaps to restore all other keys, or --at with a time that flotilla backup list shows",
 				"%s cannot be restored: %s was deleted with its history between %s and %s", showTime(r.at), what, showTime(g.After), showTime(g.Before))

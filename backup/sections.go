@@ -17,6 +17,7 @@ import (
 type section struct {
 	move
 	transactional bool
+	etcd          bool      // it is a keyspace of etcd's API
 	parts         []int     // those that may have its keys
 	areas         area.List // that it takes in the cluster
 }
@@ -133,7 +134,9 @@ func (r *restoration) sources() ([]section, error) {
 // modesOf is like sources for one of the backup's keyspaces.
 func (r *restoration) modesOf(k *keyspace.Keyspace) (modes []section) {
 	for _, a := range area.OfKeyspace(&r.backup.Catalog, k, r.prefixes().from) {
-		modes = append(modes, section{move: move{from: a.Start}, transactional: a.Transactional, parts: r.backup.partsIn(a)})
+		modes = append(modes, section{
+			move: move{from: a.Start}, transactional: a.Transactional, etcd: k.Etcd(), parts: r.backup.partsIn(a),
+		})
 	}
 	return modes
 }
@@ -141,9 +144,18 @@ func (r *restoration) modesOf(k *keyspace.Keyspace) (modes []section) {
 // addInto adds each source with the same mode of one of the cluster's keyspaces.
 func (r *restoration) addInto(name string, sources []section) error {
 	k := r.catalog.Named(name)
+	etcd := slices.ContainsFunc(sources, func(s section) bool { return s.etcd })
 	if k == nil || k.State == keyspace.Creating {
-		return noKeyspace("flotilla keyspace create, or --keyspace with another name", "the cluster", name)
+		create := "flotilla keyspace create"
+		if etcd {
+			create += " --etcd"
+		}
+		return noKeyspace(create+", or --keyspace with another name", "the cluster", name)
 	}
+	if err := r.checkEtcd(etcd, k); err != nil {
+		return err
+	}
+
 	modes := area.OfKeyspace(r.catalog, k, r.prefixes().to)
 	for _, s := range sources {
 		if i := slices.IndexFunc(modes, func(a area.Area) bool { return a.Transactional == s.transactional }); i >= 0 {

@@ -35,7 +35,7 @@ var (
 	errStalled error = &failure{codes.Unavailable, "the keyspace's journal does not respond: see flotilla status"}
 
 	errForeignKeys error = &failure{codes.FailedPrecondition,
-		"the keyspace has keys that were not written through etcd's API: use a new keyspace"}
+		"the keyspace has keys that were not written through etcd's API: finish its restore, or use a new keyspace"}
 	errInUse error = &failure{codes.FailedPrecondition,
 		"the keyspace has revisions or leases of its own: import into a new keyspace"}
 	errOtherHistory error = &failure{codes.FailedPrecondition,

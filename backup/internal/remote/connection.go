@@ -70,6 +70,16 @@ func Connect(ctx context.Context, endpoints []string, tls *security.TLS, timeout
 	return conn, nil
 }
 
+// InKeyspace calls do with a client of one keyspace, which may be disabled or full.
+func (c *Connection) InKeyspace(name string, do func(*client.Client) error) error {
+	kv := client.New(client.Scheduler(c.Scheduler), client.Options{
+		ClusterID: c.Scheduler.ClusterID(), Keyspace: name, AllKeyspaces: true, NoWatch: true,
+		DialOptions: []grpc.DialOption{c.credentials},
+	})
+	defer kv.Close()
+	return do(kv)
+}
+
 // Close closes the clients.
 func (c *Connection) Close() {
 	c.KV.Close()

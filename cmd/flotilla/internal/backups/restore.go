@@ -27,6 +27,8 @@ type restoredJSON struct {
 	Layers    int       `json:"layers,omitempty"`
 
 	Missing []missingJSON `json:"missing,omitempty"`
+
+	EtcdRevisions map[string]int64 `json:"etcd_revisions,omitempty"`
 }
 
 // missingJSON is a range that may lack keys. An absent bound is no bound.
@@ -80,7 +82,8 @@ times. A time without a zone is in this machine's zone, and a time ago is by thi
 
 A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
 administrator. The command never turns permissions on. With --keyspace it loads only keys, into a
-keyspace that exists.
+keyspace that exists. A keyspace of etcd's API is restored only whole, into an unused one of
+that API.
 
 Keys expire at their original times, so the overdue ones are counted and left out.
 
@@ -139,7 +142,10 @@ If the command is interrupted, run it again, and it continues. See docs/run/rest
 		if r.Keys+r.Expired == 0 && len(r.Missing) == 0 && len(o.Prefix) > 0 {
 			return command.NotFound("keys with the prefix " + command.Printable(o.Prefix) + " in backup " + r.Backup.ID)
 		}
-		result := restoredJSON{jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces, r.Time, r.Timestamp, r.Layers, jsonOfMissing(r.Missing)}
+		result := restoredJSON{
+			jsonOf(r.Backup), r.Keys, r.Bytes, r.Expired, o.ApplySettings, r.Keyspaces,
+			r.Time, r.Timestamp, r.Layers, jsonOfMissing(r.Missing), r.EtcdRevisions,
+		}
 		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })
 	}
 	return c
@@ -157,6 +163,9 @@ func printRestored(con *command.Console, r restoredJSON) {
 	con.Printf("restored backup %s of %s: %s; the cluster matches it\n", r.Backup.ID, command.WallTime(r.Time), amount(r.Keys, r.Bytes))
 	if len(r.Keyspaces) > 0 {
 		con.Printf("restored %s\n", keyspaces(r.Keyspaces...))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.EtcdRevisions)) {
+		con.Printf("the history of keyspace %s starts again at revision %d\n", name, r.EtcdRevisions[name])
 	}
 	for _, m := range r.Missing {
 		con.Printf("missing: %s\n", m)

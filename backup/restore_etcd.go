@@ -1,0 +1,163 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/problem"
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// A keyspace of etcd's API is restored in four steps, during which gateways may run:
+//
+//  1. The rows that its creation has written are deleted, so gateways stop serving it.
+//  2. The backup's rows are loaded, and the root row last. Without that row, not even
+//     flotilla keyspace restart-history can open an incomplete copy.
+//  3. The rows are compared with the backup, and the journal records that they have matched.
+//  4. Its history is restarted, upon which gateways serve it, and change its rows.
+
+// checkEtcd rejects a restore that would mix the format of etcd's API with plain keys, or take only
+// some of its rows.
+func (r *restoration) checkEtcd(fromEtcd bool, into *keyspace.Keyspace) error {
+	switch m := r.prefixes(); {
+	case fromEtcd && !into.Etcd():
+		return problem.Because(ErrWrongKind, "a keyspace from flotilla keyspace create --etcd",
+			"the backup's keyspace is for etcd's API, and the cluster's keyspace %q is not", into.Name)
+	case !fromEtcd && into.Etcd():
+		return problem.Because(ErrWrongKind, "a keyspace that was created without --etcd",
+			"the cluster's keyspace %q is for etcd's API, and the backup's keys are not", into.Name)
+	case fromEtcd && len(m.from)+len(m.to) > 0:
+		return problem.Invalid("no --prefix or --to-prefix; etcdctl make-mirror can then copy a prefix of the result",
+			"keyspace %q is for etcd's API, and can only be restored whole", into.Name)
+	}
+	return nil
+}
+
+// etcdAreas returns the cluster's keyspaces of etcd's API that are restored into.
+func (r *restoration) etcdAreas() (all []area.Area) {
+	for _, s := range r.sections {
+		if s.etcd {
+			all = append(all, s.areas...)
+		}
+	}
+	return all
+}
+
+// hasMatched reports whether an earlier run has completed step 3 for the keyspace of a part.
+func (r *restoration) hasMatched(part int) bool {
+	t := r.targets[part]
+	return t.etcd && slices.Contains(r.matched, t.areas[0].ID)
+}
+
+func (r *restoration) requireUnused(ctx context.Context, name string) error {
+	return explainUsed(name, r.cluster.InKeyspace(name, func(c *client.Client) error {
+		return etcdstore.CheckUnused(ctx, c)
+	}))
+}
+
+func (r *restoration) vacateEtcd(ctx context.Context) error {
+	for _, a := range r.etcdAreas() {
+		err := r.cluster.InKeyspace(a.Keyspace, func(c *client.Client) error { return etcdstore.Vacate(ctx, c) })
+		if err != nil {
+			return explainUsed(a.Keyspace, err)
+		}
+	}
+	return nil
+}
+
+func explainUsed(name string, err error) error {
+	if !etcdstore.IsUsed(err) {
+		return err
+	}
+	return problem.Because(ErrNotEmpty, "a new keyspace from flotilla keyspace create --etcd; "+
+		"an unfinished restore continues only with its own arguments and --state-dir",
+		"keyspace %q has been written to, and nothing was restored", name)
+}
+
+// etcdRoots holds the root rows until all others are written.
+type etcdRoots struct {
+	mu      sync.Mutex
+	batches []batch
+}
+
+// withhold takes the root row out of a batch, if that has one.
+func (e *etcdRoots) withhold(s *section, b *batch) {
+	if !s.etcd {
+		return
+	}
+	i := slices.IndexFunc(b.rows, func(row bulk.Row) bool { return etcdstore.IsRoot(row.Key[len(s.to):]) })
+	if i < 0 {
+		return
+	}
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.batches = append(e.batches, batch{rows: []bulk.Row{b.rows[i]}, keyspace: b.keyspace})
+	b.rows = slices.Delete(b.rows, i, i+1)
+}
+
+func (e *etcdRoots) write(ctx context.Context, cluster bulk.Cluster) error {
+	for _, b := range e.batches {
+		if err := cluster.Write(extpb.WithKeyspace(ctx, b.keyspace), b.rows); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restartHistories returns the new revisions. REQUIRES: all rows have matched the backup.
+func (r *restoration) restartHistories(ctx context.Context, j *bulk.Journal[claim]) (map[string]int64, error) {
+	areas := r.etcdAreas()
+	if len(areas) == 0 {
+		return nil, nil
+	}
+
+	var record claim
+	for _, a := range areas {
+		record.Matched = append(record.Matched, a.ID)
+	}
+	if err := j.Append(record); err != nil {
+		return nil, err
+	}
+
+	revisions := make(map[string]int64)
+	for _, a := range areas {
+		r.meter(Progress{Step: "restarting histories"})
+		switch revision, err := r.restartHistory(ctx, a.Keyspace); {
+		case err != nil:
+			return nil, fmt.Errorf("restart the history of keyspace %q; the same command continues: %w", a.Keyspace, err)
+		case revision != 0:
+			revisions[a.Keyspace] = revision
+		case r.whole():
+			r.notef("gateways will not serve keyspace %q, because it was being created, loaded or deleted at that time; "+
+				"drop it, and restore it from another time", a.Keyspace)
+		default:
+			return nil, problem.NotMet("a new keyspace, and another --at or --id",
+				"gateways cannot serve keyspace %q, because it was being created or loaded at that time", a.Keyspace)
+		}
+	}
+	return revisions, nil
+}
+
+// restartHistory returns 0 if the backup has only a part of the keyspace.
+func (r *restoration) restartHistory(ctx context.Context, name string) (revision int64, err error) {
+	if slices.ContainsFunc(r.missing, func(m Missing) bool { return m.Keyspace == name }) {
+		return 0, nil
+	}
+
+	err = r.cluster.InKeyspace(name, func(c *client.Client) (err error) {
+		revision, err = etcdstore.Restart(ctx, c)
+		return err
+	})
+	if etcdstore.IsIncomplete(err) {
+		return 0, nil
+	}
+	return revision, err
+}
