@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -42,6 +43,16 @@ type appAdd struct {
 	con      *command.Console
 	existing command.KeyspaceName
 	readOnly bool
+	etcd     bool
+}
+
+// appJSON is the result of flotilla app add.
+type appJSON struct {
+	accessadmin.Grant
+	ClientDir string `json:"client_dir"`
+
+	EtcdEndpoints []string `json:"etcd_endpoints,omitempty"`
+	RestartHosts  []string `json:"restart_gateways,omitempty"` // the hosts that need a new gateway.toml
 }
 
 func appAddCommand(con *command.Console) *cobra.Command {
@@ -53,9 +64,13 @@ func appAddCommand(con *command.Console) *cobra.Command {
 that keyspace, and write the user's client folder beside the administrator's.
 
 The command needs the administrator's folder, because it signs a certificate with the authority's
-key. With --keyspace it creates no keyspace, and gives the user an existing one.`,
+key. With --keyspace it creates no keyspace, and gives the user an existing one.
+
+With --etcd, the keyspace is for etcd's clients. The command also gives it a port in the gateway.toml
+of every host's folder, and prints how to restart the gateways. See docs/build/etcd.md.`,
 		Example: `  flotilla app add shop --client-dir prod/admin
-  flotilla app add reports --keyspace shop --read-only`,
+  flotilla app add reports --keyspace shop --read-only
+  flotilla app add kube --etcd`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return a.run(args[0]) },
 	}
@@ -63,6 +78,7 @@ key. With --keyspace it creates no keyspace, and gives the user an existing one.
 	a.SetDefaultTimeout(c, time.Minute)
 	c.Flags().Var(&a.existing, "keyspace", "`name` of an existing keyspace to use")
 	c.Flags().BoolVar(&a.readOnly, "read-only", false, "with --keyspace: permit only reading")
+	c.Flags().BoolVar(&a.etcd, "etcd", false, "add an application that uses etcd's API")
 	return c
 }
 
@@ -88,10 +104,10 @@ func (a *appAdd) run(name string) error {
 		return errors.Join(err, os.RemoveAll(c.path(name)))
 	}
 
-	result := struct {
-		accessadmin.Grant
-		ClientDir string `json:"client_dir"`
-	}{grant, filepath.Join(c.abs, name)}
+	result := appJSON{Grant: grant, ClientDir: filepath.Join(c.abs, name)}
+	if a.etcd {
+		return a.serveEtcd(c, result)
+	}
 	return a.con.PrintResult(&a.Format, result, func() { a.print(c, grant) })
 }
 
@@ -123,10 +139,8 @@ func (a *appAdd) readCluster() (cluster, error) {
 
 // register creates the keyspace and the grant.
 func (a *appAdd) register(ctx context.Context, api *admin.Client, grant accessadmin.Grant) error {
-	if a.existing == "" {
-		if err := createKeyspace(ctx, keyspaceadmin.New(api), grant.Keyspace); err != nil {
-			return err
-		}
+	if err := a.prepareKeyspace(ctx, keyspaceadmin.New(api), grant.Keyspace); err != nil {
+		return err
 	}
 
 	access, _, err := accessadmin.New(api).Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{grant}})
@@ -146,9 +160,25 @@ func (a *appAdd) register(ctx context.Context, api *admin.Client, grant accessad
 	return nil
 }
 
+// prepareKeyspace sets a.etcd for an existing keyspace of etcd's API.
+func (a *appAdd) prepareKeyspace(ctx context.Context, api *keyspaceadmin.Client, name string) error {
+	if a.existing == "" {
+		if err := a.createKeyspace(ctx, api, name); err != nil {
+			return err
+		}
+	}
+	if a.etcd { // also with --keyspace, which is how an interrupted run is completed
+		return keyspaces.InitializeEtcd(ctx, &a.Cluster, name)
+	}
+
+	k, _, err := api.Show(ctx, name)
+	a.etcd = err == nil && k.Etcd()
+	return err
+}
+
 // createKeyspace rejects a name that is taken, so that nobody gets another application's keys by
 // mistake.
-func createKeyspace(ctx context.Context, api *keyspaceadmin.Client, name string) error {
+func (a *appAdd) createKeyspace(ctx context.Context, api *keyspaceadmin.Client, name string) error {
 	list, _, err := api.List(ctx)
 	if err != nil {
 		return err
@@ -157,18 +187,24 @@ func createKeyspace(ctx context.Context, api *keyspaceadmin.Client, name string)
 		return notMet("keyspace %s exists: to give the application its keys, add --keyspace %[1]s", name)
 	}
 
-	_, _, err = api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Kind: string(kind.Transactional)})
+	req := keyspaceadmin.CreateRequest{Name: name, Kind: string(kind.Transactional)}
+	if a.etcd {
+		req = keyspaces.EtcdRequest(name, keyspaceadmin.Quota{})
+	}
+	_, _, err = api.Create(ctx, req)
 	return command.StoppedWaiting(ctx, err, "the keyspace is not ready yet", "flotilla status")
 }
 
-func (a *appAdd) print(c cluster, grant accessadmin.Grant) {
-	may := "read and write"
+func (a *appAdd) may() string {
 	if a.readOnly {
-		may = "read"
+		return "read"
 	}
+	return "read and write"
+}
 
+func (a *appAdd) print(c cluster, grant accessadmin.Grant) {
 	a.con.Printf(`User %[1]s may %[2]s keyspace %[3]s. Give the application the folder %[4]s, and try it:
   flotilla kv scan --client-dir %[4]s
   curl -sS --cacert %[4]s/ca.pem --cert %[4]s/cert.pem --key %[4]s/key.pem '%[5]s/v1/scan?keyspace=%[3]s'
-`, grant.User, may, grant.Keyspace, c.argument(grant.User), c.clientSettings("").Gateways[0])
+`, grant.User, a.may(), grant.Keyspace, c.argument(grant.User), c.clientSettings("").Gateways[0])
 }

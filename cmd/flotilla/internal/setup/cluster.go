@@ -19,6 +19,7 @@ const (
 	adminFolder  = string(authority.Admin)
 	backupUser   = "backup"
 	backupFile   = "backup.env"
+	gatewayFile  = "gateway.toml"
 	hostFile     = "host.toml"
 	replacedFile = "replaced" // marks the folder of a host that has a successor
 	servicesFile = "services"
@@ -41,6 +42,15 @@ func (h host) roles() []authority.Role {
 		return []authority.Role{authority.Scheduler, authority.Store, authority.Gateway}
 	}
 	return []authority.Role{authority.Store, authority.Gateway}
+}
+
+// listen returns the address on which the host's servers listen. Many machines resolve their own
+// name to a loopback address, where nobody else could reach them.
+func (h host) listen() string {
+	if net.ParseIP(h.Name) == nil {
+		return "0.0.0.0"
+	}
+	return h.Name
 }
 
 // isLoopback reports whether the host belongs to a rehearsal on one machine.

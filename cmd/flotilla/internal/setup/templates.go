@@ -5,7 +5,6 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
-	"net"
 	"path"
 	"path/filepath"
 	"strings"
@@ -23,19 +22,18 @@ type values struct {
 	Schedulers []string // their hosts
 	Endpoints  []string // their client ports
 
+	EtcdPorts map[string]int // by keyspace
+
 	configDir, dataDir string
 }
 
 func (ch *change) valuesFor(h host) values {
 	v := values{
-		host: h, IsNew: ch.isNew, Listen: h.Name, Schedulers: ch.schedulers(), Endpoints: ch.clientSettings("").Schedulers,
+		host: h, IsNew: ch.isNew, Listen: h.listen(), EtcdPorts: ch.etcdPorts(),
+		Schedulers: ch.schedulers(), Endpoints: ch.clientSettings("").Schedulers,
 		configDir: "/etc/flotilla", dataDir: "/var/lib/flotilla",
 	}
 
-	// Many machines resolve their own name to a loopback address, where nobody else could reach them.
-	if net.ParseIP(h.Name) == nil {
-		v.Listen = "0.0.0.0"
-	}
 	if h.isLoopback() {
 		v.configDir = filepath.ToSlash(filepath.Join(ch.abs, h.Name))
 		v.dataDir = path.Join(v.configDir, "data")
