@@ -1,0 +1,24 @@
+package etcdapi
+
+import (
+	"context"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+)
+
+// backend is what the services for keys, leases, watches, locks and elections need of an endpoint.
+type backend interface {
+	// store returns the store to which the call of ctx was admitted.
+	store(ctx context.Context) (*etcdstore.Store, error)
+
+	header(revision int64) *pb.ResponseHeader
+
+	// checkSpace must precede puts and the grants of leases.
+	checkSpace() error
+
+	// progressInterval is 0 for etcd's default.
+	progressInterval() time.Duration
+}

@@ -1,0 +1,89 @@
+package etcdapi
+
+import (
+	"cmp"
+	"context"
+
+	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+)
+
+// electionService implements etcd's service Election with etcd's own server.
+type electionService struct {
+	v3electionpb.UnimplementedElectionServer
+	*dataServices
+}
+
+func (s electionService) Campaign(
+	ctx context.Context, r *v3electionpb.CampaignRequest,
+) (*v3electionpb.CampaignResponse, error) {
+	return callLocal(ctx, s.dataServices, func(c *localCall) (*v3electionpb.CampaignResponse, error) {
+		server := v3election.NewElectionServer(c.client)
+		response, err := server.Campaign(c.ctx, r)
+		if err != nil {
+			return nil, err
+		}
+
+		// etcd's server also elects a candidate whose lease has ended during the wait, and the
+		// next candidate at the same time.
+		own, err := c.client.Get(c.ctx, string(response.Leader.Key))
+		if err != nil {
+			// If this fails too, the key ends with its lease.
+			_, _ = server.Resign(c.ctx, &v3electionpb.ResignRequest{Leader: response.Leader})
+			return nil, err
+		}
+		if len(own.Kvs) == 0 || own.Kvs[0].CreateRevision != response.Leader.Rev {
+			return nil, concurrency.ErrElectionNotLeader
+		}
+		return response, nil
+	})
+}
+
+func (s electionService) Proclaim(
+	ctx context.Context, r *v3electionpb.ProclaimRequest,
+) (*v3electionpb.ProclaimResponse, error) {
+	return callLocal(ctx, s.dataServices, func(c *localCall) (*v3electionpb.ProclaimResponse, error) {
+		return v3election.NewElectionServer(c.client).Proclaim(c.ctx, r)
+	})
+}
+
+func (s electionService) Leader(
+	ctx context.Context, r *v3electionpb.LeaderRequest,
+) (*v3electionpb.LeaderResponse, error) {
+	return callLocal(ctx, s.dataServices, func(c *localCall) (*v3electionpb.LeaderResponse, error) {
+		return v3election.NewElectionServer(c.client).Leader(c.ctx, r)
+	})
+}
+
+func (s electionService) Resign(
+	ctx context.Context, r *v3electionpb.ResignRequest,
+) (*v3electionpb.ResignResponse, error) {
+	return callLocal(ctx, s.dataServices, func(c *localCall) (*v3electionpb.ResignResponse, error) {
+		return v3election.NewElectionServer(c.client).Resign(c.ctx, r)
+	})
+}
+
+func (s electionService) Observe(r *v3electionpb.LeaderRequest, stream v3electionpb.Election_ObserveServer) error {
+	store, err := s.storeFor(stream.Context())
+	if err != nil {
+		return err
+	}
+
+	return runStream(stream.Context(), store, func(ctx context.Context) error {
+		_, err := callLocal(ctx, s.dataServices, func(c *localCall) (any, error) {
+			// etcd's server returns nil when a read or a watch has failed.
+			err := v3election.NewElectionServer(c.client).Observe(r, observeStream{stream, c.ctx})
+			return nil, cmp.Or(err, c.ctx.Err())
+		})
+		return err
+	})
+}
+
+// observeStream is a stream with the context of a localCall.
+type observeStream struct {
+	v3electionpb.Election_ObserveServer
+	ctx context.Context
+}
+
+func (s observeStream) Context() context.Context { return s.ctx }

@@ -1,0 +1,79 @@
+package etcdapi
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+)
+
+// kvService implements etcd's service KV.
+type kvService struct {
+	pb.UnimplementedKVServer
+	*dataServices
+}
+
+func (s kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	if err := checkRange(r); err != nil {
+		return nil, err
+	}
+	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).Range)
+}
+
+func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
+	if err := checkRangeStream(r); err != nil {
+		return err
+	}
+	store, err := s.storeFor(stream.Context())
+	if err != nil {
+		return err
+	}
+
+	return runStream(stream.Context(), store, func(ctx context.Context) error {
+		return store.RangeStream(ctx, r, func(part *pb.RangeResponse) error {
+			if part.Header != nil {
+				s.completeHeader(part.Header)
+			}
+			return stream.Send(&pb.RangeStreamResponse{RangeResponse: part})
+		})
+	})
+}
+
+func (s kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
+	if err := cmp.Or(checkPut(r), checkWriteSize(r), s.backend.checkSpace()); err != nil {
+		return nil, err
+	}
+	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).Put)
+}
+
+func (s kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+	if err := cmp.Or(checkKey(r.Key), checkWriteSize(r)); err != nil {
+		return nil, err
+	}
+	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).DeleteRange)
+}
+
+func (s kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if err := checkTxn(r); err != nil {
+		return nil, err
+	}
+	if mayPut(r) {
+		if err := s.backend.checkSpace(); err != nil {
+			return nil, err
+		}
+	}
+	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).Txn)
+}
+
+func (s kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).Compact)
+}
+
+// mayPut reports whether any branch of the transaction has a put.
+func mayPut(r *pb.TxnRequest) bool {
+	puts := func(op *pb.RequestOp) bool { return op.GetRequestPut() != nil || mayPut(op.GetRequestTxn()) }
+	return slices.ContainsFunc(r.GetSuccess(), puts) || slices.ContainsFunc(r.GetFailure(), puts)
+}
