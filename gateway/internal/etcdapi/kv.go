@@ -32,13 +32,11 @@ func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServe
 		return err
 	}
 
-	return runStream(stream.Context(), store, func(ctx context.Context) error {
-		return store.RangeStream(ctx, r, func(part *pb.RangeResponse) error {
-			if part.Header != nil {
-				s.completeHeader(part.Header)
-			}
-			return stream.Send(&pb.RangeStreamResponse{RangeResponse: part})
-		})
+	return store.RangeStream(stream.Context(), r, func(part *pb.RangeResponse) error {
+		if part.Header != nil {
+			s.completeHeader(part.Header)
+		}
+		return stream.Send(&pb.RangeStreamResponse{RangeResponse: part})
 	})
 }
 
