@@ -74,7 +74,8 @@ func (s *Store) regionBounds(ctx context.Context, from, to []byte) [][]byte {
 }
 
 // knownCounts remembers how many keys follow the latest pages. Every page of a list must count all
-// remaining keys, which would otherwise take quadratic time.
+// remaining keys, which would otherwise take quadratic time. A client may send each page to another
+// gateway, so a count also serves the pages after the next.
 type knownCounts struct {
 	mu     sync.Mutex
 	counts []knownCount // the newest last
@@ -98,35 +99,29 @@ func (k *knownCounts) add(st *state, from, to []byte, keys int) {
 	k.counts = append(k.counts, knownCount{st.base.history.id, st.revision, string(from), string(to), keys})
 }
 
-// get returns the number of keys in a range, if it is known for a revision from the state's base on.
-func (k *knownCounts) get(st *state, from, to []byte) (keys int, found bool) {
-	known, found := k.find(st, from, to)
+// nearest returns the known range that contains [from, to), ends with it and begins last, with its
+// number of keys in a state. It considers the revisions from the state's base on.
+func (k *knownCounts) nearest(st *state, from, to []byte) (known knownCount, found bool) {
+	k.mu.Lock()
+	for _, c := range k.counts {
+		usable := c.history == st.base.history.id && st.base.folded.revision <= c.revision && c.revision <= st.revision
+		if usable && c.to == string(to) && known.from <= c.from && c.from <= string(from) {
+			known, found = c, true
+		}
+	}
+	k.mu.Unlock()
 	if !found {
-		return 0, false
+		return known, false
 	}
 
-	keys = known.keys
 	for c := range st.changesAfter(known.revision) {
 		switch {
-		case bytes.Compare(c.row, from) < 0 || bytes.Compare(c.row, to) >= 0:
+		case string(c.row) < known.from || string(c.row) >= known.to:
 		case c.previous == nil:
-			keys++
+			known.keys++
 		case c.value == nil:
-			keys--
+			known.keys--
 		}
 	}
-	return keys, true
-}
-
-func (k *knownCounts) find(st *state, from, to []byte) (knownCount, bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-
-	for _, c := range slices.Backward(k.counts) {
-		usable := c.history == st.base.history.id && st.base.folded.revision <= c.revision && c.revision <= st.revision
-		if usable && c.from == string(from) && c.to == string(to) {
-			return c, true
-		}
-	}
-	return knownCount{}, false
+	return known, true
 }

@@ -105,28 +105,36 @@ func (r keyReader) decode(row, value []byte) *mvccpb.KeyValue {
 }
 
 // count returns the number of keys in the rows [from, to), of which page has the first ones.
-func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) int {
-	total, known := r.store.counts.get(r.at, from, to)
-	if !known {
-		rest := from
-		if len(page) > 0 {
-			rest = rowAfter(page[len(page)-1])
-		}
+func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
+	if bytes.Compare(from, to) >= 0 {
+		return 0
+	}
 
-		n, err := r.store.count(r.ctx, r.at, rest, to)
-		r.checkRead(err)
-		total = len(page) + n
+	known, found := r.store.counts.nearest(r.at, from, to)
+	switch {
+	case found:
+		total = known.keys - r.countRows([]byte(known.from), from)
+	case len(page) > 0:
+		total = len(page) + r.countRows(rowAfter(page[len(page)-1]), to)
+	default:
+		total = r.countRows(from, to)
 	}
 
 	// The revisions of a batch may never commit. The evaluator reads one key more than it returns, so
 	// the client's next page begins with the last one.
-	if r.batch == nil && total > shortCount {
+	if r.batch == nil && (found || total > shortCount) {
 		r.store.counts.add(r.at, from, to, total)
 		if returned := len(page) - 1; returned > 0 {
 			r.store.counts.add(r.at, rowAfter(page[returned-1]), to, total-returned)
 		}
 	}
 	return total
+}
+
+func (r keyReader) countRows(from, to []byte) int {
+	n, err := r.store.count(r.ctx, r.at, from, to)
+	r.checkRead(err)
+	return n
 }
 
 func (r keyReader) checkRead(err error) {
@@ -193,7 +201,7 @@ func (s *rangeStream) next(e *evaluation) (*pb.RangeResponse, error) {
 
 	switch {
 	case sent > 0 && sent == s.request.Limit:
-		rest := keys.countAfterStream(keyRow(s.request.Key), from, s.to, int(sent))
+		rest := keys.count(from, s.to, nil)
 		chunk.Header, chunk.Count, chunk.More = header(s.revision), sent+int64(rest), rest > 0
 	case e.read < chunkBytes:
 		chunk.Header, chunk.Count = header(s.revision), sent
@@ -201,13 +209,4 @@ func (s *rangeStream) next(e *evaluation) (*pb.RangeResponse, error) {
 
 	s.from, s.sent, s.lastKeys = from, sent, int64(len(chunk.Kvs))
 	return chunk, nil
-}
-
-// countAfterStream returns the number of keys in [next, to), after a stream has sent those in
-// [from, next).
-func (r keyReader) countAfterStream(from, next, to []byte, sent int) int {
-	if total, known := r.store.counts.get(r.at, from, to); known {
-		r.store.counts.add(r.at, next, to, total-sent)
-	}
-	return r.count(next, to, nil)
 }

@@ -480,6 +480,12 @@ var suites = []suite{
 			{name: "unit", pkg: "./gateway/internal/httpapi", run: "Conditions|IncompleteBody|ForeignPages", args: brief},
 		},
 	},
+	{
+		name:    "etcd",
+		title:   "the store behind etcd's API",
+		mutants: Etcd,
+		rigs:    []rig{{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: brief}},
+	},
 
 	// Commands and operation.
 	{

@@ -1,0 +1,64 @@
+package etcdstore
+
+import (
+	"encoding/hex"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+func sampleEntry() *entry {
+	l := lease{id: 9, ttl: 60, deadline: 1_800_000_000_000}
+	kv := &mvccpb.KeyValue{Value: []byte("value"), CreateRevision: 2, ModRevision: 301, Version: 4, Lease: l.id}
+	return &entry{
+		from: position{300, 20}, to: position{301, 21}, history: 1000, start: 2000, compacted: 7,
+		changes: []*change{
+			{row: leaseRow(l.id), value: l.encode()},
+			{row: l.dueRow(), value: l.encode()},
+			{row: boundRow(l.id, []byte("key")), value: boundValue},
+			{row: keyRow([]byte("key")), value: encodeKeyValue(kv), previous: rowValue(nil, 2, 3, 3, 0), revision: 301},
+		},
+	}
+}
+
+// The golden file is what earlier releases have stored, so it never changes.
+func TestFormat(t *testing.T) {
+	r := start(t).emptyKeyspace("golden")
+	e := sampleEntry()
+	tx := must(r.kv.Begin(t.Context()))
+	require.NoError(t, putChanges(tx, []*entry{e}))
+	require.NoError(t, putFolded(tx, e))
+	require.NoError(t, putEntry(tx, e))
+	require.NoError(t, tx.Put(rowKey(historyPrefix), history{id: 1000, firstEvent: 6, origin: 3000}.encode()))
+	require.NoError(t, tx.Commit(t.Context()))
+
+	golden := strings.Fields(string(must(os.ReadFile("testdata/format.golden"))))
+	require.Len(t, r.rows(), len(golden)/2)
+	for i, row := range r.rows() {
+		stored := client.Pair{Key: must(hex.DecodeString(golden[2*i])), Value: must(hex.DecodeString(golden[2*i+1]))}
+		if row.Key[0] == journalPrefix { // compression may differ between versions and platforms
+			stored.Value = rowValue(must(new(partJoiner).add(stored)).encode(), 1)
+		}
+		require.Equal(t, stored, row)
+	}
+
+	require.ErrorIs(t, errorOf(decodeHistory([]byte{formatVersion + 1, 0, 0, 0})), errUnknownFormat)
+}
+
+func FuzzEntry(f *testing.F) {
+	f.Add(sampleEntry().encode())
+	f.Fuzz(func(t *testing.T, encoded []byte) {
+		e, err := decodeEntry(position{}, encoded)
+		if err != nil {
+			return
+		}
+
+		require.Equal(t, e.changes, must(decodeEntry(position{}, e.encode())).changes)
+		_, _ = new(eventPage).add(e) // must not panic
+	})
+}

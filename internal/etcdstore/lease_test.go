@@ -1,0 +1,170 @@
+package etcdstore
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+func (s *testStore) grant(ttl int64) (id int64) {
+	return must(s.LeaseGrant(s.t.Context(), &pb.LeaseGrantRequest{TTL: ttl})).ID
+}
+
+func (s *testStore) renew(id int64) (ttl int64) {
+	return must(s.LeaseRenew(s.t.Context(), &pb.LeaseKeepAliveRequest{ID: id})).TTL
+}
+
+// due returns the leases that are due long after any outage.
+func (s *testStore) due() []lease {
+	s.latest()
+	s.expiry.mu.Lock()
+	s.expiry.recovered = time.Time{}
+	s.expiry.mu.Unlock()
+	return must(s.dueLeases(s.t.Context()))
+}
+
+// expireAll ends those leases.
+func (s *testStore) expireAll() {
+	wait.Until(s.t, "no lease is due", func() bool {
+		due := s.due()
+		require.NoError(s.t, s.expireLeases(s.t.Context(), nil))
+		return len(due) == 0
+	})
+}
+
+func TestLeaseOfAClosedStoreExpires(t *testing.T) {
+	r := start(t)
+	first, second := r.manual(), r.open()
+	granted := time.Now()
+	first.fill(2, first.grant(minTTL))
+	first.Close()
+
+	wait.Until(t, "the keys are gone", func() bool { return second.get("k0000") == nil })
+	require.GreaterOrEqual(t, time.Since(granted), minTTL*time.Second)
+	require.Equal(t, []string{"3 k0000 v>", "3 k0001 v>"}, describe(must(second.eventsFrom(3))))
+}
+
+func TestOneWrongClockEndsNoLease(t *testing.T) {
+	r := start(t)
+	behind, right, ahead := r.manual(), r.manual(), r.manual()
+	behind.skew.Store(int64(-time.Hour))
+	ahead.skew.Store(int64(time.Hour))
+
+	behind.grant(600)
+	require.Empty(t, right.due())
+	require.Empty(t, ahead.due())
+
+	r.Advance(time.Hour)
+	require.Empty(t, right.due())
+	require.Len(t, ahead.due(), 1)
+}
+
+func TestStandingTimestampsDelayNoLease(t *testing.T) {
+	now := time.Now()
+	x := expiry{now: func() time.Time { return now }}
+	ahead := client.TimestampOf(now.Add(time.Hour))
+
+	x.earliestTime(ahead, now)
+	require.Equal(t, ahead.Time().UnixMilli(), x.latestTime(ahead), "our clock may be behind")
+
+	now = now.Add(10 * time.Second)
+	require.Equal(t, now.UnixMilli(), x.earliestTime(ahead+1, now))
+	require.Equal(t, now.UnixMilli(), x.latestTime(ahead+2))
+}
+
+func TestOverdueLease(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	pass := func(d time.Duration) {
+		r.Advance(d)
+		s.skew.Add(int64(d))
+	}
+	id := s.grant(600)
+	s.fill(1, id)
+	s.foldAndTrim()
+
+	// After an outage its holder gets time to renew it.
+	pass(time.Hour)
+	s.expiry.noteOutage()
+	require.Empty(t, must(s.dueLeases(t.Context())))
+	pass(maxGrace * time.Second)
+	due := must(s.dueLeases(t.Context()))
+	require.Len(t, due, 1)
+
+	// A renewal wins against an expiry that has already found it.
+	require.EqualValues(t, 600, s.renew(id))
+	require.NoError(t, s.expire(t.Context(), due[0]))
+	require.NotNil(t, s.get("k0000"))
+
+	pass(time.Hour)
+	s.expireAll()
+	require.Zero(t, s.renew(id))
+	s.foldAll()
+	for _, prefix := range []byte{leasePrefix, duePrefix, boundPrefix, keyPrefix} {
+		require.Empty(t, r.rows(prefix))
+	}
+}
+
+func TestPauseOfRoundsIsAnOutage(t *testing.T) {
+	s, loop := start(t).stepped(client.Options{})
+	must(loop.round(t.Context()))
+	overdue := lease{ttl: 600, deadline: 1}
+
+	s.skew.Store(int64(time.Hour))
+	require.False(t, s.expiry.spares(overdue))
+
+	loop.caughtUp = loop.caughtUp.Add(-outage)
+	must(loop.round(t.Context()))
+	require.True(t, s.expiry.spares(overdue))
+}
+
+func TestAnotherStoreCompletesALargeRevocation(t *testing.T) {
+	r := start(t)
+	s, other := r.manual(), r.manual()
+	id := s.grant(600)
+	filled := s.fill(2*revokeKeys+1, id)
+	require.Empty(t, other.due())
+
+	revokePart := func(e *evaluation) (bool, error) { return e.revoke(e.lease(id)), nil }
+	require.False(t, must(serveWrite(t.Context(), s.Store, nil, revokePart)))
+	require.Zero(t, s.renew(id))
+	require.Equal(t, rpctypes.ErrGRPCLeaseNotFound, errorOf(s.Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Lease: id})))
+	require.Len(t, other.due(), 1)
+
+	require.Equal(t, filled+3, must(other.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: id})).Header.Revision)
+	require.Empty(t, must(s.Range(t.Context(), allKeys())).Kvs)
+}
+
+func TestRenewalsDoNotFillTheJournal(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	id := s.grant(600)
+	s.compact(s.put("k", "v"))
+
+	for range 3 {
+		for range 10 {
+			s.renew(id)
+		}
+		s.foldAndTrim()
+		require.Len(t, r.rows(journalPrefix), 2)
+	}
+	require.Equal(t, []string{"2 k >v"}, describe(must(r.manual().eventsFrom(2))))
+}
+
+func TestUnfoldedLeasesSurviveATrim(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	s.compact(s.put("k", "v"))
+	s.foldAll()
+	id := s.grant(600)
+	s.grant(600)
+
+	require.NoError(t, s.trimmer.step(t.Context(), s.rebase()))
+	require.EqualValues(t, 600, r.manual().renew(id))
+}

@@ -1,0 +1,286 @@
+package etcdstore
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+// create returns a transaction that puts a key unless it exists, and otherwise reads it.
+func create(key, value string) *pb.TxnRequest {
+	return &pb.TxnRequest{
+		Compare: []*pb.Compare{{Key: []byte(key), Target: pb.Compare_VERSION}},
+		Success: []*pb.RequestOp{putOp(key, value)},
+		Failure: []*pb.RequestOp{rangeOp(&pb.RangeRequest{Key: []byte(key)})},
+	}
+}
+
+type txnResult struct {
+	*pb.TxnResponse
+	err error
+}
+
+// enqueue queues transactions in order on a stepped store. The function runs rounds until all are done.
+func enqueue(s *testStore, loop *rounds, requests ...*pb.TxnRequest) func() []txnResult {
+	results := make([]txnResult, len(requests))
+	var callers sync.WaitGroup
+	for i, req := range requests {
+		callers.Go(func() { results[i].TxnResponse, results[i].err = s.Txn(s.t.Context(), req) })
+		s.awaitWrites(i + 1)
+	}
+
+	return func() []txnResult {
+		for len(s.queue.writes) > 0 {
+			must(loop.round(s.t.Context()))
+		}
+		callers.Wait()
+		return results
+	}
+}
+
+func operations(ops ...*pb.RequestOp) *pb.TxnRequest { return &pb.TxnRequest{Success: ops} }
+
+func TestConcurrentWritesGetConsecutiveRevisions(t *testing.T) {
+	r := start(t)
+	stores := []*testStore{r.open(), r.open(), r.open()}
+
+	var revisions sync.Map
+	var writers sync.WaitGroup
+	for i := range 12 {
+		writers.Go(func() {
+			for range 50 {
+				revision := stores[i%3].put("k", "v")
+				_, repeated := revisions.LoadOrStore(revision, true)
+				assert.False(t, repeated)
+				assert.GreaterOrEqual(t, stores[(i+1)%3].get("k").ModRevision, revision)
+			}
+		})
+	}
+	writers.Wait()
+
+	for _, s := range stores {
+		wait.Until(t, "the tail is folded and dropped", func() bool { return s.Stats().TailBytes == 0 })
+		require.EqualValues(t, 600, s.get("k").Version)
+		require.EqualValues(t, 601, s.Head().Revision)
+	}
+}
+
+func TestFailedComparisonWaitsForTheCommitOfItsBatch(t *testing.T) {
+	r := start(t)
+	s, loop := r.stepped(client.Options{})
+	other := r.manual()
+	s.link.beforeCommit.Store(new(sync.OnceFunc(func() { other.put("k", "winner") })))
+
+	for _, result := range enqueue(s, loop, create("k", "loser"), create("k", "second"))() {
+		require.NoError(t, result.err)
+		require.False(t, result.Succeeded)
+		require.Equal(t, "winner", string(result.Responses[0].GetResponseRange().Kvs[0].Value))
+	}
+}
+
+func TestWriteReadsAnUncommittedRevisionOfItsBatch(t *testing.T) {
+	s, loop := start(t).stepped(client.Options{})
+	reader := operations(putOp("k", "c"), rangeOp(&pb.RangeRequest{Key: []byte("k"), Revision: 2}))
+
+	result := enqueue(s, loop, operations(putOp("k", "a")), operations(putOp("k", "b")), reader)()[2]
+	require.NoError(t, result.err)
+	require.Equal(t, "a", string(result.Responses[1].GetResponseRange().Kvs[0].Value))
+}
+
+func TestFailedWriteLeavesNothingInItsBatch(t *testing.T) {
+	r := start(t)
+	s, loop := r.stepped(client.Options{})
+
+	// etcd's checks miss this overlap, and its evaluator panics.
+	keep := putOp("k", "")
+	keep.GetRequestPut().IgnoreValue = true
+	deleteAll := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{
+		RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte{0}},
+	}}
+
+	results := enqueue(s, loop,
+		operations(putOp("k", "a")),
+		operations(putOp("k", "b"), putOp("new", "b"), putOp(strings.Repeat("k", MaxKey+1), "")),
+		operations(deleteAll, keep),
+		operations(putOp("k", "c"), putOp("new", "c")),
+	)()
+	require.ErrorIs(t, results[1].err, errLongKey)
+	require.ErrorContains(t, results[2].err, "only once")
+	require.Equal(t, []string{"2 k >a", "3 k a>c", "3 new >c"}, describe(must(r.manual().eventsFrom(1))))
+}
+
+func TestFetchedValueIsDroppedWhenTheBasePassesIt(t *testing.T) {
+	r := start(t)
+	s, loop := r.stepped(client.Options{})
+	must(loop.round(t.Context()))
+	finish := enqueue(s, loop, create("k", "late")) // has fetched that the key is missing
+
+	other := r.manual()
+	other.put("k", "first")
+	other.foldAll()
+	s.nextBase.Store(&other.rebase().base)
+
+	require.False(t, finish()[0].Succeeded)
+}
+
+func TestReadErrorIsNoFailedComparison(t *testing.T) {
+	r := start(t)
+	s, loop := r.stepped(client.Options{}) // it has no state, so the round itself reads the key
+	s.link.failGets.Store(true)
+
+	req := create("k", "v")
+	req.Failure = nil
+	require.ErrorContains(t, enqueue(s, loop, req)()[0].err, "the read has failed")
+	require.Nil(t, r.manual().get("k"))
+}
+
+func TestWriteWithLostResponseHappensOnce(t *testing.T) {
+	r := start(t)
+	s := r.manualWith(client.Options{Budget: time.Second})
+	wait.NoError(t, "the store is connected", func() error { return errorOf(s.Sync(t.Context())) })
+	s.link.loseCommits.Store(true)
+
+	resp, err := s.Txn(t.Context(), create("k", "v"))
+	if !client.IsOutcomeUnknown(err) { // on a busy machine, Settle may use up its budget too
+		require.NoError(t, err)
+		require.True(t, resp.Succeeded)
+	}
+	require.EqualValues(t, 1, r.manual().get("k").Version)
+}
+
+func TestStoreThatSleptThroughATrimWritesAtTheEnd(t *testing.T) {
+	r := start(t)
+	sleeper, other := r.manual(), r.manual()
+	overtake := func() {
+		other.put("k", "other")
+		other.compact(other.put("last", "other"))
+		other.foldAndTrim()
+		assert.Len(t, r.rows(journalPrefix), 2)
+	}
+
+	sleeper.put("k", "first")
+	overtake()
+	require.EqualValues(t, 5, sleeper.put("k", "between two rounds"))
+
+	sleeper.link.beforeCommit.Store(new(sync.OnceFunc(overtake)))
+	require.EqualValues(t, 8, sleeper.put("k", "within a round"))
+	require.EqualValues(t, 5, other.get("k").Version)
+	require.EqualValues(t, 5, sleeper.get("k").Version)
+}
+
+func TestDistantStoreGetsItsTurn(t *testing.T) {
+	r := start(t)
+	near, distant := r.open(), r.open()
+
+	// Each commit of the distant store travels until the near one has written, or is held back.
+	distant.link.beforeCommit.Store(new(func() {
+		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Millisecond)
+		defer cancel()
+		for ctx.Err() == nil {
+			_, _ = near.Put(ctx, &pb.PutRequest{Key: []byte("near")})
+		}
+	}))
+
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
+	defer cancel()
+	for range 5 {
+		require.NoError(t, errorOf(distant.Put(ctx, &pb.PutRequest{Key: []byte("distant")})))
+	}
+	near.put("near", "v")
+}
+
+func TestClaimOfADeadStoreEnds(t *testing.T) {
+	r := start(t)
+	s := r.open()
+	s.latest()
+	must(r.kv.Txn().Put(t.Context(), rowKey(turnPrefix), rowValue(nil, 100, 1)))
+
+	s.put("k", "v")
+	require.Empty(t, r.rows(turnPrefix))
+}
+
+func TestLargeWrites(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	value := make([]byte, 1<<20)
+
+	var keys int
+	for ; s.Stats().TailBytes < maxTailBytes; keys++ {
+		if keys < 8 { // so that compression cannot hide their size
+			must(rand.Read(value))
+		} else {
+			clear(value)
+		}
+		s.put(fmt.Sprintf("k%02d", keys), string(value))
+	}
+
+	// The tail is full, so a write waits for a fold, and reads do not.
+	written := make(chan int64)
+	go func() { written <- s.put("held", "v") }()
+	s.awaitWrites(1)
+	s.latest()
+	require.Nil(t, s.get("held"))
+	s.foldAndTrim()
+	last := <-written
+
+	_, err := s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
+	require.ErrorIs(t, err, errWriteTooLarge)
+
+	tooMuch := errors.New("too much")
+	limited := WithHold(t.Context(), func(total int) error {
+		if total > 3<<20 {
+			return tooMuch
+		}
+		return nil
+	})
+	require.ErrorIs(t, errorOf(s.Range(limited, allKeys())), tooMuch)
+
+	streamed := 0
+	require.NoError(t, s.RangeStream(limited, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte{0}, Limit: 9},
+		func(chunk *pb.RangeResponse) error {
+			streamed += len(chunk.Kvs)
+			require.True(t, chunk.Header == nil || chunk.Count == int64(keys))
+			return nil
+		}))
+	require.Equal(t, 9, streamed)
+
+	// This entry exceeds the cluster's largest value, and its revision is not divided.
+	must(s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("k08")}))
+	events, next, err := r.manual().Events(t.Context(), last+1)
+	require.NoError(t, err)
+	require.Len(t, events, 8)
+	require.Equal(t, last+2, next)
+}
+
+func TestOutageOfTheScheduler(t *testing.T) {
+	r := start(t)
+	s := r.open()
+	s.put("k", "v")
+	require.Nil(t, s.get("missing"))
+
+	r.Kill(testcluster.Scheduler)
+	wait.Until(t, "the head reports the outage", func() bool { return s.Head().Err != nil })
+	require.Len(t, must(s.Range(t.Context(), &pb.RangeRequest{Key: []byte("k"), Serializable: true})).Kvs, 1)
+
+	r.Restart(testcluster.Scheduler)
+	wait.NoError(t, "rounds succeed", func() error { return s.Head().Err })
+	require.EqualValues(t, 3, s.put("k", "v"))
+
+	s.Close()
+	require.Equal(t, rpctypes.ErrGRPCStopped, errorOf(s.Sync(t.Context())))
+	require.Equal(t, rpctypes.ErrGRPCStopped, errorOf(s.Txn(t.Context(), create("k", "v"))))
+}
