@@ -25,6 +25,18 @@ func Identify(c *x509.Certificate) Identity {
 	return id
 }
 
+// Named returns an identity without a certificate of its own, for the requests that a gateway makes
+// for many callers at once. No certificate has its serial number.
+func Named(commonName, user string) Identity { return Identity{commonName, user, "0"} }
+
+// Among returns the holder as a gateway sees it, or a *keyspace.Refusal if it is a gateway too.
+func (id Identity) Among(roles *keyspace.Roles) (keyspace.Caller, error) {
+	if id.in(roles.Gateways) {
+		return keyspace.Caller{}, errGatewayItself
+	}
+	return id.caller(&security.TLS{AdminCN: roles.Admins, PeerCN: roles.Servers}), nil
+}
+
 // Serial returns the certificate's serial number, in the form of keyspace.Caller.
 func (id Identity) Serial() string { return id.serial }
 

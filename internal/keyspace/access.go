@@ -32,6 +32,14 @@ func (a Access) clone() Access {
 	return a
 }
 
+// Roles has the common names that the scheduler's configuration lists. A gateway needs them to check
+// the callers of etcd's API as a store would.
+type Roles struct {
+	Admins   []string `json:"admins,omitempty"`
+	Servers  []string `json:"servers,omitempty"` // stores and schedulers
+	Gateways []string `json:"gateways,omitempty"`
+}
+
 // Caller is the sender of a request. The zero value has no certificate.
 type Caller struct {
 	User       string

@@ -25,6 +25,9 @@ type Catalog struct {
 	LastID      uint32      `json:"last_id,omitempty"`
 	Keyspaces   []Keyspace  `json:"keyspaces,omitempty"` // in the order of their ids
 	Access      Access      `json:"access,omitzero"`
+
+	// Roles is set only in the copy that a gateway receives, and is never stored.
+	Roles *Roles `json:"roles,omitempty"`
 }
 
 // Reservation says how far the ranges of API V2 are taken from V1 clients.

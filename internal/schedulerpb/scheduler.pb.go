@@ -30,9 +30,11 @@ type ReportLinksRequest struct {
 	FromScheduler uint64 `protobuf:"varint,3,opt,name=from_scheduler,json=fromScheduler,proto3" json:"from_scheduler,omitempty"` // a member's id
 	FromGateway   string `protobuf:"bytes,4,opt,name=from_gateway,json=fromGateway,proto3" json:"from_gateway,omitempty"`        // host:port
 	// What the sender cannot reach: stores, and the ports of members, all by id.
-	Stores        []uint64 `protobuf:"varint,5,rep,packed,name=stores,proto3" json:"stores,omitempty"`
-	ClientPorts   []uint64 `protobuf:"varint,6,rep,packed,name=client_ports,json=clientPorts,proto3" json:"client_ports,omitempty"`
-	PeerPorts     []uint64 `protobuf:"varint,7,rep,packed,name=peer_ports,json=peerPorts,proto3" json:"peer_ports,omitempty"`
+	Stores      []uint64 `protobuf:"varint,5,rep,packed,name=stores,proto3" json:"stores,omitempty"`
+	ClientPorts []uint64 `protobuf:"varint,6,rep,packed,name=client_ports,json=clientPorts,proto3" json:"client_ports,omitempty"`
+	PeerPorts   []uint64 `protobuf:"varint,7,rep,packed,name=peer_ports,json=peerPorts,proto3" json:"peer_ports,omitempty"`
+	// The host:port at which a gateway serves etcd's API, by the name of the keyspace.
+	Etcd          map[string]string `protobuf:"bytes,8,rep,name=etcd,proto3" json:"etcd,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -116,6 +118,13 @@ func (x *ReportLinksRequest) GetPeerPorts() []uint64 {
 	return nil
 }
 
+func (x *ReportLinksRequest) GetEtcd() map[string]string {
+	if x != nil {
+		return x.Etcd
+	}
+	return nil
+}
+
 type ReportLinksResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -157,7 +166,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xf6\x01\n" +
+	"pdpb.proto\"\xeb\x02\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -168,7 +177,11 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\x06stores\x18\x05 \x03(\x04R\x06stores\x12!\n" +
 	"\fclient_ports\x18\x06 \x03(\x04R\vclientPorts\x12\x1d\n" +
 	"\n" +
-	"peer_ports\x18\a \x03(\x04R\tpeerPorts\"\x15\n" +
+	"peer_ports\x18\a \x03(\x04R\tpeerPorts\x12:\n" +
+	"\x04etcd\x18\b \x03(\v2&.flotilla.ReportLinksRequest.EtcdEntryR\x04etcd\x1a7\n" +
+	"\tEtcdEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +
 	"\x13ReportLinksResponse2\x81\x05\n" +
 	"\tScheduler\x12K\n" +
 	"\n" +
@@ -195,35 +208,37 @@ func file_internal_schedulerpb_scheduler_proto_rawDescGZIP() []byte {
 	return file_internal_schedulerpb_scheduler_proto_rawDescData
 }
 
-var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_internal_schedulerpb_scheduler_proto_goTypes = []any{
 	(*ReportLinksRequest)(nil),            // 0: flotilla.ReportLinksRequest
 	(*ReportLinksResponse)(nil),           // 1: flotilla.ReportLinksResponse
-	(*pdpb.GetClusterConfigRequest)(nil),  // 2: pdpb.GetClusterConfigRequest
-	(*pdpb.GetClusterConfigResponse)(nil), // 3: pdpb.GetClusterConfigResponse
+	nil,                                   // 2: flotilla.ReportLinksRequest.EtcdEntry
+	(*pdpb.GetClusterConfigRequest)(nil),  // 3: pdpb.GetClusterConfigRequest
+	(*pdpb.GetClusterConfigResponse)(nil), // 4: pdpb.GetClusterConfigResponse
 }
 var file_internal_schedulerpb_scheduler_proto_depIdxs = []int32{
-	2, // 0: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
-	2, // 1: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
-	2, // 2: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
-	2, // 3: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
-	2, // 4: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
-	2, // 5: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
-	2, // 6: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
-	0, // 7: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
-	3, // 8: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
-	3, // 9: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
-	3, // 10: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
-	3, // 11: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
-	3, // 12: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
-	3, // 13: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
-	3, // 14: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
-	1, // 15: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
-	8, // [8:16] is the sub-list for method output_type
-	0, // [0:8] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: flotilla.ReportLinksRequest.etcd:type_name -> flotilla.ReportLinksRequest.EtcdEntry
+	3, // 1: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
+	3, // 2: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
+	3, // 3: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
+	3, // 4: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
+	3, // 5: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
+	3, // 6: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
+	3, // 7: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
+	0, // 8: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
+	4, // 9: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
+	4, // 10: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
+	4, // 11: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
+	4, // 12: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
+	4, // 13: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
+	4, // 14: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
+	4, // 15: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
+	1, // 16: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
+	9, // [9:17] is the sub-list for method output_type
+	1, // [1:9] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_internal_schedulerpb_scheduler_proto_init() }
@@ -237,7 +252,7 @@ func file_internal_schedulerpb_scheduler_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_schedulerpb_scheduler_proto_rawDesc), len(file_internal_schedulerpb_scheduler_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

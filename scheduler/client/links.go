@@ -13,6 +13,9 @@ type LinkSource struct {
 	Store   uint64 // the store's id
 	Gateway string // the gateway's host:port, which must differ from that of other gateways
 
+	// Etcd has the host:port at which a gateway serves etcd's API, by the name of the keyspace.
+	Etcd map[string]string
+
 	// UnreachableStores, if set, returns the ids of the stores that the process cannot reach. It is
 	// called about once a second and must not block. A store that responds again must leave the
 	// result within three seconds, or its restart is shown as a broken link.
@@ -36,6 +39,7 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 		Stores: from.UnreachableStores,
 		Send:   func(ctx context.Context, r *schedulerpb.ReportLinksRequest) { c.sendLinks(ctx, from, r) },
 		Always: from.Gateway != "",
+		AtOnce: len(from.Etcd) > 0,
 		Env:    c.o.Env,
 	}.Run(ctx)
 }
@@ -45,6 +49,7 @@ func (c *Client) sendLinks(ctx context.Context, from LinkSource, r *schedulerpb.
 	l, err := c.tracker.leader(ctx)
 	if err == nil {
 		r.ClusterId, r.FromStore, r.FromGateway = c.ClusterID(), from.Store, from.Gateway
+		r.Etcd = from.Etcd
 		_, err = schedulerpb.NewSchedulerClient(l.conn).ReportLinks(ctx, r)
 	}
 	if err != nil {

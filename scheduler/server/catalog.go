@@ -51,9 +51,9 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 		if err != nil {
 			return u, err
 		}
-		visible := *catalog.VisibleTo(x.Catalog, caller.From(ctx))
-		if s.access.FromGateway(ctx) { // it rejects revoked callers
-			visible.Access.Revoked = x.Access.Revoked
+		visible := catalog.VisibleTo(x.Catalog, caller.From(ctx))
+		if s.access.FromGateway(ctx) {
+			visible = s.access.CatalogForGateway(visible, x.Catalog)
 		}
 		return keyspace.Update{Catalog: visible.Encode()}, nil
 	})

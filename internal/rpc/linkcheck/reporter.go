@@ -38,13 +38,16 @@ type Reporter struct {
 	// Always sends a report after every check, even if all links work.
 	Always bool
 
+	// AtOnce omits the pause before the first check.
+	AtOnce bool
+
 	Env env.Env
 }
 
 // Run checks and reports until ctx ends.
 func (r Reporter) Run(ctx context.Context) {
 	broken := false
-	for r.wait(ctx, broken) == nil {
+	for due := r.AtOnce; due || r.wait(ctx, broken) == nil; due = false {
 		report := r.check(ctx)
 		wasBroken := broken
 		broken = !Empty(report)

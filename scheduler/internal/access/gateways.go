@@ -2,12 +2,14 @@ package access
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -18,6 +20,22 @@ const gatewayHeader = "flotilla-for-gateway"
 // FromGateway reports whether a gateway has made a call, directly or through another member.
 func (p *Port) FromGateway(ctx context.Context) bool {
 	return caller.Sender(ctx).IsGateway(p.Guard.TLS) || markedForGateway(ctx) && p.Guard.TLS.CallAllowed(ctx, security.Peer)
+}
+
+// CatalogForGateway adds what a gateway checks itself to the visible part of a catalog: the revoked
+// certificates, and who may use the keyspaces of etcd's API.
+func (p *Port) CatalogForGateway(visible, whole *keyspace.Catalog) *keyspace.Catalog {
+	c, t := *visible, p.Guard.TLS
+	c.Access.Revoked = whole.Access.Revoked
+	c.Roles = &keyspace.Roles{Admins: t.AdminCN, Servers: slices.Concat(t.PeerCN, t.SchedulerCN), Gateways: t.GatewayCN}
+
+	c.Keyspaces = slices.Clone(c.Keyspaces)
+	for i, k := range whole.Keyspaces {
+		if k.Etcd() {
+			c.Keyspaces[i].Grants = k.Grants
+		}
+	}
+	return &c
 }
 
 func markedForGateway(ctx context.Context) bool {

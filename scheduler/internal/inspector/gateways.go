@@ -1,11 +1,14 @@
 package inspector
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )
@@ -27,6 +30,7 @@ type gatewayReports struct {
 type gatewayReport struct {
 	received time.Time
 	broken   []finding.Link
+	etcd     map[string]string
 }
 
 // Gateways returns the gateways that have reported recently, sorted by address.
@@ -43,6 +47,7 @@ func (in *Inspector) Gateways() *admin.Gateways {
 		report := g.byAddress[address]
 		age := now.Sub(report.received)
 		shown := admin.Gateway{Address: address, AgeSeconds: age.Seconds(), Silent: age > gatewaySilentAfter}
+		shown.Etcd = report.etcd
 		for _, l := range report.broken {
 			shown.Unreachable = append(shown.Unreachable, l.To)
 		}
@@ -51,7 +56,7 @@ func (in *Inspector) Gateways() *admin.Gateways {
 	return list
 }
 
-func (g *gatewayReports) put(now time.Time, address string, broken []finding.Link) {
+func (g *gatewayReports) put(now time.Time, address string, broken []finding.Link, etcd map[string]string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -64,11 +69,24 @@ func (g *gatewayReports) put(now time.Time, address string, broken []finding.Lin
 			return
 		}
 	}
-	g.byAddress[address] = gatewayReport{now, broken}
+	g.byAddress[address] = gatewayReport{now, broken, etcd}
 }
 
 func (g *gatewayReports) forgetOld(now time.Time) {
 	maps.DeleteFunc(g.byAddress, func(_ string, r gatewayReport) bool {
 		return now.Sub(r.received) > gatewayForgottenAfter
 	})
+}
+
+func checkEtcdEndpoints(endpoints map[string]string) error {
+	if len(endpoints) > linkcheck.MaxTargets {
+		return fmt.Errorf("a gateway may report at most %d etcd endpoints", linkcheck.MaxTargets)
+	}
+
+	for name, address := range endpoints {
+		if keyspace.CheckName(name) != nil || !gatewayAddress.MatchString(address) {
+			return fmt.Errorf("the etcd endpoint %.200q is not keyspace=host:port", name+"="+address)
+		}
+	}
+	return nil
 }

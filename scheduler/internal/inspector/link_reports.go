@@ -41,6 +41,9 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 	if max(len(r.Stores), len(r.ClientPorts), len(r.PeerPorts)) > linkcheck.MaxTargets {
 		return fmt.Errorf("a list of broken links may have at most %d entries", linkcheck.MaxTargets)
 	}
+	if err := checkEtcdEndpoints(r.Etcd); err != nil {
+		return err
+	}
 	from, err := in.senderOf(r)
 	if err != nil {
 		return err
@@ -60,7 +63,7 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 
 	in.reported.put(in.o.Env.Now(), from, links)
 	if from.Kind == admin.SubjectGateway {
-		in.gateways.put(in.o.Env.Now(), from.ID, links)
+		in.gateways.put(in.o.Env.Now(), from.ID, links, r.Etcd)
 	}
 	return nil
 }
