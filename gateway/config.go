@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -25,6 +26,7 @@ const (
 type Config struct {
 	Server   PortConfig     `toml:"server"`
 	Gateway  LimitsConfig   `toml:"gateway"`
+	Etcd     EtcdConfig     `toml:"etcd"`
 	PD       PDConfig       `toml:"pd"`
 	Log      logging.Config `toml:"log"`
 	Security security.TLS   `toml:"security"`
@@ -68,6 +70,7 @@ func DefaultConfig() Config {
 	return Config{
 		Server:  PortConfig{Addr: "127.0.0.1:" + strconv.Itoa(DefaultPort), DrainTimeout: quantity.Duration(25 * time.Second)},
 		Gateway: LimitsConfig{MemoryLimit: 1 << 30, RequestTimeout: quantity.Duration(20 * time.Second), MaxConnections: defaultConnections},
+		Etcd:    EtcdConfig{ProgressInterval: quantity.Duration(10 * time.Minute)},
 		PD:      PDConfig{Endpoints: []string{"127.0.0.1:2379"}},
 		Log:     logging.DefaultConfig(),
 	}
@@ -79,17 +82,14 @@ func (c *Config) Options() Options {
 		Addr: c.Server.Addr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
 		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
 		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,
+		Etcd: c.etcdEndpoints(),
 	}
 }
 
 // Validate checks all settings. Its error joins a complaint.Bad for each invalid value.
 func (c *Config) Validate() error {
 	bad := complaint.List{Of: "gateway"}
-	if addr := c.Server.Addr; !network.IsAddr(addr) {
-		bad.Add("server.addr", "%q is not host:port", addr)
-	} else if security.CheckBinding(addr, c.Security.Enabled(), c.Server.Insecure) != nil {
-		bad.Add("server.addr", "%s is reachable from other machines without TLS: set security.ca-path, cert-path and key-path, or server.insecure = true", addr)
-	}
+	c.checkAddr(&bad, "server.addr", c.Server.Addr)
 	bad.When(c.Server.DrainTimeout < 0, "server.graceful-shutdown-timeout", "%v is negative", time.Duration(c.Server.DrainTimeout))
 	bad.When(c.Gateway.MemoryLimit < leastMemory, "gateway.memory-limit", "%v is less than %v", c.Gateway.MemoryLimit, leastMemory)
 	bad.When(c.Gateway.RequestTimeout <= 0, "gateway.request-timeout", "%v is not positive", time.Duration(c.Gateway.RequestTimeout))
@@ -98,9 +98,19 @@ func (c *Config) Validate() error {
 	for _, e := range c.PD.Endpoints {
 		bad.When(scheduler.CheckEndpoint(e) != nil, "pd.endpoints", "%q is not host:port", e)
 	}
+	c.checkEtcd(&bad)
 	c.Log.Check(bad.Add)
 	c.Security.Check(bad.Add)
 	return bad.Err()
+}
+
+func (c *Config) checkAddr(bad *complaint.List, key, addr string) {
+	if !network.IsAddr(addr) {
+		bad.Add(key, "%q is not host:port", addr)
+	} else if security.CheckBinding(addr, c.Security.Enabled(), c.Server.Insecure) != nil {
+		bad.Add(key, "%s is reachable from other machines without TLS: "+
+			"set security.ca-path, cert-path and key-path, or server.insecure = true", addr)
+	}
 }
 
 // CheckFiles reports a log file that cannot be created, and a certificate that others would reject.
@@ -109,15 +119,23 @@ func (c *Config) CheckFiles() error {
 	if err := c.Log.File.CheckPlace(); err != nil {
 		bad.Add("log.file.filename", "%v", err)
 	}
-	security.Report(c.Security.CheckUse(time.Now(), certificateUse(c.Server.Addr)), bad.Add)
+	security.Report(c.Security.CheckUse(time.Now(), certificateUse(c.Options())), bad.Add)
 	return bad.Err()
 }
 
 // certificateUse describes a gateway. On all interfaces, it cannot know the name that clients dial.
-func certificateUse(addr string) security.Use {
-	if network.IsWildcard(addr) {
-		return security.Use{Dials: true}
+func certificateUse(o Options) security.Use {
+	addrs := []string{o.Addr}
+	for _, e := range o.Etcd {
+		addrs = append(addrs, e.Addr)
 	}
-	host, _, _ := net.SplitHostPort(addr)
-	return security.Use{Dials: true, Hosts: []string{host}}
+
+	use := security.Use{Dials: true}
+	for _, addr := range addrs {
+		host, _, _ := net.SplitHostPort(addr)
+		if !network.IsWildcard(addr) && !slices.Contains(use.Hosts, host) {
+			use.Hosts = append(use.Hosts, host)
+		}
+	}
+	return use
 }

@@ -51,6 +51,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	host, _ := os.Hostname() // without one, the address serves
 	leader, _ := s.scheduler.LeaderAddr(ctx)
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
+	source.Etcd = s.advertisedEtcd()
 	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
 
 	var state reach
@@ -154,10 +155,19 @@ func (l *links) describeStores(ctx context.Context) *admin.Stores {
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
 
-	addr, err := l.scheduler.LeaderAddr(ctx)
+	api, err := l.admin(ctx)
 	if err != nil {
 		return nil
 	}
-	stores, _, _ := admin.NewClient(l.scheme+"://"+addr, l.web.Do).Stores(ctx) // the next round asks again
+	stores, _, _ := api.Stores(ctx) // the next round asks again
 	return stores
+}
+
+// admin returns a client for the HTTP API of the leading scheduler.
+func (l *links) admin(ctx context.Context) (*admin.Client, error) {
+	addr, err := l.scheduler.LeaderAddr(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return admin.NewClient(l.scheme+"://"+addr, l.web.Do), nil
 }

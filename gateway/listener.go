@@ -17,13 +17,13 @@ import (
 	"github.com/flotillakv/flotilla/network"
 )
 
-// listen opens the port.
-func listen(o Options, m *metrics) (*portmux.Mux, error) {
-	l, err := network.Listen(o.Addr, o.Logger)
+// listen opens a port. key is the setting that has its address.
+func listen(o Options, m *metrics, key, addr string) (*portmux.Mux, error) {
+	l, err := network.Listen(addr, o.Logger)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, errcode.New(errcode.PortInUse, "server.addr: "+o.Addr+" is in use")
+		return nil, errcode.New(errcode.PortInUse, key+": "+addr+" is in use")
 	} else if err != nil {
-		return nil, fmt.Errorf("server.addr: %v", err) // wrapped, it would count as a server that does not respond
+		return nil, fmt.Errorf("%s: %v", key, err) // wrapped, it would count as a server that does not respond
 	}
 	l = &limited{
 		Listener: l, log: o.Logger, metrics: m,
@@ -53,10 +53,10 @@ func (l *limited) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if open.Load() < l.limit {
-			open.Add(1)
+		if open.Add(1) <= l.limit { // all ports share the limit
 			return &counted{conn, sync.OnceFunc(func() { open.Add(-1) })}, nil
 		}
+		open.Add(-1)
 		l.metrics.refused.Inc()
 		l.warning.Do(func() {
 			l.log.Warn("connections are refused: raise gateway.max-connections, or add a gateway", "limit", l.limit)

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/gateway/internal/etcdapi"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
@@ -45,6 +46,8 @@ type Options struct {
 	Timeout        time.Duration  // for a request, including its retries
 	Stall          time.Duration  // how long a client may take for 256 KiB of a message; 0 means 30s
 	MaxConnections int
+
+	Etcd []EtcdEndpoint // further ports, which serve etcd's API
 }
 
 // Server is a running gateway.
@@ -56,6 +59,8 @@ type Server struct {
 	port      *portmux.Mux
 	web       *http.Server
 	rpc       *grpcapi.Server
+	etcd      *etcdapi.Server
+	etcdPorts []etcdapi.Endpoint
 
 	checks atomic.Pointer[[]probe.Check] // the conditions of readiness
 	failed chan error
@@ -69,13 +74,17 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	o.TLS = cmp.Or(o.TLS, new(security.TLS))
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Stall = cmp.Or(o.Stall, 30*time.Second)
-	s, m := &Server{log: o.Logger, failed: make(chan error, 1)}, newMetrics(o)
+	s, m := &Server{log: o.Logger, failed: make(chan error, 1+len(o.Etcd))}, newMetrics(o)
 	var err error
-	if s.port, err = listen(o, m); err != nil {
+	if s.port, err = listen(o, m, "server.addr", o.Addr); err != nil {
 		return nil, err
 	}
-	if err := s.connect(o); err != nil {
-		s.port.Close()
+	if err := s.listenEtcd(o, m); err != nil {
+		s.closePorts()
+		return nil, err
+	}
+	if err := s.connect(&o); err != nil {
+		s.closePorts()
 		return nil, err
 	}
 	s.rpc = grpcapi.New(s.service, grpcapi.Options{Logger: s.log, Observe: m.observer("grpc"), Idle: idleTimeout, Stall: o.Stall})
@@ -97,16 +106,26 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	s.tasks.Go(func() { watchCertificate(ctx, o) })
 	s.tasks.Go(func() { _ = s.web.Serve(s.port.Web()) }) // fails only with the port
 	s.tasks.Go(func() { _ = s.rpc.Serve(s.port.RPC()) }) // likewise
-	s.tasks.Go(func() {
-		if err := s.port.Run(); ctx.Err() == nil {
-			s.failed <- fmt.Errorf("accept connections: %w", err)
-		}
-	})
+	s.tasks.Go(func() { s.accept(ctx, s.port) })
+	s.serveEtcd(ctx, o, m)
 	return s, nil
 }
 
-// connect creates the service. It sends nothing yet.
-func (s *Server) connect(o Options) error {
+func (s *Server) accept(ctx context.Context, port *portmux.Mux) {
+	if err := port.Run(); ctx.Err() == nil {
+		s.failed <- fmt.Errorf("accept connections: %w", err)
+	}
+}
+
+func (s *Server) closePorts() {
+	s.port.Close()
+	for _, e := range s.etcdPorts {
+		e.Port.Close()
+	}
+}
+
+// connect creates the service, and adds the credentials to o.Client. It sends nothing yet.
+func (s *Server) connect(o *Options) error {
 	credentials, err := o.TLS.Credentials(s.log)
 	if err != nil {
 		return err
@@ -133,24 +152,25 @@ func (s *Server) connect(o Options) error {
 func watchCertificate(ctx context.Context, o Options) {
 	files := *o.TLS
 	files.AdminCN = []string{""} // Watch warns of an empty list, but a gateway has nothing to administer
-	files.Watch(ctx, certificateUse(o.Addr), o.Logger)
+	files.Watch(ctx, certificateUse(o), o.Logger)
 }
 
 // Addr returns the address of the port.
 func (s *Server) Addr() string { return s.port.Addr().String() }
 
-// Done receives an error if the port fails.
+// Done receives an error if a port fails.
 func (s *Server) Done() <-chan error { return s.failed }
 
-// Shutdown closes the port, ends the watches and lets other requests finish. When ctx ends, it closes
+// Shutdown closes the ports, ends the watches and lets other requests finish. When ctx ends, it closes
 // the remaining connections.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.stop.Do(func() {
 		s.log.Info("gateway stopping")
 		s.cancel()
-		s.port.Close()
+		s.closePorts()
 		s.service.EndWatches()
 		s.tasks.Go(func() { s.rpc.Stop(ctx) })
+		s.tasks.Go(func() { s.etcd.Stop(ctx) })
 		if s.web.Shutdown(ctx) != nil {
 			_ = s.web.Close() // its listener is closed already
 		}

@@ -12,6 +12,7 @@ import (
 
 const (
 	maxCalls          = 8192 // including watches
+	maxParked         = 8192
 	maxWatches        = 1024
 	maxOrderedWatches = 32 // each may buffer 64 MiB to sort the changes
 

@@ -15,6 +15,7 @@ import (
 type Call struct {
 	service           *Service
 	who               caller.Identity
+	place             *places
 	requestBytes      int64
 	request, response share
 	ended             bool
@@ -30,7 +31,7 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 	if err := s.calls.take(who); err != nil {
 		return nil, err
 	}
-	c := &Call{service: s, who: who, request: share{of: s.requests}, response: share{of: s.responses}}
+	c := &Call{service: s, who: who, place: s.calls, request: share{of: s.requests}, response: share{of: s.responses}}
 	if err := c.Grow(ctx, requestBytes); err != nil {
 		c.End()
 		return nil, err
@@ -44,13 +45,25 @@ func (c *Call) Grow(ctx context.Context, bytes int64) error {
 	return c.request.wait(ctx, c.requestBytes)
 }
 
+// Park counts a call that may last for days separately, so that such calls cannot keep out the
+// requests for which they wait.
+func (c *Call) Park() error {
+	if err := c.service.parked.take(c.who); err != nil {
+		return err
+	}
+
+	c.place.release(c.who)
+	c.place = c.service.parked
+	return nil
+}
+
 // End releases the call's memory. Further calls of End do nothing.
 func (c *Call) End() {
 	if !c.ended {
 		c.ended = true
 		c.request.release()
 		c.response.release()
-		c.service.calls.release(c.who)
+		c.place.release(c.who)
 	}
 }
 
@@ -122,6 +135,9 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	}
 
 	switch {
+	case opened.Etcd && writes(req):
+		c.service.clients.release(t.pooled)
+		return t, errEtcdKeyspace
 	case t.only == kind.Transactional:
 		t.txn = true
 	case t.only == kind.Raw && t.txn:
@@ -140,10 +156,29 @@ func (noRoom) Error() string { return "no memory for the response" }
 
 // hold accounts for values that the call has read. It must precede the call's writes.
 func (c *Call) hold(bytes int) error {
-	if !c.response.try(int64(bytes)) {
+	if !c.TryHold(bytes) {
 		return noRoom(bytes)
 	}
 	return nil
+}
+
+// TryHold raises the memory for the call's response to a total, if that is possible at once.
+func (c *Call) TryHold(total int) bool { return c.response.try(int64(total)) }
+
+// AwaitHold waits for the memory that TryHold has not found. The call must have dropped its values.
+func (c *Call) AwaitHold(ctx context.Context, total int) error {
+	twice := 2 * c.response.held // so that a long read starts again only a few times
+	c.response.release()
+	return c.response.wait(ctx, max(int64(total), twice))
+}
+
+// ResponseMemory returns the bytes that all responses together may take.
+func (s *Service) ResponseMemory() int { return int(s.responses.size) }
+
+// HoldMessage waits for the memory of one response of a stream.
+func (s *Service) HoldMessage(ctx context.Context, bytes int) (release func(), _ error) {
+	held := share{of: s.responses}
+	return held.release, held.wait(ctx, int64(bytes))
 }
 
 // serve runs a call within the service's timeout. The size of a response is known only after the
@@ -165,9 +200,7 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 		if !ok {
 			return nil, err
 		}
-		twice := 2 * c.response.held // so that a long read starts again only a few times
-		c.response.release()
-		if err := c.response.wait(ctx, max(int64(need), twice)); err != nil {
+		if err := c.AwaitHold(ctx, int(need)); err != nil {
 			return nil, err
 		}
 	}

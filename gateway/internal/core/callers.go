@@ -23,5 +23,33 @@ func (s *Service) CallersSince(mark uint64) (callers []caller.Identity, present 
 			found[key.who] = true
 		}
 	}
+
+	for who, used := range cs.noted {
+		if used > mark {
+			found[who] = true
+		} else if len(cs.noted) > maxCalls/2 { // until then it stays, and is not announced again
+			delete(cs.noted, who)
+		}
+	}
 	return slices.Collect(maps.Keys(found)), cs.uses
+}
+
+// NoteCaller tells CallersSince of a caller whose requests use no client of this service.
+func (s *Service) NoteCaller(who caller.Identity) {
+	if who == (caller.Identity{}) {
+		return
+	}
+
+	cs := s.clients
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+
+	if _, known := cs.noted[who]; !known {
+		if len(cs.noted) >= maxCalls {
+			return
+		}
+		cs.announce()
+	}
+	cs.uses++
+	cs.noted[who] = cs.uses
 }

@@ -40,7 +40,8 @@ type clients struct {
 	opened  chan struct{} // signals a new client; capacity 1
 
 	mu      sync.Mutex
-	open    map[clientKey]*pooled // nil after close
+	open    map[clientKey]*pooled      // nil after close
+	noted   map[caller.Identity]uint64 // callers without a client, and the value of uses at their last call
 	uses    uint64
 	closing sync.WaitGroup
 }
@@ -64,16 +65,19 @@ func (cs *clients) acquire(key clientKey) (*pooled, error) {
 		}
 		p = &pooled{kv: client.New(cs.locator, o)}
 		cs.open[key] = p
-
-		select {
-		case cs.opened <- struct{}{}:
-		default:
-		}
+		cs.announce()
 	}
 	cs.uses++
 	p.calls++
 	p.used = cs.uses
 	return p, nil
+}
+
+func (cs *clients) announce() {
+	select {
+	case cs.opened <- struct{}{}:
+	default:
+	}
 }
 
 func (cs *clients) release(p *pooled) {

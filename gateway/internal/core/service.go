@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -25,8 +26,8 @@ type Service struct {
 	revoked   revocations
 	clients   *clients
 
-	calls, watches, orderedWatches *places
-	requests, responses            *memory
+	calls, parked, watches, orderedWatches *places
+	requests, responses                    *memory
 
 	watching   context.Context
 	endWatches context.CancelFunc
@@ -41,6 +42,7 @@ func New(o Options) *Service {
 		cluster:        newCluster(o.Scheduler),
 		revoked:        revocations{fetch: o.Scheduler.Catalog},
 		calls:          newPlaces(maxCalls, "requests in progress"),
+		parked:         newPlaces(maxParked, "etcd streams and waiting locks"),
 		watches:        newPlaces(maxWatches, "watches"),
 		orderedWatches: newPlaces(maxOrderedWatches, "watches of whole transactions"),
 		requests:       newMemory(half, "requests"),
@@ -50,11 +52,14 @@ func New(o Options) *Service {
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
 	s.clients = &clients{
 		locator: client.Scheduler(o.Scheduler), options: o.Client, limit: maxClients,
-		opened: make(chan struct{}, 1), open: map[clientKey]*pooled{},
+		opened: make(chan struct{}, 1), open: map[clientKey]*pooled{}, noted: map[caller.Identity]uint64{},
 	}
 	s.watching, s.endWatches = context.WithCancel(context.Background())
 	return s
 }
+
+// Timeout returns how long the gateway works on a request.
+func (s *Service) Timeout() time.Duration { return s.timeout }
 
 // EndWatches ends all present and future watches, for which a shutdown would wait in vain.
 func (s *Service) EndWatches() { s.endWatches() }

@@ -37,7 +37,7 @@ func (s *Server) describe() *grpc.ServiceDesc {
 type exchange struct {
 	*Server
 	rpc  grpc.ServerStream
-	from *connection
+	from *Connection
 	call *core.Call // nil until the request has memory
 }
 
@@ -46,7 +46,7 @@ func (s *Server) method(name string, serve func(context.Context, *exchange) erro
 	label := strings.ToLower(name)
 	return grpc.StreamDesc{StreamName: name, Handler: func(_ any, rpc grpc.ServerStream) error {
 		began, code := time.Now(), "ok"
-		e := &exchange{Server: s, rpc: rpc, from: connectionOf(rpc.Context())}
+		e := &exchange{Server: s, rpc: rpc, from: ConnectionOf(rpc.Context())}
 		err := serve(rpc.Context(), e)
 		if e.call != nil {
 			e.call.End()

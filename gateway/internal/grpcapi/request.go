@@ -54,14 +54,14 @@ func (e *exchange) receive(ctx context.Context, request proto.Message) error {
 			return err
 		}
 	}
-	stall := time.AfterFunc(e.o.Stall, e.from.disconnect)
+	stall := time.AfterFunc(e.o.Stall, e.from.Disconnect)
 	defer stall.Stop()
 	m, err := arrival.Next(wire, maxMessage)
 	if err != nil {
 		return unreadable(ctx, err)
 	}
 	stall.Stop() // the wait for memory is not the client's fault
-	if e.call, err = e.service.Begin(ctx, e.from.who, memoryFor(m, request)); err != nil {
+	if e.call, err = e.service.Begin(ctx, e.from.Who, memoryFor(m, request)); err != nil {
 		return err
 	}
 	data, err := readContent(m, func() { stall.Reset(e.o.Stall) })

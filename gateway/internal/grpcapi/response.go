@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
@@ -36,10 +37,16 @@ func (e *exchange) send(ctx context.Context, response proto.Message) error {
 	if mem.IsBelowBufferPoolingThreshold(len(data)) {
 		return e.rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
-	stall := time.AfterFunc(e.o.Stall, e.from.disconnect)
+	return SendLarge(ctx, e.rpc, data, e.o.Stall)
+}
+
+// SendLarge sends an encoded message, and returns when gRPC has written it. It disconnects a client
+// that takes longer than patience for a piece. The server must have the codec of package codec.
+func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, patience time.Duration) error {
+	stall := time.AfterFunc(patience, ConnectionOf(ctx).Disconnect)
 	defer stall.Stop()
 	pieces, written, unwritten := split(data)
-	if err := e.rpc.SendMsg(pieces); err != nil {
+	if err := rpc.SendMsg(pieces); err != nil {
 		return err
 	}
 	ended, dropped := ctx.Done(), (<-chan time.Time)(nil)
@@ -47,7 +54,7 @@ func (e *exchange) send(ctx context.Context, response proto.Message) error {
 		select {
 		case <-written:
 			unwritten--
-			stall.Reset(e.o.Stall)
+			stall.Reset(patience)
 		case <-ended:
 			ended, dropped = nil, time.After(dropTime)
 		case <-dropped:

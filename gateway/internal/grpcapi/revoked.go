@@ -16,7 +16,7 @@ import (
 var kvMethods = "/" + gatewaypb.KV_ServiceDesc.ServiceName + "/"
 
 func (s *Server) checkCaller(ctx context.Context) error {
-	return caller.Status(s.service.CheckCertificate(connectionOf(ctx).who))
+	return caller.Status(s.service.CheckCertificate(ConnectionOf(ctx).Who))
 }
 
 func (s *Server) guardUnary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {

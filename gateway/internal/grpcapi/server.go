@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -55,7 +54,7 @@ type Server struct {
 func New(service *core.Service, o Options) *Server {
 	s := &Server{o: o, service: service, health: health.NewServer(), arriving: semaphore.NewWeighted(maxArriving)}
 	s.grpc = grpc.NewServer(
-		grpc.Creds(identifier{insecure.NewCredentials(), o.Logger}),
+		Identify(o.Logger),
 		codec.ServerOption(),
 		grpc.UnaryInterceptor(s.guardUnary),
 		grpc.StreamInterceptor(s.guardStream),
@@ -92,19 +91,24 @@ func (s *Server) Serve(l net.Listener) error { return s.grpc.Serve(l) }
 // Stop tells clients to go elsewhere, and lets their calls finish. When ctx ends, it cancels the rest.
 func (s *Server) Stop(ctx context.Context) {
 	s.health.Shutdown()
+	Drain(ctx, s.grpc, &s.running)
+}
+
+// Drain stops a server when its calls have ended, running has been zero for a second, or ctx ends.
+func Drain(ctx context.Context, server *grpc.Server, running *atomic.Int64) {
 	ctx, stopped := context.WithCancel(ctx)
 	go func() {
 		defer stopped()
-		s.grpc.GracefulStop()
+		server.GracefulStop()
 	}()
-	defer s.grpc.Stop()
+	defer server.Stop()
 	for busy := time.Now(); time.Since(busy) < stopGrace; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(10 * time.Millisecond):
 		}
-		if s.running.Load() > 0 {
+		if running.Load() > 0 {
 			busy = time.Now()
 		}
 	}

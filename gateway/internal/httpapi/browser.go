@@ -16,12 +16,12 @@ var inertHeaders = http.Header{
 	"X-Content-Type-Options":  {"nosniff"},
 }
 
-// makeInert keeps a response from being cached, or used as a page, a script or a style sheet.
-func makeInert(h http.Header) { maps.Copy(h, inertHeaders) }
+// MakeInert keeps a response from being cached, or used as a page, a script or a style sheet.
+func MakeInert(h http.Header) { maps.Copy(h, inertHeaders) }
 
-// checkBrowser rejects every request that a foreign web page may have caused. That includes reads
+// CheckBrowser rejects every request that a foreign web page may have caused. That includes reads
 // whose response the page cannot see, because their status and duration show whether a key exists.
-func checkBrowser(r *http.Request) error {
+func CheckBrowser(r *http.Request) error {
 	var why string
 	switch site := r.Header.Get("Sec-Fetch-Site"); {
 	case site == "" && r.Header["Origin"] != nil,

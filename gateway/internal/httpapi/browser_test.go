@@ -43,6 +43,6 @@ func TestRebindingOnANetwork(t *testing.T) {
 	for url, passes := range map[string]bool{"http://foreign.example/": false, "http://192.0.2.1/": true, "https://gateway.example/": true} {
 		r := httptest.NewRequest("GET", url, nil)
 		r.Header.Set("Accept-Language", "")
-		require.Equal(t, passes, checkBrowser(r) == nil, url)
+		require.Equal(t, passes, CheckBrowser(r) == nil, url)
 	}
 }

@@ -50,7 +50,7 @@ func (x *exchange) setWriteDeadline(t time.Time) {
 func (x *exchange) writeHeader(status int, contentType string) {
 	h := x.w.Header()
 	if status != http.StatusNoContent {
-		makeInert(h)
+		MakeInert(h)
 	}
 	if contentType != "" {
 		h["Content-Type"] = []string{contentType}

@@ -79,7 +79,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (x *exchange) run(found route) error {
 	defer x.end()
-	if err := checkBrowser(x.r); err != nil {
+	if err := CheckBrowser(x.r); err != nil {
 		return err
 	}
 	if err := x.service.CheckCertificate(x.who); err != nil {

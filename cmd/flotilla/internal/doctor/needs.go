@@ -78,6 +78,9 @@ func schedulerNeeds(c *server.Config, _ config.Places) needs {
 func gatewayNeeds(c *gateway.Config, places config.Places) needs {
 	n := needs{checkFiles: c.CheckFiles, tls: &c.Security}
 	n.addPort("server.addr", c.Server.Addr)
+	for _, e := range c.Options().Etcd {
+		n.addPort("etcd.listen", e.Addr)
+	}
 	n.addSchedulers(c.PD.Endpoints, places)
 	return n
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,9 @@ func Gateway(con *command.Console) *cobra.Command {
 port serves HTTP, gRPC, health checks and metrics. A gateway keeps no data, so you can run
 several behind a load balancer.
 
+With --etcd, it also serves etcd's API on a further port for each keyspace that you name.
+Create such a keyspace with flotilla keyspace create NAME --etcd.
+
 A flag overrides an environment variable, and a variable overrides the configuration file.
 
 See docs/run/settings.md#gateways for the setup, and docs/reference/configuration.md for all keys.`,
@@ -37,12 +41,20 @@ See docs/run/settings.md#gateways for the setup, and docs/reference/configuratio
 				return err
 			}
 			limitMemory(cfg.Gateway.MemoryLimit)
+			pacing, stopPacing := context.WithCancel(context.Background())
+			defer stopPacing()
+			go paceCollector(pacing, cfg.Gateway.MemoryLimit)
+
 			o := cfg.Options()
 			o.Logger = log.Logger
 			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
 				s, err := gateway.Start(ctx, o)
 				if entry, _ := errcode.Of(err); entry.Code == errcode.PortInUse {
-					err = command.Advise(err, "another port in --addr")
+					flag := "--addr"
+					if strings.HasPrefix(err.Error(), "etcd.listen") {
+						flag = "--etcd"
+					}
+					err = command.Advise(err, "another port in "+flag)
 				}
 				return gatewayRole{s}, err
 			}))
@@ -55,6 +67,7 @@ See docs/run/settings.md#gateways for the setup, and docs/reference/configuratio
 // gatewayKeys gives the key and the usage of each flag.
 var gatewayKeys = map[string][2]string{
 	"addr":      {"server.addr", "address to listen on"},
+	"etcd":      {"etcd.listen", "serve etcd's API, as keyspace=host:port; can be repeated"},
 	"scheduler": {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
 	"log-level": {"log.level", "log level: debug, info, warn or error"},
 	"log-file":  {"log.file.filename", "log to this file instead of standard error"},

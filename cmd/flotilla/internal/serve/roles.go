@@ -46,7 +46,7 @@ func (r *roleFlags) addSettings(c *cobra.Command, keys map[string][2]string) {
 	for flag, key := range keys {
 		r.keys[flag] = key[0]
 		switch usage := key[1] + " (" + key[0] + ")"; flag {
-		case "labels":
+		case "labels", "etcd":
 			f.Var(new(joined), flag, usage)
 		case "staged":
 			f.Bool(flag, false, usage)
@@ -75,6 +75,7 @@ var newerKeys = []string{
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
 	"new-cluster.kind", "new-cluster.permissions", "new-cluster.backup-users",
 	"zone", "replication.leader-zones", "replication.isolation-level",
+	"etcd.listen", "etcd.advertise-client-urls", "etcd.users", "etcd.watch-progress-notify-interval",
 }
 
 // roleConfig is the configuration of a role.

@@ -1,0 +1,88 @@
+package gateway
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/quantity"
+)
+
+const leastProgressInterval = 100 * time.Millisecond
+
+// EtcdConfig holds the settings of etcd's API.
+type EtcdConfig struct {
+	// Listen gives each keyspace the address on which the gateway serves it to etcd's clients, such as
+	// { k8s = "127.0.0.1:8479" }.
+	Listen map[string]string `toml:"listen,inline"`
+	// ClientURLs replace the gateways' own addresses in the list of members, for clients behind a load
+	// balancer or NAT. Each is keyspace=URL. List all URLs of a keyspace on each of its gateways.
+	ClientURLs []string `toml:"advertise-client-urls"`
+	// Users gives a keyspace the user whom the gateway names to the stores, and who must be allowed to
+	// write it. The default is the cluster's administrator. Each caller needs its own permission too.
+	Users map[string]string `toml:"users,inline"`
+	// ProgressInterval is how often an idle watch is told the current revision, if it has asked for that.
+	ProgressInterval quantity.Duration `toml:"watch-progress-notify-interval"`
+}
+
+func (c *Config) etcdEndpoints() (endpoints []EtcdEndpoint) {
+	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Listen)) {
+		e := EtcdEndpoint{
+			Keyspace: name, Addr: c.Etcd.Listen[name], Host: c.Server.OnlyOnHost,
+			User: c.Etcd.Users[name], ProgressInterval: time.Duration(c.Etcd.ProgressInterval),
+		}
+		for _, entry := range c.Etcd.ClientURLs {
+			if address, found := strings.CutPrefix(entry, name+"="); found {
+				e.ClientURLs = append(e.ClientURLs, address)
+			}
+		}
+		endpoints = append(endpoints, e)
+	}
+	return endpoints
+}
+
+func (c *Config) checkEtcd(bad *complaint.List) {
+	bad.When(len(c.Etcd.Listen) > maxEtcdEndpoints, "etcd.listen",
+		"has more than %d keyspaces: divide them among several gateways", maxEtcdEndpoints)
+
+	taken := map[string]bool{c.Server.Addr: true}
+	for _, e := range c.etcdEndpoints() {
+		if err := keyspace.CheckName(e.Keyspace); err != nil {
+			bad.Add("etcd.listen", "%v", err)
+		}
+		c.checkAddr(bad, "etcd.listen", e.Addr)
+		bad.When(taken[e.Addr] && !strings.HasSuffix(e.Addr, ":0"), "etcd.listen",
+			"%s is used twice: give keyspace %q a port of its own", e.Addr, e.Keyspace)
+		taken[e.Addr] = true
+	}
+
+	checkServed := func(key, name string) {
+		_, served := c.Etcd.Listen[name]
+		bad.When(!served, key, "keyspace %q is not in etcd.listen", name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Users)) {
+		checkServed("etcd.users", name)
+	}
+	bad.When(len(c.Etcd.Users) > 0 && !c.Security.Enabled(), "etcd.users", "a cluster without TLS has no users")
+
+	for _, entry := range c.Etcd.ClientURLs {
+		if name, address, _ := strings.Cut(entry, "="); isClientURL(address) {
+			checkServed("etcd.advertise-client-urls", name)
+		} else {
+			bad.Add("etcd.advertise-client-urls", "%q is not keyspace=URL, such as k8s=https://example.com:8479", entry)
+		}
+	}
+
+	interval := time.Duration(c.Etcd.ProgressInterval)
+	bad.When(interval != 0 && interval < leastProgressInterval, "etcd.watch-progress-notify-interval",
+		"%v is less than %v", interval, leastProgressInterval)
+}
+
+func isClientURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Hostname() != "" && u.Port() != "" && (text == "http://"+u.Host || text == "https://"+u.Host)
+}

@@ -1,0 +1,206 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// call is a request or a stream of either transport.
+type call struct {
+	endpoint *endpoint
+	who      caller.Identity
+	began    time.Time
+	method   *method // nil if it is not known, or not served
+	weight   int     // by which the transport multiplies the memory of a response
+
+	admitted *core.Call
+	binding  *binding
+	lacks    int // the total that hold has not found
+}
+
+type callKey struct{}
+
+func callOf(ctx context.Context) *call { return ctx.Value(callKey{}).(*call) }
+
+// newCall returns a call, which must be ended, and the context for its handler.
+func (e *endpoint) newCall(ctx context.Context, who caller.Identity, weight int) (*call, context.Context) {
+	c := &call{endpoint: e, who: who, began: time.Now(), weight: weight}
+	return c, context.WithValue(ctx, callKey{}, c)
+}
+
+// admit precedes the reading of the request, so that a stranger gets no memory.
+func (c *call) admit(ctx context.Context) (err error) {
+	service := c.endpoint.server.o.Service
+	if c.admitted, err = service.Begin(ctx, c.who, 0); err != nil {
+		return err
+	}
+	service.NoteCaller(c.who)
+
+	if err := c.authorize(ctx, keyspace.Read); err != nil {
+		return err
+	}
+	return c.endpoint.throttle(ctx)
+}
+
+// end releases the call's memory. err has been translated.
+func (c *call) end(err error) {
+	if c.admitted != nil {
+		c.admitted.End()
+	}
+	c.count(err)
+}
+
+// authorize binds the call to the store of the view that allows it.
+func (c *call) authorize(ctx context.Context, right keyspace.Right) error {
+	e := c.endpoint
+	v := e.view.Load()
+	if v.allows(c.who, right) != nil {
+		e.server.follower.catalog.refresh(ctx) // the keyspace or the grant may be new
+		v = e.view.Load()
+		if err := v.allows(c.who, right); err != nil {
+			return err
+		}
+	}
+
+	c.binding = v.binding
+	return nil
+}
+
+// serveUnary runs a unary method. decode fills in its request.
+func (c *call) serveUnary(ctx context.Context, decode func(any) error) (any, error) {
+	return c.method.unary(c.method.service, ctx, decode, c.intercept)
+}
+
+func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	right := c.method.right
+	if txn, is := req.(*pb.TxnRequest); is && needsWrite(txn) {
+		right = keyspace.Write
+	}
+	if err := c.authorize(ctx, right); err != nil {
+		return nil, err
+	}
+
+	if c.method.waits {
+		var resp any
+		err := c.park(ctx, func(ctx context.Context) (err error) {
+			resp, err = handle(ctx, req)
+			return err
+		})
+		return resp, err // a repeated Lock or Campaign finds its own key, so nothing is in doubt
+	}
+
+	ctx, cancel := context.WithTimeout(etcdstore.WithHold(ctx, c.hold), c.endpoint.server.o.Service.Timeout())
+	defer cancel()
+
+	// The size of a response is known only after the read. An attempt that finds no memory has no
+	// effect, so the call waits and begins again.
+	for {
+		resp, err := handle(ctx, req)
+		switch {
+		case err == nil:
+			return resp, nil
+		case errors.Is(err, errNoMemory):
+			if err := c.admitted.AwaitHold(ctx, c.lacks); err != nil {
+				return nil, err
+			}
+		case right == keyspace.Write:
+			return nil, inDoubt(err)
+		default:
+			return nil, err
+		}
+	}
+}
+
+// hold accounts for the bytes that the call has read so far.
+func (c *call) hold(total int) error {
+	if limit := c.endpoint.server.o.Service.ResponseMemory() / c.weight; total > limit {
+		return responseTooLarge(limit)
+	}
+
+	if !c.admitted.TryHold(total * c.weight) {
+		c.lacks = total * c.weight
+		return errNoMemory
+	}
+	return nil
+}
+
+// serveStream runs a streaming method on the stream that open returns for its context.
+func (c *call) serveStream(ctx context.Context, open func(context.Context) grpc.ServerStream) error {
+	if err := c.authorize(ctx, c.method.right); err != nil {
+		return err
+	}
+
+	if c.method.rule == rules[pb.KV_RangeStream_FullMethodName] {
+		if err := c.grow(ctx, rangeStreamBytes); err != nil {
+			return err
+		}
+	}
+	return c.park(ctx, func(ctx context.Context) error { return c.method.stream(c.method.service, open(ctx)) })
+}
+
+// park runs a call that has no timeout. Its context ends when recheck fails.
+func (c *call) park(ctx context.Context, run func(context.Context) error) error {
+	if err := c.admitted.Park(); err != nil {
+		return tooManyStreams(err)
+	}
+
+	e := c.endpoint
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+
+	e.mu.Lock()
+	e.parked[c] = cancel
+	e.mu.Unlock()
+	defer func() {
+		e.mu.Lock()
+		delete(e.parked, c)
+		e.mu.Unlock()
+	}()
+
+	// A view that was published since authorize has not seen this call.
+	if err := c.recheck(); err != nil {
+		return err
+	}
+
+	err := run(ctx)
+	if ctx.Err() != nil && (err != nil || c.method.stream != nil) {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// recheck returns why a parked call must end, or nil.
+func (c *call) recheck() error {
+	v := c.endpoint.view.Load()
+	switch err := v.allows(c.who, c.method.right); {
+	case err != nil:
+		return err
+	case v.binding.keyspaceID != c.binding.keyspaceID:
+		return errReplaced
+	case v.binding != c.binding || c.endpoint.stopping.Load():
+		return rpctypes.ErrGRPCStopped
+	}
+	return nil
+}
+
+func (e *endpoint) recheckParked() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	for c, cancel := range e.parked {
+		e.server.o.Service.NoteCaller(c.who)
+		if err := c.recheck(); err != nil {
+			cancel(err)
+		}
+	}
+}

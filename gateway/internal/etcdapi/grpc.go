@@ -1,0 +1,165 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
+	"github.com/flotillakv/flotilla/internal/rpc/arrival"
+	"github.com/flotillakv/flotilla/proto/codec"
+)
+
+// workers is the number of goroutines that the endpoints keep for calls, so that a call need not grow
+// a new stack. Further calls get goroutines of their own.
+const workers = 512
+
+// newGRPCServer returns a server without a limit on the streams of a connection. A client would queue
+// an Unlock behind the calls that wait for it. Admission limits them instead.
+func (e *endpoint) newGRPCServer() *grpc.Server {
+	return grpc.NewServer(
+		grpcapi.Identify(e.log),
+		codec.ServerOption(),
+		grpc.UnknownServiceHandler(e.handleGRPC),
+		grpc.NumStreamWorkers(uint32(workers/len(e.server.o.Endpoints))),
+		grpc.StaticStreamWindowSize(maxStreamRequest),
+		grpc.StaticConnWindowSize(4<<20),
+		grpc.MaxHeaderListSize(maxHeaderBytes),
+		grpc.MaxRecvMsgSize(maxStreamRequest),
+		grpc.WaitForHandlers(true),
+		grpc.ConnectionTimeout(10*time.Second),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute}),
+	)
+}
+
+// handleGRPC serves every method. gRPC would read a unary request before it is admitted.
+func (e *endpoint) handleGRPC(_ any, rpc grpc.ServerStream) error {
+	c, ctx := e.newCall(rpc.Context(), grpcapi.ConnectionOf(rpc.Context()).Who, 1)
+	err := e.translate(ctx, c.serveGRPC(ctx, rpc))
+	c.end(err)
+	return err
+}
+
+func (c *call) serveGRPC(ctx context.Context, rpc grpc.ServerStream) error {
+	e, transport := c.endpoint, grpc.ServerTransportStreamFromContext(ctx)
+	if c.method = e.methods[transport.Method()]; c.method == nil {
+		return notServed(transport.Method())
+	}
+
+	wire, ok := transport.(arrival.Wire)
+	if !ok {
+		return errors.New("this version of gRPC delivers only whole messages: build with that of Flotilla's go.mod")
+	}
+	if wire.RecvCompress() != "" { // SendLarge cannot follow a compressed copy of the response
+		if err := grpc.SetSendCompressor(ctx, encoding.Identity); err != nil {
+			return err
+		}
+	}
+
+	if err := c.admit(ctx); err != nil {
+		return err
+	}
+	if c.method.stream != nil {
+		return c.serveStream(ctx, func(ctx context.Context) grpc.ServerStream { return &grpcStream{rpc, ctx, e} })
+	}
+
+	e.running.Add(1)
+	defer e.running.Add(-1)
+
+	resp, err := c.serveUnary(ctx, func(req any) error { return c.receive(ctx, wire, req.(proto.Message)) })
+	if err != nil {
+		return err
+	}
+	return e.send(ctx, rpc, resp.(proto.Message))
+}
+
+// receive reads and decodes a unary request.
+func (c *call) receive(ctx context.Context, wire arrival.Wire, req proto.Message) error {
+	data, err := c.readMessage(ctx, wire)
+	if err != nil {
+		return err
+	}
+
+	if _, is := req.(*pb.TxnRequest); is && len(data) > uncountedBytes {
+		if err := c.growElements(ctx, countElements(data, maxElements)); err != nil {
+			return err
+		}
+	}
+	if err := proto.Unmarshal(data, req); err != nil {
+		return unreadable(err)
+	}
+	return nil
+}
+
+func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, error) {
+	patience := c.endpoint.server.o.Stall
+	stall := time.AfterFunc(patience, grpcapi.ConnectionOf(ctx).Disconnect)
+	defer stall.Stop()
+
+	m, err := arrival.Next(wire, maxMessageBytes)
+	if status.Code(err) == codes.ResourceExhausted {
+		return nil, rpctypes.ErrGRPCRequestTooLarge
+	} else if err != nil {
+		return nil, unreadable(err)
+	}
+
+	size, most := int64(m.Left), m.Left
+	if m.Compressed {
+		size, most = -1, min(m.Left*maxInflation, maxMessageBytes)
+	}
+	if most > smallBytes {
+		stall.Stop() // the wait for memory is not the client's fault
+		if err := c.grow(ctx, most); err != nil {
+			return nil, err
+		}
+		stall.Reset(timeFor(m.Left, patience))
+	}
+
+	content, err := m.Content()
+	if err != nil {
+		return nil, unreadable(err)
+	}
+	return readRequest(content, size, maxMessageBytes)
+}
+
+// send returns when gRPC holds only a small part of the message.
+func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, m proto.Message) error {
+	data, err := proto.Marshal(m)
+	switch {
+	case err != nil:
+		return status.Errorf(codes.Internal, "flotilla: encode the response: %v", err)
+	case len(data) <= smallBytes:
+		return rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
+	}
+	return grpcapi.SendLarge(ctx, rpc, data, e.server.o.Stall)
+}
+
+// grpcStream gives a stream the context of its call, and accounts for its responses.
+type grpcStream struct {
+	grpc.ServerStream
+	ctx      context.Context
+	endpoint *endpoint
+}
+
+func (s *grpcStream) Context() context.Context { return s.ctx }
+
+func (s *grpcStream) SendMsg(m any) error {
+	release, err := s.endpoint.holdMessage(s.ctx, m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	return s.endpoint.send(s.ctx, s.ServerStream, m.(proto.Message))
+}

@@ -1,0 +1,94 @@
+package etcdapi
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/version"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+)
+
+const healthTimeout = 5 * time.Second
+
+// clusterVersion is that of the etcd whose code evaluates the requests, without its patch number.
+var clusterVersion = version.Cluster(version.Version) + ".0"
+
+// checkHealth returns nil if a linearizable read is possible.
+func (e *endpoint) checkHealth(ctx context.Context) error {
+	if e.view.Load().err != nil {
+		e.server.follower.catalog.refresh(ctx)
+	}
+	v := e.view.Load()
+	if v.err != nil {
+		return v.err
+	}
+
+	limited, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+
+	_, err := v.binding.store.Sync(limited)
+	return e.translate(ctx, err)
+}
+
+// serveProbe serves the routes that need no permission, and reports whether the request was for one.
+func (x *jsonExchange) serveProbe(ctx context.Context) bool {
+	e := x.call.endpoint
+	switch x.request.URL.Path {
+	case "/version":
+		x.respond(http.StatusOK, version.Versions{Server: version.Version, Cluster: clusterVersion, Storage: clusterVersion})
+	case "/health":
+		x.serveHealth(ctx)
+	case "/livez":
+		x.respondToProbe(nil)
+	case "/readyz":
+		x.respondToProbe(e.checkHealth(ctx))
+	default:
+		return false
+	}
+	return true
+}
+
+func (x *jsonExchange) serveHealth(ctx context.Context) {
+	e, query := x.call.endpoint, x.request.URL.Query()
+
+	var reason string
+	if e.checkSpace() != nil && !slices.Contains(query["exclude"], "NOSPACE") {
+		reason = "ALARM NOSPACE"
+	} else if query.Get("serializable") != "true" {
+		reason = status.Convert(e.checkHealth(ctx)).Message()
+	}
+
+	if reason != "" {
+		x.respond(http.StatusServiceUnavailable, map[string]string{"health": "false", "reason": reason})
+		return
+	}
+	x.respond(http.StatusOK, map[string]string{"health": "true", "reason": ""})
+}
+
+func (x *jsonExchange) respondToProbe(err error) {
+	x.Header().Set("Content-Type", "text/plain; charset=utf-8")
+
+	text := "ok"
+	if err != nil {
+		text = status.Convert(err).Message()
+		x.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_, _ = io.WriteString(x, text+"\n") // or the client has gone
+}
+
+// health is gRPC's health service.
+type health struct {
+	healthpb.UnimplementedHealthServer
+	endpoint *endpoint
+}
+
+func (h health) Check(ctx context.Context, _ *healthpb.HealthCheckRequest) (*healthpb.HealthCheckResponse, error) {
+	if h.endpoint.checkHealth(ctx) != nil {
+		return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}, nil
+	}
+	return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_SERVING}, nil
+}

@@ -1,0 +1,173 @@
+package etcdapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/rpc/portmux"
+	"github.com/flotillakv/flotilla/security"
+)
+
+const (
+	// maxJSONBytes is enough for the largest request in base64.
+	maxJSONBytes = maxMessageBytes * 3 / 2
+
+	// jsonWeight is how much more memory a message takes than over gRPC, for base64 and its copies.
+	jsonWeight = 3
+)
+
+func (e *endpoint) newJSONServer() *http.Server {
+	routes := newJSONRoutes()
+	handle := func(w http.ResponseWriter, r *http.Request) {
+		c, ctx := e.newCall(r.Context(), caller.Identify(security.HTTPCertificate(r)), jsonWeight)
+		x := &jsonExchange{
+			ResponseWriter: w, call: c, request: r.WithContext(ctx), routes: routes,
+			conn: http.NewResponseController(w), patience: e.server.o.Stall,
+		}
+
+		err := e.translate(ctx, x.serve(ctx))
+		if err != nil {
+			x.fail(status.Convert(err))
+		}
+		c.end(err)
+	}
+
+	return &http.Server{
+		Handler:           http.HandlerFunc(handle),
+		ConnContext:       security.ConnContext,
+		MaxHeaderBytes:    maxHeaderBytes,
+		ReadHeaderTimeout: portmux.SniffTimeout,
+		IdleTimeout:       e.server.o.Idle,
+	}
+}
+
+// jsonExchange is an HTTP request and its response. Errors of setting a deadline are ignored, because
+// the next read or write fails too.
+type jsonExchange struct {
+	http.ResponseWriter
+	call     *call
+	request  *http.Request
+	routes   *runtime.ServeMux
+	conn     *http.ResponseController
+	patience time.Duration
+
+	err   error // of a generated handler
+	wrote bool
+}
+
+func (x *jsonExchange) serve(ctx context.Context) error {
+	r, e := x.request, x.call.endpoint
+	httpapi.MakeInert(x.Header())
+	x.Header().Set("Content-Type", "application/json")
+	if r.ContentLength != 0 { // until the body is read; the server would otherwise wait for its end
+		x.Header().Set("Connection", "close")
+		_ = x.conn.SetReadDeadline(time.Now().Add(x.patience))
+	}
+
+	if err := httpapi.CheckBrowser(r); err != nil {
+		return status.Errorf(codes.PermissionDenied, "flotilla: %v", err)
+	}
+	if err := e.server.o.Service.CheckCertificate(x.call.who); err != nil {
+		return err
+	}
+	if x.serveProbe(ctx) {
+		return nil
+	}
+
+	if rest, old := strings.CutPrefix(r.URL.Path, "/v3beta/"); old {
+		r.URL.Path = "/v3/" + rest
+	}
+	if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/v3/") {
+		return noJSONRoute(r)
+	}
+	if err := x.call.admit(ctx); err != nil {
+		return err
+	}
+	if name, is := jsonStreams[r.URL.Path]; is {
+		return x.serveStream(ctx, name)
+	}
+
+	if err := x.bufferBody(ctx, maxJSONBytes); err != nil {
+		return err
+	}
+	x.routes.ServeHTTP(x, r)
+	return x.err
+}
+
+// bufferBody replaces the request's body by a copy in memory.
+func (x *jsonExchange) bufferBody(ctx context.Context, limit int64) error {
+	r := x.request
+	most := int(limit)
+	if r.ContentLength >= 0 {
+		most = int(min(r.ContentLength, limit))
+	}
+	if err := x.call.grow(ctx, most*jsonWeight); err != nil {
+		return err
+	}
+
+	_ = x.conn.SetReadDeadline(time.Now().Add(timeFor(most, x.patience)))
+	body, err := readRequest(r.Body, r.ContentLength, limit)
+	if err != nil {
+		return err
+	}
+	_ = x.conn.SetReadDeadline(time.Time{})
+	x.Header().Del("Connection")
+
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return x.call.growElements(ctx, bytes.Count(body, []byte("{"))) // base64 has no braces
+}
+
+// Write gives up on a client that does not read.
+func (x *jsonExchange) Write(data []byte) (n int, _ error) {
+	x.wrote = true
+	for piece := range slices.Chunk(data, pieceBytes) {
+		_ = x.conn.SetWriteDeadline(time.Now().Add(x.patience))
+		written, err := x.ResponseWriter.Write(piece)
+		n += written
+		if err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+func (x *jsonExchange) respond(code int, body any) {
+	if !x.wrote {
+		x.WriteHeader(code)
+	}
+	_ = json.NewEncoder(x).Encode(body) // or the client has gone
+}
+
+// fail writes an error with the fields of etcd 3.5 and of later versions, since clients expect either.
+func (x *jsonExchange) fail(s *status.Status) {
+	code := runtime.HTTPStatusFromCode(s.Code())
+	if s.Code() == codes.PermissionDenied {
+		x.Header().Set("Connection", "close") // the next connection may have a new certificate
+	}
+
+	body := map[string]any{"code": s.Code(), "message": s.Message()}
+	if _, streams := jsonStreams[x.request.URL.Path]; streams {
+		body["grpc_code"], body["http_code"], body["http_status"] = s.Code(), code, http.StatusText(code)
+		body = map[string]any{"error": body}
+	} else {
+		body["error"] = s.Message()
+	}
+	x.respond(code, body)
+}
+
+func noJSONRoute(r *http.Request) error {
+	return status.Errorf(codes.NotFound, "flotilla: there is no route %.16s %.64q: this port serves etcd's v3 API, "+
+		"such as POST /v3/kv/range, without WebSockets; metrics are on the gateway's own port", r.Method, r.URL.Path)
+}

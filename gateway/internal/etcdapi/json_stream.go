@@ -1,0 +1,134 @@
+package etcdapi
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+)
+
+// jsonStreams has the methods of the routes that stream. Their generated handlers are not used: they
+// hang after a malformed request, and go on reading the body when the response has ended.
+var jsonStreams = map[string]string{
+	"/v3/watch":            "/etcdserverpb.Watch/Watch",
+	"/v3/lease/keepalive":  "/etcdserverpb.Lease/LeaseKeepAlive",
+	"/v3/election/observe": "/v3electionpb.Election/Observe",
+}
+
+func (x *jsonExchange) serveStream(ctx context.Context, name string) error {
+	x.call.method = x.call.endpoint.methods[name]
+	ctx, err := runtime.AnnotateIncomingContext(ctx, x.routes, x.request, name)
+	if err != nil {
+		return err
+	}
+
+	// A short body is read at once, so that its connection can serve the next renewal of a lease.
+	duplex := x.request.ContentLength < 0 || x.request.ContentLength > smallBytes/jsonWeight
+	if duplex {
+		_ = x.conn.SetReadDeadline(time.Time{})
+		err = x.conn.EnableFullDuplex()
+	} else {
+		err = x.bufferBody(ctx, smallBytes)
+	}
+	if err != nil {
+		return err
+	}
+
+	s := &jsonStream{exchange: x, body: io.LimitedReader{R: x.request.Body}}
+	s.decoder = json.NewDecoder(&s.body)
+	err = x.call.serveStream(ctx, func(ctx context.Context) grpc.ServerStream {
+		s.ctx = ctx
+		return s
+	})
+
+	err = x.call.endpoint.translate(ctx, err) // before an interrupted read cancels ctx
+	if duplex {
+		_ = x.conn.SetReadDeadline(time.Now())
+	}
+	s.finish()
+	return err
+}
+
+// jsonStream is a grpc.ServerStream on an HTTP request, whose body is a sequence of JSON objects. Each
+// line of the response has one message.
+type jsonStream struct {
+	ctx      context.Context
+	exchange *jsonExchange
+	body     io.LimitedReader
+	decoder  *json.Decoder
+
+	// busy is held for reading during SendMsg and RecvMsg, which may outlast the service's handler.
+	busy     sync.RWMutex
+	finished bool
+}
+
+func (s *jsonStream) Context() context.Context   { return s.ctx }
+func (*jsonStream) SetHeader(metadata.MD) error  { return nil }
+func (*jsonStream) SendHeader(metadata.MD) error { return nil }
+func (*jsonStream) SetTrailer(metadata.MD)       {}
+
+// finish returns when the stream no longer uses the exchange.
+func (s *jsonStream) finish() {
+	s.busy.Lock()
+	defer s.busy.Unlock()
+
+	s.finished = true
+}
+
+func (s *jsonStream) RecvMsg(m any) error {
+	s.busy.RLock()
+	defer s.busy.RUnlock()
+	if s.finished {
+		return context.Canceled
+	}
+
+	var object json.RawMessage
+	s.body.N = maxStreamRequest
+	switch err := s.decoder.Decode(&object); {
+	case err != nil && s.body.N == 0:
+		return rpctypes.ErrGRPCRequestTooLarge
+	case err == io.EOF && s.decoder.InputOffset() == 0:
+		return core.Invalid("the body is empty: send a request in JSON")
+	case err == io.EOF:
+		return err
+	case err != nil:
+		return unreadable(err)
+	}
+
+	if err := jsonFormat.UnmarshalOptions.Unmarshal(object, m.(proto.Message)); err != nil {
+		return unreadable(err)
+	}
+	return nil
+}
+
+func (s *jsonStream) SendMsg(m any) error {
+	s.busy.RLock()
+	defer s.busy.RUnlock()
+	if s.finished {
+		return context.Canceled
+	}
+
+	release, err := s.exchange.call.endpoint.holdMessage(s.ctx, m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	line, err := jsonFormat.MarshalAppend([]byte(`{"result":`), m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	if _, err := s.exchange.Write(append(line, "}\n"...)); err != nil {
+		return err
+	}
+	return s.exchange.conn.Flush()
+}
