@@ -1,0 +1,202 @@
+package gateway
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+func (c etcdCase) setQuota(t *testing.T, bytes, requests uint64) {
+	_, _, err := c.keyspaces.SetQuota(t.Context(), c.name, keyspaceadmin.QuotaRequest{Bytes: &bytes, Requests: &requests})
+	require.NoError(t, err)
+}
+
+func (c etcdCase) quotaOfBytes(t *testing.T) {
+	_, u := c.start(t)
+	lease, value := u.grant(), make([]byte, 1<<20)
+	rand.Read(value)
+	require.NoError(t, errorOnly(u.Put(u.ctx, &etcdpb.PutRequest{Key: []byte("a"), Value: value})))
+
+	// The keyspace is far above this quota, so stores reject ordinary puts to the journal.
+	watch := u.watch("a")
+	c.setQuota(t, 100<<10, 0)
+	require.ErrorIs(t, errorOnly(watch.Recv()), rpctypes.ErrGRPCStopped, "the gateway opens the keyspace again")
+	wait.Passes(t, func(t *assert.CollectT) {
+		k, _, err := c.keyspaces.Show(u.ctx, c.name)
+		require.NoError(t, err)
+		require.True(t, k.Full && len(k.Unconfirmed) == 0)
+
+		s, err := u.Status(u.ctx, new(etcdpb.StatusRequest))
+		require.NoError(t, err)
+		require.Greater(t, s.DbSize, s.DbSizeQuota)
+	})
+
+	assert.ErrorIs(t, u.put("b", 1), rpctypes.ErrGRPCNoSpace)
+	assert.ErrorIs(t, errorOnly(u.LeaseGrant(u.ctx, &etcdpb.LeaseGrantRequest{TTL: 60})), rpctypes.ErrGRPCNoSpace)
+	u.expectJSON("POST /v3/maintenance/alarm", "{}", 200, "NOSPACE")
+	u.expectJSON("GET /health", "", 503, "NOSPACE")
+	u.expectJSON("GET /health?exclude=NOSPACE", "", 200, "true")
+
+	u.expectJSON("POST /v3/lease/keepalive", fmt.Sprintf(`{"ID":"%d"}`, lease), 200, `"TTL":"3600"`)
+	u.expectJSON("POST /v3/kv/deleterange", `{"key":"YQ=="}`, 200, `"deleted":"1"`)
+	u.expectJSON("POST /v3/kv/compaction", `{"revision":3}`, 200, `"revision":"3"`)
+
+	c.setQuota(t, 1<<30, 0)
+	wait.NoError(t, "puts are accepted again", func() error { return u.put("b", 1) })
+}
+
+func (c etcdCase) quotaOfRequests(t *testing.T) {
+	c.setQuota(t, 0, 5)
+	_, u := c.start(t)
+
+	// These requests reach no store.
+	var served, rejected atomic.Int64
+	var crowd sync.WaitGroup
+	for range 200 {
+		crowd.Go(func() {
+			if _, err := u.Alarm(u.ctx, new(etcdpb.AlarmRequest)); err == nil {
+				served.Add(1)
+			} else if assert.ErrorIs(t, err, rpctypes.ErrGRPCRequestTooManyRequests) {
+				rejected.Add(1)
+			}
+		})
+	}
+	crowd.Wait()
+
+	assert.Positive(t, served.Load())
+	assert.Positive(t, rejected.Load())
+}
+
+func (c etcdCase) sizes(t *testing.T) {
+	g, plain := c.start(t)
+	for _, u := range []*etcdUser{plain, g.etcd(c.name, grpc.WithDefaultCallOptions(grpc.UseCompressor("gzip")))} {
+		assert.NoError(t, u.put("a", 1500<<10))
+		assert.NoError(t, u.getFromMemory("a"))
+		assert.ErrorIs(t, u.put("a", 1600<<10), rpctypes.ErrGRPCRequestTooLarge)
+		assert.ErrorIs(t, u.put("a", 4<<20), rpctypes.ErrGRPCRequestTooLarge)
+	}
+	plain.expectJSON("POST /v3/kv/put", `{"key":"YQ==","value":"`+strings.Repeat("AAAA", 500<<10)+`"}`, 200, "revision")
+
+	_, response := sendText(t, g.EtcdAddr(c.name), "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999\r\n\r\n")
+	assert.Equal(t, 400, nextStatus(response))
+
+	_, err := plain.Txn(plain.ctx, &etcdpb.TxnRequest{Compare: slices.Repeat([]*etcdpb.Compare{{}}, 100_000)})
+	assert.ErrorIs(t, err, rpctypes.ErrGRPCTooManyOps)
+}
+
+func (c etcdCase) memory(t *testing.T) {
+	const keys = 20
+	_, u := c.start(t, func(o *gateway.Options) { o.Memory = 2 << 20 }) // half is for responses
+	for i := range keys {
+		require.NoError(t, u.put(fmt.Sprint("k", i), 100<<10))
+	}
+
+	expectStatus(t, errorOnly(u.Range(u.ctx, prefixRange("k"))), codes.ResourceExhausted, "in pages")
+	u.expectJSON("POST /v3/kv/range", `{"key":"AA==","range_end":"AA=="}`, 429, "in pages")
+	_, err := u.DeleteRange(u.ctx, &etcdpb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), PrevKv: true})
+	expectStatus(t, err, codes.ResourceExhausted, "in pages")
+
+	// No two of these pages fit into the memory together.
+	var readers sync.WaitGroup
+	for range 8 {
+		readers.Go(func() {
+			page := prefixRange("k")
+			page.Limit = 6
+			resp, err := u.Range(u.ctx, page)
+			assert.NoError(t, err)
+			assert.Equal(t, 6, len(resp.GetKvs()))
+		})
+	}
+	readers.Wait()
+
+	stream, err := u.RangeStream(u.ctx, prefixRange("k"))
+	streamed := 0
+	for err == nil {
+		var part *etcdpb.RangeStreamResponse
+		part, err = stream.Recv()
+		streamed += len(part.GetRangeResponse().GetKvs())
+	}
+	assert.Equal(t, io.EOF, err)
+	assert.Equal(t, keys, streamed)
+}
+
+func (c etcdCase) limitOfStreams(t *testing.T) {
+	const limit, step = 8192, 4096
+	g, u := c.start(t)
+	require.NoError(t, u.put("a", 1))
+
+	ctx, closeAll := context.WithCancel(u.ctx)
+	defer closeAll()
+	for open := step; open <= limit; open += step {
+		for range step {
+			require.NoError(t, errorOnly(u.LeaseKeepAlive(ctx)))
+		}
+		g.awaitMetric(fmt.Sprintf(`flotilla_gateway_etcd_streams{keyspace="streams"} %d`, open))
+	}
+
+	extra, err := u.LeaseKeepAlive(ctx)
+	require.NoError(t, err)
+	expectStatus(t, errorOnly(extra.Recv()), codes.ResourceExhausted, "limit of 8192")
+	assert.NoError(t, u.put("a", 1), "streams leave room for requests")
+
+	closeAll()
+	g.awaitMetric(`flotilla_gateway_etcd_streams{keyspace="streams"} 0`)
+	u.watch("a")
+}
+
+// heldStream delivers no response of a store while its lock is held.
+type heldStream struct {
+	grpc.ClientStream
+	hold *sync.RWMutex
+}
+
+func (s heldStream) RecvMsg(m any) error {
+	err := s.ClientStream.RecvMsg(m)
+	s.hold.RLock()
+	defer s.hold.RUnlock()
+	return err
+}
+
+func (c etcdCase) unknownOutcome(t *testing.T) {
+	var hold sync.RWMutex
+	intercept := func(
+		ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, name string, open grpc.Streamer, o ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := open(ctx, d, cc, name, o...)
+		return heldStream{stream, &hold}, err
+	}
+	g, u := c.start(t, func(o *gateway.Options) {
+		o.Timeout = 200 * time.Millisecond
+		o.Client.DialOptions = []grpc.DialOption{grpc.WithChainStreamInterceptor(intercept)}
+	})
+	etcd := u.clientv3()
+	wait.NoError(t, "the keyspace is served", func() error { return u.put("a", 1) })
+
+	hold.Lock()
+	defer hold.Unlock()
+
+	// clientv3 would repeat a grant after Unavailable.
+	assert.Equal(t, rpctypes.ErrTimeout, errorOnly(etcd.Grant(u.ctx, 60)))
+	g.awaitMetric(`flotilla_gateway_etcd_request_duration_seconds_count{call="lease_grant",keyspace="unknown-outcome"} 1` + "\n")
+	u.expectJSON("POST /v3/kv/put", `{"key":"YQ=="}`, 500, "etcdserver: request timed out")
+	assert.Equal(t, codes.Unavailable, status.Code(errorOnly(u.Range(u.ctx, prefixRange("a")))), "a read may be repeated")
+}
