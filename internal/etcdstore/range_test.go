@@ -112,3 +112,15 @@ func TestIdleStoreRenewsItsBase(t *testing.T) {
 	first := s.latest().base.at
 	wait.Until(t, "the base is newer", func() bool { return s.current.Load().base.at > first })
 }
+
+func TestTrimmedEventsAreNotSkipped(t *testing.T) {
+	s := start(t).manual()
+	first := s.put("k", "a")
+	s.compact(s.put("k", "b"))
+	require.Len(t, must(s.eventsFrom(first)), 2, "a watch that was current misses nothing")
+
+	s.foldAndTrim()
+	s.rebase()
+	require.Equal(t, rpctypes.ErrGRPCCompacted, errorOf(s.eventsFrom(first)))
+	require.Len(t, must(s.eventsFrom(first+1)), 1)
+}
