@@ -167,9 +167,9 @@ func (m *etcdMove) checkSource(ctx context.Context) error {
 
 	m.result.Changed = present != m.source.Revision
 	if m.result.Changed && !m.dryRun {
-		m.progress.Notef("etcd has changed during the import, and the copy lacks its revisions %d to %d; "+
+		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
 			"unless only leases have expired, stop etcd's clients and import into a new keyspace",
-			m.source.Revision+1, present)
+			m.source.Revision, present)
 	}
 	return nil
 }

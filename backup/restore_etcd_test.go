@@ -1,0 +1,179 @@
+package backup
+
+import (
+	"context"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+// etcdSpace is a keyspace of etcd's API with an open store, as in a gateway that keeps running.
+type etcdSpace struct {
+	*etcdstore.Store
+	t  *testing.T
+	kv *client.Client
+}
+
+func (s *site) markEtcd(name string) {
+	s.must(s.keyspaces().Create(s.t.Context(), keyspaceadmin.CreateRequest{
+		Name: name, Kind: string(kind.Transactional), Config: map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd},
+	}))
+}
+
+func (s *site) addEtcd(name string) etcdSpace {
+	s.markEtcd(name)
+	require.NoError(s.t, etcdstore.Create(s.t.Context(), s.in(name, keyspace.Txn).conn.KV))
+	return s.openEtcd(name)
+}
+
+func (s *site) openEtcd(name string) etcdSpace {
+	kv := s.in(name, keyspace.Txn).conn.KV
+	e := etcdSpace{etcdstore.Open(etcdstore.Options{Client: kv}), s.t, kv}
+	s.t.Cleanup(e.Close)
+	return e
+}
+
+func (e etcdSpace) put(key, value string) (revision int64) {
+	e.t.Helper()
+	response, err := e.Put(e.t.Context(), &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
+	require.NoError(e.t, err)
+	return response.Header.Revision
+}
+
+func (e etcdSpace) requireKey(key, value string, revision int64) {
+	e.t.Helper()
+	response, err := e.Range(e.t.Context(), &pb.RangeRequest{Key: []byte(key)})
+	require.NoError(e.t, err)
+	require.Len(e.t, response.Kvs, 1)
+	require.Equal(e.t, value, string(response.Kvs[0].Value))
+	require.Equal(e.t, revision, response.Kvs[0].ModRevision)
+}
+
+func TestAnEtcdKeyspaceIsRestoredToAnyMoment(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ChainOptions{CreateOptions: CreateOptions{Keyspace: "kube"}}
+	kube := s.addEtcd("kube")
+	s.increment(dir, o, 0)
+	good, at := kube.put("k", "good"), s.now()
+	newest := kube.put("k", "bad")
+	s.increment(dir, o, 1)
+
+	for _, name := range []string{"first", "second"} {
+		restored := s.addEtcd(name)
+		revision := s.mustRestore(dir, RestoreOptions{Keyspace: name, AtTimestamp: at}).EtcdRevisions[name]
+		require.Greater(t, revision, newest)
+		restored.requireKey("k", "good", good)
+		_, _, err := restored.Events(t.Context(), newest)
+		require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
+		newest = restored.put("k", "later")
+	}
+}
+
+func TestEtcdKeyspacesAreNeitherMixedNorDivided(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	kube, unused := s.addEtcd("kube"), s.addEtcd("unused")
+	s.addOfKind("plain", kind.Transactional)
+	revision := kube.put("k", "v")
+	s.create(dir, CreateOptions{})
+
+	for _, c := range []struct {
+		RestoreOptions
+		want string
+	}{
+		{RestoreOptions{Keyspace: "kube"}, "has been written to"},
+		{RestoreOptions{FromKeyspace: "kube", Keyspace: "absent"}, "no keyspace"},
+		{RestoreOptions{FromKeyspace: "kube", Keyspace: "plain"}, `keyspace "plain" is not`},
+		{RestoreOptions{FromKeyspace: "plain", Keyspace: "unused"}, "the backup's keys are not"},
+		{RestoreOptions{FromOutside: true, Keyspace: "kube", ToPrefix: []byte("a")}, "the backup's keys are not"},
+		{RestoreOptions{FromKeyspace: "kube", Keyspace: "unused", Prefix: []byte("k")}, "only be restored whole"},
+		{RestoreOptions{Keyspace: "kube", ToPrefix: []byte("old/")}, "only be restored whole"},
+		{RestoreOptions{}, "has been written to"},
+	} {
+		_, err := s.restore(dir, c.RestoreOptions)
+		require.ErrorContains(t, err, c.want)
+	}
+	kube.requireKey("k", "v", revision)
+	unused.put("still", "served")
+
+	_, err := Create(t.Context(), s.address, dir, CreateOptions{Options: s.options, Keyspace: "kube", Prefix: []byte("k")})
+	require.ErrorContains(t, err, "only be backed up whole")
+
+	// A restore sets configurations through this route.
+	for name, api := range map[string]any{"kube": nil, "unused": "other", "plain": "etcd"} {
+		change := map[string]any{"config": map[string]any{"api": api}}
+		_, err := s.api().Do(t.Context(), http.MethodPatch, "/pd/api/v2/keyspaces/"+name+"/config", change, nil)
+		require.ErrorContains(t, err, "cannot be added or removed")
+	}
+}
+
+func TestAnEtcdKeyspaceWithAGapIsNotServed(t *testing.T) {
+	t.Parallel()
+	from, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	from.addEtcd("kube").put("k", "v")
+	from.increment(dir, ChainOptions{}, 0)
+	at := from.now()
+	from.dropNow("kube")
+	from.increment(dir, ChainOptions{}, 1)
+
+	kube := to.addEtcd("kube")
+	_, err := to.restore(dir, RestoreOptions{AtTimestamp: at, AllowGaps: true, Keyspace: "kube"})
+	require.ErrorContains(t, err, "must be whole")
+
+	require.Empty(t, to.mustRestore(dir, RestoreOptions{AtTimestamp: at, AllowGaps: true}).EtcdRevisions)
+	to.requireNote(`gateways will not serve keyspace "kube"`)
+	_, err = kube.Sync(t.Context())
+	require.Error(t, err)
+}
+
+func TestARestoreWithEtcdKeyspacesContinues(t *testing.T) {
+	t.Parallel()
+	from, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	from.addEtcd("kube").put("k", "old")
+	revision := from.addEtcd("off").put("k", "v")
+	from.must(from.keyspaces().Disable(t.Context(), "off"))
+	from.markEtcd("unfinished")
+	from.addOfKind("plain", kind.Transactional)
+	from.in("plain", keyspace.Txn).write(sample("k", 1000)...)
+	from.create(dir, CreateOptions{})
+
+	interrupt := func(step string, bytes uint64) {
+		ctx, o := to.stoppingAt(step, bytes)
+		_, err := Restore(ctx, to.address, dir, RestoreOptions{Options: o})
+		require.ErrorIs(t, err, context.Canceled)
+	}
+
+	// Nobody can open a keyspace before the load has ended.
+	interrupt("loading", 100<<10)
+	kube := to.openEtcd("kube")
+	_, err := etcdstore.Restart(t.Context(), kube.kv)
+	require.True(t, etcdstore.IsIncomplete(err), "%v", err)
+	require.Error(t, etcdstore.Create(t.Context(), kube.kv))
+
+	// A run may end after it has opened one. The next keeps what clients have written since.
+	interrupt("restarting histories", 0)
+	_, err = etcdstore.Restart(t.Context(), kube.kv)
+	require.NoError(t, err)
+	written := kube.put("k", "new")
+	wait.Until(t, "the rows have changed", func() bool { return kube.Stats().Folds > 0 })
+
+	require.Len(t, to.mustRestore(dir, RestoreOptions{}).EtcdRevisions, 2)
+	to.requireNote(`gateways will not serve keyspace "unfinished"`)
+	to.requireOnlyMemos()
+	require.True(t, to.catalog().Named("kube").Etcd())
+	to.openEtcd("kube").requireKey("k", "new", written)
+
+	require.Equal(t, keyspace.Disabled, to.catalog().Named("off").State)
+	to.must(to.keyspaces().Enable(t.Context(), "off"))
+	to.openEtcd("off").requireKey("k", "v", revision)
+}
