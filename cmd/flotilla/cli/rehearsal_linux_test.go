@@ -107,6 +107,13 @@ func TestRehearsal(t *testing.T) {
 	r.until("flotilla kv get order --client-dir prod/reports", "paid")
 	r.run("! flotilla kv put order open --client-dir prod/reports", 0, "permission denied")
 	r.run("flotilla cert add monitor --role client --dir prod; flotilla status --client-dir prod/monitor", 0, "3 stores up")
+
+	// The manual's test also restarts the gateways for such an application.
+	r.run("flotilla app add kube --etcd --keyspace shop", 4, "is not for etcd's API")
+	r.run("flotilla app add kube --etcd", 0, "(?s)flotilla gateway --config.*--endpoints https://"+network+".1:8380,")
+	r.run("flotilla app add audit --keyspace kube --read-only -o json", 0, `\.3:8380"\]}`)
+	r.run("flotilla kv put a b --client-dir prod/kube", 4, "Try: etcdctl")
+
 	r.until("flotilla backup list backups", " complete")
 	r.until("cat prod/*/backup.log", "a second replica has the same")
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -110,6 +111,7 @@ func TestScripts(t *testing.T) {
 			"exits":    exits,
 			"ready":    awaitReady,
 			"post":     post,
+			"etcd":     callEtcd,
 			"golden":   compareGolden,
 			"damage":   damage,
 			"term":     send(syscall.SIGTERM),
@@ -172,6 +174,28 @@ func post(ts *testscript.TestScript, neg bool, args []string) {
 	if response.StatusCode != http.StatusOK {
 		ts.Fatalf("%s: %s", args[0], response.Status)
 	}
+}
+
+// etcd PATH BODY sends JSON to etcd's API at $ETCD until that succeeds, and prints the response.
+func callEtcd(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: etcd path body")
+	}
+
+	url := "http://" + ts.Getenv("ETCD") + "/v3/" + args[0]
+	wait.NoError(ts, url, func() error {
+		response, err := http.Post(url, "application/json", strings.NewReader(args[1]))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+
+		if response.StatusCode != http.StatusOK {
+			return errors.New(response.Status)
+		}
+		_, err = io.Copy(ts.Stdout(), response.Body)
+		return err
+	})
 }
 
 // golden NAME compares the last command's output with a file of testdata.

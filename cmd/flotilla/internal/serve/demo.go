@@ -37,12 +37,18 @@ terminal. Ctrl-C stops the cluster and removes its data. To keep the data, use f
 
 It also prints the address of the console, a web page on which you can kill and restart the
 stores. With --load the cluster has six stores in three zones, and serves a few hundred requests
-per second. It then replaces the replicas of a store that has been down for 20 seconds.`,
+per second. It then replaces the replicas of a store that has been down for 20 seconds.
+
+With --etcd it also serves etcd's API, and prints an endpoint for etcdctl.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if d.load && d.once {
 				return command.Usage(errors.New("--load runs until Ctrl-C, and cannot be combined with --once"))
 			}
+			if d.etcd && d.once {
+				return command.Usage(errors.New("--etcd serves until Ctrl-C, and cannot be combined with --once"))
+			}
+			d.transactions = d.transactions || d.etcd
 			if d.load {
 				o = forLoad(o)
 			}
@@ -62,6 +68,7 @@ per second. It then replaces the replicas of a store that has been down for 20 s
 	c.Flags().BoolVar(&d.transactions, "txn", false,
 		"use transactional keys, as most programs should; the cluster then rejects raw requests")
 	c.Flags().BoolVar(&d.load, "load", false, "run six stores under a light load, to watch in the console")
+	c.Flags().BoolVar(&d.etcd, "etcd", false, "also serve etcd's API, on a keyspace named etcd; implies --txn")
 	logs.add(c)
 	return c
 }
@@ -71,6 +78,7 @@ type demonstration struct {
 	once         bool
 	load         bool
 	transactions bool
+	etcd         bool
 }
 
 func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d demonstration) (err error) {
@@ -120,7 +128,7 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 
 // serveDemo hands the cluster to the user, and runs it until ctx ends.
 func serveDemo(ctx context.Context, con *command.Console, cluster *embedded.Cluster, stores *demoStores, o embedded.Options, d demonstration) error {
-	local, err := addGateway(ctx, cluster, o)
+	local, err := addGateway(ctx, cluster, o, d.etcd)
 	if err != nil {
 		return abort(ctx, cluster, err)
 	}
@@ -225,6 +233,12 @@ func invite(con *command.Console, cluster localCluster, o embedded.Options, d de
 	con.Printf("the gateway serves HTTP and plain gRPC at %s:\n", cluster.gateway.Addr())
 	con.Printf("  curl -X PUT -d hello http://%s/v1/kv/greeting\n", cluster.gateway.Addr())
 	con.Printf("  curl http://%s/v1/kv/greeting\n", cluster.gateway.Addr())
+	if d.etcd {
+		endpoint := cluster.gateway.EtcdAddr(etcdKeyspace)
+		con.Printf("it serves etcd's API at %s:\n", endpoint)
+		con.Printf("  etcdctl --endpoints %s put greeting hello\n", endpoint)
+		con.Printf("  etcdctl --endpoints %s get greeting\n", endpoint)
+	}
 	con.Printf("metrics, health and profiles: http://%s/metrics, /readyz?verbose, /debug/pprof\n", cluster.Stores()[0].StatusAddr())
 	con.Printf("open the console in a browser: %s\n", consoleURL(cluster.Cluster))
 	if d.load {

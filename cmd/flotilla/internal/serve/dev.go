@@ -14,7 +14,7 @@ import (
 // Dev returns the command dev.
 func Dev(con *command.Console, b Build) *cobra.Command {
 	o := embedded.Options{FixedPorts: true}
-	logs, browse := logFlags{}, false
+	logs, browse, etcd := logFlags{}, false, false
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a persistent development cluster in one process",
@@ -22,7 +22,10 @@ func Dev(con *command.Console, b Build) *cobra.Command {
 
 When the cluster is ready, the command prints one line of JSON with the addresses of the
 scheduler, the stores, the console and the gateway. A script can wait for that line. If the
-gateway's port is in use, the gateway takes another.`,
+gateway's port is in use, the gateway takes another.
+
+With --etcd, the gateway also serves etcd's API on a keyspace named etcd, and the field etcd has
+the endpoint for etcdctl. This makes a new cluster transactional.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("stores") {
@@ -38,7 +41,9 @@ gateway's port is in use, the gateway takes another.`,
 			if browse {
 				o.AdjustScheduler = browseKeys
 			}
-			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error { return runDev(ctx, con, o) })
+			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error {
+				return runDev(ctx, con, o, etcd)
+			})
 		},
 	}
 	c.Flags().IntVar(&o.Stores, "stores", 3, "number of stores; if omitted, an existing cluster keeps its number")
@@ -48,12 +53,13 @@ gateway's port is in use, the gateway takes another.`,
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble; an existing directory keeps its engine")
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
 	c.Flags().BoolVar(&browse, "browse-keys", false, "show keys and values in the console (console.browse-keys)")
+	c.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's API, on a keyspace named etcd")
 	new(command.Format).AddLocal(c, "ignored, because the output is always JSON")
 	logs.add(c)
 	return c
 }
 
-func runDev(ctx context.Context, con *command.Console, o embedded.Options) error {
+func runDev(ctx context.Context, con *command.Console, o embedded.Options, etcd bool) error {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	limitMemory(o.MemoryLimit() + gatewayMemory)
@@ -64,7 +70,7 @@ func runDev(ctx context.Context, con *command.Console, o embedded.Options) error
 	if err := cluster.WaitReady(limited); err != nil {
 		return abort(ctx, cluster, fmt.Errorf("the cluster is not ready: %w", err))
 	}
-	local, err := addGateway(ctx, cluster, o)
+	local, err := addGateway(ctx, cluster, o, etcd)
 	if err != nil {
 		return abort(ctx, cluster, err)
 	}
@@ -83,6 +89,7 @@ type readyLine struct {
 	ClusterIDText uint64       `json:"cluster_id_text,string"` // for programs that round the number
 	Console       string       `json:"console"`
 	Gateway       string       `json:"gateway"`
+	Etcd          string       `json:"etcd,omitempty"`
 }
 
 type readyStore struct {
@@ -95,7 +102,7 @@ func newReadyLine(cluster localCluster) readyLine {
 	id := cluster.Scheduler().ClusterID()
 	line := readyLine{
 		Ready: true, ClusterID: id, ClusterIDText: id, Scheduler: cluster.Endpoint(),
-		Console: consoleURL(cluster.Cluster), Gateway: cluster.gateway.Addr(),
+		Console: consoleURL(cluster.Cluster), Gateway: cluster.gateway.Addr(), Etcd: cluster.gateway.EtcdAddr(etcdKeyspace),
 	}
 	for _, s := range cluster.Stores() {
 		line.Stores = append(line.Stores, readyStore{ID: s.StoreID(), Addr: s.Addr(), StatusAddr: s.StatusAddr()})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/gateway"
 )
@@ -22,17 +23,29 @@ type localCluster struct {
 	gateway *gateway.Server
 }
 
-// addGateway starts a gateway on its usual port, or else on any. The cluster must be running, so that
-// it already holds its own ports.
-func addGateway(ctx context.Context, cluster *embedded.Cluster, o embedded.Options) (localCluster, error) {
+// addGateway starts a gateway on its usual ports, or else on any. The cluster must be running, so
+// that it already holds its own ports.
+func addGateway(ctx context.Context, cluster *embedded.Cluster, o embedded.Options, etcd bool) (localCluster, error) {
+	if etcd {
+		if err := ensureEtcdKeyspace(ctx, cluster); err != nil {
+			return localCluster{}, err
+		}
+	}
+
 	config := gateway.DefaultConfig()
 	config.PD.Endpoints, config.Gateway.MemoryLimit = cluster.Endpoints(), gatewayMemory
-	options := config.Options()
-	options.Addr, options.Logger = fmt.Sprintf("127.0.0.1:%d", gateway.DefaultPort+o.PortOffset), o.Logger
-	s, err := gateway.Start(ctx, options)
+	start := func(port, etcdPort int) (*gateway.Server, error) {
+		options := config.Options()
+		options.Addr, options.Logger = fmt.Sprintf("127.0.0.1:%d", port), o.Logger
+		if etcd {
+			options.Etcd = []gateway.EtcdEndpoint{{Keyspace: etcdKeyspace, Addr: fmt.Sprintf("127.0.0.1:%d", etcdPort)}}
+		}
+		return gateway.Start(ctx, options)
+	}
+
+	s, err := start(gateway.DefaultPort+o.PortOffset, command.EtcdPort+o.PortOffset)
 	if err != nil {
-		options.Addr = "127.0.0.1:0"
-		s, err = gateway.Start(ctx, options)
+		s, err = start(0, 0)
 	}
 	return localCluster{cluster, s}, err
 }

@@ -1,0 +1,50 @@
+package serve
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
+	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+)
+
+// etcdKeyspace is the keyspace of demo --etcd and dev --etcd.
+const etcdKeyspace = "etcd"
+
+func ensureEtcdKeyspace(ctx context.Context, cluster *embedded.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+
+	local := command.Cluster{Scheduler: cluster.Endpoint(), Timeout: readyTimeout}
+	err := local.WithAPIAt(cluster.Endpoint(), func(api *admin.Client) error {
+		return createEtcdKeyspace(ctx, keyspaceadmin.New(api))
+	})
+	if err != nil {
+		return err
+	}
+	return keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace)
+}
+
+// createEtcdKeyspace does nothing if an earlier run has created the keyspace.
+func createEtcdKeyspace(ctx context.Context, api *keyspaceadmin.Client) error {
+	list, _, err := api.List(ctx)
+	if err != nil {
+		return err
+	}
+	if kind.Kind(list.Kind) == kind.Raw {
+		return command.Advise(command.NotMet("--etcd needs a transactional cluster, and this one is raw"),
+			"another --data-dir")
+	}
+
+	for _, k := range list.Keyspaces {
+		if k.Name == etcdKeyspace && k.State != keyspaceadmin.Creating {
+			return nil
+		}
+	}
+
+	_, _, err = api.Create(ctx, keyspaces.EtcdRequest(etcdKeyspace, keyspaceadmin.Quota{}))
+	return err
+}
