@@ -40,6 +40,8 @@ var (
 		"the keyspace has revisions or leases of its own: import into a new keyspace"}
 	errOtherHistory error = &failure{codes.FailedPrecondition,
 		"another import or a restore has replaced the history of the keyspace: run one at a time"}
+	errClocksDiffer error = &failure{codes.FailedPrecondition, "this machine's clock and the scheduler's timestamps " +
+		"differ by over a minute, so revisions could repeat: correct the clock, or restore into another cluster"}
 	errClockBehind error = &failure{codes.FailedPrecondition,
 		"the clocks are behind the keyspace's last write, so revisions could repeat: correct the clocks"}
 

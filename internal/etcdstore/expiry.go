@@ -115,9 +115,8 @@ func (x *expiry) takeEarliest() (deadline int64) {
 
 // expireLeases revokes the leases that are due. Every store does so.
 func (s *Store) expireLeases(ctx context.Context, _ *state) error {
-	began := time.Now()
 	due, err := s.dueLeases(ctx)
-	if err != nil || time.Since(began) > outage {
+	if err != nil {
 		s.expiry.noteOutage()
 		return err
 	}
@@ -136,7 +135,7 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	now := s.expiry.earliestTime(fresh, asked)
+	now := s.expiry.earliestTime(fresh, asked) - commitAllowance.Milliseconds()
 
 	// In this order, a new deadline is either in the state, or noted for the next scan.
 	from := s.expiry.takeEarliest()
@@ -145,8 +144,19 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 		return nil, nil
 	}
 
+	// Renewals need these rows too. Only the wait for the first one counts, since a backlog is no outage.
+	responded := sync.OnceFunc(func() {
+		if s.expiry.now().Sub(asked) > outage {
+			s.expiry.noteOutage()
+		}
+	})
+	defer responded()
+
 	var damaged error
-	err = st.scan(ctx, s.kv, client.Scan{From: rowKey(duePrefix, from), To: rowKey(duePrefix, now)}, func(_, value []byte) bool {
+	rows := client.Scan{From: rowKey(duePrefix, from), To: rowKey(duePrefix, now), Limit: 1}
+	err = st.scan(ctx, s.kv, rows, func(_, value []byte) bool {
+		responded()
+
 		var l lease
 		l, damaged = decodeLease(value)
 		s.expiry.noteDeadline(l.deadline)
@@ -166,7 +176,7 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 
 // expire revokes a lease that was found to be due, unless it has changed since.
 func (s *Store) expire(ctx context.Context, l lease) error {
-	ended, err := serveWrite(ctx, s, [][]byte{leaseRow(l.id)}, func(e *evaluation) (bool, error) {
+	ended, err := serveRevoke(ctx, s, l.id, func(e *evaluation) (bool, error) {
 		return e.lease(l.id) == l && !s.expiry.spares(l) && e.revoke(l), nil
 	})
 	if ended {

@@ -14,6 +14,8 @@ const (
 
 	// unfinished is the firstEvent of a history whose import has not finished.
 	unfinished = -1
+
+	maxClockDifference = time.Minute
 )
 
 // history is the value of the row that identifies a sequence of revisions.
@@ -157,6 +159,10 @@ func Create(ctx context.Context, kv *client.Client) error {
 // every revision that any copy of the keyspace has had, also if one backup is restored twice. All
 // earlier revisions are compacted, so their watchers start again.
 func Restart(ctx context.Context, kv *client.Client) (revision int64, err error) {
+	if err := checkClocks(ctx, kv); err != nil {
+		return 0, err
+	}
+
 	err = updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
 		origin := st.base.history.origin
 		revision = max(time.Now().UnixMicro(), tx.StartTS().Time().UnixMicro()) - origin
@@ -174,4 +180,23 @@ func Restart(ctx context.Context, kv *client.Client) (revision int64, err error)
 		return err
 	})
 	return revision, err
+}
+
+// checkClocks returns when the later of the two clocks is plausible, and running. Revisions from a
+// clock that is ahead, or stands still, would repeat after the next restore.
+func checkClocks(ctx context.Context, kv *client.Client) error {
+	const pause = 200 * time.Millisecond
+
+	for last := client.Timestamp(0); ; time.Sleep(pause) {
+		now, err := kv.Now(ctx)
+		switch ahead := time.Until(now.Time()); {
+		case err != nil:
+			return err
+		case ahead.Abs() > maxClockDifference:
+			return errClocksDiffer
+		case ahead <= 0 || last != 0 && now.Time().Sub(last.Time()) >= pause/2:
+			return nil
+		}
+		last = now
+	}
 }

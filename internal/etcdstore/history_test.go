@@ -3,6 +3,7 @@ package etcdstore
 import (
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -118,4 +119,10 @@ func TestImport(t *testing.T) {
 	require.Equal(t, []string{"101 expired >"}, describe(must(s.eventsFrom(101))))
 	require.Equal(t, rpctypes.ErrGRPCCompacted, errorOf(s.eventsFrom(100)), "its events were not imported")
 	require.ErrorIs(t, errorOf(BeginImport(ctx, r.kv)), errInUse)
+}
+
+func TestRestartRejectsAWrongClock(t *testing.T) {
+	r := start(t)
+	r.Advance(time.Hour)
+	require.ErrorContains(t, errorOf(Restart(t.Context(), r.kv)), "correct the clock")
 }

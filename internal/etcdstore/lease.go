@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -18,9 +19,9 @@ const (
 	// minTTL is the shortest lease in seconds, as in an etcd with the default election timeout.
 	minTTL = 2
 
-	// One revision deletes the keys of a lease up to these limits.
-	revokeKeys  = 16384
-	revokeBytes = maxWriteBytes / 2
+	// A deadline is set before its commit, but the holder counts from the response. So a lease lives
+	// commitAllowance beyond its deadline, and is renewed again after a commit that has taken longer.
+	commitAllowance = 500 * time.Millisecond
 )
 
 // lease is the value of a lease's row.
@@ -98,38 +99,6 @@ func (e *evaluation) visitBound(id int64, visit func(key []byte) (more bool)) {
 	check(e.state.scan(e.ctx, e.store.kv, rows, func(row, _ []byte) bool { return visit(row[len(rows.From):]) }))
 }
 
-// revoke deletes a lease and its keys. If they are too many for one revision, it leaves the lease
-// revoked and due, so that any store continues the work.
-func (e *evaluation) revoke(l lease) (complete bool) {
-	var rows [][]byte
-	size := 0
-	complete = true
-	e.visitBound(l.id, func(key []byte) bool {
-		rows = append(rows, keyRow(key))
-		size += len(key)
-		complete = len(rows) < revokeKeys && size < revokeBytes
-		return complete
-	})
-
-	for i, row := range rows {
-		if e.written >= revokeBytes {
-			complete = false
-			break
-		}
-		if i%fetchRows == 0 {
-			e.fetch(rows[i:min(i+fetchRows, len(rows))])
-		}
-		e.deleteKey(row, e.get(row))
-	}
-
-	if complete {
-		e.replaceLease(l, lease{id: l.id})
-	} else {
-		e.replaceLease(l, lease{id: l.id, ttl: l.ttl})
-	}
-	return complete
-}
-
 // LeaseGrant creates a lease.
 func (s *Store) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	if req.TTL > etcdlease.MaxLeaseTTL {
@@ -137,50 +106,53 @@ func (s *Store) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.
 	}
 	id, ttl := cmp.Or(req.ID, 1+rand.Int64N(math.MaxInt64)), max(req.TTL, minTTL)
 
-	return serveWrite(ctx, s, [][]byte{leaseRow(id)}, func(e *evaluation) (*pb.LeaseGrantResponse, error) {
+	var extended time.Time
+	resp, err := serveWrite(ctx, s, [][]byte{leaseRow(id)}, func(e *evaluation) (*pb.LeaseGrantResponse, error) {
 		l := e.lease(id)
 		if l.exists() {
 			return nil, rpctypes.ErrGRPCLeaseExist
 		}
 
+		extended = s.expiry.now()
 		e.extend(l, ttl)
 		return &pb.LeaseGrantResponse{Header: header(e.state.revision), ID: id, TTL: ttl}, nil
 	})
+
+	if err == nil && s.expiry.now().Sub(extended) > commitAllowance {
+		if _, err := s.LeaseRenew(ctx, &pb.LeaseKeepAliveRequest{ID: id}); err != nil {
+			return nil, &client.OutcomeUnknown{Op: "grant the lease", Cause: err}
+		}
+	}
+	return resp, err
 }
 
 // LeaseRenew gives a lease its full time again. The response has the TTL 0 if the lease has ended.
 func (s *Store) LeaseRenew(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	return serveWrite(ctx, s, [][]byte{leaseRow(req.ID)}, func(e *evaluation) (*pb.LeaseKeepAliveResponse, error) {
+	var extended time.Time
+	renew := func(e *evaluation) (*pb.LeaseKeepAliveResponse, error) {
+		extended = s.expiry.now()
 		resp := &pb.LeaseKeepAliveResponse{Header: header(e.state.revision), ID: req.ID}
 		if l := e.lease(req.ID); l.live() {
 			e.extend(l, l.ttl)
 			resp.TTL = l.ttl
 		}
 		return resp, nil
-	})
-}
+	}
 
-// LeaseRevoke deletes a lease and its keys. A large lease takes several revisions.
-func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	ctx = WithHold(ctx, nil) // the response has no values, and the tail accounts for them
-
-	for begun := false; ; begun = true {
-		resp, err := serveWrite(ctx, s, [][]byte{leaseRow(req.ID)}, func(e *evaluation) (*pb.LeaseRevokeResponse, error) {
-			switch l := e.lease(req.ID); {
-			case !l.exists() && !begun:
-				return nil, rpctypes.ErrGRPCLeaseNotFound
-			case !l.exists(), begun && l.live(): // another store has completed it
-			case !e.revoke(l):
-				return nil, nil
-			}
-			return &pb.LeaseRevokeResponse{Header: header(e.state.revision)}, nil
-		})
-
-		if err != nil && begun {
-			return nil, &client.OutcomeUnknown{Op: "revoke the lease", Cause: err}
-		}
-		if err != nil || resp != nil {
+	for repeated := false; ; repeated = true {
+		resp, err := serveWrite(ctx, s, [][]byte{leaseRow(req.ID)}, renew)
+		if resp.GetTTL() == 0 {
 			return resp, err
+		}
+
+		// If commits stay slow, the holder gets the time that is really left.
+		late := s.expiry.now().Sub(extended) - commitAllowance
+		if late <= 0 {
+			return resp, nil
+		}
+		resp.TTL -= int64(late/time.Second) + 1
+		if repeated && resp.TTL > 0 {
+			return resp, nil
 		}
 	}
 }

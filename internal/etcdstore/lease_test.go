@@ -1,6 +1,8 @@
 package etcdstore
 
 import (
+	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -167,4 +169,46 @@ func TestUnfoldedLeasesSurviveATrim(t *testing.T) {
 
 	require.NoError(t, s.trimmer.step(t.Context(), s.rebase()))
 	require.EqualValues(t, 600, r.manual().renew(id))
+}
+
+func TestExpiryDoesNotHoldUpRoundsWithAnUnreadableKey(t *testing.T) {
+	r := start(t)
+	holder := r.manual()
+	holder.fill(1, holder.grant(600))
+	holder.foldAll()
+	l := must(decodeLease(r.rows(leasePrefix)[0].Value))
+
+	s, loop := r.stepped(client.Options{})
+	holder.renew(l.id) // only the key is not in the tail
+	must(loop.round(t.Context()))
+	s.link.failGets.Store(true)
+
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
+	defer cancel()
+	require.ErrorContains(t, s.expire(ctx, l), "the read has failed", "without a round")
+}
+
+func TestSlowRenewalStillGivesTheWholeTime(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	id := s.grant(600)
+
+	s.link.beforeCommit.Store(new(sync.OnceFunc(func() { s.skew.Store(int64(5 * time.Minute)) })))
+	require.EqualValues(t, 600, s.renew(id))
+	require.Greater(t, must(s.LeaseTimeToLive(t.Context(), &pb.LeaseTimeToLiveRequest{ID: id})).TTL, int64(400))
+}
+
+func TestOldEventsDoNotReadAllRenewals(t *testing.T) {
+	s := start(t).manual()
+	id := s.grant(600)
+	first := s.put("k", "a")
+	for range 400 {
+		s.renew(id)
+	}
+	s.put("k", "b")
+	s.foldAndTrim()
+
+	s.link.scannedRows.Store(0)
+	require.Len(t, must(s.eventsFrom(first)), 2)
+	require.Less(t, s.link.scannedRows.Load(), int64(100))
 }

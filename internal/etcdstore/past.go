@@ -19,6 +19,9 @@ const (
 
 	// journalReaders limits the calls that read old entries at a time, and so their memory.
 	journalReaders = 4
+
+	// maxSkipped entries in a row without a revision end a read. The next one seeks past them.
+	maxSkipped = 16
 )
 
 // stateAt returns a state that has the keys of a revision, which must not be above that of st.
@@ -68,7 +71,7 @@ func (s *Store) stateAfter(ctx context.Context, e *entry) (st *state, err error)
 	return st, nil
 }
 
-// readJournal visits the entry that has a revision, and then the following ones. The revision must
+// readJournal visits the entry that has a revision, and some following ones. The revision must
 // be folded in the base of st. It reads at that base, where no later compaction has trimmed anything.
 func (s *Store) readJournal(ctx context.Context, st *state, revision int64, visit func(*entry) (bool, error)) error {
 	if err := s.readers.Acquire(ctx, 1); err != nil {
@@ -83,22 +86,23 @@ func (s *Store) readJournal(ctx context.Context, st *state, revision int64, visi
 			return err
 		}
 
-		next := revision
+		next, skipped := revision, 0
 		for e, err := range journal.entries(ctx, from) {
 			if err != nil {
 				return err
 			}
-			if e.from.revision >= next || e.to.revision > st.revision {
+			if e.from.revision >= next || e.to.revision > st.revision || skipped == maxSkipped {
 				break
 			}
 			if e.to.revision < next {
+				skipped++
 				continue
 			}
 
 			if more, err := visit(e); err != nil || !more {
 				return err
 			}
-			next = e.to.revision + 1
+			next, skipped = e.to.revision+1, 0
 		}
 
 		if next == revision {

@@ -92,6 +92,7 @@ func (s *Store) submit(e *evaluation, evaluate func(*evaluation) error) error {
 	case <-e.ctx.Done():
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		w.evaluate, e.fetched.values = nil, nil // the queue keeps w while a round hangs
 		return e.ctx.Err()
 	}
 }

@@ -86,6 +86,7 @@ func (r *rounds) round(ctx context.Context) (held bool, _ error) {
 	r.publish(st)
 	reads.release(st, nil)
 	if len(writes) == 0 {
+		r.turn.giveUp(ctx, tx)
 		return false, nil
 	}
 

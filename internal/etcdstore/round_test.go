@@ -284,3 +284,16 @@ func TestOutageOfTheScheduler(t *testing.T) {
 	require.Equal(t, rpctypes.ErrGRPCStopped, errorOf(s.Sync(t.Context())))
 	require.Equal(t, rpctypes.ErrGRPCStopped, errorOf(s.Txn(t.Context(), create("k", "v"))))
 }
+
+func TestTurnEndsWhenItsWriteIsCanceled(t *testing.T) {
+	r := start(t)
+	s, loop := r.stepped(client.Options{})
+	must(loop.round(t.Context()))
+	for range lossesBeforeClaim {
+		loop.turn.lost(t.Context(), s.kv, 1, time.Second)
+	}
+	require.Len(t, r.rows(turnPrefix), 1)
+
+	must(loop.round(t.Context()))
+	require.Empty(t, r.rows(turnPrefix))
+}

@@ -56,7 +56,7 @@ func (t *turn) end(tx *client.Tx) error {
 	return tx.Delete(rowKey(turnPrefix))
 }
 
-// giveUp ends the store's turn if its writes have changed nothing.
+// giveUp ends the store's turn if it has nothing to commit.
 func (t *turn) giveUp(ctx context.Context, tx *client.Tx) {
 	if t.isOwn() && t.end(tx) == nil {
 		_ = tx.Commit(ctx) // otherwise the claim ends with its time

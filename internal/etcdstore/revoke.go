@@ -1,0 +1,95 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// One revision deletes the keys of a lease up to these limits.
+const (
+	revokeKeys  = 16384
+	revokeBytes = maxWriteBytes / 2
+)
+
+// LeaseRevoke deletes a lease and its keys. A large lease takes several revisions.
+func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	ctx = WithHold(ctx, nil) // the response has no values, and the tail accounts for them
+
+	for begun := false; ; begun = true {
+		resp, err := serveRevoke(ctx, s, req.ID, func(e *evaluation) (*pb.LeaseRevokeResponse, error) {
+			switch l := e.lease(req.ID); {
+			case !l.exists() && !begun:
+				return nil, rpctypes.ErrGRPCLeaseNotFound
+			case !l.exists(), begun && l.live(): // another store has completed it
+			case !e.revoke(l):
+				return nil, nil
+			}
+			return &pb.LeaseRevokeResponse{Header: header(e.state.revision)}, nil
+		})
+
+		if err != nil && begun {
+			return nil, &client.OutcomeUnknown{Op: "revoke the lease", Cause: err}
+		}
+		if err != nil || resp != nil {
+			return resp, err
+		}
+	}
+}
+
+// firstBound returns the rows of as many keys of a lease as one revision deletes.
+func (e *evaluation) firstBound(id int64) (rows [][]byte, complete bool) {
+	size := 0
+	complete = true
+	e.visitBound(id, func(key []byte) bool {
+		rows = append(rows, keyRow(key))
+		size += len(key)
+		complete = len(rows) < revokeKeys && size < revokeBytes
+		return complete
+	})
+	return rows, complete
+}
+
+// serveRevoke is serveWrite for a request that may revoke a lease. It names the lease's keys, so that
+// a region that is down delays only this request, and not the rounds.
+func serveRevoke[R any](ctx context.Context, s *Store, id int64, evaluate func(*evaluation) (R, error)) (R, error) {
+	named := [][]byte{leaseRow(id)}
+	if st := s.current.Load(); st != nil {
+		err := s.newEvaluation(ctx).run(st, nil, func(e *evaluation) error {
+			keys, _ := e.firstBound(id)
+			named = append(named, keys...)
+			return nil
+		})
+		if err != nil && !errors.Is(err, client.ErrTooOld) { // serveWrite handles that
+			return *new(R), err
+		}
+	}
+	return serveWrite(ctx, s, named, evaluate)
+}
+
+// revoke deletes a lease and its keys. If they are too many for one revision, it leaves the lease
+// revoked and due, so that any store continues the work.
+func (e *evaluation) revoke(l lease) (complete bool) {
+	rows, complete := e.firstBound(l.id)
+	for i, row := range rows {
+		if e.written >= revokeBytes {
+			complete = false
+			break
+		}
+		if i%fetchRows == 0 {
+			e.fetch(rows[i:min(i+fetchRows, len(rows))])
+		}
+		e.deleteKey(row, e.get(row))
+	}
+
+	if complete {
+		e.replaceLease(l, lease{id: l.id})
+	} else {
+		e.replaceLease(l, lease{id: l.id, ttl: l.ttl})
+	}
+	return complete
+}
