@@ -96,7 +96,8 @@ func (c etcdCase) sizes(t *testing.T) {
 	}
 	plain.expectJSON("POST /v3/kv/put", `{"key":"YQ==","value":"`+strings.Repeat("AAAA", 500<<10)+`"}`, 200, "revision")
 
-	_, response := sendText(t, g.EtcdAddr(c.name), "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999\r\n\r\n")
+	const huge = "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999\r\n\r\n"
+	_, response := sendText(t, g.EtcdAddr(c.name), huge)
 	assert.Equal(t, 400, nextStatus(response))
 
 	_, err := plain.Txn(plain.ctx, &etcdpb.TxnRequest{Compare: slices.Repeat([]*etcdpb.Compare{{}}, 100_000)})
@@ -137,6 +138,24 @@ func (c etcdCase) memory(t *testing.T) {
 	}
 	assert.Equal(t, io.EOF, err)
 	assert.Equal(t, keys, streamed)
+
+	// A short request of unknown length keeps no memory while it waits.
+	lock := func(lease int64) {
+		body := fmt.Sprintf(`{"name":"bA==","lease":"%d"}`, lease)
+		resp, err := u.web.Post(u.url+"/v3/lock/lock", "application/json", io.MultiReader(strings.NewReader(body)))
+		if assert.NoError(t, err) {
+			assert.Equal(t, 200, resp.StatusCode)
+			assert.NoError(t, resp.Body.Close())
+		}
+	}
+	first, second := u.grant(), u.grant()
+	lock(first)
+	readers.Go(func() { lock(second) })
+	u.awaitCount("l", 2)
+
+	assert.NoError(t, u.put("a", 100<<10))
+	require.NoError(t, errorOnly(u.LeaseRevoke(u.ctx, &etcdpb.LeaseRevokeRequest{ID: first})))
+	readers.Wait()
 }
 
 func (c etcdCase) limitOfStreams(t *testing.T) {
@@ -196,7 +215,7 @@ func (c etcdCase) unknownOutcome(t *testing.T) {
 
 	// clientv3 would repeat a grant after Unavailable.
 	assert.Equal(t, rpctypes.ErrTimeout, errorOnly(etcd.Grant(u.ctx, 60)))
-	g.awaitMetric(`flotilla_gateway_etcd_request_duration_seconds_count{call="lease_grant",keyspace="unknown-outcome"} 1` + "\n")
+	g.awaitMetric(`request_duration_seconds_count{call="lease_grant",keyspace="unknown-outcome"} 1` + "\n")
 	u.expectJSON("POST /v3/kv/put", `{"key":"YQ=="}`, 500, "etcdserver: request timed out")
 	assert.Equal(t, codes.Unavailable, status.Code(errorOnly(u.Range(u.ctx, prefixRange("a")))), "a read may be repeated")
 }

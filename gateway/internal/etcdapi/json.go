@@ -109,16 +109,30 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 // bufferBody replaces the request's body by a copy in memory.
 func (x *jsonExchange) bufferBody(ctx context.Context, limit int64) error {
 	r := x.request
+	size, content := r.ContentLength, io.Reader(r.Body)
+
+	// Most bodies of unknown length are short, and a lock would keep its memory while it waits.
+	if size < 0 {
+		head, err := io.ReadAll(io.LimitReader(content, smallBytes))
+		if err != nil {
+			return unreadable(err)
+		}
+		if len(head) < smallBytes {
+			size = int64(len(head))
+		}
+		content = io.MultiReader(bytes.NewReader(head), content)
+	}
+
 	most := int(limit)
-	if r.ContentLength >= 0 {
-		most = int(min(r.ContentLength, limit))
+	if size >= 0 {
+		most = int(min(size, limit))
 	}
 	if err := x.call.grow(ctx, most*jsonWeight); err != nil {
 		return err
 	}
 
 	_ = x.conn.SetReadDeadline(time.Now().Add(timeFor(most, x.patience)))
-	body, err := readRequest(r.Body, r.ContentLength, limit)
+	body, err := readRequest(content, size, limit)
 	if err != nil {
 		return err
 	}

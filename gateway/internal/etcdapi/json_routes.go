@@ -30,14 +30,16 @@ func newJSONRoutes() *runtime.ServeMux {
 	mux := runtime.NewServeMux(
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, jsonFormat),
 		runtime.WithDisablePathLengthFallback(),
-		runtime.WithErrorHandler(
-			func(_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, err error) {
-				w.(*jsonExchange).err = err
-			}),
-		runtime.WithRoutingErrorHandler(
-			func(_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, r *http.Request, _ int) {
-				w.(*jsonExchange).err = noJSONRoute(r)
-			}),
+		runtime.WithErrorHandler(func(
+			_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, err error,
+		) {
+			w.(*jsonExchange).err = err
+		}),
+		runtime.WithRoutingErrorHandler(func(
+			_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, r *http.Request, _ int,
+		) {
+			w.(*jsonExchange).err = noJSONRoute(r)
+		}),
 	)
 
 	ctx, conn := context.Background(), jsonConn{}
@@ -78,7 +80,9 @@ func (jsonConn) Invoke(ctx context.Context, name string, req, reply any, _ ...gr
 }
 
 // NewStream is only reached by the methods that are not in jsonStreams.
-func (jsonConn) NewStream(_ context.Context, _ *grpc.StreamDesc, name string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+func (jsonConn) NewStream(
+	_ context.Context, _ *grpc.StreamDesc, name string, _ ...grpc.CallOption,
+) (grpc.ClientStream, error) {
 	return nil, notServed(name)
 }
 

@@ -1,0 +1,151 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// offlineEndpoint has the view of a keyspace, but no port, store or cluster.
+func offlineEndpoint(t *testing.T, k keyspace.Keyspace) *endpoint {
+	config := Endpoint{Keyspace: "k", Advertised: "a.test:1"}
+	s := &Server{o: Options{Endpoints: []Endpoint{config}, TLS: new(security.TLS), Logger: slog.New(slog.DiscardHandler)}}
+	e := newEndpoint(s, config)
+	t.Cleanup(e.rpc.Stop)
+
+	s.endpoints, s.follower = []*endpoint{e}, newFollower(s)
+	e.view.Store(&view{
+		catalog: new(keyspace.Catalog), keyspace: &k,
+		binding: &binding{bindingKey: bindingKey{keyspaceID: k.ID}, retire: func() {}},
+	})
+	return e
+}
+
+// responding returns a client whose scheduler has one response.
+func responding(body string) *admin.Client {
+	return admin.NewClient("http://scheduler.test", func(r *http.Request) (*http.Response, error) {
+		return &http.Response{StatusCode: http.StatusOK, Request: r, Body: io.NopCloser(strings.NewReader(body))}, nil
+	})
+}
+
+func TestEveryRuleHasItsMethod(t *testing.T) {
+	assert.Len(t, offlineEndpoint(t, keyspace.Keyspace{}).methods, len(rules))
+}
+
+func TestNoSpaceFromNineTenthsOfTheQuota(t *testing.T) {
+	e := offlineEndpoint(t, keyspace.Keyspace{ID: 2, Quota: keyspace.Quota{Bytes: 1000}})
+	spaceAt := func(id, bytes int) error {
+		list := fmt.Sprintf(`{"keyspaces":[{"name":"k","id":%d,"usage":{"bytes":%d}}]}`, id, bytes)
+		require.NoError(t, e.server.follower.pollSizes(t.Context(), responding(list)))
+		return e.checkSpace()
+	}
+
+	assert.Equal(t, rpctypes.ErrGRPCNoSpace, spaceAt(2, 900))
+	assert.NoError(t, spaceAt(2, 899))
+	assert.NoError(t, spaceAt(1, 900), "that is the size of a dropped keyspace")
+}
+
+func TestFollowerLearnsTheLifeTime(t *testing.T) {
+	f := newFollower(nil)
+	require.NoError(t, f.pollGC(t.Context(), responding(`{"life_time":"15m0s"}`)))
+	require.Error(t, f.pollGC(t.Context(), responding(`{}`)))
+	assert.Equal(t, 15*time.Minute, f.gcLifeTime())
+}
+
+func TestPermissionsExpireWithoutAScheduler(t *testing.T) {
+	e := offlineEndpoint(t, keyspace.Keyspace{})
+	after := func(outage time.Duration) error {
+		e.server.follower.failingSince = time.Now().Add(-outage)
+		e.server.follower.lackCatalog(context.DeadlineExceeded)
+		return e.view.Load().allows(caller.Identity{}, keyspace.Read)
+	}
+	assert.NoError(t, after(time.Hour), "without TLS there are none")
+
+	e.server.o.TLS = &security.TLS{CAPath: "ca", CertPath: "cert", KeyPath: "key"}
+	assert.NoError(t, after(0))
+	assert.Equal(t, rpctypes.ErrGRPCNoLeader, after(catalogPatience))
+}
+
+func TestAStreamDoesNotResumeInAnotherKeyspace(t *testing.T) {
+	e := offlineEndpoint(t, keyspace.Keyspace{ID: 2})
+	c := call{endpoint: e, method: new(method), binding: &binding{bindingKey: bindingKey{keyspaceID: 1}}}
+	assert.Equal(t, errReplaced, c.recheck())
+}
+
+func TestOnlyWritesWithoutEffectAreUnavailable(t *testing.T) {
+	e, ofStore := offlineEndpoint(t, keyspace.Keyspace{}), status.Error(codes.Unavailable, "connection reset")
+	for cause, want := range map[error]codes.Code{
+		&client.OutcomeUnknown{Cause: ofStore}:                codes.Unknown,
+		&client.OutcomeUnknown{Cause: client.ErrKeyspaceFull}: codes.Unknown,
+		context.DeadlineExceeded:                              codes.Unknown,
+		rpctypes.ErrGRPCStopped:                               codes.Unknown,
+		rpctypes.ErrGRPCTimeout:                               codes.Unknown,
+		&client.Unavailable{Cause: errors.New("no leader")}:   codes.Unavailable,
+		client.ErrKeyspaceFull:                                codes.ResourceExhausted,
+		client.ErrKeyspaceDisabled:                            codes.FailedPrecondition,
+		rpctypes.ErrGRPCLeaseNotFound:                         codes.NotFound,
+	} {
+		assert.Equal(t, want, status.Code(e.translate(t.Context(), inDoubt(cause))), "%v", cause)
+	}
+}
+
+func TestMembersOutlastAChangeOfSchedulers(t *testing.T) {
+	m, now := offlineEndpoint(t, keyspace.Keyspace{}).members, time.Now()
+	urls := func() (all []string) {
+		list, err := m.listFor("a.test:1")
+		require.NoError(t, err)
+		for _, member := range list {
+			all = append(all, member.ClientURLs...)
+		}
+		return all
+	}
+
+	_, err := m.listFor("a.test:1")
+	assert.Equal(t, errStarting, err, "the gateway does not know yet whether it is alone")
+
+	m.learn([]admin.Gateway{
+		{Etcd: map[string]string{"k": "b.test:1"}},
+		{Etcd: map[string]string{"k": "127.0.0.1:1", "other": "c.test:1"}},
+		{Etcd: map[string]string{"k": "retired.test:1"}, AgeSeconds: memberLife.Seconds() + 1},
+	}, now)
+	m.learn(nil, now.Add(time.Minute))
+	assert.Equal(t, []string{"http://a.test:1", "http://b.test:1"}, urls())
+
+	m.learn(nil, now.Add(2*memberLife))
+	assert.Equal(t, []string{"http://a.test:1"}, urls())
+}
+
+func TestElementsAreCountedBeforeDecoding(t *testing.T) {
+	txn := &pb.TxnRequest{Compare: []*pb.Compare{{}, {}}}
+	for range 3 {
+		txn = &pb.TxnRequest{Failure: []*pb.RequestOp{{}, {Request: &pb.RequestOp_RequestTxn{RequestTxn: txn}}}}
+	}
+	data, err := proto.Marshal(txn)
+	require.NoError(t, err)
+
+	assert.Equal(t, 8, countElements(data, 100))
+	assert.Equal(t, 4, countElements(data, 3))
+	for cut := range data {
+		assert.Less(t, countElements(data[:cut], 100), 8)
+	}
+}
