@@ -14,7 +14,7 @@ import (
 func TestRawKeysKeepAGatewayReadyOnlyIfNobodyReachesTheScheduler(t *testing.T) {
 	c, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
 	s := &Server{log: slog.New(slog.DiscardHandler)}
-	require.NoError(t, s.connect(Options{Schedulers: []string{c.Endpoint()}, TLS: new(security.TLS)}))
+	require.NoError(t, s.connect(&Options{Schedulers: []string{c.Endpoint()}, TLS: new(security.TLS)}))
 	defer s.service.Close()
 	defer s.links.conns.Close()
 	require.NoError(t, s.links.listStores(ctx))
