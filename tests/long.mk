@@ -223,6 +223,10 @@ transfers: ## how closely moves of small regions keep to a limit of bandwidth (2
 gc-disk: build ## both engines under steady updates of 100,000 keys: the disk stays within twice its size (20 minutes; GC_DISK_FLAGS="-duration 3m")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestDisk -duration 20m $(GC_DISK_FLAGS)
 
+.PHONY: etcd-steady
+etcd-steady: build ## steady updates and leases through etcd's API: disk and memory level off (Linux, an hour; BENCH_FLAGS="-stores 3")
+	$(GO) run ./tests/bench etcd-steady -flotilla $(BIN) $(BENCH_FLAGS)
+
 .PHONY: queue
 queue: build ## both engines under a queue that is appended to, consumed and collected: CPU per message and disk stay flat (20 minutes; QUEUE_FLAGS="-queue 2m")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -parallel 2 -v ./tests/collection -run TestQueue -queue 20m -stores 1 $(QUEUE_FLAGS)
@@ -309,6 +313,14 @@ bench-txn: build ## transactions and their reads, against raw keys and etcd (abo
 .PHONY: bench-gateway
 bench-gateway: build ## puts and gets over HTTP, on raw and transactional keys, against etcd's JSON gateway (2 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops gateway -engines badger -regions 256 -inflight 256 -pairs 5 -duration 2s $(BENCH_FLAGS)
+
+.PHONY: bench-etcd
+bench-etcd: build ## rates, latencies and events of etcd's API on a gateway, against etcd (Linux, 4 minutes; BENCH_FLAGS="-run puts")
+	$(GO) run ./tests/bench etcd -flotilla $(BIN) $(BENCH_FLAGS)
+
+.PHONY: bench-etcd-large
+bench-etcd-large: build ## etcd's API with 16 GiB against 1 GiB, and a list of a million keys against 100,000 (Linux, 36 GB of disk; BENCH_FLAGS="-run list")
+	$(GO) run ./tests/bench etcd-large -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-ycsb
 bench-ycsb: build ## the unmodified go-ycsb, workloads A, B, C and F, on 256 regions and on etcd (7 minutes)

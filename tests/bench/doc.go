@@ -88,6 +88,21 @@
 // are dropped from the page cache, which would hold the small store but not the large
 // one. The memory of a restarted store is sampled from the moment at which it serves.
 //
+// # The API of etcd
+//
+// The subcommand etcd sends the same requests, with etcd's client, to one gateway and to etcd's
+// leader. Both get their best number of connections. A page has 1,000 keys from a random one, and
+// counts all that follow; its rate and CPU are per key. In the figures of events, each put follows
+// the last event at once, so it waits for a whole interval of the other gateway's polling.
+//
+// The subcommand etcd-large imports 1 GiB and 16 GiB into clusters of one store, which then take
+// turns with uniformly random keys. The page cache is left as it is, so the result depends on the
+// machine's memory. Two more clusters list 100,000 and a million keys in pages.
+//
+// The subcommand etcd-steady updates keys, renews leases and lets others expire, at fixed rates and
+// under a watch. Only the gateway compacts. The command fails if the peak of disk space or anonymous
+// memory in the last third of the run is more than a fifth above that of the second third.
+//
 // # Backups and imports
 //
 // The subcommand backup times whole commands, from their start. Its rates come from a raw and a

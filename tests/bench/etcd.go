@@ -246,7 +246,7 @@ func (e *etcd) scan(ctx context.Context, worker int, from []byte, limit int) (in
 
 // tune tries several numbers of connections and keeps the best.
 func (e *etcd) tune(ctx context.Context, l load) error {
-	l.duration, l.afterWrites = min(l.duration, time.Second), false
+	l.duration, l.afterWrites, l.warmUp = min(l.duration, time.Second), false, 0
 	best, bestRate := 0, 0.0
 	for _, n := range []int{1, 4, 16} {
 		if n > l.inFlight && best > 0 {

@@ -122,10 +122,6 @@ func (c *clusters) gateway(ctx context.Context, keys string, regions int) (s sid
 func printGatewayGoal(w io.Writer, rows []row) {
 	fmt.Fprintf(w, "\nthe goal is %d times the rate of etcd's JSON gateway:\n", gatewayGoal)
 	for _, r := range rows {
-		verdict := "met"
-		if r.ratio(rate).Median < gatewayGoal {
-			verdict = "MISSED"
-		}
-		fmt.Fprintf(w, "  %s: %v, %s\n", r.title(), r.ratio(rate), verdict)
+		fmt.Fprintf(w, "  %s: %v, %s\n", r.title(), r.ratio(rate), verdict(r.ratio(rate).Median >= gatewayGoal))
 	}
 }

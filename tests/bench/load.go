@@ -31,9 +31,10 @@ type load struct {
 	duration  time.Duration
 	perKey    bool // each key of a txn counts as an operation; those of a scan always do
 
-	afterWrites bool    // puts for the same duration precede each run
-	rate        float64 // if not 0, requests are due at this rate, and latencies count from then
-	checks      int     // keys to read back; 0 means 2,000
+	afterWrites bool          // puts for the same duration precede each run
+	warmUp      time.Duration // the same load precedes each run for this long
+	rate        float64       // if not 0, requests are due at this rate, and latencies count from then
+	checks      int           // keys to read back; 0 means 2,000
 }
 
 // result of one run.
@@ -218,10 +219,13 @@ func (w *worker) repeat(ctx context.Context, l load, s side, get reader, p *meas
 	})
 }
 
-// prepare makes the writes that must precede a run.
+// prepare sends the requests that must precede a run.
 func (l load) prepare(ctx context.Context, s side) (err error) {
 	if l.afterWrites {
 		l.op, l.afterWrites = "put", false
+		_, err = l.measure(ctx, s)
+	} else if l.warmUp > 0 {
+		l.duration, l.warmUp, l.checks = l.warmUp, 0, 1
 		_, err = l.measure(ctx, s)
 	}
 	return err
@@ -281,6 +285,9 @@ type meter struct {
 	counters     map[string]uint64
 }
 
+// scheduled is a side that has a scheduler.
+type scheduled interface{ scheduler() *process.Role }
+
 func takeMeter(ctx context.Context, s side) (m meter, err error) {
 	if m.counters, err = s.counters(ctx); err != nil {
 		return m, err
@@ -288,7 +295,7 @@ func takeMeter(ctx context.Context, s side) (m meter, err error) {
 	if m.storeCPU, err = sumCPU(s.stores()); err != nil {
 		return m, err
 	}
-	if ours, ok := s.(interface{ scheduler() *process.Role }); ok {
+	if ours, ok := s.(scheduled); ok {
 		if m.schedulerCPU, err = ours.scheduler().CPU(); err != nil {
 			return m, err
 		}

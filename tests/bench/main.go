@@ -48,26 +48,25 @@ type plan struct {
 	key       func(int) []byte // by number; nil means the function key
 }
 
+var subcommands = map[string]func(ctx context.Context, args []string) error{
+	"sustained":   sustained,
+	"large":       large,
+	"backup":      copyFigures,
+	"zones":       acrossZones,
+	"scale":       scale,
+	"etcd":        etcdRates,
+	"etcd-large":  etcdLarge,
+	"etcd-steady": etcdSteady,
+}
+
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == "etcdnode" {
 		exit(etcdNode(os.Args[2:]))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if len(os.Args) > 1 && os.Args[1] == "sustained" {
-		exit(sustained(ctx, os.Args[2:]))
-	}
-	if len(os.Args) > 1 && os.Args[1] == "large" {
-		exit(large(ctx, os.Args[2:]))
-	}
-	if len(os.Args) > 1 && os.Args[1] == "backup" {
-		exit(copyFigures(ctx, os.Args[2:]))
-	}
-	if len(os.Args) > 1 && os.Args[1] == "zones" {
-		exit(acrossZones(ctx, os.Args[2:]))
-	}
-	if len(os.Args) > 1 && os.Args[1] == "scale" {
-		exit(scale(ctx, os.Args[2:]))
+	if len(os.Args) > 1 && subcommands[os.Args[1]] != nil {
+		exit(subcommands[os.Args[1]](ctx, os.Args[2:]))
 	}
 	p, err := readPlan()
 	if err == nil {

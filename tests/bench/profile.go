@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime/pprof"
 	"strings"
@@ -36,7 +37,7 @@ func profile(ctx context.Context, e entrant, dir string) (err error) {
 	if err := errors.Join(os.MkdirAll(dir, 0o755), e.prepare(ctx, e.side)); err != nil {
 		return err
 	}
-	e.afterWrites = false
+	e.afterWrites, e.warmUp = false, 0
 	own, err := os.Create(filepath.Join(dir, "load.cpu"))
 	if err != nil {
 		return err
@@ -58,8 +59,23 @@ func profile(ctx context.Context, e entrant, dir string) (err error) {
 			return download(ctx, r, "allocs", file+".allocs")
 		})
 	}
+	if a, ok := e.side.(*etcdAPI); ok {
+		all.Go(func() error { return perfRecord(ctx, a.gateway().Process, seconds, dir) })
+	}
 	_, err = e.measure(ctx, e.side)
 	return errors.Join(err, all.Wait())
+}
+
+// perfRecord samples a process that serves no profiles, such as a gateway. `perf report` names the
+// functions only if the binary has kept its symbols.
+func perfRecord(ctx context.Context, p *process.Process, seconds int, dir string) error {
+	out, err := exec.CommandContext(ctx, "perf", "record", "-g", "-F", "999", "--no-buildid-cache",
+		"-p", fmt.Sprint(p.PID()), "-o", filepath.Join(dir, p.Name+".perf"), "sleep", fmt.Sprint(seconds),
+	).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("perf record of %s: %w: %s", p.Name, err, out)
+	}
+	return nil
 }
 
 func download(ctx context.Context, from *process.Role, profile, file string) error {

@@ -66,8 +66,12 @@ func (r row) String() string {
 }
 
 func (r report) printConditions(w io.Writer) {
-	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %d keys (raw gets: %d), %d pairs of %g s; medians, ratios as median [low, high]\n",
-		r.Machine, r.GOMAXPROCS, r.ValueSize, r.Keys, r.ReadKeys, r.Pairs, r.Seconds)
+	keys := fmt.Sprint(r.Keys, " keys")
+	if r.ReadKeys > 0 {
+		keys += fmt.Sprintf(" (raw gets: %d)", r.ReadKeys)
+	}
+	fmt.Fprintf(w, "%s, GOMAXPROCS %d, %d-byte values, %s, %d pairs of %g s; medians, ratios as median [low, high]\n",
+		r.Machine, r.GOMAXPROCS, r.ValueSize, keys, r.Pairs, r.Seconds)
 }
 
 // print writes the tables.
