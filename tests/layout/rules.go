@@ -10,8 +10,13 @@ type fence struct {
 var fences = []fence{
 	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb"}},
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
-	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{"scheduler/storage", "scheduler/internal/member", "tests/..."}},
-	{"go.etcd.io/etcd/api/...", nil, []string{"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource"}}, // messages only
+	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{
+		"scheduler/storage", "scheduler/internal/member", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
+	}},
+	{"go.etcd.io/etcd/api/...", nil, []string{ // messages only
+		"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource",
+		"cmd/flotilla/internal/data", "internal/etcdstore", "gateway/internal/etcdapi",
+	}},
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{
 		"proto/...", "internal/...", "security", "network", "raftstore/transport",
@@ -28,7 +33,7 @@ var fences = []fence{
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
 	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server", "internal/clientdir", "internal/textfile"}},
-	{"go.uber.org/zap/...", nil, []string{"scheduler/internal/member", "tests/..."}}, // etcd's logger, bridged to slog
+	{"go.uber.org/zap/...", nil, []string{"scheduler/internal/member", "internal/etcdstore", "tests/..."}}, // etcd's logger, bridged to slog
 	{"log", nil, nil},
 	{"C", nil, nil},
 }
