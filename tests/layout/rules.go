@@ -15,7 +15,7 @@ var fences = []fence{
 	}},
 	{"go.etcd.io/etcd/api/...", nil, []string{ // messages only
 		"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource",
-		"cmd/flotilla/internal/data", "internal/etcdstore", "gateway/internal/etcdapi",
+		"cmd/flotilla/internal/data", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
 	}},
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{
