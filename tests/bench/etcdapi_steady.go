@@ -24,6 +24,10 @@ const (
 	steadyLeases = 100
 	steadyTTL    = 600 // seconds; they outlast the stalls of a busy machine
 
+	// The watch comes and goes, because the gateway's polling for it costs as much CPU as the load.
+	watchFor   = 3 * time.Second
+	watchPause = 12 * time.Second
+
 	// levelGrowth is how far the peak of a run's last third may exceed that of its second third.
 	// Growth in proportion to the time gives 1.5.
 	levelGrowth = 1.2
@@ -122,7 +126,17 @@ func (s *steadiness) run(ctx context.Context) error {
 	running.Go(func() { s.offer(ctx, s.rate, update) })
 	running.Go(func() { s.offer(ctx, s.renewals, renew) })
 	running.Go(func() { s.offer(ctx, 1, abandon) })
-	running.Go(func() { stop(s.watch(ctx)) })
+	running.Go(func() {
+		for ctx.Err() == nil {
+			if err := s.watch(ctx); err != nil {
+				stop(err)
+			}
+			select {
+			case <-time.After(watchPause):
+			case <-ctx.Done():
+			}
+		}
+	})
 
 	samples, err := s.observe(ctx)
 	if err != nil {
@@ -168,10 +182,13 @@ func (s *steadiness) offer(ctx context.Context, rate float64, request func(conte
 	})
 }
 
-// watch follows all keys, and fails if it misses a revision.
+// watch follows all keys for a while, from the last event, and fails if it misses a revision.
 func (s *steadiness) watch(ctx context.Context) error {
-	for r := range s.api.at(0).Watch(ctx, "", clientv3.WithPrefix()) {
-		if err := r.Err(); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, watchFor)
+	defer cancel()
+
+	for r := range s.api.at(0).Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(s.watched.Load())) {
+		if err := r.Err(); err != nil && ctx.Err() == nil {
 			return fmt.Errorf("watch: %w", err)
 		}
 		for _, e := range r.Events {
@@ -181,7 +198,7 @@ func (s *steadiness) watch(ctx context.Context) error {
 			}
 		}
 	}
-	return errors.New("the watch has ended")
+	return nil
 }
 
 // checkEnd checks that the renewed leases have kept their keys, and that the watch has kept up.
