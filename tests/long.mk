@@ -211,6 +211,10 @@ containers: build ## validates the container file, Compose file and manifests, a
 alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
+.PHONY: etcd-kubernetes
+etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives kills and is restored; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 2 minutes; ETCD_FLAGS="-run Etcdctl")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)
+
 .PHONY: nginx
 nginx: ## a real nginx runs the files in deploy/nginx in front of gateways (5 seconds)
 	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestNginx -nginx nginx

@@ -1,0 +1,189 @@
+package etcd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/securitytest"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// controlPlane is an API server and a controller manager. One certificate serves both and the test.
+type controlPlane struct {
+	*site
+	address             string
+	files               security.TLS
+	web                 *http.Client
+	server, controllers *process.Process
+}
+
+// object has the fields of Kubernetes's objects and lists that the test reads.
+type object struct {
+	Metadata struct {
+		Name, UID       string
+		ResourceVersion int64 `json:",string"`
+		Continue        string
+	}
+	Data  map[string]string
+	Items []object
+	Code  int // of a failure
+}
+
+const kubeconfig = `apiVersion: v1
+kind: Config
+current-context: test
+contexts: [{name: test, context: {cluster: test, user: test}}]
+clusters: [{name: test, cluster: {server: "https://%s", certificate-authority: %q}}]
+users: [{name: test, user: {client-certificate: %q, client-key: %q}}]
+`
+
+func newControlPlane(s *site) *controlPlane {
+	files := securitytest.New(s.t).Write(s.t, s.t.TempDir(), "kubernetes", -time.Hour, time.Hour, "127.0.0.1")
+	web, err := files.HTTPClient(slog.New(slog.DiscardHandler))
+	require.NoError(s.t, err)
+
+	k := &controlPlane{site: s, address: s.freeAddress(), files: files, web: web}
+	config := fmt.Appendf(nil, kubeconfig, k.address, files.CAPath, files.CertPath, files.KeyPath)
+	require.NoError(s.t, os.WriteFile(s.path("kubeconfig"), config, 0o600))
+	return k
+}
+
+// startOn starts both programs. The name tells their logs from those of an earlier start.
+func (k *controlPlane) startOn(name, endpoints string) {
+	host, port, err := net.SplitHostPort(k.address)
+	require.NoError(k.t, err)
+
+	k.server = k.start("apiserver-on-"+name, "kube-apiserver",
+		"--etcd-servers="+endpoints, "--etcd-compaction-interval=15s",
+		"--bind-address="+host, "--advertise-address="+host, "--secure-port="+port,
+		"--endpoint-reconciler-type=none", // it rejects loopback
+		"--service-cluster-ip-range=192.0.2.0/24", "--cert-dir="+k.path("kubernetes"),
+		"--tls-cert-file="+k.files.CertPath, "--tls-private-key-file="+k.files.KeyPath,
+		"--client-ca-file="+k.files.CAPath, "--service-account-issuer=https://"+k.address,
+		"--service-account-key-file="+k.files.CertPath, "--service-account-signing-key-file="+k.files.KeyPath)
+	k.await(http.MethodGet, "/readyz", "", http.StatusOK)
+
+	// The controller manager exits if it cannot renew its lease, so the lease must outlast the faults
+	// on a busy machine. Under a new name, it need not wait for that of the last start to expire.
+	k.controllers = k.start("controllers-on-"+name, "kube-controller-manager",
+		"--kubeconfig="+k.path("kubeconfig"), "--secure-port=0",
+		"--controllers=deployment,replicaset,namespace,serviceaccount,garbagecollector",
+		"--leader-elect-resource-name=controllers-on-"+name,
+		"--leader-elect-lease-duration=3m", "--leader-elect-renew-deadline=2m")
+}
+
+func (k *controlPlane) send(ctx context.Context, method, path, body string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+k.address+path, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+
+	request.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
+	return k.web.Do(request)
+}
+
+// call sends one request, and fails unless the response has the status.
+func (k *controlPlane) call(method, path, body string, status int) (o object, _ error) {
+	response, err := k.send(k.ctx, method, path, body)
+	if err != nil {
+		return o, err
+	}
+	defer func() { _ = response.Body.Close() }() // read to the end or given up
+
+	text, err := io.ReadAll(response.Body)
+	if response.StatusCode != status {
+		return o, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, text)
+	}
+	if err == nil && response.Header.Get("Content-Type") == "application/json" {
+		err = json.Unmarshal(text, &o)
+	}
+	return o, err
+}
+
+// await repeats a request until the response has the status.
+func (k *controlPlane) await(method, path, body string, status int) (o object) {
+	k.t.Helper()
+	wait.NoError(k.t, fmt.Sprint(method, " ", path, " returns ", status), func() (err error) {
+		require.NoError(k.t, k.server.Exited())
+		o, err = k.call(method, path, body, status)
+		return err
+	})
+	return o
+}
+
+func (k *controlPlane) create(path, body string) object {
+	k.t.Helper()
+	o, err := k.call(http.MethodPost, path, body, http.StatusCreated)
+	require.NoError(k.t, err)
+	return o
+}
+
+// list reads a collection in small pages, and returns it with its resource version.
+func (k *controlPlane) list(path string) (all []object, version int64) {
+	k.t.Helper()
+	wait.NoError(k.t, "a list of "+path, func() error {
+		all = nil
+		for next := ""; ; {
+			page, err := k.call(http.MethodGet, path+"?limit=7&continue="+next, "", http.StatusOK)
+			all, version, next = append(all, page.Items...), page.Metadata.ResourceVersion, page.Metadata.Continue
+			if err != nil || next == "" {
+				return err
+			}
+		}
+	})
+	return all, version
+}
+
+type event struct {
+	Type   string
+	Object object
+}
+
+// watch follows a collection as an informer does: when the server ends the response, it continues
+// after the last event. The function that it returns waits for the next event.
+func (k *controlPlane) watch(path string, version int64) func() event {
+	open := func() (events *json.Decoder) {
+		ctx, cancel := context.WithTimeout(k.ctx, wait.Deadline)
+		k.t.Cleanup(cancel) // closes the body
+
+		wait.NoError(k.t, "a watch of "+path, func() error {
+			response, err := k.send(ctx, http.MethodGet, fmt.Sprint(path, "?watch=1&resourceVersion=", version), "")
+			require.NoError(k.t, err)
+			if response.StatusCode != http.StatusOK { // while the server fills its cache
+				_ = response.Body.Close()
+				return fmt.Errorf("status %s", response.Status)
+			}
+			events = json.NewDecoder(response.Body)
+			return nil
+		})
+		return events
+	}
+
+	events := open()
+	return func() (e event) {
+		err := events.Decode(&e)
+		for err == io.EOF {
+			events = open()
+			err = events.Decode(&e)
+		}
+		require.NoError(k.t, err)
+
+		version = e.Object.Metadata.ResourceVersion
+		return e
+	}
+}

@@ -1,0 +1,221 @@
+package etcd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+const (
+	namespaces  = "/api/v1/namespaces"
+	shop        = namespaces + "/shop"
+	pods        = shop + "/pods"
+	configMaps  = shop + "/configmaps"
+	deployments = "/apis/apps/v1/namespaces/shop/deployments"
+
+	deployment = `{"metadata": {"name": "web"}, "spec": {
+		"replicas": 3,
+		"selector": {"matchLabels": {"app": "web"}},
+		"template": {
+			"metadata": {"labels": {"app": "web"}},
+			"spec": {"containers": [{"name": "web", "image": "never-pulled"}]}}}}`
+)
+
+func TestKubernetes(t *testing.T) {
+	needPrograms(t, "etcd", "kube-apiserver", "kube-controller-manager")
+	k := newControlPlane(startSite(t, 3))
+
+	t.Log("moving from etcd")
+	k.moveFromEtcd()
+
+	t.Log("scaling through a killed gateway and store")
+	k.scaleThroughFaults()
+
+	t.Log("restoring a deleted namespace")
+	k.restoreNamespace()
+}
+
+func (k *controlPlane) moveFromEtcd() {
+	etcd, address := k.startEtcd()
+	k.startOn("etcd", "http://"+address)
+
+	k.create(namespaces, `{"metadata": {"name": "shop"}}`)
+	k.create(deployments, deployment)
+	for i := range 30 {
+		k.create(configMaps, fmt.Sprintf(`{"metadata": {"name": "price-%d"}, "data": {"euros": "%[1]d"}}`, i))
+	}
+	k.awaitPods(3)
+	wait.Until(k.t, "there are events, which have leases", func() bool {
+		events, _ := k.list(shop + "/events")
+		return len(events) > 0
+	})
+	before := k.objects()
+
+	require.NoError(k.t, k.controllers.Kill())
+	require.NoError(k.t, k.server.Kill())
+	k.flotilla("kv", "import", "--from-etcd", address, "--keep-revisions", "--keyspace", keyspace)
+	for _, g := range k.Gateways {
+		require.NoError(k.t, g.WaitEtcd(k.ctx))
+		require.Equal(k.t, k.contents(address), k.contents(g.Etcd))
+	}
+	require.NoError(k.t, etcd.Kill())
+
+	k.startOn("flotilla", k.endpoints())
+	require.Equal(k.t, before, k.objects())
+}
+
+// contents describes all keys of an endpoint, with their revisions and leases.
+func (s *site) contents(endpoint string) (lines []string) {
+	c := s.client(endpoint)
+	all, err := c.Get(s.ctx, "", clientv3.WithPrefix())
+	require.NoError(s.t, err)
+
+	for _, kv := range all.Kvs {
+		lines = append(lines, kv.String())
+		if kv.Lease != 0 {
+			lease, err := c.TimeToLive(s.ctx, clientv3.LeaseID(kv.Lease))
+			require.NoError(s.t, err)
+			lines = append(lines, fmt.Sprint("granted for ", lease.GrantedTTL))
+		}
+	}
+	return lines
+}
+
+// objects returns those that no controller changes, with their ids and resource versions.
+func (k *controlPlane) objects() (all []object) {
+	for _, path := range []string{namespaces, configMaps, pods} {
+		some, _ := k.list(path)
+		all = append(all, some...)
+	}
+	return all
+}
+
+func (k *controlPlane) scale(replicas int) {
+	k.t.Helper()
+	body := fmt.Sprintf(`{"spec": {"replicas": %d}}`, replicas)
+	k.await(http.MethodPatch, deployments+"/web/scale", body, http.StatusOK)
+}
+
+func (k *controlPlane) awaitPods(want int) {
+	k.t.Helper()
+	wait.NoError(k.t, "the deployment has its pods", func() error {
+		require.NoError(k.t, k.controllers.Exited())
+		if all, _ := k.list(pods); len(all) != want {
+			return fmt.Errorf("it has %d, and should have %d", len(all), want)
+		}
+		return nil
+	})
+}
+
+// scaleThroughFaults kills each gateway in turn, with a store, while pods are being created.
+func (k *controlPlane) scaleThroughFaults() {
+	for _, gateway := range k.Gateways {
+		store := k.journalLeader()
+		before, version := k.list(pods)
+		next := k.watch(pods, version)
+
+		want := len(before) + 50
+		k.scale(want)
+		require.Equal(k.t, "ADDED", next().Type)
+		require.NoError(k.t, gateway.Kill())
+		require.NoError(k.t, store.Kill())
+		k.awaitPods(want)
+
+		// The first pods may all have preceded the faults.
+		k.scale(want + 5)
+		k.awaitPods(want + 5)
+
+		require.NoError(k.t, store.Restart())
+		require.NoError(k.t, gateway.Restart())
+		require.NoError(k.t, k.WaitCaughtUp(k.ctx))
+		require.NoError(k.t, gateway.WaitEtcd(k.ctx))
+	}
+
+	k.scale(10)
+	k.awaitPods(10)
+}
+
+// journalLeader returns the store that leads the keyspace's only region.
+func (s *site) journalLeader() (leader *process.Role) {
+	c, err := client.Dial(s.ctx, s.Endpoints(), nil, client.Options{Keyspace: keyspace})
+	require.NoError(s.t, err)
+	defer c.Close()
+	space, err := c.Keyspace(s.ctx)
+	require.NoError(s.t, err)
+	region, _, err := s.Admin().RegionByKey(s.ctx, mvcc.EncodeKey(space.TxnPrefix))
+	require.NoError(s.t, err)
+
+	leads := func(r process.Region) bool { return r.ID == region.ID && r.Leads }
+	wait.Until(s.t, "the region has a leader", func() bool {
+		for _, store := range s.Stores {
+			if status, err := store.StoreStatus(s.ctx); err == nil && slices.ContainsFunc(status.Regions, leads) {
+				leader = store
+			}
+		}
+		return leader != nil
+	})
+	return leader
+}
+
+// restoreNamespace returns to a backup while Kubernetes keeps running.
+func (k *controlPlane) restoreNamespace() {
+	before := k.objects()
+	k.flotilla("backup", "create", k.path("backups"), "--keyspace", keyspace)
+
+	k.await(http.MethodDelete, shop, "", http.StatusOK)
+	k.await(http.MethodGet, shop, "", http.StatusNotFound)
+	k.awaitPods(0)
+	lost := k.create(namespaces, `{"metadata": {"name": "after-the-backup"}}`).Metadata.ResourceVersion
+
+	ctx, cancel := context.WithTimeout(k.ctx, wait.Deadline)
+	defer cancel()
+	direct := k.client(k.endpoints()).Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(lost))
+	require.NotEmpty(k.t, (<-direct).Events)
+	next := k.watch(namespaces, lost)
+
+	require.NoError(k.t, k.CreateEtcdKeyspace(k.ctx, "restored"))
+	k.flotilla("restore", k.path("backups"), "--keyspace", "restored")
+	k.switchGateways("restored")
+
+	var last clientv3.WatchResponse
+	for last = range direct {
+		for _, e := range last.Events {
+			lost = e.Kv.ModRevision
+		}
+	}
+	require.ErrorIs(k.t, last.Err(), rpctypes.ErrCompacted, "a watch of etcd's API must start again")
+	require.Greater(k.t, last.CompactRevision, lost)
+	require.Equal(k.t, http.StatusGone, next().Object.Code, "a watch of Kubernetes must start again")
+
+	require.Equal(k.t, before, k.objects())
+	created := k.create(configMaps, `{"metadata": {"name": "after-the-restore"}}`)
+	require.Greater(k.t, created.Metadata.ResourceVersion, lost, "revisions must not repeat")
+
+	// The controllers act only if their caches have the restored objects.
+	k.scale(15)
+	k.awaitPods(15)
+}
+
+// switchGateways serves another keyspace at the same addresses. All gateways stop first, so that no
+// client sees both keyspaces in turn.
+func (s *site) switchGateways(to string) {
+	for _, g := range s.Gateways {
+		require.NoError(s.t, g.Stop(wait.Deadline))
+	}
+	for _, g := range s.Gateways {
+		g.Args[slices.Index(g.Args, "--etcd")+1] = to + "=" + g.Etcd
+		require.NoError(s.t, g.Restart())
+		require.NoError(s.t, g.WaitEtcd(s.ctx))
+	}
+}
