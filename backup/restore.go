@@ -62,6 +62,7 @@ type RestoreOptions struct {
 	// Keyspace is the one keyspace to restore into, which must exist. It receives all keys of a backup
 	// of one keyspace, of a prefix, or of another cluster that had no keyspaces. Of any other backup, it
 	// receives the keyspace with the same name. If it is empty, keyspaces keep their names.
+	// Only a keyspace of etcd's API may be missing.
 	Keyspace string
 
 	// FromKeyspace selects one of the backup's keyspaces, and FromOutside the keys outside all of them.
@@ -136,6 +137,8 @@ type restoration struct {
 	rawKeyspaces []uint32 // as in the last layer
 	fromFuture   bool     // the cluster's time is before at
 
+	newEtcd *keyspace.Keyspace // the keyspace of etcd's API that it must create, unless it is whole
+
 	withCatalog bool          // it restores the keyspaces' properties and the rights too
 	skew        time.Duration // of the cluster's clock against this machine's
 }
@@ -148,8 +151,9 @@ type restoration struct {
 // it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
 // It also revokes the certificates that are revoked in the newest backup of that cluster at the URL.
 //
-// A keyspace of etcd's API is restored only whole, and only into an unused one of that API. Its
-// history then starts again, above all of its earlier revisions.
+// A keyspace of etcd's API is restored only whole, into an unused one of that API. An
+// administrator's restore creates that if it is missing. Its history then starts again, above all
+// of its earlier revisions.
 //
 // The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind], [ErrNotRestorable] and [ErrNotEmpty] come
 // before anything is written. Restored transactional keys have new commit times, and no older versions.
@@ -276,6 +280,9 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 		if err := r.cluster.ApplySettings(ctx, r.backup.Settings); err != nil {
 			return fmt.Errorf("apply the backup's settings: %w", err)
 		}
+	}
+	if r.newEtcd != nil {
+		return r.createEtcd(ctx)
 	}
 	return r.createKeyspaces(ctx)
 }

@@ -47,7 +47,7 @@ func (r *restoration) noteLimits() {
 		r.notef("the backup's %d bytes exceed the quota of keyspace %q; flotilla keyspace quota raises it", size, k.Name)
 	case k != nil && size == 0 && !r.FromOutside && len(r.backup.Keyspaces) > 0:
 		r.notef("the backup has no keys for keyspace %q; --from-keyspace or --from-outside selects others", k.Name)
-	case k == nil && !r.whole() && !r.FromOutside && r.backup.Catalog.Reservation == keyspace.Reserved:
+	case r.into() == "" && !r.whole() && !r.FromOutside && r.backup.Catalog.Reservation == keyspace.Reserved:
 		r.notef("without --keyspace, a prefix applies to the keys of V1 clients, and the keyspaces of API V2 are left out")
 	}
 }

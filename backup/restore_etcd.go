@@ -13,22 +13,59 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // A keyspace of etcd's API is restored in four steps, during which gateways may run:
 //
-//  1. The rows that its creation has written are deleted, so gateways stop serving it.
+//  1. It is created without rows, so that no client sees it empty at revision 1. If it exists and
+//     is unused, its rows are deleted, so gateways stop serving it.
 //  2. The backup's rows are loaded, and the root row last. Without that row, not even
 //     flotilla keyspace restart-history can open an incomplete copy.
 //  3. The rows are compared with the backup, and the journal records that they have matched.
 //  4. Its history is restarted, upon which gateways serve it, and change its rows.
+
+const newEtcdAdvice = "--keyspace with a new name, or drop the keyspace first: the restore creates it"
+
+// planEtcd sets r.newEtcd. The keyspace is created only after all checks.
+func (r *restoration) planEtcd(name string) error {
+	if keyspace.CheckName(name) != nil || name == keyspace.DefaultName {
+		return problem.Invalid("--keyspace with another name", "a keyspace of etcd's API cannot be named %.80q", name)
+	}
+
+	r.newEtcd = &keyspace.Keyspace{
+		Name: name, Kind: kind.Transactional, Config: map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd},
+	}
+	return r.checkEtcd(true, r.newEtcd)
+}
+
+// createEtcd creates r.newEtcd, and selects its keys.
+func (r *restoration) createEtcd(ctx context.Context) (err error) {
+	name := r.newEtcd.Name
+	r.meter(Progress{Step: "creating keyspaces"})
+	if err := r.cluster.CreateKeyspace(ctx, r.newEtcd, false); err != nil {
+		return err
+	}
+	r.notef("created keyspace %q without grants or a quota; "+
+		"flotilla access grant and flotilla keyspace quota set them", name)
+
+	if r.catalog, err = r.cluster.ReadCatalog(ctx); err != nil {
+		return err
+	}
+	if !area.Exists(r.catalog.Named(name)) {
+		return droppedMeanwhile(name)
+	}
+
+	r.cluster.Transactional = true // the creation has decided that
+	return r.selectKeys()
+}
 
 // checkEtcd rejects a restore that would mix the format of etcd's API with plain keys, or take only
 // some of its rows.
 func (r *restoration) checkEtcd(fromEtcd bool, into *keyspace.Keyspace) error {
 	switch m := r.prefixes(); {
 	case fromEtcd && !into.Etcd():
-		return problem.Because(ErrWrongKind, "a keyspace from flotilla keyspace create --etcd",
+		return problem.Because(ErrWrongKind, newEtcdAdvice,
 			"the backup's keyspace is for etcd's API, and the cluster's keyspace %q is not", into.Name)
 	case !fromEtcd && into.Etcd():
 		return problem.Because(ErrWrongKind, "a keyspace that was created without --etcd",
@@ -76,8 +113,8 @@ func explainUsed(name string, err error) error {
 	if !etcdstore.IsUsed(err) {
 		return err
 	}
-	return problem.Because(ErrNotEmpty, "a new keyspace from flotilla keyspace create --etcd; "+
-		"an unfinished restore continues only with its own arguments and --state-dir",
+	return problem.Because(ErrNotEmpty,
+		newEtcdAdvice+"; an unfinished restore continues only with its own arguments and --state-dir",
 		"keyspace %q has been written to, and nothing was restored", name)
 }
 
@@ -139,7 +176,7 @@ func (r *restoration) restartHistories(ctx context.Context, j *bulk.Journal[clai
 			r.notef("gateways will not serve keyspace %q, because it was being created, loaded or deleted at that time; "+
 				"drop it, and restore it from another time", a.Keyspace)
 		default:
-			return nil, problem.NotMet("a new keyspace, and another --at or --id",
+			return nil, problem.NotMet("another --keyspace, and another --at or --id",
 				"gateways cannot serve keyspace %q, because it was being created or loaded at that time", a.Keyspace)
 		}
 	}

@@ -68,10 +68,12 @@ func TestAnEtcdKeyspaceIsRestoredToAnyMoment(t *testing.T) {
 	newest := kube.put("k", "bad")
 	s.increment(dir, o, 1)
 
-	for _, name := range []string{"first", "second"} {
-		restored := s.addEtcd(name)
-		revision := s.mustRestore(dir, RestoreOptions{Keyspace: name, AtTimestamp: at}).EtcdRevisions[name]
+	s.addEtcd("unused")
+	for name, to := range map[string]*site{"unused": s, "missing": newSite(t, true)} {
+		revision := to.mustRestore(dir, RestoreOptions{Keyspace: name, AtTimestamp: at}).EtcdRevisions[name]
 		require.Greater(t, revision, newest)
+
+		restored := to.openEtcd(name)
 		restored.requireKey("k", "good", good)
 		_, _, err := restored.Events(t.Context(), newest)
 		require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
@@ -92,7 +94,7 @@ func TestEtcdKeyspacesAreNeitherMixedNorDivided(t *testing.T) {
 		want string
 	}{
 		{RestoreOptions{Keyspace: "kube"}, "has been written to"},
-		{RestoreOptions{FromKeyspace: "kube", Keyspace: "absent"}, "no keyspace"},
+		{RestoreOptions{FromKeyspace: "kube", Keyspace: "absent", Prefix: []byte("k")}, "only be restored whole"},
 		{RestoreOptions{FromKeyspace: "kube", Keyspace: "plain"}, `keyspace "plain" is not`},
 		{RestoreOptions{FromKeyspace: "plain", Keyspace: "unused"}, "the backup's keys are not"},
 		{RestoreOptions{FromOutside: true, Keyspace: "kube", ToPrefix: []byte("a")}, "the backup's keys are not"},
@@ -104,6 +106,7 @@ func TestEtcdKeyspacesAreNeitherMixedNorDivided(t *testing.T) {
 		require.ErrorContains(t, err, c.want)
 	}
 	kube.requireKey("k", "v", revision)
+	require.Nil(t, s.catalog().Named("absent"))
 	unused.put("still", "served")
 
 	_, err := Create(t.Context(), s.address, dir, CreateOptions{Options: s.options, Keyspace: "kube", Prefix: []byte("k")})

@@ -146,11 +146,10 @@ func (r *restoration) addInto(name string, sources []section) error {
 	k := r.catalog.Named(name)
 	etcd := slices.ContainsFunc(sources, func(s section) bool { return s.etcd })
 	if k == nil || k.State == keyspace.Creating {
-		create := "flotilla keyspace create"
 		if etcd {
-			create += " --etcd"
+			return r.planEtcd(name)
 		}
-		return noKeyspace(create+", or --keyspace with another name", "the cluster", name)
+		return noKeyspace("flotilla keyspace create, or --keyspace with another name", "the cluster", name)
 	}
 	if err := r.checkEtcd(etcd, k); err != nil {
 		return err

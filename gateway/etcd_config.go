@@ -17,7 +17,7 @@ const leastProgressInterval = 100 * time.Millisecond
 // EtcdConfig holds the settings of etcd's API.
 type EtcdConfig struct {
 	// Listen gives each keyspace the address on which the gateway serves it to etcd's clients, such as
-	// { k8s = "127.0.0.1:8479" }.
+	// { k8s = "127.0.0.1:8380" }.
 	Listen map[string]string `toml:"listen,inline"`
 	// ClientURLs replace the gateways' own addresses in the list of members, for clients behind a load
 	// balancer or NAT. Each is keyspace=URL. List all URLs of a keyspace on each of its gateways.
@@ -73,7 +73,7 @@ func (c *Config) checkEtcd(bad *complaint.List) {
 		if name, address, _ := strings.Cut(entry, "="); isClientURL(address) {
 			checkServed("etcd.advertise-client-urls", name)
 		} else {
-			bad.Add("etcd.advertise-client-urls", "%q is not keyspace=URL, such as k8s=https://example.com:8479", entry)
+			bad.Add("etcd.advertise-client-urls", "%q is not keyspace=URL, such as k8s=https://example.com:8380", entry)
 		}
 	}
 

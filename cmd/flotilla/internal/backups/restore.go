@@ -82,8 +82,7 @@ times. A time without a zone is in this machine's zone, and a time ago is by thi
 
 A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
 administrator. The command never turns permissions on. With --keyspace it loads only keys, into a
-keyspace that exists. A keyspace of etcd's API is restored only whole, into an unused one of
-that API.
+keyspace that exists. A keyspace of etcd's API is restored only whole, and is created if missing.
 
 Keys expire at their original times, so the overdue ones are counted and left out.
 

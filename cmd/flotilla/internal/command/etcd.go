@@ -22,6 +22,5 @@ func onlyForEtcd(name string) error {
 
 // NotForEtcd returns the error of a command that needs a keyspace of etcd's API.
 func NotForEtcd(name string) error {
-	return Advise(NotMet(fmt.Sprintf("keyspace %s is not for etcd's API", name)),
-		"a keyspace from flotilla keyspace create --etcd")
+	return NotMet(fmt.Sprintf("keyspace %s exists, and is not for etcd's API: name another", name))
 }

@@ -26,7 +26,7 @@ type etcdRounds struct {
 
 func (im *importer) fromEtcd() error {
 	if im.keepRevisions && im.Keyspace == "" {
-		return command.Usage(errors.New("--keep-revisions needs --keyspace, with one from flotilla keyspace create --etcd"))
+		return command.Usage(errors.New("--keep-revisions needs --keyspace, with the name of a new keyspace"))
 	}
 
 	prefix, err := command.ParseBytes(im.prefix)
@@ -45,7 +45,7 @@ func (im *importer) fromEtcd() error {
 	}
 	defer reader.Close()
 	if im.keepRevisions {
-		return im.moveEtcd(reader)
+		return im.moveEtcd(ctx, reader)
 	}
 
 	reader.NoExpiry = im.table.NoExpiry

@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -32,12 +34,12 @@ type etcdMove struct {
 	result       movedJSON
 }
 
-func (im *importer) moveEtcd(source *etcdsource.Reader) error {
+func (im *importer) moveEtcd(ctx context.Context, source *etcdsource.Reader) error {
 	defer command.LimitMemory(0)()
 
 	m := &etcdMove{importer: im, source: source, copiedLeases: make(map[int64]bool)}
 	m.result.Revision = source.Revision
-	if err := im.AllowingEtcd().WithClient(client.Options{}, m.run); err != nil {
+	if err := m.run(ctx); err != nil {
 		return err
 	}
 
@@ -51,13 +53,9 @@ func (im *importer) moveEtcd(source *etcdsource.Reader) error {
 	})
 }
 
-func (m *etcdMove) run(ctx context.Context, c *client.Client) error {
-	k, err := c.Keyspace(ctx)
-	if err != nil {
+func (m *etcdMove) run(ctx context.Context) error {
+	if err := m.prepareKeyspace(); err != nil {
 		return err
-	}
-	if !k.Etcd {
-		return command.NotForEtcd(k.Name)
 	}
 
 	m.progress = m.con.StartProgress(&m.Format)
@@ -65,13 +63,29 @@ func (m *etcdMove) run(ctx context.Context, c *client.Client) error {
 	if m.dryRun {
 		return m.copyAll(ctx)
 	}
+	return m.AllowingEtcd().WithClient(client.Options{}, m.write)
+}
 
+func (m *etcdMove) prepareKeyspace() error {
+	k, err := m.LookUpKeyspace()
+	switch missing := errors.Is(err, client.ErrKeyspaceNotFound); {
+	case missing && m.dryRun:
+		return nil
+	case missing:
+		return keyspaces.CreateForImport(m.con, m.Flags)
+	case err == nil && !k.Etcd:
+		return command.NotForEtcd(k.Name)
+	}
+	return err
+}
+
+func (m *etcdMove) write(ctx context.Context, c *client.Client) (err error) {
 	if m.target, err = etcdstore.BeginImport(ctx, c); err != nil {
 		return err
 	}
 	if err := m.copyAll(ctx); err != nil {
 		m.progress.Notef("gateways do not serve keyspace %s until an import has finished; "+
-			"the same command starts over", k.Name)
+			"the same command starts over", m.Keyspace)
 		return err
 	}
 	return m.target.Finish(ctx, m.source.Revision)

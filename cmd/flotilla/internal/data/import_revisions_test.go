@@ -105,13 +105,13 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 		require.Len(t, lease.Keys, keys)
 	}
 
-	// During this import, one lease ends with its key, and another is granted.
-	w.addEtcd("late")
+	// This import creates its keyspace. Meanwhile one lease ends with its key, and another is granted.
 	changing := changingEtcd(t, server, func() {
 		must(etcd.Revoke(ctx, 1))
 		grant(3)
 	})
 	printed := w.run(0, "import -o json --keep-revisions --keyspace late --from-etcd "+changing)
+	require.Contains(t, printed, "created keyspace late")
 	require.Contains(t, printed, `{"rows":51,"etcd_revision":74,"leases":3,"etcd_changed":true}`)
 	require.Contains(t, printed, "the copy has revision 74, and etcd 75")
 }

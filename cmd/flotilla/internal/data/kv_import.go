@@ -57,7 +57,7 @@ An import stops at the first bad row. With --skip-bad it collects such rows in a
 with code 9. After any interruption the same command continues, unless it reads a pipe. See
 docs/build/import-export.md.
 
-With --keep-revisions, the command moves an etcd into an unused keyspace of etcd's API, with its
+With --keep-revisions, the command moves an etcd into a new keyspace of etcd's API, with its
 revisions and leases. Such an import starts over after an interruption. See docs/build/etcd.md.`,
 		Example: `  flotilla kv import pairs.csv
   flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run

@@ -10,11 +10,13 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// EtcdRequest describes a keyspace of etcd's API. Its creation must be followed by InitializeEtcd.
+// EtcdRequest describes a keyspace of etcd's API. Gateways serve it only after InitializeEtcd, an
+// import or a restore.
 func EtcdRequest(name string, quota keyspaceadmin.Quota) keyspaceadmin.CreateRequest {
 	return keyspaceadmin.CreateRequest{
 		Name: name, Kind: string(kind.Transactional), Quota: quota,
@@ -28,6 +30,25 @@ func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string) 
 		if err := etcdstore.Create(ctx, c); err != nil {
 			return fmt.Errorf("initialize keyspace %s: %w", name, err)
 		}
+		return nil
+	})
+}
+
+// CreateForImport creates the keyspace that the flags name. It does not initialize it, so no client
+// sees it empty. It warns and asks like flotilla keyspace create.
+func CreateForImport(con *command.Console, f command.Flags) error {
+	p, req := &commands{con: con, Flags: f}, EtcdRequest(f.Keyspace, keyspaceadmin.Quota{})
+	p.Timeout = min(p.Timeout, changeTimeout)
+	if err := p.confirmCreation(req); err != nil {
+		return err
+	}
+
+	return p.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		if _, _, err := keyspaceadmin.New(api).Create(ctx, req); err != nil {
+			return fmt.Errorf("create keyspace %s: %w", req.Name, explain(err))
+		}
+
+		con.Notef("created keyspace %s without grants or a quota", req.Name)
 		return nil
 	})
 }

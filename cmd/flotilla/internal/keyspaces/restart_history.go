@@ -18,7 +18,7 @@ func (p *commands) restartHistory() *cobra.Command {
 		Long: `Raise the revision of a keyspace of etcd's API above all earlier ones, and compact its history. Keys
 and leases stay. Watches end as compacted, so their clients read the keys again.
 
-Use it when the keyspace has gone back in time, for example after a recovery that lost writes.
+Use it when the keyspace has gone back in time, for example with a copy of the data directories.
 flotilla restore does it by itself.
 
 The command asks first. In a script it needs --yes. See docs/build/etcd.md.`,
