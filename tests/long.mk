@@ -211,6 +211,10 @@ containers: build ## validates the container file, Compose file and manifests, a
 alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
+.PHONY: etcd-compare
+etcd-compare: ## 100,000 random requests to two gateways and to an etcd give the same results (5 minutes; ETCD_FLAGS="-seed 7")
+	$(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRandomRequests -episodes 1000 $(ETCD_FLAGS)
+
 .PHONY: etcd-kubernetes
 etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives kills and is restored; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 2 minutes; ETCD_FLAGS="-run Etcdctl")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)

@@ -18,15 +18,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-
-	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
 
 // A localCall is one call of the services Lock and Election. etcd builds those on a client, so the
 // call has one that reaches the other services without a connection.
 type localCall struct {
 	data   *dataServices
-	store  *etcdstore.Store
+	store  eventSource
 	client *clientv3.Client
 
 	// fail ends ctx. Every failure of a wait goes through it, because etcd's election removes the

@@ -1,0 +1,142 @@
+package etcdapi_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+)
+
+// watchRecorder records what each watch of a stream receives. It omits how revisions are grouped
+// into responses, which depends on timing.
+type watchRecorder struct {
+	t         *testing.T
+	stream    pb.Watch_WatchClient
+	responses chan *pb.WatchResponse
+
+	log       map[int64][]string
+	events    int
+	open      map[int64]int64 // the revision of each watch's last event
+	compacted []int64         // not canceled yet
+
+	changesTwice map[int64]bool // the revisions with two events of one key
+}
+
+func (d *deployment) recordWatches(conn *grpc.ClientConn) *watchRecorder {
+	stream, err := pb.NewWatchClient(conn).Watch(d.ctx)
+	require.NoError(d.t, err)
+
+	w := &watchRecorder{
+		t: d.t, stream: stream, responses: make(chan *pb.WatchResponse, 1<<16),
+		log: map[int64][]string{}, open: map[int64]int64{}, changesTwice: map[int64]bool{},
+	}
+	go func() {
+		defer close(w.responses)
+		for r, err := stream.Recv(); err == nil; r, err = stream.Recv() {
+			w.responses <- r
+		}
+	}()
+	return w
+}
+
+func (w *watchRecorder) record(r *pb.WatchResponse) *pb.WatchResponse {
+	require.NotNil(w.t, r, "the stream has ended")
+	id := r.WatchId
+	if r.Created || r.Canceled {
+		w.log[id] = append(w.log[id], fmt.Sprint(normalized(r)))
+	}
+
+	switch {
+	case r.CompactRevision != 0:
+		w.compacted = append(w.compacted, id)
+	case r.Canceled:
+		delete(w.open, id)
+	case r.Created:
+		w.open[id] = 0
+	case len(r.Events) > 0:
+		require.Greater(w.t, r.Events[0].Kv.ModRevision, w.open[id], "a revision is divided or repeated")
+		w.open[id] = r.Events[len(r.Events)-1].Kv.ModRevision
+		require.GreaterOrEqual(w.t, r.Header.Revision, w.open[id])
+	}
+
+	last := map[string]int64{}
+	for _, e := range r.Events {
+		if last[string(e.Kv.Key)] == e.Kv.ModRevision {
+			w.changesTwice[e.Kv.ModRevision] = true
+		}
+		last[string(e.Kv.Key)] = e.Kv.ModRevision
+
+		w.log[id] = append(w.log[id], e.String())
+		w.events++
+	}
+	return r
+}
+
+func (w *watchRecorder) create(r *pb.WatchCreateRequest) {
+	request := &pb.WatchRequest_CreateRequest{CreateRequest: r}
+	require.NoError(w.t, w.stream.Send(&pb.WatchRequest{RequestUnion: request}))
+	for !w.record(<-w.responses).Created {
+	}
+}
+
+// cancel follows its request, which may get no response, with one that does.
+func (w *watchRecorder) cancel(id int64) {
+	r := &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: id}}
+	require.NoError(w.t, w.stream.Send(&pb.WatchRequest{RequestUnion: r}))
+	w.create(&pb.WatchCreateRequest{StartRevision: -1})
+}
+
+// settle receives everything up to the revision. It repeats its request for progress, which etcd
+// ignores while a watch is behind or compacted.
+func (w *watchRecorder) settle(revision int64) {
+	request := &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}
+	for done, again := false, time.After(0); !done; {
+		select {
+		case <-again:
+			require.NoError(w.t, w.stream.Send(&pb.WatchRequest{RequestUnion: request}))
+			again = time.After(20 * time.Millisecond)
+			for len(w.compacted) > 0 {
+				w.cancel(w.compacted[0])
+				w.compacted = w.compacted[1:]
+			}
+		case r := <-w.responses:
+			w.record(r)
+			done = r.WatchId == clientv3.InvalidWatchID && r.Header.Revision == revision && len(w.compacted) == 0
+		}
+	}
+}
+
+// watchPair has a stream to etcd and one to a gateway.
+type watchPair [2]*watchRecorder
+
+func (p watchPair) create(r *pb.WatchCreateRequest) {
+	p[0].create(r)
+	p[1].create(r)
+}
+
+func (p watchPair) cancel(id int64) {
+	p[0].cancel(id)
+	p[1].cancel(id)
+}
+
+// compare requires that both streams have received the same since its last call.
+func (p watchPair) compare(revision int64) (events int) {
+	p[0].settle(revision)
+	p[1].settle(revision)
+
+	events = p[0].events
+	for _, side := range p {
+		for id := range side.log {
+			require.Equal(side.t, p[0].log[id], p[1].log[id], "watch %d", id)
+		}
+	}
+	for _, side := range p {
+		clear(side.log)
+		side.events = 0
+	}
+	return events
+}
