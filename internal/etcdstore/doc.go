@@ -22,7 +22,8 @@
 //  2. It reads the journal after its state, and applies the entries of other writers. The state now
 //     has every write that was acknowledged before the requests arrived, so the reads continue, each
 //     in its own goroutine.
-//  3. It evaluates the writes in order on a copy of the state, with etcd's own evaluator.
+//  3. It evaluates the writes in order on a copy of the state, with etcd's own evaluator. Those
+//     that have arrived since step 1 join them.
 //  4. It commits their changes as the next entry.
 //  5. It publishes the copy, and responds. After a conflict, the writes join the next round instead.
 //

@@ -99,6 +99,7 @@ func (s *Store) awaitState(ctx context.Context, round *barrier, serializable boo
 // evaluate the request.
 func serveWrite[R any](ctx context.Context, s *Store, named [][]byte, evaluate func(*evaluation) (R, error)) (R, error) {
 	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
+		s.roundDue.raise() // an idle store reads the journal meanwhile
 		if err := e.prefetch(named); err != nil {
 			return err
 		}

@@ -121,6 +121,19 @@ func (q *queue) take() (reads *barrier, writes []*write) {
 	return reads, writes
 }
 
+// takeWrites removes the writes. It also takes back their call for a round, unless a read needs one.
+func (s *Store) takeWrites() (writes []*write) {
+	q := &s.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	writes, q.writes = q.writes, nil
+	if len(writes) > 0 && q.reads == nil {
+		s.roundDue.clear()
+	}
+	return writes
+}
+
 // putBack returns writes to the front of the queue, except those whose callers have given up.
 func (q *queue) putBack(writes []*write) {
 	if len(writes) == 0 {

@@ -204,7 +204,8 @@ func allKeys() *pb.RangeRequest { return &pb.RangeRequest{Key: []byte{0}, RangeE
 // link observes and disturbs the commands of one client.
 type link struct {
 	beforeCommit atomic.Pointer[func()] // runs before each prewrite is sent
-	loseCommits  atomic.Bool            // the responses to prewrites break the stream
+	afterScan    atomic.Pointer[func()]
+	loseCommits  atomic.Bool // the responses to prewrites break the stream
 	failGets     atomic.Bool
 	scannedRows  atomic.Int64
 }
@@ -238,6 +239,9 @@ func (s linkStream) RecvMsg(m any) error {
 	frame, _ := m.(*tikvpb.BatchCommandsResponse)
 	for _, resp := range frame.GetResponses() {
 		s.scannedRows.Add(int64(len(resp.GetScan().GetPairs())))
+		if hook := s.afterScan.Load(); hook != nil && resp.GetScan() != nil {
+			(*hook)()
+		}
 		if resp.GetPrewrite() != nil && s.loseCommits.Load() {
 			return errors.New("the response is lost")
 		}

@@ -85,6 +85,9 @@ func (r *rounds) round(ctx context.Context) (held bool, _ error) {
 	r.caughtUp = began
 	r.publish(st)
 	reads.release(st, nil)
+
+	early := len(writes)
+	writes = append(writes, r.takeWrites()...)
 	if len(writes) == 0 {
 		r.turn.giveUp(ctx, tx)
 		return false, nil
@@ -95,7 +98,7 @@ func (r *rounds) round(ctx context.Context) (held bool, _ error) {
 		return true, nil
 	}
 
-	rest := r.write(ctx, tx, st, writes)
+	rest := r.write(ctx, tx, st, writes, early)
 	if len(rest) > 0 {
 		r.queue.putBack(rest)
 		r.roundDue.raise()
@@ -191,10 +194,14 @@ func (r *rounds) publish(st *state) {
 //
 // Even a write that has changed nothing gets its response only after the commit, because it may have
 // read the changes of the writes before it.
-func (r *rounds) write(ctx context.Context, tx *client.Tx, st *state, writes []*write) (rest []*write) {
+//
+// Only the first early writes have arrived before the transaction began. The state may be outdated for
+// the others, unless a commit proves that no entry has followed it.
+func (r *rounds) write(ctx context.Context, tx *client.Tx, st *state, writes []*write, early int) (rest []*write) {
 	b := newBatch(st, tx.StartTS())
 	taken := b.take(writes)
 	if len(b.entry.changes) == 0 && b.compacted == st.compacted {
+		taken = min(taken, early)
 		finishWrites(writes[:taken], nil)
 		r.turn.giveUp(ctx, tx)
 		return writes[taken:]

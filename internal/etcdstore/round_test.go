@@ -92,6 +92,23 @@ func TestFailedComparisonWaitsForTheCommitOfItsBatch(t *testing.T) {
 	}
 }
 
+func TestLateWriteThatChangesNothingIsNotStale(t *testing.T) {
+	r := start(t)
+	s, loop := r.stepped(client.Options{})
+	other := r.manual()
+	other.put("k", "old")
+	must(loop.round(t.Context()))
+
+	finish := make(chan func() []txnResult, 1)
+	s.link.afterScan.Store(new(sync.OnceFunc(func() {
+		other.put("k", "new")
+		finish <- enqueue(s, loop, create("k", "v"))
+	})))
+	must(loop.round(t.Context()))
+
+	require.Equal(t, "new", string((<-finish)()[0].Responses[0].GetResponseRange().Kvs[0].Value))
+}
+
 func TestWriteReadsAnUncommittedRevisionOfItsBatch(t *testing.T) {
 	s, loop := start(t).stepped(client.Options{})
 	reader := operations(putOp("k", "c"), rangeOp(&pb.RangeRequest{Key: []byte("k"), Revision: 2}))

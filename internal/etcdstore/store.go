@@ -136,6 +136,13 @@ func (s signal) raise() {
 	}
 }
 
+func (s signal) clear() {
+	select {
+	case <-s:
+	default:
+	}
+}
+
 // Stats counts the work of a Store since it was opened.
 type Stats struct {
 	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases uint64

@@ -8,6 +8,8 @@ var Etcd = []Mutant{
 		"case present != st.base.history:", "case present != st.base.history && false:"},
 	{"repeats-in-doubt", "a write of unknown outcome is evaluated again", "internal/etcdstore/round.go",
 		"err == nil && committed == 0", "err == nil || committed == 0"},
+	{"late-write-is-stale", "a failed comparison misses a write that preceded it", "internal/etcdstore/round.go",
+		"taken = min(taken, early)", ""},
 	{"stale-fetch", "a fetched value outlives a change that the base contains", "internal/etcdstore/evaluation.go",
 		" || f.index < st.base.folded.index", ""},
 	{"half-a-write", "a failed write leaves its first changes", "internal/etcdstore/batch.go",
