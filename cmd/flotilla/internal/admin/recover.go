@@ -121,6 +121,8 @@ func recoverFrom(ctx context.Context, con *command.Console, api *admin.Client, k
 			fmt.Fprintln(con.Out)
 		}
 	}
+
+	noteEtcdKeyspaces(ctx, con, api) // first, because the user may stop waiting
 	r, raw, err := runRecovery(ctx, con, api, admin.RecoveryRequest{Plan: plan}, func(r *admin.Recovery) bool { return r.Stage == "finished" && r.Short == 0 })
 	if err != nil {
 		return err

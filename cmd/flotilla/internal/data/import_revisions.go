@@ -16,6 +16,10 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
+// revisionGap separates a keyspace from an etcd that has changed during the import, and may still be
+// changing. Otherwise a watcher that has seen etcd's later revisions would skip the keyspace's.
+const revisionGap = 1_000_000_000
+
 // movedJSON is the result of an import with --keep-revisions.
 type movedJSON struct {
 	importJSON
@@ -31,6 +35,7 @@ type etcdMove struct {
 	progress *command.Progress
 
 	copiedLeases map[int64]bool
+	startAt      int64 // the keyspace's first revision
 	result       movedJSON
 }
 
@@ -88,7 +93,7 @@ func (m *etcdMove) write(ctx context.Context, c *client.Client) (err error) {
 			"the same command starts over", m.Keyspace)
 		return err
 	}
-	return m.target.Finish(ctx, m.source.Revision)
+	return m.target.Finish(ctx, m.startAt)
 }
 
 func (m *etcdMove) copyAll(ctx context.Context) error {
@@ -172,18 +177,22 @@ func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
 	return m.target.AddKey(ctx, kv)
 }
 
-// checkSource only warns, because expiring leases change even an etcd without clients.
+// checkSource sets m.startAt. It only warns of changes, because expiring leases change even an etcd
+// without clients.
 func (m *etcdMove) checkSource(ctx context.Context) error {
 	present, err := m.source.PresentRevision(ctx)
 	if err != nil {
 		return err
 	}
 
+	m.startAt = present
 	m.result.Changed = present != m.source.Revision
 	if m.result.Changed && !m.dryRun {
+		m.startAt += revisionGap
 		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
 			"unless only leases have expired, stop etcd's clients and import into a new keyspace",
 			m.source.Revision, present)
+		m.progress.Notef("the keyspace continues at revision %d, so that watchers read all keys again", m.startAt)
 	}
 	return nil
 }

@@ -114,4 +114,10 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	require.Contains(t, printed, "created keyspace late")
 	require.Contains(t, printed, `{"rows":51,"etcd_revision":74,"leases":3,"etcd_changed":true}`)
 	require.Contains(t, printed, "the copy has revision 74, and etcd 75")
+
+	late := etcdstore.Open(etcdstore.Options{Client: w.cluster.Keyspace("late")})
+	defer late.Close()
+	head, err := late.Sync(ctx)
+	require.NoError(t, err)
+	require.EqualValues(t, 75+revisionGap, head.Compacted)
 }
