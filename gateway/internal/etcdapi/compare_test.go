@@ -266,7 +266,7 @@ func (c *comparison) compareLocks() {
 		&v3electionpb.ResignRequest{Leader: leader},
 		&v3electionpb.ProclaimRequest{Leader: leader},
 
-		&v3lockpb.LockRequest{Name: name, Lease: 1},
+		// Repeating this would take a revision, unlike in etcd; see waiter.
 		&v3lockpb.LockRequest{Name: name, Lease: 1},
 		&v3lockpb.UnlockRequest{Key: leader.Key},
 		&v3lockpb.UnlockRequest{Key: leader.Key},

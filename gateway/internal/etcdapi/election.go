@@ -18,26 +18,10 @@ type electionService struct {
 func (s electionService) Campaign(
 	ctx context.Context, r *v3electionpb.CampaignRequest,
 ) (*v3electionpb.CampaignResponse, error) {
-	return callLocal(ctx, s.dataServices, func(c *localCall) (*v3electionpb.CampaignResponse, error) {
-		server := v3election.NewElectionServer(c.client)
-		response, err := server.Campaign(c.ctx, r)
-		if err != nil {
-			return nil, err
-		}
-
-		// etcd's server also elects a candidate whose lease has ended during the wait, and the
-		// next candidate at the same time.
-		own, err := c.client.Get(c.ctx, string(response.Leader.Key))
-		if err != nil {
-			// If this fails too, the key ends with its lease.
-			_, _ = server.Resign(c.ctx, &v3electionpb.ResignRequest{Leader: response.Leader})
-			return nil, err
-		}
-		if len(own.Kvs) == 0 || own.Kvs[0].CreateRevision != response.Leader.Rev {
-			return nil, concurrency.ErrElectionNotLeader
-		}
-		return response, nil
-	})
+	campaign := func(c *localCall) (*v3electionpb.CampaignResponse, error) {
+		return v3election.NewElectionServer(c.client).Campaign(c.ctx, r)
+	}
+	return callWaiting(ctx, s.dataServices, concurrency.ErrElectionNotLeader, campaign)
 }
 
 func (s electionService) Proclaim(

@@ -18,7 +18,23 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
+
+// maxLocalRead limits the keys under the name of one lock or election, which a call reads whole.
+const maxLocalRead = 4 << 20
+
+// errLeftToWaiter is for the deletions of etcd's servers after a failed wait. They ignore its result.
+var errLeftToWaiter = errors.New("the waiter deletes its key itself")
+
+func holdLocal(total int) error {
+	if total > maxLocalRead {
+		return status.Errorf(codes.ResourceExhausted, "flotilla: the keys under the name of the lock or election "+
+			"have over %d MiB: choose a name that is no prefix of other keys", maxLocalRead>>20)
+	}
+	return nil
+}
 
 // A localCall is one call of the services Lock and Election. etcd builds those on a client, so the
 // call has one that reaches the other services without a connection.
@@ -26,9 +42,9 @@ type localCall struct {
 	data   *dataServices
 	store  eventSource
 	client *clientv3.Client
+	waiter *waiter // while etcd's server runs Lock or Campaign
 
-	// fail ends ctx. Every failure of a wait goes through it, because etcd's election removes the
-	// key of a candidate only if the context has ended.
+	// fail ends ctx. Every failure of a wait goes through it, because etcd's servers lose the causes.
 	ctx  context.Context
 	fail context.CancelCauseFunc
 }
@@ -44,7 +60,7 @@ func callLocal[Response any](
 
 	// Only the start of the call requires a leader. A waiter that gave up during an outage could
 	// not remove its key, and would block the others for as long as its lease is renewed.
-	ctx = metadata.NewIncomingContext(ctx, nil)
+	ctx = etcdstore.WithHold(metadata.NewIncomingContext(ctx, nil), holdLocal)
 	c := &localCall{data: d, store: store, client: clientv3.NewCtxClient(context.WithoutCancel(ctx))}
 	c.ctx, c.fail = context.WithCancelCause(ctx)
 	defer c.fail(nil)
@@ -79,17 +95,29 @@ func localError(err error) error {
 }
 
 // localKV is the service KV for a localCall. Its writes continue when the caller leaves, because
-// etcd's servers remove a waiter's key only if they know that it was put.
+// a waiter's key can be removed only if it is known to have been put.
 type localKV struct {
 	kvService
 	call *localCall
 }
 
 func (kv localKV) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return runStep(context.WithoutCancel(ctx), r, kv.kvService.Txn)
+	w := kv.call.waiter
+	if w != nil && !mayPut(r) {
+		return nil, errLeftToWaiter
+	}
+
+	response, err := runStep(context.WithoutCancel(ctx), r, kv.kvService.Txn)
+	if w != nil && err == nil {
+		w.observe(r, response)
+	}
+	return response, err
 }
 
 func (kv localKV) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+	if kv.call.waiter != nil {
+		return nil, errLeftToWaiter
+	}
 	return runStep(context.WithoutCancel(ctx), r, kv.kvService.DeleteRange)
 }
 
@@ -141,9 +169,16 @@ type localWatcher struct {
 
 func (l localWatcher) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
 	op := clientv3.OpGet(key, options...)
+
+	// An import lacks the events of its own revision. The caller has read that revision's keys.
+	start := op.Rev()
+	if head := l.call.store.Head(); start == head.Compacted {
+		start = head.FirstEvent
+	}
+
 	w := &localWatch{
 		ctx:       ctx,
-		request:   &pb.WatchCreateRequest{Key: op.KeyBytes(), RangeEnd: op.RangeBytes(), StartRevision: op.Rev()},
+		request:   &pb.WatchCreateRequest{Key: op.KeyBytes(), RangeEnd: op.RangeBytes(), StartRevision: start},
 		responses: make(chan clientv3.WatchResponse),
 	}
 

@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"context"
 
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 )
@@ -14,9 +15,10 @@ type lockService struct {
 }
 
 func (s lockService) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
-	return callLocal(ctx, s.dataServices, func(c *localCall) (*v3lockpb.LockResponse, error) {
+	lock := func(c *localCall) (*v3lockpb.LockResponse, error) {
 		return v3lock.NewLockServer(c.client).Lock(c.ctx, r)
-	})
+	}
+	return callWaiting(ctx, s.dataServices, concurrency.ErrSessionExpired, lock)
 }
 
 func (s lockService) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {

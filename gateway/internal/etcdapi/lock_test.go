@@ -1,9 +1,12 @@
 package etcdapi_test
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"regexp"
 	"sync"
 	"testing"
 	"time"
@@ -16,12 +19,15 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 func (d *deployment) grant() int64 {
@@ -243,4 +249,97 @@ func TestAWaiterThatFailsRemovesItsKey(t *testing.T) {
 		require.Equal(t, codes.ResourceExhausted, status.Code(<-d.begin(d.ctx, request(d.grant()))))
 		d.awaitKeys(name, 1)
 	}
+}
+
+// A gateway that was paused learns of a cancellation only after the client has repeated its call.
+func TestALateCancellationLeavesTheHolderAlone(t *testing.T) {
+	t.Parallel()
+	d := deploy(t)
+
+	for name, request := range waits {
+		for _, slowCreates := range []bool{true, false} {
+			var pause sync.RWMutex
+			slow, conn := d.pausableGateway(&pause)
+			owner, lease := d.grant(), d.grant()
+			require.NoError(t, <-d.begin(d.ctx, request(owner)))
+
+			var granted <-chan error
+			if !slowCreates {
+				granted = d.begin(d.ctx, request(lease))
+				d.awaitKeys(name, 2)
+			}
+			ctx, cancel := context.WithCancel(d.ctx)
+			go func() { _, _ = invoke(ctx, conn, request(lease)) }()
+			awaitWatches(t, slow, 1)
+
+			pause.Lock()
+			cancel()
+			awaitWatches(t, slow, 0)
+			d.revoke(owner)
+			if slowCreates {
+				granted = d.begin(d.ctx, request(lease))
+			}
+			require.NoError(t, <-granted)
+			pause.Unlock()
+			slow.Shutdown(d.ctx)
+
+			held, err := d.clients[0].Get(d.ctx, fmt.Sprintf("%s/%x", name, lease))
+			require.NoError(t, err)
+			require.Len(t, held.Kvs, 1, "%s, created by the slow gateway: %v", name, slowCreates)
+			d.revoke(lease)
+		}
+	}
+}
+
+// pausableGateway starts a gateway that sends nothing to the stores while pause is locked.
+func (d *deployment) pausableGateway(pause *sync.RWMutex) (*gateway.Server, *grpc.ClientConn) {
+	intercept := func(
+		ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
+		open grpc.Streamer, options ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := open(ctx, desc, conn, method, options...)
+		return pausableStream{stream, pause}, err
+	}
+
+	g, err := gateway.Start(d.ctx, gateway.Options{
+		Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()},
+		Etcd:   []gateway.EtcdEndpoint{{Keyspace: "etcd", Addr: "127.0.0.1:0"}},
+		Client: client.Options{DialOptions: []grpc.DialOption{grpc.WithChainStreamInterceptor(intercept)}},
+	})
+	require.NoError(d.t, err)
+	d.t.Cleanup(g.Close)
+	return g, connect(d.t, g.EtcdAddr("etcd")).ActiveConnection()
+}
+
+type pausableStream struct {
+	grpc.ClientStream
+	pause *sync.RWMutex
+}
+
+func (s pausableStream) SendMsg(m any) error {
+	s.pause.RLock()
+	defer s.pause.RUnlock()
+	return s.ClientStream.SendMsg(m)
+}
+
+func awaitWatches(t *testing.T, g *gateway.Server, n int) {
+	want := regexp.MustCompile(fmt.Sprintf(`(?m)^flotilla_gateway_etcd_watches\S* %d$`, n))
+	wait.Until(t, fmt.Sprintf("the gateway has %d watches", n), func() bool {
+		response, err := http.Get("http://" + g.Addr() + "/metrics")
+		require.NoError(t, err)
+		defer func() { _ = response.Body.Close() }()
+		return want.MatchReader(bufio.NewReader(response.Body))
+	})
+}
+
+func TestAnElectionDoesNotReadALargePrefix(t *testing.T) {
+	t.Parallel()
+	d := deploy(t)
+	for i := range 5 {
+		_, err := d.clients[0].Put(d.ctx, fmt.Sprint("election/", i), string(make([]byte, 1<<20)))
+		require.NoError(t, err)
+	}
+
+	require.ErrorContains(t, <-d.begin(d.ctx, waits["election"](d.grant())), "no prefix of other keys")
+	d.awaitKeys("election", 5)
 }
