@@ -32,6 +32,8 @@ var (
 		"an import into the keyspace has not finished: wait for it, or run it again"}
 	errCopied error = &failure{codes.Unavailable, "the keyspace was restored or copied, so its revisions could repeat: " +
 		"when the copy is complete, run flotilla keyspace restart-history"}
+	errWentBack error = &failure{codes.Unavailable, "the keyspace has lost its latest writes, so its revisions could repeat: " +
+		"restore it from a backup, or run flotilla keyspace restart-history"}
 	errStalled error = &failure{codes.Unavailable, "the keyspace's journal does not respond: see flotilla status"}
 
 	errForeignKeys error = &failure{codes.FailedPrecondition,

@@ -76,7 +76,12 @@ func (p *eventPage) add(e *entry) (more bool, _ error) {
 	} else {
 		p.events = append(p.events, events...)
 	}
-	return p.size < eventBytes, nil
+	if p.size >= eventBytes {
+		return false, nil
+	}
+
+	p.next = max(p.next, e.to.revision+1) // the first revision of a history has no events
+	return true, nil
 }
 
 func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {

@@ -176,7 +176,7 @@ func Restart(ctx context.Context, kv *client.Client) (revision int64, err error)
 			return errClockBehind
 		}
 
-		_, err := beginHistory(tx, st, history{firstEvent: revision + 1, origin: origin}, revision, revision)
+		_, err := beginHistory(tx, st, history{firstEvent: revision, origin: origin}, revision, revision)
 		return err
 	})
 	return revision, err

@@ -42,6 +42,7 @@ func TestCopiesNeverRepeatRevisions(t *testing.T) {
 		revision := must(Restart(t.Context(), restored.kv))
 		require.Greater(t, revision, highest)
 		require.Len(t, must(s.Range(t.Context(), allKeys())).Kvs, 2)
+		require.Empty(t, must(s.eventsFrom(revision)))
 		require.Equal(t, saved, s.get("unfolded").ModRevision)
 		require.Equal(t, rpctypes.ErrGRPCCompacted, errorOf(s.eventsFrom(highest+1)))
 		require.Equal(t, rpctypes.ErrGRPCCompacted,
@@ -49,7 +50,7 @@ func TestCopiesNeverRepeatRevisions(t *testing.T) {
 
 		highest = s.put("folded", "new")
 		s.foldAndTrim()
-		require.Len(t, must(s.eventsFrom(revision+1)), 1)
+		require.Len(t, must(s.eventsFrom(revision)), 1)
 		past := must(s.Range(t.Context(), &pb.RangeRequest{Key: []byte("folded"), Revision: revision}))
 		require.Equal(t, "v", string(past.Kvs[0].Value))
 	}
@@ -64,7 +65,7 @@ func TestRestartOvertakesARound(t *testing.T) {
 	s.link.beforeCommit.Store(new(sync.OnceFunc(func() { restarted <- must(Restart(t.Context(), r.kv)) })))
 	revision := s.put("k", "b")
 	require.Equal(t, <-restarted+1, revision)
-	require.Equal(t, revision, s.Head().FirstEvent)
+	require.Equal(t, revision-1, s.Head().FirstEvent)
 }
 
 func TestStoreNoticesThatItsRowsAreGone(t *testing.T) {
@@ -125,4 +126,17 @@ func TestRestartRejectsAWrongClock(t *testing.T) {
 	r := start(t)
 	r.Advance(time.Hour)
 	require.ErrorContains(t, errorOf(Restart(t.Context(), r.kv)), "correct the clock")
+}
+
+func TestStoreDoesNotRepeatLostRevisions(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	before := s.latest().position
+	lost := s.put("k", "v")
+	must(r.kv.Txn().Delete(t.Context(), journalRow(before)))
+
+	s.mustReload.Store(true)
+	require.ErrorIs(t, errorOf(s.Sync(t.Context())), errWentBack)
+	must(Restart(t.Context(), r.kv))
+	require.Greater(t, s.put("k", "v"), lost)
 }

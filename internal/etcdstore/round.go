@@ -30,6 +30,7 @@ type rounds struct {
 	caughtUp time.Time // when the last successful round began
 	unfolded int       // bytes that it has written since it last asked for a fold
 	turn     turn
+	last     *state // that it has published; it stays when the keyspace cannot be served
 }
 
 func (r *rounds) run(ctx context.Context) {
@@ -168,6 +169,9 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error)
 	if err == nil {
 		st, err = loadState(ctx, tx, base)
 	}
+	if err == nil && r.last != nil && r.last.base.history == base.history && st.index < r.last.index {
+		err = errWentBack
+	}
 
 	r.mustReload.Store(err != nil)
 	if _, unservable := errors.AsType[*failure](err); unservable {
@@ -181,6 +185,7 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error)
 
 func (r *rounds) publish(st *state) {
 	last := r.current.Swap(st)
+	r.last = st
 	r.head.publish(st, nil)
 	r.expiry.noteChanges(last, st)
 
