@@ -29,7 +29,6 @@ type EtcdEndpoint struct {
 
 	// These are described in EtcdConfig.
 	ClientURLs       []string
-	User             string
 	ProgressInterval time.Duration
 }
 
@@ -64,7 +63,7 @@ func (s *Server) listenEtcd(o Options, m *metrics) error {
 		}
 		s.etcdPorts = append(s.etcdPorts, etcdapi.Endpoint{
 			Keyspace: e.Keyspace, Port: port, Advertised: e.advertised(port.Addr()),
-			ClientURLs: e.ClientURLs, User: e.User, ProgressInterval: e.ProgressInterval,
+			ClientURLs: e.ClientURLs, ProgressInterval: e.ProgressInterval,
 		})
 	}
 	return nil

@@ -22,9 +22,6 @@ type EtcdConfig struct {
 	// ClientURLs replace the gateways' own addresses in the list of members, for clients behind a load
 	// balancer or NAT. Each is keyspace=URL. List all URLs of a keyspace on each of its gateways.
 	ClientURLs []string `toml:"advertise-client-urls"`
-	// Users gives a keyspace the user whom the gateway names to the stores, and who must be allowed to
-	// write it. The default is the cluster's administrator. Each caller needs its own permission too.
-	Users map[string]string `toml:"users,inline"`
 	// ProgressInterval is how often an idle watch is told the current revision, if it has asked for that.
 	ProgressInterval quantity.Duration `toml:"watch-progress-notify-interval"`
 }
@@ -33,7 +30,7 @@ func (c *Config) etcdEndpoints() (endpoints []EtcdEndpoint) {
 	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Listen)) {
 		e := EtcdEndpoint{
 			Keyspace: name, Addr: c.Etcd.Listen[name], Host: c.Server.OnlyOnHost,
-			User: c.Etcd.Users[name], ProgressInterval: time.Duration(c.Etcd.ProgressInterval),
+			ProgressInterval: time.Duration(c.Etcd.ProgressInterval),
 		}
 		for _, entry := range c.Etcd.ClientURLs {
 			if address, found := strings.CutPrefix(entry, name+"="); found {
@@ -60,18 +57,10 @@ func (c *Config) checkEtcd(bad *complaint.List) {
 		taken[e.Addr] = true
 	}
 
-	checkServed := func(key, name string) {
-		_, served := c.Etcd.Listen[name]
-		bad.When(!served, key, "keyspace %q is not in etcd.listen", name)
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Users)) {
-		checkServed("etcd.users", name)
-	}
-	bad.When(len(c.Etcd.Users) > 0 && !c.Security.Enabled(), "etcd.users", "a cluster without TLS has no users")
-
 	for _, entry := range c.Etcd.ClientURLs {
 		if name, address, _ := strings.Cut(entry, "="); isClientURL(address) {
-			checkServed("etcd.advertise-client-urls", name)
+			_, served := c.Etcd.Listen[name]
+			bad.When(!served, "etcd.advertise-client-urls", "keyspace %q is not in etcd.listen", name)
 		} else {
 			bad.Add("etcd.advertise-client-urls", "%q is not keyspace=URL, such as k8s=https://example.com:8380", entry)
 		}

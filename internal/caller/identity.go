@@ -27,7 +27,7 @@ func Identify(c *x509.Certificate) Identity {
 
 // Named returns an identity without a certificate of its own, for the requests that a gateway makes
 // for many callers at once. No certificate has its serial number.
-func Named(commonName, user string) Identity { return Identity{commonName, user, "0"} }
+func Named(commonName string) Identity { return Identity{commonName, commonName, "0"} }
 
 // Among returns the holder as a gateway sees it, or a *keyspace.Refusal if it is a gateway too.
 func (id Identity) Among(roles *keyspace.Roles) (keyspace.Caller, error) {

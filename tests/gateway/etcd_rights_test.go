@@ -21,11 +21,11 @@ import (
 
 // startEtcd starts a gateway for the keyspace k8s, and returns a function that connects a user to it.
 // The gateway's configuration lists no common names, like that of flotilla init.
-func (c *securedCluster) startEtcd(t *testing.T, certificate, forwarded string) func(user string) *etcdUser {
+func (c *securedCluster) startEtcd(t *testing.T, certificate string) func(user string) *etcdUser {
 	files := authority.Files(filepath.Join(string(c.Certs), certificate))
 	g, err := gateway.Start(c.ctx, gateway.Options{
 		Addr: "127.0.0.1:0", Schedulers: c.Endpoints(), TLS: &files,
-		Etcd: []gateway.EtcdEndpoint{{Keyspace: "k8s", Addr: "127.0.0.1:0", User: forwarded}},
+		Etcd: []gateway.EtcdEndpoint{{Keyspace: "k8s", Addr: "127.0.0.1:0"}},
 	})
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
@@ -45,7 +45,7 @@ func TestEtcdRights(t *testing.T) {
 
 	c := startSecuredCluster(t)
 	createEtcdKeyspace(t, c.As("admin"), "k8s")
-	as := c.startEtcd(t, "gateway", "")
+	as := c.startEtcd(t, "gateway")
 	admin, shop, auditor := as("admin"), as("shop"), as("auditor")
 	require.NoError(t, admin.put("a", 1))
 	require.ErrorIs(t, shop.getFromMemory("a"), denied)
@@ -81,11 +81,9 @@ func TestEtcdRights(t *testing.T) {
 		require.Contains(t, fmt.Sprint(access.Seen), "auditor")
 	})
 
-	// Stores check a configured user, and a gateway that the cluster does not list serves nobody.
-	assert.NoError(t, c.startEtcd(t, "gateway", "shop")("shop").put("a", 1))
-	expectStatus(t, c.startEtcd(t, "gateway", "nobody")("shop").put("a", 1), codes.FailedPrecondition, "etcd.users")
+	// A gateway that the cluster does not list serves nobody.
 	c.issue("unlisted", "unlisted")
-	expectStatus(t, c.startEtcd(t, "unlisted", "")("shop").put("a", 1), codes.FailedPrecondition, "cert-gateway-cn")
+	expectStatus(t, c.startEtcd(t, "unlisted")("shop").put("a", 1), codes.FailedPrecondition, "cert-gateway-cn")
 
 	// The loss of a grant or a certificate ends what is open, and does not disturb other users.
 	adminWatch, shopWatch, auditorWatch := admin.watch("a"), shop.watch("a"), auditor.watch("a")

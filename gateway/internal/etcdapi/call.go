@@ -183,6 +183,8 @@ func (c *call) park(ctx context.Context, run func(context.Context) error) error 
 func (c *call) recheck() error {
 	v := c.endpoint.view.Load()
 	switch err := v.allows(c.who, c.method.right); {
+	case err == errNoCatalog && c.method.stream == nil && !c.endpoint.stopping.Load():
+		return nil // a waiting lock could not delete its key now, and cannot succeed without a scheduler
 	case err != nil:
 		return err
 	case v.binding.keyspaceID != c.binding.keyspaceID:

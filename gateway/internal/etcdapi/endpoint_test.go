@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -83,7 +85,13 @@ func TestPermissionsExpireWithoutAScheduler(t *testing.T) {
 
 	e.server.o.TLS = &security.TLS{CAPath: "ca", CertPath: "cert", KeyPath: "key"}
 	assert.NoError(t, after(0))
-	assert.Equal(t, rpctypes.ErrGRPCNoLeader, after(catalogPatience))
+	assert.Equal(t, errNoCatalog, after(catalogPatience))
+
+	lock := call{endpoint: e, method: e.methods["/v3lockpb.Lock/Lock"]}
+	watch := call{endpoint: e, method: e.methods["/etcdserverpb.Watch/Watch"]}
+	assert.NoError(t, lock.recheck())
+	assert.NotNil(t, e.view.Load().binding, "the lock needs its store")
+	assert.Equal(t, errNoCatalog, watch.recheck())
 }
 
 func TestAStreamDoesNotResumeInAnotherKeyspace(t *testing.T) {
@@ -148,4 +156,20 @@ func TestElementsAreCountedBeforeDecoding(t *testing.T) {
 	for cut := range data {
 		assert.Less(t, countElements(data[:cut], 100), 8)
 	}
+}
+
+// endlessStream has a request whenever it is asked.
+type endlessStream struct{ grpc.ServerStream }
+
+func (endlessStream) RecvMsg(any) error { return nil }
+
+func TestTheQuotaCountsRequestsWithinStreams(t *testing.T) {
+	e := offlineEndpoint(t, keyspace.Keyspace{})
+	e.view.Store(&view{limiter: rate.NewLimiter(rate.Every(time.Hour), 1)})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+
+	s := grpcStream{endlessStream{}, ctx, e}
+	assert.NoError(t, s.RecvMsg(nil))
+	assert.Equal(t, rpctypes.ErrGRPCRequestTooManyRequests, s.RecvMsg(nil))
 }

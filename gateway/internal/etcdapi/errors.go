@@ -16,6 +16,10 @@ import (
 
 var (
 	errStarting = status.Error(codes.Unavailable, "flotilla: the gateway has not reached a scheduler yet")
+
+	// errNoCatalog is not etcd's "no leader", after which clientv3 ends its watches instead of resuming.
+	errNoCatalog = status.Error(codes.Unavailable, "flotilla: the gateway reaches no scheduler, and cannot check permissions")
+
 	errReplaced = status.Error(codes.FailedPrecondition,
 		"flotilla: the keyspace was dropped and created again: read its keys anew")
 	errNoMemory = status.Error(codes.Unavailable,
@@ -66,8 +70,7 @@ func (e *endpoint) translate(ctx context.Context, err error) error {
 		e.denials.Do(func() { e.log.Warn("an etcd request was denied", "why", refusal.Detail) })
 		return rpctypes.ErrGRPCPermissionDenied
 	case errors.Is(err, client.ErrPermissionDenied):
-		return status.Errorf(codes.FailedPrecondition,
-			"flotilla: the cluster rejects the gateway, or the user in its etcd.users: %v", err)
+		return status.Errorf(codes.FailedPrecondition, "flotilla: the cluster rejects the gateway: %v", err)
 	case errors.Is(err, client.ErrKeyspaceFull):
 		return rpctypes.ErrGRPCNoSpace
 	case errors.Is(err, client.ErrTooOld):

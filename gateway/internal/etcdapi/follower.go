@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -68,15 +67,15 @@ func (f *follower) lackCatalog(cause error) {
 		f.failingSince = time.Now()
 	}
 
-	closed := &view{err: rpctypes.ErrGRPCNoLeader}
+	why := errNoCatalog
 	if entry, _ := errcode.Of(cause); entry.Code == errcode.PermissionDenied {
-		closed.err = status.Errorf(codes.Unavailable, "flotilla: the scheduler rejects the gateway: %v", cause)
+		why = status.Errorf(codes.Unavailable, "flotilla: the scheduler rejects the gateway: %v", cause)
 	} else if !f.o.TLS.Enabled() || time.Since(f.failingSince) < catalogPatience {
 		return
 	}
 
 	for _, e := range f.endpoints {
-		e.publish(closed)
+		e.publish(&view{err: why, binding: e.view.Load().binding})
 	}
 }
 

@@ -154,6 +154,13 @@ type grpcStream struct {
 
 func (s *grpcStream) Context() context.Context { return s.ctx }
 
+func (s *grpcStream) RecvMsg(m any) error {
+	if err := s.ServerStream.RecvMsg(m); err != nil {
+		return err
+	}
+	return s.endpoint.pace(s.ctx)
+}
+
 func (s *grpcStream) SendMsg(m any) error {
 	release, err := s.endpoint.holdMessage(s.ctx, m.(proto.Message))
 	if err != nil {

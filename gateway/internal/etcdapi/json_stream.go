@@ -107,7 +107,7 @@ func (s *jsonStream) RecvMsg(m any) error {
 	if err := jsonFormat.UnmarshalOptions.Unmarshal(object, m.(proto.Message)); err != nil {
 		return unreadable(err)
 	}
-	return nil
+	return s.exchange.call.endpoint.pace(s.ctx)
 }
 
 func (s *jsonStream) SendMsg(m any) error {

@@ -97,7 +97,8 @@ func (m *metrics) sample(e *endpoint) {
 	set(m.watches, int64(e.data.watches()))
 	set(m.noSpace, oneIf(e.checkSpace() != nil))
 
-	b := e.view.Load().binding
+	v := e.view.Load()
+	b := v.binding
 	if b == nil {
 		set(m.serving, 0)
 		set(m.tail, 0)
@@ -105,7 +106,7 @@ func (m *metrics) sample(e *endpoint) {
 	}
 
 	head, stats := b.store.Head(), b.store.Stats()
-	set(m.serving, oneIf(head.Err == nil && head.Revision > 0))
+	set(m.serving, oneIf(v.err == nil && head.Err == nil && head.Revision > 0))
 	set(m.revision, head.Revision)
 	set(m.compacted, max(head.Compacted, 0))
 	set(m.tail, int64(stats.TailBytes))

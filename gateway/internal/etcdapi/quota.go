@@ -72,3 +72,12 @@ func (e *endpoint) throttle(ctx context.Context) error {
 	}
 	return nil
 }
+
+// pace applies the quota to a request within a stream. It only delays, because an error would end the
+// stream's other watches or leases.
+func (e *endpoint) pace(ctx context.Context) error {
+	if limiter := e.view.Load().limiter; limiter != nil && limiter.Wait(ctx) != nil {
+		return rpctypes.ErrGRPCRequestTooManyRequests // the stream ends earlier
+	}
+	return nil
+}

@@ -39,7 +39,6 @@ type Endpoint struct {
 
 	// These are optional, and are described in gateway.EtcdConfig.
 	ClientURLs       []string
-	User             string
 	ProgressInterval time.Duration
 }
 

@@ -22,7 +22,7 @@ const retireDelay = 5 * time.Second
 
 // view is what one catalog means for an endpoint. It is never changed.
 type view struct {
-	err error // why nobody is served; the other fields are then nil
+	err error // why nobody is served; only the binding may be set then
 
 	catalog  *keyspace.Catalog
 	keyspace *keyspace.Keyspace
@@ -81,7 +81,7 @@ func (e *endpoint) viewOf(ctx context.Context, c *keyspace.Catalog) *view {
 
 	last := e.view.Load()
 	next := &view{catalog: c, keyspace: k, binding: last.binding, limiter: limiterFor(k.Quota, last.limiter)}
-	key := bindingKey{keyspaceID: k.ID, user: e.forwardedUser(c.Roles), exempt: k.Full && e.User == ""}
+	key := bindingKey{keyspaceID: k.ID, user: e.forwardedUser(c.Roles), exempt: k.Full}
 	if next.binding == nil || next.binding.bindingKey != key {
 		var err error
 		if next.binding, err = e.bind(ctx, key); err != nil {
@@ -113,21 +113,16 @@ func (e *endpoint) checkServable(c *keyspace.Catalog, k *keyspace.Keyspace) erro
 	return status.Errorf(codes.FailedPrecondition, "flotilla: keyspace %q %s", e.Keyspace, why)
 }
 
-// forwardedUser returns whom the gateway names to the stores. The default needs no grant, so leases
-// expire and readers are served whichever user loses a permission.
+// forwardedUser returns whom the gateway names to the stores. An administrator needs no grant, so
+// leases expire and readers are served whichever user loses a permission.
 func (e *endpoint) forwardedUser(roles *keyspace.Roles) caller.Identity {
-	switch tls := e.server.o.TLS; {
-	case !tls.Enabled():
+	switch {
+	case !e.server.o.TLS.Enabled():
 		return caller.Identity{}
-	case slices.Contains(roles.Admins, e.User), slices.Contains(tls.AllowedCN, e.User):
-		return caller.Named(e.User, e.User)
-	case e.User != "":
-		return caller.Named(string(authority.Client), e.User)
 	case len(roles.Admins) > 0:
-		name := slices.Min(roles.Admins) // schedulers may list them in different orders
-		return caller.Named(name, name)
+		return caller.Named(slices.Min(roles.Admins)) // schedulers may list them in different orders
 	}
-	return caller.Named(string(authority.Admin), string(authority.Admin))
+	return caller.Named(string(authority.Admin))
 }
 
 func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
