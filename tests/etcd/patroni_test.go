@@ -11,13 +11,31 @@ import (
 const python = "/usr/bin/python3"
 
 func TestPatroniFailsOver(t *testing.T) {
-	needPrograms(t)
+	needPrograms(t, "etcd")
 	if exec.Command(python, "-c", "import patroni.dcs.etcd3").Run() != nil {
 		t.Skip("install Debian's packages patroni and python3-etcd")
 	}
 
-	s := startSite(t, 1)
+	// Patroni watches from the revision of its list, and not from the next one. It does not notice a
+	// canceled watch. So the revision with which a history begins must not count as compacted.
+	t.Run("imported", func(t *testing.T) {
+		s := startSite(t, 1)
+		_, address := s.startEtcd()
+		_, err := s.client(address).Put(s.ctx, "key", "value")
+		require.NoError(t, err)
+
+		s.flotilla("kv", "import", "--from-etcd", address, "--keep-revisions", "--keyspace", keyspace)
+		s.failOver()
+	})
+	t.Run("restarted", func(t *testing.T) {
+		s := startSite(t, 1)
+		s.flotilla("keyspace", "restart-history", keyspace, "--yes")
+		s.failOver()
+	})
+}
+
+func (s *site) failOver() {
 	members := s.start("patroni", python, "testdata/failover.py", s.Gateways[0].Etcd, s.Gateways[1].Etcd)
-	require.Equal(t, "passed", s.line(members))
-	require.NotContains(t, string(members.Tail(1000)), "watchprefix failed", "Patroni has fallen back to polling")
+	require.Equal(s.t, "passed", s.line(members))
+	require.NotContains(s.t, string(members.Tail(1000)), "watchprefix failed", "Patroni has fallen back to polling")
 }

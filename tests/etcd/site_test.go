@@ -53,7 +53,7 @@ func startSite(t *testing.T, stores int) *site {
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, dir: t.TempDir()}
 	if *logs != "" {
-		s.dir, err = os.MkdirTemp(*logs, t.Name())
+		s.dir, err = os.MkdirTemp(*logs, filepath.Base(t.Name()))
 		require.NoError(t, err)
 	}
 	t.Setenv("XDG_STATE_HOME", s.path("state")) // of imports, backups and restores

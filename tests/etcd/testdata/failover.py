@@ -23,7 +23,8 @@ def until(member, what, condition):
 
 ann, bob = join("ann", sys.argv[1]), join("bob", sys.argv[2])
 for member in ann, bob:
-    member.get_cluster()
+    member.get_cluster()  # both have listed the keys before the first write
+for member in ann, bob:
     assert member.touch_member({"state": "running"})
 
 assert ann.initialize(sysid="1")
