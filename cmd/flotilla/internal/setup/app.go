@@ -66,8 +66,8 @@ that keyspace, and write the user's client folder beside the administrator's.
 The command needs the administrator's folder, because it signs a certificate with the authority's
 key. With --keyspace it creates no keyspace, and gives the user an existing one.
 
-With --etcd, the keyspace is for etcd's clients. The command also gives it a port in the gateway.toml
-of every host's folder, and prints how to restart the gateways. See docs/build/etcd.md.`,
+With --etcd, the keyspace is for etcd's clients. The command also gives it a port in every
+host's gateway.toml, and prints how to restart the gateways. See docs/build/etcd.md.`,
 		Example: `  flotilla app add shop --client-dir prod/admin
   flotilla app add reports --keyspace shop --read-only
   flotilla app add kube --etcd`,
