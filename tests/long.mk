@@ -212,7 +212,7 @@ alerts: build ## a real Prometheus scrapes real clusters: every panel has data, 
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
 .PHONY: etcd-compare
-etcd-compare: ## 100,000 random requests to two gateways and to an etcd give the same results (5 minutes; ETCD_FLAGS="-seed 7")
+etcd-compare: ## 100,000 random requests to two gateways and to an etcd give the same results (up to 9 minutes; ETCD_FLAGS="-seed 7")
 	$(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRandomRequests -episodes 1000 $(ETCD_FLAGS)
 
 .PHONY: etcd-kubernetes

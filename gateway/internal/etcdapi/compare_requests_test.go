@@ -128,6 +128,19 @@ func (g *generator) branch(depth int) (ops []*pb.RequestOp) {
 	return ops
 }
 
+// avoidPanic changes the puts that keep a value or a lease after a deletion without an upper bound.
+// etcd accepts such a transaction, and panics if the key is gone. A gateway returns an error.
+func avoidPanic(r *pb.TxnRequest, deleted bool) bool {
+	for _, op := range slices.Concat(r.GetSuccess(), r.GetFailure()) {
+		if put := op.GetRequestPut(); put != nil && deleted {
+			put.IgnoreValue, put.IgnoreLease = false, false
+		}
+		unbounded := string(op.GetRequestDeleteRange().GetRangeEnd()) == "\x00"
+		deleted = avoidPanic(op.GetRequestTxn(), deleted || unbounded)
+	}
+	return deleted
+}
+
 func operations(requests ...proto.Message) (ops []*pb.RequestOp) {
 	for _, r := range requests {
 		op := &pb.RequestOp{}
@@ -165,7 +178,9 @@ func (g *generator) request() proto.Message {
 		}
 		return streamed{r}
 	case n < 85:
-		return g.transaction(2)
+		r := g.transaction(2)
+		avoidPanic(r, false)
+		return r
 	case n < 91:
 		return &pb.LeaseGrantRequest{ID: g.lease(), TTL: pick[int64](g, 7200, 86400, 9e9, 9e9+1)}
 	}
