@@ -7,9 +7,8 @@ import (
 
 // Head describes the end of the journal, as far as a Store knows it.
 type Head struct {
-	Revision   int64 // 0 until the first round has succeeded
-	Compacted  int64 // -1 until the first compaction
-	FirstEvent int64 // a new watch that starts below it is compacted
+	Revision  int64 // 0 until the first round has succeeded
+	Compacted int64 // -1 until the first compaction
 
 	// Err is set while rounds fail or hang. In etcd's terms, there is no leader then.
 	Err error
@@ -51,7 +50,7 @@ func (p *headPublisher) publish(st *state, err error) {
 	next := p.last
 	next.Err = err
 	if st != nil {
-		next.Revision, next.Compacted, next.FirstEvent = st.revision, st.compacted, st.firstEvent()
+		next.Revision, next.Compacted = st.revision, st.compacted
 	}
 	if err == nil && next == p.last {
 		return

@@ -65,7 +65,7 @@ func TestRestartOvertakesARound(t *testing.T) {
 	s.link.beforeCommit.Store(new(sync.OnceFunc(func() { restarted <- must(Restart(t.Context(), r.kv)) })))
 	revision := s.put("k", "b")
 	require.Equal(t, <-restarted+1, revision)
-	require.Equal(t, revision-1, s.Head().FirstEvent)
+	require.Equal(t, revision-1, s.Head().Compacted)
 }
 
 func TestStoreNoticesThatItsRowsAreGone(t *testing.T) {
@@ -116,8 +116,9 @@ func TestImport(t *testing.T) {
 	require.InDelta(t, 3000, lease.TTL, 300)
 	require.Equal(t, [][]byte{kept.Key}, lease.Keys)
 
+	require.Empty(t, must(s.eventsFrom(s.Head().Revision)))
 	s.expireAll()
-	require.Equal(t, []string{"101 expired >"}, describe(must(s.eventsFrom(101))))
+	require.Equal(t, []string{"102 expired >"}, describe(must(s.eventsFrom(101))))
 	require.Equal(t, rpctypes.ErrGRPCCompacted, errorOf(s.eventsFrom(100)), "its events were not imported")
 	require.ErrorIs(t, errorOf(BeginImport(ctx, r.kv)), errInUse)
 }

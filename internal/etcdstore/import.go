@@ -126,8 +126,8 @@ func (i *Import) flush(ctx context.Context) error {
 	return err
 }
 
-// Finish lets stores serve the keyspace from the revision at which the keys were read. Earlier
-// revisions are compacted.
+// Finish lets stores serve the keyspace from the revision after that at which the keys were read.
+// Earlier revisions are compacted.
 func (i *Import) Finish(ctx context.Context, revision int64) error {
 	if revision < i.newest {
 		return fmt.Errorf("the import is of revision %d, but has a key of revision %d", revision, i.newest)
@@ -141,7 +141,10 @@ func (i *Import) Finish(ctx context.Context, revision int64) error {
 			return errOtherHistory
 		}
 
-		h := history{firstEvent: revision + 1, origin: originOf(tx, revision)}
-		return beginFoldedHistory(tx, st, h, revision, revision)
+		// Clients such as Patroni watch from the current revision. The events of etcd's last one were
+		// not imported, so the history begins with the next, which has none.
+		first := revision + 1
+		h := history{firstEvent: first, origin: originOf(tx, first)}
+		return beginFoldedHistory(tx, st, h, first, first)
 	})
 }

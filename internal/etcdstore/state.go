@@ -158,6 +158,3 @@ func (st *state) firstChange(from, to []byte) (first *change) {
 	})
 	return first
 }
-
-// firstEvent returns the lowest revision at which a new watch may start.
-func (st *state) firstEvent() int64 { return max(st.compacted, st.base.history.firstEvent) }

@@ -169,16 +169,9 @@ type localWatcher struct {
 
 func (l localWatcher) Watch(ctx context.Context, key string, options ...clientv3.OpOption) clientv3.WatchChan {
 	op := clientv3.OpGet(key, options...)
-
-	// An import lacks the events of its own revision. The caller has read that revision's keys.
-	start := op.Rev()
-	if head := l.call.store.Head(); start == head.Compacted {
-		start = head.FirstEvent
-	}
-
 	w := &localWatch{
 		ctx:       ctx,
-		request:   &pb.WatchCreateRequest{Key: op.KeyBytes(), RangeEnd: op.RangeBytes(), StartRevision: start},
+		request:   &pb.WatchCreateRequest{Key: op.KeyBytes(), RangeEnd: op.RangeBytes(), StartRevision: op.Rev()},
 		responses: make(chan clientv3.WatchResponse),
 	}
 

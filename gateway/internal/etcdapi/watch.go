@@ -124,8 +124,8 @@ func (s *watchStream) create(r *pb.WatchCreateRequest, head etcdstore.Head) {
 	}
 	s.respond(&pb.WatchResponse{Header: header, WatchId: w.id, Created: true})
 
-	if w.start != 0 && w.start < head.FirstEvent {
-		s.endCompacted(w, head.FirstEvent)
+	if w.start != 0 && w.start < head.Compacted {
+		s.endCompacted(w, head.Compacted)
 	} else {
 		s.hub.place(w)
 	}

@@ -57,7 +57,7 @@ func (h *watchHub) catchUp(ctx context.Context, l lane) {
 			h.offer(b)
 		case errors.Is(err, rpctypes.ErrGRPCCompacted):
 			h.sync(ctx) // a scan can notice a compaction before a round does
-			h.endBelow(max(h.source.Head().FirstEvent, first+1))
+			h.endBelow(max(h.source.Head().Compacted, first+1))
 		default:
 			await(ctx, time.After(readRetryPause))
 		}

@@ -30,7 +30,7 @@ func TestWatchAtTheCompactedRevision(t *testing.T) {
 			for range 3 {
 				r.add(nil, "a")
 			}
-			r.head.Compacted, r.head.FirstEvent = 3, 3
+			r.head.Compacted = 3
 		})
 		p.expect("0: a@2", "0: a@3", "0: a@4")
 
@@ -50,7 +50,7 @@ func TestWatchEndsAtAGap(t *testing.T) {
 		r.update(func() {
 			r.add(nil, "a")
 			r.add(nil, "a")
-			r.head.FirstEvent, r.trimmed = 3, 3
+			r.head.Compacted, r.trimmed = 3, 3
 		})
 		before.requests <- progressRequest
 		r.write(nil, "a")
@@ -339,7 +339,7 @@ func TestAWaiterReadsAgainAfterACompaction(t *testing.T) {
 	withWatches(t, func(t *testing.T, r *watchRig) {
 		r.write(nil, "lock/1")
 		r.write(nil, "other")
-		r.update(func() { r.head.Compacted, r.head.FirstEvent = 3, 3 })
+		r.update(func() { r.head.Compacted = 3 })
 
 		c := &localCall{data: r.data, store: r.memorySource}
 		c.ctx, c.fail = context.WithCancelCause(t.Context())

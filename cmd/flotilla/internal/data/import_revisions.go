@@ -35,7 +35,7 @@ type etcdMove struct {
 	progress *command.Progress
 
 	copiedLeases map[int64]bool
-	startAt      int64 // the keyspace's first revision
+	lastRevision int64 // the revision after which the keyspace continues
 	result       movedJSON
 }
 
@@ -93,7 +93,7 @@ func (m *etcdMove) write(ctx context.Context, c *client.Client) (err error) {
 			"the same command starts over", m.Keyspace)
 		return err
 	}
-	return m.target.Finish(ctx, m.startAt)
+	return m.target.Finish(ctx, m.lastRevision)
 }
 
 func (m *etcdMove) copyAll(ctx context.Context) error {
@@ -177,7 +177,7 @@ func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
 	return m.target.AddKey(ctx, kv)
 }
 
-// checkSource sets m.startAt. It only warns of changes, because expiring leases change even an etcd
+// checkSource sets m.lastRevision. It only warns of changes, because expiring leases change even an etcd
 // without clients.
 func (m *etcdMove) checkSource(ctx context.Context) error {
 	present, err := m.source.PresentRevision(ctx)
@@ -185,14 +185,14 @@ func (m *etcdMove) checkSource(ctx context.Context) error {
 		return err
 	}
 
-	m.startAt = present
+	m.lastRevision = present
 	m.result.Changed = present != m.source.Revision
 	if m.result.Changed && !m.dryRun {
-		m.startAt += revisionGap
+		m.lastRevision += revisionGap
 		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
 			"unless only leases have expired, stop etcd's clients and import into a new keyspace",
 			m.source.Revision, present)
-		m.progress.Notef("the keyspace continues at revision %d, so that watchers read all keys again", m.startAt)
+		m.progress.Notef("the keyspace continues after revision %d, so that watchers read all keys again", m.lastRevision)
 	}
 	return nil
 }
