@@ -215,6 +215,18 @@ alerts: build ## a real Prometheus scrapes real clusters: every panel has data, 
 etcd-compare: ## 100,000 random requests to two gateways and to an etcd give the same results (up to 9 minutes; ETCD_FLAGS="-seed 7")
 	$(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRandomRequests -episodes 1000 $(ETCD_FLAGS)
 
+JUDGES = FLOTILLA_BIN=$(abspath $(BIN)) $(GO) -C tests/etcd/judges test -count=1 -timeout 1h -v .
+
+# make lint leaves testserver to this target, because it needs 500 more packages to be compiled.
+.PHONY: etcd-storage
+etcd-storage: build ## Kubernetes's storage tests through three gateways, then again with kills and pauses (Linux, 6 minutes; ETCD_FLAGS="-storage-run Watch")
+	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/etcd/judges/testserver && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
+	$(JUDGES) -run TestStorage $(ETCD_FLAGS)
+
+.PHONY: etcd-robustness
+etcd-robustness: build ## etcd's robustness checks while gateways, stores and schedulers are killed and paused (Linux, 5 minutes; ETCD_FLAGS="-run Robustness/leases/stores")
+	$(JUDGES) -run TestRobustness $(ETCD_FLAGS)
+
 .PHONY: etcd-kubernetes
 etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives kills and is restored; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 2 minutes; ETCD_FLAGS="-run Etcdctl")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)

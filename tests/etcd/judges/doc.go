@@ -1,0 +1,32 @@
+// Package judges runs the tests of Kubernetes and etcd against etcd's API on Flotilla. Both are
+// dependencies, and none of their files is in this repository. A cluster has three schedulers, three
+// stores and three gateways for each keyspace, all real processes. It needs Linux. A failed test
+// names the directory with its logs.
+//
+// # Kubernetes's storage tests
+//
+// `make etcd-storage` runs all tests of k8s.io/apiserver/pkg/storage/etcd3, with only their package
+// testserver replaced. A test that would start an etcd gets a new keyspace.
+//
+// They then run again with a random fault before one of the first four transactions in each keyspace,
+// if there are that many. These tests take any error for a failure, so they can pass only faults
+// that a client sees as a delay:
+//
+//   - The leading scheduler, or the store that leads the journal, is killed or paused for a second.
+//     Or a gateway is paused for a second. The test continues meanwhile. An outage of more than three
+//     seconds would end its watches, which require a leader.
+//   - One gateway or all three are killed and started again between two requests, while watches are
+//     open. A write in flight would have an unknown outcome.
+//   - The tests with short time limits, which timedTests lists, get no fault. They can also fail on a
+//     busy machine.
+//
+// # etcd's robustness checks
+//
+// `make etcd-robustness` runs four kinds of traffic of go.etcd.io/etcd/tests/v3/robustness, with
+// watches and compactions. Faults come at any moment, last up to six seconds, and include killing
+// all processes of a role. etcd's validation then checks linearizability, the guarantees of watches,
+// and reads at old revisions. A check that is skipped, or has nothing to check, fails the test.
+//
+// The last two checks need the persisted requests, which etcd's own tests take from its write-ahead
+// log. Here they come from the journal's rows in the stores, without a gateway's help.
+package judges

@@ -1,0 +1,172 @@
+package judges
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"testing"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/tests/v3/robustness/model"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// This file decodes the rows of internal/etcdstore/FORMAT.md by itself. With the gateways' decoder,
+// a bug would change the expected events along with the delivered ones.
+const (
+	formatVersion = 1
+	leasePrefix   = 2
+	journalPrefix = 6
+)
+
+// feedPosition returns the present position of the change feed, which begins with its first watch.
+func feedPosition(t *testing.T, rows *client.Client) (position client.Position) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+
+	for event, err := range rows.Watch(ctx, client.Watch{}) {
+		require.NoError(t, err)
+		if event.Kind == client.EventResolved {
+			position = event.Position
+			break
+		}
+	}
+	return position
+}
+
+// readJournal returns requests that have the effects of all entries since start, when the keyspace
+// was empty. It reads the stores' change feed, which also has the entries that were trimmed.
+func readJournal(t *testing.T, rows *client.Client, start client.Position) (requests []model.EtcdRequest) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+
+	now, err := rows.Now(ctx)
+	require.NoError(t, err)
+	journal := client.Watch{
+		From: []byte{journalPrefix}, To: []byte{journalPrefix + 1},
+		After: start, Until: now, Transactions: true,
+	}
+
+	revision, entries, trimmed := int64(1), 0, 0
+	for event, err := range rows.Watch(ctx, journal) {
+		require.NoError(t, err)
+		require.NotEqual(t, client.EventReset, event.Kind, "the feed lacks a part of the journal")
+
+		switch event.Kind {
+		case client.EventDelete:
+			trimmed++
+		case client.EventPut:
+			require.EqualValues(t, revision, binary.BigEndian.Uint64(event.Key[1:]), "the journal has a gap or a fork")
+			entries++
+
+			var changes []change
+			revision, changes = decodeEntry(t, event.Value)
+			requests = append(requests, requestsOf(t, changes)...)
+		}
+	}
+
+	require.Positive(t, entries, "the journal has no rows with the expected prefix")
+	t.Logf("%d revisions in %d entries, of which %d were trimmed", revision, entries, trimmed)
+	return requests
+}
+
+// change is a changed row. An empty value means that the row does not exist.
+type change struct {
+	revision             uint64 // 0 unless it is the row of a key
+	row, value, previous []byte
+}
+
+func decodeEntry(t *testing.T, row []byte) (lastRevision int64, changes []change) {
+	parts, entry := decodeValue(t, row, 1)
+	require.EqualValues(t, 1, parts[0], "the entries of this traffic fit into one row")
+
+	header, compressed := decodeValue(t, entry, 4)
+	plain, err := s2.Decode(nil, compressed)
+	require.NoError(t, err)
+
+	body := bytes.NewBuffer(plain)
+	number := func() uint64 {
+		n, err := binary.ReadUvarint(body)
+		require.NoError(t, err)
+		return n
+	}
+	field := func() []byte { return body.Next(int(number())) }
+
+	for body.Len() > 0 {
+		changes = append(changes, change{revision: number(), row: field(), value: field(), previous: field()})
+	}
+	return header[0], changes
+}
+
+// decodeValue splits a row's value into count numbers and the rest.
+func decodeValue(t *testing.T, value []byte, count int) (numbers []int64, payload []byte) {
+	rest := bytes.NewBuffer(value)
+	require.Equal(t, []byte{formatVersion}, rest.Next(1))
+
+	for range count {
+		n, err := binary.ReadVarint(rest)
+		require.NoError(t, err)
+		numbers = append(numbers, n)
+	}
+	return numbers, rest.Bytes()
+}
+
+func decodeKey(t *testing.T, value []byte) (payload string, lease int64) {
+	numbers, rest := decodeValue(t, value, 4)
+	return string(rest), numbers[3]
+}
+
+// requestsOf returns a request for each revision of an entry, and for each grant and revocation.
+func requestsOf(t *testing.T, changes []change) (requests []model.EtcdRequest) {
+	var revision uint64
+	var unbound int64 // the last request has only deleted keys of this lease, unless it is 0
+
+	for _, c := range changes {
+		switch {
+		case c.revision != 0:
+			operation, lease := operationOf(t, c)
+			if c.revision != revision {
+				revision, unbound = c.revision, lease
+				requests = append(requests, model.EtcdRequest{Type: model.Txn, Txn: &model.TxnRequest{}})
+			}
+			if lease != unbound {
+				unbound = 0
+			}
+
+			txn := requests[len(requests)-1].Txn
+			txn.OperationsOnSuccess = append(txn.OperationsOnSuccess, operation)
+
+		case c.row[0] == leasePrefix:
+			id := int64(binary.BigEndian.Uint64(c.row[1:]))
+			request := model.EtcdRequest{Type: model.LeaseGrant, LeaseGrant: &model.LeaseGrantRequest{LeaseID: id}}
+			if len(c.value) == 0 {
+				request = model.EtcdRequest{Type: model.LeaseRevoke, LeaseRevoke: &model.LeaseRevokeRequest{LeaseID: id}}
+			} else {
+				require.Empty(t, c.previous, "this traffic renews no lease")
+			}
+
+			// A revocation deletes the keys and then the lease. The model deletes those keys itself,
+			// and the validation would mistake our deletions for a client's.
+			if id == unbound {
+				requests = requests[:len(requests)-1]
+			}
+			requests, unbound = append(requests, request), 0
+		}
+	}
+	return requests
+}
+
+// operationOf returns the put or deletion of a key, and for a deletion the lease that the key had.
+func operationOf(t *testing.T, c change) (_ model.EtcdOperation, unbound int64) {
+	key := string(c.row[1:])
+	if len(c.value) == 0 {
+		_, lease := decodeKey(t, c.previous)
+		return model.EtcdOperation{Type: model.DeleteOperation, Delete: model.DeleteOptions{Key: key}}, lease
+	}
+
+	value, lease := decodeKey(t, c.value)
+	put := model.PutOptions{Key: key, Value: model.ToValueOrHash(value), LeaseID: lease}
+	return model.EtcdOperation{Type: model.PutOperation, Put: put}, 0
+}

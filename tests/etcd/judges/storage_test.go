@@ -1,0 +1,119 @@
+package judges
+
+import (
+	"encoding/json"
+	"flag"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var storageRun = flag.String("storage-run", "", "run only those of Kubernetes's tests that match this pattern")
+
+const (
+	apiserver    = "k8s.io/apiserver"
+	storageTests = 70 // in the version that testserver/go.mod requires
+)
+
+var storageFaults = []fault{
+	{kill, oneGateway, 0},
+	{kill, allGateways, 0},
+	{pause, oneGateway, time.Second},
+	{kill, leadingStore, time.Second},
+	{pause, leadingStore, time.Second},
+	{kill, leadingScheduler, time.Second},
+	{pause, leadingScheduler, time.Second},
+}
+
+// timedTests give a compaction 100 ms, an event 150 ms, and their writes a few seconds in all.
+var timedTests = regexp.MustCompile(
+	`^TestCompact$|/(WatchSemantics(WithConcurrentDecode)?|WatcherTimeout|WatchInitializationSignal)$`)
+
+// toleratedFaults returns the faults that one of Kubernetes's tests can pass.
+func toleratedFaults(test string) []fault {
+	if timedTests.MatchString(test) {
+		return nil
+	}
+	return storageFaults
+}
+
+func TestStorage(t *testing.T) {
+	binary := buildStorageTests(t)
+
+	t.Run("healthy", func(t *testing.T) {
+		runStorageTests(t, binary, newProvider(t, func(string) []fault { return nil }))
+	})
+
+	t.Run("faults", func(t *testing.T) {
+		p := newProvider(t, toleratedFaults)
+		runStorageTests(t, binary, p)
+
+		assert.NotEmpty(t, p.injected, "no test has met a fault")
+		for _, f := range storageFaults {
+			t.Logf("%3d times: %v", p.injected[f], f)
+		}
+	})
+}
+
+// buildStorageTests compiles Kubernetes's tests with our package testserver. Go replaces only whole
+// modules, and allows no overlay in the module cache, so it works on a temporary copy.
+func buildStorageTests(t *testing.T) (binary string) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testserver")))
+
+	var module struct{ Dir string }
+	require.NoError(t, json.Unmarshal(runGo(t, dir, "mod", "download", "-json", apiserver), &module))
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "apiserver"), os.DirFS(module.Dir)))
+
+	original := filepath.Join(dir, "apiserver/pkg/storage/etcd3/testserver/test_server.go")
+	require.NoError(t, os.Rename(filepath.Join(dir, "testserver.go"), original))
+	runGo(t, dir, "mod", "edit", "-replace", apiserver+"=./apiserver")
+
+	binary = filepath.Join(dir, "etcd3.test")
+	runGo(t, dir, "test", "-c", "-vet=off", "-trimpath", "-ldflags=-w", "-o", binary, apiserver+"/pkg/storage/etcd3")
+	return binary
+}
+
+func runGo(t *testing.T, dir string, args ...string) []byte {
+	command := exec.CommandContext(t.Context(), "go", args...)
+	command.Dir, command.Stderr = dir, t.Output()
+
+	out, err := command.Output()
+	require.NoError(t, err, "go %s: %s", strings.Join(args, " "), out)
+	return out
+}
+
+func runStorageTests(t *testing.T, binary string, p *provider) {
+	log, err := os.Create(filepath.Join(p.cluster.dir, "kubernetes.log"))
+	require.NoError(t, err)
+	t.Logf("the tests write to %s", log.Name())
+
+	server := httptest.NewServer(p.handler())
+	command := exec.CommandContext(t.Context(), binary, "-test.v", "-test.timeout=25m", "-test.run="+*storageRun)
+	command.Env = append(os.Environ(), "FLOTILLA_PROVIDER="+server.URL)
+	command.Stdout, command.Stderr = log, log
+	assert.NoError(t, command.Run())
+	server.Close()
+
+	require.NoError(t, log.Close())
+	out, err := os.ReadFile(log.Name())
+	require.NoError(t, err)
+	for _, line := range regexp.MustCompile(`(?m)^( *--- (FAIL|SKIP)|panic): .*`).FindAll(out, -1) {
+		t.Errorf("%s", line)
+	}
+
+	passed := strings.Count(string(out), "\n--- PASS: ")
+	t.Logf("%d tests passed, with %d keyspaces", passed, len(p.keyspaces))
+	assert.NotEmpty(t, p.keyspaces, "no test has used Flotilla")
+	if *storageRun == "" {
+		assert.Equal(t, storageTests, passed)
+	}
+}
