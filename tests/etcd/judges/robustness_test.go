@@ -27,7 +27,10 @@ var workloads = []struct {
 	{"etcd-leases", traffic.EtcdPutDeleteLease, 200 * time.Millisecond},
 	{"etcd-puts", traffic.EtcdPut, 3 * time.Second},
 	{"kubernetes-updates", traffic.Kubernetes, 2 * time.Second},
-	{"kubernetes-deletes", traffic.KubernetesCreateDelete, 200 * time.Millisecond},
+
+	// This traffic accumulates keys. After a failed write, a client must list them all in pages of
+	// ten before it writes again, which frequent compactions would prevent.
+	{"kubernetes-deletes", traffic.KubernetesCreateDelete, 3 * time.Second},
 }
 
 // Each role gets a history of its own. The pauses outlast an election, or a trim of the journal.
