@@ -100,7 +100,7 @@
 // machine's memory. Two more clusters list 100,000 and a million keys in pages.
 //
 // The subcommand etcd-steady updates keys, renews leases and lets others expire, at fixed rates and
-// under a watch. Only the gateway compacts. The command fails if the mean of disk space or anonymous
+// under a watch. Only the gateway compacts. The command fails if the peak of disk space or anonymous
 // memory in the last third of the run is more than a fifth above that of the second third.
 //
 // # Backups and imports

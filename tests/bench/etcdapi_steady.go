@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -27,9 +28,8 @@ const (
 	watchFor   = 3 * time.Second
 	watchPause = 12 * time.Second
 
-	// levelGrowth is how far the mean of a run's last third may exceed that of its second third.
-	// Growth in proportion to the time gives 1.67. Peaks would depend on whether a sample falls into
-	// one of the engine's compactions.
+	// levelGrowth is how far the peak of a run's last third may exceed that of its second third.
+	// Growth in proportion to the time gives 1.5.
 	levelGrowth = 1.2
 )
 
@@ -283,23 +283,16 @@ func allocated(dir string) (bytes int64) {
 	return bytes
 }
 
-func meanBytes(samples []steadySample, gauge int) int64 {
-	var sum int64
-	for _, s := range samples {
-		sum += s.bytes[gauge]
-	}
-	return sum / int64(len(samples))
-}
-
 // judge compares the last third of the samples with the third before it.
 func (s *steadiness) judge(samples []steadySample) (err error) {
 	third := len(samples) / 3
 	middle, last := samples[len(samples)-2*third:][:third], samples[len(samples)-third:]
 
 	for i, name := range steadyGauges {
-		before, after := meanBytes(middle, i), meanBytes(last, i)
+		size := func(s steadySample) int64 { return s.bytes[i] }
+		before, after := slices.Max(measure.Column(middle, size)), slices.Max(measure.Column(last, size))
 		level := float64(after) <= levelGrowth*float64(before)
-		fmt.Printf("%s: means of %d MiB in the second third and %d MiB in the last, at most x %g: %s\n",
+		fmt.Printf("%s: peaks of %d MiB in the second third and %d MiB in the last, at most x %g: %s\n",
 			name, before>>20, after>>20, levelGrowth, verdict(level))
 		if !level {
 			err = errors.Join(err, fmt.Errorf("%s has not levelled off", name))
