@@ -88,6 +88,7 @@ lint: ## run gofmt, go vet and staticcheck, and check the module files
 	$(TOOL) go-check-sumtype ./...
 	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/containers && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/etcd/judges && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
+	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/etcd/judges/testserver && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 	$(GO) mod verify
 	$(GO) mod tidy -diff
 	staticcheck=$$($(TOOL) -n staticcheck) && cd tools/packages && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff

@@ -217,10 +217,8 @@ etcd-compare: ## 100,000 random requests to two gateways and to an etcd give the
 
 JUDGES = FLOTILLA_BIN=$(abspath $(BIN)) $(GO) -C tests/etcd/judges test -count=1 -timeout 1h -v .
 
-# make lint leaves testserver to this target, because it needs 500 more packages to be compiled.
 .PHONY: etcd-storage
 etcd-storage: build ## Kubernetes's storage tests through three gateways, then again with kills and pauses (Linux, 6 minutes; ETCD_FLAGS="-storage-run Watch")
-	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/etcd/judges/testserver && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 	$(JUDGES) -run TestStorage $(ETCD_FLAGS)
 
 .PHONY: etcd-robustness
