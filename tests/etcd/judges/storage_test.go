@@ -34,8 +34,9 @@ var storageFaults = []fault{
 }
 
 // timedTests give a compaction 100 ms, an event 150 ms, and their writes a few seconds in all.
-var timedTests = regexp.MustCompile(
-	`^TestCompact$|/(WatchSemantics(WithConcurrentDecode)?|WatcherTimeout|WatchInitializationSignal)$`)
+// TestWatchChanSync counts the gets of a client that Kubernetes's compactor also uses after a second.
+var timedTests = regexp.MustCompile(`^TestCompact$|^TestWatchChanSync/Paginated/|` +
+	`/(WatchSemantics(WithConcurrentDecode)?|WatcherTimeout|WatchInitializationSignal)$`)
 
 // toleratedFaults returns the faults that one of Kubernetes's tests can pass.
 func toleratedFaults(test string) []fault {
