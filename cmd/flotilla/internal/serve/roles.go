@@ -75,7 +75,6 @@ var newerKeys = []string{
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
 	"new-cluster.kind", "new-cluster.permissions", "new-cluster.backup-users",
 	"zone", "replication.leader-zones", "replication.isolation-level",
-	"etcd.listen", "etcd.advertise-client-urls", "etcd.watch-progress-notify-interval",
 }
 
 // roleConfig is the configuration of a role.
