@@ -5,8 +5,9 @@
 //
 // # Kubernetes's storage tests
 //
-// `make etcd-storage` runs all tests of k8s.io/apiserver/pkg/storage/etcd3, with only their package
-// testserver replaced. A test that would start an etcd gets a new keyspace.
+// `make etcd-storage` runs all tests of k8s.io/apiserver/pkg/storage/etcd3, with their package
+// testserver replaced: a test that would start an etcd gets a new keyspace. The only other change is
+// one argument in their setup, which separateCompactor explains.
 //
 // They then run again with a random fault before one of the first four transactions in each keyspace,
 // if there are that many. These tests take any error for a failure, so they can pass only faults

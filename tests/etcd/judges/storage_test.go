@@ -34,8 +34,7 @@ var storageFaults = []fault{
 }
 
 // timedTests give a compaction 100 ms, an event 150 ms, and their writes a few seconds in all.
-// TestWatchChanSync counts the gets of a client that Kubernetes's compactor also uses after a second.
-var timedTests = regexp.MustCompile(`^TestCompact$|^TestWatchChanSync/Paginated/|` +
+var timedTests = regexp.MustCompile(`^TestCompact$|` +
 	`/(WatchSemantics(WithConcurrentDecode)?|WatcherTimeout|WatchInitializationSignal)$`)
 
 // toleratedFaults returns the faults that one of Kubernetes's tests can pass.
@@ -76,11 +75,23 @@ func buildStorageTests(t *testing.T) (binary string) {
 
 	original := filepath.Join(dir, "apiserver/pkg/storage/etcd3/testserver/test_server.go")
 	require.NoError(t, os.Rename(filepath.Join(dir, "testserver.go"), original))
+	separateCompactor(t, filepath.Join(dir, "apiserver/pkg/storage/etcd3/store_test.go"))
 	runGo(t, dir, "mod", "edit", "-replace", apiserver+"=./apiserver")
 
 	binary = filepath.Join(dir, "etcd3.test")
 	runGo(t, dir, "test", "-c", "-vet=off", "-trimpath", "-ldflags=-w", "-o", binary, apiserver+"/pkg/storage/etcd3")
 	return binary
+}
+
+// separateCompactor gives Kubernetes's compactor its own client in the setup of the tests. It reads a
+// key after a second, so a test that counts its reads would otherwise fail whenever it takes that long.
+func separateCompactor(t *testing.T, file string) {
+	const shared, separate = "NewCompactor(client.Client,", "NewCompactor(testserver.AnotherClient(t, client),"
+
+	source, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, 1, strings.Count(string(source), shared), "the setup in %s has changed", file)
+	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(string(source), shared, separate, 1)), 0o600))
 }
 
 func runGo(t *testing.T, dir string, args ...string) []byte {

@@ -56,6 +56,14 @@ func RunEtcd(t testing.TB, config *embed.Config) *kubernetes.Client {
 	return c
 }
 
+// AnotherClient returns a client of the same keyspace, whose reads the tests do not count.
+func AnotherClient(t testing.TB, of *kubernetes.Client) *clientv3.Client {
+	c, err := clientv3.New(clientv3.Config{Endpoints: of.Endpoints(), Logger: zap.NewNop()})
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, c.Close()) })
+	return c
+}
+
 type keyspace struct {
 	Name      string
 	Endpoints []string
