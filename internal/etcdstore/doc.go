@@ -12,7 +12,8 @@
 // About once a second, a fold copies the changes of the latest entries to the rows themselves, which
 // spread over all regions. A Store holds an immutable state: a base, which is a timestamp with the
 // position that was folded by then, and a tail, which has the rows that have changed since. A read
-// looks in the tail, and then in the snapshot at the base. The state is only a cache.
+// looks in the tail, and then in the snapshot at the base, whose single rows are cached (cache.go).
+// All of this can be loaded again at any time.
 //
 // # Rounds
 //

@@ -190,7 +190,13 @@ func (e *evaluation) prefetch(rows [][]byte) error {
 func (e *evaluation) fetch(rows [][]byte) {
 	var missing [][]byte
 	for _, row := range rows {
-		if _, known := e.known(row); !known {
+		if _, known := e.known(row); known {
+			continue
+		}
+
+		if value, cached := e.state.cache.get(e.state.base, row); cached {
+			e.keep(row, value)
+		} else {
 			missing = append(missing, row)
 		}
 	}
@@ -201,13 +207,20 @@ func (e *evaluation) fetch(rows [][]byte) {
 	values, err := e.state.getBase(e.ctx, e.store.kv, missing)
 	check(err)
 
-	if e.fetched.values == nil {
-		e.fetched.values = make(map[string][]byte, len(missing))
-	}
 	for i, row := range missing {
-		e.fetched.values[string(row)] = values[i]
-		e.fetched.size += len(values[i])
+		e.state.cache.add(e.state.base, row, values[i])
+		e.keep(row, values[i])
 	}
+}
+
+// keep holds a row's value until the request ends.
+func (e *evaluation) keep(row, value []byte) {
+	if e.fetched.values == nil {
+		e.fetched.values = make(map[string][]byte)
+	}
+
+	e.fetched.values[string(row)] = value
+	e.fetched.size += len(value)
 	e.account(0)
 }
 

@@ -20,6 +20,9 @@ import (
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
+// testCacheBytes holds about 20 small rows, so that tests both find and miss them.
+const testCacheBytes = 4 << 10
+
 // rig is a keyspace with several regions.
 type rig struct {
 	*testcluster.Cluster
@@ -83,7 +86,7 @@ func (r *rig) connect(o client.Options) (Options, *link) {
 	o.Keyspace, o.DialOptions = r.name, []grpc.DialOption{grpc.WithChainStreamInterceptor(l.intercept)}
 	kv := client.New(client.Scheduler(r.scheduler), o)
 	r.t.Cleanup(kv.Close)
-	return Options{Client: kv, Scheduler: r.scheduler}, l
+	return Options{Client: kv, Scheduler: r.scheduler, CacheBytes: testCacheBytes}, l
 }
 
 // open returns a store with all its loops.

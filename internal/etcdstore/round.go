@@ -178,6 +178,7 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error)
 		r.current.Store(nil)
 	}
 	if err == nil {
+		st.cache.limit = r.cacheBytes
 		r.totals.reloads.Add(1)
 	}
 	return st, err

@@ -48,6 +48,7 @@ type state struct {
 	compacted int64
 
 	base    checkpoint
+	cache   *rowCache              // has rows of the base
 	entries []*entry               // from base.folded to position
 	tail    *btree.BTreeG[*change] // the last change of each row in the entries
 	size    int                    // of the entries
@@ -56,7 +57,7 @@ type state struct {
 // loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
 func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, error) {
 	st := &state{
-		position: base.folded, compacted: base.compacted, base: base,
+		position: base.folded, compacted: base.compacted, base: base, cache: newRowCache(base),
 		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
 	}
 
@@ -98,12 +99,15 @@ func (st *state) entriesAfter(p position) []*entry {
 	return st.entries[min(p.index, st.index)-st.base.folded.index:]
 }
 
-// withBase returns the same contents on a later base, without the entries that it contains.
+// withBase returns the same contents on a later base, without the entries that it contains. It must
+// be called on the latest state, and its result must replace that, because the cache moves too.
 func (st *state) withBase(base checkpoint) *state {
 	next := st.clone()
 	next.base, next.entries = base, slices.Clone(st.entriesAfter(base.folded))
 
-	for _, e := range st.entries[:len(st.entries)-len(next.entries)] {
+	folded := st.entries[:len(st.entries)-len(next.entries)]
+	st.cache.advance(base, folded)
+	for _, e := range folded {
 		next.size -= e.size
 		for _, c := range e.changes {
 			if last, _ := next.tail.Get(c); last == c {

@@ -26,6 +26,9 @@ type Options struct {
 	// LifeTime returns the cluster's gc.life-time, or 0 while that is unknown. The store compacts the
 	// revisions that are about to lose their versions.
 	LifeTime func() time.Duration
+
+	// CacheBytes is the memory for keys that requests have named, so that the next ones need not read them.
+	CacheBytes int
 }
 
 // Store serves etcd's requests from one keyspace. It is safe for concurrent use.
@@ -36,10 +39,11 @@ type Options struct {
 // After a context's error or a *client.OutcomeUnknown, a write may have taken effect. After any other
 // error it has not.
 type Store struct {
-	kv        *client.Client
-	scheduler *scheduler.Client
-	log       *slog.Logger
-	lifeTime  func() time.Duration
+	kv         *client.Client
+	scheduler  *scheduler.Client
+	log        *slog.Logger
+	lifeTime   func() time.Duration
+	cacheBytes int
 
 	// Only rounds replace the state. It is nil while the keyspace cannot be served.
 	current    atomic.Pointer[state]
@@ -76,7 +80,7 @@ func Open(o Options) *Store {
 
 func newStore(o Options) *Store {
 	s := &Store{
-		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime,
+		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime, cacheBytes: o.CacheBytes,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), foldDue: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), expiry: expiry{now: time.Now},

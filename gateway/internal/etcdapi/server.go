@@ -29,6 +29,8 @@ type Options struct {
 	Registry  *prometheus.Registry
 	Idle      time.Duration // after which an HTTP connection without requests is closed
 	Stall     time.Duration // allowed for each piece of a message
+
+	CacheBytes int // for keys; each endpoint gets an equal share
 }
 
 // Endpoint describes the port of one keyspace.

@@ -1,0 +1,100 @@
+package etcdstore
+
+import (
+	"bytes"
+	"sync"
+)
+
+// maxCacheShare keeps a large row from evicting more than this fraction of a cache.
+const maxCacheShare = 16
+
+// rowCache keeps single rows that were read from a base, including missing ones. It is shared by a
+// loaded state and its successors, which have seen every change since. So it is never outdated, and
+// saves only the request to a store: a read still waits for its round.
+//
+// Bases are identified by the index of their folded position.
+type rowCache struct {
+	limit int // in bytes; it is set before the state is published
+
+	mu     sync.Mutex
+	latest int64 // the base up to which the rows are valid
+	rows   map[string]cachedRow
+	size   int
+}
+
+type cachedRow struct {
+	value []byte
+	since int64 // the first base that is known to have the value
+}
+
+func cachedSize(row string, value []byte) int { return rowOverhead + len(row) + len(value) }
+
+func newRowCache(base checkpoint) *rowCache {
+	return &rowCache{latest: base.folded.index, rows: make(map[string]cachedRow)}
+}
+
+// get returns the value that a row has at a base, which may be an earlier one.
+func (c *rowCache) get(base checkpoint, row []byte) (value []byte, found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if r, found := c.rows[string(row)]; found && r.since <= base.folded.index {
+		return r.value, true
+	}
+	return nil, false
+}
+
+// add records the value that a row has at a base. It ignores an earlier base, because the row may have
+// changed since.
+func (c *rowCache) add(base checkpoint, row, value []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if base.folded.index == c.latest {
+		c.put(string(row), value)
+	}
+}
+
+// advance moves to a base that contains the given entries in addition.
+func (c *rowCache) advance(base checkpoint, folded []*entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.latest = base.folded.index
+	for _, e := range folded {
+		for _, change := range e.changes {
+			if row := string(change.row); c.remove(row) && change.value != nil {
+				c.put(row, change.value)
+			}
+		}
+	}
+}
+
+// put makes room by evicting random rows.
+func (c *rowCache) put(row string, value []byte) {
+	c.remove(row)
+	size := cachedSize(row, value)
+	if size > c.limit/maxCacheShare {
+		return
+	}
+
+	for other := range c.rows {
+		if c.size+size <= c.limit {
+			break
+		}
+		c.remove(other)
+	}
+
+	// The value may be part of a much larger response or entry.
+	c.rows[row] = cachedRow{value: bytes.Clone(value), since: c.latest}
+	c.size += size
+}
+
+func (c *rowCache) remove(row string) (found bool) {
+	r, found := c.rows[row]
+	if found {
+		delete(c.rows, row)
+		c.size -= cachedSize(row, r.value)
+	}
+	return found
+}
