@@ -108,6 +108,27 @@ groups:
           description: The gateway {{ $labels.instance }} of {{ $labels.job }} keeps reaching gateway.max-connections.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
 
+      # A gateway stays ready while it cannot serve one keyspace.
+      - alert: FlotillaEtcdNotServed
+        expr: flotilla_gateway_etcd_serving == 0 and on (job, instance) flotilla_gateway_ready == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A gateway cannot serve etcd's API.
+          description: The gateway {{ $labels.instance }} of {{ $labels.job }} rejects the requests for the keyspace {{ $labels.keyspace }}.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
+
+      - alert: FlotillaEtcdNoSpace
+        expr: max by (job, keyspace) (flotilla_gateway_etcd_no_space) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A keyspace of etcd's API rejects puts.
+          description: The keyspace {{ $labels.keyspace }} of {{ $labels.job }} has reached 90 % of its quota.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
+
   # One alert for each finding that is critical or a warning. A warning must outlast a restart of a
   # process. keep_firing_for bridges the time in which a new leader learns the state of the cluster.
   # Three also read the metrics of the processes. label_replace makes both sources one alert.

@@ -28,6 +28,7 @@ const (
 	debt        = "flotilla_raftstore_engine_debt" + store1
 	differing   = "flotilla_raftstore_inconsistent_regions" + store1
 	expiry      = "flotilla_certificate_expiry_seconds"
+	etcdServing = `flotilla_gateway_etcd_serving{job="flotilla",instance="gateway-1",keyspace="kube"}`
 
 	always0, always1 = "0x2000", "1x2000"
 	lastDay          = "86400-60x2000"
@@ -68,6 +69,16 @@ var histories = []struct {
 	}},
 	{"a gateway has too many connections", "10m", "GatewayRejectsConnections", samples{
 		"flotilla_gateway_refused_connections_total" + gateway1: "0+5x20",
+	}},
+	{"a ready gateway does not serve a keyspace", "5m", "EtcdNotServed", samples{
+		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always1,
+	}},
+	{"a gateway that is not ready is one alert", "5m", "NoGatewayReady", samples{
+		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always0, "up" + gateway1: always1,
+	}},
+	{"a keyspace rejects puts on two gateways", "5m", "EtcdNoSpace", samples{
+		`flotilla_gateway_etcd_no_space{job="flotilla",instance="gateway-1",keyspace="kube"}`: always1,
+		`flotilla_gateway_etcd_no_space{job="flotilla",instance="gateway-2",keyspace="kube"}`: always1,
 	}},
 	{"the certificate of a gateway expires", "20h", "CertificateExpiring", samples{
 		hasFindings: always0, expiry + gateway1: lastDay,
