@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,9 +15,8 @@ import (
 )
 
 const (
-	shortCount     = 256 // rows that are counted before the scheduler is asked for the regions
-	countWorkers   = 8
-	maxKnownCounts = 512
+	shortCount   = 256 // rows that are counted before the scheduler is asked for the regions
+	countWorkers = 8
 )
 
 // count returns the number of a state's rows in [from, to).
@@ -71,57 +69,4 @@ func (s *Store) regionBounds(ctx context.Context, from, to []byte) [][]byte {
 		}
 	}
 	return append(bounds, to)
-}
-
-// knownCounts remembers how many keys follow the latest pages. Every page of a list must count all
-// remaining keys, which would otherwise take quadratic time. A client may send each page to another
-// gateway, so a count also serves the pages after the next.
-type knownCounts struct {
-	mu     sync.Mutex
-	counts []knownCount // the newest last
-}
-
-type knownCount struct {
-	history  client.Timestamp
-	revision int64
-	from, to string
-	keys     int
-}
-
-// add records the number of keys in a range of a committed state.
-func (k *knownCounts) add(st *state, from, to []byte, keys int) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-
-	if len(k.counts) == maxKnownCounts {
-		k.counts = k.counts[1:]
-	}
-	k.counts = append(k.counts, knownCount{st.base.history.id, st.revision, string(from), string(to), keys})
-}
-
-// nearest returns the known range that contains [from, to), ends with it and begins last, with its
-// number of keys in a state. It considers the revisions from the state's base on.
-func (k *knownCounts) nearest(st *state, from, to []byte) (known knownCount, found bool) {
-	k.mu.Lock()
-	for _, c := range k.counts {
-		usable := c.history == st.base.history.id && st.base.folded.revision <= c.revision && c.revision <= st.revision
-		if usable && c.to == string(to) && known.from <= c.from && c.from <= string(from) {
-			known, found = c, true
-		}
-	}
-	k.mu.Unlock()
-	if !found {
-		return known, false
-	}
-
-	for c := range st.changesAfter(known.revision) {
-		switch {
-		case string(c.row) < known.from || string(c.row) >= known.to:
-		case c.previous == nil:
-			known.keys++
-		case c.value == nil:
-			known.keys--
-		}
-	}
-	return known, true
 }

@@ -33,7 +33,6 @@ func TestPagesAreCountedExactlyAndOnce(t *testing.T) {
 	s := stores[0]
 	filled := s.fill(keys, 0)
 	s.foldAndTrim()
-	require.Len(t, s.regionBounds(t.Context(), keyRow(nil), keyRow([]byte("z"))), 4)
 
 	// Clients spread their requests over the gateways. A key is added behind every page.
 	for _, revision := range []int64{0, filled} {
@@ -56,6 +55,54 @@ func TestPagesAreCountedExactlyAndOnce(t *testing.T) {
 			s.rebase()
 		}
 	}
+}
+
+func TestRegionsAreCountedInParallel(t *testing.T) {
+	s := start(t).manual()
+	s.fill(1000, 0)
+	s.foldAndTrim()
+
+	asked := func(region string) bool {
+		_, sent := s.link.scanStarts.Load(string(keyRow([]byte(region))))
+		return sent
+	}
+	s.link.afterScan.Store(new(func() {
+		wait.Until(t, "both regions are asked before one responds", func() bool { return asked("k3") == asked("k6") })
+	}))
+
+	req := allKeys()
+	req.CountOnly = true
+	require.EqualValues(t, 1000, must(s.Range(t.Context(), req)).Count)
+	require.True(t, asked("k6"))
+}
+
+// The client is so slow that the revision of its last page has always left the store's memory.
+func TestPagesOfAChangingRangeAreCountedOnce(t *testing.T) {
+	const keys, page = 8000, 400
+	s := start(t).manual()
+	s.fill(keys, 0)
+	s.foldAndTrim()
+
+	req := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: page}
+	for i, remaining := 0, keys; remaining > page; i++ {
+		resp := must(s.Range(t.Context(), req))
+		require.EqualValues(t, remaining, resp.Count)
+		req.Key = base.NextKey(resp.Kvs[page-1].Key)
+
+		s.put(fmt.Sprint("a", i), "before the range")
+		s.put(fmt.Sprint("kx", i), "added")
+		s.put(fmt.Sprint("kx", i), "changed")
+		deleted := must(s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: fmt.Append(nil, "k", keys-1-i)}))
+		if i == 15 { // the store must count again
+			s.compact(deleted.Header.Revision)
+			s.foldAndTrim()
+		}
+		s.put(fmt.Sprint("ky", i), "added")
+		s.foldAndTrim()
+		s.put(fmt.Sprint("kz", i), "added, and not folded")
+		remaining += 2 - page
+	}
+	require.Less(t, s.link.scannedRows.Load(), int64(4*keys))
 }
 
 func TestLongKeys(t *testing.T) {

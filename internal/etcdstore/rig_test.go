@@ -3,6 +3,7 @@ package etcdstore
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -211,6 +212,7 @@ type link struct {
 	loseCommits  atomic.Bool // the responses to prewrites break the stream
 	failGets     atomic.Bool
 	scannedRows  atomic.Int64
+	scanStarts   sync.Map // the first rows of the scans that were sent
 }
 
 func (l *link) intercept(
@@ -229,6 +231,10 @@ type linkStream struct {
 func (s linkStream) SendMsg(m any) error {
 	frame, _ := m.(*tikvpb.BatchCommandsRequest)
 	for _, req := range frame.GetRequests() {
+		if start := req.GetScan().GetStartKey(); len(start) > 0 {
+			s.scanStarts.Store(string(start[4:]), true)
+		}
+
 		prewrite, hook := req.GetPrewrite(), s.beforeCommit.Load()
 		if prewrite != nil && prewrite.PrimaryLock[4] == journalPrefix && hook != nil {
 			(*hook)()
