@@ -33,6 +33,16 @@ func WithHold(ctx context.Context, hold func(total int) error) context.Context {
 	return context.WithValue(ctx, holdKey{}, hold)
 }
 
+// WithLimit is WithHold for calls that fail with tooLarge once they have read more than limit.
+func WithLimit(ctx context.Context, limit int, tooLarge error) context.Context {
+	return WithHold(ctx, func(total int) error {
+		if total > limit {
+			return tooLarge
+		}
+		return nil
+	})
+}
+
 // evaluation gives one request access to the rows.
 //
 // Its methods return no errors, because etcd's evaluator takes an error for a false comparison. They

@@ -1,7 +1,6 @@
 package etcdstore
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"sort"
@@ -85,6 +84,7 @@ func (p *eventPage) add(e *entry) (more bool, _ error) {
 }
 
 func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {
+	changedTwice := false
 	for _, c := range changes {
 		if c.revision == 0 {
 			continue
@@ -103,15 +103,25 @@ func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {
 			}
 		}
 
-		// If a transaction changes a key twice, both events have the value of the revision before.
-		if event.PrevKv.GetModRevision() == c.revision {
-			for i := len(events) - 1; i >= 0 && events[i].Kv.ModRevision == c.revision; i-- {
-				if bytes.Equal(events[i].Kv.Key, event.Kv.Key) {
-					event.PrevKv = events[i].PrevKv
-				}
-			}
-		}
+		changedTwice = changedTwice || event.PrevKv.GetModRevision() == c.revision
 		events = append(events, event)
 	}
+
+	if changedTwice {
+		skipIntermediateValues(events)
+	}
 	return events, nil
+}
+
+// skipIntermediateValues gives all events of a key in one revision the value of the revision before.
+func skipIntermediateValues(events []*mvccpb.Event) {
+	firsts := make(map[string]*mvccpb.Event)
+	for _, event := range events {
+		switch first := firsts[string(event.Kv.Key)]; {
+		case first.GetKv().GetModRevision() != event.Kv.ModRevision:
+			firsts[string(event.Kv.Key)] = event
+		case event.PrevKv != nil:
+			event.PrevKv = first.PrevKv
+		}
+	}
 }

@@ -60,13 +60,25 @@ func (s *Store) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, e
 		resp, _, err := txn.Txn(ctx, noLog, req, false, etcdKV{e: e}, etcdLessor{e: e}, false)
 		return resp, err
 	}
-	if !txn.IsTxnReadonly(req) {
+	if MayWrite(req) {
 		return serveWrite(ctx, s, named, evaluate)
 	}
 
 	// etcd also takes a transaction without operations for serializable, but no client asks for that.
 	serializable := txn.IsTxnSerializable(req) && len(req.Success)+len(req.Failure) > 0
 	return serveRead(ctx, s, named, serializable, evaluate)
+}
+
+// MayWrite reports whether any branch of a transaction puts or deletes. Unlike etcd, it does not take
+// every nested transaction for a write.
+func MayWrite(req *pb.TxnRequest) bool {
+	writes := func(op *pb.RequestOp) bool {
+		if nested := op.GetRequestTxn(); nested != nil {
+			return MayWrite(nested)
+		}
+		return op.GetRequestRange() == nil
+	}
+	return slices.ContainsFunc(req.Success, writes) || slices.ContainsFunc(req.Failure, writes)
 }
 
 // Compact ends the reads and watches of the revisions below that of the request. Their entries are

@@ -143,6 +143,28 @@ func TestAnotherStoreCompletesALargeRevocation(t *testing.T) {
 	require.Empty(t, must(s.Range(t.Context(), allKeys())).Kvs)
 }
 
+func TestLeaseWithLargeValues(t *testing.T) {
+	s := start(t).manual()
+	small, large := s.grant(600), s.grant(600)
+	s.fill(3, small)
+	for i := range maxWriteBytes>>20 + 1 {
+		must(s.Put(t.Context(), &pb.PutRequest{Key: []byte{'a', byte(i)}, Value: make([]byte, 1<<20), Lease: large}))
+	}
+	s.foldAndTrim()
+
+	// Only a large revocation waits for others.
+	require.True(t, s.revokers.TryAcquire(largeRevocations))
+	before := must(s.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: small})).Header.Revision
+	brief, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	require.Error(t, errorOf(s.LeaseRevoke(brief, &pb.LeaseRevokeRequest{ID: large})))
+	require.Equal(t, before, s.latest().revision)
+
+	s.revokers.Release(largeRevocations)
+	require.Equal(t, before+3, must(s.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: large})).Header.Revision)
+	require.Empty(t, must(s.Range(t.Context(), allKeys())).Kvs)
+}
+
 func TestRenewalsDoNotFillTheJournal(t *testing.T) {
 	r := start(t)
 	s := r.manual()

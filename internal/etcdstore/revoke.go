@@ -16,10 +16,17 @@ const (
 	revokeBytes = maxWriteBytes / 2
 )
 
+// A revocation holds the lease's keys and values while it waits for its round. Only largeRevocations
+// at a time may hold more than smallRevocation bytes.
+const (
+	smallRevocation  = 32 << 10
+	largeRevocations = 4
+)
+
+var errLargeRevocation = errors.New("the revocation needs more memory")
+
 // LeaseRevoke deletes a lease and its keys. A large lease takes several revisions.
 func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	ctx = WithHold(ctx, nil) // the response has no values, and the tail accounts for them
-
 	for begun := false; ; begun = true {
 		resp, err := serveRevoke(ctx, s, req.ID, func(e *evaluation) (*pb.LeaseRevokeResponse, error) {
 			switch l := e.lease(req.ID); {
@@ -48,15 +55,32 @@ func (e *evaluation) firstBound(id int64) (rows [][]byte, complete bool) {
 	e.visitBound(id, func(key []byte) bool {
 		rows = append(rows, keyRow(key))
 		size += len(key)
+		e.account(rowOverhead + len(key))
 		complete = len(rows) < revokeKeys && size < revokeBytes
 		return complete
 	})
 	return rows, complete
 }
 
-// serveRevoke is serveWrite for a request that may revoke a lease. It names the lease's keys, so that
-// a region that is down delays only this request, and not the rounds.
+// serveRevoke is serveWrite for a request that may revoke a lease. It replaces the caller's hold, whose
+// limit could keep a large lease alive.
 func serveRevoke[R any](ctx context.Context, s *Store, id int64, evaluate func(*evaluation) (R, error)) (R, error) {
+	response, err := attemptRevoke(WithLimit(ctx, smallRevocation, errLargeRevocation), s, id, evaluate)
+	if !errors.Is(err, errLargeRevocation) {
+		return response, err
+	}
+
+	if err := s.revokers.Acquire(ctx, 1); err != nil {
+		return response, err
+	}
+	defer s.revokers.Release(1)
+
+	return attemptRevoke(WithHold(ctx, nil), s, id, evaluate)
+}
+
+// attemptRevoke names the lease's keys, so that a region that is down delays only this request, and
+// not the rounds.
+func attemptRevoke[R any](ctx context.Context, s *Store, id int64, evaluate func(*evaluation) (R, error)) (R, error) {
 	named := [][]byte{leaseRow(id)}
 	if st := s.current.Load(); st != nil {
 		err := s.newEvaluation(ctx).run(st, nil, func(e *evaluation) error {

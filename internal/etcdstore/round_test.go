@@ -54,6 +54,10 @@ func enqueue(s *testStore, loop *rounds, requests ...*pb.TxnRequest) func() []tx
 
 func operations(ops ...*pb.RequestOp) *pb.TxnRequest { return &pb.TxnRequest{Success: ops} }
 
+func nested(ops ...*pb.RequestOp) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: operations(ops...)}}
+}
+
 func TestConcurrentWritesGetConsecutiveRevisions(t *testing.T) {
 	r := start(t)
 	stores := []*testStore{r.open(), r.open(), r.open()}
@@ -152,6 +156,32 @@ func TestFetchedValueIsDroppedWhenTheBasePassesIt(t *testing.T) {
 	s.nextBase.Store(&other.rebase().base)
 
 	require.False(t, finish()[0].Succeeded)
+}
+
+// A caller needs only the permission to read for it, so it must not be able to delay a round.
+func TestNestedReadIsNoWrite(t *testing.T) {
+	s := start(t).manual()
+	s.put("k", "v")
+
+	// The hold runs within the evaluation.
+	ctx := WithHold(t.Context(), func(int) error {
+		limited, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		return errorOf(s.Sync(limited))
+	})
+	resp, err := s.Txn(ctx, operations(nested(rangeOp(allKeys()))))
+	require.NoError(t, err)
+	require.Len(t, resp.Responses[0].GetResponseTxn().Responses[0].GetResponseRange().Kvs, 1)
+}
+
+func TestEventsOfAKeyThatChangesTwiceInOneRevision(t *testing.T) {
+	s := start(t).manual()
+	s.put("a", "old")
+
+	all := &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("c")}
+	remove := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: all}}
+	must(s.Txn(t.Context(), operations(nested(putOp("a", "new"), putOp("b", "new")), nested(remove))))
+	require.Equal(t, []string{"3 a old>new", "3 b >new", "3 a old>", "3 b >"}, describe(must(s.eventsFrom(3))))
 }
 
 func TestReadErrorIsNoFailedComparison(t *testing.T) {

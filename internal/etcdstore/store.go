@@ -55,11 +55,12 @@ type Store struct {
 	queue             queue
 	roundDue, foldDue signal
 
-	readers *semaphore.Weighted
-	past    pastStates
-	counts  knownCounts
-	expiry  expiry
-	totals  struct{ rounds, commits, conflicts, folds, reloads, expired atomic.Uint64 }
+	readers  *semaphore.Weighted
+	revokers *semaphore.Weighted
+	past     pastStates
+	counts   knownCounts
+	expiry   expiry
+	totals   struct{ rounds, commits, conflicts, folds, reloads, expired atomic.Uint64 }
 
 	stop  context.CancelFunc
 	loops sync.WaitGroup
@@ -83,7 +84,8 @@ func newStore(o Options) *Store {
 		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime, cacheBytes: o.CacheBytes,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), foldDue: make(signal, 1),
-		readers: semaphore.NewWeighted(journalReaders), expiry: expiry{now: time.Now},
+		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
+		expiry: expiry{now: time.Now},
 	}
 	s.head.publish(&state{compacted: neverCompacted}, nil)
 	s.expiry.noteOutage()

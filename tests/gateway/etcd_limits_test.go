@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -31,7 +32,7 @@ func (c etcdCase) setQuota(t *testing.T, bytes, requests uint64) {
 }
 
 func (c etcdCase) quotaOfBytes(t *testing.T) {
-	_, u := c.start(t)
+	g, u := c.start(t)
 	lease, value := u.grant(), make([]byte, 1<<20)
 	rand.Read(value)
 	require.NoError(t, errorOnly(u.Put(u.ctx, &etcdpb.PutRequest{Key: []byte("a"), Value: value})))
@@ -52,6 +53,10 @@ func (c etcdCase) quotaOfBytes(t *testing.T) {
 
 	assert.ErrorIs(t, u.put("b", 1), rpctypes.ErrGRPCNoSpace)
 	assert.ErrorIs(t, errorOnly(u.LeaseGrant(u.ctx, &etcdpb.LeaseGrantRequest{TTL: 60})), rpctypes.ErrGRPCNoSpace)
+	u.expectJSON("POST /v3/kv/txn", `{"success":[{"request_put":{"key":"Yg=="}}]}`, 429, "space exceeded")
+	u.expectJSON("POST /v3/kv/txn", `{"success":[{"request_delete_range":{"key":"Yg=="}}]}`, 200, "succeeded")
+	g.awaitMetric(`flotilla_gateway_etcd_no_space{keyspace="quota-of-bytes"} 1`)
+	g.awaitMetric(`flotilla_gateway_etcd_serving{keyspace="quota-of-bytes"} 1`)
 	u.expectJSON("POST /v3/maintenance/alarm", "{}", 200, "NOSPACE")
 	u.expectJSON("GET /health", "", 503, "NOSPACE")
 	u.expectJSON("GET /health?exclude=NOSPACE", "", 200, "true")
@@ -156,6 +161,51 @@ func (c etcdCase) memory(t *testing.T) {
 	assert.NoError(t, u.put("a", 100<<10))
 	require.NoError(t, errorOnly(u.LeaseRevoke(u.ctx, &etcdpb.LeaseRevokeRequest{ID: first})))
 	readers.Wait()
+}
+
+func (c etcdCase) slowLists(t *testing.T) {
+	g, u := c.start(t, func(o *gateway.Options) { o.Memory = 8 << 20 }) // two lists would take all that requests have
+	for i := range 3 {
+		require.NoError(t, u.put(fmt.Sprint("k/", i), 1<<20))
+	}
+
+	// Nobody reads these lists.
+	slow := g.etcd(c.name, grpc.WithStaticStreamWindowSize(64<<10))
+	ctx, closeAll := context.WithCancel(u.ctx)
+	defer closeAll()
+	for range 2 {
+		require.NoError(t, errorOnly(slow.RangeStream(ctx, prefixRange("k"))))
+	}
+	g.awaitMetric(`flotilla_gateway_etcd_streams{keyspace="slow-lists"} 2`)
+
+	leader := func(ctx context.Context) error {
+		return errorOnly(v3electionpb.NewElectionClient(u.conn).Leader(ctx, &v3electionpb.LeaderRequest{Name: []byte("k")}))
+	}
+	wait.Until(t, "an election that reads much waits for memory", func() bool {
+		brief, cancel := context.WithTimeout(u.ctx, time.Second)
+		defer cancel()
+		return status.Code(leader(brief)) == codes.DeadlineExceeded
+	})
+	assert.NoError(t, u.put("a", 100<<10), "lists leave room for requests")
+
+	closeAll()
+	assert.NoError(t, leader(u.ctx))
+	list, err := u.RangeStream(u.ctx, prefixRange("a"))
+	require.NoError(t, err)
+	assert.NoError(t, errorOnly(list.Recv()))
+}
+
+func (c etcdCase) streamsWithoutARequest(t *testing.T) {
+	g, u := c.start(t, func(o *gateway.Options) { o.Stall = time.Second })
+	u.awaitCount("a", 0)
+
+	const observe = "POST /v3/election/observe HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
+	_, response := sendText(t, g.EtcdAddr(c.name), observe)
+	list, err := u.conn.NewStream(u.ctx, &grpc.StreamDesc{ServerStreams: true}, etcdpb.KV_RangeStream_FullMethodName)
+	require.NoError(t, err)
+
+	assert.Equal(t, codes.Unavailable, status.Code(list.RecvMsg(new(etcdpb.RangeStreamResponse))))
+	assert.GreaterOrEqual(t, nextStatus(response), 400)
 }
 
 func (c etcdCase) limitOfStreams(t *testing.T) {

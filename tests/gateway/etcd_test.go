@@ -51,6 +51,8 @@ func TestEtcdEndpoints(t *testing.T) {
 		"quota-of-requests": etcdCase.quotaOfRequests,
 		"sizes":             etcdCase.sizes,
 		"memory":            etcdCase.memory,
+		"slow-lists":        etcdCase.slowLists,
+		"silent-streams":    etcdCase.streamsWithoutARequest,
 		"streams":           etcdCase.limitOfStreams,
 		"unknown-outcome":   etcdCase.unknownOutcome,
 	} {

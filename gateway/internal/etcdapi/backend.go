@@ -19,6 +19,10 @@ type backend interface {
 	// checkSpace must precede puts and the grants of leases.
 	checkSpace() error
 
+	// holdList waits for the memory of a RangeStream, and holdBytes for that of a read or a response.
+	holdList(ctx context.Context) (release func(), _ error)
+	holdBytes(ctx context.Context, size int) (release func(), _ error)
+
 	// progressInterval is 0 for etcd's default.
 	progressInterval() time.Duration
 }

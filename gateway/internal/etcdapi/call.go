@@ -83,7 +83,7 @@ func (c *call) serveUnary(ctx context.Context, decode func(any) error) (any, err
 
 func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	right := c.method.right
-	if txn, is := req.(*pb.TxnRequest); is && needsWrite(txn) {
+	if txn, is := req.(*pb.TxnRequest); is && etcdstore.MayWrite(txn) {
 		right = keyspace.Write
 	}
 	if err := c.authorize(ctx, right); err != nil {
@@ -140,11 +140,6 @@ func (c *call) serveStream(ctx context.Context, open func(context.Context) grpc.
 		return err
 	}
 
-	if c.method.rule == rules[pb.KV_RangeStream_FullMethodName] {
-		if err := c.grow(ctx, rangeStreamBytes); err != nil {
-			return err
-		}
-	}
 	return c.park(ctx, func(ctx context.Context) error { return c.method.stream(c.method.service, open(ctx)) })
 }
 

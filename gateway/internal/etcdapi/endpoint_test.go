@@ -169,7 +169,7 @@ func TestTheQuotaCountsRequestsWithinStreams(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
-	s := grpcStream{endlessStream{}, ctx, e}
+	s := grpcStream{ServerStream: endlessStream{}, ctx: ctx, endpoint: e, duplex: true}
 	assert.NoError(t, s.RecvMsg(nil))
 	assert.Equal(t, rpctypes.ErrGRPCRequestTooManyRequests, s.RecvMsg(nil))
 }

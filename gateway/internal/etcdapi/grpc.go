@@ -71,7 +71,9 @@ func (c *call) serveGRPC(ctx context.Context, rpc grpc.ServerStream) error {
 		return err
 	}
 	if c.method.stream != nil {
-		return c.serveStream(ctx, func(ctx context.Context) grpc.ServerStream { return &grpcStream{rpc, ctx, e} })
+		return c.serveStream(ctx, func(ctx context.Context) grpc.ServerStream {
+			return &grpcStream{rpc, ctx, e, c.method.duplex}
+		})
 	}
 
 	e.running.Add(1)
@@ -150,11 +152,19 @@ type grpcStream struct {
 	grpc.ServerStream
 	ctx      context.Context
 	endpoint *endpoint
+	duplex   bool
 }
 
 func (s *grpcStream) Context() context.Context { return s.ctx }
 
 func (s *grpcStream) RecvMsg(m any) error {
+	if !s.duplex {
+		// Only the end of the connection interrupts the wait for the one request.
+		stall := time.AfterFunc(s.endpoint.server.o.Stall, grpcapi.ConnectionOf(s.ctx).Disconnect)
+		defer stall.Stop()
+		return s.ServerStream.RecvMsg(m)
+	}
+
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}

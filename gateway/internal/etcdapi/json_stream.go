@@ -32,12 +32,12 @@ func (x *jsonExchange) serveStream(ctx context.Context, name string) error {
 	}
 
 	// A short body is read at once, so that its connection can serve the next renewal of a lease.
-	duplex := x.request.ContentLength < 0 || x.request.ContentLength > smallBytes/jsonWeight
+	duplex := x.call.method.duplex && (x.request.ContentLength < 0 || x.request.ContentLength > smallBytes/jsonWeight)
 	if duplex {
 		_ = x.conn.SetReadDeadline(time.Time{})
 		err = x.conn.EnableFullDuplex()
 	} else {
-		err = x.bufferBody(ctx, smallBytes)
+		err = x.bufferBody(ctx, maxStreamRequest)
 	}
 	if err != nil {
 		return err

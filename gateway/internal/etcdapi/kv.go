@@ -32,6 +32,12 @@ func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServe
 		return err
 	}
 
+	release, err := s.backend.holdList(stream.Context())
+	if err != nil {
+		return err
+	}
+	defer release()
+
 	return store.RangeStream(stream.Context(), r, func(part *pb.RangeResponse) error {
 		if part.Header != nil {
 			s.completeHeader(part.Header)

@@ -140,5 +140,28 @@ func (e *endpoint) holdMessage(ctx context.Context, m proto.Message) (release fu
 	if size <= smallBytes {
 		return func() {}, nil
 	}
-	return e.server.o.Service.HoldMessage(ctx, size*callOf(ctx).weight)
+	return e.holdBytes(ctx, size*callOf(ctx).weight)
+}
+
+func (e *endpoint) holdBytes(ctx context.Context, size int) (release func(), _ error) {
+	return e.server.o.Service.HoldMessage(ctx, size)
+}
+
+// maxLists returns how many RangeStreams may run at a time. They can last long, so they get only half
+// of the memory for requests, which is as large as that for responses.
+func maxLists(s *core.Service) int64 { return int64(max(1, s.ResponseMemory()/2/rangeStreamBytes)) }
+
+func (e *endpoint) holdList(ctx context.Context) (release func(), _ error) {
+	lists := e.server.lists
+	waiting, cancel := context.WithTimeout(ctx, e.server.o.Service.Timeout())
+	defer cancel()
+	if lists.Acquire(waiting, 1) != nil {
+		return nil, rpctypes.ErrGRPCRequestTooManyRequests
+	}
+
+	if err := callOf(ctx).grow(ctx, rangeStreamBytes); err != nil {
+		lists.Release(1)
+		return nil, err
+	}
+	return func() { lists.Release(1) }, nil
 }

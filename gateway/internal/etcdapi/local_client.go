@@ -28,13 +28,8 @@ const maxLocalRead = 4 << 20
 // errLeftToWaiter is for the deletions of etcd's servers after a failed wait. They ignore its result.
 var errLeftToWaiter = errors.New("the waiter deletes its key itself")
 
-func holdLocal(total int) error {
-	if total > maxLocalRead {
-		return status.Errorf(codes.ResourceExhausted, "flotilla: the keys under the name of the lock or election "+
-			"have over %d MiB: choose a name that is no prefix of other keys", maxLocalRead>>20)
-	}
-	return nil
-}
+var errLargeLocalRead = status.Errorf(codes.ResourceExhausted, "flotilla: the keys under the name of the lock or "+
+	"election have over %d MiB: choose a name that is no prefix of other keys", maxLocalRead>>20)
 
 // A localCall is one call of the services Lock and Election. etcd builds those on a client, so the
 // call has one that reaches the other services without a connection.
@@ -60,7 +55,7 @@ func callLocal[Response any](
 
 	// Only the start of the call requires a leader. A waiter that gave up during an outage could
 	// not remove its key, and would block the others for as long as its lease is renewed.
-	ctx = etcdstore.WithHold(metadata.NewIncomingContext(ctx, nil), holdLocal)
+	ctx = etcdstore.WithLimit(metadata.NewIncomingContext(ctx, nil), maxLocalRead, errLargeLocalRead)
 	c := &localCall{data: d, store: store, client: clientv3.NewCtxClient(context.WithoutCancel(ctx))}
 	c.ctx, c.fail = context.WithCancelCause(ctx)
 	defer c.fail(nil)
@@ -124,7 +119,7 @@ func (kv localKV) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*p
 // Range waits for the end of an outage, so that a waiter keeps its place.
 func (kv localKV) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	for {
-		response, err := runStep(ctx, r, kv.kvService.Range)
+		response, err := runStep(ctx, r, kv.rangeWithMemory)
 		if err == nil {
 			return response, nil
 		}
@@ -134,6 +129,23 @@ func (kv localKV) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 		if !outage || errors.Is(state, rpctypes.ErrGRPCStopped) || !await(ctx, time.After(readRetryPause)) {
 			kv.call.fail(err)
 			return nil, err
+		}
+	}
+}
+
+// rangeWithMemory holds memory only during the read, because the call may then wait for days. It begins
+// again with more until that is enough.
+func (kv localKV) rangeWithMemory(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	for limit := smallBytes; ; limit = min(8*limit, maxLocalRead) {
+		release, err := kv.backend.holdBytes(ctx, limit)
+		if err != nil {
+			return nil, errNoMemory
+		}
+
+		response, err := kv.kvService.Range(etcdstore.WithLimit(ctx, limit, errLargeLocalRead), r)
+		release()
+		if limit == maxLocalRead || !errors.Is(err, errLargeLocalRead) {
+			return response, err
 		}
 	}
 }

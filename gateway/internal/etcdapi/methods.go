@@ -1,7 +1,6 @@
 package etcdapi
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,6 +58,7 @@ type method struct {
 	service any
 	unary   grpc.MethodHandler // nil for a stream
 	stream  grpc.StreamHandler
+	duplex  bool // the client may send any number of requests, at any time
 
 	succeeded func() prometheus.Counter
 	durations func() prometheus.Observer
@@ -79,7 +79,7 @@ func (e *endpoint) RegisterService(desc *grpc.ServiceDesc, service any) {
 		add(m.MethodName, &method{unary: m.Handler})
 	}
 	for _, s := range desc.Streams {
-		add(s.StreamName, &method{stream: s.Handler})
+		add(s.StreamName, &method{stream: s.Handler, duplex: s.ClientStreams})
 	}
 }
 
@@ -97,15 +97,4 @@ func notServed(name string) error {
 		advice = "the members are gateways, which have no copies of the data to compare"
 	}
 	return status.Errorf(codes.Unimplemented, "flotilla: %.100s is not served: %s", name, advice)
-}
-
-// needsWrite reports whether any branch of a transaction puts or deletes.
-func needsWrite(txn *pb.TxnRequest) bool {
-	writes := func(op *pb.RequestOp) bool {
-		if nested := op.GetRequestTxn(); nested != nil {
-			return needsWrite(nested)
-		}
-		return op.GetRequestRange() == nil
-	}
-	return slices.ContainsFunc(txn.Success, writes) || slices.ContainsFunc(txn.Failure, writes)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
@@ -50,7 +51,8 @@ type Server struct {
 	metrics   *metrics
 	endpoints []*endpoint
 	follower  *follower
-	arriving  chan struct{} // has an element for each large request that waits for memory
+	arriving  chan struct{}       // has an element for each large request that waits for memory
+	lists     *semaphore.Weighted // limits the RangeStreams
 
 	ctx    context.Context // its end stops the follower and closes the stores
 	cancel context.CancelFunc
@@ -60,6 +62,7 @@ type Server struct {
 // Start serves until Stop. It does not wait for the cluster.
 func Start(o Options) *Server {
 	s := &Server{o: o, metrics: newMetrics(o.Registry), arriving: make(chan struct{}, maxArriving)}
+	s.lists = semaphore.NewWeighted(maxLists(o.Service))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if len(o.Endpoints) == 0 {
 		return s

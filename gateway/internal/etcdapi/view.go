@@ -97,7 +97,7 @@ func (e *endpoint) checkServable(c *keyspace.Catalog, k *keyspace.Keyspace) erro
 	var why string
 	switch {
 	case k == nil || k.State == keyspace.Creating:
-		why = fmt.Sprintf("does not exist: run flotilla keyspace create %s --etcd", e.Keyspace)
+		why = fmt.Sprintf("does not exist: restore it, or start an empty one with flotilla keyspace create %s --etcd", e.Keyspace)
 	case !k.Etcd():
 		why = "was not created for etcd's API: create another with flotilla keyspace create NAME --etcd"
 	case k.State == keyspace.Disabled:
