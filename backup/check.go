@@ -56,7 +56,7 @@ func (r *restoration) verifyFiles(ctx context.Context, full *reader) error {
 // survey finds the parts that an earlier run has completed, and requires that it has written every row.
 func (r *restoration) survey(ctx context.Context) error {
 	m := r.meter(r.progress("comparing"))
-	r.loaded = make(map[int]rowfile.Summary)
+	r.loaded, r.begunEtcd = make(map[int]rowfile.Summary), make(map[uint32]bool)
 	var mu sync.Mutex
 	return r.each(ctx, len(r.parts), func(ctx context.Context, n int) error {
 		t := r.targets[r.parts[n]]
@@ -69,6 +69,9 @@ func (r *restoration) survey(ctx context.Context) error {
 		}
 		mu.Lock()
 		defer mu.Unlock()
+		if t.etcd {
+			r.begunEtcd[t.areas[0].ID] = true
+		}
 		if found.missing+found.expiring == 0 {
 			r.loaded[r.parts[n]] = found.Summary
 		}
@@ -132,6 +135,9 @@ func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 				if err == nil {
 					key = t.back(key[:0], row.Key)
 					row.Key = key
+					if t.isPlaceholder(row) {
+						continue
+					}
 				}
 				if !yield(row, err) || err != nil {
 					return

@@ -27,12 +27,12 @@ func (m move) back(b, key []byte) []byte { return append(append(b, m.from...), k
 // selectedRows returns the rows of a part that have the selected prefix. It applies NoExpiry.
 func (r *restoration) selectedRows(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
-		prefix := r.targets[i].from
+		t := r.targets[i]
 		for row, err := range r.backup.load(ctx, i) {
 			if r.NoExpiry {
 				row.Expires, row.Deadline = 0, 0
 			}
-			if (err != nil || bytes.HasPrefix(row.Key, prefix)) && !yield(row, err) {
+			if (err != nil || bytes.HasPrefix(row.Key, t.from) && !t.isPlaceholder(row)) && !yield(row, err) {
 				return
 			}
 		}

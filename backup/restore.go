@@ -137,7 +137,8 @@ type restoration struct {
 	rawKeyspaces []uint32 // as in the last layer
 	fromFuture   bool     // the cluster's time is before at
 
-	newEtcd *keyspace.Keyspace // the keyspace of etcd's API that it must create, unless it is whole
+	newEtcd   *keyspace.Keyspace // the keyspace of etcd's API that it must create, unless it is whole
+	begunEtcd map[uint32]bool    // the ids of those in which survey has found an earlier run's rows
 
 	withCatalog bool          // it restores the keyspaces' properties and the rights too
 	skew        time.Duration // of the cluster's clock against this machine's
@@ -187,6 +188,9 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if err := r.prepare(ctx, b, changes); err != nil {
 		return Restored{}, err
 	}
+	if err := r.vacateEtcd(ctx); err != nil {
+		return Restored{}, err
+	}
 	if !r.resumed {
 		if err := r.begin(ctx, j); err != nil {
 			return Restored{}, err
@@ -221,7 +225,8 @@ func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
 		claimed = area.OfCluster(r.catalog, r.cluster.Transactional).OfV1().Clip(keyspace.PrefixRange(earlier[0].Target))
 	}
 	empty, err := r.cluster.AreEmpty(ctx, slices.DeleteFunc(claimed, func(a area.Area) bool {
-		return a.DroppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional
+		return a.DroppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional ||
+			r.isUnusedEtcd(ctx, a)
 	}))
 	if empty || err != nil {
 		return err
@@ -459,10 +464,6 @@ func (r *restoration) begin(ctx context.Context, j *bulk.Journal[claim]) error {
 	if err := j.Reset(); err != nil {
 		return err
 	}
-	if err := r.vacateEtcd(ctx); err != nil {
-		return err
-	}
-
 	first := claim{
 		ID: r.backup.ID, Target: r.prefixes().to, Areas: r.taken(),
 		At: r.at, Chosen: r.moment().Last != 0, NoExpiry: r.NoExpiry,

@@ -19,7 +19,8 @@ import (
 // A keyspace of etcd's API is restored in four steps, during which gateways may run:
 //
 //  1. It is created without rows, so that no client sees it empty at revision 1. If it exists and
-//     is unused, its rows are deleted, so gateways stop serving it.
+//     is unused, its rows are deleted, so gateways stop serving it. In both cases it gets a
+//     placeholder, so that nobody can initialize it. The backup's own row replaces that.
 //  2. The backup's rows are loaded, and the root row last. Without that row, not even
 //     flotilla keyspace restart-history can open an incomplete copy.
 //  3. The rows are compared with the backup, and the journal records that they have matched.
@@ -99,8 +100,26 @@ func (r *restoration) requireUnused(ctx context.Context, name string) error {
 	}))
 }
 
+// isUnusedEtcd reports whether an area is known to be a keyspace that vacateEtcd would accept.
+func (r *restoration) isUnusedEtcd(ctx context.Context, a area.Area) bool {
+	k := r.catalog.WithID(a.ID)
+	return a.V2 && k != nil && k.Etcd() && r.requireUnused(ctx, k.Name) == nil
+}
+
+// isPlaceholder reports whether a row, with the backup's prefix, is the placeholder of step 1. It is
+// neither loaded nor compared. A backup has one if it was made during a restore.
+func (s *section) isPlaceholder(row bulk.Row) bool {
+	return s.etcd && etcdstore.IsPlaceholder(row.Key[len(s.from):], row.Value)
+}
+
+// vacateEtcd completes step 1. A continued restore needs it too, because a keyspace may have been
+// dropped since the earlier run.
 func (r *restoration) vacateEtcd(ctx context.Context) error {
 	for _, a := range r.etcdAreas() {
+		if r.begunEtcd[a.ID] {
+			continue
+		}
+
 		err := r.cluster.InKeyspace(a.Keyspace, func(c *client.Client) error { return etcdstore.Vacate(ctx, c) })
 		if err != nil {
 			return explainUsed(a.Keyspace, err)

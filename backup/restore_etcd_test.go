@@ -180,3 +180,50 @@ func TestARestoreWithEtcdKeyspacesContinues(t *testing.T) {
 	to.must(to.keyspaces().Enable(t.Context(), "off"))
 	to.openEtcd("off").requireKey("k", "v", revision)
 }
+
+func TestNobodyInitializesAnEtcdKeyspaceDuringItsRestore(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	revision := s.addEtcd("kube").put("k", "v")
+	s.create(dir, CreateOptions{Keyspace: "kube"})
+
+	s.addEtcd("unused")
+	for _, name := range []string{"unused", "missing"} {
+		ctx, o := s.stoppingAt("splitting", 0)
+		_, err := Restore(ctx, s.address, dir, RestoreOptions{Options: o, Keyspace: name})
+		require.ErrorIs(t, err, context.Canceled)
+
+		target := s.openEtcd(name)
+		require.ErrorContains(t, etcdstore.Create(t.Context(), target.kv), "a restore into the keyspace")
+		s.mustRestore(dir, RestoreOptions{Keyspace: name})
+		s.openEtcd(name).requireKey("k", "v", revision)
+	}
+}
+
+func TestAContinuedRestoreReservesTheEtcdKeyspacesThatItCreates(t *testing.T) {
+	t.Parallel()
+	from, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	revision := from.addEtcd("kube").put("k", "v")
+	from.write(row("outside", "v"))
+
+	// The backup itself has the placeholder of another restore.
+	from.markEtcd("reserved")
+	require.NoError(t, etcdstore.Vacate(t.Context(), from.in("reserved", keyspace.Txn).conn.KV))
+	from.create(dir, CreateOptions{})
+
+	interrupt := func(step string) {
+		ctx, o := to.stoppingAt(step, 0)
+		_, err := Restore(ctx, to.address, dir, RestoreOptions{Options: o})
+		require.ErrorIs(t, err, context.Canceled)
+	}
+	interrupt("checking")
+	to.dropNow("kube")
+	wait.Until(t, "the keyspace is gone", func() bool { return to.catalog().Named("kube") == nil })
+	interrupt("loading")
+	to.requireNote("continuing the restore")
+	require.Error(t, etcdstore.Create(t.Context(), to.in("kube", keyspace.Txn).conn.KV))
+
+	to.mustRestore(dir, RestoreOptions{})
+	to.requireNote(`gateways will not serve keyspace "reserved"`)
+	to.openEtcd("kube").requireKey("k", "v", revision)
+}

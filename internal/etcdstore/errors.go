@@ -38,6 +38,8 @@ var (
 
 	errForeignKeys error = &failure{codes.FailedPrecondition,
 		"the keyspace has keys that were not written through etcd's API: finish its restore, or use a new keyspace"}
+	errRestoring error = &failure{codes.FailedPrecondition,
+		"a restore into the keyspace has not finished: wait for it, run it again, or drop the keyspace"}
 	errInUse error = &failure{codes.FailedPrecondition,
 		"the keyspace has revisions or leases of its own: import into a new keyspace"}
 	errOtherHistory error = &failure{codes.FailedPrecondition,

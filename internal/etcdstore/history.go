@@ -136,11 +136,18 @@ func loadAnyState(ctx context.Context, tx *client.Tx) (*state, error) {
 		return nil, err
 	}
 
-	for _, err := range tx.Range(ctx, client.Scan{KeyOnly: true, Limit: 1}) {
-		if err == nil {
-			err = errForeignKeys
+	reserved := false
+	for row, err := range tx.Range(ctx, client.Scan{Limit: 2}) {
+		if err != nil {
+			return nil, err
 		}
-		return nil, err
+		if !IsPlaceholder(row.Key, row.Value) {
+			return nil, errForeignKeys
+		}
+		reserved = true
+	}
+	if reserved {
+		return nil, errRestoring
 	}
 	return new(state), nil
 }

@@ -89,6 +89,22 @@ func TestForeignKeysAreRejected(t *testing.T) {
 	require.Len(t, r.rows(), 1)
 }
 
+func TestVacateOvertakesCreate(t *testing.T) {
+	ctx, r := t.Context(), start(t).emptyKeyspace("restored")
+	o, link := r.connect(client.Options{})
+	vacated := make(chan error, 1)
+	link.afterScan.Store(new(sync.OnceFunc(func() { vacated <- Vacate(ctx, r.kv) })))
+
+	require.ErrorIs(t, Create(ctx, o.Client), errRestoring)
+	require.NoError(t, <-vacated)
+	require.ErrorIs(t, errorOf(BeginImport(ctx, r.kv)), errRestoring)
+	require.NoError(t, Vacate(ctx, r.kv))
+	require.Len(t, r.rows(), 1)
+
+	r.putRows([]client.Pair{{Key: keyRow([]byte("loaded")), Value: rowValue(nil)}})
+	require.True(t, IsUsed(Vacate(ctx, r.kv)))
+}
+
 func TestImport(t *testing.T) {
 	r := start(t)
 	ctx, s := t.Context(), r.manual()

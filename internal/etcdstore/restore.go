@@ -1,16 +1,33 @@
 package etcdstore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
+// placeholder is the value of the fold row from Vacate until the restore loads the backup's own.
+var placeholder = rowValue(nil)
+
+// IsPlaceholder reports whether a row is the one that Vacate leaves.
+func IsPlaceholder(key, value []byte) bool {
+	return len(key) == 1 && key[0] == foldPrefix && bytes.Equal(value, placeholder)
+}
+
 // CheckUnused returns an error for which IsUsed is true, unless the keyspace is empty or has only
-// the rows that Create has written.
+// the rows that Create or Vacate has written.
 func CheckUnused(ctx context.Context, kv *client.Client) error {
-	return updateHistory(ctx, kv, func(_ *client.Tx, st *state) error { return checkVacant(ctx, kv, st) })
+	return unlessVacated(ctx, kv, func(_ *client.Tx, st *state) error { return checkVacant(ctx, kv, st) })
+}
+
+// unlessVacated is like updateHistory, but does nothing if the placeholder is the only row.
+func unlessVacated(ctx context.Context, kv *client.Client, update func(*client.Tx, *state) error) error {
+	if err := updateHistory(ctx, kv, update); !errors.Is(err, errRestoring) {
+		return err
+	}
+	return nil
 }
 
 func checkVacant(ctx context.Context, kv *client.Client, st *state) error {
@@ -23,10 +40,12 @@ func checkVacant(ctx context.Context, kv *client.Client, st *state) error {
 	return checkUnused(ctx, kv, st)
 }
 
-// Vacate undoes Create, so that a restore finds the keyspace empty. It fails like CheckUnused.
+// Vacate reserves a keyspace for a restore. It leaves only a placeholder, which makes Create and
+// BeginImport fail. They write the same row, so those in progress fail too. Vacate fails like
+// CheckUnused.
 func Vacate(ctx context.Context, kv *client.Client) error {
-	return updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
-		if err := checkVacant(ctx, kv, st); err != nil || st.revision == 0 {
+	return unlessVacated(ctx, kv, func(tx *client.Tx, st *state) error {
+		if err := checkVacant(ctx, kv, st); err != nil {
 			return err
 		}
 
@@ -42,8 +61,8 @@ func Vacate(ctx context.Context, kv *client.Client) error {
 			}
 		}
 
-		// This conflicts with the entry of a round in progress. Later rounds find no history.
-		return tx.Delete(journalRow(st.position))
+		// The deletion conflicts with the entry of a round in progress. Later rounds find no history.
+		return errors.Join(tx.Delete(journalRow(st.position)), tx.Put(rowKey(foldPrefix), placeholder))
 	})
 }
 
@@ -56,5 +75,6 @@ func IsRoot(key []byte) bool { return len(key) == 1 && key[0] == historyPrefix }
 // IsIncomplete reports whether Restart has failed because the creation, the import or the restore
 // of the keyspace has not finished.
 func IsIncomplete(err error) bool {
-	return errors.Is(err, errNoHistory) || errors.Is(err, errImporting) || errors.Is(err, errForeignKeys)
+	return errors.Is(err, errNoHistory) || errors.Is(err, errImporting) ||
+		errors.Is(err, errRestoring) || errors.Is(err, errForeignKeys)
 }
