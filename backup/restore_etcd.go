@@ -73,7 +73,7 @@ func (r *restoration) checkEtcd(fromEtcd bool, into *keyspace.Keyspace) error {
 			"the cluster's keyspace %q is for etcd's API, and the backup's keys are not", into.Name)
 	case fromEtcd && len(m.from)+len(m.to) > 0:
 		return problem.Invalid("no --prefix or --to-prefix; etcdctl make-mirror can then copy a prefix of the result",
-			"keyspace %q is for etcd's API, and can only be restored whole", into.Name)
+			"the backup's keyspace is for etcd's API, and can only be restored whole")
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ func TestEtcdKeyspacesAreNeitherMixedNorDivided(t *testing.T) {
 		want string
 	}{
 		{RestoreOptions{Keyspace: "kube"}, "has been written to"},
-		{RestoreOptions{FromKeyspace: "kube", Keyspace: "absent", Prefix: []byte("k")}, "only be restored whole"},
+		{RestoreOptions{FromKeyspace: "kube", Keyspace: "absent", Prefix: []byte("k")}, "the backup's keyspace is"},
 		{RestoreOptions{FromKeyspace: "kube", Keyspace: "plain"}, `keyspace "plain" is not`},
 		{RestoreOptions{FromKeyspace: "plain", Keyspace: "unused"}, "the backup's keys are not"},
 		{RestoreOptions{FromOutside: true, Keyspace: "kube", ToPrefix: []byte("a")}, "the backup's keys are not"},
@@ -226,4 +226,57 @@ func TestAContinuedRestoreReservesTheEtcdKeyspacesThatItCreates(t *testing.T) {
 	to.mustRestore(dir, RestoreOptions{})
 	to.requireNote(`gateways will not serve keyspace "reserved"`)
 	to.openEtcd("kube").requireKey("k", "v", revision)
+}
+
+func TestARestoreOfADroppedKeyspaceAdvisesAnEarlierTime(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	s.addEtcd("kube").put("k", "v")
+	s.increment(dir, ChainOptions{}, 0)
+	at := s.now()
+	s.increment(dir, ChainOptions{}, 1)
+	s.dropNow("kube")
+	s.increment(dir, ChainOptions{}, 2)
+
+	_, err := s.restore(dir, RestoreOptions{Keyspace: "kube"})
+	require.ErrorIs(t, err, ErrNotFound)
+	var advised interface{ Advice() string }
+	require.ErrorAs(t, err, &advised)
+	require.Contains(t, advised.Advice(), "--at with a time before the drop")
+	s.mustRestore(dir, RestoreOptions{FromKeyspace: "kube", Keyspace: "old", AtTimestamp: at})
+}
+
+func TestRestoredEtcdLeasesExpire(t *testing.T) {
+	t.Parallel()
+	ctx, s, dir := t.Context(), newSite(t, true), t.TempDir()
+	kube := s.addEtcd("kube")
+	putLeased := func(key string) (id int64) {
+		wait.NoError(t, "a put within the lease's time", func() error {
+			lease, err := kube.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3})
+			require.NoError(t, err)
+			id = lease.ID
+			_, err = kube.Put(ctx, &pb.PutRequest{Key: []byte(key), Lease: id})
+			return err
+		})
+		return id
+	}
+	readAll := func(e etcdSpace, revision int64) *pb.RangeResponse {
+		response, err := e.Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision})
+		require.NoError(t, err)
+		return response
+	}
+
+	putLeased("expired")
+	wait.Until(t, "the first key has expired", func() bool { return readAll(kube, 0).Count == 0 })
+	lease := putLeased("held")
+	kube.Close() // so that the lease outlasts a slow backup
+	s.create(dir, CreateOptions{Keyspace: "kube"})
+
+	revision := s.mustRestore(dir, RestoreOptions{Keyspace: "copy"}).EtcdRevisions["copy"]
+	restored := s.openEtcd("copy")
+	keys := readAll(restored, revision).Kvs
+	require.Len(t, keys, 1)
+	require.Equal(t, "held", string(keys[0].Key))
+	require.Equal(t, lease, keys[0].Lease)
+	wait.Until(t, "the restored key has expired", func() bool { return readAll(restored, 0).Count == 0 })
 }

@@ -117,7 +117,9 @@ func (r *restoration) sources() ([]section, error) {
 	case name != "" && r.FromOutside:
 		return nil, problem.Invalid("a backup of the whole cluster, and no --from-keyspace", "--from-outside selects no keys of keyspace %q", name)
 	case name != "" && k == nil:
-		return nil, noKeyspace("--from-keyspace with a name that flotilla backup list -o json shows, or --from-outside", "backup "+r.backup.ID, name)
+		const advice = "if it was dropped, --at with a time before the drop, or an earlier --id; " +
+			"otherwise --from-keyspace with a name that flotilla backup list -o json shows, or --from-outside"
+		return nil, problem.Because(ErrNotFound, advice, "backup %s has no keyspace %q at %s", r.backup.ID, name, showTime(r.at))
 	case name != "":
 		r.selected = area.OfKeyspace(&r.backup.Catalog, k, r.prefixes().from)
 		return r.modesOf(k), nil
