@@ -18,6 +18,9 @@ import (
 // Clients may read TiDB's part of etcd's key space, and write only the safe point.
 const readablePrefix = "/tidb/"
 
+// wrongPortHint is for etcd's clients, whose default port is the scheduler's.
+const wrongPortHint = ": this is Flotilla's scheduler, and etcd's API is on a gateway's port, usually 8380 with --etcd"
+
 // etcdKV is the part of etcd's KV service that TiKV's clients use.
 type etcdKV struct {
 	etcdserverpb.UnimplementedKVServer
@@ -30,7 +33,7 @@ func (s *etcdKV) Range(ctx context.Context, req *etcdserverpb.RangeRequest) (*et
 	}
 	key, end := string(req.GetKey()), string(req.GetRangeEnd())
 	if !strings.HasPrefix(key, readablePrefix) || end != "" && !strings.HasPrefix(end, readablePrefix) && end != "/tidb0" {
-		return nil, status.Error(codes.PermissionDenied, "only keys under "+readablePrefix+" are readable here")
+		return nil, status.Error(codes.PermissionDenied, "only keys under "+readablePrefix+" are readable here"+wrongPortHint)
 	}
 	return s.member.KVService().Range(ctx, req)
 }
@@ -40,7 +43,7 @@ func (s *etcdKV) Put(ctx context.Context, req *etcdserverpb.PutRequest) (*etcdse
 		return nil, errNotStarted
 	}
 	if string(req.GetKey()) != storage.SafePointPath {
-		return nil, status.Error(codes.PermissionDenied, "only "+storage.SafePointPath+" is writable here")
+		return nil, status.Error(codes.PermissionDenied, "only "+storage.SafePointPath+" is writable here"+wrongPortHint)
 	}
 	return s.putSafePoint(ctx, req)
 }

@@ -491,6 +491,7 @@ func TestEtcdFace(t *testing.T) {
 		"range of empty": second(kv.Range(ctx, &etcdserverpb.RangeRequest{})),
 	} {
 		require.Equal(t, codes.PermissionDenied, status.Code(err), name)
+		require.ErrorContains(t, err, "here: this is Flotilla's scheduler", name)
 	}
 	_, err = kv.DeleteRange(ctx, &etcdserverpb.DeleteRangeRequest{Key: key})
 	require.Equal(t, codes.Unimplemented, status.Code(err))
