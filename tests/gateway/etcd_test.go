@@ -44,7 +44,7 @@ func TestEtcdEndpoints(t *testing.T) {
 		"maintenance":       etcdCase.maintenance,
 		"members":           etcdCase.members,
 		"json":              etcdCase.json,
-		"own-api":           etcdCase.ownAPIDoesNotWrite,
+		"own-api":           etcdCase.ownAPIIsSeparate,
 		"states":            etcdCase.statesOfTheKeyspace,
 		"shutdown":          etcdCase.shutdown,
 		"quota-of-bytes":    etcdCase.quotaOfBytes,
@@ -182,9 +182,10 @@ func (c etcdCase) json(t *testing.T) {
 	expectLine(duplex, "etcdserver: server stopped")
 }
 
-func (c etcdCase) ownAPIDoesNotWrite(t *testing.T) {
+func (c etcdCase) ownAPIIsSeparate(t *testing.T) {
 	g, u := c.start(t)
 	for _, r := range [][3]string{
+		{"GET", "/v1/kv/a"}, {"GET", "/v1/watch"},
 		{"PUT", "/v1/kv/a", "1"}, {"DELETE", "/v1/kv/f"}, {"POST", "/v1/increment/a"},
 		{"POST", "/v1/batch", `{"operations":[{"op":"get","key":"a"},{"op":"delete","key":"f"}]}`},
 		{"POST", "/v1/txn", `{"failure":[{"op":"delete","key":"f"}]}`},
@@ -196,7 +197,17 @@ func (c etcdCase) ownAPIDoesNotWrite(t *testing.T) {
 
 	_, err := g.kv.Put(u.ctx, &gatewaypb.PutRequest{Keyspace: c.name, Key: []byte("a")})
 	expectStatus(t, err, codes.FailedPrecondition, "etcd client")
-	assert.NoError(t, errorOnly(g.kv.Scan(u.ctx, &gatewaypb.ScanRequest{Keyspace: c.name})))
+	_, err = g.kv.Scan(u.ctx, &gatewaypb.ScanRequest{Keyspace: c.name})
+	expectStatus(t, err, codes.FailedPrecondition, "etcd client")
+
+	// etcd's clients learn that they have the wrong port.
+	code, body := g.do("POST", "/v3/kv/range", "{}")
+	assert.Equal(t, 404, code)
+	assert.Contains(t, body, "8380")
+	_, err = etcdpb.NewKVClient(g.conn).Range(u.ctx, prefixRange("a"))
+	expectStatus(t, err, codes.Unimplemented, "8380")
+	err = g.conn.Invoke(u.ctx, "/pdpb.PD/GetMembers", new(etcdpb.StatusRequest), new(etcdpb.StatusResponse))
+	expectStatus(t, err, codes.Unimplemented, "unknown service pdpb.PD")
 }
 
 func (c etcdCase) statesOfTheKeyspace(t *testing.T) {

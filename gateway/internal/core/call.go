@@ -135,7 +135,7 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	}
 
 	switch {
-	case opened.Etcd && writes(req):
+	case opened.Etcd:
 		c.service.clients.release(t.pooled)
 		return t, errEtcdKeyspace
 	case t.only == kind.Transactional:

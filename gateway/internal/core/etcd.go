@@ -1,27 +1,10 @@
 package core
 
-import (
-	"slices"
+import "github.com/flotillakv/flotilla/internal/errcode"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/proto/gatewaypb"
-)
+// EtcdPortHint is for etcd's clients that have reached the gateway's own port.
+const EtcdPortHint = "etcd's API is on another port of the gateway, usually 8380 with --etcd"
 
 var errEtcdKeyspace = errcode.New(errcode.FailedPrecondition,
-	"this keyspace holds the data of etcd's API, which other writes would damage: "+
+	"this keyspace is for etcd's API, and this API cannot read or write its keys: "+
 		"use an etcd client with the address in the gateway's etcd.listen")
-
-// writes reports whether a request may change keys.
-func writes(req scope) bool {
-	changes := func(op *gatewaypb.Operation) bool { return op.GetOp() != gatewaypb.Operation_GET }
-
-	switch r := req.(type) {
-	case *gatewaypb.GetRequest, *gatewaypb.ScanRequest, *gatewaypb.WatchRequest:
-		return false
-	case *gatewaypb.BatchRequest:
-		return slices.ContainsFunc(r.Operations, changes)
-	case *gatewaypb.TxnRequest:
-		return slices.ContainsFunc(r.Success, changes) || slices.ContainsFunc(r.Failure, changes)
-	}
-	return true
-}

@@ -4,15 +4,18 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/proto/codec"
@@ -58,6 +61,7 @@ func New(service *core.Service, o Options) *Server {
 		codec.ServerOption(),
 		grpc.UnaryInterceptor(s.guardUnary),
 		grpc.StreamInterceptor(s.guardStream),
+		grpc.UnknownServiceHandler(s.rejectUnknown),
 		grpc.StaticStreamWindowSize(window),
 		grpc.StaticConnWindowSize(4<<20),
 		grpc.MaxConcurrentStreams(maxStreams),
@@ -73,6 +77,20 @@ func New(service *core.Service, o Options) *Server {
 	reflection.Register(s.grpc)
 	s.SetReady(false)
 	return s
+}
+
+// rejectUnknown adds a hint to gRPC's own texts, by which our clients recognize a wrong port.
+func (s *Server) rejectUnknown(_ any, stream grpc.ServerStream) error {
+	name, _ := grpc.MethodFromServerStream(stream)
+	service, method, _ := strings.Cut(strings.TrimPrefix(name, "/"), "/")
+
+	switch _, known := s.grpc.GetServiceInfo()[service]; {
+	case known:
+		return status.Errorf(codes.Unimplemented, "unknown method %s for service %s", method, service)
+	case strings.HasPrefix(service, "etcdserverpb."):
+		return status.Errorf(codes.Unimplemented, "unknown service %s: %s", service, core.EtcdPortHint)
+	}
+	return status.Errorf(codes.Unimplemented, "unknown service %s", service)
 }
 
 // SetReady changes the server's health, unless it is stopping.

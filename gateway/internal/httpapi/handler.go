@@ -119,6 +119,9 @@ func (x *exchange) noRoute() error {
 			methods = append(methods, known.method)
 		}
 	}
+	if strings.HasPrefix(path, "/v3/") {
+		return reject(http.StatusNotFound, errcode.NoRoute, "there is no route %.64q: %s", path, core.EtcdPortHint)
+	}
 	if methods == nil {
 		return reject(http.StatusNotFound, errcode.NoRoute,
 			"there is no route %.64q: keys are at /v1/kv/KEY, and /v1/openapi.yaml describes all routes", path)
