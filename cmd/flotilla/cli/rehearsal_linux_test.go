@@ -110,7 +110,7 @@ func TestRehearsal(t *testing.T) {
 
 	// The manual's test also restarts the gateways for such an application.
 	r.run("flotilla app add kube --etcd --keyspace shop", 4, "is not for etcd's API")
-	r.run("flotilla app add kube --etcd", 0, "(?s)flotilla gateway --config.*--endpoints https://"+network+".1:8380,")
+	r.run("flotilla app add kube --etcd", 0, "(?s)flotilla gateway --config.*--endpoints https://"+network+".1:8380,.* get greeting")
 	r.run("flotilla app add audit --keyspace kube --read-only -o json", 0, `\.3:8380"\]}`)
 	r.run("flotilla kv put a b --client-dir prod/kube", 4, "Try: etcdctl")
 

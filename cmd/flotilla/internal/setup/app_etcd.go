@@ -26,7 +26,7 @@ func (a *appAdd) serveEtcd(c cluster, app appJSON) error {
 		a.con.Printf(`
 Give the application the folder %[1]s and these endpoints, and try it:
   etcdctl --endpoints %[2]s \
-    --cacert %[1]s/ca.pem --cert %[1]s/cert.pem --key %[1]s/key.pem endpoint health
+    --cacert %[1]s/ca.pem --cert %[1]s/cert.pem --key %[1]s/key.pem get greeting
 `, c.argument(app.User), strings.Join(app.EtcdEndpoints, ","))
 	})
 }
