@@ -40,8 +40,8 @@ var (
 		"the keyspace has keys that were not written through etcd's API: finish its restore, or use a new keyspace"}
 	errRestoring error = &failure{codes.FailedPrecondition,
 		"a restore into the keyspace has not finished: wait for it, run it again, or drop the keyspace"}
-	errInUse error = &failure{codes.FailedPrecondition,
-		"the keyspace has revisions or leases of its own: import into a new keyspace"}
+	errInUse error = &failure{codes.FailedPrecondition, "the keyspace has revisions or leases of its own: " +
+		"import into a new keyspace, or first delete this one and its keys with flotilla keyspace drop NAME --now"}
 	errOtherHistory error = &failure{codes.FailedPrecondition,
 		"another import or a restore has replaced the history of the keyspace: run one at a time"}
 	errClocksDiffer error = &failure{codes.FailedPrecondition, "this machine's clock and the scheduler's timestamps " +

@@ -190,8 +190,9 @@ func (m *etcdMove) checkSource(ctx context.Context) error {
 	if m.result.Changed && !m.dryRun {
 		m.lastRevision += revisionGap
 		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
-			"unless only leases have expired, stop etcd's clients and import into a new keyspace",
-			m.source.Revision, present)
+			"unless only leases have expired, stop etcd's clients and import again, "+
+			"into a new keyspace or after flotilla keyspace drop %s --now",
+			m.source.Revision, present, m.Keyspace)
 		m.progress.Notef("the keyspace continues after revision %d, so that watchers read all keys again", m.lastRevision)
 	}
 	return nil

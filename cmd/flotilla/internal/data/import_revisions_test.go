@@ -88,7 +88,7 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 
 	must(etcd.Delete(ctx, long))
 	require.Equal(t, "imported 51 keys and 2 leases as of etcd's revision 74\n", w.run(0, from))
-	require.Contains(t, w.run(command.ExitPrecondition, from), "import into a new keyspace")
+	require.Contains(t, w.run(command.ExitPrecondition, from), "flotilla keyspace drop NAME --now")
 
 	all := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 	want, err := server.Server.Range(ctx, all)
@@ -114,6 +114,7 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	require.Contains(t, printed, "created keyspace late")
 	require.Contains(t, printed, `{"rows":51,"etcd_revision":74,"leases":3,"etcd_changed":true}`)
 	require.Contains(t, printed, "the copy has revision 74, and etcd 75")
+	require.Contains(t, printed, "flotilla keyspace drop late --now")
 
 	late := etcdstore.Open(etcdstore.Options{Client: w.cluster.Keyspace("late")})
 	defer late.Close()
