@@ -14,10 +14,12 @@ func (f *Cluster) AllowingEtcd() *Cluster {
 	return &allowed
 }
 
+// ErrOnlyForEtcd matches the error with which Connect rejects a keyspace of etcd's API.
+var ErrOnlyForEtcd = NotMet("this command cannot read or write its keys")
+
 func onlyForEtcd(name string) error {
-	text := fmt.Sprintf("keyspace %s is for etcd's API, and this command cannot read or write its keys", name)
-	return Advise(NotMet(text), "etcdctl with the keyspace's endpoint on a gateway; "+
-		"flotilla kv import --from-etcd needs --keep-revisions here")
+	err := fmt.Errorf("keyspace %s is for etcd's API, and %w", name, ErrOnlyForEtcd)
+	return Advise(err, "etcdctl with the keyspace's endpoint on a gateway")
 }
 
 // NotForEtcd returns the error of a command that needs a keyspace of etcd's API.

@@ -59,6 +59,9 @@ func (im *importer) fromEtcd() error {
 			return err
 		})
 	})
+	if errors.Is(err, command.ErrOnlyForEtcd) {
+		return command.Advise(err, "--keep-revisions, which imports into such a keyspace")
+	}
 	if err != nil {
 		return err
 	}

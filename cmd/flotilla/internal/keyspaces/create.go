@@ -63,6 +63,9 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 			if len(req.Prefix) > 0 || req.Kind == string(kind.Raw) {
 				return command.Usage(errors.New("--etcd cannot be combined with --prefix or --kind raw"))
 			}
+			if starvesEtcd(req.Quota) {
+				return errEtcdStarved
+			}
 			req = EtcdRequest(req.Name, req.Quota)
 		}
 

@@ -24,6 +24,16 @@ func EtcdRequest(name string, quota keyspaceadmin.Quota) keyspaceadmin.CreateReq
 	}
 }
 
+// minEtcdRequests is the lowest quota that leaves room for the gateways' own requests.
+const minEtcdRequests = 1000
+
+var errEtcdStarved = command.Usage(fmt.Errorf("a keyspace of etcd's API needs --requests of at least %d, "+
+	"or 0 for no limit, because the gateways' own requests count too", minEtcdRequests))
+
+func starvesEtcd(quota keyspaceadmin.Quota) bool {
+	return quota.Requests > 0 && quota.Requests < minEtcdRequests
+}
+
 // InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them.
 func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string) error {
 	return inEtcd(ctx, cluster, name, func(c *client.Client) error {

@@ -40,6 +40,14 @@ are delayed. See docs/run/keyspaces.md#what-a-quota-counts.`,
 		}
 		p.WaitLong(c, changeTimeout)
 		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
+			if starvesEtcd(quota) {
+				switch k, _, err := api.Show(ctx, args[0]); {
+				case err != nil:
+					return nil, nil, err
+				case k.Etcd():
+					return nil, nil, errEtcdStarved
+				}
+			}
 			return api.SetQuota(ctx, args[0], req)
 		}, p.printQuota)
 	}
