@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -50,7 +49,7 @@ func (s *Store) count(ctx context.Context, st *state, from, to []byte) (int, err
 // regionBounds returns from, the bounds of regions in between, and to. Any bounds give the same
 // count, so it ignores errors.
 func (s *Store) regionBounds(ctx context.Context, from, to []byte) [][]byte {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, s.boundsTimeout)
 	defer cancel()
 
 	bounds := [][]byte{from}

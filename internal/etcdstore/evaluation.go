@@ -16,9 +16,11 @@ const (
 	// maxWriteBytes limits what one write reads, and what it changes, with the previous values.
 	maxWriteBytes = 32 << 20
 
-	// A request fetches its rows in groups, and stops in advance after so many bytes.
-	fetchRows  = 32
-	fetchBytes = 8 << 20
+	// A request fetches its rows in groups, and stops in advance after so many bytes. The first group
+	// is small, because its memory is accounted for only when the sizes are known.
+	firstFetchRows = 4
+	fetchRows      = 32
+	fetchBytes     = 8 << 20
 
 	// serializableWait is how long a serializable read waits for a round.
 	serializableWait = 250 * time.Millisecond
@@ -187,7 +189,9 @@ func (e *evaluation) prefetch(rows [][]byte) error {
 	}
 
 	return e.run(st, nil, func(e *evaluation) error {
-		for group := range slices.Chunk(rows, fetchRows) {
+		first := min(len(rows), firstFetchRows)
+		e.fetch(rows[:first])
+		for group := range slices.Chunk(rows[first:], fetchRows) {
 			if e.fetched.size < fetchBytes {
 				e.fetch(group)
 			}

@@ -2,7 +2,6 @@ package etcdstore
 
 import (
 	"cmp"
-	"context"
 	"sync"
 
 	"github.com/flotillakv/flotilla/kv/client"
@@ -56,20 +55,22 @@ func (k *knownCounts) nearest(st *state, from, to []byte) (known knownCount, fou
 	return known, found
 }
 
-// recallCount returns the nearest known range with its number of keys in a state. It gives up if the
-// changes since then cannot be read, or are more work than counting the keys again.
-func (s *Store) recallCount(ctx context.Context, st *state, from, to []byte) (known knownCount, found bool) {
+// recallCount returns the nearest known range with its number of keys at the reader's revision. It
+// gives up if the changes since then cannot be read, or are more work than counting the keys again.
+// A write does not read them, because its round would wait behind the watches that catch up.
+func (r keyReader) recallCount(from, to []byte) (known knownCount, found bool) {
+	s, st := r.store, r.at
 	if known, found = s.counts.nearest(st, from, to); !found {
 		return known, false
 	}
 
 	folded, budget := st.base.folded.revision, known.keys*rowOverhead
 	for known.revision < folded {
-		if int(folded-known.revision)*rowOverhead > budget {
+		if r.batch != nil || int(folded-known.revision)*rowOverhead > budget {
 			return known, false
 		}
 
-		err := s.readJournal(ctx, st, known.revision+1, func(e *entry) (more bool, _ error) {
+		err := s.readJournal(r.ctx, st, known.revision+1, func(e *entry) (more bool, _ error) {
 			for _, c := range e.changes {
 				known.adjust(c)
 			}

@@ -110,7 +110,7 @@ func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
 		return 0
 	}
 
-	known, found := r.store.recallCount(r.ctx, r.at, from, to)
+	known, found := r.recallCount(from, to)
 	switch {
 	case found:
 		total = known.keys - r.countRows([]byte(known.from), from)

@@ -102,7 +102,7 @@ func (r *rig) open() *testStore {
 func (r *rig) stepped(options client.Options) (*testStore, *rounds) {
 	o, l := r.connect(options)
 	s := &testStore{Store: newStore(o), t: r.t, link: l}
-	s.trimmer.Store = s.Store
+	s.trimmer.Store, s.boundsTimeout = s.Store, wait.Deadline
 	s.expiry.now = func() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) }
 	return s, &rounds{Store: s.Store}
 }

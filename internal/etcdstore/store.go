@@ -45,6 +45,8 @@ type Store struct {
 	lifeTime   func() time.Duration
 	cacheBytes int
 
+	boundsTimeout time.Duration // after which a count does without the bounds of regions
+
 	// Only rounds replace the state. It is nil while the keyspace cannot be served.
 	current    atomic.Pointer[state]
 	nextBase   atomic.Pointer[checkpoint] // for the next round
@@ -85,7 +87,7 @@ func newStore(o Options) *Store {
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), foldDue: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
-		expiry: expiry{now: time.Now},
+		expiry: expiry{now: time.Now}, boundsTimeout: time.Second,
 	}
 	s.head.publish(&state{compacted: neverCompacted}, nil)
 	s.expiry.noteOutage()

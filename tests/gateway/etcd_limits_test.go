@@ -164,7 +164,10 @@ func (c etcdCase) memory(t *testing.T) {
 }
 
 func (c etcdCase) slowLists(t *testing.T) {
-	g, u := c.start(t, func(o *gateway.Options) { o.Memory = 8 << 20 }) // two lists would take all that requests have
+	g, u := c.start(t, func(o *gateway.Options) {
+		o.Memory = 8 << 20 // two lists would take all that requests have
+		o.Timeout, o.Stall = wait.Deadline, wait.Deadline
+	})
 	for i := range 3 {
 		require.NoError(t, u.put(fmt.Sprint("k/", i), 1<<20))
 	}

@@ -32,12 +32,12 @@ func (x *jsonExchange) serveStream(ctx context.Context, name string) error {
 	}
 
 	// A short body is read at once, so that its connection can serve the next renewal of a lease.
-	duplex := x.call.method.duplex && (x.request.ContentLength < 0 || x.request.ContentLength > smallBytes/jsonWeight)
+	duplex := x.request.ContentLength < 0 || x.request.ContentLength > smallBytes/jsonWeight
 	if duplex {
 		_ = x.conn.SetReadDeadline(time.Time{})
 		err = x.conn.EnableFullDuplex()
 	} else {
-		err = x.bufferBody(ctx, maxStreamRequest)
+		err = x.bufferBody(ctx, smallBytes)
 	}
 	if err != nil {
 		return err
@@ -89,6 +89,11 @@ func (s *jsonStream) RecvMsg(m any) error {
 	defer s.busy.RUnlock()
 	if s.finished {
 		return context.Canceled
+	}
+
+	if x := s.exchange; !x.call.method.duplex {
+		_ = x.conn.SetReadDeadline(time.Now().Add(x.patience))
+		defer func() { _ = x.conn.SetReadDeadline(time.Time{}) }()
 	}
 
 	var object json.RawMessage
