@@ -338,6 +338,39 @@ func TestReadOfTheFutureLiftsNoCommit(t *testing.T) {
 	})
 }
 
+// Reads keep raising the commit time while the prewrite waits for a timestamp that confirms it.
+func TestSlowPrewriteThatCannotFallBackCatchesUpWithReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := func() uint64 { return txn.Timestamp(time.Now().UnixMilli(), 0) }
+		var downUntil atomic.Int64
+		s := newStore(t, 1000)
+		kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) {
+			if time.Now().UnixMilli() < downUntil.Load() {
+				return 0, context.DeadlineExceeded
+			}
+			return now(), nil
+		}})
+
+		start, ref := now(), s.one([]byte("k"))
+		commitAfterOutage := func(key string, outage time.Duration) error {
+			time.Sleep(time.Second) //sleep: moves the clock of synctest
+			downUntil.Store(time.Now().Add(outage).UnixMilli())
+			p := oneRound(txn.OnePhase, start, key)
+			p.MaxCommit = 0
+			return errOf(kv.Prewrite(t.Context(), ref, p))
+		}
+		require.NoError(t, commitAfterOutage("settles the region", 0))
+
+		go func() {
+			for env.Real().Sleep(t.Context(), time.Millisecond) == nil {
+				s.locks.RaiseRead(now())
+			}
+		}()
+		require.NoError(t, commitAfterOutage("a", 100*time.Millisecond))
+		require.ErrorContains(t, commitAfterOutage("b", 2*time.Second), "cannot get a timestamp")
+	})
+}
+
 func TestRollbackOfTheFutureIsRefused(t *testing.T) {
 	o := newOne(t, txn.Options{Now: func(context.Context) (uint64, error) { return 100, nil }})
 	const future = 1 << 62 // its mark would never be collected

@@ -273,10 +273,26 @@ const (
 	settleTries = 10
 )
 
+// A prewrite that cannot fall back keeps waiting for a confirmation. Its pauses stay far below
+// mostLift, because reads outdate each timestamp within that time. They also add up to one second.
+const (
+	confirmPause  = 5 * time.Millisecond
+	confirmPauses = 200
+)
+
+// nextPause returns false if the prewrite has waited long enough.
+func (c *prewrite) nextPause() (time.Duration, bool) {
+	c.waits++
+	if c.request.MaxCommit == 0 && c.confirms > 0 {
+		return min(time.Duration(c.waits)*settlePause, confirmPause), c.waits <= confirmPauses
+	}
+	return settlePause << (c.waits - 1), c.waits <= settleTries
+}
+
 func (c *prewrite) awaitCalculation(ctx context.Context) error {
-	if c.waits++; c.waits <= settleTries {
+	if pause, ok := c.nextPause(); ok {
 		defer phase.From(ctx).Enter(phase.Scheduler).Resume()
-		return c.kv.env.Sleep(ctx, settlePause<<(c.waits-1))
+		return c.kv.env.Sleep(ctx, pause)
 	}
 	if !c.kv.upgraded() {
 		return &region.Busy{Reason: "async commit and one-phase commit need the scheduler, and this release on every store"}
