@@ -172,7 +172,10 @@ func TestRevisionsAndWatchesThroughFollowers(t *testing.T) {
 
 	before := revision
 	lead(t, servers[2], "s2")
-	require.NoError(t, second(io.Copy(io.Discard, events)), "the stream ends with the term")
+	// The follower aborts the stream if it learns of the new leader before the old one has ended it.
+	if _, err := io.Copy(io.Discard, events); err != nil {
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "the stream ends with the term")
+	}
 	wait.Passes(t, expectLabel)
 	require.Greater(t, revision, before)
 	wait.Passes(t, func(c *assert.CollectT) {
