@@ -5,6 +5,7 @@ go 1.26.0
 require (
 	github.com/goreleaser/nfpm/v2 v2.46.3
 	github.com/klauspost/compress v1.19.2
+	golang.org/x/mod v0.41.0
 	golang.org/x/sync v0.24.0
 )
 
