@@ -7,9 +7,13 @@
 // A request arrives as a unary call or inside a BatchCommands stream. Both paths and the access
 // policy use one table of commands (raw_commands.go, txn_commands.go, refused_commands.go):
 //
-//	unary ─────────────────────────────► command ──► kv/raw, kv/txn
-//	BatchCommands ──► read ──► workers ──► command ──► kv/raw, kv/txn
+//	unary ───────────────────────────────► command ──► kv/raw, kv/txn
+//	BatchCommands ──► read ──► workers ─┬► command ──► kv/raw, kv/txn
+//	                              │     └► txnGroup ─► txn.Group (small prewrites and commits)
 //	                              └─► answers ──► write (one goroutine a stream)
+//
+// The usual prewrite is small and arrives in a batch. It passes txn_group.go and
+// txn.Group.Prewrite, not kvPrewrite.serve, so a new check of prewrites belongs on both paths.
 //
 // Invariants:
 //
