@@ -27,7 +27,7 @@
 // With -ops txn it measures the figures of transactions instead, each against the raw
 // cluster, etcd or another load of transactions. Commits include their timestamps; reads
 // and scans share one. Scans count per key, and so does a transaction of three keys against
-// raw puts. etcd compares and puts the three keys in a Txn.
+// raw puts. etcd puts the three keys in one Txn. Neither side reads them.
 //
 // With -against, the other side is a cluster of another binary, such as that of the last release,
 // and both get the same loads. This shows smaller changes than two runs against etcd do. What a

@@ -78,6 +78,10 @@ type etcd struct {
 	endpoints []string
 	leader    string
 	clients   []*clientv3.Client
+
+	// compares makes commit check that its keys exist. That is fair only if the other side gets the
+	// same request, because a transaction of our own client writes without reading.
+	compares bool
 }
 
 func startEtcd(ctx context.Context, dir string, history time.Duration) (*etcd, error) {
@@ -226,7 +230,9 @@ func (e *etcd) commit(ctx context.Context, worker int, pairs []client.Pair) erro
 	var exist []clientv3.Cmp
 	var puts []clientv3.Op
 	for _, p := range pairs {
-		exist = append(exist, clientv3.Compare(clientv3.Version(string(p.Key)), ">", 0))
+		if e.compares {
+			exist = append(exist, clientv3.Compare(clientv3.Version(string(p.Key)), ">", 0))
+		}
 		puts = append(puts, clientv3.OpPut(string(p.Key), string(p.Value)))
 	}
 	answer, err := e.at(worker).Txn(ctx).If(exist...).Then(puts...).Commit()

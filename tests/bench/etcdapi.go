@@ -88,7 +88,7 @@ func (p *etcdPlan) start(ctx context.Context, label string, stores int) (_ *etcd
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 
-	a := &etcdAPI{label: label}
+	a := &etcdAPI{etcd: etcd{compares: true}, label: label}
 	a.cluster, err = process.StartCluster(ctx, process.ClusterOptions{
 		Binary: p.binary, Dir: filepath.Join(p.dir, label), Stores: stores, Engine: p.engine, Still: true, Env: p.env,
 	})

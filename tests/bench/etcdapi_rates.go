@@ -91,6 +91,7 @@ func (p *etcdPlan) againstEtcd(ctx context.Context, c *clusters, loads []etcdLoa
 		return err
 	}
 	theirs := other.(*etcd)
+	theirs.compares = ours.compares
 
 	return p.report(ctx, loads, regions, func(e etcdLoad) (row, error) {
 		if err := theirs.findLeader(ctx); err != nil {

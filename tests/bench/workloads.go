@@ -29,7 +29,7 @@ const (
 const (
 	etcdGet   = "a linearizable `Get`"
 	etcdPut   = "`Put`"
-	etcdThree = "one `Txn` that checks that the three keys exist, and puts them"
+	etcdThree = "one `Txn` that puts the three keys, without a comparison"
 )
 
 // workloads has the reads first, while each key has one version.
