@@ -4,8 +4,10 @@
 
 GO       ?= go
 BIN      ?= bin/flotilla
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS  := -s -w -X main.version=$(VERSION)
+MODULE   := github.com/flotillakv/flotilla
+VERSION  ?= $(shell git describe --tags --match='v[0-9]*' --exact-match --dirty 2>/dev/null)
+COMMIT   := $(shell git describe --exclude='*' --always --abbrev=40 --dirty 2>/dev/null)
+LDFLAGS  := -s -w -X main.version=$(VERSION) -X $(MODULE)/cmd/flotilla/cli.linkedCommit=$(COMMIT)
 TOOL     := $(GO) tool -modfile=tools/go.mod
 
 # Everything but the race detector is built without cgo.
@@ -107,7 +109,6 @@ race: ## run the short tests under the race detector (needs a C compiler)
 reference: ## generate the pages in docs/reference from the code
 	$(GO) test -count=1 ./tests/reference -update
 
-MODULE         = github.com/flotillakv/flotilla
 KVPROTO        = $(shell $(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto)
 KVPROTO_FILES  = $(basename $(notdir $(wildcard $(KVPROTO)/proto/*.proto))) eraftpb
 PROTO_FILES    = $(filter-out internal/extpb/%,$(wildcard proto/*/*.proto internal/*/*.proto))

@@ -73,7 +73,7 @@ can_stop() {
 	[ -n "$older" ] && can_stop_with_older_image "$1"
 }
 
-# Images up to release bbd5f9f lack can-stop, so the whole cluster must be healthy instead. A
+# Images up to release 0.3.0 lack can-stop, so the whole cluster must be healthy instead. A
 # scheduler must also not lead: the leader and its other follower are then a majority that works.
 can_stop_with_older_image() {
 	why=$(k exec "$older" -- flotilla member list 2>&1) || return 1

@@ -62,7 +62,7 @@ type History struct {
 	Lock    *Lock    // nil if the key is not locked
 	Records []Record // the newest first; a rollback is ordered by its start
 
-	// Truncated reports that older records were left out. Stores of bbd5f9f and earlier do not
+	// Truncated reports that older records were left out. Stores of 0.3.0 and earlier do not
 	// report that.
 	Truncated bool
 }

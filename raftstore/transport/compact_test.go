@@ -26,7 +26,7 @@ func (s compactStore) HandleCompact(m *raftframe.Message) error {
 	return s.HandleRaftMessage(marked)
 }
 
-// olderStore receives as the stores of 28a925c do: it sends no header, and ignores unknown fields.
+// olderStore receives as the stores of 0.2.0 do: it sends no header, and ignores unknown fields.
 type olderStore struct{ *store }
 
 func (s olderStore) BatchRaft(stream tikvpb.Tikv_BatchRaftServer) error {

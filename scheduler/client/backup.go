@@ -63,7 +63,7 @@ func (c *Client) ReportBackupDetails(ctx context.Context, r BackupReport, d Back
 }
 
 // WithdrawBackup takes back the report of a backup that can no longer be restored. It does nothing
-// if another backup was reported since. A scheduler of release bbd5f9f rejects it.
+// if another backup was reported since. A scheduler of release 0.3.0 rejects it.
 func (c *Client) WithdrawBackup(ctx context.Context, id string, partial bool) error {
 	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, extpb.BackupWithdrawal(id, partial))
 	if status.Code(err) == codes.InvalidArgument {

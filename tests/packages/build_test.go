@@ -37,6 +37,7 @@ func TestPackagedArchive(t *testing.T) {
 
 	version := run(t, dir+"/flotilla", "version")
 	require.Contains(t, archive, "flotilla_"+strings.Fields(version)[1]+"_")
+	require.NotContains(t, version, "flotilla 0.0.0", "the version has the number of a release")
 	require.Contains(t, version, run(t, "git", "rev-parse", "HEAD"))
 	require.Contains(t, run(t, "gzip", "-dc", dir+"/man/man1/flotilla-kv-put.1.gz"), `\-\-scheduler`)
 	require.Contains(t, run(t, "bash", "-c", `. "$0" && complete -p flotilla`, dir+"/completion/flotilla.bash"), "-F")

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/zip"
 
+	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -58,7 +59,7 @@ func TestGoInstall(t *testing.T) {
 		"GONOPROXY=", "GOSUMDB=off", "GOPROXY=file://"+run(t, "go", "env", "GOMODCACHE")+"/cache/download",
 		"url=file://"+source, "revision="+commit, "sh", "-euc", recipe[1])
 
-	want := `^flotilla v\S+\d{14}-` + commit[:12] + `\ncommit +` + commit[:12]
+	want := `^flotilla ` + release.Number() + `\+` + commit[:7] + `\ncommit +` + commit[:12]
 	if run(t, "git", "tag", "--points-at", commit, "v[0-9]*") != "" {
 		want = `^flotilla v\d`
 	}

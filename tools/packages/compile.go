@@ -43,7 +43,7 @@ func (b builder) compile(p platform) (string, error) {
 	if p.os == "windows" {
 		binary += ".exe"
 	}
-	flags := fmt.Sprintf("-s -w -X main.version=%s -X github.com/flotillakv/flotilla/cmd/flotilla/cli.packagedCommit=%s", b.version, b.commit)
+	flags := fmt.Sprintf("-s -w -X main.version=%s -X github.com/flotillakv/flotilla/cmd/flotilla/cli.linkedCommit=%s", b.version, b.commit)
 	_, err := p.runGo("build", "-ldflags", flags, "-o", binary, mainPackage)
 	return binary, err
 }

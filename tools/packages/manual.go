@@ -13,7 +13,7 @@ import (
 )
 
 // documents selects the manual and the files that its readers need.
-var documents = []string{"CHANGELOG.md", "LICENSE", "README.md", "SECURITY.md", "deploy", "docs", "examples"}
+var documents = []string{"CHANGELOG.md", "LICENSE", "README.md", "SECURITY.md", "deploy", "docs", "examples", releaseList}
 
 // needsSource matches the documents that are of no use without the rest of the source.
 var needsSource = regexp.MustCompile(`^docs/(labs/|.*\.go$)`)

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"golang.org/x/mod/semver"
 )
 
 // release names the source that is built.
@@ -18,12 +20,33 @@ type release struct {
 	time    time.Time // of the commit, and of every packaged file
 }
 
-// describeCheckout asks git about the current directory. Source without a repository gets the
-// lowest version, and the earliest time that a zip file can hold.
-func describeCheckout() (release, error) {
-	if _, err := os.Stat(".git"); errors.Is(err, fs.ErrNotExist) {
-		return release{version: "0.0.0", time: time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)}, nil
+const releaseList = "internal/release/releases.txt"
+
+// newestNumber returns the last number in the list of releases.
+func newestNumber() (string, error) {
+	list, err := os.ReadFile(releaseList)
+	if err != nil {
+		return "", err
 	}
+
+	numbers := regexp.MustCompile(`(?m)^\d+\.\d+\.\d+`).FindAll(list, -1)
+	if numbers == nil {
+		return "", fmt.Errorf("%s has no line that begins with a number such as 1.2.3", releaseList)
+	}
+	return string(numbers[len(numbers)-1]), nil
+}
+
+// describeCheckout asks git about the current directory. Source without a repository gets only the
+// number of its newest release, and the earliest time that a zip file can hold.
+func describeCheckout() (release, error) {
+	number, err := newestNumber()
+	if err != nil {
+		return release{}, err
+	}
+	if _, err := os.Stat(".git"); errors.Is(err, fs.ErrNotExist) {
+		return release{version: number, time: time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)}, nil
+	}
+
 	head, err := output(exec.Command("git", "log", "-1", "--no-show-signature", "--format=%H %ct"))
 	if err != nil {
 		return release{}, err
@@ -39,29 +62,29 @@ func describeCheckout() (release, error) {
 	if err != nil {
 		return release{}, err
 	}
-	return newRelease(described, commit, time.Unix(seconds, 0))
+	return newRelease(number, described, commit, time.Unix(seconds, 0))
 }
 
 // description matches the output of git describe --long --always --dirty. Its groups are the
-// tag's version and pre-release, the number of commits since the tag, and the mark for changes.
-var description = regexp.MustCompile(`^(?:v(\d+\.\d+\.\d+)(?:-([a-z]+\.?\d+))?-(\d+)-g)?[0-9a-f]+(-dirty)?$`)
+// tag's version, the number of commits since the tag, and the mark for changes.
+var description = regexp.MustCompile(`^(?:v(\d+\.\d+\.\d+(?:-[a-z]+\.?\d+)?)-(\d+)-g)?[0-9a-f]+(-dirty)?$`)
 
-// newRelease chooses a version that dpkg and rpm both accept, and order in the same way. Commits
-// after a tag are ordered by their time, because a shallow clone cannot count them.
-func newRelease(described, commit string, at time.Time) (release, error) {
+// newRelease chooses a version that dpkg and rpm both accept, and order in the same way. It
+// begins with the number of the newest release, or with the nearest tag if that is not lower.
+// Commits without a tag are ordered by their time, because a shallow clone cannot count them.
+func newRelease(number, described, commit string, at time.Time) (release, error) {
 	m := description.FindStringSubmatch(described)
 	if m == nil {
 		return release{}, fmt.Errorf("git describes this commit as %s; a tag must look like v1.2.3 or v1.2.3-rc.1", described)
 	}
-	tag, pre, distance, dirty := m[1], m[2], m[3], m[4]
-	r := release{version: tag, commit: commit + dirty, time: at.UTC()}
-	if tag == "" {
-		r.version = "0.0.0"
+	tag, distance, dirty := m[1], m[2], m[3]
+
+	r := release{version: number, commit: commit + dirty, time: at.UTC()}
+	tagged := false
+	if semver.Compare("v"+tag, "v"+number) >= 0 {
+		r.version, tagged = strings.Replace(tag, "-", "~", 1), distance == "0"
 	}
-	if pre != "" {
-		r.version += "~" + pre
-	}
-	if distance != "0" || dirty != "" {
+	if !tagged || dirty != "" {
 		r.version += "+git" + r.time.Format("20060102150405") + "." + commit[:7] + strings.ReplaceAll(dirty, "-", ".")
 	}
 	return r, nil

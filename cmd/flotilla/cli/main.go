@@ -8,7 +8,8 @@ import (
 
 // Options distinguish one build of the command from another.
 type Options struct {
-	// Version is what the command reports; "" means the version that Go recorded.
+	// Version is what the command reports; "" means the tag that Go recorded, or else the number
+	// of Flotilla's release with the commit.
 	Version string
 	// NewRaft creates the Raft of each replica of store, dev and demo; nil means raft.New.
 	NewRaft peer.NewRaft

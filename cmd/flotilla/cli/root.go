@@ -49,7 +49,7 @@ To see a cluster at work, run flotilla demo --txn. The manual begins at docs/REA
 	format.AddLocal(root, "output format of --version: table or json")
 
 	b := describeBuild(o.Version)
-	binary := serve.Build{Release: b.release(), Commit: b.Commit, NewRaft: o.NewRaft}
+	binary := serve.Build{Release: b.Version, Commit: b.Commit, NewRaft: o.NewRaft}
 	store := serve.Store(con, binary)
 	store.AddCommand(admin.StoreCommands(con)...)
 	recovery, recoveryFormat := admin.Recover(con)

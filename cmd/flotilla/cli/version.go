@@ -9,14 +9,16 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
-// packagedCommit is set by make packages. It does not let Go record the commit, because what Go
-// records depends on untracked files and on the kind of checkout.
-var packagedCommit string
+// linkedCommit is set by make build and make packages. They do not rely on the commit that Go
+// records, because that depends on untracked files and on the kind of checkout.
+var linkedCommit string
 
 // build describes the binary.
 type build struct {
@@ -55,29 +57,24 @@ func printVersion(con *command.Console, version string, asJSON bool) error {
 
 func describeBuild(version string) build {
 	info, _ := debug.ReadBuildInfo()
+	commit := cmp.Or(linkedCommit, commitOf(info))
 	return build{
-		Version: cmp.Or(version, releaseOf(info)), Commit: cmp.Or(packagedCommit, commitOf(info)),
+		Version: cmp.Or(version, versionOf(info, commit)), Commit: commit,
 		Go: runtime.Version(), Target: runtime.GOOS + "/" + runtime.GOARCH,
 		Engines: []string{node.Badger, node.Pebble}, Kvproto: moduleVersion("github.com/pingcap/kvproto"), TiKV: node.TiKVVersion,
 	}
 }
 
-// release returns the name under which stores and schedulers report this binary. Builds without a
-// version differ by their commits.
-func (b build) release() string {
-	if b.Version == "dev" && b.Commit != "unknown" {
-		return "dev-" + command.ShortCommit(b.Commit)
+// versionOf returns the tag that Go recorded. Without one, it returns the number of the newest
+// release in the source, and the commit, which tells the builds after that release apart.
+func versionOf(info *debug.BuildInfo, commit string) string {
+	if info != nil && semver.IsValid(info.Main.Version) && !module.IsPseudoVersion(info.Main.Version) {
+		return info.Main.Version
 	}
-	return b.Version
-}
-
-// releaseOf returns the version that Go recorded: a tag, or one made of the time and the
-// revision of a commit.
-func releaseOf(info *debug.BuildInfo) string {
-	if info == nil || info.Main.Version == "" || info.Main.Version == "(devel)" {
-		return "dev"
+	if commit == "unknown" {
+		return release.Number() + "+dev"
 	}
-	return info.Main.Version
+	return release.Number() + "+" + command.ShortCommit(commit)
 }
 
 // commitOf returns the revision that Go recorded, or "unknown". A build from a checkout has the
