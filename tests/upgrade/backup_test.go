@@ -18,12 +18,13 @@ import (
 func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	for name, binary := range map[string]string{
-		"first": *released, "second": *second, "second with transactions": *second, "third": *third, "third with transactions": *third,
+	for name, r := range map[string]*released{
+		"first": first, "second": second, "third": third, "last": latest,
+		"second with transactions": second, "third with transactions": third, "last with transactions": latest,
 	} {
 		t.Run(name, func(t *testing.T) {
 			transactional := strings.HasSuffix(name, "with transactions")
-			c, _, _ := start(t, binary, 1)
+			c, _, _ := start(t, r.binary(t), 1)
 			ctx, kv, dir := within(t, time.Minute), dial(t, c), t.TempDir()
 			for i := range 50 {
 				key, value := fmt.Appendf(nil, "k/%02d", i), make([]byte, i<<12)
@@ -52,7 +53,7 @@ func TestNoReleaseDropsTheDeadlinesOfABackupSilently(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	newer, _, _ := start(t, current(t), 1)
-	older, _, _ := start(t, *third, 1)
+	older, _, _ := start(t, third.binary(t), 1)
 	ctx, keys := within(t, 3*time.Minute), dial(t, newer).Txn()
 	plain, full, chain, state := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
 
@@ -75,22 +76,22 @@ func TestNoReleaseDropsTheDeadlinesOfABackupSilently(t *testing.T) {
 	_, err := keys.Put(ctx, []byte("order"), []byte("v"))
 	require.NoError(t, err)
 	create(current(t), chain, "--incremental")
-	require.NotContains(t, create(*third, t.TempDir()), "not recorded")
+	require.NotContains(t, create(third.binary(t), t.TempDir()), "not recorded")
 
 	_, err = keys.PutTTL(ctx, []byte("session"), []byte("v"), time.Hour)
 	require.NoError(t, err)
 	create(current(t), chain, "--incremental")
 	create(current(t), plain, "--prefix", "order")
 	require.NotContains(t, create(current(t), full), "not recorded")
-	require.Contains(t, create(*third, t.TempDir()), "leaves out the deadlines")
+	require.Contains(t, create(third.binary(t), t.TempDir()), "leaves out the deadlines")
 
-	require.Contains(t, restore(*third, false, full), "has format 4")
-	require.Contains(t, restore(*third, false, chain), "layer-00000001")
+	require.Contains(t, restore(third.binary(t), false, full), "has format 4")
+	require.Contains(t, restore(third.binary(t), false, chain), "layer-00000001")
 	require.Contains(t, restore(current(t), false, full), "the release of scheduler")
 	replace(t, older, older.Scheduler, current(t))
 	require.Contains(t, restore(current(t), false, chain), "the release of store")
 
 	restore(current(t), true, chain, "--no-expiry") // so the cluster was still empty
 	restore(current(t), true, full, "--prefix", "order", "--to-prefix", "a/")
-	restore(*third, true, plain, "--to-prefix", "b/")
+	restore(third.binary(t), true, plain, "--to-prefix", "b/")
 }

@@ -15,7 +15,7 @@ import (
 // The third release has no part of the check, and its users need it for their upgrade.
 func TestCanStopDuringAnUpgradeFromTheThirdRelease(t *testing.T) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{members: 3, tls: true}.options(t, *third))
+	c, _, _ := startWith(t, shape{members: 3, tls: true}.options(t, third.binary(t)))
 	all := []string{"--scheduler", strings.Join(c.Endpoints(), ",")}
 	canStop := func(code int, role *process.Role, flags ...string) string {
 		t.Helper()
@@ -39,7 +39,7 @@ func TestCanStopDuringAnUpgradeFromTheThirdRelease(t *testing.T) {
 		return printed
 	}
 
-	require.Contains(t, upgrade(c.Stores[0], c.Stores[1], *third), "older release")
+	require.Contains(t, upgrade(c.Stores[0], c.Stores[1], third.binary(t)), "older release")
 	for i, m := range c.Members {
 		upgrade(m.Role, c.Members[(i+1)%3].Role, current(t))
 	}

@@ -1,9 +1,9 @@
 // Package upgrade runs released binaries and this one in the same cluster.
 //
-// The released binaries are built from the repository's history. Three stores and one or three
-// schedulers, with or without TLS, serve a steady load while they are upgraded one at a time.
-// Regions split and merge meanwhile. No acknowledged write may be lost, and clients that retry must
-// see no error.
+// The released binaries are built from the repository's history, each when a test first needs it.
+// internal/release lists their commits. Three stores and one or three schedulers, with or without
+// TLS, serve a steady load while they are upgraded one at a time. Regions split and merge meanwhile.
+// No acknowledged write may be lost, and clients that retry must see no error.
 //
 // A cluster of the first release holds raw keys, some of which expire. No timestamp may go back,
 // and among three schedulers each release leads the other. Until the last process is upgraded, no
@@ -23,6 +23,9 @@
 // must be right in every mixture of the two releases, and all processes can be downgraded. Puts with
 // a deadline and keyspaces with a kind are rejected in every mixture, whichever store leads. After
 // the upgrade they work, and the third release then rejects the directories.
+//
+// A cluster of the last release has deadlines and kinds from the start too, and is upgraded and
+// downgraded. Another serves etcd's API through three gateways while it is upgraded.
 //
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.

@@ -25,7 +25,7 @@ func TestThirdReleaseDoesNotLeadKeyspacesWithAKind(t *testing.T) {
 	b.stopLoad()
 	require.NoError(t, b.orders.Stop(within(t, time.Minute)))
 	late := b.Members[2].Role
-	replace(t, b.Cluster, late, *third) // while it runs, it holds the level back, even as a follower
+	replace(t, b.Cluster, late, third.binary(t)) // while it runs, it holds the level back, even as a follower
 	b.requireDeadlineTooEarly()
 	b.requireKindTooEarly()
 
@@ -33,7 +33,7 @@ func TestThirdReleaseDoesNotLeadKeyspacesWithAKind(t *testing.T) {
 	b.requireCollection() // another member leads
 	b.gainKind()
 
-	run(t, b.Cluster, late, *third)
+	run(t, b.Cluster, late, third.binary(t))
 	require.Eventually(t, func() bool {
 		_, _ = b.Admin().TransferLeader(within(t, 5*time.Second), late.Name) // it must not succeed
 		return late.Exited() != nil || leads(late)

@@ -16,7 +16,7 @@ import (
 func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c, _, dir := start(t, *released, 1)
+	c, _, dir := start(t, first.binary(t), 1)
 	kv := dial(t, c)
 	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("1")))
 	require.NoError(t, kv.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("2"), 24*time.Hour))
@@ -27,7 +27,7 @@ func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
 	awaitLog(t, c.Stores, "garbage collection pass finished")
 	require.Contains(t, status(t, c), "feature level 0 is in force.")
 	for _, role := range c.Roles() {
-		replace(t, c, role, *released)
+		replace(t, c, role, first.binary(t))
 	}
 	require.Equal(t, before, identities(t, c, dir))
 	requireValue(t, kv, "forever", "1")
@@ -39,7 +39,7 @@ func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
 func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c, _, dir := start(t, *released, 3)
+	c, _, dir := start(t, first.binary(t), 3)
 	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
 	for _, role := range c.Roles() {
 		replace(t, c, role, current(t))
@@ -52,7 +52,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	awaitLog(t, others, "[deleted=1]")
 
 	require.NoError(t, c.Scheduler.Stop(30*time.Second))
-	run(t, c, late, *released)
+	run(t, c, late, first.binary(t))
 	require.Eventually(t, func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 }, time.Minute, poll)
 	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("3")))
 	require.Zero(t, counter(late, "flotilla_transport_received_messages_total"))
@@ -61,7 +61,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 
 	require.NoError(t, c.Scheduler.Restart())
 	require.NoError(t, c.Scheduler.WaitReady(within(t, time.Minute)))
-	run(t, c, late, *released)
+	run(t, c, late, first.binary(t))
 	ends(t, late.Process, "start it with the release of the other stores")
 
 	run(t, c, late, current(t))

@@ -20,13 +20,13 @@ var pessimistic = client.TxOptions{Pessimistic: true}
 func TestPessimisticLocksWaitForTheLastScheduler(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	b := startBank(t, *second, shape{members: 3})
+	b := startBank(t, second.binary(t), shape{members: 3})
 	awaitFormat(t, b.Cluster, b.dir, 3)
 	before, last := identities(t, b.Cluster, b.dir), b.Members[2].Role
 	b.roll(current(t), b.Stores...)
 	b.requireLocksTooEarly()
 	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
-	b.roll(*second, last) // it leads no longer
+	b.roll(second.binary(t), last) // it leads no longer
 	b.requireLocksTooEarly()
 	b.requireKeyspaceTooEarly(last.Name)
 	b.roll(current(t), last)
@@ -36,7 +36,7 @@ func TestPessimisticLocksWaitForTheLastScheduler(t *testing.T) {
 	b.startLocking()
 	b.roll(current(t), b.Roles()...)
 	b.finish()
-	requireRefusedDirectories(t, b.Cluster, *second, "format 4 is newer than 3")
+	requireRefusedDirectories(t, b.Cluster, second.binary(t), "format 4 is newer than 3")
 }
 
 // requireLocksTooEarly asks for pessimistic locks until an upgraded store has responded. Both
@@ -84,9 +84,9 @@ func (b *bank) requireFirstLockEndsDowngrades() {
 	require.NoError(t, transfer(b.kv, pessimistic, rand.New(rand.NewPCG(2, 0))))
 	awaitFormat(t, b.Cluster, b.dir, 4)
 	require.Contains(t, status(t, b.Cluster), "feature level 3 is in force.")
-	ends(t, startNewStore(t, b.Cluster, *second, b.dir), "this cluster writes data of level 3")
+	ends(t, startNewStore(t, b.Cluster, second.binary(t), b.dir), "this cluster writes data of level 3")
 	require.NoError(t, b.Stop(30*time.Second))
-	requireRefusedDirectories(t, b.Cluster, *second, "format 4 is newer than 3")
+	requireRefusedDirectories(t, b.Cluster, second.binary(t), "format 4 is newer than 3")
 	b.startAll(current(t))
 	b.check()
 }

@@ -43,7 +43,7 @@ func run(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
 	t.Helper()
 	const often = "--set=gc.poll-interval=200ms"
 	role.Path, role.Args = binary, slices.DeleteFunc(slices.Clone(role.Args), func(arg string) bool { return arg == often })
-	if binary != *released && slices.Contains(c.Stores, role) {
+	if binary != first.path() && slices.Contains(c.Stores, role) {
 		role.Args = append(role.Args, often)
 	}
 	require.NoError(t, role.Restart())

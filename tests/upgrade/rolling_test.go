@@ -20,9 +20,9 @@ import (
 
 func TestRollingUpgradeWithTheSchedulerFirst(t *testing.T) {
 	t.Parallel()
-	r := startRolling(t, *released, shape{})
+	r := startRolling(t, first.binary(t), shape{})
 	for range 2 { // the second run begins far ahead of the clock
-		replace(t, r.Cluster, r.Scheduler, *released)
+		replace(t, r.Cluster, r.Scheduler, first.binary(t))
 		require.NoError(t, r.load.timestamp(r.scheduler))
 	}
 	r.serve()
@@ -41,7 +41,7 @@ func TestRollingUpgradeWithOneOfThreeSchedulersLast(t *testing.T) {
 	for _, s := range []shape{{members: 3}, {members: 3, tls: true}} {
 		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
-			rollWithOneSchedulerLast(startRolling(t, *released, s))
+			rollWithOneSchedulerLast(startRolling(t, first.binary(t), s))
 		})
 	}
 }
@@ -83,7 +83,7 @@ type rolling struct {
 func startRolling(t *testing.T, release string, s shape) *rolling {
 	r := &rolling{t: t, release: release, engine: s.engine}
 	o := s.options(t, release)
-	if release != *released {
+	if release != first.path() {
 		o.Env = collecting
 	}
 	r.Cluster, r.scheduler, r.dir = startWith(t, o)
@@ -146,7 +146,7 @@ func (r *rolling) depose(member *process.Role) {
 	require.Eventually(r.t, func() bool {
 		return slices.ContainsFunc(r.Members, func(m *process.Member) bool { return leads(m.Role) })
 	}, time.Minute, poll)
-	run(r.t, r.Cluster, member, *released)
+	run(r.t, r.Cluster, member, first.binary(r.t))
 	require.NoError(r.t, member.WaitReady(within(r.t, time.Minute)))
 }
 
@@ -188,10 +188,10 @@ func (r *rolling) finish() {
 	err := l.Update(within(t, time.Minute), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })
 	require.ErrorContains(t, err, "this cluster holds raw keys")
 	require.Contains(t, status(t, c), "feature level 2 is in force.")
-	ends(t, startNewStore(t, c, *released, r.dir), "this cluster writes data of level 2")
+	ends(t, startNewStore(t, c, first.binary(t), r.dir), "this cluster writes data of level 2")
 
 	requireSwept(t, c, r.dir, r.engine, live)
-	requireRefusedDirectories(t, c, *released, "format 3 is newer than 1")
+	requireRefusedDirectories(t, c, first.binary(t), "format 3 is newer than 1")
 }
 
 // requireHeldBack waits until a store wants to delete expired values, and requires that it may not.
@@ -200,7 +200,7 @@ func (r *rolling) requireHeldBack() {
 	t.Helper()
 	awaitLog(t, c.Stores, "feature level is ") // in force, or not
 	want := "feature level 0 is in force."
-	if last := c.Stores[2]; last.Path == *released {
+	if last := c.Stores[2]; last.Path == first.path() {
 		s, err := last.StoreStatus(within(t, time.Minute))
 		require.NoError(t, err)
 		want = fmt.Sprintf("feature level 0 is in force; level %d needs an upgrade of these stores: %d.", kind.Level, s.StoreID)

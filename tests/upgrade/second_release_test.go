@@ -25,7 +25,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 				skipIfShort(t)
 			}
 			t.Parallel()
-			b := startBank(t, *second, s)
+			b := startBank(t, second.binary(t), s)
 			b.startDeletingRanges()
 			awaitFormat(t, b.Cluster, b.dir, 3)
 			before := identities(t, b.Cluster, b.dir)
@@ -43,7 +43,7 @@ func TestRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 			if !testing.Short() {
 				b.compact()
 			}
-			b.roll(*second, roles...)
+			b.roll(second.binary(t), roles...)
 			b.requireOneRound(b.Stores)
 			b.requireCollection()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
@@ -75,9 +75,9 @@ func (b *bank) requireNoDowngrade(level int) {
 	t.Helper()
 	require.Contains(t, status(t, b.Cluster), fmt.Sprintf("feature level %d is in force.", level))
 	require.NoError(t, transfer(b.kv, pessimistic, rand.New(rand.NewPCG(2, 0))), "it includes level 3")
-	ends(t, startNewStore(t, b.Cluster, *second, b.dir), fmt.Sprint("this cluster writes data of level ", level))
+	ends(t, startNewStore(t, b.Cluster, second.binary(t), b.dir), fmt.Sprint("this cluster writes data of level ", level))
 	b.finish()
-	requireRefusedDirectories(t, b.Cluster, *second, fmt.Sprintf("format %d is newer than 3", level+1))
+	requireRefusedDirectories(t, b.Cluster, second.binary(t), fmt.Sprintf("format %d is newer than 3", level+1))
 	if !testing.Short() {
 		b.startAll(current(t))
 		b.check()
@@ -91,7 +91,7 @@ func TestRawRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 	for _, s := range []shape{{members: 3, tls: true}, {engine: "pebble"}} {
 		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
-			r := startRolling(t, *second, s)
+			r := startRolling(t, second.binary(t), s)
 			awaitFormat(t, r.Cluster, r.dir, 3)
 			r.before = identities(t, r.Cluster, r.dir)
 			for range 2 {

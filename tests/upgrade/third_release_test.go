@@ -23,7 +23,7 @@ func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 				skipIfShort(t)
 			}
 			t.Parallel()
-			b := startBank(t, *third, s)
+			b := startBank(t, third.binary(t), s)
 			b.startLocking()
 			b.gainKeyspace()
 			b.startDeletingRanges()
@@ -42,7 +42,7 @@ func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 			if testing.Short() {
 				roles = roles[:2]
 			}
-			b.roll(*third, roles...)
+			b.roll(third.binary(t), roles...)
 			b.requireWatchSeesDeletions()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 
@@ -56,9 +56,9 @@ func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 			b.gainKind()
 			b.serve()
 			require.Contains(t, status(t, b.Cluster), "feature level 6 is in force.")
-			ends(t, startNewStore(t, b.Cluster, *third, b.dir), "this cluster writes data of level 6")
+			ends(t, startNewStore(t, b.Cluster, third.binary(t), b.dir), "this cluster writes data of level 6")
 			b.finish()
-			requireRefusedDirectories(t, b.Cluster, *third, "format 7 is newer than 6")
+			requireRefusedDirectories(t, b.Cluster, third.binary(t), "format 7 is newer than 6")
 		})
 	}
 }
@@ -69,7 +69,7 @@ func (b *bank) requireLevel6TooEarly() {
 	b.t.Helper()
 	older := 0
 	for _, role := range b.Roles() {
-		if role.Path == *third {
+		if role.Path == third.path() {
 			older++
 		}
 	}
@@ -85,7 +85,7 @@ func (b *bank) requireLevel6TooEarly() {
 // ignore it.
 func (b *bank) requireZonesTooEarly() {
 	b.t.Helper()
-	if !slices.ContainsFunc(b.Members, func(m *process.Member) bool { return m.Path == *third }) {
+	if !slices.ContainsFunc(b.Members, func(m *process.Member) bool { return m.Path == third.path() }) {
 		return
 	}
 

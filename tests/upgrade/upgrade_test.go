@@ -20,15 +20,9 @@ import (
 	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/cluster"
 	"github.com/flotillakv/flotilla/tests/process"
-	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-var (
-	released = flag.String("released", "", "binary of the first release; built from the repository's history if not given")
-	second   = flag.String("second", "", "binary of the second release; built in the same way if not given")
-	third    = flag.String("third", "", "binary of the third release; built in the same way if not given")
-	later    = flag.String("later", "", "binary of a release of the next feature level; built from this checkout if not given")
-)
+var later = flag.String("later", "", "binary of a release of the next feature level; built from this checkout if not given")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -36,19 +30,14 @@ func TestMain(m *testing.M) {
 		fmt.Printf("SKIPPED: %s does not name a binary; `make upgrade` runs this\n", process.BinaryVariable)
 		os.Exit(0)
 	}
-	dir, err := os.MkdirTemp("", "flotilla-released-")
-	for commit, binary := range map[string]*string{upgrade.First: released, upgrade.Second: second, upgrade.Third: third} {
-		if err == nil && *binary == "" {
-			*binary, err = upgrade.Build(filepath.Join(dir, commit), commit)
-		}
-	}
-	code := 1
-	if err != nil {
+
+	var err error
+	if buildDir, err = os.MkdirTemp("", "flotilla-released-"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-	} else {
-		code = m.Run()
+		os.Exit(1)
 	}
-	_ = os.RemoveAll(dir)
+	code := m.Run()
+	_ = os.RemoveAll(buildDir)
 	os.Exit(code)
 }
 
@@ -90,8 +79,8 @@ func (s shape) options(t *testing.T, binary string) process.ClusterOptions {
 		name := string(role) + "-1"
 		require.NoError(t, dir.Add(name, role, nil, 24*time.Hour))
 		c := dir.Config(name)
-		c.GatewayCN = nil        // the first two releases do not know this list
-		if binary == *released { // it has no list for schedulers
+		c.GatewayCN = nil           // the first two releases do not know this list
+		if binary == first.path() { // it has no list for schedulers
 			c.PeerCN, c.AdminCN, c.SchedulerCN = append(c.PeerCN, c.SchedulerCN...), append(c.AdminCN, c.SchedulerCN...), nil
 		}
 		return c
@@ -127,7 +116,7 @@ func startWith(t *testing.T, o process.ClusterOptions) (*process.Cluster, *sched
 // The command judges by itself what a released scheduler lists.
 func TestStatusOfAReleasedScheduler(t *testing.T) {
 	t.Parallel()
-	c, _, _ := start(t, *released, 3)
+	c, _, _ := start(t, first.binary(t), 3)
 	require.Eventually(t, func() bool {
 		return strings.Contains(status(t, c, "--check"), "(raw) is healthy: 3 stores up, 1 region, each with 3 replicas and a leader.")
 	}, time.Minute, 100*time.Millisecond, "%s", status(t, c))
@@ -138,7 +127,7 @@ func TestStatusOfAReleasedScheduler(t *testing.T) {
 func TestAReportedBackupAllowsADowngrade(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c, s, _ := start(t, *second, 1)
+	c, s, _ := start(t, second.binary(t), 1)
 	report := func(id string) string {
 		backup := scheduler.BackupReport{ID: id, Time: time.Now()}
 		require.NoError(t, s.ReportBackup(within(t, time.Minute), backup))
@@ -147,7 +136,7 @@ func TestAReportedBackupAllowsADowngrade(t *testing.T) {
 	require.NotContains(t, report("before"), "backup")
 	replace(t, c, c.Scheduler, current(t))
 	require.Contains(t, report("upgraded"), "upgraded")
-	replace(t, c, c.Scheduler, *second)
+	replace(t, c, c.Scheduler, second.binary(t))
 	require.NotContains(t, report("after"), "backup")
 	replace(t, c, c.Scheduler, current(t))
 	require.Contains(t, status(t, c), "upgraded")
@@ -156,7 +145,7 @@ func TestAReportedBackupAllowsADowngrade(t *testing.T) {
 // A store that asks a released scheduler hears that it has no kinds.
 func TestReleasedSchedulerHasNoKinds(t *testing.T) {
 	t.Parallel()
-	_, s, _ := start(t, *released, 1)
+	_, s, _ := start(t, first.binary(t), 1)
 	k, err := s.DecideKind(within(t, time.Minute), kind.Raw)
 	require.NoError(t, err)
 	require.Empty(t, k)
@@ -178,7 +167,7 @@ func TestReleasedStoreMakesAnUndecidedClusterRaw(t *testing.T) {
 	t.Parallel()
 	c, s, dir := start(t, current(t), 1)
 	require.Contains(t, identity(t, dir, "store-1", "STORE"), "kind undecided")
-	startNewStore(t, c, *released, dir)
+	startNewStore(t, c, first.binary(t), dir)
 	require.Eventually(t, func() bool {
 		m, err := s.GetClusterConfig(within(t, time.Minute))
 		return err == nil && kind.Of(m.XXX_unrecognized) == kind.Raw
@@ -197,8 +186,8 @@ func TestTransactionalClusterRefusesTheRelease(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, kind.Transactional, k)
 
-	ends(t, startNewStore(t, c, *released, dir), "this cluster is transactional")
+	ends(t, startNewStore(t, c, first.binary(t), dir), "this cluster is transactional")
 
 	require.NoError(t, c.Stop(30*time.Second))
-	requireRefusedDirectories(t, c, *released, "format 2 is newer than 1")
+	requireRefusedDirectories(t, c, first.binary(t), "format 2 is newer than 1")
 }

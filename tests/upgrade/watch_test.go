@@ -24,7 +24,7 @@ import (
 func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	b := startBank(t, *second, shape{members: 3})
+	b := startBank(t, second.binary(t), shape{members: 3})
 	b.startDeletingRanges()
 	awaitFormat(t, b.Cluster, b.dir, 3)
 	before, last := identities(t, b.Cluster, b.dir), b.Members[2].Role
@@ -33,8 +33,8 @@ func TestWatchesWaitForTheLastScheduler(t *testing.T) {
 	b.requireWatchTooEarly()
 	b.deleteRanges(false)
 	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
-	b.roll(*second, last) // it leads no longer
-	for range 100 {       // the first refusal cancels the requests of the other stores, at any point
+	b.roll(second.binary(t), last) // it leads no longer
+	for range 100 {                // the first refusal cancels the requests of the other stores, at any point
 		b.requireWatchTooEarly()
 	}
 	b.roll(current(t), last)

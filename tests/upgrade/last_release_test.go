@@ -1,0 +1,132 @@
+package upgrade_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/flotillakv/flotilla/internal/release"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+)
+
+// A cluster of the last release uses all its features while it is upgraded, and downgraded again.
+// A short run has only the shape that flotilla init creates.
+func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
+	t.Parallel()
+	for _, s := range []shape{{members: 3, tls: true, engine: "pebble"}, {}} {
+		t.Run(s.String(), func(t *testing.T) {
+			if s == (shape{}) {
+				skipIfShort(t)
+			}
+			t.Parallel()
+			b := startBank(t, latest.binary(t), s)
+			b.startLocking()
+			b.gainKeyspace()
+			b.gainKind()
+			b.startDeletingRanges()
+			b.requireExpiry()
+			before := identities(t, b.Cluster, b.dir)
+
+			for _, role := range b.Roles() {
+				b.roll(current(t), role)
+				b.requireWatchSeesDeletions()
+				b.requireExpiry()
+
+				if role == b.Stores[0] {
+					mixed := status(t, b.Cluster, "-o", "json")
+					require.Contains(t, mixed, latest.Commit)
+					require.Contains(t, mixed, release.Number())
+				}
+			}
+			b.requireKind()
+			b.requireOneRound(b.Stores)
+			b.requireCollection()
+
+			for _, role := range slices.Backward(b.Roles()) {
+				b.roll(latest.binary(t), role)
+			}
+			b.requireWatchSeesDeletions()
+			b.requireExpiry()
+			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
+			b.finish()
+		})
+	}
+}
+
+// Gateways of both releases append to the same journal. A client of etcd's API creates keys through
+// all three, and its watch must report each key once, in order.
+func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
+	t.Parallel()
+	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, latest.binary(t)))
+	ctx := within(t, 5*time.Minute)
+	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
+
+	var endpoints []string
+	for range 3 {
+		g, err := c.StartEtcdGateway(ctx, "etcd")
+		require.NoError(t, err)
+		endpoints = append(endpoints, g.Etcd)
+	}
+	etcd, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	require.NoError(t, err)
+	defer etcd.Close()
+
+	watch := etcd.Watch(ctx, "key/", clientv3.WithPrefix(), clientv3.WithRev(1))
+	created, stop := createEtcdKeys(ctx, etcd)
+	defer stop()
+
+	for _, role := range c.Roles() {
+		replace(t, c, role, current(t))
+		goal := created.Load() + 30
+		wait.Until(t, "the client creates more keys", func() bool { return created.Load() >= goal })
+	}
+	stop()
+
+	for seen := int64(0); seen < created.Load(); {
+		response, open := <-watch
+		require.True(t, open, "the watch has ended after %d of %d keys", seen, created.Load())
+		require.NoError(t, response.Err())
+		for _, event := range response.Events {
+			require.Equal(t, etcdKey(seen), string(event.Kv.Key))
+			seen++
+		}
+	}
+
+	stored, err := etcd.Get(ctx, etcdKey(0), clientv3.WithRange(etcdKey(created.Load())))
+	require.NoError(t, err)
+	require.Len(t, stored.Kvs, int(created.Load()))
+}
+
+func etcdKey(n int64) string { return fmt.Sprintf("key/%08d", n) }
+
+// createEtcdKeys creates one key after another until stop is called, and counts those that were
+// acknowledged.
+func createEtcdKeys(ctx context.Context, etcd *clientv3.Client) (created *atomic.Int64, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	created = new(atomic.Int64)
+
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for ctx.Err() == nil {
+			// The condition makes it safe to repeat a request whose gateway has stopped.
+			key := etcdKey(created.Load())
+			absent := clientv3.Compare(clientv3.Version(key), "=", 0)
+			if _, err := etcd.Txn(ctx).If(absent).Then(clientv3.OpPut(key, "value")).Commit(); err == nil {
+				created.Add(1)
+			}
+		}
+	})
+
+	return created, func() {
+		cancel()
+		writer.Wait()
+	}
+}
