@@ -11,6 +11,7 @@
 //	make mutants SUITE=list
 //	make mutants SUITE=txn
 //	make mutants SUITE=txn MUTANTS_FLAGS='-only T6-own-lock -full'
+//	make mutants SUITE=all MUTANTS_FLAGS='-sample 8 -seed 7'
 //
 // The runner stops at the first test that catches a mutant. It begins with the rigs of the mutant's
 // own package, and within them with the tests that tests/proof.md names for the mutant. A failure

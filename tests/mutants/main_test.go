@@ -16,7 +16,9 @@ import (
 )
 
 var (
-	suiteName = flag.String("suite", "", "plant the mutants of this suite; list names the suites")
+	suiteName = flag.String("suite", "", "plant the mutants of this suite, or a -sample of all; list names the suites")
+	sample    = flag.Int("sample", 8, "with -suite all: the number of mutants")
+	seed      = flag.Uint64("seed", 1, "with -suite all: chooses the mutants")
 	full      = flag.Bool("full", false, "run every rig on every mutant")
 	only      = flag.String("only", "", "plant only these mutants, separated by commas")
 	onlyRigs  = flag.String("rigs", "", "run only these rigs, separated by commas")
@@ -34,12 +36,20 @@ func TestMutants(t *testing.T) {
 	case *suiteName == "list":
 		fmt.Print(listSuites())
 		return
+	case *suiteName == "all":
+		plantSample(t)
+		return
 	case s == nil:
 		t.Fatalf("no suite is called %q; the suites are:\n%s", *suiteName, listSuites())
 	}
 
 	mutants, err := choose(s.mutants, *only, func(m Mutant) string { return m.Name })
 	require.NoError(t, err, "-only")
+	plantAll(t, s, mutants)
+}
+
+// plantAll judges some mutants of a suite, and reports the table.
+func plantAll(t *testing.T, s *suite, mutants []Mutant) {
 	known, err := readVerdicts(*keep, *full)
 	require.NoError(t, err, "-keep")
 	run := newRunner(t, s)
