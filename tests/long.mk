@@ -1,10 +1,12 @@
 # The campaigns, and the other targets that answer one question each. The Makefile includes this
-# file, and `make campaigns` lists it by the topics that ##@ marks. CI runs the short forms of some;
-# see .ci/run.
+# file, and `make campaigns` lists it by the topics that ##@ marks. .ci/parts says when CI runs each,
+# and in which form.
 
-LAST_RELEASE := bbd5f9f
+LAST_RELEASE := $(shell awk '/^[0-9.]+ [0-9a-f]/ { commit = $$2 } END { print commit }' internal/release/releases.txt)
 PLATFORMS    := linux/amd64 linux/arm64 linux/riscv64 darwin/arm64 windows/amd64 freebsd/amd64
 SEEDS        ?= 20
+PAIRS        ?= 7
+IDLE_REGIONS ?= 10000
 PARTS        ?= raw,txn,rights,neighbour
 
 ##@ source
@@ -31,7 +33,7 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 # The recipes start thousands of short processes, which need not collect their garbage.
 .PHONY: readme
 readme: build ## every command of the README and the manual, and the examples
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO_TEST) -count=1 -timeout 18m -v ./tests/readme
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO_TEST) -count=1 -timeout 18m -v ./tests/readme $(README_FLAGS)
 
 .PHONY: production
 production: build ## follows the page on production on hosts in namespaces, each with its own systemd (needs root, systemd, ip, curl)
@@ -149,7 +151,7 @@ backup: build ## ten backups of a bank under the faults of chaos, on each engine
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine pebble
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 80
 	$(GO) test -count=1 -timeout 30m -v ./backup -run TestManyKeyspaces -keyspaces 1000
-	$(GO) test -count=1 -timeout 30m ./tests/keyspaces -run TestBackupsAgainstAModel -backup-seeds 12 -backup-steps 80
+	$(GO) test -count=1 -timeout 30m ./tests/keyspaces -run TestBackupsAgainstAModel -backup-seed $(FIRST_SEED) -backup-seeds 12 -backup-steps 80
 	$(GO) test -count=1 -timeout 30m -v ./backup/internal/layer -run TestALongChain -layers 60480
 
 .PHONY: chaos-long
@@ -291,17 +293,17 @@ figures: build ## first put from exec, idle memory, size of the binary; FIGURES_
 
 .PHONY: region-errors
 region-errors: build ## a client's region errors while leaders move, without and with the watch (3 minutes)
-	$(GO) run ./tests/figures -flotilla $(BIN) -moving-leaders 20s
+	$(GO) run ./tests/figures -flotilla $(BIN) -moving-leaders 20s $(FIGURES_FLAGS)
 
 .PHONY: bench-replica-reads
 bench-replica-reads: build ## the CPU of follower reads and stale reads, and the closing of 10,000 idle regions (6 minutes)
-	$(GO) run ./tests/figures -flotilla $(BIN) -closing 10000 $(FIGURES_FLAGS)
-	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads 7 $(FIGURES_FLAGS)
+	$(GO) run ./tests/figures -flotilla $(BIN) -closing $(IDLE_REGIONS) $(FIGURES_FLAGS)
+	$(GO) run ./tests/figures -flotilla $(BIN) -replica-reads $(PAIRS) $(FIGURES_FLAGS)
 
 .PHONY: bench-watch
 bench-watch: build ## the time from commit to event, the rate of commits with a watcher, and 1,000 idle watches (4 minutes)
-	missed=0; for part in '-watch-load 256' '-watch-idle 16' '-watch-idle 10000'; do \
-		$(GO) run ./tests/figures -flotilla $(BIN) $$part -pairs 7 -settle 10s $(FIGURES_FLAGS) || missed=1; \
+	missed=0; for part in '-watch-load 256' '-watch-idle 16' '-watch-idle $(IDLE_REGIONS)'; do \
+		$(GO) run ./tests/figures -flotilla $(BIN) $$part -pairs $(PAIRS) -settle 10s $(FIGURES_FLAGS) || missed=1; \
 	done; exit $$missed
 
 .PHONY: bench-keyspaces
@@ -366,7 +368,7 @@ bench-locks: build ## 1,000 clients on one locked key against one, the time to r
 
 .PHONY: bench-slow
 bench-slow: ## what the trace of a write costs, and a list of the slow requests of 100 stores
-	$(GO) test -p 1 -run XXX -bench . -benchmem -cpu 1 ./internal/phase ./scheduler/internal/storequery
+	$(GO) test -p 1 -run XXX -bench . -benchmem -cpu 1 ./internal/phase ./scheduler/internal/storequery $(BENCH_FLAGS)
 
 .PHONY: bench-snapshots
 bench-snapshots: ## a region of 256 MiB, per engine: built, sent and verified, installed and durable
@@ -378,7 +380,7 @@ bench-raft: ## a proposal in our Raft core and in etcd's, one process, and what 
 
 .PHONY: gc-latency
 gc-latency: build ## the p99 of a load at half capacity while 1,000,000 old versions are collected (4 minutes for each engine)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/collection -run TestLatency -latency $(BENCH_FLAGS)
 
 .PHONY: gateway-memory
 gateway-memory: build ## measure a gateway's memory with 300 clients and values of 6 MiB (Linux, 1 minute)

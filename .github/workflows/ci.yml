@@ -1,22 +1,67 @@
 name: CI
 
+# A pull request gets the core, a push to main all suites, and each night one share.
 on:
+  pull_request:
   push:
     branches: [main]
-  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      arguments:
+        description: The arguments of .ci/run, such as "nightly 3"
+        default: all
+      seed:
+        description: The seed of an earlier run
 
 permissions:
   contents: read
 
 jobs:
   ci:
-    runs-on: ubuntu-latest
-    timeout-minutes: 210
+    runs-on: ubuntu-24.04
+    timeout-minutes: 200 # .ci/run ends earlier, and names what hangs
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the upgrade test and the API check build the releases from history
+          persist-credentials: false
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: .ci/run
+          cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, etcdctl and SeaweedFS
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        with:
+          init-shell: none
+
+      # The image has nginx without this module, so .ci/needs would not install it.
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq libnginx-mod-stream
+
+      # Power cuts, full disks, namespaces and packages need root.
+      - name: Run .ci/run as root
+        env:
+          ARGUMENTS: ${{ inputs.arguments }}
+          CI_SEED: ${{ inputs.seed }}
+          CI_STRICT: 1
+        run: |
+          case $GITHUB_EVENT_NAME in
+          pull_request) arguments=(core) ;;
+          push) arguments=(all) ;;
+          schedule) arguments=(nightly "$(date -u +%u)") ;;
+          *) read -ra arguments <<<"$ARGUMENTS" ;;
+          esac
+          sudo git config --system --add safe.directory '*'
+          sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run "${arguments[@]}"
+
+      - name: Give the logs and the caches back to the runner
+        if: always()
+        run: sudo chown -R "$USER" . "$(go env GOCACHE)" "$(go env GOMODCACHE)"
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: |
+            bin/ci
+            **/testdata/fuzz

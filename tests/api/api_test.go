@@ -21,7 +21,7 @@ const (
 )
 
 // addedPackages lists the importable packages that the last release does not have.
-var addedPackages = []string{"docs", "gateway", "kv/client/lock"}
+var addedPackages []string
 
 // versions lists the constants whose values may change, because they name the newest version of
 // something.

@@ -27,7 +27,7 @@ func isolated(t *testing.T, test func(*site)) {
 		return
 	}
 	if os.Getenv("FLOTILLA_BIN") == "" || os.Getuid() != 0 {
-		t.Skip("this test needs root and FLOTILLA_BIN; run make containers")
+		t.Skip("UNTESTED: this test needs root and FLOTILLA_BIN; run make containers")
 	}
 	t.Parallel()
 	c := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short()),
@@ -36,7 +36,7 @@ func isolated(t *testing.T, test func(*site)) {
 	c.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWPID | unix.CLONE_NEWNET, Unshareflags: unix.CLONE_NEWNS}
 	out, err := c.CombinedOutput()
 	if errors.Is(err, unix.EPERM) {
-		t.Skip("this machine does not permit new namespaces")
+		t.Skip("UNTESTED: this machine does not permit new namespaces")
 	}
 	t.Logf("\n%s", out)
 	require.NoError(t, err)

@@ -51,7 +51,7 @@ func names(engine string) crashfs.Names {
 func start(t *testing.T, engine string, stores int, seed uint64) *machines {
 	t.Helper()
 	if err := crashfs.Available(); err != nil {
-		t.Skipf("SKIPPED, durability of the cluster is not checked: %v", err)
+		t.Skipf("UNTESTED: durability of the cluster: %v", err)
 	}
 	t.Logf("seed %d (-seed repeats it)", seed)
 	dir, err := os.MkdirTemp("", "flotilla-crash-")

@@ -60,7 +60,7 @@ func mapAndStore(path string) error {
 func mount(t *testing.T, o crashfs.Options) *crashfs.FS {
 	t.Helper()
 	if err := crashfs.Available(); err != nil {
-		t.Skipf("SKIPPED, durability is not checked: %v", err)
+		t.Skipf("UNTESTED: durability: %v", err)
 	}
 	f, err := crashfs.Mount(t.TempDir(), o)
 	require.NoError(t, err)

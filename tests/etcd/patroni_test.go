@@ -13,7 +13,7 @@ const python = "/usr/bin/python3"
 func TestPatroniFailsOver(t *testing.T) {
 	needPrograms(t, "etcd")
 	if exec.Command(python, "-c", "import patroni.dcs.etcd3").Run() != nil {
-		t.Skip("install Debian's packages patroni and python3-etcd")
+		t.Skip("UNTESTED: Patroni: install Debian's packages patroni and python3-etcd")
 	}
 
 	// Patroni watches from the revision of its list, and not from the next one. It does not notice a

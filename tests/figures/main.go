@@ -27,6 +27,8 @@ const (
 	binaryGoal   = 45_000_000
 )
 
+var goals = flag.Bool("goals", true, "fail if a goal is missed")
+
 func main() {
 	binary := flag.String("flotilla", "bin/flotilla", "the stripped binary to measure")
 	starts := flag.Int("starts", 20, "cold starts of the demo")
@@ -102,7 +104,7 @@ func newTable(columns ...any) table.Writer {
 }
 
 func missedGoal(missed bool) error {
-	if missed {
+	if missed && *goals {
 		return errors.New("a goal is missed")
 	}
 	return nil

@@ -24,11 +24,11 @@ func apart(t *testing.T) bool {
 	}
 	for _, tool := range []string{"mkfs.ext4", "mount"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("no small disk can be made here: %v", err)
+			t.Skipf("UNTESTED: no small disk can be made here: %v", err)
 		}
 	}
 	if os.Geteuid() != 0 {
-		t.Skip("no small disk can be mounted here: that needs root")
+		t.Skip("UNTESTED: no small disk can be mounted here: that needs root")
 	}
 	c := exec.Command(os.Args[0], "-test.v", "-test.run", "^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 	binary, err := process.Binary() // built once for all processes
@@ -38,7 +38,7 @@ func apart(t *testing.T) bool {
 	out, err := c.CombinedOutput()
 	switch {
 	case os.IsPermission(err):
-		t.Skipf("no small disk can be mounted here: %v", err)
+		t.Skipf("UNTESTED: no small disk can be mounted here: %v", err)
 	case err != nil:
 		t.Fatalf("%v\n%s", err, out)
 	case strings.Contains(string(out), "--- SKIP"):
@@ -59,7 +59,7 @@ func mount(t *testing.T, dir string, mib int64) {
 	require.NoError(t, err, "%s", out)
 	require.NoError(t, os.MkdirAll(dir, 0o700))
 	if out, err := exec.Command("mount", "-o", "loop", image, dir).CombinedOutput(); err != nil {
-		t.Skipf("no small disk can be mounted here: %v: %s", err, out)
+		t.Skipf("UNTESTED: no small disk can be mounted here: %v: %s", err, out)
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }) // else the end of the name space does it
 }

@@ -19,6 +19,7 @@ import (
 
 var (
 	figures = flag.Bool("figures", false, "measure with processes")
+	goals   = flag.Bool("goals", true, "fail if a goal of speed is missed")
 	clients = flag.Int("clients", 1000, "of the hot key")
 	pairs   = flag.Int("pairs", 5, "runs with one client and with all, in turn; rings of each size; waits of each time-out")
 	run     = flag.Duration("duration", 10*time.Second, "of each run on the hot key")
@@ -49,7 +50,7 @@ func measureRings(t *testing.T, c *cluster) {
 			took = append(took, members[victim(t, members)].ended.Sub(closed).Round(time.Millisecond))
 		}
 		t.Logf("ring of %2d: reported to one member after %v, at most %v", size, measure.Median(took), slices.Max(took))
-		if slices.Max(took) > 200*time.Millisecond {
+		if *goals && slices.Max(took) > 200*time.Millisecond {
 			t.Error("the goal is 200 ms")
 		}
 	}
@@ -68,7 +69,7 @@ func measureTimeouts(t *testing.T, c *cluster) {
 			require.NotNil(t, r.Errors[0].Locked)
 		}
 		t.Logf("time-out of %v: late by %v, at most %v", timeout, measure.Median(late), slices.Max(late))
-		if slices.Min(late) < 0 || slices.Max(late) > 100*time.Millisecond {
+		if slices.Min(late) < 0 || *goals && slices.Max(late) > 100*time.Millisecond {
 			t.Error("the goal is 0 to 100 ms")
 		}
 	}
@@ -88,7 +89,7 @@ func measureHotKey(t *testing.T, endpoints []string) {
 
 	ratio := measure.Ratio(rates[1], rates[0])
 	t.Logf("%d clients reach %.2f of the rate of one (%.2f to %.2f)", *clients, ratio.Median, ratio.Low, ratio.High)
-	if ratio.Median < 0.7 {
+	if *goals && ratio.Median < 0.7 {
 		t.Error("the goal is 0.7")
 	}
 }

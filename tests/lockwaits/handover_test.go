@@ -25,7 +25,7 @@ func measureHandovers(t *testing.T, endpoints []string) {
 		p99 := measure.Percentile(took, 99)
 		t.Logf("%2d waiting: a released lock arrives after %v, p99 %v, in %d handovers",
 			waiters, measure.Median(took), p99, len(took))
-		if p99 > 200*time.Millisecond {
+		if *goals && p99 > 200*time.Millisecond {
 			t.Error("the goal is 200 ms")
 		}
 	}

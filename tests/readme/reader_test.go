@@ -96,7 +96,7 @@ func (r *reader) do(s step, machine string) {
 func (r *reader) need(place, command string) {
 	r.Helper()
 	if exec.Command("sh", "-c", command).Run() != nil {
-		r.Skipf("SKIPPED: %s needs what this system lacks; this fails: %s", place, command)
+		r.Skipf("UNTESTED: %s needs what this system lacks; this fails: %s", place, command)
 	}
 }
 
@@ -151,7 +151,7 @@ func freeNetwork(t *testing.T) string {
 			return network
 		}
 	}
-	t.Skipf("SKIPPED: this system has one loopback address, and the manual's machines need three: %v", err)
+	t.Skipf("UNTESTED: this system has one loopback address, and the manual's machines need three: %v", err)
 	return ""
 }
 

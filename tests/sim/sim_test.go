@@ -170,7 +170,8 @@ func TestSeeds(t *testing.T) {
 					t.Errorf("%v: none", count)
 				}
 			}
-			if *seedsFlag < 500 {
+			// Other seeds could fall short of these numbers by chance.
+			if *seedsFlag < 500 || *firstFlag != 1 {
 				return
 			}
 			least := tenant.least

@@ -40,7 +40,7 @@ type rig struct {
 func newRig(t *testing.T, engine string) *rig {
 	t.Helper()
 	if err := crashfs.Available(); err != nil {
-		t.Skipf("SKIPPED, durability of the engines is not checked: %v", err)
+		t.Skipf("UNTESTED: durability of the engines: %v", err)
 	}
 	t.Logf("seed %d (-seed repeats it)", *seed)
 	dir, err := os.MkdirTemp("", "flotilla-enginecut-")

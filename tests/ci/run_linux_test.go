@@ -1,0 +1,103 @@
+package ci
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// result is what a run of the script has done.
+type result struct {
+	code     int
+	output   string
+	verdicts string // of the summary, as in "a=ok b=FAILED"
+}
+
+var summaryRow = regexp.MustCompile(`(?m)^(\S+) +(\S.*?) +\d+s, +\d+s of CPU$`)
+
+// run runs a command line in a directory that has a copy of .ci with another table.
+func run(t *testing.T, table, commandLine string) result {
+	t.Helper()
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir+"/.ci", os.DirFS(root+"/.ci")))
+	require.NoError(t, os.WriteFile(dir+"/.ci/parts", []byte(table+"\n"), 0o644))
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip("the script needs bash")
+	}
+
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", commandLine)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "CI_SEED=", "CI_STRICT=", "CI_LIMIT=")
+	output, err := cmd.CombinedOutput()
+	require.NotNil(t, cmd.ProcessState, err)
+
+	var verdicts []string
+	_, summary, _ := strings.Cut(string(output), "=== summary")
+	for _, row := range summaryRow.FindAllStringSubmatch(summary, -1) {
+		verdicts = append(verdicts, row[1]+"="+row[2])
+	}
+	return result{cmd.ProcessState.ExitCode(), string(output), strings.Join(verdicts, " ")}
+}
+
+func TestRunsAndVerdicts(t *testing.T) {
+	const (
+		passing    = "a core memory true\nb 1,all - true && \\\n true\nc 1,2 - true"
+		failing    = "a core,1 - false; true\nb core,1 - true"
+		lacking    = "a core,1 no-such-program true\nb core,1 - true"
+		incomplete = "a core - echo 'x_test.go:1: UNTESTED: power cuts'"
+	)
+	for _, c := range []struct {
+		table, commandLine string
+		code               int
+		verdicts, says     string
+	}{
+		{passing, ".ci/run", 0, "a=ok", "all parts passed"},
+		{passing, ".ci/run all", 0, "a=ok b=ok", ""},
+		{passing, ".ci/run nightly 1", 0, "b=ok c=ok", ""},
+		{passing, ".ci/run c a", 0, "a=ok c=ok", ""},
+
+		{passing, ".ci/run a d", 2, "", `no part is called "d"`},
+		{passing, ".ci/run ''", 2, "", "a b c"},
+		{passing, ".ci/run nightly", 2, "", "nightly takes one number"},
+		{passing, ".ci/run nightly 8", 2, "", "nightly takes one number"},
+		{passing, "CI_SEED=x .ci/run", 2, "", "must be positive numbers"},
+
+		{failing, "CI_SEED=7 .ci/run", 1, "a=FAILED", "CI_SEED=7 .ci/run a"},
+		{failing, ".ci/run nightly 1", 1, "a=FAILED b=ok", ""},
+
+		{lacking, ".ci/run", 0, "a=SKIPPED b=ok", "did not run in full: a"},
+		{lacking, "CI_STRICT=1 .ci/run", 1, "a=SKIPPED", "lacks: no-such-program"},
+		{lacking, ".ci/run all", 1, "a=SKIPPED", ""},
+		{lacking, ".ci/run nightly 1", 1, "a=SKIPPED b=ok", ""},
+		{incomplete, ".ci/run", 0, "a=INCOMPLETE", "did not run in full: a"},
+		{incomplete, ".ci/run all", 1, "a=INCOMPLETE", ""},
+
+		{"a 1 - sleep 600\nb 1 - true", "CI_LIMIT=1 .ci/run nightly 1", 1, "a=TIMED OUT", "FAILED: a."},
+	} {
+		r := run(t, c.table, c.commandLine)
+		require.Equal(t, c.code, r.code, "%s\n%s", c.commandLine, r.output)
+		require.Equal(t, c.verdicts, r.verdicts, "%s\n%s", c.commandLine, r.output)
+		require.Contains(t, r.output, c.says, c.commandLine)
+	}
+}
+
+func TestSeedIsNewAndCanBeRepeated(t *testing.T) {
+	drawn := func(commandLine string) (seed, items string) {
+		output := run(t, "a 1 - echo ok $seed: $(pick 9 {1..99})", commandLine).output
+		match := regexp.MustCompile(`(?m)^ok (\d+):((?: \d+){9})$`).FindStringSubmatch(output)
+		require.NotNil(t, match, output)
+		require.Contains(t, output, "seed "+match[1])
+		return match[1], match[2]
+	}
+
+	seed, items := drawn(".ci/run nightly 1")
+	_, others := drawn(".ci/run nightly 1")
+	require.NotEqual(t, items, others)
+
+	_, repeated := drawn("CI_SEED=" + seed + " .ci/run a")
+	require.Equal(t, items, repeated)
+}
