@@ -65,7 +65,7 @@ func (c *call) authorize(ctx context.Context, right keyspace.Right) error {
 	e := c.endpoint
 	v := e.view.Load()
 	if v.allows(c.who, right) != nil {
-		e.server.follower.catalog.refresh(ctx) // the keyspace or the grant may be new
+		e.server.schedulerPoller.catalog.refresh(ctx) // the keyspace or the grant may be new
 		v = e.view.Load()
 		if err := v.allows(c.who, right); err != nil {
 			return err

@@ -35,7 +35,7 @@ func offlineEndpoint(t *testing.T, k keyspace.Keyspace) *endpoint {
 	e := newEndpoint(s, config)
 	t.Cleanup(e.rpc.Stop)
 
-	s.endpoints, s.follower = []*endpoint{e}, newFollower(s)
+	s.endpoints, s.schedulerPoller = []*endpoint{e}, newSchedulerPoller(s)
 	e.view.Store(&view{
 		catalog: new(keyspace.Catalog), keyspace: &k,
 		binding: &binding{bindingKey: bindingKey{keyspaceID: k.ID}, retire: func() {}},
@@ -58,7 +58,7 @@ func TestNoSpaceFromNineTenthsOfTheQuota(t *testing.T) {
 	e := offlineEndpoint(t, keyspace.Keyspace{ID: 2, Quota: keyspace.Quota{Bytes: 1000}})
 	spaceAt := func(id, bytes int) error {
 		list := fmt.Sprintf(`{"keyspaces":[{"name":"k","id":%d,"usage":{"bytes":%d}}]}`, id, bytes)
-		require.NoError(t, e.server.follower.pollSizes(t.Context(), responding(list)))
+		require.NoError(t, e.server.schedulerPoller.pollSizes(t.Context(), responding(list)))
 		return e.checkSpace()
 	}
 
@@ -67,18 +67,18 @@ func TestNoSpaceFromNineTenthsOfTheQuota(t *testing.T) {
 	assert.NoError(t, spaceAt(1, 900), "that is the size of a dropped keyspace")
 }
 
-func TestFollowerLearnsTheLifeTime(t *testing.T) {
-	f := newFollower(nil)
-	require.NoError(t, f.pollGC(t.Context(), responding(`{"life_time":"15m0s"}`)))
-	require.Error(t, f.pollGC(t.Context(), responding(`{}`)))
-	assert.Equal(t, 15*time.Minute, f.gcLifeTime())
+func TestSchedulerPollerLearnsTheLifeTime(t *testing.T) {
+	p := newSchedulerPoller(nil)
+	require.NoError(t, p.pollGC(t.Context(), responding(`{"life_time":"15m0s"}`)))
+	require.Error(t, p.pollGC(t.Context(), responding(`{}`)))
+	assert.Equal(t, 15*time.Minute, p.gcLifeTime())
 }
 
 func TestPermissionsExpireWithoutAScheduler(t *testing.T) {
 	e := offlineEndpoint(t, keyspace.Keyspace{})
 	after := func(outage time.Duration) error {
-		e.server.follower.failingSince = time.Now().Add(-outage)
-		e.server.follower.lackCatalog(context.DeadlineExceeded)
+		e.server.schedulerPoller.failingSince = time.Now().Add(-outage)
+		e.server.schedulerPoller.lackCatalog(context.DeadlineExceeded)
 		return e.view.Load().allows(caller.Identity{}, keyspace.Read)
 	}
 	assert.NoError(t, after(time.Hour), "without TLS there are none")

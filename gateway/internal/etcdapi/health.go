@@ -20,7 +20,7 @@ var clusterVersion = version.Cluster(version.Version) + ".0"
 // checkHealth returns nil if a linearizable read is possible.
 func (e *endpoint) checkHealth(ctx context.Context) error {
 	if e.view.Load().err != nil {
-		e.server.follower.catalog.refresh(ctx)
+		e.server.schedulerPoller.catalog.refresh(ctx)
 	}
 	v := e.view.Load()
 	if v.err != nil {

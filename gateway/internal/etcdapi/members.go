@@ -63,7 +63,7 @@ func (m *members) learn(gateways []admin.Gateway, now time.Time) {
 func (m *members) MemberList(ctx context.Context, _ *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	e := m.endpoint
 	if len(e.ClientURLs) == 0 {
-		e.server.follower.gateways.refresh(ctx)
+		e.server.schedulerPoller.gateways.refresh(ctx)
 	}
 
 	list, err := m.listFor(dialedAddr(ctx))

@@ -80,7 +80,8 @@ func (c *call) count(err error) {
 	e.server.metrics.requests.WithLabelValues(e.Keyspace, name, status.Code(err).String()).Inc()
 }
 
-// sampleMetrics updates the series that describe the endpoints' state. Only the follower calls it.
+// sampleMetrics updates the series that describe the endpoints' state. Only the schedulerPoller
+// calls it.
 func (s *Server) sampleMetrics() {
 	for _, e := range s.endpoints {
 		s.metrics.sample(e)

@@ -47,14 +47,14 @@ type Endpoint struct {
 
 // Server serves all etcd endpoints of a gateway.
 type Server struct {
-	o         Options
-	metrics   *metrics
-	endpoints []*endpoint
-	follower  *follower
-	arriving  chan struct{}       // has an element for each large request that waits for memory
-	lists     *semaphore.Weighted // limits the RangeStreams
+	o               Options
+	metrics         *metrics
+	endpoints       []*endpoint
+	schedulerPoller *schedulerPoller
+	arriving        chan struct{}       // has an element for each large request that waits for memory
+	lists           *semaphore.Weighted // limits the RangeStreams
 
-	ctx    context.Context // its end stops the follower and closes the stores
+	ctx    context.Context // its end stops the schedulerPoller and closes the stores
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 }
@@ -71,8 +71,8 @@ func Start(o Options) *Server {
 	for _, config := range o.Endpoints {
 		s.endpoints = append(s.endpoints, newEndpoint(s, config))
 	}
-	s.follower = newFollower(s)
-	s.follower.start()
+	s.schedulerPoller = newSchedulerPoller(s)
+	s.schedulerPoller.start()
 
 	for _, e := range s.endpoints {
 		s.tasks.Go(func() { _ = e.rpc.Serve(e.Port.RPC()) }) // fails only with the port

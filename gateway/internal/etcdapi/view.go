@@ -144,7 +144,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 	}
 
 	store := etcdstore.Open(etcdstore.Options{
-		Client: kv, Scheduler: s.o.Scheduler, LifeTime: s.follower.gcLifeTime, Logger: e.log,
+		Client: kv, Scheduler: s.o.Scheduler, LifeTime: s.schedulerPoller.gcLifeTime, Logger: e.log,
 		CacheBytes: s.o.CacheBytes / len(s.o.Endpoints),
 	})
 	open, end := context.WithCancel(s.ctx)

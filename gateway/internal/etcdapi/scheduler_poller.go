@@ -21,8 +21,8 @@ const (
 	catalogPatience = 10 * time.Second
 )
 
-// follower tells the endpoints what the scheduler knows.
-type follower struct {
+// schedulerPoller tells the endpoints what the scheduler knows.
+type schedulerPoller struct {
 	*Server
 	catalog, sizes, gateways *poller
 
@@ -30,78 +30,78 @@ type follower struct {
 	failingSince time.Time // of the requests for the catalog
 }
 
-func newFollower(s *Server) *follower {
-	return &follower{Server: s, catalog: newPoller(), sizes: newPoller(), gateways: newPoller()}
+func newSchedulerPoller(s *Server) *schedulerPoller {
+	return &schedulerPoller{Server: s, catalog: newPoller(), sizes: newPoller(), gateways: newPoller()}
 }
 
-func (f *follower) start() {
-	f.tasks.Go(func() { f.catalog.run(f.ctx, catalogInterval, f.pollCatalog) })
-	f.tasks.Go(func() { f.sizes.run(f.ctx, detailsInterval, f.overHTTP(f.pollSizes)) })
-	f.tasks.Go(func() { f.gateways.run(f.ctx, detailsInterval, f.overHTTP(f.pollGateways)) })
-	f.tasks.Go(func() { newPoller().run(f.ctx, detailsInterval, f.overHTTP(f.pollGC)) })
+func (p *schedulerPoller) start() {
+	p.tasks.Go(func() { p.catalog.run(p.ctx, catalogInterval, p.pollCatalog) })
+	p.tasks.Go(func() { p.sizes.run(p.ctx, detailsInterval, p.overHTTP(p.pollSizes)) })
+	p.tasks.Go(func() { p.gateways.run(p.ctx, detailsInterval, p.overHTTP(p.pollGateways)) })
+	p.tasks.Go(func() { newPoller().run(p.ctx, detailsInterval, p.overHTTP(p.pollGC)) })
 }
 
-func (f *follower) pollCatalog(ctx context.Context) {
-	defer f.sampleMetrics()
+func (p *schedulerPoller) pollCatalog(ctx context.Context) {
+	defer p.sampleMetrics()
 
-	c, err := f.o.Scheduler.Catalog(ctx)
+	c, err := p.o.Scheduler.Catalog(ctx)
 	if err != nil {
-		f.lackCatalog(err)
+		p.lackCatalog(err)
 		return
 	}
 
-	f.failingSince = time.Time{}
-	for _, e := range f.endpoints {
+	p.failingSince = time.Time{}
+	for _, e := range p.endpoints {
 		v := e.viewOf(ctx, c)
 		e.publish(v)
 		if v.err == nil && v.keyspace.Quota.Bytes > 0 {
-			f.sizes.wake()
+			p.sizes.wake()
 		}
 	}
 }
 
 // lackCatalog closes the endpoints when their permissions can no longer be trusted. A gateway that is
 // cut off could otherwise serve serializable reads to a revoked caller for ever.
-func (f *follower) lackCatalog(cause error) {
-	if f.failingSince.IsZero() {
-		f.failingSince = time.Now()
+func (p *schedulerPoller) lackCatalog(cause error) {
+	if p.failingSince.IsZero() {
+		p.failingSince = time.Now()
 	}
 
 	why := errNoCatalog
 	if entry, _ := errcode.Of(cause); entry.Code == errcode.PermissionDenied {
 		why = status.Errorf(codes.Unavailable, "flotilla: the scheduler rejects the gateway: %v", cause)
-	} else if !f.o.TLS.Enabled() || time.Since(f.failingSince) < catalogPatience {
+	} else if !p.o.TLS.Enabled() || time.Since(p.failingSince) < catalogPatience {
 		return
 	}
 
-	for _, e := range f.endpoints {
+	for _, e := range p.endpoints {
 		e.publish(&view{err: why, binding: e.view.Load().binding})
 	}
 }
 
 // overHTTP returns a poll of the scheduler's HTTP API. After a failure, the last result stays.
-func (f *follower) overHTTP(poll func(context.Context, *admin.Client) error) func(context.Context) {
+func (p *schedulerPoller) overHTTP(poll func(context.Context, *admin.Client) error) func(context.Context) {
 	failing := false
 	return func(ctx context.Context) {
-		api, err := f.o.Admin(ctx)
+		api, err := p.o.Admin(ctx)
 		if err == nil {
 			err = poll(ctx, api)
 		}
 
-		if err != nil && !failing && f.ctx.Err() == nil {
-			f.o.Logger.Warn("etcd endpoints cannot renew their sizes, members or gc.life-time", "err", err)
+		if err != nil && !failing && p.ctx.Err() == nil {
+			p.o.Logger.Warn("etcd endpoints cannot renew their sizes, members or gc.life-time", "err", err)
 		}
 		failing = err != nil
 	}
 }
 
-func (f *follower) pollSizes(ctx context.Context, api *admin.Client) error {
+func (p *schedulerPoller) pollSizes(ctx context.Context, api *admin.Client) error {
 	list, _, err := keyspaceadmin.New(api).List(ctx)
 	if err != nil {
 		return err
 	}
 
-	for _, e := range f.endpoints {
+	for _, e := range p.endpoints {
 		for _, k := range list.Keyspaces {
 			if k.Name == e.Keyspace {
 				e.usage.Store(&usage{keyspaceID: k.ID, bytes: k.Usage.Bytes})
@@ -111,19 +111,19 @@ func (f *follower) pollSizes(ctx context.Context, api *admin.Client) error {
 	return nil
 }
 
-func (f *follower) pollGateways(ctx context.Context, api *admin.Client) error {
+func (p *schedulerPoller) pollGateways(ctx context.Context, api *admin.Client) error {
 	list, _, err := api.Gateways(ctx)
 	if err != nil {
 		return err
 	}
 
-	for _, e := range f.endpoints {
+	for _, e := range p.endpoints {
 		e.members.learn(list.Gateways, time.Now())
 	}
 	return nil
 }
 
-func (f *follower) pollGC(ctx context.Context, api *admin.Client) error {
+func (p *schedulerPoller) pollGC(ctx context.Context, api *admin.Client) error {
 	gc, _, err := api.GC(ctx)
 	if err != nil {
 		return err
@@ -131,10 +131,10 @@ func (f *follower) pollGC(ctx context.Context, api *admin.Client) error {
 
 	life, err := time.ParseDuration(gc.LifeTime)
 	if err == nil {
-		f.lifeTime.Store(int64(life))
+		p.lifeTime.Store(int64(life))
 	}
 	return err
 }
 
 // gcLifeTime returns 0 until the scheduler has responded.
-func (f *follower) gcLifeTime() time.Duration { return time.Duration(f.lifeTime.Load()) }
+func (p *schedulerPoller) gcLifeTime() time.Duration { return time.Duration(p.lifeTime.Load()) }
