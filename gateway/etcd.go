@@ -91,7 +91,8 @@ func (s *Server) advertisedEtcd() map[string]string {
 
 func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
 	s.etcd = etcdapi.Start(etcdapi.Options{
-		Endpoints: s.etcdPorts, Service: s.service, Scheduler: s.scheduler, Admin: s.links.admin,
+		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
+		Scheduler: s.scheduler, Admin: s.links.admin,
 		Client: o.Client, TLS: o.TLS, Logger: s.log, Registry: m.registry, Idle: idleTimeout, Stall: o.Stall,
 		CacheBytes: s.service.ResponseMemory() / 2, // a sixteenth of gateway.memory-limit
 	})

@@ -25,7 +25,7 @@ type Call struct {
 // Begin admits a request of the given size. It waits up to five seconds for memory. The caller must
 // call End.
 func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes int64) (*Call, error) {
-	if err := s.revoked.check(who); err != nil {
+	if err := s.CheckCertificate(who); err != nil {
 		return nil, err
 	}
 	if err := s.calls.take(who); err != nil {
@@ -99,7 +99,7 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	t := target{txn: req.GetTxn(), maxKey: MaxKey}
 	key := clientKey{who: c.who, keyspace: req.GetKeyspace()}
 	if key.keyspace != "" {
-		k, err := c.service.cluster.keyspace(ctx, key.keyspace)
+		k, err := c.service.catalog.keyspace(ctx, key.keyspace)
 		if err != nil {
 			return t, err
 		}

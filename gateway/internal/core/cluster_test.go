@@ -46,9 +46,9 @@ func TestKeyspaceOfAPIV2KeepsItsKindsApart(t *testing.T) {
 }
 
 func (r *rig) expireCatalog() {
-	old := *r.service.cluster.catalog.Load()
-	old.asked = old.asked.Add(-catalogLife)
-	r.service.cluster.catalog.Store(&old)
+	old := *r.service.catalog.state.Load()
+	old.checked = old.checked.Add(-catalogLife)
+	r.service.catalog.state.Store(&old)
 }
 
 func TestNameFollowsAKeyspaceThatIsCreatedAgain(t *testing.T) {

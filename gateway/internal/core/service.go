@@ -23,7 +23,7 @@ type Service struct {
 	clusterID func() uint64 // 0 until a scheduler has responded, which Call.open ensures
 	timeout   time.Duration
 	cluster   *cluster
-	revoked   revocations
+	catalog   *Catalog
 	clients   *clients
 
 	calls, parked, watches, orderedWatches *places
@@ -39,8 +39,8 @@ func New(o Options) *Service {
 	s := &Service{
 		clusterID:      o.Scheduler.ClusterID,
 		timeout:        cmp.Or(o.Timeout, 20*time.Second),
-		cluster:        newCluster(o.Scheduler),
-		revoked:        revocations{fetch: o.Scheduler.Catalog},
+		cluster:        &cluster{scheduler: o.Scheduler},
+		catalog:        NewCatalog(o.Scheduler.Catalog),
 		calls:          newPlaces(maxCalls, "requests in progress"),
 		parked:         newPlaces(maxParked, "etcd streams and waiting locks"),
 		watches:        newPlaces(maxWatches, "watches"),
@@ -60,6 +60,13 @@ func New(o Options) *Service {
 
 // Timeout returns how long the gateway works on a request.
 func (s *Service) Timeout() time.Duration { return s.timeout }
+
+// Catalog returns the gateway's copy of the catalog.
+func (s *Service) Catalog() *Catalog { return s.catalog }
+
+// CheckCertificate rejects a revoked certificate. Begin does so too, so it is for the routes that
+// begin no call.
+func (s *Service) CheckCertificate(who caller.Identity) error { return s.catalog.checkCertificate(who) }
 
 // EndWatches ends all present and future watches, for which a shutdown would wait in vain.
 func (s *Service) EndWatches() { s.endWatches() }

@@ -11,6 +11,6 @@
 //
 // Stores cannot check the callers, because one commit holds the writes of several, and many reads are
 // served from memory. The gateway therefore names one user to the stores, and checks each caller
-// against its own copy of the catalog. A schedulerPoller renews that copy every second, and then ends
-// the streams and waiting locks that are no longer allowed.
+// against its core.Catalog, which has the rules for an outage. A schedulerPoller renews the catalog
+// every second, and then ends the streams and waiting locks that are no longer allowed.
 package etcdapi

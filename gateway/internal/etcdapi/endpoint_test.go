@@ -9,8 +9,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,14 +23,17 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
 )
 
-// offlineEndpoint has the view of a keyspace, but no port, store or cluster.
+// offlineEndpoint has the view of a keyspace, but no port or cluster, and its store is not open.
 func offlineEndpoint(t *testing.T, k keyspace.Keyspace) *endpoint {
 	config := Endpoint{Keyspace: "k", Advertised: "a.test:1"}
 	s := &Server{o: Options{Endpoints: []Endpoint{config}, TLS: new(security.TLS), Logger: slog.New(slog.DiscardHandler)}}
@@ -38,7 +43,7 @@ func offlineEndpoint(t *testing.T, k keyspace.Keyspace) *endpoint {
 	s.endpoints, s.schedulerPoller = []*endpoint{e}, newSchedulerPoller(s)
 	e.view.Store(&view{
 		catalog: new(keyspace.Catalog), keyspace: &k,
-		binding: &binding{bindingKey: bindingKey{keyspaceID: k.ID}, retire: func() {}},
+		binding: &binding{bindingKey: bindingKey{keyspaceID: k.ID}, store: new(etcdstore.Store), retire: func() {}},
 	})
 	return e
 }
@@ -74,24 +79,52 @@ func TestSchedulerPollerLearnsTheLifeTime(t *testing.T) {
 	assert.Equal(t, 15*time.Minute, p.gcLifeTime())
 }
 
+// pollWith runs the catalog's poller for a span of virtual time, and returns why the endpoint then
+// rejects a read.
+func pollWith(t *testing.T, e *endpoint, span time.Duration, fetch func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(t.Context(), span)
+	defer cancel()
+
+	s := e.server
+	s.ctx, s.metrics = ctx, newMetrics(prometheus.NewRegistry())
+	s.o.Catalog = core.NewCatalog(func(ctx context.Context) (*keyspace.Catalog, error) { return nil, fetch(ctx) })
+	s.schedulerPoller.catalog.run(ctx, catalogInterval, s.schedulerPoller.pollCatalog)
+
+	<-time.After(time.Minute) // the last fetch outlasts the poller
+	return e.view.Load().allows(caller.Identity{}, keyspace.Read)
+}
+
 func TestPermissionsExpireWithoutAScheduler(t *testing.T) {
-	e := offlineEndpoint(t, keyspace.Keyspace{})
-	after := func(outage time.Duration) error {
-		e.server.schedulerPoller.failingSince = time.Now().Add(-outage)
-		e.server.schedulerPoller.lackCatalog(context.DeadlineExceeded)
-		return e.view.Load().allows(caller.Identity{}, keyspace.Read)
+	silence := func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
 	}
-	assert.NoError(t, after(time.Hour), "without TLS there are none")
 
-	e.server.o.TLS = &security.TLS{CAPath: "ca", CertPath: "cert", KeyPath: "key"}
-	assert.NoError(t, after(0))
-	assert.Equal(t, errNoCatalog, after(catalogPatience))
+	synctest.Test(t, func(t *testing.T) {
+		e := offlineEndpoint(t, keyspace.Keyspace{})
+		assert.NoError(t, pollWith(t, e, time.Hour, silence), "without TLS there are none")
 
-	lock := call{endpoint: e, method: e.methods["/v3lockpb.Lock/Lock"]}
-	watch := call{endpoint: e, method: e.methods["/etcdserverpb.Watch/Watch"]}
-	assert.NoError(t, lock.recheck())
-	assert.NotNil(t, e.view.Load().binding, "the lock needs its store")
-	assert.Equal(t, errNoCatalog, watch.recheck())
+		// The first fetch fails after three seconds, and another one every four seconds.
+		e.server.o.TLS = &security.TLS{CAPath: "ca", CertPath: "cert", KeyPath: "key"}
+		assert.NoError(t, pollWith(t, e, 12*time.Second, silence))
+		assert.Equal(t, errNoCatalog, pollWith(t, e, 16*time.Second, silence))
+
+		lock := call{endpoint: e, method: e.methods["/v3lockpb.Lock/Lock"]}
+		watch := call{endpoint: e, method: e.methods["/etcdserverpb.Watch/Watch"]}
+		assert.NoError(t, lock.recheck())
+		assert.NotNil(t, e.view.Load().binding, "the lock needs its store")
+		assert.Equal(t, errNoCatalog, watch.recheck())
+	})
+}
+
+func TestPermissionsExpireAtOnceForARejectedGateway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		err := pollWith(t, offlineEndpoint(t, keyspace.Keyspace{}), time.Millisecond, func(context.Context) error {
+			return errcode.New(errcode.PermissionDenied, "revoked")
+		})
+		assert.Equal(t, codes.Unavailable, status.Code(err))
+		assert.ErrorContains(t, err, "the scheduler rejects the gateway: revoked")
+	})
 }
 
 func TestAStreamDoesNotResumeInAnotherKeyspace(t *testing.T) {

@@ -18,7 +18,7 @@ var (
 	errStarting = status.Error(codes.Unavailable, "flotilla: the gateway has not reached a scheduler yet")
 
 	// errNoCatalog is not etcd's "no leader", after which clientv3 ends its watches instead of resuming.
-	errNoCatalog = status.Error(codes.Unavailable, "flotilla: the gateway reaches no scheduler, and cannot check permissions")
+	errNoCatalog = status.Errorf(codes.Unavailable, "flotilla: %v", core.ErrPermissionsExpired)
 
 	errReplaced = status.Error(codes.FailedPrecondition,
 		"flotilla: the keyspace was dropped and created again: read its keys anew")

@@ -2,13 +2,15 @@ package etcdapi
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -16,9 +18,6 @@ import (
 const (
 	catalogInterval = time.Second
 	detailsInterval = 5 * time.Second
-
-	// catalogPatience is how long permissions stay valid without a scheduler. It outlasts an election.
-	catalogPatience = 10 * time.Second
 )
 
 // schedulerPoller tells the endpoints what the scheduler knows.
@@ -26,8 +25,8 @@ type schedulerPoller struct {
 	*Server
 	catalog, sizes, gateways *poller
 
-	lifeTime     atomic.Int64
-	failingSince time.Time // of the requests for the catalog
+	lifeTime  atomic.Int64
+	published *keyspace.Catalog // from which the endpoints last got their views
 }
 
 func newSchedulerPoller(s *Server) *schedulerPoller {
@@ -41,16 +40,28 @@ func (p *schedulerPoller) start() {
 	p.tasks.Go(func() { newPoller().run(p.ctx, detailsInterval, p.overHTTP(p.pollGC)) })
 }
 
-func (p *schedulerPoller) pollCatalog(ctx context.Context) {
+// pollCatalog ignores the poll's deadline, which would pass just before a fetch's own timeout and
+// so hide the failure.
+func (p *schedulerPoller) pollCatalog(context.Context) {
 	defer p.sampleMetrics()
 
-	c, err := p.o.Scheduler.Catalog(ctx)
-	if err != nil {
-		p.lackCatalog(err)
-		return
+	c, err := p.o.Catalog.Permissions(p.ctx, p.o.TLS.Enabled())
+	switch {
+	case p.ctx.Err() != nil:
+	case errors.Is(err, core.ErrPermissionsExpired):
+		p.closeEndpoints(errNoCatalog)
+	case err != nil:
+		p.closeEndpoints(status.Errorf(codes.Unavailable, "flotilla: the scheduler rejects the gateway: %v", err))
+	case c != p.published:
+		p.publishCatalog(c)
 	}
+}
 
-	p.failingSince = time.Time{}
+func (p *schedulerPoller) publishCatalog(c *keyspace.Catalog) {
+	ctx, cancel := context.WithTimeout(p.ctx, pollTimeout)
+	defer cancel()
+
+	p.published = c
 	for _, e := range p.endpoints {
 		v := e.viewOf(ctx, c)
 		e.publish(v)
@@ -60,20 +71,8 @@ func (p *schedulerPoller) pollCatalog(ctx context.Context) {
 	}
 }
 
-// lackCatalog closes the endpoints when their permissions can no longer be trusted. A gateway that is
-// cut off could otherwise serve serializable reads to a revoked caller for ever.
-func (p *schedulerPoller) lackCatalog(cause error) {
-	if p.failingSince.IsZero() {
-		p.failingSince = time.Now()
-	}
-
-	why := errNoCatalog
-	if entry, _ := errcode.Of(cause); entry.Code == errcode.PermissionDenied {
-		why = status.Errorf(codes.Unavailable, "flotilla: the scheduler rejects the gateway: %v", cause)
-	} else if !p.o.TLS.Enabled() || time.Since(p.failingSince) < catalogPatience {
-		return
-	}
-
+// closeEndpoints rejects all requests. The stores stay open for the locks that still wait.
+func (p *schedulerPoller) closeEndpoints(why error) {
 	for _, e := range p.endpoints {
 		e.publish(&view{err: why, binding: e.view.Load().binding})
 	}

@@ -22,6 +22,7 @@ import (
 type Options struct {
 	Endpoints []Endpoint
 	Service   *core.Service // admits the calls
+	Catalog   *core.Catalog
 	Scheduler *scheduler.Client
 	Admin     func(context.Context) (*admin.Client, error) // for the leading scheduler's HTTP API
 	Client    client.Options                               // for the stores, including the credentials
