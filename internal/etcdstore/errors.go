@@ -54,6 +54,9 @@ var (
 	errUnknownFormat error = &failure{codes.FailedPrecondition,
 		"a row of the keyspace has an unknown format: upgrade Flotilla, or restore the keyspace from a backup"}
 
+	errPanicked error = &failure{codes.Internal, "the request failed with an internal error: " +
+		"unless it is a transaction that changes a key twice, report this as a bug with the gateway's log"}
+
 	errLongKey       error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
 	errWriteTooLarge error = &failure{codes.InvalidArgument,
 		fmt.Sprintf("a write can read or change up to %d MiB: divide its range", maxWriteBytes>>20)}

@@ -3,13 +3,14 @@ package etcdstore
 import (
 	"context"
 	"errors"
+	"fmt"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/security"
 )
 
 const (
@@ -165,8 +166,8 @@ func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) 
 		case aborted:
 			err = p.err
 		default:
-			e.store.log.Debug("the evaluation of a request panicked", "stack", string(debug.Stack()))
-			err = &failure{codes.Internal, "the request cannot be evaluated: check that it changes each key only once"}
+			e.store.reportPanic(p)
+			err = errPanicked
 		}
 	}()
 
@@ -179,6 +180,22 @@ func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) 
 		}
 	}
 	return asStatus(evaluate(e))
+}
+
+// reportPanic logs an error, because the panic may come from a bug of ours. It limits the rate,
+// because any client that may write can make etcd's evaluator panic.
+func (s *Store) reportPanic(value any) {
+	s.totals.panics.Add(1)
+
+	s.panicLog.Do(func() {
+		// The runtime's messages have only types and numbers. Any other may quote a key or a value.
+		if _, safe := value.(runtime.Error); !safe {
+			value = security.Value(fmt.Sprint(value))
+		}
+		s.log.Error("an etcd request panicked: "+
+			"report this as a bug, unless it was a transaction that changed a key twice",
+			"panic", value, "stack", string(debug.Stack()))
+	})
 }
 
 // prefetch reads rows from the latest state.

@@ -140,7 +140,7 @@ func TestFailedWriteLeavesNothingInItsBatch(t *testing.T) {
 		operations(putOp("k", "c"), putOp("new", "c")),
 	)()
 	require.ErrorIs(t, results[1].err, errLongKey)
-	require.ErrorContains(t, results[2].err, "only once")
+	require.ErrorIs(t, results[2].err, errPanicked)
 	require.Equal(t, []string{"2 k >a", "3 k a>c", "3 new >c"}, describe(must(r.manual().eventsFrom(1))))
 }
 

@@ -62,7 +62,8 @@ type Store struct {
 	past     pastStates
 	counts   knownCounts
 	expiry   expiry
-	totals   struct{ rounds, commits, conflicts, folds, reloads, expired atomic.Uint64 }
+	totals   struct{ rounds, commits, conflicts, folds, reloads, expired, panics atomic.Uint64 }
+	panicLog rate.Sometimes
 
 	stop  context.CancelFunc
 	loops sync.WaitGroup
@@ -88,6 +89,7 @@ func newStore(o Options) *Store {
 		roundDue: make(signal, 1), foldDue: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
 		expiry: expiry{now: time.Now}, boundsTimeout: time.Second,
+		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
 	s.head.publish(&state{compacted: neverCompacted}, nil)
 	s.expiry.noteOutage()
@@ -153,7 +155,7 @@ func (s signal) clear() {
 
 // Stats counts the work of a Store since it was opened.
 type Stats struct {
-	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases uint64
+	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases, Panics uint64
 
 	TailBytes int // of the changes that it has in memory now
 }
@@ -164,6 +166,7 @@ func (s *Store) Stats() Stats {
 	stats := Stats{
 		Rounds: t.rounds.Load(), Commits: t.commits.Load(), Conflicts: t.conflicts.Load(),
 		Folds: t.folds.Load(), Reloads: t.reloads.Load(), ExpiredLeases: t.expired.Load(),
+		Panics: t.panics.Load(),
 	}
 	if st := s.current.Load(); st != nil {
 		stats.TailBytes = st.size

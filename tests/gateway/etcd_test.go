@@ -55,6 +55,7 @@ func TestEtcdEndpoints(t *testing.T) {
 		"silent-streams":    etcdCase.streamsWithoutARequest,
 		"streams":           etcdCase.limitOfStreams,
 		"unknown-outcome":   etcdCase.unknownOutcome,
+		"panic":             etcdCase.panicIsCounted,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -104,6 +105,20 @@ func (c etcdCase) maintenance(t *testing.T) {
 	g.awaitMetric(`flotilla_gateway_etcd_requests_total{call="put",code="OK",keyspace="maintenance"} 1`)
 	g.awaitMetric(`flotilla_gateway_etcd_requests_total{call="range",code="OutOfRange",keyspace="maintenance"} 1`)
 	g.awaitMetric(`flotilla_gateway_etcd_revision{keyspace="maintenance"} 2`)
+}
+
+func (c etcdCase) panicIsCounted(t *testing.T) {
+	g, u := c.start(t)
+	etcd := u.clientv3()
+	require.NoError(t, errorOnly(etcd.Put(u.ctx, "k", "1")))
+
+	// etcd's checks miss this overlap, and its evaluator panics.
+	_, err := etcd.Txn(u.ctx).Then(
+		clientv3.OpDelete("a", clientv3.WithFromKey()),
+		clientv3.OpPut("k", "", clientv3.WithIgnoreValue()),
+	).Commit()
+	expectStatus(t, err, codes.Internal, "internal error")
+	g.awaitMetric(`flotilla_gateway_etcd_panics_total{keyspace="panic"} 1`)
 }
 
 func (c etcdCase) members(t *testing.T) {

@@ -16,7 +16,7 @@ type metrics struct {
 	requests  *prometheus.CounterVec
 	durations *prometheus.HistogramVec
 
-	rounds, commits, conflicts, folds, reloads, expired           *prometheus.CounterVec
+	rounds, commits, conflicts, folds, reloads, expired, panics   *prometheus.CounterVec
 	serving, noSpace, revision, compacted, tail, streams, watches *prometheus.GaugeVec
 }
 
@@ -45,6 +45,8 @@ func newMetrics(r *prometheus.Registry) *metrics {
 		folds:     counter("folds_total", "Times that the gateway has copied the journal's changes to the keys."),
 		reloads:   counter("reloads_total", "Times that the gateway has loaded the keyspace's state anew."),
 		expired:   counter("expired_leases_total", "Expired leases that the gateway has deleted."),
+		panics: counter("panics_total", "Panics during the evaluation of requests. The cause is a bug, "+
+			"or a transaction that changes a key twice. The gateway logs at most one a minute for each keyspace."),
 
 		serving:   gauge("serving", "1 if the gateway can serve the keyspace, and otherwise 0."),
 		noSpace:   gauge("no_space", "1 if puts are rejected because the keyspace is near its quota, and otherwise 0."),
@@ -118,6 +120,7 @@ func (m *metrics) sample(e *endpoint) {
 	add(m.folds, stats.Folds-b.counted.Folds)
 	add(m.reloads, stats.Reloads-b.counted.Reloads)
 	add(m.expired, stats.ExpiredLeases-b.counted.ExpiredLeases)
+	add(m.panics, stats.Panics-b.counted.Panics)
 	b.counted = stats
 }
 
