@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/table"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/embedded"
@@ -19,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/quantity"
 )
 
 const damageRows = 3000
@@ -39,7 +42,13 @@ func startDamageCluster(t *testing.T, stores int, family engine.CF) *damageClust
 	var err error
 	c.Cluster, err = embedded.Start(t.Context(), embedded.Options{
 		Dir: c.dir, Stores: stores, Engine: "badger",
-		AdjustStore: func(_ int, o *node.Options) { o.Config.Storage.ScrubBytes = 1 },
+		AdjustStore: func(_ int, o *node.Options) {
+			o.Config.Storage.ScrubBytes = 1
+
+			// At this interval, a store that has installed a snapshot flushes its engine. A flush
+			// also compacts, so it would replace the table that a test damages, or fail on it.
+			o.Config.RaftStore.LogGCInterval = quantity.Duration(time.Hour)
+		},
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close(context.Background()) }) // a damaged store may have failed
@@ -58,6 +67,23 @@ func startDamageCluster(t *testing.T, stores int, family engine.CF) *damageClust
 	return c
 }
 
+// liveTables returns the tables that new reads of a store use. The directory may have others: a
+// table that a compaction has replaced stays there until its last reader ends.
+func (c *damageCluster) liveTables(t *testing.T, store int) (names []string) {
+	dir := filepath.Join(c.dir, fmt.Sprint("store-", store+1), "data")
+	file, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
+	require.NoError(t, err)
+	defer file.Close()
+
+	o := badger.DefaultOptions(dir)
+	manifest, _, err := badger.ReplayManifestFile(file, o.ExternalMagicVersion, o)
+	require.NoError(t, err)
+	for id := range manifest.Tables {
+		names = append(names, table.NewFilename(id, dir))
+	}
+	return names
+}
+
 // damage flips a bit in the family of a block's first key, which ends Badger's scans there.
 func (c *damageCluster) damage(t *testing.T, store int) (repair func()) {
 	e := c.Store(store).Engine()
@@ -74,10 +100,8 @@ func (c *damageCluster) damage(t *testing.T, store int) (repair func()) {
 	}, time.Minute, time.Millisecond)
 	require.NoError(t, e.Flush(t.Context()))
 
-	tables, err := filepath.Glob(filepath.Join(c.dir, fmt.Sprint("store-", store+1), "data", "*.sst"))
-	require.NoError(t, err)
 	firstKeys := regexp.MustCompile(fmt.Sprintf(`\x00\x00[^\x00]\x00\x%02xuser0000`, byte(c.family)))
-	for _, name := range tables {
+	for _, name := range c.liveTables(t, store) {
 		content, err := os.ReadFile(name)
 		require.NoError(t, err)
 		blocks := firstKeys.FindAllIndex(content, -1)
