@@ -323,10 +323,14 @@ func dirWith(t *testing.T, name, text string) string {
 func listing(t *testing.T, dir string) (files []string) {
 	t.Helper()
 	require.NoError(t, filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
-		if err == nil && !strings.Contains(path, "/etcd/") {
-			files = append(files, fmt.Sprintf("%s %d", path, info.Size()))
+		if err != nil {
+			return err
 		}
-		return err
+		files = append(files, fmt.Sprintf("%s %d", path, info.Size()))
+		if path == filepath.Join(dir, "etcd") {
+			return filepath.SkipDir // its temporary files may vanish during the walk
+		}
+		return nil
 	}))
 	return files
 }
