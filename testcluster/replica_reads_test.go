@@ -141,10 +141,6 @@ func TestTheFirstResolvedTimeIsRecent(t *testing.T) {
 	c := startCollected(t)
 	written := uint64(c.write("k", "v"))
 
-	began := time.Now()
 	r, _ := c.minResolved("")
-	if r.Time == 0 && time.Since(began) > 500*time.Millisecond {
-		t.Skip("the stores have waited, but the machine is too busy")
-	}
 	require.GreaterOrEqual(t, r.Time, written)
 }

@@ -2,9 +2,14 @@ package storequery
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 )
@@ -13,11 +18,18 @@ import (
 // PD asks every two seconds.
 const resolvedFor = 250 * time.Millisecond
 
+// firstTimePatience is how long callers wait for the cluster's first time. It is granted once and
+// not to each call, or a region without a quorum would delay every caller for the whole outage.
+const firstTimePatience = 10 * time.Second
+
 // Resolved asks the stores for their resolved times. The zero value is ready for use.
 type Resolved struct {
 	mu    sync.Mutex // held while the stores are asked
 	last  ResolvedTimes
 	asked time.Time
+
+	pending      bool      // the cluster has no time yet, but its stores may only be slow
+	pendingSince time.Time // when pending was first set
 }
 
 // ResolvedTimes holds times at or before which no version will appear any more. 0 means unknown.
@@ -32,19 +44,43 @@ type ResolvedTimes struct {
 
 // Get returns recent times. A store that does not answer, or runs an older release, holds the
 // cluster's time, unless hasReplicas says that it has none.
+//
+// Stores close times only on demand, and an election or a heavy load can delay the first one beyond
+// a single call. There is no earlier time to return then, so Get asks again.
 func (r *Resolved) Get(ctx context.Context, pool *storecall.Pool, cluster uint64, hasReplicas func(store uint64) bool) ResolvedTimes {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.asked) < resolvedFor {
-		return r.last
+	for {
+		r.mu.Lock()
+		if time.Since(r.asked) >= resolvedFor {
+			r.refresh(ctx, pool, cluster, hasReplicas)
+		}
+		times := r.last
+		retry := r.pending && time.Since(r.pendingSince) < firstTimePatience
+		r.mu.Unlock()
+
+		if !retry || env.Real().Sleep(ctx, resolvedFor) != nil {
+			return times
+		}
 	}
+}
+
+// refresh asks every store once.
+// REQUIRES: mu is held.
+func (r *Resolved) refresh(ctx context.Context, pool *storecall.Pool, cluster uint64, hasReplicas func(store uint64) bool) {
 	ctx = context.WithoutCancel(ctx) // other callers share the result
 	results := storecall.All(ctx, pool, patience, func(ctx context.Context, store uint64, conn storecall.Conn) (*closedpb.ResolvedResponse, error) {
 		req := &closedpb.ResolvedRequest{Target: &closedpb.Target{ClusterId: cluster, StoreId: store}}
 		return closedpb.NewClosedTimeClient(conn).GetResolved(ctx, req)
 	})
 	r.last, r.asked = r.last.after(results, hasReplicas), time.Now()
-	return r.last
+
+	// Waiting does not help if a store is down or runs an older release.
+	failed := slices.ContainsFunc(results, func(s storecall.Result[*closedpb.ResolvedResponse]) bool {
+		return s.Err != nil && status.Code(s.Err) != codes.DeadlineExceeded && hasReplicas(s.Store)
+	})
+	r.pending = r.last.Cluster == 0 && len(r.last.Stores) > 0 && !failed
+	if r.pending && r.pendingSince.IsZero() {
+		r.pendingSince = r.asked
+	}
 }
 
 // after returns the times that follow from the stores' answers.

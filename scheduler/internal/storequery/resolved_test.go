@@ -3,8 +3,11 @@ package storequery
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
 
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
@@ -38,4 +41,40 @@ func TestTheResolvedTimeIsThatOfTheSlowestStore(t *testing.T) {
 	}
 	require.EqualValues(t, 70, times.Oldest([]uint64{9, 1}))
 	require.Zero(t, times.Oldest([]uint64{9}))
+}
+
+func TestTheFirstResolvedTimeIsAwaited(t *testing.T) {
+	const soon = 3 * time.Second
+	for name, c := range map[string]struct {
+		store        fakeStore // until it recovers
+		recovers     time.Duration
+		want         uint64
+		returnsAfter time.Duration
+	}{
+		"a store has a time":            {fakeStore{resolved: 5}, soon, 5, 0},
+		"a store has no time yet":       {fakeStore{}, soon, 7, soon},
+		"a store responds late":         {fakeStore{hangs: true}, soon, 7, soon},
+		"a store never has a time":      {fakeStore{}, time.Hour, 0, firstTimePatience},
+		"a store is down":               {fakeStore{fails: codes.Unavailable}, soon, 0, 0},
+		"a store runs an older release": {fakeStore{fails: codes.Unimplemented}, soon, 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 1)
+				w.change(1, func(s *fakeStore) { *s = c.store })
+				recovery := time.AfterFunc(c.recovers, func() {
+					w.change(1, func(s *fakeStore) { *s = fakeStore{resolved: 7} })
+				})
+				defer recovery.Stop()
+
+				var r Resolved
+				began := time.Now()
+				for range 2 { // the second call must not wait again
+					times := r.Get(t.Context(), w.pool, clusterID, func(uint64) bool { return true })
+					require.Equal(t, c.want, times.Cluster)
+					require.WithinDuration(t, began.Add(c.returnsAfter), time.Now(), patience)
+				}
+			})
+		})
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
@@ -41,6 +42,7 @@ type fakeStore struct {
 	requests  [][]byte
 	threshold time.Duration
 	replica   *inspectpb.ReplicaResponse
+	resolved  uint64
 	fails     codes.Code
 	hangs     bool
 	removed   bool
@@ -97,13 +99,22 @@ func (w *world) record(store, region uint64) (unixNanos int64) {
 	return unixNanos
 }
 
+// resolvedRequest names its store as the other requests do.
+type resolvedRequest struct{ *closedpb.ResolvedRequest }
+
+func (r resolvedRequest) GetClusterId() uint64 { return r.Target.GetClusterId() }
+func (r resolvedRequest) GetStoreId() uint64   { return r.Target.GetStoreId() }
+
 func (w *world) serve(_ any, stream grpc.ServerStream) error {
 	var request interface {
 		GetClusterId() uint64
 		GetStoreId() uint64
 	} = new(inspectpb.SlowRequestsRequest)
-	if method, _ := grpc.MethodFromServerStream(stream); method == inspectpb.Inspect_Replica_FullMethodName {
+	switch method, _ := grpc.MethodFromServerStream(stream); method {
+	case inspectpb.Inspect_Replica_FullMethodName:
 		request = new(inspectpb.ReplicaRequest)
+	case closedpb.ClosedTime_GetResolved_FullMethodName:
+		request = resolvedRequest{new(closedpb.ResolvedRequest)}
 	}
 	if err := stream.RecvMsg(request); err != nil {
 		return err
@@ -123,6 +134,9 @@ func (w *world) serve(_ any, stream grpc.ServerStream) error {
 	}
 	if s.fails != codes.OK {
 		return status.Error(s.fails, "it fails")
+	}
+	if _, ok := request.(resolvedRequest); ok {
+		return stream.SendMsg(&closedpb.ResolvedResponse{Time: s.resolved})
 	}
 	slow, ok := request.(*inspectpb.SlowRequestsRequest)
 	if !ok {
