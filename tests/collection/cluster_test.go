@@ -12,6 +12,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -140,13 +142,17 @@ func TestAFollowerDestroysARangeWhileLeadersMoveAndRegionsSplit(t *testing.T) {
 	require.Contains(t, destroy(t.Context(), t, follower, key(5), key(4)), "ends before")
 
 	c.Partition(testcluster.Scheduler)
-	short, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	answer, err := follower.UnsafeDestroyRange(short, &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: key(5), EndKey: key(25)})
-	if short.Err() == nil { // a slow machine may miss the deadline
-		require.NoError(t, err)
-		require.Contains(t, answer.Error, "only partly destroyed")
-	}
+	var answer *kvrpcpb.UnsafeDestroyRangeResponse
+	var err error
+	// The store keeps a tenth of the time for its response, which a busy machine may exceed.
+	wait.Until(t, "a response before the deadline", func() bool {
+		short, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		answer, err = follower.UnsafeDestroyRange(short, &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: key(5), EndKey: key(25)})
+		return status.Code(err) != codes.DeadlineExceeded
+	})
+	require.NoError(t, err)
+	require.Contains(t, answer.Error, "only partly destroyed")
 	c.Heal()
 
 	leader := c.Leader(key(5))
