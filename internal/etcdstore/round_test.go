@@ -201,12 +201,19 @@ func TestWriteWithLostResponseHappensOnce(t *testing.T) {
 	wait.NoError(t, "the store is connected", func() error { return errorOf(s.Sync(t.Context())) })
 	s.link.loseCommits.Store(true)
 
-	resp, err := s.Txn(t.Context(), create("k", "v"))
-	if !client.IsOutcomeUnknown(err) { // on a busy machine, Settle may use up its budget too
+	// On a busy machine, Settle may use up its budget too. Another write must then show that it works.
+	wait.Until(t, "the outcome of a write is known", func() bool {
+		key := rand.Text()
+		resp, err := s.Txn(t.Context(), create(key, "v"))
+		require.EqualValues(t, 1, r.manual().get(key).Version)
+		if client.IsOutcomeUnknown(err) {
+			return false
+		}
+
 		require.NoError(t, err)
 		require.True(t, resp.Succeeded)
-	}
-	require.EqualValues(t, 1, r.manual().get("k").Version)
+		return true
+	})
 }
 
 func TestStoreThatSleptThroughATrimWritesAtTheEnd(t *testing.T) {
