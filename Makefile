@@ -81,6 +81,9 @@ faults: build ## test real processes under kills, and as root under power cuts a
 stress: ## repeat tests beside a CPU load (PKG=./kv/node RUN=TestName COUNT=20)
 	@GO='$(GO)' tools/stress.sh '$(PKG)' '$(value RUN)' '$(or $(COUNT),20)' $(STRESS_FLAGS)
 
+# `make lint EXCEPT=./tools/packages` leaves out one of these.
+LINT_MODULES := ./tests/containers ./tests/etcd/judges ./tests/etcd/judges/testserver ./tools/packages
+
 .PHONY: lint
 lint: export GOGC = 400
 lint: ## run gofmt, go vet and staticcheck, and check the module files
@@ -88,12 +91,11 @@ lint: ## run gofmt, go vet and staticcheck, and check the module files
 	$(GO) vet ./...
 	$(TOOL) staticcheck ./...
 	$(TOOL) go-check-sumtype ./...
-	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/containers && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
-	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/etcd/judges && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
-	staticcheck=$$($(TOOL) -n staticcheck) && cd tests/etcd/judges/testserver && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
 	$(GO) mod verify
 	$(GO) mod tidy -diff
-	staticcheck=$$($(TOOL) -n staticcheck) && cd tools/packages && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff
+	staticcheck=$$($(TOOL) -n staticcheck) && for module in $(filter-out $(EXCEPT),$(LINT_MODULES)); do \
+		(echo $$module && cd $$module && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff) || exit 1; \
+	done
 
 GO_RACE = CGO_ENABLED=1 $(GO_TEST) -race -short -timeout 15m $(TEST_FLAGS)
 
