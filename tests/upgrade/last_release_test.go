@@ -17,6 +17,9 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
+// latestFormat is the newest format of data directories that the last release writes.
+const latestFormat = 7
+
 // A cluster of the last release uses all its features while it is upgraded, and downgraded again.
 // A short run has only the shape that flotilla init creates.
 func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
@@ -37,7 +40,7 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
-				b.requireWatchSeesDeletions()
+				b.requireWatchSeesDeletionsIn(latestFormat)
 				b.requireExpiry()
 
 				if role == b.Stores[0] {
@@ -53,7 +56,7 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 			for _, role := range slices.Backward(b.Roles()) {
 				b.roll(latest.binary(t), role)
 			}
-			b.requireWatchSeesDeletions()
+			b.requireWatchSeesDeletionsIn(latestFormat)
 			b.requireExpiry()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 			b.finish()
