@@ -76,6 +76,7 @@ func TestRunsAndVerdicts(t *testing.T) {
 		{incomplete, ".ci/run", 0, "a=INCOMPLETE", "did not run in full: a"},
 		{incomplete, ".ci/run all", 1, "a=INCOMPLETE", ""},
 
+		{"a core - echo ok x [no tests to run]", ".ci/run", 1, "a=NO TESTS", ""},
 		{"a 1 - sleep 600\nb 1 - true", "CI_LIMIT=1 .ci/run nightly 1", 1, "a=TIMED OUT", "FAILED: a."},
 	} {
 		r := run(t, c.table, c.commandLine)
