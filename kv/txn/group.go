@@ -32,6 +32,10 @@ func (kv *KV) Group() *Group { return &Group{kv: kv} }
 
 // Prewrite adds a request, and returns where Execute will leave its outcome. It returns nil
 // if the request does not join.
+//
+// A request that the group serves never passes [KV.Prewrite], so a new check belongs in both
+// methods, or in checkPrewrite, which both call. Here a failed check returns nil, and KV.Prewrite
+// then reports the error.
 func (g *Group) Prewrite(p Prewrite) *Outcome {
 	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) || g.kv.mustAskForDeadlines(&p) {
 		return nil

@@ -54,6 +54,9 @@ const (
 //
 // It checks all keys before it locks any. A request that exceeds one write is written in pieces,
 // so a store error, or a transaction that comes between two pieces, may leave some keys locked.
+//
+// Small prewrites in a batch pass [Group.Prewrite] instead, so a new check belongs in both methods,
+// or in checkPrewrite, which both call.
 func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
 	if err := kv.checkPrewrite(&p); err != nil {
 		return 0, err
