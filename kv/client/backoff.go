@@ -63,6 +63,8 @@ type retrier struct {
 	reached    bool // a store may have received an attempt, whatever it answered
 
 	endsIfBusy bool // a busy store ends the operation with errStoreBusy
+
+	abandoned time.Duration // spent on status checks that ended with errSlowCheck
 }
 
 // maxHops limits consecutive retries without a pause, so that two stores that name each

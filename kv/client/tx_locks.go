@@ -3,11 +3,14 @@ package client
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -40,8 +43,10 @@ func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (a 
 		if err != nil || len(locks) == 0 {
 			return a, r, err
 		}
-		live, err := tx.handleLocks(ctx, locks, reader)
+		live, err := tx.handleLocks(ctx, p, locks, reader)
 		switch first := locks[0]; {
+		case errors.Is(err, errSlowCheck):
+			continue
 		case err != nil:
 		case live != 0:
 			err = p.pause(ctx, locked, fmt.Errorf("a key is locked by transaction %d", live), 0)
@@ -59,7 +64,7 @@ func (tx *Tx) send(ctx context.Context, t target, p *retrier, reader uint64) (a 
 // handleLocks resolves the locks of finished transactions, and returns the start of a live
 // one that the caller must wait for, or 0. A reader ignores a transaction that will commit
 // after the read's timestamp.
-func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader uint64) (live uint64, err error) {
+func (tx *Tx) handleLocks(ctx context.Context, p *retrier, locks []*kvrpcpb.LockInfo, reader uint64) (live uint64, err error) {
 	// A newer transaction conflicts if it commits. Waiting only for older ones also rules out deadlocks.
 	if reader == 0 && slices.ContainsFunc(locks, func(l *kvrpcpb.LockInfo) bool { return l.LockVersion > tx.start }) {
 		return 0, ErrConflict
@@ -70,7 +75,7 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 		if err != nil {
 			return 0, err
 		}
-		status, err := tx.client.txStatus(ctx, checkOf(held[0], reader, now))
+		status, err := tx.client.blockerStatus(ctx, p, checkOf(held[0], reader, now))
 		if err == nil && !status.live {
 			err = tx.client.endLocks(ctx, held, status.commit)
 		}
@@ -91,6 +96,35 @@ func (tx *Tx) handleLocks(ctx context.Context, locks []*kvrpcpb.LockInfo, reader
 		}
 	}
 	return 0, nil
+}
+
+// checkPatience is how long a blocked request waits for a status before it tries its key again.
+const checkPatience = 500 * time.Millisecond
+
+var errSlowCheck = errors.New("the status check of a lock was abandoned")
+
+// blockerStatus is txStatus for a lock that blocks a request. After errSlowCheck, the caller repeats
+// that request, because the lock's owner has probably removed the lock.
+//
+// The primary key may be on a store that only this client cannot reach. For example, T1 writes a
+// and b, and T2 writes b and c from a client that is cut off from a. T2 locks c, meets T1's lock on
+// b, and asks a. If T2 waited for the response, it would block all users of c long after T1's end.
+//
+// The lock of a dead client needs the response, however slow it is. So a request abandons its checks
+// only for the usual life of a lock, and for a small part of its budget.
+func (c *Client) blockerStatus(ctx context.Context, p *retrier, check wire.Check) (txStatus, error) {
+	if p.abandoned+checkPatience > min(lockTTL, c.options.Budget/4) {
+		return c.txStatus(ctx, check)
+	}
+
+	limited, cancel := env.WithTimeout(ctx, c.options.Env, checkPatience)
+	defer cancel()
+	status, err := c.txStatus(limited, check)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		p.abandoned += checkPatience
+		return txStatus{}, errSlowCheck
+	}
+	return status, err
 }
 
 func (tx *Tx) pass(start uint64) {

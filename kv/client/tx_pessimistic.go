@@ -145,9 +145,11 @@ func (l *locker) lockOne(ctx context.Context, key []byte, reads bool) error {
 			return l.lockError(a.Errors[0])
 		}
 		lock, early := a.Errors[0].Locked, c.options.Env.Now().Sub(asked) < wait/2
-		live, err := l.resolveUnlessBusy(ctx, lock)
+		live, err := l.resolveUnlessBusy(ctx, &p, lock)
 		cause := fmt.Errorf("transaction %d holds the key", lock.LockVersion)
 		switch {
+		case errors.Is(err, errSlowCheck):
+			continue
 		case err != nil:
 		case (l.wait < 0 || left() <= 0) && (live || p.met[scheduling] > 0): // a few dead locks do not count
 			err = fmt.Errorf("%w: %w", ErrLockWait, cause)
@@ -163,7 +165,7 @@ func (l *locker) lockOne(ctx context.Context, key []byte, reads bool) error {
 }
 
 // resolveUnlessBusy ends a lock if its transaction has finished or expired, and otherwise returns true.
-func (l *locker) resolveUnlessBusy(ctx context.Context, lock *kvrpcpb.LockInfo) (live bool, err error) {
+func (l *locker) resolveUnlessBusy(ctx context.Context, p *retrier, lock *kvrpcpb.LockInfo) (live bool, err error) {
 	if 0 < lock.DurationToLastUpdateMs && lock.DurationToLastUpdateMs < busyLock {
 		return true, nil
 	}
@@ -172,7 +174,7 @@ func (l *locker) resolveUnlessBusy(ctx context.Context, lock *kvrpcpb.LockInfo) 
 	if err != nil {
 		return false, err
 	}
-	status, err := c.txStatus(ctx, checkOf(lock, 0, now))
+	status, err := c.blockerStatus(ctx, p, checkOf(lock, 0, now))
 	if err != nil || status.live {
 		return status.live, err
 	}

@@ -35,6 +35,7 @@ func TestPessimisticStories(t *testing.T) {
 		"deadlock":          deadlock,
 		"optimistic writer": optimisticWriter,
 		"dead holder":       deadHolder,
+		"primary cut off":   unreachablePrimary,
 		"lost response":     lostLockResponse,
 		"lock in doubt":     lockOfUnknownOutcome,
 		"ahead of a loop":   lockAheadOfALoop,
