@@ -19,7 +19,7 @@ import (
 
 // Each region has one key. The stores lead the regions in turn, so each leads some of every group.
 const (
-	busyRegions  = 6 // are written all the time, in pairs
+	busyRegions  = 6 // are written all the time
 	earlyRegions = 6 // hibernate until the cut begins
 	lateRegions  = 18
 	regions      = busyRegions + earlyRegions + lateRegions

@@ -65,10 +65,13 @@ func startLoad(c *cluster) *load {
 		for region := range regions {
 			g.writes = append(g.writes, &progress{name: "writing " + keyOf(region)})
 		}
-		for region := 0; region < busyRegions; region += 2 {
+
+		// The pairs of keys overlap in a ring, so that a gateway also meets locks whose primary
+		// keys are on a store that it cannot reach.
+		for region := range busyRegions {
 			l.writers.Go(func() {
 				for l.pause(writePause/2 + rand.N(writePause)) {
-					l.write(g, region, region+1)
+					l.write(g, region, keyOf((region+1)%busyRegions))
 				}
 			})
 		}
@@ -85,21 +88,14 @@ func (l *load) pause(d time.Duration) bool {
 	return l.writing.Err() == nil
 }
 
-// write appends to the keys of some regions in one transaction, and retries until that succeeds.
-func (l *load) write(g *gatewayLoad, written ...int) {
-	var keys []string
-	for _, region := range written {
-		keys = append(keys, keyOf(region))
-	}
-
+// write appends to a region's key and to other keys, and retries until that succeeds.
+func (l *load) write(g *gatewayLoad, region int, others ...string) {
 	for {
-		err := l.history.appendTo(l.t.Context(), g.kv, keys)
+		err := l.history.appendTo(l.t.Context(), g.kv, append([]string{keyOf(region)}, others...))
 		if errors.Is(err, errConflict) {
 			err = nil // this is service too, and an unlucky writer can lose many times in a row
 		}
-		for _, region := range written {
-			g.writes[region].record(err)
-		}
+		g.writes[region].record(err)
 		if err == nil || !l.pause(rand.N(2*retryPause)) {
 			return
 		}
