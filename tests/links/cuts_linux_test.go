@@ -39,8 +39,9 @@ type cut struct {
 	// path, of which the other stores know, and may report the store as down instead.
 	storeUnheard bool
 
-	// storeSuspected means that the store looks dead until its next heartbeat. Status may report it
-	// as down before it names the path.
+	// storeSuspected means that the leader's probes fail just as if the store had died. Only the
+	// heartbeat that the leader then requests shows the difference, and waiting for it would delay
+	// the report of every real death. So status may report the store as down, for suspicionLimit.
 	storeSuspected bool
 }
 

@@ -13,7 +13,7 @@
 //     advances. None of them stalls again.
 //   - From then on, a gateway that stalls is not ready.
 //   - From then on, `flotilla status` names the cause. It never blames another link or process. The
-//     table of cuts says which of them need not be named, and why.
+//     table of cuts says which of them need not be named, when a store may count as down, and why.
 //   - No region and no scheduler gets a new leader in the last ten seconds.
 //   - Once the link is healed, the cluster is healthy, and both gateways serve.
 //   - The history is serializable, each watch has seen every change once, and the backup restores

@@ -21,6 +21,11 @@ const (
 	recoveryLimit = 15 * time.Second // for the service to return, and for status to name the cause
 	restPeriod    = 10 * time.Second // at the end of a cut, in which no leader may change
 	shortestHold  = recoveryLimit + stallLimit + restPeriod
+
+	// suspicionLimit is how long status may report a store as down that only fails its probes. The
+	// leader requests a heartbeat after one second, and the rest is for a busy machine. The limit
+	// must stay well below the ten seconds between regular heartbeats.
+	suspicionLimit = 3 * time.Second
 )
 
 var (

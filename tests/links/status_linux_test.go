@@ -101,6 +101,7 @@ func (c *cluster) checkStatus(during period, seen *observations, cut cut) string
 	causes, down := c.causes(cut), c.parties[store].name+" is down"
 	named := during.to
 	var lastWithout status
+	var firstDown time.Time
 	reported := map[string]bool{}
 
 	for _, s := range seen.statuses {
@@ -111,6 +112,11 @@ func (c *cluster) checkStatus(during period, seen *observations, cut cut) string
 			c.t.Errorf("status says after %s s that the cluster is healthy: %v", during.offset(s.at), s)
 		}
 
+		if firstDown.IsZero() && slices.Contains(s.blamed(), down) {
+			firstDown = s.at
+		}
+		maySuspect := cut.storeSuspected && !during.late(s.at) && s.at.Sub(firstDown) < suspicionLimit
+
 		missing := slices.Clone(causes)
 		for _, blamed := range s.blamed() {
 			switch {
@@ -118,7 +124,7 @@ func (c *cluster) checkStatus(during period, seen *observations, cut cut) string
 				missing = nil
 			case slices.Contains(causes, blamed):
 				missing = slices.DeleteFunc(missing, func(cause string) bool { return cause == blamed })
-			case cut.storeSuspected && blamed == down && !during.late(s.at):
+			case maySuspect && blamed == down:
 			case !reported[blamed]:
 				reported[blamed] = true
 				c.t.Errorf("after %s s, status wrongly says that %s: %v", during.offset(s.at), blamed, s)
