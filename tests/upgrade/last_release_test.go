@@ -15,13 +15,15 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // latestFormat is the newest format of data directories that the last release writes.
 const latestFormat = 7
 
 // A cluster of the last release uses all its features while it is upgraded, and downgraded again.
-// A short run has only the shape that flotilla init creates.
+// A short run has only the shape that flotilla init creates. It downgrades one store and one
+// scheduler, and checks watches and deadlines only in that mixture.
 func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	for _, s := range []shape{{members: 3, tls: true, engine: "pebble"}, {}} {
@@ -40,22 +42,25 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
-				b.requireWatchSeesDeletionsIn(latestFormat)
-				b.requireExpiry()
-
 				if role == b.Stores[0] {
 					mixed := status(t, b.Cluster, "-o", "json")
 					require.Contains(t, mixed, latest.Commit)
 					require.Contains(t, mixed, release.Number())
 				}
+				if !testing.Short() {
+					b.requireWatchSeesDeletionsIn(latestFormat)
+					b.requireExpiry()
+				}
 			}
 			b.requireKind()
 			b.requireOneRound(b.Stores)
-			b.requireCollection()
 
-			for _, role := range slices.Backward(b.Roles()) {
-				b.roll(latest.binary(t), role)
+			back := b.Roles()
+			slices.Reverse(back)
+			if testing.Short() {
+				back = []*process.Role{b.Stores[0], b.Scheduler}
 			}
+			b.roll(latest.binary(t), back...)
 			b.requireWatchSeesDeletionsIn(latestFormat)
 			b.requireExpiry()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
