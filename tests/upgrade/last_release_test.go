@@ -23,7 +23,7 @@ const latestFormat = 7
 
 // A cluster of the last release uses all its features while it is upgraded, and downgraded again.
 // A short run has only the shape that flotilla init creates. It downgrades one store and one
-// scheduler, and checks watches and deadlines only in that mixture.
+// scheduler, and checks watches, range deletions and deadlines only in that mixture.
 func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	for _, s := range []shape{{members: 3, tls: true, engine: "pebble"}, {}} {
@@ -36,6 +36,7 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 			b.startLocking()
 			b.gainKeyspace()
 			b.gainKind()
+			b.deleterPaused = testing.Short() // each restart would wait for this slowest client
 			b.startDeletingRanges()
 			b.requireExpiry()
 			before := identities(t, b.Cluster, b.dir)
