@@ -12,6 +12,7 @@ import (
 const (
 	SchedulerPort = 2379
 	GatewayPort   = 8379
+	etcdPort      = 8380
 	StorePort     = 20160
 	StatusPort    = 20180
 )
@@ -42,10 +43,7 @@ func FreeOffset(stores int) (int, error) {
 
 	for _, n := range rand.Perm(maxOffset/offsetStep - 1) {
 		step := offsetStep * (1 + n)
-		offset := step
-		if SchedulerPort+step >= GatewayPort {
-			offset++ // the first port belongs to the gateway of a lower offset
-		}
+		offset := offsetAt(step)
 
 		claim, err := net.Listen("tcp", Loopback(SchedulerPort+step+offsetStep-1))
 		if err != nil {
@@ -66,15 +64,27 @@ func FreeOffset(stores int) (int, error) {
 	return 0, errors.New("no free ports for a cluster")
 }
 
-func free(offset, stores int) bool {
-	ports := []int{GatewayPort + offset}
+// offsetAt returns the offset for a multiple of offsetStep.
+func offsetAt(step int) int {
+	if SchedulerPort+step >= GatewayPort {
+		return step + 2 // the first two ports belong to the gateway of a lower offset
+	}
+	return step
+}
+
+func portsOf(offset, stores int) []int {
+	ports := []int{GatewayPort + offset, etcdPort + offset}
 	for i := range maxMembers * memberPorts {
 		ports = append(ports, SchedulerPort+offset+i)
 	}
 	for i := range stores {
 		ports = append(ports, StorePort+offset+i, StatusPort+offset+i)
 	}
-	for _, port := range ports {
+	return ports
+}
+
+func free(offset, stores int) bool {
+	for _, port := range portsOf(offset, stores) {
 		l, err := net.Listen("tcp", Loopback(port))
 		if err != nil {
 			return false
