@@ -133,6 +133,7 @@ func (c *cloner) clone(n *node) *node {
 		return twin
 	}
 	twin := &node{
+		dir:       n.dir,
 		data:      slices.Clone(n.data),
 		durable:   slices.Clone(n.durable),
 		dirty:     maps.Clone(n.dirty),

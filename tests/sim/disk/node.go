@@ -8,6 +8,8 @@ import (
 
 // node is a file or a directory, in both images.
 type node struct {
+	dir bool // never changes, so it may be read without the disk's lock
+
 	// Of a file. data is what a process sees, durable what a power cut leaves at
 	// least; dirty are the pages in which they may differ and which the next sync
 	// writes.
@@ -22,10 +24,10 @@ type node struct {
 func newFile() *node { return &node{dirty: map[int64]struct{}{}} }
 
 func newDir() *node {
-	return &node{names: map[string]*node{}, durableNames: map[string]*node{}}
+	return &node{dir: true, names: map[string]*node{}, durableNames: map[string]*node{}}
 }
 
-func (n *node) isDir() bool { return n.names != nil }
+func (n *node) isDir() bool { return n.dir }
 
 // write puts b at an offset, in what a process sees.
 func (n *node) write(b []byte, at int64) {
