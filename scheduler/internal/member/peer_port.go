@@ -48,7 +48,7 @@ func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, er
 	return &peerPort{tls: tls, listener: l, guard: c.guardPeerPort, server: &http.Server{
 		ConnContext:       security.ConnContext,
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn), // has the panics of handlers
 	}}, nil
 }
 

@@ -101,7 +101,7 @@ func serve(ctx context.Context, l net.Listener, s *session, p *proxy) error {
 	defer cancel()
 	defer p.members.client.CloseIdleConnections()
 	go p.members.follow(ctx)
-	server := &http.Server{Handler: s.guard(p), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, ErrorLog: silent}
+	server := &http.Server{Handler: s.guard(p), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
 	context.AfterFunc(ctx, func() { _ = server.Close() }) // streams have no end of their own
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err

@@ -24,7 +24,7 @@ const (
 	infoPath = "/console/info"
 )
 
-// silent drops what package http logs, such as each stream that has ended.
+// silent drops what the reverse proxy logs, such as each stream that has ended.
 var silent = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 
 // proxy passes requests to the member in use.
