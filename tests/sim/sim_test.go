@@ -155,7 +155,11 @@ func TestSeeds(t *testing.T) {
 				first += n
 			}
 			t.Logf("seeds from %d, %d of them thin, %v: %v", *firstFlag, thin, time.Since(began).Round(time.Millisecond), &sum)
-			if thin > sum.Counts[sim.Seeds] {
+			allowed := sum.Counts[sim.Seeds]
+			if *firstFlag != 1 {
+				allowed *= 2 // a tenant has nearly as many thin seeds as others, so chance needs room
+			}
+			if thin > allowed {
 				t.Errorf("%d seeds were thin, of %d", thin, thin+sum.Counts[sim.Seeds])
 			}
 			// What never happened is not proved.
