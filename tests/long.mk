@@ -117,7 +117,7 @@ placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, o
 
 .PHONY: watchers
 watchers: ## how soon a change reaches 1,000 watchers of the topology, and 300 stories of slow watchers (3 minutes)
-	$(GO) test -count=1 -v ./scheduler/server -run TestWatchLatency -watchers 1000
+	$(GO) test -count=1 -v ./scheduler/server -run TestWatchLatency -watchers 1000 $(BENCH_FLAGS)
 	$(GO) test -count=1 -timeout 30m ./scheduler/internal/topology -run TestWatchersEqualTheScheduler -seeds 300
 
 .PHONY: small-world

@@ -26,6 +26,7 @@ import (
 
 var (
 	watchers       = flag.Int("watchers", 0, "how many watchers TestWatchLatency has; 0 skips it")
+	goals          = flag.Bool("goals", true, "fail if TestWatchLatency misses its goal")
 	watchedAddr    = flag.String("watched-addr", "", "set by TestWatchLatency for the process of its watchers")
 	watchedChanges = flag.Int("watched-changes", 0, "the same")
 )
@@ -41,7 +42,11 @@ func TestWatchLatency(t *testing.T) {
 		runWatchers(t, os.NewFile(3, "arrivals"))
 		return
 	}
-	t.Run("10 changes a second", func(t *testing.T) { require.Less(t, measureWatch(t, 100, 100*time.Millisecond), 100*time.Millisecond) })
+	t.Run("10 changes a second", func(t *testing.T) {
+		if p99 := measureWatch(t, 100, 100*time.Millisecond); *goals {
+			require.Less(t, p99, 100*time.Millisecond)
+		}
+	})
 
 	// This rate has no target: on two cores, the watchers take more than one of them.
 	t.Run("100 changes a second", func(t *testing.T) { measureWatch(t, 1000, 10*time.Millisecond) })

@@ -25,6 +25,7 @@ var (
 	oldVersions = flag.Int("versions", 1_000_000, "old ones that it collects")
 	window      = flag.Duration("window", 3*time.Second, "of which it takes one p99")
 	pairs       = flag.Int("pairs", 25, "of windows")
+	goals       = flag.Bool("goals", true, "fail if the goal of latency is missed")
 )
 
 const (
@@ -95,7 +96,9 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	t.Logf("%s: p99 without collection %v, with it %v", engine, without, during)
 	t.Logf("%s: median p99 %v without, %v with; ratio %.2f [%.2f, %.2f]", engine, measure.Median(without), measure.Median(during), ratio.Median, ratio.Low, ratio.High)
 	t.Logf("%s: %d of %d keys were collected meanwhile", engine, sort.Search(*keyCount, waits), *keyCount)
-	assert.LessOrEqual(t, ratio.Median, 1.3)
+	if *goals {
+		assert.LessOrEqual(t, ratio.Median, 1.3)
+	}
 
 	setRate(0)
 	require.Eventually(t, func() bool { return !waits(*keyCount - 1) }, 10*time.Minute, 50*time.Millisecond, "collection does not end")
