@@ -109,7 +109,7 @@ expiry-sim: ## keys with deadlines in the simulated world (FIRST_SEED=1 LAST_SEE
 
 .PHONY: catalog-sim
 catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers
-	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000
+	$(GO) test -count=1 -timeout 30m -run TestSimulation ./scheduler/internal/catalog -seeds 2000 $(SIM_FLAGS)
 
 .PHONY: placement
 placement: ## the schedulers in a model of 1,000 stores and 1,000,000 regions, on a virtual clock, with a plan (50 minutes)

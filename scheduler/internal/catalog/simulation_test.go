@@ -18,7 +18,10 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-var seeds = flag.Int("seeds", testlength.Rounds(15), "the number of seeds of the simulation")
+var (
+	seeds     = flag.Int("seeds", testlength.Rounds(15), "the number of seeds of the simulation")
+	firstSeed = flag.Uint64("first", 0, "the first of these seeds")
+)
 
 // simulation adds clients, an administrator and faults to a world.
 type simulation struct {
@@ -33,7 +36,8 @@ type simulation struct {
 func TestSimulation(t *testing.T) {
 	testlength.SkipIfShort(t)
 	var confirmed, dropped, written int
-	for seed := range uint64(*seeds) {
+	for i := range uint64(*seeds) {
+		seed := *firstSeed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := &simulation{newWorld(t, seed), 0, map[uint32]string{}, map[uint32]keyspace.Keyspace{}, map[uint32]bool{}, map[string]uint32{}}
 			for range 3000 {
