@@ -18,8 +18,12 @@ import (
 var hold = flag.Duration("hold", 20*time.Second, "how long after the first minute a hot range must stay spread, with no region moving back")
 
 const (
+	// hotStores divides hotRegions. Of seven stores, one would have to lead two hot regions, and
+	// with its share of the others it would serve 1.32 times the mean.
+	hotStores = 5
+
 	hotRegions  = 10 // the first ones; they get four fifths of the requests
-	allRegions  = maxStores * hotRegions
+	allRegions  = hotStores * hotRegions
 	hotGoal     = time.Minute
 	hotLimit    = 1.3 // of the busiest store, to the mean
 	measureEach = 5 * time.Second
@@ -60,7 +64,7 @@ func TestAHotRangeOfWritesIsSpread(t *testing.T) {
 // group has the same stores and the same leader.
 func startInGroups(t *testing.T) *cluster {
 	c := start(t, "schedule.leader-schedule-limit=0", "schedule.region-schedule-limit=0", "schedule.hot-region-schedule-limit=0")
-	ids := c.addStores(maxStores)
+	ids := c.addStores(hotStores)
 	c.connect()
 	c.split(allRegions, hotRegions)
 	for i, r := range c.regions() {
