@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -109,12 +110,16 @@ func (s *Store) onTakenOver(source *member, m *raft_serverpb.RaftMessage) {
 }
 
 // expects reports whether an absent target may yet be split off a region other than the
-// source. Such a region overlaps the target, has an older version, and is not known to be
-// merged itself. So two sources never wait for each other.
+// source. Such a region overlaps the target, and has an older version.
+//
+// A region that is known to be merged counts only if its own merge came first, so two sources
+// never wait for each other. For example, B merges into A, N is split off A where B was, and C
+// merges into N. While A lags here, only B overlaps N. C waits for B, and B for A.
 // REQUIRES: s.lifecycle is held.
 func (s *Store) expects(target *metapb.Region, source uint64) bool {
 	return slices.ContainsFunc(s.index.Overlapping(target), func(held *metapb.Region) bool {
-		return held.Id != source && region.EpochOf(held).Version < target.RegionEpoch.Version && s.claims.EndOf(held.Id) == nil
+		latest := cmp.Or(s.claims.EndOf(held.Id), held)
+		return held.Id != source && region.EpochOf(latest).Version < target.RegionEpoch.Version
 	})
 }
 
@@ -136,6 +141,7 @@ func (s *Store) makeRoom(source *metapb.Region, by *metapb.Region) {
 		return
 	}
 	if m := s.router.find(source.Id); m != nil {
+		s.logger.Info("a merged region blocks a snapshot of its target", "region", source.Id, "target", by.Id)
 		s.destroySource(m)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -171,14 +172,24 @@ func (s *stage) compareReplicas(t *testing.T) (all []Replica) {
 	return all
 }
 
+// The target of a merge may miss its source only if the store has destroyed the source for a
+// snapshot; see raftstore/stale_replicas.go.
+var (
+	blockingSource = regexp.MustCompile(`a merged region blocks a snapshot.*\bregion\W+(\d+)`)
+	missedSource   = regexp.MustCompile(`region (\d+), which it would take over, was destroyed`)
+)
+
 // requireNoDamage fails if a store has distrusted one of its replicas. No fault damages a disk, and
 // the repair of a wrong replica would hide it from the comparison.
 func requireNoDamage(t *testing.T, store *process.Role) {
 	t.Helper()
+	madeRoom := map[string]bool{} // by the id of the source
 	for line := range strings.Lines(string(store.Tail(1 << 20))) {
-		switch {
-		case strings.Contains(line, "which it would take over"): // see raftstore/stale_replicas.go
-			t.Logf("%s has missed a merge: %s", store.Name, line)
+		switch blocking, missed := blockingSource.FindStringSubmatch(line), missedSource.FindStringSubmatch(line); {
+		case blocking != nil:
+			madeRoom[blocking[1]] = true
+		case missed != nil && madeRoom[missed[1]]:
+			t.Logf("%s has made room for a snapshot that did not come: %s", store.Name, line)
 		case strings.Contains(line, "quarantined"), strings.Contains(line, "older copy"):
 			t.Errorf("%s: %s", store.Name, line)
 		}

@@ -58,6 +58,8 @@ type cluster struct {
 	sick    map[uint64]bool   // by peer: it is quarantined
 	forgets map[uint64]uint64 // by machine: the region whose log has lost its end at the next start
 
+	overlapped map[uint64]bool // by peer: another region on its machine has blocked a snapshot for it
+
 	withholds bool // no peer gets its first snapshot
 
 	resting bool
@@ -122,7 +124,7 @@ func newCluster(w *sim.World, o options, swarm sim.Swarm) *cluster {
 		Site: sim.NewSite(w, o.machines, o.config.TickInterval.Std(), swarm), options: o,
 		founded: make([]bool, o.machines+1),
 		running: make([]*process, o.machines+1), engines: make([]*memdb.Engine, o.machines+1),
-		open: make([][]*op, o.machines+1), sick: map[uint64]bool{}, forgets: map[uint64]uint64{},
+		open: make([][]*op, o.machines+1), sick: map[uint64]bool{}, overlapped: map[uint64]bool{}, forgets: map[uint64]uint64{},
 	}
 	c.judge = newJudge(c)
 	c.scheduler = newScheduler(c)

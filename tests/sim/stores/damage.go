@@ -86,6 +86,10 @@ func (l line) StoreHeartbeat(_ context.Context, stats *pdpb.StoreStats) error {
 		if strings.Contains(s.Quarantined, "rows are not those") && c.planted.Key == nil {
 			c.World.Fail("machine %d: region %d: %s, and nothing was planted", p.machine.ID, id, s.Quarantined)
 		}
+		// Only a snapshot justifies that; see raftstore/stale_replicas.go.
+		if strings.Contains(s.Quarantined, "was destroyed on this store") && !c.overlapped[s.Peer] {
+			c.World.Fail("machine %d: region %d is quarantined: %s", p.machine.ID, id, s.Quarantined)
+		}
 		c.scheduler.damaged[s.Peer] = true
 	}
 	return nil

@@ -2,6 +2,7 @@ package stores
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
@@ -67,6 +68,9 @@ func (p *process) openSnapshot(ctx context.Context, m *raft_serverpb.RaftMessage
 		p.machine.ID, m.RegionId, m.Message.GetSnapshot().GetMetadata().GetIndex(), to)
 	if s.in, err = s.to.store.AcceptSnapshot(ctx, received); err != nil {
 		p.cluster.World.Remarkf(to, "machine %d refuses it: %v", to, err)
+		if strings.Contains(err.Error(), "it overlaps region") {
+			p.cluster.overlapped[m.ToPeer.Id] = true
+		}
 		return nil, 0, &snap.Refused{Err: err}
 	}
 	p.streams = append(p.streams, s)
