@@ -33,10 +33,10 @@ func (n *Node) guard() caller.Guard {
 const ensureTimeout = 10 * time.Second
 
 // newGate returns the gate that enforces the catalog.
-func (n *Node) newGate(b backend.Backend) *gate.Gate {
+func (n *Node) newGate(b backend.Backend, values gate.Values) *gate.Gate {
 	return gate.New(gate.Options{
 		Catalog: &n.catalog, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
-		UseMargin: n.catalog.UseMargin,
+		UseMargin: n.catalog.UseMargin, Values: values,
 		Region: func(id uint64) *metapb.Region {
 			if p, found := n.store.Progress(id); found {
 				return p.Region

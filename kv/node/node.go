@@ -27,6 +27,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/firstregion"
+	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
@@ -341,15 +342,20 @@ func (n *Node) serve() error {
 	}
 	resolve := resolvelock.New(n.ctx, n.tasks.Go, resolving)
 	n.expirer = n.newExpirer(resolve)
-	gate := n.newGate(anyKind)
+	values := gate.Values{
+		Raw:   raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
+		RawV2: raw.New(anyKind, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
+		Txn:   n.txn,
+	}
+	gate := n.newGate(anyKind, values)
 	n.feed = n.newFeed(anyKind, gate)
 	n.server = server.New(server.Options{
 		StoreID:     n.ident.store,
 		ClusterID:   n.ident.cluster,
 		Incarnation: n.incarnation(),
 		Backend:     regions,
-		Raw:         raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
-		RawV2:       raw.New(anyKind, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
+		Raw:         values.Raw,
+		RawV2:       values.RawV2,
 		Gate:        gate,
 		Txn:         n.txn,
 		Room:        room,

@@ -89,6 +89,7 @@ func startShared(t *testing.T, c *keyspace.Catalog) *shared {
 		o.Txn = txn.New(s, txn.Options{Locks: memlock.NewTable(0), Pessimistic: func(context.Context) (bool, error) { return true, nil }})
 		o.Gate = gate.New(gate.Options{
 			Catalog: s, TLS: &tls, Backend: s, Undecided: func() bool { return false },
+			Values: gate.Values{Raw: o.Raw, RawV2: o.RawV2, Txn: o.Txn},
 			Region: func(id uint64) *metapb.Region { return s.regions[id-1] },
 		})
 		o.Admit = func(transactional bool) error {

@@ -42,6 +42,9 @@ type Options struct {
 	// UseMargin counts bytes that are put into a full keyspace, unless their sum would exceed limit.
 	UseMargin func(id uint32, bytes, limit uint64) bool
 
+	// Values tell renewals from other puts into a full keyspace.
+	Values Values
+
 	WaitingBytes int // of all requests that wait
 	Metrics      prometheus.Registerer
 }
@@ -50,6 +53,7 @@ type Options struct {
 type Gate struct {
 	o        Options
 	limiters sync.Map // of *rate.Limiter, by the id of the keyspace
+	renewals sync.Map // likewise, for the bytes of renewals while it is full
 	waiting  waiting
 	ensuring singleflight.Group
 	limited  *prometheus.CounterVec
@@ -112,7 +116,7 @@ func (g *Gate) Admit(ctx context.Context, m Message, ref region.Ref) (Seat, erro
 		}
 	}
 	if err == nil && k != nil && needsMargin(k, a.request) {
-		err = g.useMargin(k, a.request)
+		err = a.useMargin(ctx, k)
 	}
 	return a.seat, err
 }

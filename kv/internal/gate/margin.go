@@ -2,6 +2,7 @@ package gate
 
 import (
 	"bytes"
+	"context"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
@@ -50,6 +51,8 @@ func marginClaim(k *keyspace.Keyspace, p *kvrpcpb.PrewriteRequest) (cost, limit 
 		return cost, 0
 	case deletes || !primary:
 		return cost, margin
+	case putsExpire(p): // such as the lock of a job that deletes data
+		return cost, margin / 2
 	case p.TryOnePc || p.UseAsyncCommit && len(p.Secondaries) < countLocks(p): // it is the whole transaction
 		return cost, 0
 	}
@@ -66,18 +69,31 @@ func countLocks(p *kvrpcpb.PrewriteRequest) (n int) {
 	return n
 }
 
-// checkFull rejects a put to a full keyspace, unless the margin is meant for it.
+// checkFull rejects a put to a full keyspace, unless the margin is meant for it or it may be a renewal.
 func checkFull(k *keyspace.Keyspace, r Request) error {
-	if _, limit := marginClaim(k, r.prewrite); limit > 0 {
+	if _, limit := marginClaim(k, r.prewrite); limit > 0 || r.expires {
 		return nil
 	}
+	return overQuota(k)
+}
+
+func overQuota(k *keyspace.Keyspace) error {
 	return keyspace.OverQuota.Errorf("%s has exceeded its quota of %d bytes: delete keys, or raise it with flotilla keyspace quota",
 		nameOf(k), k.Quota.Bytes)
 }
 
-// useMargin takes a request's bytes from the margin. They stay taken if the transaction fails.
-func (g *Gate) useMargin(k *keyspace.Keyspace, r Request) error {
-	if cost, limit := marginClaim(k, r.prewrite); g.o.UseMargin != nil && g.o.UseMargin(k.ID, cost, limit) {
+// useMargin takes a request's bytes from the margin, unless it is a renewal. They stay taken if the
+// transaction fails.
+func (a *admission) useMargin(ctx context.Context, k *keyspace.Keyspace) error {
+	if admitted, err := a.admitsRenewal(ctx, k); admitted || err != nil {
+		return err
+	}
+
+	cost, limit := marginClaim(k, a.request.prewrite)
+	switch {
+	case limit == 0:
+		return overQuota(k)
+	case a.o.UseMargin != nil && a.o.UseMargin(k.ID, cost, limit):
 		return nil
 	}
 	return keyspace.OverQuota.Errorf("%s has exceeded its quota of %d bytes, and the margin for small puts: "+

@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
@@ -27,6 +28,7 @@ func TestWhichPrewritesMayUseTheMargin(t *testing.T) {
 		"a large put":             {&prewrite{Mutations: mutations{large, del}, PrimaryLock: a}, 0},
 		"a secondary key":         {&prewrite{Mutations: mutations{put}, PrimaryLock: b, UseAsyncCommit: true}, margin},
 		"one phase":               {&prewrite{Mutations: mutations{put}, PrimaryLock: a, TryOnePc: true}, 0},
+		"a put that expires":      {&prewrite{Mutations: mutations{{Op: extpb.OpExpiringPut, Key: a}}, PrimaryLock: a, TryOnePc: true}, margin / 2},
 		"two phases":              {&prewrite{Mutations: mutations{put}, PrimaryLock: a}, margin / 2},
 		"a whole async commit":    {&prewrite{Mutations: mutations{put}, PrimaryLock: a, UseAsyncCommit: true}, 0},
 		"part of an async commit": {&prewrite{Mutations: mutations{put, check}, PrimaryLock: a, UseAsyncCommit: true, Secondaries: [][]byte{b}}, margin / 2},

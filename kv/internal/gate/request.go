@@ -37,6 +37,7 @@ type Request struct {
 	Primary     []byte
 	Secondaries [][]byte
 
+	expires  bool                     // it is a Put whose values all have a time to live
 	prewrite *kvrpcpb.PrewriteRequest // if it is one that puts
 	neutral  bool                     // it is a Resolve that cannot decide a transaction; see isNeutral
 }
@@ -74,6 +75,7 @@ func Describe(m Message) Request {
 	if r.Op == 0 {
 		r.Op, r.Mode = rawOp(m), keyspace.Raw
 	}
+	r.expires = r.Op == Put && putsExpire(m)
 	return r
 }
 
