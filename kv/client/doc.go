@@ -63,7 +63,8 @@
 // locks hold no values, so readers ignore them. An optimistic commit that meets one has a conflict.
 //
 // A serializable transaction adds the keys that it has read to its commit, as locks that change no
-// value. They conflict like writes, which rules out write skew on these keys.
+// value. They conflict like writes, which rules out write skew on these keys. If it has scanned,
+// it also looks for new keys in its ranges before it commits the primary key.
 //
 // # Reads on replicas
 //

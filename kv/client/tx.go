@@ -145,10 +145,12 @@ type Tx struct {
 	writeOnly    bool    // start and began are zero until the commit
 	forUpdate    bool    // GetForUpdate has read a key
 	protected    readSet // keys that the commit locks even if they are not written
+	scanned      scanSet // ranges that the commit validates
 	locker       *locker // nil unless it is pessimistic
 	route        *route  // nil if only leaders serve its reads
 
-	ignoresLocks bool // its scans return the last committed values; see Client.Peek
+	ignoresLocks bool   // its scans return the last committed values; see Client.Peek
+	validates    uint64 // the start of the committing transaction whose scans this one repeats, or 0
 
 	mu     sync.Mutex // reads of several regions run concurrently
 	passed []uint64   // transactions that hold locks and will commit after start

@@ -19,8 +19,9 @@ import (
 type committer struct {
 	batch
 	tx        *Tx
-	first     int    // the index of the primary key, until the transaction is decided
-	forUpdate uint64 // the largest of the pessimistic locks
+	first     int         // the index of the primary key, until the transaction is decided
+	forUpdate uint64      // the largest of the pessimistic locks
+	scanned   []readRange // to validate; see tx_phantoms.go
 	plan      plan
 	got       prewritten
 	renewal   renewal
@@ -68,7 +69,7 @@ func (tx *Tx) prepare(ctx context.Context) (*committer, error) {
 		}
 	}
 
-	k := &committer{tx: tx, batch: batch{items: items}}
+	k := &committer{tx: tx, batch: batch{items: items}, scanned: tx.scanned.ranges()}
 	k.first = max(0, slices.IndexFunc(items, func(it item) bool { return !it.lockOnly }))
 	if l := tx.locker; l != nil {
 		if err := l.lockAll(ctx, items); err != nil {
@@ -147,8 +148,7 @@ func (k *committer) commitPrimary(ctx context.Context) (version uint64, err erro
 	for range maxPushes {
 		var taken int
 		var a answer
-		if version, err = c.timestamp(ctx); err == nil {
-			version = max(version, k.got.minCommit, k.forUpdate+1)
+		if version, err = k.commitTimestamp(ctx); err == nil {
 			a, _, err = c.retry(ctx, c.group(&k.batch, p.op, k.first, c.cut(&k.batch, k.first), &taken, k.tx.committing(version)), &p)
 		}
 		response, _ := a.(*kvrpcpb.CommitResponse)
@@ -173,6 +173,25 @@ func (k *committer) commitPrimary(ctx context.Context) (version uint64, err erro
 	now := c.options.Env.Now()
 	c.starved.Store(&now)
 	return 0, ErrConflict
+}
+
+// commitTimestamp returns a timestamp at which the prewritten transaction may commit.
+func (k *committer) commitTimestamp(ctx context.Context) (uint64, error) {
+	now, err := k.tx.client.timestamp(ctx)
+	if err != nil {
+		return 0, err
+	}
+	version := max(now, k.got.minCommit, k.forUpdate+1)
+	if len(k.scanned) == 0 {
+		return version, nil
+	}
+
+	if version > now { // the scheduler could still give it to an insert that follows the validation
+		if err := k.tx.client.reach(ctx, Timestamp(version)); err != nil {
+			return 0, err
+		}
+	}
+	return version, k.validateScans(ctx, version)
 }
 
 func (tx *Tx) committing(version uint64) func([]item, int) command {

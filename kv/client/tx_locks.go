@@ -91,6 +91,9 @@ func (tx *Tx) handleLocks(ctx context.Context, p *retrier, locks []*kvrpcpb.Lock
 		case status.live && wire.IsPessimistic(held[0]):
 			// Its holder may be waiting for a lock of this transaction, and no store would see the cycle.
 			return 0, ErrConflict
+		case status.live && tx.validates != 0 && start > tx.validates:
+			// A validation holds locks as a prewrite does, so it too waits only for older transactions.
+			return 0, ErrConflict
 		case status.live:
 			return start, nil
 		}

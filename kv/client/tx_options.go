@@ -22,13 +22,17 @@ type TxOptions struct {
 
 	// Serializable makes the commit fail with [ErrConflict] if another transaction has committed a key
 	// that this one has read from its snapshot. This covers the keys passed to Get and BatchGet, even
-	// absent ones, and the keys that Range has returned. It does not cover a key that another
-	// transaction inserts into a scanned range (a phantom).
+	// absent ones, and the part of each range that the caller has consumed, including keys that are
+	// inserted there (phantoms). If a loop stops early or reaches Scan.Limit, that part ends at its
+	// last key.
 	//
-	// The commit locks these keys, so two such transactions also conflict if both only read the same
-	// key. A transaction that neither writes nor calls GetForUpdate locks nothing and never conflicts,
-	// because its snapshot is consistent. A transaction may read 100,000 keys, which together have up to
-	// 16 MiB; further reads are refused.
+	// The commit locks the keys that were read, so two such transactions also conflict if both only
+	// read the same key. After a scan, it takes two phases, and scans the keys again in between. A
+	// transaction that neither writes nor calls GetForUpdate locks nothing and never conflicts,
+	// because its snapshot is consistent.
+	//
+	// A transaction may read 100,000 keys, which together have up to 16 MiB; further reads are
+	// refused. The same limits apply to the number of its scans and the size of their bounds.
 	Serializable bool
 
 	// LockWait limits how long a pessimistic transaction waits for each lock before it gets

@@ -34,6 +34,11 @@ type plan struct {
 // write-only transaction is such a timestamp.
 func (k *committer) makePlan(ctx context.Context, oneGroup bool) (err error) {
 	c := k.tx.client
+	if len(k.scanned) > 0 {
+		// The validation comes between two phases. Readers must not push the commit timestamp, because
+		// each push would need another validation, during which the next reader would push it again.
+		return nil
+	}
 	if !c.pushable() {
 		return nil // after a fallback, readers could push the locks
 	}

@@ -41,7 +41,7 @@ func (tx *Tx) Entries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
 }
 
 // scan visits the rows between bounds that are whole keys. It removes the prefix from their keys.
-func (tx *Tx) scan(ctx context.Context, s Scan, visit func(row) (more bool)) error {
+func (tx *Tx) scan(ctx context.Context, s Scan, visit func(row) (more bool)) (err error) {
 	m := &merger{scan: s, stored: newPager(tx.client, tx.keys, tx, s), size: firstPage}
 	if tx.locker != nil {
 		tx.locker.read.AddRange(s.From, s.To)
@@ -51,15 +51,27 @@ func (tx *Tx) scan(ctx context.Context, s Scan, visit func(row) (more bool)) err
 		m.seekWrite(nil)
 	}
 
+	var consumed *scannedPart
+	if tx.serializable {
+		if consumed, err = tx.scanned.begin(s); err != nil {
+			return err
+		}
+	}
+
 	for ; s.Limit <= 0 || m.yielded < s.Limit; m.yielded++ {
 		p, ok, err := m.next(ctx)
 		if ok && tx.serializable {
 			err = tx.protect("scan", p.Key)
 		}
-		if err != nil || !ok {
+		if err != nil {
 			return err
 		}
+		if !ok {
+			consumed.extendToEnd()
+			break
+		}
 
+		consumed.extendTo(p.Key) // before the visit, which may commit
 		p.Key = tx.keys.Strip(p.Key)
 		if !visit(p) {
 			break

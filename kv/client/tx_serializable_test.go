@@ -71,7 +71,7 @@ func serializableStories(t *testing.T, s *realStore) {
 		require.Nil(t, c.last(isLock), "optimistic transactions need no pessimistic locks")
 	})
 
-	t.Run("a reader locks nothing, and a phantom is not covered", func(t *testing.T) {
+	t.Run("a reader locks nothing, and a writer notices a phantom", func(t *testing.T) {
 		t.Parallel()
 		c := s.relay(t, client.Options{})
 		reader, writer := c.begin(t, serializable), c.begin(t, serializable)
@@ -81,7 +81,7 @@ func serializableStories(t *testing.T, s *realStore) {
 		require.NoError(t, reader.Commit(t.Context()))
 		require.Zero(t, reader.CommitTS())
 		set(t, writer, "none", "phantom0")
-		require.NoError(t, writer.Commit(t.Context()))
+		require.ErrorIs(t, writer.Commit(t.Context()), client.ErrConflict)
 	})
 
 	t.Run("a locking read does not hide that an earlier read is outdated", func(t *testing.T) {
@@ -113,4 +113,20 @@ func TestSerializableReadsAreLimited(t *testing.T) {
 	})
 	require.ErrorAs(t, err, new(*client.Refused))
 	require.ErrorContains(t, err, "16 MiB")
+}
+
+func TestSerializableScansAreLimited(t *testing.T) {
+	t.Parallel()
+	c, ctx := newFake(t, 1).client(client.Options{}), withTimeout(t)
+	bound := make([]byte, 8<<10)
+	err := c.UpdateWith(ctx, client.TxOptions{Serializable: true}, func(tx *client.Tx) error {
+		for range 1025 {
+			for _, err := range tx.Range(ctx, client.Scan{From: bound, To: bound}) {
+				return err
+			}
+		}
+		return nil
+	})
+	require.ErrorAs(t, err, new(*client.Refused))
+	require.ErrorContains(t, err, "scans")
 }

@@ -8,7 +8,8 @@
 // Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations" (2020).
 //
 // Both checks also know locks. A locking read, and every read of a serializable transaction,
-// protects its key until the commit, so write skew among such reads is an anomaly. A read on a
+// protects its key until the commit, so write skew among such reads is an anomaly. Only Exact
+// also finds a key that was inserted into the range of a serializable transaction. A read on a
 // follower needs no mark, and a stale read is a read of the past.
 //
 // Both checks treat an unknown outcome as "maybe": the transaction took effect entirely

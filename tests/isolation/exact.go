@@ -137,7 +137,7 @@ func (e *exact) collectReads(i int) {
 		default:
 			e.reads = append(e.reads, read{txn: i, Pair: p, at: t.Start})
 		}
-		if op.ForUpdate || t.Serializable && (op.Kind == Get || p.Value != "") {
+		if op.ForUpdate || t.Serializable {
 			protected = append(protected, p)
 		} else if t.Pessimistic {
 			plain = append(plain, p)

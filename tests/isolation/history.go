@@ -35,7 +35,7 @@ type Txn struct {
 
 	// A pessimistic transaction locks its keys some time after its start, so it may overwrite later
 	// commits, and its locking reads return them. A serializable one protects the key of every get,
-	// and the keys that a range has returned.
+	// and every key that a range has covered, including the absent ones.
 	Pessimistic  bool `json:"pessimistic,omitempty"`
 	Serializable bool `json:"serializable,omitempty"`
 

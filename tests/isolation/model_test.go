@@ -26,6 +26,7 @@ const (
 	ownWritesHidden fault = "reads ignore own writes"
 	rangeSkips      fault = "a range skips a key"
 	locksAreLost    fault = "commits ignore that a protected key has changed"
+	phantoms        fault = "commits ignore inserts into a serializable range"
 	locksReadOld    fault = "locking reads return the oldest commit"
 )
 
@@ -128,8 +129,14 @@ func (m *model) scan(o *openTxn) Op {
 			i = 7 - i
 		}
 		key := Bytes(fmt.Sprintf("%s%d%s", op.Key[:7], i/2, []string{"list", "register"}[i%2]))
-		if value := m.read(o, key); key >= op.Key && key < op.To && value != "" && (op.Limit == 0 || len(op.Pairs) < op.Limit) && !m.strikes(rangeSkips) {
+		value := m.read(o, key)
+		if key < op.Key || key >= op.To || op.Limit > 0 && len(op.Pairs) == op.Limit {
+			continue
+		}
+		if value != "" && !m.strikes(rangeSkips) {
 			op.Pairs = append(op.Pairs, Pair{key, value})
+		}
+		if value != "" || m.fault != phantoms {
 			m.protect(o, key, false)
 		}
 	}

@@ -46,6 +46,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 		{locksAreLost, Unprotected, LostUpdate},
 		{locksReadOld, StaleRead, LostUpdate},
 		{rangeSkips, StaleRead, ""}, // Lists does not look at keys that a range omits
+		{phantoms, Unprotected, ""},
 	} {
 		h := simulate(*seed, 5000, c.fault)
 		cycles, _ := Lists(h)

@@ -28,6 +28,7 @@ type Report struct {
 	// client asked for; a leader may have served them.
 	Pessimistic, Serializable, FollowerReads, StaleReads int
 	LockingReads                                         int // in committed transactions
+	SerializableScans                                    int // in committed transactions with writes
 
 	WriteOnly   int // committed transactions
 	LatestReads int // gets without a timestamp, which do not count as transactions
@@ -104,6 +105,7 @@ func (r *Report) countMode(t *isolation.Txn) {
 	count(&r.StaleReads, t.Replica && t.Past)
 	for _, op := range t.Ops {
 		count(&r.LockingReads, op.ForUpdate)
+		count(&r.SerializableScans, t.Serializable && t.Commit != 0 && op.Kind == isolation.Range)
 	}
 }
 

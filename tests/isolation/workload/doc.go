@@ -1,7 +1,7 @@
 // Package workload runs random transactions through the real client, records their history,
 // and checks it.
 //
-// Five kinds of transactions share one run. The keys are dealt out to them in turn, so that
+// Several kinds of transactions share one run. The keys are dealt out to them in turn, so that
 // each kind spans all regions and range reads cover all kinds.
 //
 //   - Bank moves money between accounts, and audits that the total stays 0.
@@ -9,6 +9,7 @@
 //   - Lists appends to lists, for [isolation.Lists].
 //   - Skew reads a pair of keys and writes one of them, so that write skew appears.
 //   - Mixed gets, puts, deletes and reads ranges at random, also over its own writes.
+//   - Booking inserts a key into a range that it finds empty, so that phantoms appear.
 //
 // A [Mode] makes a transaction of any kind pessimistic or serializable, gives it locking reads,
 // or lets it read on followers.

@@ -158,3 +158,29 @@ func (w *Workload) mixed(r *rand.Rand) plan {
 		}
 	}}
 }
+
+// booking plans to book one of a few rooms if it is free, and otherwise to cancel its bookings.
+func (w *Workload) booking(r *rand.Rand) plan {
+	const guests = 4
+	rooms := w.keys[Booking]
+	room, guest := rooms[hot(r, groupSize)*(len(rooms)/groupSize)]+"#", strconv.Itoa(r.IntN(guests))
+	return plan{"booking", false, func(t *txn) {
+		bookings := t.scan(client.Prefix([]byte(room)))
+		for _, b := range bookings {
+			t.write(isolation.Delete, string(b.Key), "")
+		}
+		if len(bookings) == 0 {
+			t.write(isolation.Put, room+guest, t.unique())
+		}
+	}}
+}
+
+// alsoPutting adds a put that the history leaves out, if the transaction has other writes.
+func (p plan) alsoPutting(key []byte) plan {
+	return plan{p.label, false, func(t *txn) {
+		p.body(t)
+		if t.err == nil && t.writes > 0 {
+			t.err = t.tx.Put(key, nil)
+		}
+	}}
+}

@@ -187,18 +187,19 @@ func (t *txn) batchGet(keys ...string) []string {
 	return values
 }
 
-func (t *txn) scan(s client.Scan) {
+func (t *txn) scan(s client.Scan) []isolation.Pair {
 	if t.err != nil {
-		return
+		return nil
 	}
 	op := isolation.Op{Kind: isolation.Range, Key: isolation.Bytes(s.From), To: isolation.Bytes(s.To), Limit: s.Limit, Reverse: s.Reverse}
 	for p, err := range t.tx.Range(t.ctx, s) {
 		if t.err = err; err != nil {
-			return
+			return nil
 		}
 		op.Pairs = append(op.Pairs, isolation.Pair{Key: isolation.Bytes(p.Key), Value: decode(p.Value, true)})
 	}
 	t.record(op)
+	return op.Pairs
 }
 
 // write puts, appends or deletes.

@@ -23,6 +23,7 @@ const (
 	Lists
 	Skew
 	Mixed
+	Booking
 	kinds
 )
 
@@ -36,8 +37,8 @@ type Options struct {
 	// Now returns the time on a clock that all clients share and that never goes back.
 	Now func() time.Duration
 
-	// Kinds selects the kinds; nil means all. A kind that is named twice gets two shares of
-	// the keys and of the transactions.
+	// Kinds selects the kinds; nil means all but Booking. A kind that is named twice gets two
+	// shares of the keys and of the transactions.
 	Kinds []Kind
 
 	// Modes selects the modes, of which each transaction draws one. Without any, transactions are
@@ -50,6 +51,10 @@ type Options struct {
 	// Shortcuts adds the calls that save round trips: gets without a timestamp, locking reads of
 	// several keys at once, and write-only transactions among those of Mixed.
 	Shortcuts bool
+
+	// Disposable are keys outside the workload's range. Some transactions also put one of them, which
+	// the history leaves out, so the caller may delete them in any way.
+	Disposable [][]byte
 }
 
 // A Workload runs transactions and records them. It is safe for concurrent use.
@@ -59,9 +64,10 @@ type Workload struct {
 	all   []string // sorted, and followed by the end of the workload's range
 	keys  [kinds][]string
 
-	modes     []Mode
-	lockWait  time.Duration
-	shortcuts bool
+	modes      []Mode
+	lockWait   time.Duration
+	shortcuts  bool
+	disposable [][]byte
 
 	mu        sync.Mutex
 	history   isolation.History
@@ -82,7 +88,7 @@ const groupSize = 4
 
 // New returns a workload with an empty history. It panics if a kind gets too few keys.
 func New(o Options) *Workload {
-	w := &Workload{now: o.Now, kinds: o.Kinds, modes: o.Modes, lockWait: o.LockWait, shortcuts: o.Shortcuts}
+	w := &Workload{now: o.Now, kinds: o.Kinds, modes: o.Modes, lockWait: o.LockWait, shortcuts: o.Shortcuts, disposable: o.Disposable}
 	if len(w.kinds) == 0 {
 		w.kinds = []Kind{Bank, LongFork, Lists, Skew, Mixed}
 	}
@@ -118,10 +124,13 @@ func (w *Workload) transact(ctx context.Context, c *client.Client, number int, r
 		return w.run(ctx, c, number, w.blind(r), manner{options: client.TxOptions{WriteOnly: true}})
 	}
 
-	plans := [kinds]func(*rand.Rand) plan{w.bank, w.longFork, w.lists, w.skew, w.mixed}
+	plans := [kinds]func(*rand.Rand) plan{w.bank, w.longFork, w.lists, w.skew, w.mixed, w.booking}
 	p := plans[kind](r)
 	if p.readOnly {
 		return w.run(ctx, c, number, p, w.drawView(r))
+	}
+	if len(w.disposable) > 0 && r.IntN(8) == 0 {
+		p = p.alsoPutting(w.disposable[r.IntN(len(w.disposable))])
 	}
 	return w.run(ctx, c, number, p, w.drawUpdate(r))
 }

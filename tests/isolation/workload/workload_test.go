@@ -97,10 +97,11 @@ func TestModes(t *testing.T) {
 	for _, modes := range [][]Mode{AllModes(), slices.DeleteFunc(AllModes(), Mode.AllowsSkew)} {
 		c, o := start(t)
 		o.Modes, o.LockWait = modes, 50*time.Millisecond
+		o.Kinds = []Kind{Bank, LongFork, Lists, Skew, Mixed, Booking}
 		w, skews := New(o), slices.Contains(modes, Optimistic)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		for round, r := uint64(0), w.Check(); min(r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads) < 10; round, r = round+1, w.Check() {
+		for round, r := uint64(0), w.Check(); min(r.Pessimistic, r.SerializableScans, r.LockingReads, r.FollowerReads, r.StaleReads) < 10; round, r = round+1, w.Check() {
 			require.NoError(t, ctx.Err(), "too little has happened: %v", r)
 			var clients sync.WaitGroup
 			for number := range 4 {

@@ -34,7 +34,7 @@ reads may change before it commits, unless you give one of these flags. They hav
 script that only reads.
 
   --serializable  The script also runs again if a key that it has read changes. For a scan, this
-                  covers the keys that it found, but not new keys in its range.
+                  includes new keys in the part of the range that it has read.
   --pessimistic   Each read of one key locks it, waits for it if necessary, and returns its
                   newest value. The first such script raises the cluster's feature level to 3.
 
