@@ -22,7 +22,12 @@ func (tx *Tx) lockWrites(ctx context.Context, guard []byte) error {
 		return refused(op, "the transaction writes or locks the lock's own key; keep the data in other keys")
 	}
 
-	err := tx.locker.lockAll(ctx, tx.itemsToCommit())
+	return tx.lockOrAbort(ctx, tx.itemsToCommit())
+}
+
+// lockOrAbort locks items before the commit. After a conflict or deadlock, UpdateWith runs again.
+func (tx *Tx) lockOrAbort(ctx context.Context, items []item) error {
+	err := tx.locker.lockAll(ctx, items)
 	if mayRunAgain(err) {
 		tx.aborted = err
 	}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/flotillakv/flotilla/internal/base"
 )
 
 // TxnKeys reads and writes transactional keys, with one transaction for each call. A write returns
@@ -93,60 +91,6 @@ func (k TxnKeys) swap(ctx context.Context, key, previous []byte, write func(*Tx)
 
 // errDiffers rolls back the transaction of a comparison that has failed.
 var errDiffers = errors.New("the value differs")
-
-// deletePrefixKeys is the number of keys in one transaction of DeletePrefix.
-const deletePrefixKeys = 4096
-
-// DeletePrefix removes the keys that begin with a prefix, which must not be empty. It returns their
-// number and the last commit timestamp, also after an error.
-//
-// It takes one transaction for each 4,096 keys, so it is atomic only up to that number. A key that
-// is created during the call may remain.
-func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, last Timestamp, _ error) {
-	if len(prefix) == 0 {
-		return 0, 0, refused("delete prefix", "the prefix is empty, which would delete all keys")
-	}
-
-	scan := Prefix(prefix)
-	scan.KeyOnly, scan.Limit = true, deletePrefixKeys
-	for {
-		var keys [][]byte
-		err := k.client.View(ctx, func(tx *Tx) error {
-			for pair, err := range tx.Range(ctx, scan) {
-				if err != nil {
-					return err
-				}
-				keys = append(keys, pair.Key)
-			}
-			return nil
-		})
-		if err != nil || len(keys) == 0 {
-			return deleted, last, err
-		}
-
-		commit, err := k.deleteAll(ctx, keys)
-		if err != nil {
-			return deleted, last, err
-		}
-		deleted, last = deleted+len(keys), commit
-		if len(keys) < scan.Limit {
-			return deleted, last, nil
-		}
-		scan.From = base.NextKey(keys[len(keys)-1])
-	}
-}
-
-// deleteAll reads nothing, so that keys which change all the time cannot keep it from committing.
-func (k TxnKeys) deleteAll(ctx context.Context, keys [][]byte) (Timestamp, error) {
-	return k.update(ctx, TxOptions{WriteOnly: true}, func(tx *Tx) error {
-		for _, key := range keys {
-			if err := tx.Delete(key); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
 
 // update runs fn in an optimistic transaction, which is cheapest. After a conflict it waits for its
 // turn: a key that clients increment all the time is always locked, so each new try would fail too.

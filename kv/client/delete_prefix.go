@@ -1,0 +1,106 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/flotillakv/flotilla/internal/base"
+)
+
+// deletePrefixKeys is the number of keys in one transaction of DeletePrefix.
+const deletePrefixKeys = 4096
+
+// DeletePrefix removes the keys that begin with a prefix, which must not be empty. It returns their
+// number and the last commit timestamp, also after an error.
+//
+// It takes one transaction for each 4,096 keys, so it is atomic only up to that number. A key that
+// is created during the call may remain, unless its transaction also writes or locks a key that the
+// call removes. For example, a key that is renamed within the prefix does not remain.
+func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, last Timestamp, _ error) {
+	if len(prefix) == 0 {
+		return 0, 0, refused("delete prefix", "the prefix is empty, which would delete all keys")
+	}
+
+	scan := Prefix(prefix)
+	scan.KeyOnly, scan.Limit = true, deletePrefixKeys
+	for {
+		var keys [][]byte
+		commit, err := k.update(ctx, TxOptions{}, func(tx *Tx) (err error) {
+			keys, err = tx.deleteScanned(ctx, scan)
+			return err
+		})
+		if err != nil || len(keys) == 0 {
+			return deleted, last, err
+		}
+
+		deleted, last = deleted+len(keys), commit
+		if len(keys) < scan.Limit {
+			return deleted, last, nil
+		}
+		scan.From = base.NextKey(keys[len(keys)-1])
+	}
+}
+
+// deleteScanned deletes and returns the keys that s selects.
+func (tx *Tx) deleteScanned(ctx context.Context, s Scan) ([][]byte, error) {
+	find := tx.scanKeys
+	if tx.locker != nil {
+		find = tx.scanAndLockKeys
+	}
+	keys, err := find(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, key := range keys {
+		if err := tx.Delete(key); err != nil {
+			return nil, err
+		}
+	}
+	return keys, nil
+}
+
+func (tx *Tx) scanKeys(ctx context.Context, s Scan) (keys [][]byte, _ error) {
+	for pair, err := range tx.Range(ctx, s) {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, pair.Key)
+	}
+	return keys, nil
+}
+
+// scanAndLockKeys locks the keys that s selects at some moment, none of which has changed since.
+//
+// If a key changes between a scan and its lock, the writer may also have added keys, so the scan is
+// repeated at a new timestamp. The transaction keeps its locks meanwhile. If it ran again instead,
+// a key that changes all the time would keep it from committing.
+func (tx *Tx) scanAndLockKeys(ctx context.Context, s Scan) ([][]byte, error) {
+	c, l := tx.client, tx.locker
+	p := c.newRetrier("delete prefix")
+	for at := tx.start; ; {
+		snapshot := &Tx{client: c, keys: tx.keys, start: at}
+		keys, err := snapshot.scanKeys(ctx, s)
+		if err != nil || len(keys) == 0 {
+			return nil, err
+		}
+
+		items := newBatch(tx.keys, keys, nil).items
+		if err := tx.lockOrAbort(ctx, items); err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(items, func(it item) bool { return it.forUpdate > at }) {
+			// The primary key may be one of an earlier scan. The commit must include it all the same.
+			l.held[string(l.primary)] = heldLock{forUpdate: l.held[string(l.primary)].forUpdate, unwritten: true}
+			tx.buffer(keyRow(l.primary))
+			return keys, nil
+		}
+
+		if err := p.hop(ctx, ErrConflict); err != nil {
+			return nil, err
+		}
+		if at, err = c.timestamp(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
