@@ -13,7 +13,8 @@
 //
 // TestTransactionsUnderChaos runs the workloads of tests/isolation under the same faults,
 // and also kills clients. It mixes optimistic, pessimistic and serializable transactions, locking
-// reads, follower reads and stale reads. It runs only with -histories.
+// reads, follower reads and stale reads. Meanwhile ranges are deleted, and a user who may only read
+// invents outcomes for locks. It runs only with -histories.
 //
 // TestWatchUnderChaos compares the copies that watches keep with a scan at each mark, and restores
 // the chain of backup follow to random moments. It runs only with -watch.

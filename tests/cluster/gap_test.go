@@ -63,7 +63,7 @@ func putUntilAcknowledged(ctx context.Context, kv KV, key string, n int) error {
 func dial(t *testing.T, c *process.Cluster, o client.Options) *client.Client {
 	t.Helper()
 	o.Budget = operationLimit
-	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, o)
+	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, c.TLS, o)
 	check(t, err)
 	t.Cleanup(kv.Close)
 	return kv

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/isolation"
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 var (
@@ -29,6 +32,8 @@ const (
 	leastBetween   = 300 // commits before and after each round of faults
 	leastOperators = 5   // that the scheduler carried out
 	leastRegions   = 8   // at the end
+	leastDeletions = 2   // of ranges
+	leastClaims    = 30  // of the faulty reader
 )
 
 // txnTotals adds up histories.
@@ -37,6 +42,8 @@ type txnTotals struct {
 
 	pessimistic, serializable, lockingReads, followerReads, staleReads, deadlocks int
 
+	serializableScans, deletions, claims int
+
 	operators map[string]map[string]int // by name and status
 }
 
@@ -44,7 +51,7 @@ type txnTotals struct {
 // and orders of TestChaos. Every history also has a kill of a client, of the scheduler and of a
 // store. It mixes all modes of package workload, must pass all of its checks, and must show write
 // skew among the unprotected transactions. At the end no lock may be left, and the replicas must be
-// equal. The histories take turns in txnModes.
+// equal. The histories take turns in txnModes, and run with TLS and permissions, beside txnNeighbours.
 func TestTransactionsUnderChaos(t *testing.T) {
 	if *histories == 0 {
 		t.Skip("needs -histories; make chaos and make txn-chaos set it")
@@ -62,16 +69,26 @@ func TestTransactionsUnderChaos(t *testing.T) {
 		sum.histories, sum.void, sum.faults, sum.transactions, sum.committed, sum.unknown, sum.settled, sum.skews)
 	t.Logf("%d pessimistic and %d serializable commits, %d locking reads, %d follower reads, %d stale reads; %d deadlocks",
 		sum.pessimistic, sum.serializable, sum.lockingReads, sum.followerReads, sum.staleReads, sum.deadlocks)
+	t.Logf("%d serializable scans, %d range deletions, %d false claims of a reader", sum.serializableScans, sum.deletions, sum.claims)
 }
+
+const historyKeys = 192
+
+func historyKey(i int) []byte { return fmt.Appendf(nil, "txn/%03d", i) }
 
 func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	o := chaosCluster()
 	o.Dir, o.Env = historyDir(t), mode.env()
+	certificates := authority.Dir(t.TempDir())
+	var err error
+	o.Certificates, err = process.NewCertificates(certificates)
+	check(t, err)
 	s := newStage(t, o, seed)
+
 	var keys, first [][]byte
 	layout := Layout{Fewest: 12, Most: 20}
-	for i := range 192 {
-		keys = append(keys, fmt.Appendf(nil, "txn/%03d", i))
+	for i := range historyKeys {
+		keys = append(keys, historyKey(i))
 		if layout.Borders = append(layout.Borders, mvcc.EncodeKey(keys[i])); i%12 == 6 {
 			first = append(first, layout.Borders[i])
 		}
@@ -79,15 +96,19 @@ func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	check(t, s.Split(within(t, 30*time.Second), first...))
 	kv := dial(t, s.Cluster, client.Options{})
 	clients := startTxnClients(t, s, mode, keys)
-	changed := false                                   // the regions have, often enough
-	defer func() { judge(t, clients, changed, sum) }() // also after a failure, which an anomaly may explain
+	neighbours := startTxnNeighbours(t, s, s.addReader(t, certificates))
+	disturbed := false                                   // by operators and neighbours, often enough
+	defer func() { judge(t, clients, disturbed, sum) }() // also after a failure, which an anomaly may explain
 	orders, err := layout.StartOrders(within(t, 30*time.Second), s.Cluster, seed)
 	check(t, err)
 	t.Cleanup(orders.End)
 
 	sum.faults += runFaults(t, clients, kv)
 	orders.End()
+	neighbours.stop()
 	clients.stop()
+	sum.deletions += neighbours.deletions
+	sum.claims += neighbours.claims
 	check(t, s.StopBalancing(within(t, 90*time.Second))) // moving replicas cannot be compared
 	check(t, orders.Stop(within(t, 90*time.Second)))
 	for name, ended := range orders.Ended {
@@ -117,8 +138,9 @@ func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 	for _, ended := range orders.Ended {
 		carriedOut += ended["SUCCESS"]
 	}
-	t.Logf("%d operators, %d regions at the end", carriedOut, len(regions))
-	changed = carriedOut >= leastOperators && len(regions) >= leastRegions
+	t.Logf("%d operators, %d regions at the end; %d range deletions, %d false claims", carriedOut, len(regions), neighbours.deletions, neighbours.claims)
+	disturbed = carriedOut >= leastOperators && len(regions) >= leastRegions &&
+		neighbours.deletions >= leastDeletions && neighbours.claims >= leastClaims
 }
 
 // runFaults spreads rounds of faults over the history, three for every 5,000 commits, and
@@ -162,7 +184,7 @@ func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
 			if locked = true; now.Time().Sub(lock.Start.Time()) > 30*time.Second {
 				t.Fatalf("reads do not remove the lock on %s from %d", lock.Key, lock.Start)
 			}
-			if lock.Pessimistic {
+			if lock.Pessimistic || !bytes.HasPrefix(lock.Key, []byte("txn/")) { // the final read omits disposable keys
 				tx, err := kv.BeginWith(ctx, client.TxOptions{Pessimistic: true})
 				check(t, err)
 				_, _, err = tx.GetForUpdate(ctx, lock.Key)
@@ -178,18 +200,19 @@ func readUntilUnlocked(t *testing.T, clients *txnClients, kv *client.Client) {
 }
 
 // judge checks the history, and saves it if the directory stays.
-func judge(t *testing.T, clients *txnClients, changed bool, sum *txnTotals) {
+func judge(t *testing.T, clients *txnClients, disturbed bool, sum *txnTotals) {
 	history, report := clients.History(), clients.Check()
 	settled := int(clients.unknown.Load()) - report.Unknown
 	t.Logf("%d transactions: %v; %d settled", len(history), report, settled)
 	if err := report.Err(); err != nil {
 		t.Error(err)
 	}
-	if changed && report.WriteSkews > 0 && clients.unknown.Load() > 0 {
+	if disturbed && report.WriteSkews > 0 && clients.unknown.Load() > 0 {
 		sum.histories++
 	} else {
 		sum.void++
-		t.Logf("the history is void: it needs write skew, an unknown outcome, %d operators and %d regions", leastOperators, leastRegions)
+		t.Logf("the history is void: it needs write skew, an unknown outcome, %d operators, %d regions, %d range deletions and %d false claims",
+			leastOperators, leastRegions, leastDeletions, leastClaims)
 	}
 	sum.transactions += len(history)
 	sum.committed += report.Committed
@@ -198,6 +221,7 @@ func judge(t *testing.T, clients *txnClients, changed bool, sum *txnTotals) {
 	sum.skews += report.WriteSkews
 	sum.pessimistic += report.Pessimistic
 	sum.serializable += report.Serializable
+	sum.serializableScans += report.SerializableScans
 	sum.lockingReads += report.LockingReads
 	sum.followerReads += report.FollowerReads
 	sum.staleReads += report.StaleReads

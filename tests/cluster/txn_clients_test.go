@@ -40,8 +40,8 @@ func startTxnClients(t *testing.T, s *stage, mode txnMode, keys [][]byte) *txnCl
 	c := &txnClients{t: t, stage: s, mode: mode, Workload: workload.New(workload.Options{
 		Keys:  keys,
 		Now:   func() time.Duration { return time.Since(began) },
-		Kinds: []workload.Kind{workload.Bank, workload.Lists, workload.LongFork, workload.Skew, workload.Lists, workload.Mixed},
-		Modes: workload.AllModes(), Shortcuts: true,
+		Kinds: []workload.Kind{workload.Bank, workload.Lists, workload.LongFork, workload.Skew, workload.Lists, workload.Mixed, workload.Booking},
+		Modes: workload.AllModes(), Shortcuts: true, Disposable: disposableKeys(),
 	})}
 	for program := range programs {
 		check(t, c.start(program))
@@ -62,7 +62,7 @@ func (c *txnClients) start(program int) error {
 		context.AfterFunc(life, func() { _ = conn.Close() }) // gRPC may have closed it
 		return stalling{conn}, nil
 	})
-	kv, err := client.Dial(within(c.t, 10*time.Second), []string{c.stage.Scheduler.Address}, nil,
+	kv, err := client.Dial(within(c.t, 10*time.Second), []string{c.stage.Scheduler.Address}, c.stage.TLS,
 		client.Options{Protocol: c.mode.protocol, DialOptions: []grpc.DialOption{dial}})
 	if err != nil {
 		kill()

@@ -77,7 +77,7 @@ func requireAllModes(t *testing.T, clients *txnClients) {
 	t.Logf("reads on replicas: %v; %d deadlocks", reads, clients.deadlocks.Load())
 
 	r := clients.Check()
-	if min(r.Pessimistic, r.Serializable, r.LockingReads, r.FollowerReads, r.StaleReads,
+	if min(r.Pessimistic, r.SerializableScans, r.LockingReads, r.FollowerReads, r.StaleReads,
 		r.WriteOnly, r.LatestReads, reads["closed"], reads["asked"]) == 0 {
 		t.Errorf("a mode is missing from the history: %v", r)
 	}
@@ -89,7 +89,7 @@ func awaitCollection(t *testing.T, clients *txnClients, kv *client.Client) {
 	ctx, s := within(t, time.Minute), clients.stage
 	end, err := kv.Now(ctx)
 	check(t, err)
-	pd, err := scheduler.New(ctx, []string{s.Scheduler.Address}, scheduler.Options{})
+	pd, err := scheduler.New(ctx, []string{s.Scheduler.Address}, scheduler.Options{TLS: s.TLS})
 	check(t, err)
 	defer pd.Close()
 	deleted := 0
@@ -112,7 +112,7 @@ func (s *stage) sumOf(t *testing.T, prefix string) (sum int) {
 	for _, store := range s.Stores {
 		request, err := http.NewRequestWithContext(within(t, 10*time.Second), http.MethodGet, "http://"+store.Status+"/metrics", nil)
 		check(t, err)
-		answer, err := http.DefaultClient.Do(request)
+		answer, err := store.Do(request)
 		check(t, err)
 		page, err := io.ReadAll(answer.Body)
 		check(t, errors.Join(err, answer.Body.Close()))

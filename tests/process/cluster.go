@@ -77,7 +77,7 @@ type ClusterOptions struct {
 	// reads no configuration file.
 	StoreArgs func(dataDir, scheduler string, store *Role) []string
 
-	// Certificates is nil for plaintext. Links need plaintext.
+	// Certificates is nil for plaintext. With Links, the scheduler takes a gateway for a store.
 	Certificates *Certificates
 }
 
@@ -155,7 +155,7 @@ func (c *Cluster) startStores(o ClusterOptions, offset int) (err error) {
 		roles, addresses = append(roles, role), append(addresses, role.Address)
 	}
 	if o.Links {
-		network, err := newNetwork(c.Scheduler.Address, addresses)
+		network, err := newNetwork(c.Scheduler.Address, addresses, o.Certificates)
 		if err != nil {
 			return err
 		}

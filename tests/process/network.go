@@ -8,11 +8,13 @@ type Network struct {
 	between   [][]*Link // from, to; nil to itself
 	scheduler []*Link   // from
 	views     []*view
+
+	certificates *Certificates // nil for plaintext
 }
 
 // newNetwork links stores with each other and with the scheduler, by address.
-func newNetwork(scheduler string, stores []string) (*Network, error) {
-	n := &Network{}
+func newNetwork(scheduler string, stores []string, certificates *Certificates) (*Network, error) {
+	n := &Network{certificates: certificates}
 	for from := range stores {
 		if err := n.add(scheduler, stores, from); err != nil {
 			n.close()
@@ -39,7 +41,7 @@ func (n *Network) add(scheduler string, stores []string, from int) (err error) {
 		return err
 	}
 	n.scheduler = append(n.scheduler, up)
-	v, err := newView(up, known)
+	v, err := newView(up, known, n.certificates)
 	if err != nil {
 		return err
 	}

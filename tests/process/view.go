@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
@@ -21,25 +21,40 @@ import (
 // an answer tells the address of another store, or of the scheduler, it tells that
 // of the link which leads there.
 type view struct {
+	scheme   string
 	listener net.Listener
 	server   *grpc.Server
 	conn     *grpc.ClientConn
 	links    map[string]*Link // by the address they lead to
 }
 
-// newView answers for the scheduler that a link leads to.
-func newView(scheduler *Link, links map[string]*Link) (*view, error) {
+// newView answers for the scheduler that a link leads to. With TLS, it shows the scheduler's
+// certificate to the store, and the store's to the scheduler.
+func newView(scheduler *Link, links map[string]*Link, certificates *Certificates) (*view, error) {
+	scheme := "https://"
+	if certificates == nil {
+		scheme, certificates = "http://", &Certificates{}
+	}
+	asScheduler, err := certificates.Scheduler.Credentials(slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	asStore, err := certificates.Store.Credentials(slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	conn, err := grpc.NewClient("passthrough:///"+scheduler.Address(),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.ForceCodec(rawCodec{})))
+		grpc.WithTransportCredentials(asStore), grpc.WithDefaultCallOptions(grpc.ForceCodec(rawCodec{})))
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	v := &view{listener: listener, conn: conn, links: links}
-	v.server = grpc.NewServer(grpc.ForceServerCodec(rawCodec{}), grpc.UnknownServiceHandler(v.forward))
+	v := &view{scheme: scheme, listener: listener, conn: conn, links: links}
+	v.server = grpc.NewServer(grpc.Creds(asScheduler), grpc.ForceServerCodec(rawCodec{}), grpc.UnknownServiceHandler(v.forward))
 	go func() { _ = v.server.Serve(listener) }() // ends with close
 	return v, nil
 }
@@ -104,7 +119,7 @@ func (v *view) rewrite(method string, message *raw) error {
 		answer, change = m, func() {
 			for _, member := range append(m.Members, m.Leader) {
 				if member != nil {
-					member.ClientUrls = []string{"http://" + v.address()}
+					member.ClientUrls = []string{v.scheme + v.address()}
 				}
 			}
 		}
