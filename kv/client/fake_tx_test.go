@@ -132,6 +132,9 @@ func (s *fakeStore) serveTx(r *tikvpb.BatchCommandsRequest_Request) (answer *tik
 	case *tikvpb.BatchCommandsRequest_Request_Get:
 		command = cmd.Get
 		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_Get{Get: s.get(cmd.Get)}
+	case *tikvpb.BatchCommandsRequest_Request_Scan: // only Settle scans, to look for a range deletion
+		command = cmd.Scan
+		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_Scan{Scan: &kvrpcpb.ScanResponse{}}
 	case *tikvpb.BatchCommandsRequest_Request_BatchGet:
 		command = cmd.BatchGet
 		answer.Cmd = &tikvpb.BatchCommandsResponse_Response_BatchGet{BatchGet: s.batchGet(cmd.BatchGet)}

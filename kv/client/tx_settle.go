@@ -34,6 +34,7 @@ func (e *undecided) Is(target error) bool {
 //
 // Once the GC safe point has passed the transaction's start, the stores may have deleted its traces.
 // Unless they still have its commit, the *OutcomeUnknown then matches [ErrTooOld], and is final.
+// The same holds after a range deletion has covered the transaction's primary key.
 func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, err error) {
 	var tx *undecided
 	if !errors.As(unknown, &tx) {
@@ -67,7 +68,11 @@ func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (comm
 	case status.commit != 0:
 		return status.commit, nil
 	}
-	return 0, c.checkNotCollected(ctx, start, primary)
+
+	if err := c.checkNotCollected(ctx, start, primary); err != nil {
+		return 0, err
+	}
+	return 0, c.checkNotErased(ctx, start, primary)
 }
 
 // checkNotCollected returns ErrTooOld if a store may have deleted the commit of a transaction's

@@ -1,14 +1,12 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -31,19 +29,10 @@ var kvDeleteRange = register(&command[*kvrpcpb.DeleteRangeRequest, *kvrpcpb.Dele
 })
 
 func (s *Server) deleteRange(ctx context.Context, ref region.Ref, req *kvrpcpb.DeleteRangeRequest) error {
-	err := s.o.Txn.CheckRange(ctx, ref, req.StartKey, req.EndKey)
-	if err != nil || req.NotifyOnly { // the notice is for TiFlash; no replica of this cluster needs it
-		return err
+	if req.NotifyOnly { // the notice is for TiFlash; no replica of this cluster needs it
+		return s.o.Txn.CheckRange(ctx, ref, req.StartKey, req.EndKey)
 	}
-
-	// The scheduler marks the requests that drop a keyspace, and has ended the transactions itself.
-	empty := len(req.EndKey) > 0 && bytes.Equal(req.StartKey, req.EndKey)
-	if s.o.BeforeDeleteRange != nil && !empty && !extpb.Context(req.Context).AllKeyspaces() {
-		if err := s.o.BeforeDeleteRange(ctx, ref, req.StartKey, req.EndKey); err != nil {
-			return err
-		}
-	}
-	return s.o.Txn.DeleteRange(ctx, ref, req.StartKey, req.EndKey)
+	return s.o.Txn.DeleteRangeAfter(ctx, ref, req.StartKey, req.EndKey, s.o.BeforeDeleteRange)
 }
 
 // KvDeleteRange removes all versions and locks of a range within one region.

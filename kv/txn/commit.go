@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/flotillakv/flotilla/kv/internal/erased"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -39,7 +40,15 @@ func (kv *KV) newCommit(start, commit uint64, users [][]byte, at *uint64) (*endi
 	if err != nil {
 		return nil, err
 	}
-	return &ending{start: start, users: users, step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
+
+	// Clients take a missing lock for a rollback, but a range deletion may have removed the commit.
+	amend := func(d *draft, k percolator.Key, err error) error {
+		if _, missing := err.(*LockNotFound); missing && kv.deletedSince(d.view, start, k, k) {
+			return &erased.Error{Start: start}
+		}
+		return err
+	}
+	return &ending{start: start, users: users, amend: amend, step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 		committed, err := kv.steps.Commit(r, w, k, start, commit)
 		if bytes.Equal(k.User, users[len(users)-1]) {
 			*at = committed

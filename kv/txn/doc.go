@@ -19,6 +19,8 @@
 //     of its keys. flights.go ensures that for this store, and settler.go for the others.
 //   - No read below the region's floor is served, and no lock at or below it is written.
 //   - A read at or above a region's reset time sees the range deletion that raised it.
+//   - A transaction prewrites no key that is being deleted as a range (fences.go), or that was
+//     deleted so after its start (deleted_keys.go).
 //   - A scan's answer is shorter than its limit only when the region has no more rows.
 //
 // Errors are request.Invalid for requests that can never succeed, the types in errors.go,

@@ -20,6 +20,8 @@ type ending struct {
 	step func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error
 	// verdict, if not nil, may reject the request after step has seen all keys.
 	verdict func(writes bool) error
+	// amend, if not nil, may replace an error of step.
+	amend func(d *draft, k percolator.Key, err error) error
 }
 
 // piece returns the keys and the decision of a command that writes the ending on some of its keys.
@@ -37,6 +39,9 @@ func (e *ending) piece(users [][]byte) (keys []percolator.Key, decide func(*draf
 func (e *ending) steps(d *draft, keys []percolator.Key) error {
 	for _, k := range keys {
 		if err := e.step(d.reader, &d.writes, k); err != nil {
+			if e.amend != nil {
+				return e.amend(d, k, err)
+			}
 			return err
 		}
 	}

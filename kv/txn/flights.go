@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
@@ -30,7 +31,7 @@ type flights struct {
 	byRegion map[uint64][]*flight // for reads of ranges
 	deleting []*flight            // the deletions of ranges, for reads of keys
 
-	unrecorded uint64 // the latest reset time that this store could not write
+	unrecorded atomic.Uint64 // the latest reset time that this store could not write
 }
 
 // flight is one write in flight.
@@ -81,14 +82,10 @@ func (t *flights) beginDeletion(region uint64, users engine.Range, at uint64) (f
 func (t *flights) noteUnrecorded(resetTime uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.unrecorded = max(t.unrecorded, resetTime)
+	t.unrecorded.Store(max(t.unrecorded.Load(), resetTime))
 }
 
-func (t *flights) lastUnrecorded() uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.unrecorded
-}
+func (t *flights) lastUnrecorded() uint64 { return t.unrecorded.Load() }
 
 // Release implements request.Guard.
 func (f *flight) Release() { f.end() }

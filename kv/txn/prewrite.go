@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -67,6 +68,16 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit 
 	if err := kv.allowDeadlines(ctx, &p); err != nil {
 		return 0, err
 	}
+
+	commit, err = kv.prewriteChecked(ctx, ref, p)
+	if met, ok := errors.AsType[*metDeletion](err); ok {
+		return 0, kv.abort(ctx, ref, &p, met)
+	}
+	return commit, err
+}
+
+// prewriteChecked serves a checked request, in one write if it can.
+func (kv *KV) prewriteChecked(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
 	if kv.mutationsFit(&p, p.Mutations) {
 		if commit, err := kv.prewriteAtOnce(ctx, ref, p); !tooLarge(err) || indivisible(&p) {
 			return commit, err
@@ -197,6 +208,14 @@ func (c *prewrite) plan(d *draft) error {
 		d.reader.Quiet = d.quiet
 	}
 	plan, err := c.request.Plan(d.reader, c.keys)
+
+	// A repeated request that finds its own records keeps its response, whatever is being deleted.
+	if _, blocked := err.(KeyErrors); blocked || err == nil && !plan.Done() {
+		if met := c.checkDeletions(d); met != nil {
+			return met
+		}
+	}
+
 	switch {
 	case err != nil:
 		return err

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -61,7 +62,7 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 2, 1000}).Draw(rt, "locks in memory")
 		m := &machine{store: newStore(rt, limit), model: newModel(), ends: map[uint64]uint64{}, told: map[fateOf]outcome{}}
-		m.kv = txn.New(m.store, txn.Options{Env: atOnce{clockOf{env.Real(), m}}, Locks: m.locks, Now: m.scheduler})
+		m.kv = txn.New(withoutResetTimes{m.store}, txn.Options{Env: atOnce{clockOf{env.Real(), m}}, Locks: m.locks, Now: m.scheduler})
 		defer func() { require.NoError(rt, m.engine.Close()) }()
 		for _, key := range userKeys {
 			m.model.at(key)
@@ -376,6 +377,14 @@ func (m *machine) collect(rt *rapid.T) {
 	require.NoError(rt, err)
 	m.model.collect(safe, m.model.within(clip(g.StartKey, g.EndKey, nil, nil)))
 	maps.DeleteFunc(m.told, func(of fateOf, _ outcome) bool { return m.model.at([]byte(of.key)).forgotten(of.start) })
+}
+
+// withoutResetTimes hides the reset times of a store, which the model does not have.
+type withoutResetTimes struct{ *store }
+
+func (s withoutResetTimes) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
+	view, err := s.store.Snapshot(ctx, ref, o)
+	return struct{ backend.Snapshot }{view}, err
 }
 
 // deleteRange removes all that is known of one key.

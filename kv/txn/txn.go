@@ -75,6 +75,7 @@ type KV struct {
 	locks   *memlock.Table
 	times   times
 	flights *flights
+	fences  fences
 	settler *settler
 	closed  *closedtime.Keeper // may be nil
 	waits   *lockwait.Table
@@ -118,7 +119,7 @@ func New(b backend.Backend, o Options) *KV {
 		o.Upgraded = func() bool { return true }
 	}
 	kv := &KV{
-		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks,
+		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks, fences: fences{env: o.Env},
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env}, spare: o.Spare,
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),

@@ -24,8 +24,6 @@ var Catalog = []Mutant{
 		"if !k.unsure {", "if true {"},
 	{"unknown-is-empty", "a full keyspace has room while its size is unknown", "scheduler/internal/catalog/lifecycle/size.go",
 		"!s.Known || s.Bytes", "s.Bytes"},
-	{"secondaries", "a drop deletes primary keys before their secondaries are committed", "scheduler/internal/catalog/storedata/erase.go",
-		"&& !j.V2 {", "&& false {"},
 	{"size-stays", "a full keyspace is not measured after a few deletions", "raftstore/peer/size.go",
 		"e.fresh.Deletes > e.heavy/freshPart || late && e.fresh.Deletes > 0", "false"},
 }

@@ -36,7 +36,7 @@ const (
 //     regions once for a deletion, however many of them the deletion covers.
 //  3. It ends the listed locks of the transactions that have a row in the range.
 //
-// A transaction that first writes to the range after step 1 has begun may be missed.
+// The caller keeps new prewrites out of the range, from before step 1 until the rows are deleted.
 type Finisher struct {
 	o       Options
 	regions backend.Backend
@@ -57,8 +57,8 @@ func (f *Finisher) Finish(ctx context.Context, ref region.Ref, start, end []byte
 	rows := rowsOf(f.regions, ref, start, end)
 	locked, err := rows.locked(ctx)
 	if err == nil && locked {
-		err = f.asClient(ctx, ref, func(ctx context.Context, c *kv.Client, now kv.Timestamp) error {
-			return endLocks(ctx, c, &span{from: start, to: end}, now)
+		err = f.asClient(ctx, ref, func(ctx context.Context, c *kv.Client, _ kv.Timestamp) error {
+			return endLocks(ctx, c, &span{from: start, to: end}, ^kv.Timestamp(0))
 		})
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/kv/internal/erased"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -72,7 +73,7 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		}}, true
 	case *txn.PrimaryMismatch:
 		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&txn.Locked{Key: e.Key, Lock: e.Lock})}}, true
-	case *txn.Committed, *txn.FutureTime, *txn.TooOld, *txn.LockRejected, *txn.NotUpgraded:
+	case *txn.Committed, *txn.FutureTime, *txn.TooOld, *txn.LockRejected, *txn.NotUpgraded, *erased.Error:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}
 	return &kvrpcpb.KeyError{Abort: err.Error()}, false

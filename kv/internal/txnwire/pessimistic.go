@@ -82,7 +82,7 @@ func addPessimistic(p *txn.Prewrite, req *kvrpcpb.PrewriteRequest) error {
 	if req.ForUpdateTs == 0 {
 		return nil
 	}
-	p.ForUpdate, p.Retry = req.ForUpdateTs, req.Context.GetIsRetryRequest()
+	p.ForUpdate = req.ForUpdateTs
 	if len(req.PessimisticActions) < len(p.Mutations) { // client-rust sends those of all its regions
 		return request.Invalidf("%d pessimistic actions for %d mutations", len(req.PessimisticActions), len(p.Mutations))
 	}

@@ -34,6 +34,7 @@ func Prewrite(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
 		return p, &Unsupported{What: "a transaction in files"}
 	}
 	p = txn.Prewrite{
+		Retry: req.Context.GetIsRetryRequest(),
 		Start: req.StartVersion, Primary: req.PrimaryLock, TTL: req.LockTtl, TxnSize: req.TxnSize, MinCommit: req.MinCommitTs,
 		Assert: req.AssertionLevel != kvrpcpb.AssertionLevel_Off, Unchecked: req.SkipConstraintCheck,
 		Mutations: make([]txn.Mutation, len(req.Mutations)), MaxCommit: req.MaxCommitTs,

@@ -30,7 +30,8 @@ const (
 )
 
 func (w *Worker) erase(ctx context.Context, c *client.Client, j *lifecycle.Job) error {
-	// A transaction of API V2 stays in its keyspace, so its locks are deleted with the other rows.
+	// Stores end the transactions of a range before they delete it, but those of earlier releases
+	// leave that to the scheduler. The clients of API V2 stay in their keyspaces.
 	if j.Kind == kind.Transactional && !j.V2 {
 		now, err := c.Now(ctx)
 		if err == nil {
@@ -124,6 +125,9 @@ func deleteRange(ctx context.Context, conn storecall.Conn, header *kvrpcpb.Conte
 	} else if j.Kind == kind.Transactional {
 		resp := new(kvrpcpb.DeleteRangeResponse)
 		err = conn.Invoke(ctx, "/tikvpb.Tikv/KvDeleteRange", &kvrpcpb.DeleteRangeRequest{Context: header, StartKey: r.Start, EndKey: r.End}, resp)
+		if busy := resp.RegionError.GetServerIsBusy(); busy != nil {
+			return false, errors.New(busy.Reason) // it says what the store waits for, and names no keys
+		}
 		return resp.RegionError == nil && resp.Error == "", err
 	}
 	resp := new(kvrpcpb.RawDeleteRangeResponse)
