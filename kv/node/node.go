@@ -341,6 +341,7 @@ func (n *Node) serve() error {
 		ClusterID: n.ident.cluster, Scheduler: n.scheduler, Timestamp: n.timestamp, DialOptions: n.storeDialOptions(), Logger: n.log,
 	}
 	resolve := resolvelock.New(n.ctx, n.tasks.Go, resolving)
+	delegate := resolvelock.NewDelegate(n.ctx, n.tasks.Go, resolving)
 	n.expirer = n.newExpirer(resolve)
 	values := gate.Values{
 		Raw:   raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
@@ -365,7 +366,8 @@ func (n *Node) serve() error {
 		Split:       n.splitRegion,
 		Destroy:     destroyer.destroy,
 		Resolve:     resolve,
-		Delegate:    resolvelock.NewDelegate(resolving),
+		Delegate:    delegate.Resolve,
+		FindLock:    delegate.FindLock,
 		InContact:   n.client.InContact,
 		SlowScore:   n.store.SlowScore,
 		Served:      n.store.Served,

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
@@ -42,6 +43,10 @@ type command[Q message, A any] struct {
 	// serve is nil when the command is not offered. belongsTo may then name its feature.
 	belongsTo string
 	serve     func(ctx context.Context, s *Server, ref region.Ref, req Q) (A, error)
+
+	// forReader replaces serve for a user who may not write. Every command that ends the locks of
+	// others needs it.
+	forReader func(r reader, ctx context.Context, req Q) (A, error)
 
 	refuse func(refusal) A
 	amend  func(Q, A) // if not nil, completes a refusal of a request that was run
@@ -213,6 +218,7 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 	}
 	ctx, cancel := opened.limit(ctx)
 	defer cancel()
+	var readerKeys *keyspace.Range
 	if !c.keyless {
 		seat, err := s.o.Gate.Admit(ctx, req, opened.ref)
 		defer seat.Done()
@@ -221,8 +227,15 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		} else if err != nil {
 			return none, err
 		}
+		readerKeys = seat.Reader
 	}
-	answer, err := c.serve(ctx, s, opened.ref, req)
+
+	var answer A
+	if readerKeys != nil {
+		answer, err = c.forReader(reader{s, opened.ref, *readerKeys}, ctx, req)
+	} else {
+		answer, err = c.serve(ctx, s, opened.ref, req)
+	}
 	if c.txn {
 		err = s.o.Gate.CheckLocks(ctx, answer, err)
 	}

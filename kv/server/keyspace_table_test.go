@@ -271,7 +271,7 @@ func (b *table) checkOne(t *testing.T, call caller, req any, outcome byte, prope
 		require.True(t, outcome == '+' && secret == fmt.Sprintf("secret-%d-", in.Id), "%s reveals %s", name, text)
 	}
 	if b.effects.Load() > 0 {
-		require.False(t, strings.HasPrefix(name, "{backup"), "%s writes", name)
+		require.False(t, strings.HasPrefix(name, "{backup") || strings.HasPrefix(name, "{reader"), "%s writes", name)
 		for _, key := range b.restore(t, b.before) {
 			require.True(t, outcome == '+' && region.Contains(in, []byte(key)), "%s changes %q", name, key)
 		}

@@ -39,7 +39,7 @@ func (s *Server) KvPessimisticLock(ctx context.Context, req *kvrpcpb.Pessimistic
 
 var kvPessimisticRollback = register(&command[*kvrpcpb.PessimisticRollbackRequest, *kvrpcpb.PessimisticRollbackResponse]{
 	method: "KVPessimisticRollback", name: "kv_pessimistic_rollback", query: traffic.Rollback, access: security.Client, txn: true,
-	unwrap: (*fromClient).GetPessimisticRollback,
+	unwrap: (*fromClient).GetPessimisticRollback, forReader: reader.pessimisticRollback,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PessimisticRollbackRequest) (*kvrpcpb.PessimisticRollbackResponse, error) {
 		return &kvrpcpb.PessimisticRollbackResponse{}, s.o.Txn.PessimisticRollback(ctx, ref, req.StartVersion, req.ForUpdateTs, req.Keys)
 	},

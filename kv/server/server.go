@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -131,6 +132,10 @@ type Options struct {
 	// BeforeDeleteRange ends the transactions whose outcome may depend on the user keys [start, end)
 	// of a region. If it fails, nothing is deleted. May be nil.
 	BeforeDeleteRange func(ctx context.Context, ref region.Ref, start, end []byte) error
+
+	// FindLock returns a prewritten lock of a transaction among the user keys [from, to) of the whole
+	// cluster, or nil if it has none there. An empty to is no bound. May be nil.
+	FindLock func(ctx context.Context, start uint64, from, to []byte) (*kvrpcpb.LockInfo, error)
 
 	Raft      transport.Handler // nil: no Raft messages are taken
 	Snapshots transport.SnapshotHandler

@@ -171,7 +171,7 @@ func (s *Server) KvBatchRollback(ctx context.Context, req *kvrpcpb.BatchRollback
 
 var kvCleanup = register(&command[*kvrpcpb.CleanupRequest, *kvrpcpb.CleanupResponse]{
 	method: "KvCleanup", name: "kv_cleanup", query: traffic.Rollback, access: security.Client, txn: true,
-	unwrap: (*fromClient).GetCleanup,
+	unwrap: (*fromClient).GetCleanup, forReader: reader.cleanup,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
 		err := s.o.Txn.Cleanup(ctx, ref, req.StartVersion, req.Key, req.CurrentTs)
 		if committed := (*txn.Committed)(nil); errors.As(err, &committed) {
@@ -197,16 +197,10 @@ func (s *Server) KvCleanup(ctx context.Context, req *kvrpcpb.CleanupRequest) (*k
 
 var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcpb.CheckTxnStatusResponse]{
 	method: "KvCheckTxnStatus", name: "kv_check_txn_status", access: security.Client, txn: true,
-	unwrap: (*fromClient).GetCheckTxnStatus,
+	unwrap: (*fromClient).GetCheckTxnStatus, forReader: reader.checkTxnStatus,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckTxnStatusRequest) (*kvrpcpb.CheckTxnStatusResponse, error) {
-		status, err := s.checkStatus(ctx, ref, txn.CheckStatus{
-			Primary: req.PrimaryKey, Start: req.LockTs, Caller: req.CallerStartTs, Now: req.CurrentTs,
-			RollbackIfNotExist: req.RollbackIfNotExist, Pessimistic: req.ResolvingPessimisticLock, VerifyPrimary: req.VerifyIsPrimary,
-			TwoPhase: req.ForceSyncCommit,
-		})
-		return &kvrpcpb.CheckTxnStatusResponse{
-			LockTtl: status.TTL, CommitVersion: status.Commit, Action: kvrpcpb.Action(status.Action), LockInfo: txnwire.LockInfo(status.Lock),
-		}, err
+		status, err := s.checkStatus(ctx, ref, statusCheckOf(req))
+		return statusResponseOf(status), err
 	},
 	refuse: func(r refusal) *kvrpcpb.CheckTxnStatusResponse {
 		return &kvrpcpb.CheckTxnStatusResponse{RegionError: r.region, Error: r.key()}
@@ -226,7 +220,7 @@ func (s *Server) KvCheckTxnStatus(ctx context.Context, req *kvrpcpb.CheckTxnStat
 
 var kvCheckSecondaryLocks = register(&command[*kvrpcpb.CheckSecondaryLocksRequest, *kvrpcpb.CheckSecondaryLocksResponse]{
 	method: "KvCheckSecondaryLocks", name: "kv_check_secondary_locks", access: security.Client, txn: true,
-	unwrap: (*fromClient).GetCheckSecondaryLocks,
+	unwrap: (*fromClient).GetCheckSecondaryLocks, forReader: reader.checkSecondaryLocks,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckSecondaryLocksRequest) (*kvrpcpb.CheckSecondaryLocksResponse, error) {
 		found, err := s.o.Txn.CheckSecondaries(ctx, ref, req.StartVersion, req.Keys)
 		return &kvrpcpb.CheckSecondaryLocksResponse{Locks: txnwire.LockInfos(found.Locks), CommitTs: found.Commit}, err
@@ -264,7 +258,7 @@ func (s *Server) KvTxnHeartBeat(ctx context.Context, req *kvrpcpb.TxnHeartBeatRe
 
 var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.ResolveLockResponse]{
 	method: "KvResolveLock", name: "kv_resolve_lock", access: security.Client, txn: true,
-	unwrap: (*fromClient).GetResolveLock,
+	unwrap: (*fromClient).GetResolveLock, forReader: reader.resolveLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ResolveLockRequest) (*kvrpcpb.ResolveLockResponse, error) {
 		if start := extpb.ResolveLockRequest(req).DelegatedStart(); start != 0 {
 			return &kvrpcpb.ResolveLockResponse{}, s.resolveDelegated(ctx, ref, start, req.Keys)

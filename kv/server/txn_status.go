@@ -16,6 +16,20 @@ import (
 // done so. The lock's primary key may be on any store.
 type ResolveFunc func(ctx context.Context, lock *kvrpcpb.LockInfo, now uint64) (ended bool)
 
+func statusCheckOf(req *kvrpcpb.CheckTxnStatusRequest) txn.CheckStatus {
+	return txn.CheckStatus{
+		Primary: req.PrimaryKey, Start: req.LockTs, Caller: req.CallerStartTs, Now: req.CurrentTs,
+		RollbackIfNotExist: req.RollbackIfNotExist, Pessimistic: req.ResolvingPessimisticLock, VerifyPrimary: req.VerifyIsPrimary,
+		TwoPhase: req.ForceSyncCommit,
+	}
+}
+
+func statusResponseOf(status txn.Status) *kvrpcpb.CheckTxnStatusResponse {
+	return &kvrpcpb.CheckTxnStatusResponse{
+		LockTtl: status.TTL, CommitVersion: status.Commit, Action: kvrpcpb.Action(status.Action), LockInfo: txnwire.LockInfo(status.Lock),
+	}
+}
+
 // checkStatus serves CheckTxnStatus. TiKV's clients give up if the lock on a primary key names
 // another key, so the store resolves that lock for them once it has expired. It must not just roll
 // the lock back, because the key that the lock names may be committed.

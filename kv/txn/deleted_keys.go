@@ -72,7 +72,7 @@ func (c *prewrite) checkDeletions(d *draft) error {
 // The transaction must not wait instead: it may hold a lock that the deletion waits for. The record
 // is needed because clients take a conflict as final, while a fence can end without a deletion.
 func (kv *KV) abort(ctx context.Context, ref region.Ref, p *Prewrite, met *metDeletion) error {
-	found, err := kv.checkSecondaries(ctx, ref, p.Start, []percolator.Key{percolator.KeyOf(met.key)})
+	found, err := kv.CheckSecondaries(ctx, ref, p.Start, [][]byte{met.key})
 	if err != nil {
 		return err
 	}

@@ -84,11 +84,7 @@ func (kv *KV) resolveRegion(ctx context.Context, ref region.Ref, e Resolution, s
 				return err
 			}
 		}
-		users := make([][]byte, len(keys))
-		for i, k := range keys {
-			users[i] = k.User
-		}
-		if err := kv.resolve(ctx, ref, e, users, step); err != nil {
+		if err := kv.resolve(ctx, ref, e, usersOf(keys), step); err != nil {
 			return err
 		}
 		from = mvcc.After(keys[len(keys)-1].Stored)
@@ -103,6 +99,33 @@ func (kv *KV) resolvePrimary(ctx context.Context, ref region.Ref, e Resolution, 
 		return err
 	}
 	return kv.resolve(ctx, ref, e, [][]byte{primary}, step)
+}
+
+// VisitLockedKeys calls visit with the keys that a transaction has locked in the region, in batches.
+// It holds no view and no latch during a call, so visit may end the locks.
+func (kv *KV) VisitLockedKeys(ctx context.Context, ref region.Ref, start uint64, visit func(users [][]byte) error) error {
+	if err := checkStart(start); err != nil {
+		return err
+	}
+
+	for from := []byte(nil); ; {
+		keys, _, err := kv.locksOf(ctx, ref, start, from)
+		if err != nil || len(keys) == 0 {
+			return err
+		}
+		if err := visit(usersOf(keys)); err != nil {
+			return err
+		}
+		from = mvcc.After(keys[len(keys)-1].Stored)
+	}
+}
+
+func usersOf(keys []percolator.Key) [][]byte {
+	users := make([][]byte, len(keys))
+	for i, k := range keys {
+		users[i] = k.User
+	}
+	return users
 }
 
 // locksOf returns up to resolveKeys keys, starting at from, that a transaction has locked, and

@@ -56,6 +56,26 @@ func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s
 // CheckSecondaries returns the state of an async commit on keys, and rolls the transaction
 // back if it has not reached one of them.
 func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (s Secondaries, err error) {
+	return kv.secondaries(ctx, ref, start, users, percolator.CheckSecondaries)
+}
+
+// ReadSecondaries is like CheckSecondaries, but fails with NotFound instead of writing a rollback.
+func (kv *KV) ReadSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (Secondaries, error) {
+	return kv.secondaries(ctx, ref, start, users, readSecondaries)
+}
+
+func readSecondaries(r *mvcc.Reader, _ *mvcc.Writes, keys []percolator.Key, start uint64) (Secondaries, error) {
+	var discarded mvcc.Writes
+	s, err := percolator.CheckSecondaries(r, &discarded, keys, start)
+	if err == nil && discarded.Len() > 0 {
+		err = &NotFound{Start: start, Primary: keys[0].User}
+	}
+	return s, err
+}
+
+type secondariesStep func(r *mvcc.Reader, w *mvcc.Writes, keys []percolator.Key, start uint64) (Secondaries, error)
+
+func (kv *KV) secondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte, step secondariesStep) (s Secondaries, err error) {
 	if err := checkStart(start); err != nil {
 		return s, err
 	}
@@ -78,7 +98,7 @@ func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64
 		if s.Commit != 0 {
 			return nil
 		}
-		found, err := kv.checkSecondaries(ctx, ref, start, encodeKeys(users))
+		found, err := kv.checkSecondaries(ctx, ref, start, encodeKeys(users), step)
 		for i := 0; i < len(found.Locks) && err == nil; i++ {
 			err = size.Add(found.Locks[i].Key, found.Locks[i].Lock.Primary)
 		}
@@ -94,12 +114,12 @@ func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64
 	return s, nil
 }
 
-func (kv *KV) checkSecondaries(ctx context.Context, ref region.Ref, start uint64, keys []percolator.Key) (s Secondaries, err error) {
+func (kv *KV) checkSecondaries(ctx context.Context, ref region.Ref, start uint64, keys []percolator.Key, step secondariesStep) (s Secondaries, err error) {
 	if err := ctx.Err(); err != nil {
 		return s, err
 	}
 	err = kv.change(ctx, ref, keys, func(r *mvcc.Reader, w *mvcc.Writes) error {
-		s, err = percolator.CheckSecondaries(r, w, keys, start)
+		s, err = step(r, w, keys, start)
 		return err
 	})
 	return s, err

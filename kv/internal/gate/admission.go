@@ -22,6 +22,7 @@ type admission struct {
 	request Request
 	ref     region.Ref
 	seat    Seat
+	reader  *keyspace.Range // for Seat.Reader, from the catalog that has admitted the request
 }
 
 // Together, these are less than the two seconds for which client-rust waits.
@@ -77,6 +78,7 @@ func (a *admission) decide(ctx context.Context, x *keyspace.Index) (*keyspace.Ke
 	k, err := Decide(x, a.who, a.request, in)
 	switch err {
 	case nil:
+		a.reader = readerOf(x, a.who, a.request, in)
 		err = checkOpenEnd(x, a.message, in)
 	case errUnreserved:
 		err = a.beforeReservation(x)

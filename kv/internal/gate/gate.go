@@ -118,5 +118,6 @@ func (g *Gate) Admit(ctx context.Context, m Message, ref region.Ref) (Seat, erro
 	if err == nil && k != nil && needsMargin(k, a.request) {
 		err = a.useMargin(ctx, k)
 	}
+	a.seat.Reader = a.reader
 	return a.seat, err
 }

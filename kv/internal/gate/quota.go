@@ -68,6 +68,10 @@ type waiting struct {
 
 // Seat is what a request holds of the limits for waiting requests. The zero value holds nothing.
 type Seat struct {
+	// Reader is not nil if the request resolves locks, and its caller may not write. The store must
+	// then not believe what the request says about a transaction. The range is that of the keyspace.
+	Reader *keyspace.Range
+
 	in       *waiting
 	keyspace uint32
 	bytes    int
@@ -78,7 +82,7 @@ func (a *admission) sit(ctx context.Context, id uint32) bool {
 	if a.seat.in != nil {
 		return true
 	}
-	seat := Seat{&a.waiting, id, a.message.Size() + requestBytes}
+	seat := Seat{in: &a.waiting, keyspace: id, bytes: a.message.Size() + requestBytes}
 	if !seat.in.add(id, seat.bytes) {
 		return false
 	}

@@ -16,7 +16,7 @@ type Op uint8
 const (
 	Read        Op = iota + 1
 	ScanLocks      // clients do that in all regions, to collect garbage
-	Resolve        // ends the locks of others, which readers must do too
+	Resolve        // ends the locks of others, which readers may ask for; see Seat.Reader
 	Finish         // commits, rolls back or keeps alive the caller's own transaction
 	Put            // may add data
 	Change         // deletes or locks keys, or splits a region

@@ -3,6 +3,7 @@ package resolvelock
 import (
 	"context"
 	"errors"
+	"log/slog"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
@@ -12,40 +13,82 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// maxDelegations limits the delegated resolutions that have their own connections at once.
-const maxDelegations = 16
+// The limits of the resolutions and of the searches that run at once. They are separate so that
+// searches, which may visit many regions, delay no resolution.
+const maxDelegations, maxSearches = 64, 4
 
-// NewDelegate returns a store's server.DelegateFunc. Its errors leave out their causes, which may
-// name the keys of other keyspaces.
-func NewDelegate(o Options) func(context.Context, []*kvrpcpb.LockInfo) (bool, error) {
-	turns := env.NewSlots(env.Real(), maxDelegations)
+// A Delegate resolves locks for the users who may not decide transactions. Its errors leave out
+// their causes, which may name the keys of other keyspaces.
+//
+// Readers need it whenever they overtake a commit, so it keeps the connections that it has opened.
+type Delegate struct {
+	logger                *slog.Logger
+	client                *kv.Client
+	resolutions, searches *env.Slots
+}
 
-	return func(ctx context.Context, infos []*kvrpcpb.LockInfo) (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-		defer cancel()
-		if turns.Acquire(ctx) != nil {
-			return false, &region.Busy{Reason: "many other locks wait to be resolved"}
-		}
-		defer turns.Release()
-
-		locks := make([]kv.Lock, len(infos))
-		for i, l := range infos {
-			locks[i] = lockOf(l)
-		}
-
-		c := o.newClient()
-		defer c.Close()
-		alive, err := c.ResolveLocks(ctx, locks)
-		if err == nil {
-			return alive > 0, nil
-		}
-
-		start := infos[0].LockVersion
-		o.Logger.Debug("locks could not be resolved for a client", "start", start, "err", err)
-		if errors.Is(err, kv.ErrConflict) || errors.As(err, new(*kv.Refused)) {
-			return false, request.Invalidf("the locks of transaction %d cannot be resolved: "+
-				"ask an administrator to run flotilla txn end", start)
-		}
-		return false, &region.Busy{Reason: "the store cannot find out the outcome of a transaction: see flotilla status"}
+// NewDelegate returns a Delegate that works until ctx ends. It starts one task with spawn.
+func NewDelegate(ctx context.Context, spawn func(func()), o Options) *Delegate {
+	d := &Delegate{
+		logger: o.Logger, client: o.newClient(),
+		resolutions: env.NewSlots(env.Real(), maxDelegations), searches: env.NewSlots(env.Real(), maxSearches),
 	}
+	spawn(func() {
+		<-ctx.Done()
+		d.client.Close()
+	})
+	return d
+}
+
+var (
+	errManyDelegations = &region.Busy{Reason: "many other locks wait to be resolved"}
+	errNoOutcome       = &region.Busy{Reason: "the store cannot find out the outcome of a transaction: see flotilla status"}
+)
+
+// Resolve implements server.DelegateFunc.
+func (d *Delegate) Resolve(ctx context.Context, infos []*kvrpcpb.LockInfo) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	if d.resolutions.Acquire(ctx) != nil {
+		return false, errManyDelegations
+	}
+	defer d.resolutions.Release()
+
+	locks := make([]kv.Lock, len(infos))
+	for i, l := range infos {
+		locks[i] = lockOf(l)
+	}
+
+	alive, err := d.client.ResolveLocks(ctx, locks)
+	if err == nil {
+		return alive > 0, nil
+	}
+
+	start := infos[0].LockVersion
+	d.logger.Debug("locks could not be resolved for a client", "start", start, "err", err)
+	if errors.Is(err, kv.ErrConflict) || errors.As(err, new(*kv.Refused)) {
+		return false, request.Invalidf("the locks of transaction %d cannot be resolved: "+
+			"ask an administrator to run flotilla txn end", start)
+	}
+	return false, errNoOutcome
+}
+
+// FindLock implements server.Options.FindLock. The result has only the fields that Resolve needs.
+func (d *Delegate) FindLock(ctx context.Context, start uint64, from, to []byte) (*kvrpcpb.LockInfo, error) {
+	if d.searches.Acquire(ctx) != nil {
+		return nil, errManyDelegations
+	}
+	defer d.searches.Release()
+
+	for l, err := range d.client.Locks(ctx, from, to, kv.Timestamp(start)) {
+		if err != nil {
+			d.logger.Debug("locks could not be listed for a client", "start", start, "err", err)
+			return nil, errNoOutcome
+		}
+		if uint64(l.Start) == start && !l.Pessimistic {
+			ttl := uint64(l.Expires.Sub(l.Start.Time()).Milliseconds())
+			return &kvrpcpb.LockInfo{Key: l.Key, PrimaryLock: l.Primary, LockVersion: start, LockTtl: ttl}, nil
+		}
+	}
+	return nil, nil
 }

@@ -1,8 +1,7 @@
 // Package resolvelock lets a store end locks, acting as a client of its own cluster.
 //
-// Only expired locks that a client cannot resolve (resolve.go), the locks that a backup's user may
-// not resolve (delegate.go) and the deletion of a range (finish.go) need this, so no connection is
-// kept while there is no work.
+// It does so for expired locks that a client cannot resolve (resolve.go), for the users who may only
+// read or back up (delegate.go), and before the deletion of a range (finish.go).
 //
 // The package also decides when an expired lock must not end yet (grace.go).
 package resolvelock

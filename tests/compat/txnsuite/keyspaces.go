@@ -64,6 +64,7 @@ func Keyspaces(t *testing.T) {
 		t.Run("SplitsMergesAndCollection", s.changes) &&
 		t.Run("RawRangeWithoutAnEnd", s.deleteToTheEnd) &&
 		t.Run("OtherKind", s.otherKind) &&
+		t.Run("ReaderAndDeadClients", s.readerAndDeadClients) &&
 		t.Run("Refusals", s.refusals)
 }
 
