@@ -261,6 +261,16 @@ var suites = []suite{
 		},
 	},
 
+	{
+		name:    "outcomes",
+		title:   "the outcomes of transactions, against range deletions and readers",
+		mutants: Outcomes,
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/txn", run: "Fence|DeletedRecords", args: brief, below: []string{"kv/txn"}},
+			{name: "cluster", pkg: "./tests/keyspaces", run: "^TestReader|DropOfV2", args: brief, below: []string{"kv/server"}},
+		},
+	},
+
 	// Keyspaces and rights.
 	{
 		name:    "gate",
