@@ -161,6 +161,281 @@ func (*ReportLinksResponse) Descriptor() ([]byte, []int) {
 	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{1}
 }
 
+type SyncOutagesRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId uint64                 `protobuf:"varint,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// A timestamp that the store's present process has received, or 0.
+	RunningSince uint64 `protobuf:"varint,2,opt,name=running_since,json=runningSince,proto3" json:"running_since,omitempty"`
+	// The run before the store's last restart, unless it is unknown or was reported already.
+	Previous      *StoreRun `protobuf:"bytes,3,opt,name=previous,proto3" json:"previous,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SyncOutagesRequest) Reset() {
+	*x = SyncOutagesRequest{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SyncOutagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SyncOutagesRequest) ProtoMessage() {}
+
+func (x *SyncOutagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SyncOutagesRequest.ProtoReflect.Descriptor instead.
+func (*SyncOutagesRequest) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SyncOutagesRequest) GetClusterId() uint64 {
+	if x != nil {
+		return x.ClusterId
+	}
+	return 0
+}
+
+func (x *SyncOutagesRequest) GetRunningSince() uint64 {
+	if x != nil {
+		return x.RunningSince
+	}
+	return 0
+}
+
+func (x *SyncOutagesRequest) GetPrevious() *StoreRun {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+// StoreRun is two timestamps between which a store has run, according to its disk.
+type StoreRun struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Since         uint64                 `protobuf:"varint,1,opt,name=since,proto3" json:"since,omitempty"`
+	Until         uint64                 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreRun) Reset() {
+	*x = StoreRun{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreRun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreRun) ProtoMessage() {}
+
+func (x *StoreRun) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreRun.ProtoReflect.Descriptor instead.
+func (*StoreRun) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *StoreRun) GetSince() uint64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *StoreRun) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+type SyncOutagesResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Outages *Outages               `protobuf:"bytes,1,opt,name=outages,proto3" json:"outages,omitempty"`
+	// A new timestamp if the request has no running_since, and otherwise that value.
+	RunningSince  uint64 `protobuf:"varint,2,opt,name=running_since,json=runningSince,proto3" json:"running_since,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SyncOutagesResponse) Reset() {
+	*x = SyncOutagesResponse{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SyncOutagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SyncOutagesResponse) ProtoMessage() {}
+
+func (x *SyncOutagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SyncOutagesResponse.ProtoReflect.Descriptor instead.
+func (*SyncOutagesResponse) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *SyncOutagesResponse) GetOutages() *Outages {
+	if x != nil {
+		return x.Outages
+	}
+	return nil
+}
+
+func (x *SyncOutagesResponse) GetRunningSince() uint64 {
+	if x != nil {
+		return x.RunningSince
+	}
+	return 0
+}
+
+// Outages is also the form in which the scheduler stores them.
+type Outages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*Outage              `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"` // the oldest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Outages) Reset() {
+	*x = Outages{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Outages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Outages) ProtoMessage() {}
+
+func (x *Outages) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Outages.ProtoReflect.Descriptor instead.
+func (*Outages) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Outages) GetList() []*Outage {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+// Outage is the timestamps in (after, before).
+type Outage struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	After  uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	Before uint64                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"`
+	// The scheduler's stored bound of timestamps when the outage ended. It lies in [after, before].
+	Bound         uint64 `protobuf:"varint,3,opt,name=bound,proto3" json:"bound,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Outage) Reset() {
+	*x = Outage{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Outage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Outage) ProtoMessage() {}
+
+func (x *Outage) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Outage.ProtoReflect.Descriptor instead.
+func (*Outage) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Outage) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *Outage) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *Outage) GetBound() uint64 {
+	if x != nil {
+		return x.Bound
+	}
+	return 0
+}
+
 var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
@@ -182,7 +457,24 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\tEtcdEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +
-	"\x13ReportLinksResponse2\x81\x05\n" +
+	"\x13ReportLinksResponse\"\x88\x01\n" +
+	"\x12SyncOutagesRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12#\n" +
+	"\rrunning_since\x18\x02 \x01(\x04R\frunningSince\x12.\n" +
+	"\bprevious\x18\x03 \x01(\v2\x12.flotilla.StoreRunR\bprevious\"6\n" +
+	"\bStoreRun\x12\x14\n" +
+	"\x05since\x18\x01 \x01(\x04R\x05since\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\x04R\x05until\"g\n" +
+	"\x13SyncOutagesResponse\x12+\n" +
+	"\aoutages\x18\x01 \x01(\v2\x11.flotilla.OutagesR\aoutages\x12#\n" +
+	"\rrunning_since\x18\x02 \x01(\x04R\frunningSince\"/\n" +
+	"\aOutages\x12$\n" +
+	"\x04list\x18\x01 \x03(\v2\x10.flotilla.OutageR\x04list\"L\n" +
+	"\x06Outage\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\x04R\x06before\x12\x14\n" +
+	"\x05bound\x18\x03 \x01(\x04R\x05bound2\xcd\x05\n" +
 	"\tScheduler\x12K\n" +
 	"\n" +
 	"DecideKind\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12K\n" +
@@ -194,7 +486,8 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"GetCatalog\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12V\n" +
 	"\x15EnsureDefaultKeyspace\x12\x1d.pdpb.GetClusterConfigRequest\x1a\x1e.pdpb.GetClusterConfigResponse\x12J\n" +
-	"\vReportLinks\x12\x1c.flotilla.ReportLinksRequest\x1a\x1d.flotilla.ReportLinksResponseB5Z3github.com/flotillakv/flotilla/internal/schedulerpbb\x06proto3"
+	"\vReportLinks\x12\x1c.flotilla.ReportLinksRequest\x1a\x1d.flotilla.ReportLinksResponse\x12J\n" +
+	"\vSyncOutages\x12\x1c.flotilla.SyncOutagesRequest\x1a\x1d.flotilla.SyncOutagesResponseB5Z3github.com/flotillakv/flotilla/internal/schedulerpbb\x06proto3"
 
 var (
 	file_internal_schedulerpb_scheduler_proto_rawDescOnce sync.Once
@@ -208,37 +501,47 @@ func file_internal_schedulerpb_scheduler_proto_rawDescGZIP() []byte {
 	return file_internal_schedulerpb_scheduler_proto_rawDescData
 }
 
-var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_internal_schedulerpb_scheduler_proto_goTypes = []any{
 	(*ReportLinksRequest)(nil),            // 0: flotilla.ReportLinksRequest
 	(*ReportLinksResponse)(nil),           // 1: flotilla.ReportLinksResponse
-	nil,                                   // 2: flotilla.ReportLinksRequest.EtcdEntry
-	(*pdpb.GetClusterConfigRequest)(nil),  // 3: pdpb.GetClusterConfigRequest
-	(*pdpb.GetClusterConfigResponse)(nil), // 4: pdpb.GetClusterConfigResponse
+	(*SyncOutagesRequest)(nil),            // 2: flotilla.SyncOutagesRequest
+	(*StoreRun)(nil),                      // 3: flotilla.StoreRun
+	(*SyncOutagesResponse)(nil),           // 4: flotilla.SyncOutagesResponse
+	(*Outages)(nil),                       // 5: flotilla.Outages
+	(*Outage)(nil),                        // 6: flotilla.Outage
+	nil,                                   // 7: flotilla.ReportLinksRequest.EtcdEntry
+	(*pdpb.GetClusterConfigRequest)(nil),  // 8: pdpb.GetClusterConfigRequest
+	(*pdpb.GetClusterConfigResponse)(nil), // 9: pdpb.GetClusterConfigResponse
 }
 var file_internal_schedulerpb_scheduler_proto_depIdxs = []int32{
-	2, // 0: flotilla.ReportLinksRequest.etcd:type_name -> flotilla.ReportLinksRequest.EtcdEntry
-	3, // 1: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
-	3, // 2: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
-	3, // 3: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
-	3, // 4: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
-	3, // 5: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
-	3, // 6: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
-	3, // 7: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
-	0, // 8: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
-	4, // 9: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
-	4, // 10: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
-	4, // 11: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
-	4, // 12: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
-	4, // 13: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
-	4, // 14: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
-	4, // 15: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
-	1, // 16: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
-	9, // [9:17] is the sub-list for method output_type
-	1, // [1:9] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	7,  // 0: flotilla.ReportLinksRequest.etcd:type_name -> flotilla.ReportLinksRequest.EtcdEntry
+	3,  // 1: flotilla.SyncOutagesRequest.previous:type_name -> flotilla.StoreRun
+	5,  // 2: flotilla.SyncOutagesResponse.outages:type_name -> flotilla.Outages
+	6,  // 3: flotilla.Outages.list:type_name -> flotilla.Outage
+	8,  // 4: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
+	8,  // 5: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
+	8,  // 6: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
+	8,  // 7: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
+	8,  // 8: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
+	8,  // 9: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
+	8,  // 10: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
+	0,  // 11: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
+	2,  // 12: flotilla.Scheduler.SyncOutages:input_type -> flotilla.SyncOutagesRequest
+	9,  // 13: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
+	9,  // 14: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
+	9,  // 15: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
+	9,  // 16: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
+	9,  // 17: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
+	9,  // 18: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
+	9,  // 19: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
+	1,  // 20: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
+	4,  // 21: flotilla.Scheduler.SyncOutages:output_type -> flotilla.SyncOutagesResponse
+	13, // [13:22] is the sub-list for method output_type
+	4,  // [4:13] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_internal_schedulerpb_scheduler_proto_init() }
@@ -252,7 +555,7 @@ func file_internal_schedulerpb_scheduler_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_schedulerpb_scheduler_proto_rawDesc), len(file_internal_schedulerpb_scheduler_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,6 +28,7 @@ const (
 	Scheduler_GetCatalog_FullMethodName            = "/flotilla.Scheduler/GetCatalog"
 	Scheduler_EnsureDefaultKeyspace_FullMethodName = "/flotilla.Scheduler/EnsureDefaultKeyspace"
 	Scheduler_ReportLinks_FullMethodName           = "/flotilla.Scheduler/ReportLinks"
+	Scheduler_SyncOutages_FullMethodName           = "/flotilla.Scheduler/SyncOutages"
 )
 
 // SchedulerClient is the client API for Scheduler service.
@@ -58,6 +59,9 @@ type SchedulerClient interface {
 	// ReportLinks replaces the broken links of one process. The report expires within seconds, and
 	// only the findings use it. A follower passes it to the leader.
 	ReportLinks(ctx context.Context, in *ReportLinksRequest, opts ...grpc.CallOption) (*ReportLinksResponse, error)
+	// SyncOutages takes the times at which a store has run, and returns those at which the cluster has
+	// not. scheduler/internal/outages describes the protocol.
+	SyncOutages(ctx context.Context, in *SyncOutagesRequest, opts ...grpc.CallOption) (*SyncOutagesResponse, error)
 }
 
 type schedulerClient struct {
@@ -148,6 +152,16 @@ func (c *schedulerClient) ReportLinks(ctx context.Context, in *ReportLinksReques
 	return out, nil
 }
 
+func (c *schedulerClient) SyncOutages(ctx context.Context, in *SyncOutagesRequest, opts ...grpc.CallOption) (*SyncOutagesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SyncOutagesResponse)
+	err := c.cc.Invoke(ctx, Scheduler_SyncOutages_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SchedulerServer is the server API for Scheduler service.
 // All implementations must embed UnimplementedSchedulerServer
 // for forward compatibility.
@@ -176,6 +190,9 @@ type SchedulerServer interface {
 	// ReportLinks replaces the broken links of one process. The report expires within seconds, and
 	// only the findings use it. A follower passes it to the leader.
 	ReportLinks(context.Context, *ReportLinksRequest) (*ReportLinksResponse, error)
+	// SyncOutages takes the times at which a store has run, and returns those at which the cluster has
+	// not. scheduler/internal/outages describes the protocol.
+	SyncOutages(context.Context, *SyncOutagesRequest) (*SyncOutagesResponse, error)
 	mustEmbedUnimplementedSchedulerServer()
 }
 
@@ -209,6 +226,9 @@ func (UnimplementedSchedulerServer) EnsureDefaultKeyspace(context.Context, *pdpb
 }
 func (UnimplementedSchedulerServer) ReportLinks(context.Context, *ReportLinksRequest) (*ReportLinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReportLinks not implemented")
+}
+func (UnimplementedSchedulerServer) SyncOutages(context.Context, *SyncOutagesRequest) (*SyncOutagesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SyncOutages not implemented")
 }
 func (UnimplementedSchedulerServer) mustEmbedUnimplementedSchedulerServer() {}
 func (UnimplementedSchedulerServer) testEmbeddedByValue()                   {}
@@ -375,6 +395,24 @@ func _Scheduler_ReportLinks_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Scheduler_SyncOutages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SyncOutagesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SchedulerServer).SyncOutages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Scheduler_SyncOutages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SchedulerServer).SyncOutages(ctx, req.(*SyncOutagesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Scheduler_ServiceDesc is the grpc.ServiceDesc for Scheduler service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -413,6 +451,10 @@ var Scheduler_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReportLinks",
 			Handler:    _Scheduler_ReportLinks_Handler,
+		},
+		{
+			MethodName: "SyncOutages",
+			Handler:    _Scheduler_SyncOutages_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -94,6 +94,7 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
 			kind.DecideKind, kind.RaiseLevel, kind.EnableFeeds,
 			schedulerpb.Scheduler_SyncCatalog_FullMethodName, schedulerpb.Scheduler_EnsureDefaultKeyspace_FullMethodName,
+			schedulerpb.Scheduler_SyncOutages_FullMethodName,
 		},
 	} {
 		for _, m := range methods {

@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
+	"github.com/flotillakv/flotilla/scheduler/internal/outages"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/takeover"
@@ -93,6 +94,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	kv := takeover.Watch(log)
 	ids, err := id.New(ctx, kv)
 	if err != nil {
+		return nil, err
+	}
+	if err := outages.Record(ctx, termKV{kv, ctx}, s.host.Clock.Now(), s.window()); err != nil {
 		return nil, err
 	}
 	oracle, err := tso.New(ctx, tso.Options{

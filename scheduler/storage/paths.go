@@ -45,6 +45,9 @@ const (
 	// FeedsRoundPath holds the progress of the resets of watches that kept replicas have caused.
 	FeedsRoundPath = root + "feeds_round"
 
+	// OutagesPath holds the times at which the whole cluster was down.
+	OutagesPath = root + "outages"
+
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 
