@@ -65,7 +65,8 @@ type FeedStream interface {
 }
 
 // Watch delivers the changes of a key range: each key's changes once, and in the order of their
-// commits. A deletion of a range arrives as [EventReset]. An error is the last item of the sequence.
+// commits. A deletion of a range arrives as [EventReset]. So does the loss of delivered changes, as
+// when all disks go back to an older copy. An error is the last item of the sequence.
 //
 // The watch continues through splits, merges, moves and restarts. Once it has begun, it waits for an
 // unavailable cluster until ctx ends. A slow caller delays only its own watch, but fails with

@@ -39,7 +39,7 @@ type Event struct {
 
 	From, To  []byte    // of a reset; an empty To means no upper bound
 	At        Timestamp // of a reset; zero for raw keys
-	DeletedAt Timestamp // the latest time of the range deletions that caused a reset, or zero
+	DeletedAt Timestamp // the latest time of the range deletions or losses that caused a reset, or zero
 
 	Position Position // of EventResolved
 }

@@ -80,6 +80,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 	n.stopping.Store(true)
 	if n.feed != nil {
 		n.feed.Close()
+		defer n.uptime.RecordStop() // after the last response
 	}
 	if n.store != nil {
 		select {

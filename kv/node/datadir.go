@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
+	"github.com/flotillakv/flotilla/kv/internal/uptime"
 )
 
 // The names in a data directory.
@@ -165,7 +166,7 @@ func (d *dataDir) examineNew() error {
 			if len(inside) > 0 {
 				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
-		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile:
+		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile, uptime.File:
 			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
 			return d.Foreignf("it holds %s", name)

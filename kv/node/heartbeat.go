@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/kv/internal/level"
+	"github.com/flotillakv/flotilla/kv/internal/uptime"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -33,6 +34,7 @@ type reporter struct {
 	logger    *slog.Logger
 	settings  *keptSettings
 	transfers *transferAgent
+	uptime    *uptime.Tracker // may be nil
 	inContact func() bool
 	vitals    func() extpb.Vitals
 
@@ -117,6 +119,9 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 		r.latest.Store(withoutTraffic(*stats))
 		r.accepted.Store(new(time.Now()))
 		r.followRound(resp)
+		if r.uptime != nil {
+			r.uptime.Report() // the scheduler may have begun a new term
+		}
 		r.recover(r.latest.Load(), resp.RecoveryPlan)
 	}
 	if errors.As(err, new(*client.StoreRemoved)) {

@@ -31,6 +31,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
+	"github.com/flotillakv/flotilla/kv/internal/uptime"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -100,6 +101,7 @@ type Node struct {
 	changes   *feed.ChangeBuffer // of watched keys
 	firstTS   atomic.Uint64      // the first result of timestamp
 	grace     *resolvelock.Grace
+	uptime    *uptime.Tracker
 	raftLog   *logstore.Store
 	offset    uint64 // position.offset; began is the position at the start (oldcopy.go)
 	began     uint64
@@ -225,6 +227,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
 			n.tasks.Go(n.followAddresses)
+			n.tasks.Go(func() { n.uptime.Run(n.ctx) })
 			n.tasks.Go(func() { n.client.ReportLinks(n.ctx, client.LinkSource{Store: n.ident.store}) })
 			n.join(self)
 		}
@@ -242,6 +245,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		return err
 	}
 	n.openGuards()
+	n.openUptime()
 	if err := n.openCatalog(); err != nil {
 		return err
 	}
@@ -266,6 +270,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		vitals: n.vitals, noteRegions: n.dir.noteRegions, learnKind: n.kind.Learn, fail: n.end, follow: n.tasks.Go, ctx: n.ctx,
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	reports.inContact = n.client.InContact
+	reports.uptime = n.uptime
 	reports.settings = openKeptSettings(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers
 	reports.transfers.Follow(reports.settings.Current())

@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// WatchRequest adds ranges to a stream. The first five fields count only in the first request,
+// WatchRequest adds ranges to a stream. The first six fields count only in the first request,
 // which must have a range.
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -36,6 +36,9 @@ type WatchRequest struct {
 	// The id of the keyspace that the client has looked up, or 0. The stream ends when that keyspace is
 	// dropped, even if another one takes its prefix. A store that does not know it yet is UNAVAILABLE.
 	KeyspaceId uint32 `protobuf:"varint,8,opt,name=keyspace_id,json=keyspaceId,proto3" json:"keyspace_id,omitempty"`
+	// A mark of this stream that the client has taken from a clock, or 0. Any other mark from a time at
+	// which the whole cluster was down gets a reset, because the disks may have gone back to a copy.
+	ClockTime uint64 `protobuf:"varint,9,opt,name=clock_time,json=clockTime,proto3" json:"clock_time,omitempty"`
 	// The ranges must not overlap each other, or a range of this stream that has not ended.
 	Ranges []*Range `protobuf:"bytes,5,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	// A timestamp that the client waits for. For a second, the store then advances the marks of
@@ -109,6 +112,13 @@ func (x *WatchRequest) GetAllKeyspaces() bool {
 func (x *WatchRequest) GetKeyspaceId() uint32 {
 	if x != nil {
 		return x.KeyspaceId
+	}
+	return 0
+}
+
+func (x *WatchRequest) GetClockTime() uint64 {
+	if x != nil {
+		return x.ClockTime
 	}
 	return 0
 }
@@ -314,8 +324,8 @@ type Slice struct {
 	// The client must forget what it knows about these keys. The changes then include a put for each key
 	// that a read at `after` finds, with its commit time, which is not above `after`.
 	IsReset bool `protobuf:"varint,6,opt,name=is_reset,json=isReset,proto3" json:"is_reset,omitempty"`
-	// With is_reset: the latest time at which keys here may have been deleted as a range, or 0 if that
-	// is not the reason. Such a deletion removes the past of its keys too.
+	// With is_reset: the latest time at which keys here may have been deleted as a range or lost, or 0 if
+	// that is not the reason. Such a deletion removes the past of its keys too.
 	DeletedAt     uint64 `protobuf:"varint,7,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -545,7 +555,7 @@ var File_proto_feedpb_feed_proto protoreflect.FileDescriptor
 
 const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\xf8\x01\n" +
+	"\x17proto/feedpb/feed.proto\x12\rflotilla.feed\"\x97\x02\n" +
 	"\fWatchRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x10\n" +
@@ -553,7 +563,9 @@ const file_proto_feedpb_feed_proto_rawDesc = "" +
 	"\x06api_v2\x18\x03 \x01(\bR\x05apiV2\x12#\n" +
 	"\rall_keyspaces\x18\x04 \x01(\bR\fallKeyspaces\x12\x1f\n" +
 	"\vkeyspace_id\x18\b \x01(\rR\n" +
-	"keyspaceId\x12,\n" +
+	"keyspaceId\x12\x1d\n" +
+	"\n" +
+	"clock_time\x18\t \x01(\x04R\tclockTime\x12,\n" +
 	"\x06ranges\x18\x05 \x03(\v2\x14.flotilla.feed.RangeR\x06ranges\x12\x16\n" +
 	"\x06needed\x18\x06 \x01(\x04R\x06needed\x12\x14\n" +
 	"\x05until\x18\a \x01(\x04R\x05until\"a\n" +

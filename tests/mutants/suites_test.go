@@ -227,6 +227,16 @@ var suites = []suite{
 		},
 	},
 	{
+		name:    "outages",
+		title:   "watches after a start from older disks",
+		mutants: Outages,
+		rigs: []rig{
+			{name: "unit", pkg: "./scheduler/internal/outages", run: "Outage", args: brief, below: []string{"scheduler"}},
+			{name: "story", pkg: "./kv/internal/feed", run: "Outage|MarksAreRecorded", args: brief, below: []string{"kv/internal/feed"}},
+			{name: "cluster", pkg: "./tests/watches", run: "RestartsResetNoWatch", args: brief, below: []string{"kv/node"}},
+		},
+	},
+	{
 		name:    "reset",
 		title:   "the reset times of range deletions",
 		mutants: ResetTimes,

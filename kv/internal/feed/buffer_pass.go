@@ -60,6 +60,7 @@ func (w *Watch) beginBufferPass(ctx context.Context, s *span) error {
 	}
 	if len(changes) == 0 {
 		s.checkpoint = upTo
+		w.out.maxMark = max(w.out.maxMark, upTo)
 		s.justScanned = false
 		return nil
 	}

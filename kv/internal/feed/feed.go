@@ -18,7 +18,7 @@ import (
 )
 
 // Errors of a watch. It can also end with *request.Invalid, *request.TooOld, or an error of the
-// engine, of Watcher.Admit or of Options.TrackDeletions.
+// engine, of Watcher.Admit, of Uptime or of Options.TrackDeletions.
 var (
 	ErrFull        = errors.New("the store serves too many watches")
 	ErrWrongKind   = errors.New("the cluster holds raw keys of API V1; watch them as such")
@@ -42,6 +42,7 @@ type Options struct {
 	Closed   ClosedTimes
 	Replicas closedtime.Replicas
 	Locks    *memlock.Table
+	Uptime   Uptime // may be nil
 
 	// Now returns a new timestamp from the scheduler.
 	Now func(context.Context) (uint64, error)
@@ -120,6 +121,9 @@ type Watcher struct {
 	Raw     bool   // it watches raw keys instead of transactional ones
 	Encoded bool   // the raw keys are stored like transactional ones, as in API V2
 	User    string // whose share of Limits.RangeBytes the watch uses; may be empty
+
+	// ClockTime is a mark that the client has not got from the cluster, so it may lie in an outage.
+	ClockTime uint64
 
 	// Admit is called for every region in every step, and before every page. It must not block. An
 	// error ends the watch. With nil, everything is readable.

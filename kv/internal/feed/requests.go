@@ -65,6 +65,7 @@ func (w *Watch) newSpan(r *feedpb.Range) (*span, error) {
 	if !w.Raw {
 		// At infinity the span would count as live, and escape the check for future times.
 		s.checkpoint = min(r.GetAfter(), infinity-1)
+		s.clientMark = s.checkpoint
 	}
 	return s, nil
 }

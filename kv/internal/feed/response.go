@@ -18,6 +18,10 @@ type output struct {
 	size        int  // the estimated memory of response
 	undecodable bool // response has a key that could not be decoded, so it must not be sent
 
+	// maxMark is the highest mark that the store has given to any key. It excludes the client's own
+	// marks, which a response may repeat before they are checked.
+	maxMark uint64
+
 	// The last progress that was sent.
 	resolved   uint64
 	requests   uint64
@@ -55,6 +59,7 @@ func (w *Watch) addSlice(from, to []byte, slice *feedpb.Slice) {
 	slice.Start, slice.End = w.userKey(from), w.userKey(to)
 	w.out.response.Slices = append(w.out.response.Slices, slice)
 	w.out.size += itemBytes + len(slice.Start) + len(slice.End)
+	w.out.maxMark = max(w.out.maxMark, slice.UpTo)
 
 	w.feed.metrics.changes.Add(float64(len(slice.Changes)))
 	if slice.IsReset {
@@ -86,6 +91,7 @@ func (w *Watch) flush() error {
 		return ErrWrongKind
 	}
 
+	w.recordMark()
 	response := w.out.response
 	w.out.response, w.out.size = new(feedpb.WatchResponse), 0
 	return w.out.send(response)

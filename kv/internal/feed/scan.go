@@ -81,7 +81,12 @@ func (w *Watch) beginScan(ctx context.Context, s *span) error {
 		return nil
 	}
 
-	s.pass = pass{upTo: upTo, scan: true, nextKey: s.from}
+	outageEnd, decided, err := w.outageEnd(ctx, s)
+	if !decided {
+		return err
+	}
+
+	s.pass = pass{upTo: upTo, scan: true, nextKey: s.from, outageEnd: outageEnd}
 	w.feed.metrics.scans.Inc()
 	return nil
 }
@@ -128,6 +133,7 @@ func (w *Watch) scanVersions(s *span, v *view) error {
 	if len(end) > 0 && beforeEnd(end, p.to) {
 		p.to = end
 	}
+	keysDeletedAt = max(keysDeletedAt, s.pass.outageEnd)
 	if deletedAt := max(w.resetTime, keysDeletedAt); p.after < deletedAt {
 		p.deletedAt = deletedAt
 	}

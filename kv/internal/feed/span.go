@@ -45,6 +45,9 @@ type progress struct {
 	// it.
 	checkpoint uint64
 
+	// clientMark is the checkpoint with which the span began.
+	clientMark uint64
+
 	// needsContents is set if the client has asked for the keys' values at the checkpoint, until
 	// the first pass has sent them all.
 	needsContents bool
@@ -79,6 +82,8 @@ type progress struct {
 type pass struct {
 	upTo uint64
 	scan bool // the source is the engine, not the buffer
+
+	outageEnd uint64 // of the outage in which the checkpoint lies, or 0
 
 	nextKey     []byte
 	keySentUpTo uint64

@@ -70,7 +70,9 @@ func (s *stream) run(ctx context.Context, end context.CancelCauseFunc) error {
 		return err
 	}
 
-	w, err := s.feed.Open(feed.Watcher{Raw: first.Raw, Encoded: first.ApiV2, Admit: s.admitRegion, User: s.who.User})
+	w, err := s.feed.Open(feed.Watcher{
+		Raw: first.Raw, Encoded: first.ApiV2, Admit: s.admitRegion, User: s.who.User, ClockTime: first.ClockTime,
+	})
 	if err != nil {
 		return err
 	}

@@ -81,8 +81,8 @@ func TestWatchPrintsResets(t *testing.T) {
 	}
 	require.Equal(t, `flotilla: the cluster has recorded range deletions since T; keys that an earlier one removed do not appear
 T	put	hex:1b	hex:610962
-T	reset	keys may have been deleted as a range; --contents shows those that remain
-T	reset	keys may have been deleted as a range; --contents shows those that remain
+T	reset	keys may have been deleted as a range, or writes lost; --contents shows those that remain
+T	reset	keys may have been deleted as a range, or writes lost; --contents shows those that remain
 `, printed(eventPrinter{}))
 	require.Equal(t, `T	exists	old
 T	put	hex:1b

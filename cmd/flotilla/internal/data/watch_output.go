@@ -153,7 +153,7 @@ func (p *eventPrinter) summarize(reset client.Event) error {
 		return nil
 	}
 	p.reported = true
-	return p.printWords(command.WallTime(reset.DeletedAt.Time()), "reset", "keys may have been deleted as a range; --contents shows those that remain")
+	return p.printWords(command.WallTime(reset.DeletedAt.Time()), "reset", "keys may have been deleted as a range, or writes lost; --contents shows those that remain")
 }
 
 // notePosition tells the reader of text where another watch can continue.

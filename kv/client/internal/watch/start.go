@@ -65,6 +65,16 @@ func (c *Config) check() error {
 	return nil
 }
 
+// clockTime returns the start of the watch if the caller has taken it from a clock, and otherwise 0.
+// Such a time names no cluster, and is the last timestamp of a millisecond. With Contents the caller
+// gets keys at that time, which the cluster can lose like any others.
+func (c *Config) clockTime() uint64 {
+	if c.AfterCluster == 0 && c.After&base.MaxLogical == base.MaxLogical && !c.Contents {
+		return c.After
+	}
+	return 0
+}
+
 // enable watches one key until that watch has begun. A cluster records its range deletions only from
 // its first watch on, so a watch that resumed at an earlier timestamp would begin with resets.
 func (c Config) enable(ctx context.Context) error {
