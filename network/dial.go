@@ -1,6 +1,7 @@
 package network
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -11,10 +12,21 @@ import (
 // Dial returns a gRPC connection to a member at addr, host:port. It connects with the
 // first call.
 func Dial(addr string, options ...grpc.DialOption) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+addr, append([]grpc.DialOption{grpc.WithNoProxy()}, options...)...)
+	defaults := []grpc.DialOption{grpc.WithNoProxy(), grpc.WithContextDialer(dialGRPC)}
+	return grpc.NewClient("passthrough:///"+addr, append(defaults, options...)...)
+}
+
+// dialGRPC keeps the system's times for TCP keepalive, as gRPC's own dialer does.
+func dialGRPC(ctx context.Context, addr string) (net.Conn, error) {
+	d := net.Dialer{
+		Resolver:        Resolver(),
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: -1, Interval: -1, Count: -1},
+	}
+	return d.DialContext(ctx, "tcp", addr)
 }
 
 // HTTPClient returns a client for the HTTP ports of members; secure is nil for plaintext.
 func HTTPClient(secure *tls.Config) *http.Client {
-	return &http.Client{Transport: &http.Transport{DialContext: new(net.Dialer).DialContext, TLSClientConfig: secure}} // without Proxy there is none
+	d := &net.Dialer{Resolver: Resolver()}
+	return &http.Client{Transport: &http.Transport{DialContext: d.DialContext, TLSClientConfig: secure}} // without Proxy there is none
 }

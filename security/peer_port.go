@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/flotillakv/flotilla/network"
 )
 
 // lookupTimeout bounds the DNS queries of one handshake.
@@ -71,11 +73,11 @@ func isFor(c *x509.Certificate, addr net.Addr) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	if names, _ := net.DefaultResolver.LookupAddr(ctx, host); slices.ContainsFunc(names, matches) {
+	if names, _ := network.Resolver().LookupAddr(ctx, host); slices.ContainsFunc(names, matches) {
 		return true
 	}
 	return slices.ContainsFunc(c.DNSNames, func(name string) bool {
-		addrs, _ := net.DefaultResolver.LookupHost(ctx, name)
+		addrs, _ := network.Resolver().LookupHost(ctx, name)
 		return slices.Contains(addrs, host)
 	})
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/flotillakv/flotilla/network"
 )
 
 const (
@@ -43,7 +45,10 @@ const (
 func init() { minio.DefaultRetryCap = 20 * time.Second }
 
 // dial opens all connections. Tests replace it, to stay on the loopback interface.
-var dial = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
+var dial = func(ctx context.Context, protocol, addr string) (net.Conn, error) {
+	d := net.Dialer{Timeout: 10 * time.Second, Resolver: network.Resolver()}
+	return d.DialContext(ctx, protocol, addr)
+}
 
 // transport lies below the library. It reads each response whole, so that the library retries a
 // stalled or cut body like any broken connection.

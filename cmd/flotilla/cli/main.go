@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"net"
 	"os"
 
+	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 )
 
@@ -22,5 +24,9 @@ func Main(o Options) {
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"} {
 		_ = os.Unsetenv(name) // cannot fail for these names
 	}
+
+	// etcd has no setting for its resolver either.
+	net.DefaultResolver = network.Resolver()
+
 	os.Exit(o.run(os.Args[1:], os.Stdout, os.Stderr))
 }
