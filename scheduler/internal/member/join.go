@@ -10,6 +10,7 @@ import (
 
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -63,12 +64,23 @@ func (m *Member) joinThrough(urls []string, port *waitingPort) error {
 	c.InitialCluster, c.InitialClusterState = joined.InitialCluster, "existing"
 	for tries := 25; ; tries-- { // etcd asks any member, which may not know of the learner yet
 		if err = m.openEtcd(&c); err == nil || tries == 0 || m.env.Sleep(m.ctx, retryPause) != nil {
-			return err
+			return markUnreachable(err)
 		}
 		if err := os.RemoveAll(m.dir.etcd()); err != nil {
 			return err
 		}
 	}
+}
+
+// markUnreachable gives the code "unavailable" to etcd's errors about other members that are down
+// or behind, so that systemd starts the join again. etcd has no types for these errors.
+func markUnreachable(err error) error {
+	for _, text := range []string{"cannot fetch cluster info", "error validating peerURLs"} {
+		if err != nil && strings.Contains(err.Error(), text) {
+			return errcode.New(errcode.Unavailable, err.Error())
+		}
+	}
+	return err
 }
 
 // askToJoin asks one member after the other. Each forwards the request to the leader.

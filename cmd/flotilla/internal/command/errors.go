@@ -27,6 +27,14 @@ func OutOfTime(message string) error { return &outOfTime{message} }
 // Advise replaces the advice for err. The exit code stays the same.
 func Advise(err error, try string) error { return &advised{err, try} }
 
+// Temporary gives a server's error the exit code after which systemd starts the server again. The
+// message, the error code and the advice stay the same.
+func Temporary(err error) error { return &temporary{err} }
+
+type temporary struct{ error }
+
+func (e *temporary) Unwrap() error { return e.error }
+
 // usageError is an invalid command line.
 type usageError struct{ cause error }
 

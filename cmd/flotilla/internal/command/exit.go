@@ -36,6 +36,9 @@ func ExitCode(err error) int {
 	if err == nil {
 		return ExitOK
 	}
+	if errors.As(err, new(*temporary)) {
+		return ExitUnreachable
+	}
 	entry, source := errcode.Of(err)
 	if signal := new(Signaled); entry.Exit == errcode.ExitSignal && errors.As(source, &signal) {
 		return signal.Exit

@@ -15,6 +15,12 @@ import (
 
 const lookupTimeout = 5 * time.Second
 
+// otherHost means that the configuration is for another machine, or that this machine's address
+// has not come yet. A server cannot tell these apart.
+type otherHost struct{ error }
+
+func (e *otherHost) Unwrap() error { return e.error }
+
 // checkHost rejects a configuration that is for another machine. A server that listens on all
 // interfaces would otherwise start, and advertise that machine's name.
 func checkHost(target roleConfig, places config.Places) config.Errors {
@@ -32,8 +38,8 @@ func checkHost(target roleConfig, places config.Places) config.Errors {
 	}
 
 	what := fmt.Sprintf("%s: this file is for the host %s, whose address this machine does not have: "+
-		"copy this machine's own folder here, or delete the key if the machine is behind NAT", key, host)
-	return config.Errors{&config.Error{Where: places[key], Key: key, What: what}}
+		"wait for the address, copy this machine's own folder here, or delete the key if the machine is behind NAT", key, host)
+	return config.Errors{&otherHost{&config.Error{Where: places[key], Key: key, What: what}}}
 }
 
 // isOtherMachine is false for a name that does not resolve, because an outage of DNS must not keep

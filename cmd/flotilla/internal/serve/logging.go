@@ -32,7 +32,7 @@ func openLog(w io.Writer, c logging.Config) (*processLog, error) {
 	if c.File.Filename != "" {
 		file, err := logging.Open(c.File)
 		if err != nil {
-			return nil, &config.Error{Where: "log.file.filename", What: err.Error()}
+			return nil, &config.Error{Where: "log.file.filename", Key: "log.file.filename", What: err.Error()}
 		}
 		w = command.Escaped(&lossReporter{log: file, format: c.Format})
 		l.reopen = func() {

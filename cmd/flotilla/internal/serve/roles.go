@@ -35,6 +35,7 @@ func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
 	f.BoolVar(&r.check, "check-config", false, "validate the configuration and exit")
 	r.output.AddLocal(c, "output format of --print-config and --check-config: table or json")
 	r.addSettings(c, keys)
+	r.restartAfterTemporaryErrors(c)
 }
 
 // addSettings adds the flags that set keys.
@@ -153,7 +154,7 @@ func runRole(drain time.Duration, reopen func(), start func(context.Context) (ro
 	notify(stateStarting)
 	r, err := start(ctx)
 	if err != nil {
-		return command.Interrupted(ctx, err)
+		return command.Interrupted(ctx, &startFailure{err})
 	}
 	return serve(ctx, r, drain)
 }
