@@ -169,7 +169,7 @@ func TestLockKillsLeftovers(t *testing.T) {
 	s.requireGone(pid)
 }
 
-func TestLockLendsTheTerminal(t *testing.T) {
+func TestLockSharesTheTerminal(t *testing.T) {
 	s := newLockScene(t)
 	c := s.shell(`$LOCK a -- $LOCK b -- sh -c 'read x; kill -TSTP $$; echo "inside $x"'; read x; echo "after $x"`)
 	terminal, err := pty.Start(c)

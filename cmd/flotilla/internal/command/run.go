@@ -29,6 +29,9 @@ func Run(newRoot func(*Console) *cobra.Command, args []string, stdout, stderr io
 	}
 
 	c, err := con.Execute(newRoot(con), args)
+	if errors.As(err, new(*fatalInterrupt)) {
+		defer raiseInterrupt() // after the error is printed
+	}
 	if code, ok := errors.AsType[ChildExit](err); ok {
 		return int(code)
 	}

@@ -1,11 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -15,6 +17,28 @@ var signalCodes = map[os.Signal]int{syscall.SIGHUP: 129, os.Interrupt: 130, sysc
 
 // EndedBy returns the error of a command that s has ended.
 func EndedBy(s os.Signal) error { return &Signaled{Name: s.String(), Exit: signalCodes[s]} }
+
+// DieOfInterrupt makes [Run] end the process with SIGINT, after it has printed err as usual. After
+// Ctrl-C, bash continues its script if the command exits by itself, even with 130.
+func DieOfInterrupt(err error) error { return &fatalInterrupt{cmp.Or(err, error(ChildExit(ExitOK)))} }
+
+type fatalInterrupt struct{ error }
+
+func (e *fatalInterrupt) Unwrap() error { return e.error }
+
+// raiseInterrupt returns where a process cannot die of SIGINT: on Windows, and as the first
+// process of a container.
+func raiseInterrupt() {
+	self, err := os.FindProcess(os.Getpid())
+	if err != nil || self.Pid == 1 {
+		return
+	}
+
+	signal.Reset(os.Interrupt)
+	if self.Signal(os.Interrupt) == nil {
+		time.Sleep(5 * time.Second) // another thread may handle the signal
+	}
+}
 
 // UntilSignal returns a context that ends at the first SIGINT or SIGTERM, to start an orderly
 // shutdown. A second signal exits at once.

@@ -25,10 +25,12 @@ transactional key NAME. COMMAND gets the standard streams, signals, and these va
   FLOTILLA_LOCK_VALUE   the key's value; a transaction that expects it commits only under the lock
 
 If the lock cannot be renewed, COMMAND and its children get SIGTERM, and then SIGKILL before the
-lock expires. Processes that outlive COMMAND are killed after five seconds.
+lock expires. Processes that outlive COMMAND are killed after five seconds. A suspended job
+(Ctrl-Z) does not renew the lock.
 
 The exit code is that of COMMAND. It is 1 if the lock was lost, 4 if --no-wait found it held, and
-6 after --timeout.`
+6 after --timeout. After Ctrl-C, flotilla waits for COMMAND, releases the lock and dies of SIGINT,
+so that a calling script stops too.`
 
 // invocation is one run of flotilla lock.
 type invocation struct {
@@ -87,6 +89,18 @@ func (v *invocation) parse(c *cobra.Command, args []string) error {
 }
 
 func (v *invocation) run() error {
+	interrupts := make(chan os.Signal, 1)
+	notify(interrupts, os.Interrupt)
+	err := v.acquireAndRun()
+	signal.Stop(interrupts)
+
+	if len(interrupts) > 0 {
+		return command.DieOfInterrupt(err)
+	}
+	return err
+}
+
+func (v *invocation) acquireAndRun() error {
 	// This channel also covers the moment between the acquisition and the command's start.
 	signals := make(chan os.Signal, 16)
 	notify(signals, endingSignals...)

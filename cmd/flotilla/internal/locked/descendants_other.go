@@ -2,10 +2,17 @@
 
 package locked
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
 // On these systems, the supervisor knows only the command's process group.
 
+func findsDescendants() bool { return false }
+
 func adoptDescendants(*syscall.SysProcAttr) {}
 
-func killAdopted() {}
+func descendants() []int { return nil }
+
+func stoppingSignals() []os.Signal { return nil }

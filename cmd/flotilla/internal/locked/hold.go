@@ -20,6 +20,9 @@ var inherited = os.Environ()
 var errUnsupervised = errors.New("the command's supervisor was killed, so its processes may still run; " +
 	"the lock stays until it expires")
 
+// errTerminated means that the supervisor has ended the command, whatever its exit code says.
+var errTerminated = errors.New("the command was stopped")
+
 // runAndRelease runs the command, and releases the lock when all its processes have ended.
 func (v *invocation) runAndRelease(l *lock.Lock, signals chan os.Signal) error {
 	result := v.runJob(l, signals)
@@ -41,12 +44,15 @@ func (v *invocation) runJob(l *lock.Lock, signals chan os.Signal) error {
 	if len(signals) > 0 {
 		return command.EndedBy(<-signals)
 	}
-	notify(signals, otherSignals...)
+	notifyWhileRunning(signals)
 
 	// The command has half of the time between the end of the lock's context and its deadline.
 	nextLimit := func() time.Time { return l.Deadline().Add(-v.ttl / 8) }
 	limit := nextLimit()
-	j, err := startJob(v.argv, v.environment(l), limit)
+
+	// If flotilla is suspended, the supervisor sends SIGTERM by itself. It does so later than
+	// flotilla would, so that it has learned of a renewal at the last moment.
+	j, err := startJob(v.argv, v.environment(l), limit, v.ttl/16)
 	if err != nil {
 		return err
 	}
@@ -63,7 +69,7 @@ func (v *invocation) runJob(l *lock.Lock, signals chan os.Signal) error {
 			j.terminate()
 		case <-ticks:
 		case err := <-ended:
-			stopped := lost == nil || time.Now().After(limit)
+			stopped := lost == nil || time.Now().After(limit) || errors.Is(err, errTerminated)
 			if stopped && !errors.Is(err, errUnsupervised) {
 				return fmt.Errorf("%w; the command was stopped", cmp.Or(context.Cause(l.Context()), lock.ErrLost))
 			}

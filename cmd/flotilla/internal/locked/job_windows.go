@@ -15,10 +15,10 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 )
 
-var (
-	endingSignals = []os.Signal{os.Interrupt, syscall.SIGTERM}
-	otherSignals  []os.Signal
-)
+var endingSignals = []os.Signal{os.Interrupt, syscall.SIGTERM}
+
+// notifyWhileRunning does nothing, because Windows has no further signals.
+func notifyWhileRunning(chan<- os.Signal) {}
 
 // HiddenCommands returns the commands that flotilla lock runs itself. Windows needs none.
 func HiddenCommands(*command.Console) []*cobra.Command { return nil }
@@ -31,7 +31,7 @@ type job struct {
 }
 
 // startJob starts a job that is killed at limit.
-func startJob(argv, environment []string, limit time.Time) (*job, error) {
+func startJob(argv, environment []string, limit time.Time, _ time.Duration) (*job, error) {
 	// This outer object covers the command until it is in its own.
 	if _, err := newJobObject(os.Getpid()); err != nil {
 		return nil, fmt.Errorf("create a job object: %w", err)

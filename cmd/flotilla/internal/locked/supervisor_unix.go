@@ -28,6 +28,9 @@ const (
 
 	// checkInterval paces the search for processes whose end causes no SIGCHLD.
 	checkInterval = 10 * time.Millisecond
+
+	// noGroup is not 0, which is the id of a process group outside this PID namespace.
+	noGroup = -1
 )
 
 // HiddenCommands returns the commands that flotilla lock runs itself.
@@ -35,24 +38,24 @@ func HiddenCommands(con *command.Console) []*cobra.Command {
 	return []*cobra.Command{{
 		Use: supervisorName, Hidden: true, DisableFlagParsing: true, Args: cobra.MinimumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			pipe, err := strconv.Atoi(args[0])
+			fd, err := strconv.Atoi(args[0])
 			if err != nil {
 				return command.Usage(err)
 			}
 
-			unix.CloseOnExec(pipe)
-			return supervise(con, readOrders(os.NewFile(uintptr(pipe), "orders")), args[1:])
+			unix.CloseOnExec(fd)
+			return supervise(con, os.NewFile(uintptr(fd), "orders"), args[1:])
 		},
 	}}
 }
 
 // readOrders returns a channel that is closed when flotilla has died.
-func readOrders(pipe *os.File) <-chan order {
+func readOrders(socket *os.File) <-chan order {
 	orders := make(chan order)
 	go func() {
 		defer close(orders)
 
-		decoder := json.NewDecoder(pipe)
+		decoder := json.NewDecoder(socket)
 		for {
 			var o order
 			if decoder.Decode(&o) != nil {
@@ -66,67 +69,103 @@ func readOrders(pipe *os.File) <-chan order {
 
 // supervisor is the parent of the command.
 type supervisor struct {
-	pid      int // of the command and its process group
-	terminal terminal
-	killAt   time.Duration // by systemClock
+	pid         int      // of the command, and of its process group if it has its own
+	sharedGroup int      // flotilla's process group if the command starts in it, or else noGroup
+	terminal    terminal // unused with a shared group
+
+	killAt     time.Duration // by systemClock
+	grace      time.Duration // SIGTERM is due this long before killAt
+	terminated bool          // SIGTERM was sent, and killAt can no longer be postponed
 
 	exited   time.Time // zero while the command runs
 	exitCode int
 }
 
 // supervise runs a command until all its processes have ended.
-func supervise(con *command.Console, orders <-chan order, argv []string) error {
-	// A service manager signals every process, and flotilla passes its own signal on.
-	notify(make(chan os.Signal, 1), slices.Concat(endingSignals, otherSignals)...)
+func supervise(con *command.Console, socket *os.File, argv []string) error {
+	early, discarded := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	notify(early, endingSignals...)
+	notify(discarded, slices.Concat(endingSignals, otherSignals)...) // a service manager signals every process
 	children := make(chan os.Signal, 1)
 	signal.Notify(children, unix.SIGCHLD)
 
-	s := &supervisor{killAt: (<-orders).KillAt, terminal: openTerminal()}
-	if systemClock() >= s.killAt {
-		return errors.New("the command was not started, because the lock may have expired")
+	orders := readOrders(socket)
+	first := <-orders
+	s := &supervisor{killAt: first.KillAt, grace: first.Grace, sharedGroup: noGroup}
+	if first.ShareGroup {
+		s.sharedGroup, _ = unix.Getpgid(0) // cannot fail for this process
+		notify(discarded, stoppingSignals()...)
+	} else {
+		s.terminal = openTerminal()
+		notify(discarded, jobControlSignals...)
 	}
 
-	runtime.LockOSThread() // Linux ties the command to the thread that starts it
-	c := exec.Command(argv[0], argv[1:]...)
-	c.Stdin, c.Stdout, c.Stderr, c.Env = os.Stdin, os.Stdout, os.Stderr, inherited
-	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	adoptDescendants(c.SysProcAttr)
-	err := c.Start()
-
-	// This lets a background process use the terminal. The command must not inherit it.
-	signal.Ignore(unix.SIGTTOU)
-	if err != nil {
+	if err := s.start(argv); err != nil {
 		return err
 	}
-	s.pid = c.Process.Pid
 	defer s.terminal.takeBack()
 
+	signal.Stop(early)
+	if first.ShareGroup {
+		// A new group in the same session would not do. As the command's parent, this process would
+		// look like a shell that can continue the job, and Ctrl-Z would stop a job that has none.
+		_, _ = unix.Setsid() // fails only for the leader of a group
+
+		if len(early) > 0 { // the group got it, perhaps before the command existed
+			s.passOn(order{Signal: (<-early).(syscall.Signal)})
+		}
+	}
+
 	s.follow(orders, children)
+	_ = json.NewEncoder(socket).Encode(report{Terminated: s.terminated}) // flotilla may have died
 	if s.leftoversAreDue() {
 		con.Notef("killed the processes that the command left behind, which would have run without the lock")
 	}
 	return command.ChildExit(s.exitCode)
 }
 
+func (s *supervisor) start(argv []string) error {
+	// This lets a background process use the terminal. The command must not inherit it.
+	defer signal.Ignore(unix.SIGTTOU)
+
+	if systemClock() >= s.killAt-s.grace {
+		return errors.New("the command was not started, because the lock may have expired")
+	}
+
+	runtime.LockOSThread() // Linux ties the command to the thread that starts it
+	c := exec.Command(argv[0], argv[1:]...)
+	c.Stdin, c.Stdout, c.Stderr, c.Env = os.Stdin, os.Stdout, os.Stderr, inherited
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: s.sharedGroup == noGroup}
+	adoptDescendants(c.SysProcAttr)
+	if err := c.Start(); err != nil {
+		return err
+	}
+	s.pid = c.Process.Pid
+	return nil
+}
+
 // follow carries out orders while any process remains. It prints nothing, because that can block.
 func (s *supervisor) follow(orders <-chan order, children <-chan os.Signal) {
 	for s.reap() {
-		pause := s.killAt - systemClock()
+		pause := s.killAt - s.grace - systemClock()
+		if pause <= 0 {
+			s.terminate()
+			pause = s.killAt - systemClock()
+		}
 		if pause <= 0 || s.leftoversAreDue() {
-			orders = nil // the decision is final
-			s.signal(unix.SIGKILL)
-			killAdopted()
+			s.signalAll(unix.SIGKILL) // repeated until none is left
 		}
 		if pause <= 0 || !s.exited.IsZero() {
 			pause = checkInterval
 		}
 
 		select {
-		case o := <-orders:
-			if o.Signal != 0 {
-				s.signal(o.Signal)
-			} else {
-				s.killAt = o.KillAt // zero if the channel is closed
+		case o, open := <-orders:
+			if open {
+				s.carryOut(o)
+			} else { // flotilla has died
+				orders = nil
+				s.killAt = min(s.killAt, systemClock()+min(s.grace, leftoverTime))
 			}
 		case <-children:
 		case <-time.After(pause):
@@ -134,15 +173,68 @@ func (s *supervisor) follow(orders <-chan order, children <-chan os.Signal) {
 	}
 }
 
+func (s *supervisor) carryOut(o order) {
+	switch {
+	case o.Terminate:
+		s.terminate()
+	case o.Signal != 0:
+		s.passOn(o)
+	case !s.terminated || o.KillAt < s.killAt:
+		s.killAt = o.KillAt
+	}
+}
+
 func (s *supervisor) leftoversAreDue() bool {
 	return !s.exited.IsZero() && time.Since(s.exited) > leftoverTime
 }
 
-// signal signals the command's process group, which may already be empty.
-func (s *supervisor) signal(sig syscall.Signal) {
-	_ = unix.Kill(-s.pid, sig)
+// terminate sends SIGTERM only once, because many programs skip their cleanup at the second.
+func (s *supervisor) terminate() {
+	if !s.terminated {
+		s.terminated = true
+		s.signalAll(unix.SIGTERM)
+	}
+}
+
+// signalAll signals each of the command's processes once.
+func (s *supervisor) signalAll(sig syscall.Signal) {
+	send(sig, s.targets(func(int) bool { return true }))
+}
+
+// passOn signals the processes in the command's group, unless they have the signal already.
+func (s *supervisor) passOn(o order) {
+	send(o.Signal, s.targets(func(group int) bool { return group == s.sharedGroup && !o.GroupHasSignal }))
+}
+
+// targets returns arguments for kill(2): the command's own process group, and its processes in the
+// selected other groups. A command that starts in flotilla's group may create its own later, as
+// timeout(1) does. flotilla's group as a whole is never a target, because it has other processes.
+func (s *supervisor) targets(selected func(group int) bool) []int {
+	var targets []int
+	hasOwnGroup := s.sharedGroup == noGroup
+	for _, pid := range descendants() {
+		switch group, err := unix.Getpgid(pid); {
+		case err != nil: // it has ended
+		case group == s.pid:
+			hasOwnGroup = true
+		case selected(group):
+			targets = append(targets, pid)
+		}
+	}
+
+	if hasOwnGroup {
+		return slices.Insert(targets, 0, -s.pid)
+	}
+	return targets
+}
+
+// send ignores errors: a target may have ended, and follow waits for those that it may not signal.
+func send(sig syscall.Signal, targets []int) {
+	for _, target := range targets {
+		_ = unix.Kill(target, sig)
+	}
 	if slices.Contains(endingSignals, os.Signal(sig)) {
-		_ = unix.Kill(-s.pid, unix.SIGCONT) // a stopped process would not handle it
+		send(unix.SIGCONT, targets) // a stopped process would not handle it
 	}
 }
 
@@ -154,7 +246,7 @@ func (s *supervisor) reap() bool {
 		switch {
 		case errors.Is(err, unix.EINTR):
 		case err != nil: // no child is left
-			return !errors.Is(unix.Kill(-s.pid, 0), unix.ESRCH)
+			return s.sharedGroup == noGroup && !errors.Is(unix.Kill(-s.pid, 0), unix.ESRCH)
 		case pid == 0:
 			return true
 		case pid != s.pid: // an adopted process
@@ -162,8 +254,8 @@ func (s *supervisor) reap() bool {
 			s.exited, s.exitCode = time.Now(), status.ExitStatus()
 		case status.Signaled():
 			s.exited, s.exitCode = time.Now(), 128+int(status.Signal())
-		case s.terminal.handleStop(s.pid, status.StopSignal()):
-			s.signal(unix.SIGCONT)
+		case s.sharedGroup == noGroup && s.terminal.handleStop(s.pid, status.StopSignal()):
+			s.passOn(order{Signal: unix.SIGCONT})
 		}
 	}
 }

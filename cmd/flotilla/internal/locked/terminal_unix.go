@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// terminal lends the controlling terminal to the command's process group. It does so only when the
-// command needs it, because the rest of a pipeline or script then gets neither input nor Ctrl-C.
+// terminal lends the controlling terminal to a command that cannot share flotilla's process group.
+// It does so only when the command needs it, because the rest of a pipeline or script then gets
+// neither input nor Ctrl-C.
 type terminal struct {
 	fd    int // negative without a terminal
 	owner int // flotilla's process group
