@@ -2,7 +2,7 @@ package tabular
 
 import (
 	"bytes"
-	"strconv"
+	"regexp"
 	"strings"
 	"time"
 
@@ -16,30 +16,36 @@ const (
 	// earliestExpiry lies in 2001. A smaller number is a duration, or a spreadsheet's number for a
 	// date. Taken as a time, it would remove the key.
 	earliestExpiry = 1_000_000_000
+
+	expiryAdvice = ": correct it, or ignore it with --no-expiry"
 )
+
+var zero = regexp.MustCompile(`^0([.,]0+)?$`)
 
 // expiry returns the time at which the row expires, or the zero time.
 func (r *Reader) expiry() (at time.Time, err error) {
-	const advice = ": correct it, or ignore it with --no-expiry"
-
 	var expires, ttl string
 	column := r.mapping.expires
 	if column >= 0 {
 		expires, ttl = r.expiryCell(column), r.expiryCell(r.mapping.ttl)
 	}
 
+	isDate := false
 	switch {
 	case expires != "" && ttl != "":
 		return at, r.bad(column, "the row also has "+ttlColumn+": keep one of them")
 	case expires != "":
-		if at = parseExpiry(expires); at.Unix() < earliestExpiry {
-			return at, r.bad(column, "this is not a time such as 2027-01-31T09:30:00Z, with its zone, or a Unix time in seconds"+advice)
+		if at, isDate = parseTime(expires); !isDate {
+			at = parseUnixTime(expires)
+		}
+		if at.Unix() < earliestExpiry {
+			return at, r.bad(column, "this is not a time such as 2027-01-31T09:30:00Z, with its zone, or a Unix time in seconds"+expiryAdvice)
 		}
 	case ttl != "":
 		column = r.mapping.ttl
-		seconds, err := strconv.ParseFloat(ttl, 64)
-		if err != nil || !(seconds > 0) {
-			return at, r.bad(column, "this is not a positive number of seconds"+advice)
+		seconds, err := r.seconds(ttl)
+		if err != nil {
+			return at, err
 		}
 		at = r.Now.Add(time.Duration(min(seconds, longestTTL+1) * float64(time.Second)))
 	case r.ttl > 0:
@@ -49,7 +55,7 @@ func (r *Reader) expiry() (at time.Time, err error) {
 	}
 
 	// A deadline may be any date, and its export must come back. A number that large is a mistake.
-	anyDate := r.Transactional && strings.Contains(expires, "T")
+	anyDate := r.Transactional && isDate
 	if !anyDate && at.Unix() > r.Now.Unix()+longestTTL {
 		return at, r.bad(column, "the key would live longer than 100 years: give seconds, not milliseconds, or leave the cell empty")
 	}
@@ -65,19 +71,34 @@ func (r *Reader) expiryCell(column int) string {
 	if plain, _, err := fromNotation(text); err == nil { // as in a file of bad rows
 		text = plain
 	}
-	if text = bytes.TrimSpace(text); string(text) == "0" {
+	if text = bytes.TrimSpace(text); zero.Match(text) {
 		return ""
 	}
 	return string(text)
 }
 
-// parseExpiry returns a time before earliestExpiry if text is no time.
-func parseExpiry(text string) time.Time {
-	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t
+// seconds reads the cell of a duration.
+//
+// A program that writes 86400 as 86.400 has a decimal comma, and so usually separates its cells with
+// something else. Beside commas and in JSON, that number is more likely to have milliseconds.
+func (r *Reader) seconds(text string) (float64, error) {
+	column := r.mapping.ttl
+	switch {
+	case r.cells[column].kind == jsonScalar || !strings.ContainsAny(text, ".,E"):
+	case roundedNumber.MatchString(text):
+		r.roundedDurations.add(r.Line())
+	case !ambiguousNumber.MatchString(text):
+	case strings.Contains(text, ".") && (r.Layout.Separator == "," || r.Layout.Format == JSONLines):
+		r.ambiguousDurations.add(r.Line())
+	default:
+		return 0, r.bad(column, "the point or comma may separate thousands or decimals: "+
+			"write the seconds like 86400, or like 86.4 or 86.4000")
 	}
-	seconds, _ := strconv.ParseInt(text, 10, 48) // it clamps a number that would overflow a time
-	return time.Unix(seconds, 0)
+
+	if seconds := parseSeconds(text); seconds > 0 {
+		return seconds, nil
+	}
+	return 0, r.bad(column, "this is not a positive number of seconds"+expiryAdvice)
 }
 
 // AppendExpiry appends the time at which a row expires, if it does. A deadline has milliseconds.

@@ -155,13 +155,13 @@ func jsonCell(value []byte) (cell, bool) {
 	case value[0] != '"':
 		return cell{kind: jsonScalar, text: value}, true
 	case !slices.Contains(value, '\\'):
-		return cell{kind: jsonScalar, text: value[1 : len(value)-1]}, true
+		return cell{kind: jsonString, text: value[1 : len(value)-1]}, true
 	}
 	var s string
 	_ = json.Unmarshal(value, &s) // it is a valid string
 	text := []byte(s)
 	replaced := bytes.Count(text, []byte(replacement))
-	return cell{kind: jsonScalar, text: text},
+	return cell{kind: jsonString, text: text},
 		replaced == 0 || replaced <= bytes.Count(value, []byte(replacement))+bytes.Count(bytes.ToLower(value), []byte(`\ufffd`))
 }
 

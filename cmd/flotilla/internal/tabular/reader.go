@@ -65,7 +65,8 @@ type cellKind int
 const (
 	noCell cellKind = iota
 	csvCell
-	jsonScalar
+	jsonString
+	jsonScalar // a number, true or false
 	jsonNested
 	jsonNull
 )

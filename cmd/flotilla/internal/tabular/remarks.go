@@ -14,6 +14,7 @@ import (
 // doubts records what a Reader has accepted although the user may not have meant it.
 type doubts struct {
 	decoded, mangledValues, formattedKeys tally
+	ambiguousDurations, roundedDurations  tally
 
 	totalLine int // of the last row whose key is a word for a sum
 	lastLine  int // of the last row
@@ -56,6 +57,9 @@ func (r *Reader) Remarks() (remarks []string) {
 	count(r.decoded, "cell", "decoded %s from text:, hex:, b64: or esc: notation, the first in line %d; --literal would keep the prefix")
 	count(r.mangledValues, "value", "kept %s that a spreadsheet may have rounded or replaced (like 1.23E+15 or #REF!), the first in line %d")
 	count(r.formattedKeys, "key", "kept %s with a number that a spreadsheet may have formatted (like 12.0 or 1,200), the first in line %d")
+	count(r.ambiguousDurations, "cell", "read %s of "+ttlColumn+" with a decimal point, the first in line %d; "+
+		"if 86.400 means a day, write 86400 and import again")
+	count(r.roundedDurations, "cell", "read %s of "+ttlColumn+" that a spreadsheet may have rounded (like 3.15E+07), the first in line %d")
 	if r.totalLine > 0 && r.totalLine == r.lastLine {
 		remarks = append(remarks, fmt.Sprintf("kept line %d, although it looks like a row of totals", r.totalLine))
 	}
