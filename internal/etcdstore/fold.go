@@ -72,14 +72,9 @@ func foldIsDue(unfolded []*entry) bool {
 // fold writes the first of the entries that follow the transaction's checkpoint. It returns the new
 // checkpoint, or the old one with an error.
 func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries []*entry) (checkpoint, error) {
-	size := 0
-	for i, e := range entries {
-		if size >= maxFoldBytes {
-			entries = entries[:i]
-			s.foldDue.raise()
-			break
-		}
-		size += e.size
+	if first := firstToFold(entries); len(first) < len(entries) {
+		entries = first
+		s.foldDue.raise()
 	}
 
 	last := entries[len(entries)-1]
@@ -92,6 +87,18 @@ func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries
 
 	s.totals.folds.Add(1)
 	return checkpoint{at: tx.CommitTS(), history: old.history, folded: last.to, compacted: last.compacted}, nil
+}
+
+// firstToFold returns as many of the entries as one transaction folds.
+func firstToFold(entries []*entry) []*entry {
+	size := 0
+	for i, e := range entries {
+		if size >= maxFoldBytes {
+			return entries[:i]
+		}
+		size += e.size
+	}
+	return entries
 }
 
 // putChanges writes the last value of each changed row.
