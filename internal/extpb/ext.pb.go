@@ -1389,6 +1389,17 @@ func (f *ContextFields) HasKeyspace() bool { return has(f, fieldContextKeyspace)
 // AddKeyspace appends a value of the field.
 func (f *ContextFields) AddKeyspace(v uint32) { addUint32(f, fieldContextKeyspace, v) }
 
+const fieldContextClaim = 51200
+
+// Claim returns the field "optional uint64 Context.claim = 51200".
+func (f *ContextFields) Claim() uint64 { return getUint64(f, fieldContextClaim) }
+
+// HasClaim reports whether the field is present.
+func (f *ContextFields) HasClaim() bool { return has(f, fieldContextClaim) }
+
+// AddClaim appends a value of the field.
+func (f *ContextFields) AddClaim(v uint64) { addUint64(f, fieldContextClaim, v) }
+
 // MutationFields are the encoded fields of the schema's message Mutation.
 type MutationFields []byte
 

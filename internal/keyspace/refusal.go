@@ -19,6 +19,8 @@ const (
 	OverQuota     Reason = "keyspace is full"
 	WrongKeyspace Reason = "wrong keyspace"
 	WrongKind     Reason = "wrong kind of keys"
+	Restoring     Reason = "restore in progress"
+	Unclaimed     Reason = "range is not claimed"
 )
 
 // AwaitsCatalog is in the region error of a store whose catalog is missing or too old for a request.
@@ -28,8 +30,8 @@ const AwaitsCatalog = "the store waits for the scheduler's catalog of keyspaces 
 // ForeignHold is in the refusal to change another user's hold. Backups recognize the text.
 const ForeignHold = "belongs to another user"
 
-// Refusal is the error of a request that the catalog does not allow. The request had no effect, and
-// repeating it does not help. The text contains no keys.
+// Refusal is the error of a request that the catalog or a restore's claim does not allow. The
+// request had no effect, and repeating it at once does not help. The text contains no keys.
 type Refusal struct {
 	Reason Reason
 	Detail string
@@ -55,7 +57,7 @@ func (e *Refusal) Code() string {
 
 // ParseRefusal returns the refusal that has the given text, or nil.
 func ParseRefusal(text string) *Refusal {
-	for _, r := range []Reason{Denied, NotFound, NotEnabled, OverQuota, WrongKeyspace, WrongKind} {
+	for _, r := range []Reason{Denied, NotFound, NotEnabled, OverQuota, WrongKeyspace, WrongKind, Restoring, Unclaimed} {
 		if detail, is := strings.CutPrefix(text, string(r)+": "); is {
 			return &Refusal{r, detail}
 		}

@@ -24,6 +24,7 @@ const (
 	positionFile  = "POSITION"
 	settingsFile  = "SETTINGS"
 	catalogFile   = "CATALOG"
+	claimsFile    = "CLAIMS"
 	logDir        = "log"
 	engineDir     = "data"
 	snapDir       = "snap"

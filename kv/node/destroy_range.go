@@ -11,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/internal/contexts"
@@ -83,6 +84,11 @@ func (d *rangeDestroyer) deleteAll(ctx context.Context, conns *storeconn.Pool, f
 			from, reason = next, nil
 			pause.Reset()
 			continue
+		}
+
+		// A later attempt would delete the keys as soon as their restore has succeeded.
+		if refusal := keyspace.ParseRefusal(errors.Cause(err).Error()); refusal != nil && refusal.Reason == keyspace.Restoring {
+			return err
 		}
 		if reason == nil || ctx.Err() == nil {
 			reason = err

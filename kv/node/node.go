@@ -363,6 +363,8 @@ func (n *Node) serve() error {
 		Raw:         values.Raw,
 		RawV2:       values.RawV2,
 		Gate:        gate,
+		SavedClaims: n.savedClaims(),
+		SaveClaims:  n.saveClaims,
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,

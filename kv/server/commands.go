@@ -230,6 +230,14 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		readerKeys = seat.Reader
 	}
 
+	ticket, err := s.claims.Admit(req, func(keys keyspace.Range) error {
+		return s.o.Gate.CheckWrite(s.o.Gate.Caller(ctx), keys)
+	})
+	defer ticket.Done()
+	if err != nil {
+		return none, err
+	}
+
 	var answer A
 	if readerKeys != nil {
 		answer, err = c.forReader(reader{s, opened.ref, *readerKeys}, ctx, req)

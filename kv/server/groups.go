@@ -92,7 +92,7 @@ func (g *groups) add(id uint64, c *incoming) {
 
 // addOther puts a small prewrite or commit into its group, and starts any other command.
 func (g *groups) addOther(id uint64, r *fromClient) {
-	if s, m := g.stream.server, smallChange(r); m != nil {
+	if s, m := g.stream.server, smallChange(r); m != nil && !s.claims.Concerns(m) {
 		call, err := s.open(m.GetContext(), true)
 		if err == nil && s.admit(true) == nil && s.o.Gate.Try(g.stream.caller, gate.Describe(m), call.ref) {
 			g.change(call, r.GetCommit() != nil).add(member{id: id, request: r})
@@ -133,7 +133,12 @@ func (g *groups) addWrite(c *incoming) {
 	s, l := g.stream.server, g.byRegion[g.call.ref.Region]
 	if l.write == nil || l.write.call != g.call || l.write.full() {
 		l.write = &writeGroup{singles: singles{call: g.call}, joined: s.rawOf(c.context).Join()}
+		l.write.generation = s.claims.BeginRaw()
 		g.writes, g.byRegion[g.call.ref.Region] = append(g.writes, l.write), l
+	}
+	if s.claims.Covers(c.single.entry.Key) {
+		g.stream.serve(g.in, c.id, c.apart())
+		return
 	}
 	if err := l.write.joined.Add(c.single.cf, c.single.entry); err != nil {
 		g.stream.answer(g.in, answer{id: c.id, response: c.kind.refuse(s.refuse(err))})

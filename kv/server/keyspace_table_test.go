@@ -33,11 +33,12 @@ var columns = [][]string{
 	{"KvDeleteRange", "UnsafeDestroyRange", "RawDeleteRange"},
 }
 
-// otherMethods are open to clients too. BatchCommands carries those above, GetLockWaitInfo and Watch have
-// tests of their own, and the rest concern no keys.
+// otherMethods are open to clients too. BatchCommands carries those above, GetLockWaitInfo, Watch and
+// Claim have tests of their own, and the rest concern no keys.
 var otherMethods = []string{
 	"/tikvpb.Tikv/BatchCommands", "/tikvpb.Tikv/GetLockWaitInfo", "/tikvpb.Tikv/GetStoreSafeTS", "/tikvpb.Tikv/GetHealthFeedback",
 	"/flotilla.feed.Feed/Watch",
+	"/flotilla.claim.Claims/Claim",
 }
 
 // The outcomes in a row of the table: '+' is served, '0' is answered as empty, and a letter is refused.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/flotillakv/flotilla/internal/claimpb"
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/figurespb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
@@ -22,6 +23,7 @@ func methods() map[string]security.Access {
 	table[closedpb.ClosedTime_Ask_FullMethodName] = security.Peer
 	table[closedpb.ClosedTime_AskInTurn_FullMethodName] = security.Peer
 	table[closedpb.ClosedTime_GetResolved_FullMethodName] = security.Admin
+	table[claimpb.Claims_Claim_FullMethodName] = security.Client
 	table[feedpb.Watch] = security.Client
 	for _, c := range commands {
 		method, access := c.policy()

@@ -87,6 +87,9 @@ var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBat
 		for i, expiry := range extpb.RawBatchPutRequest(req).Expiries().Exactly(len(req.Pairs)) {
 			w.Entries[i].Expiry = expiry
 		}
+		if extpb.Context(req.Context).Claim() != 0 {
+			return &kvrpcpb.RawBatchPutResponse{}, s.rawOf(req.Context).WriteMissing(ctx, ref, w)
+		}
 		return &kvrpcpb.RawBatchPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, w)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchPutResponse {

@@ -16,10 +16,12 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/claimpb"
 	"github.com/flotillakv/flotilla/internal/closedpb"
 	"github.com/flotillakv/flotilla/internal/inspectpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/claims"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
@@ -102,6 +104,11 @@ type Options struct {
 	Gate  *gate.Gate
 	RawV2 *raw.KV
 
+	// SaveClaims stores the claims of restores, or removes them if it is given nil. SavedClaims is what
+	// it has stored before this start. Both may be nil.
+	SaveClaims  func([]byte) error
+	SavedClaims []byte
+
 	// Room is for large answers. It is the one that Raw and Txn were made with; nil: made
 	// with Limits.AnswerBytes.
 	Room *Room
@@ -167,6 +174,7 @@ type Server struct {
 	room     *Room
 	codec    *codec.Codec
 	slow     *slowlog.Log
+	claims   *claims.Table
 
 	wireWarning sync.Once
 
@@ -192,6 +200,9 @@ func New(o Options) *Server {
 		codec: codec.New(), room: o.Room, slow: cmp.Or(o.Slow, new(slowlog.Log)),
 		load: intake.New(o.StoreID, o.Limits.RequestBytes, int64(o.Limits.PartBytes), o.Limits.Patience),
 	}
+	s.claims = claims.New(claims.Options{
+		Now: o.Env.Now, Logger: o.Logger, Dropped: o.Gate.Dropped, Save: o.SaveClaims, Saved: o.SavedClaims,
+	})
 	if s.room == nil {
 		s.room = NewRoom(o.Limits.AnswerBytes)
 	}
@@ -216,6 +227,7 @@ func (s *Server) Register(g *grpc.Server) {
 
 	id := storeconn.Identity{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID}
 	inspectpb.RegisterInspectServer(g, &inspectService{id: id, slow: s.slow, replica: s.o.Replica, survey: s.o.Survey})
+	claimpb.RegisterClaimsServer(g, &claims.Service{ID: id, Table: s.claims, Gate: s.o.Gate})
 	figures.Register(g, id, &s.metrics.requests, s.o.Traffic)
 	closedpb.RegisterClosedTimeServer(g, &closedrpc.Service{
 		ID: id, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done(),

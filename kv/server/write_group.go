@@ -6,6 +6,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/internal/claims"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -17,6 +18,8 @@ type writeGroup struct {
 	joined   *raw.Joined
 	answered bool
 	trace    phase.Trace
+
+	generation *claims.Generation // counts the group until it is answered
 }
 
 func (g *writeGroup) full() bool {
@@ -71,6 +74,7 @@ func (st *stream) concludeWrites(in *admitted, answers []answer, o writeOutcome)
 	if g.answered {
 		return answers
 	}
+	g.generation.Done()
 	if g.answered = true; o.err != nil {
 		if len(g.commands) > 1 && concernsOne(o.err) {
 			st.serveApart(in, g)

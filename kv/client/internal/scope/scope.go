@@ -167,6 +167,10 @@ func (s *Scope) Context(ctx context.Context, r *cache.Region, cmd wire.Command) 
 		c = new(*c)
 		c.ApiVersion = kvrpcpb.APIVersion_V2
 	}
+	if id := extpb.ClaimFrom(ctx); id != 0 {
+		c = new(*c)
+		extpb.Unshare(extpb.Context(c)).AddClaim(id)
+	}
 	if s.name != "" {
 		return c
 	}
