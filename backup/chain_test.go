@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -22,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -52,16 +54,21 @@ func (s *site) now() uint64 {
 
 // destroy deletes the keys with a prefix, and their history.
 func (s *site) destroy(prefix string) {
+	wait.NoError(s.t, "the range is destroyed", func() error { return s.tryDestroy([]byte(prefix)) })
+}
+
+func (s *site) tryDestroy(prefix []byte) error {
 	stores, err := s.conn.Scheduler.GetAllStores(s.t.Context())
 	require.NoError(s.t, err)
 	conn, err := grpc.NewClient(stores[0].Address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	require.NoError(s.t, err)
 	defer conn.Close()
-	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix), EndKey: base.PrefixEnd([]byte(prefix))}
-	require.Eventually(s.t, func() bool {
-		response, err := tikvpb.NewTikvClient(conn).UnsafeDestroyRange(s.t.Context(), request)
-		return err == nil && response.Error == "" && response.RegionError == nil
-	}, time.Minute, 10*time.Millisecond)
+	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: prefix, EndKey: base.PrefixEnd(prefix)}
+	response, err := tikvpb.NewTikvClient(conn).UnsafeDestroyRange(s.t.Context(), request)
+	if response.GetError() != "" {
+		return errors.New(response.Error)
+	}
+	return err
 }
 
 // requireRestores restores the keys with a prefix to an unused one, and compares them.

@@ -65,7 +65,7 @@ func (r *restoration) survey(ctx context.Context) error {
 		}
 		found, err := r.inspect(ctx, r.parts[n], m)
 		if err == nil && found.foreign > 0 {
-			return problem.Because(ErrNotEmpty, elsewhere, "another client has written to the range of this unfinished restore, so nothing more was restored")
+			return errDisturbed
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -101,14 +101,21 @@ func TestTheCheckAllowsOnlyForKeysThatAreDue(t *testing.T) {
 		return Restore(t.Context(), s.address, dir, o)
 	}
 
-	_, err := restore("later/", func() { s.write(expiring("later/a", deadline+1)) })
+	spoil := func(prefix string, change func()) (Restored, error) {
+		return restore(prefix, func() {
+			s.bypassClaims()
+			change()
+		})
+	}
+
+	_, err := spoil("later/", func() { s.write(expiring("later/a", deadline+1)) })
 	require.ErrorContains(t, err, "1 are foreign or changed")
-	_, err = restore("never/", func() { s.write(expiring("never/a", 0)) })
+	_, err = spoil("never/", func() { s.write(expiring("never/a", 0)) })
 	require.ErrorContains(t, err, "1 are foreign or changed")
 
 	// The margin of raw keys does not apply.
 	s.Advance(time.Until(time.UnixMilli(deadline)) - clockMargin + time.Second)
-	_, err = restore("lost/", func() { s.remove("lost/a") })
+	_, err = spoil("lost/", func() { s.remove("lost/a") })
 	require.ErrorContains(t, err, "1 rows are missing")
 
 	restored, err := restore("due/", func() {

@@ -15,7 +15,8 @@ var (
 	ErrNotFound = errcode.New(errcode.NotFound, "no such backup")
 	// ErrWrongKey means that the backup is encrypted, and none of the identities opens it.
 	ErrWrongKey = errcode.New(errcode.FailedPrecondition, "no key opens the backup")
-	// ErrNotEmpty means that the range to restore into has keys that the restore did not write.
+	// ErrNotEmpty means that the range to restore into has keys that the restore did not write, or
+	// that another restore or client is using it.
 	ErrNotEmpty = errcode.New(errcode.FailedPrecondition, "the range is not empty")
 	// ErrNotRestorable means that no backup has the selected keys at the requested time.
 	ErrNotRestorable = errcode.New(errcode.FailedPrecondition, "the time cannot be restored")

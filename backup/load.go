@@ -12,7 +12,6 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 // move replaces the prefix of a backup's keys with that of the restored keys.
@@ -81,7 +80,7 @@ func (r *restoration) load(ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
 		group.Go(func() error {
 			return r.eachBatch(ctx, i, func(b batch) error {
-				roots.withhold(r.targets[i].section, &b)
+				roots.withhold(&b)
 				if len(b.rows) == 0 {
 					return nil
 				}
@@ -96,7 +95,7 @@ func (r *restoration) load(ctx context.Context) error {
 				group.Go(func() error {
 					defer inFlight.Release(weight)
 					defer m.add(uint64(len(b.rows)), uint64(b.bytes))
-					return r.cluster.Keys(r.targets[i].transactional).Write(extpb.WithKeyspace(ctx, b.keyspace), b.rows)
+					return r.write(ctx, b)
 				})
 				return nil
 			})
@@ -106,11 +105,19 @@ func (r *restoration) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return roots.write(ctx, r.cluster.Keys(true))
+
+	for _, b := range roots.batches {
+		if err := r.write(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // batch holds rows in their restored form.
 type batch struct {
+	section *section
+
 	rows  []bulk.Row
 	bytes int
 	end   []byte // of its area, because a user's transaction must stay in one keyspace
@@ -149,7 +156,7 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 		}
 		if len(b.rows) == 0 {
 			a, _ := t.areas.Find(key)
-			b.end, b.keyspace = a.End, a.ID
+			b.section, b.end, b.keyspace = t.section, a.End, a.ID
 		}
 		row.Key, row.Value = key, memory[len(key):]
 		b.rows, b.bytes = append(b.rows, row), b.bytes+size

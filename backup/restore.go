@@ -54,6 +54,7 @@ type RestoreOptions struct {
 	SkipVerify bool
 
 	// NoExpiry restores all keys, also the overdue ones, without their deadlines or raw times to live.
+	// In a keyspace of etcd's API, it detaches the keys from their leases.
 	NoExpiry bool
 
 	// Identities are secret keys of age, for an encrypted backup.
@@ -98,23 +99,6 @@ type Restored struct {
 	Layers    int
 }
 
-// claim is the first record of a restore's journal. It says that the range was empty, so a later run
-// may find rows of the backup there.
-type claim struct {
-	ID     string
-	Target []byte      // the prefix
-	Areas  []area.Area `json:",omitempty"` // takes the place of Target; earlier releases lack it
-
-	At     uint64 `json:",omitempty"` // the timestamp that is restored
-	Chosen bool   `json:",omitempty"` // the caller has asked for it
-
-	NoExpiry bool `json:",omitempty"`
-
-	// Matched is the only field of later records. It has the ids of keyspaces of etcd's API whose rows
-	// have matched the backup. They may have changed since, and must not be loaded or compared again.
-	Matched []uint32 `json:",omitempty"`
-}
-
 // restoration is one run of Restore.
 type restoration struct {
 	RestoreOptions
@@ -129,7 +113,12 @@ type restoration struct {
 	targets  map[int]target          // of those parts
 	loaded   map[int]rowfile.Summary // the parts that an earlier run has completed
 	resumed  bool
-	matched  []uint32 // as in claim
+	matched  []uint32 // as in restoreRecord
+
+	claim        *bulk.Claim
+	claimID      uint64
+	unfinished   bool        // the journal has the claim, so a later run may continue with it
+	earlierAreas []area.Area // of the claim that the journal had at the start
 
 	entries      []Entry // all backups at the URL
 	identities   []age.Identity
@@ -145,8 +134,11 @@ type restoration struct {
 }
 
 // Restore loads a backup from a URL into an empty range of a cluster, or continues a restore that was
-// interrupted. Nobody else may write to the range until it returns. It first verifies the files
-// that it needs, and splits the range. At the end it compares the cluster's rows with the backup.
+// interrupted. It first verifies the files that it needs, and splits the range. At the end it compares
+// the cluster's rows with the backup.
+//
+// While it loads, the stores reject other writes to the range. It returns [ErrNotEmpty] if another
+// restore is loading the range, or if a client has written or deleted there during an interruption.
 //
 // The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
 // it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
@@ -156,8 +148,8 @@ type restoration struct {
 // administrator's restore creates that if it is missing. Its history then starts again, above all
 // of its earlier revisions.
 //
-// The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind], [ErrNotRestorable] and [ErrNotEmpty] come
-// before anything is written. Restored transactional keys have new commit times, and no older versions.
+// The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind] and [ErrNotRestorable] come before anything
+// is written. Restored transactional keys have new commit times, and no older versions.
 func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions) (_ Restored, err error) {
 	if !o.At.IsZero() && o.AtTimestamp != 0 {
 		return Restored{}, problem.Invalid("one of them", "both a time and a timestamp are given")
@@ -175,7 +167,7 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if o.Keyspace != "" || o.FromKeyspace != "" || o.FromOutside {
 		identity = append(identity, o.Keyspace, o.FromKeyspace, o.FromOutside)
 	}
-	j, earlier, err := bulk.OpenJournal[claim](o.StateDir, "restore", identity...)
+	j, earlier, err := bulk.OpenJournal[restoreRecord](o.StateDir, "restore", identity...)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -188,6 +180,20 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if err := r.prepare(ctx, b, changes); err != nil {
 		return Restored{}, err
 	}
+
+	if err := r.openClaim(ctx, j); err != nil {
+		return Restored{}, err
+	}
+	defer func() { r.claim.Close(ctx, !r.unfinished) }()
+	result, err := r.run(ctx, j)
+	return result, explainClaim(err)
+}
+
+// run performs the steps that write keys.
+func (r *restoration) run(ctx context.Context, j *bulk.Journal[restoreRecord]) (Restored, error) {
+	if err := r.acquireClaim(ctx); err != nil {
+		return Restored{}, err
+	}
 	if err := r.vacateEtcd(ctx); err != nil {
 		return Restored{}, err
 	}
@@ -197,10 +203,16 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 		}
 	}
 	if err := r.load(ctx); err != nil {
-		o.notef("the range may be loaded in part; the same command continues the restore")
+		if !errors.Is(explainClaim(err), ErrNotEmpty) {
+			r.notef("the range may be loaded in part; the same command continues the restore")
+		}
 		return Restored{}, err
 	}
+
 	result, err := r.check(ctx)
+	if err == nil {
+		err = r.renewClaim(ctx)
+	}
 	if err == nil {
 		result.EtcdRevisions, err = r.restartHistories(ctx, j)
 	}
@@ -212,39 +224,8 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	}
 	result.Timestamp, result.Time, result.Layers = r.at, timeOf(r.at), r.layers
 	result.Missing = joinMissing(r.missing)
+	r.unfinished = false
 	return result, j.Reset()
-}
-
-// recall reads the cluster's catalog, and finds out whether an earlier run has left rows.
-func (r *restoration) recall(ctx context.Context, earlier []claim) (err error) {
-	if r.catalog, err = r.cluster.ReadCatalog(ctx); err != nil || len(earlier) == 0 {
-		return err
-	}
-	claimed := earlier[0].Areas
-	if claimed == nil {
-		claimed = area.OfCluster(r.catalog, r.cluster.Transactional).OfV1().Clip(keyspace.PrefixRange(earlier[0].Target))
-	}
-	empty, err := r.cluster.AreEmpty(ctx, slices.DeleteFunc(claimed, func(a area.Area) bool {
-		return a.DroppedFrom(r.catalog) || !a.V2 && a.Transactional != r.cluster.Transactional ||
-			r.isUnusedEtcd(ctx, a)
-	}))
-	if empty || err != nil {
-		return err
-	}
-	r.resumed, r.ID = true, earlier[0].ID
-	r.at, r.matched = earlier[0].At, earlier[len(earlier)-1].Matched
-	if m := r.moment(); r.at != 0 && !m.overlaps(r.at, r.at) || m.Last == 0 && earlier[0].Chosen {
-		return problem.Because(ErrNotEmpty, "--at "+showTime(r.at)+", which continues it", "the range has keys of an unfinished restore of the time %s", showTime(r.at))
-	}
-	if r.NoExpiry != earlier[0].NoExpiry {
-		how := "with"
-		if r.NoExpiry {
-			how = "without"
-		}
-		return problem.Because(ErrNotEmpty, "the command "+how+" --no-expiry, which continues it",
-			"the range has keys of an unfinished restore %s --no-expiry", how)
-	}
-	return nil
 }
 
 // prepare opens the backup, rejects what cannot succeed, and creates the keyspaces. It writes no keys.
@@ -459,18 +440,20 @@ func (r *restoration) requireEmpty(ctx context.Context, a area.Area) error {
 // regionBytes is the least data for which a restore creates a region.
 var regionBytes = uint64(8 << 20)
 
-// begin claims the empty range, and splits it at the bounds of files.
-func (r *restoration) begin(ctx context.Context, j *bulk.Journal[claim]) error {
+// begin records that the range is empty, and splits it at the bounds of files.
+func (r *restoration) begin(ctx context.Context, j *bulk.Journal[restoreRecord]) error {
 	if err := j.Reset(); err != nil {
 		return err
 	}
-	first := claim{
+	first := restoreRecord{
 		ID: r.backup.ID, Target: r.prefixes().to, Areas: r.taken(),
-		At: r.at, Chosen: r.moment().Last != 0, NoExpiry: r.NoExpiry,
+		At: r.at, Chosen: r.moment().Last != 0, NoExpiry: r.NoExpiry, Claim: r.claimID,
 	}
 	if err := j.Append(first); err != nil {
 		return err
 	}
+	r.unfinished = true
+
 	var keys [][]byte
 	for _, s := range r.sections {
 		var size uint64

@@ -10,7 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -24,7 +23,8 @@ import (
 //  2. The backup's rows are loaded, and the root row last. Without that row, not even
 //     flotilla keyspace restart-history can open an incomplete copy.
 //  3. The rows are compared with the backup, and the journal records that they have matched.
-//  4. Its history is restarted, upon which gateways serve it, and change its rows.
+//  4. The restore gives up its claim on it, and applies NoExpiry to its leases. Its history is then
+//     restarted, upon which gateways serve it, and change its rows.
 
 const newEtcdAdvice = "--keyspace with a new name, or drop the keyspace first: the restore creates it"
 
@@ -120,7 +120,9 @@ func (r *restoration) vacateEtcd(ctx context.Context) error {
 			continue
 		}
 
-		err := r.cluster.InKeyspace(a.Keyspace, func(c *client.Client) error { return etcdstore.Vacate(ctx, c) })
+		err := r.cluster.InKeyspace(a.Keyspace, func(c *client.Client) error {
+			return r.claim.Do(ctx, func(ctx context.Context) error { return etcdstore.Vacate(ctx, c) })
+		})
 		if err != nil {
 			return explainUsed(a.Keyspace, err)
 		}
@@ -144,7 +146,8 @@ type etcdRoots struct {
 }
 
 // withhold takes the root row out of a batch, if that has one.
-func (e *etcdRoots) withhold(s *section, b *batch) {
+func (e *etcdRoots) withhold(b *batch) {
+	s := b.section
 	if !s.etcd {
 		return
 	}
@@ -155,31 +158,25 @@ func (e *etcdRoots) withhold(s *section, b *batch) {
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.batches = append(e.batches, batch{rows: []bulk.Row{b.rows[i]}, keyspace: b.keyspace})
+	e.batches = append(e.batches, batch{section: s, rows: []bulk.Row{b.rows[i]}, keyspace: b.keyspace})
 	b.rows = slices.Delete(b.rows, i, i+1)
 }
 
-func (e *etcdRoots) write(ctx context.Context, cluster bulk.Cluster) error {
-	for _, b := range e.batches {
-		if err := cluster.Write(extpb.WithKeyspace(ctx, b.keyspace), b.rows); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // restartHistories returns the new revisions. REQUIRES: all rows have matched the backup.
-func (r *restoration) restartHistories(ctx context.Context, j *bulk.Journal[claim]) (map[string]int64, error) {
+func (r *restoration) restartHistories(ctx context.Context, j *bulk.Journal[restoreRecord]) (map[string]int64, error) {
 	areas := r.etcdAreas()
 	if len(areas) == 0 {
 		return nil, nil
 	}
 
-	var record claim
+	r.matched = nil
 	for _, a := range areas {
-		record.Matched = append(record.Matched, a.ID)
+		r.matched = append(r.matched, a.ID)
 	}
-	if err := j.Append(record); err != nil {
+	if err := j.Append(restoreRecord{Claim: r.claimID, Matched: r.matched}); err != nil {
+		return nil, err
+	}
+	if err := r.renewClaim(ctx); err != nil {
 		return nil, err
 	}
 
@@ -209,8 +206,15 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 	}
 
 	err = r.cluster.InKeyspace(name, func(c *client.Client) (err error) {
-		revision, err = etcdstore.Restart(ctx, c)
-		return err
+		return r.claim.Do(ctx, func(ctx context.Context) error {
+			if r.NoExpiry {
+				if err := etcdstore.DetachLeases(ctx, c); err != nil {
+					return err
+				}
+			}
+			revision, err = etcdstore.Restart(ctx, c)
+			return err
+		})
 	})
 	if etcdstore.IsIncomplete(err) {
 		return 0, nil

@@ -116,6 +116,7 @@ func TestAnInterruptedRestoreContinues(t *testing.T) {
 		}
 		interrupt("a/")
 		interrupt("b/")
+		s.bypassClaims()
 		s.remove("a/00100") // as if one batch of a file had not arrived
 		s.write(row("k/00000", "newer"))
 		s.create(dir, CreateOptions{Prefix: []byte("k/")})
@@ -158,6 +159,7 @@ func TestTheCheckFindsEveryDifference(t *testing.T) {
 			prefix := name + key + "/"
 			s.options.Progress = func(p Progress) {
 				if p.Step == "checking" && p.Bytes == 0 {
+					s.bypassClaims()
 					spoil([]byte(prefix + key))
 				}
 			}
@@ -215,6 +217,7 @@ func TestAContinuedRestoreLoadsKeysThatExpireSoon(t *testing.T) {
 	ctx, o := s.stoppingAt("checking", 0)
 	_, err := Restore(ctx, s.address, dir, RestoreOptions{Options: o, ToPrefix: []byte("r/")})
 	require.ErrorIs(t, err, context.Canceled)
+	s.bypassClaims()
 	s.remove("r/00001") // as if its batch had not arrived
 
 	require.Zero(t, s.mustRestore(dir, RestoreOptions{ToPrefix: []byte("r/")}).Expired)

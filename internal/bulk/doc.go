@@ -4,7 +4,8 @@
 // and short partitions: they fail only after a minute without progress. They take memory for a few
 // pages, whatever the size of the range and of the values.
 //
-// A [Hold] keeps one timestamp readable during a long scan, and a [Limiter] paces a job.
+// A [Hold] keeps one timestamp readable during a long scan, and a [Limiter] paces a job. A [Claim]
+// keeps other writers out of the ranges that a job loads.
 //
 // A [Journal] lets a job continue after it was killed. It is a private local file with one JSON
 // record in each line. A record is durable when Append returns. A last line that a crash has left

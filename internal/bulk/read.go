@@ -55,28 +55,47 @@ func (c Cluster) IsEmpty(ctx context.Context, from, to []byte) (bool, error) {
 func (c Cluster) scan(ctx context.Context, at client.Timestamp, s client.Scan, visit func(Row) bool) error {
 	s.Verify = true // a copy must not lack the rows that damage hides
 
-	if !c.Transactional {
-		for p, err := range c.KV.RangeTTL(ctx, s) {
-			if err != nil || !visit(Row{Key: p.Key, Value: p.Value, Expires: p.Expires}) {
-				return err
-			}
-		}
-		return nil
-	}
-	read := func(tx *client.Tx) error {
-		for e, err := range tx.Entries(ctx, s) {
-			row := Row{Key: e.Key, Value: e.Value}
-			row.SetExpiry(e.Deadline, true)
+	visitAll := func(rows iter.Seq2[Row, error]) error {
+		for row, err := range rows {
 			if err != nil || !visit(row) {
 				return err
 			}
 		}
 		return nil
 	}
+	if !c.Transactional {
+		return visitAll(c.rawRows(ctx, s))
+	}
+
+	read := func(tx *client.Tx) error { return visitAll(rowsIn(ctx, tx, s)) }
 	if at == 0 {
 		return c.KV.View(ctx, read)
 	}
 	return c.KV.ViewAt(ctx, at, read)
+}
+
+// rawRows is one attempt to scan raw keys.
+func (c Cluster) rawRows(ctx context.Context, s client.Scan) iter.Seq2[Row, error] {
+	return func(yield func(Row, error) bool) {
+		for p, err := range c.KV.RangeTTL(ctx, s) {
+			if !yield(Row{Key: p.Key, Value: p.Value, Expires: p.Expires}, err) {
+				return
+			}
+		}
+	}
+}
+
+// rowsIn is like rawRows in a transaction.
+func rowsIn(ctx context.Context, tx *client.Tx, s client.Scan) iter.Seq2[Row, error] {
+	return func(yield func(Row, error) bool) {
+		for e, err := range tx.Entries(ctx, s) {
+			row := Row{Key: e.Key, Value: e.Value}
+			row.SetExpiry(e.Deadline, true)
+			if !yield(row, err) {
+				return
+			}
+		}
+	}
 }
 
 // Now returns a new timestamp.

@@ -24,11 +24,16 @@ func (c Cluster) Write(ctx context.Context, rows []Row) error {
 	if c.Transactional {
 		return c.commit(ctx, rows)
 	}
+	pairs := pairsOf(rows)
+	return Retry(ctx, func() error { return c.KV.BatchPutTTL(ctx, pairs) })
+}
+
+func pairsOf(rows []Row) []client.PairTTL {
 	pairs := make([]client.PairTTL, len(rows))
 	for i, row := range rows {
 		pairs[i] = client.PairTTL{Pair: client.Pair{Key: row.Key, Value: row.Value}, Expires: row.Expires}
 	}
-	return Retry(ctx, func() error { return c.KV.BatchPutTTL(ctx, pairs) })
+	return pairs
 }
 
 // commit needs no answer about a transaction whose outcome is unknown. It writes the same keys, so
@@ -39,14 +44,18 @@ func (c Cluster) commit(ctx context.Context, rows []Row) error {
 		overdue := slices.ContainsFunc(rows, func(row Row) bool { return row.ExpiredBy(now) }) // put then needs the start
 
 		return c.KV.UpdateWith(ctx, client.TxOptions{WriteOnly: !overdue}, func(tx *client.Tx) error {
-			for _, row := range rows {
-				if err := put(tx, row); err != nil {
-					return err
-				}
-			}
-			return nil
+			return putAll(tx, rows)
 		})
 	})
+}
+
+func putAll(tx *client.Tx, rows []Row) error {
+	for _, row := range rows {
+		if err := put(tx, row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // put deletes an overdue key at once, because readers would see it until the stores did so. As in

@@ -74,8 +74,9 @@ func Restore(con *command.Console) *cobra.Command {
 		Use:   "restore URL",
 		Short: "Load a backup into an empty range of a cluster",
 		Long: `Load the newest backup at URL into a cluster of any size and engine, and compare the result with
-the backup. The range of the restored keys must be empty, and unused until the command has ended.
-The command verifies the files that it needs before it writes anything.
+the backup. The range of the restored keys must be empty. During the load, the stores reject
+other writes to it, and a second restore. The command verifies the files that it needs before it
+writes anything.
 
 A chain is restored up to its last layer, or up to --at. flotilla backup list shows the possible
 times. A time without a zone is in this machine's zone, and a time ago is by this machine's clock.
