@@ -8,9 +8,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/erased"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
-	"github.com/flotillakv/flotilla/kv/internal/erased"
 )
 
 // isErased reports whether a store has rejected a request because a range deletion may have removed

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/flotillakv/flotilla/kv/internal/erased"
+	"github.com/flotillakv/flotilla/internal/erased"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/erased"
 	"github.com/flotillakv/flotilla/kv/backend"
-	"github.com/flotillakv/flotilla/kv/internal/erased"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"

@@ -22,7 +22,7 @@ var clientCommits = []Mutant{
 	{"T5-forgets-one-phase", "a lost one-phase commit is forgotten after a split", "kv/client/tx_commit.go",
 		"(doubt || k.mayCommit())", "doubt"},
 	{"T5-settles-collected", "Settle reports a rollback of a transaction whose commit was collected", "kv/client/tx_settle.go",
-		"return 0, c.checkNotCollected(ctx, start, primary)", "return 0, nil"},
+		"if err := c.checkNotCollected(ctx, start, primary); err != nil {", "if err == nil {"},
 	{"T6-ignores-fallback", "an async commit succeeds although a store has fallen back", "kv/client/tx_commit.go",
 		"case k.plan.async && !k.got.fellBack:", "case k.plan.async && k.got.minCommit != 0:"},
 	{"T6-commits-fallback", "a resolver commits a transaction that has fallen back", "kv/client/tx_status.go",

@@ -26,7 +26,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T22-value-dropped", "a commit deletes the long value that its version points to", "kv/mvcc/writes.go",
 		"w.Put(engine.Write, row, v.encode(row))", "w.Put(engine.Write, row, v.encode(row))\n\t\tw.Delete(engine.Default, versionKey(key, l.Start))"},
 	{"T25-first-piece", "ResolveLock ends after the first 256 locks", "kv/txn/resolve.go",
-		"from = mvcc.After(keys[len(keys)-1].Stored)", "return nil"},
+		"usersOf(keys), step); err != nil {", "usersOf(keys), step); true {"},
 	{"T33-heartbeat-shortens", "a heartbeat shortens the life of a lock", "kv/txn/percolator/status.go",
 		"= max(ttl, lock.TTL), max(", "= ttl, max("},
 	{"lock-only-forgotten", "a prewrite ignores newer transactions that only locked the key", "kv/txn/percolator/prewrite.go",

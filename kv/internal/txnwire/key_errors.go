@@ -4,7 +4,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/kv/internal/erased"
+	"github.com/flotillakv/flotilla/internal/erased"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"

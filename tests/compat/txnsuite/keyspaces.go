@@ -61,10 +61,10 @@ func Keyspaces(t *testing.T) {
 	wantError(t, err, "ENTRY_NOT_FOUND")
 
 	_ = t.Run("CollectionEndsNoSnapshot", s.snapshotsSurvive) &&
+		t.Run("ReaderAndDeadClients", s.readerAndDeadClients) && // before collection could end their locks
 		t.Run("SplitsMergesAndCollection", s.changes) &&
 		t.Run("RawRangeWithoutAnEnd", s.deleteToTheEnd) &&
 		t.Run("OtherKind", s.otherKind) &&
-		t.Run("ReaderAndDeadClients", s.readerAndDeadClients) &&
 		t.Run("Refusals", s.refusals)
 }
 
