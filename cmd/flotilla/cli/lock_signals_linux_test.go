@@ -135,8 +135,8 @@ func TestLockDeliversASignalOnce(t *testing.T) {
 
 func TestLockTerminatesChildrenInOtherGroups(t *testing.T) {
 	s := newLockScene(t)
-	const job = `exec setsid $LOCK job --ttl 8s -- sh -c 'setsid sh -c "
-		trap \"echo cleanup; exit\" TERM; sleep 200 & echo started $PPID; wait"; true'`
+	const job = `exec setsid $LOCK job --ttl 24s -- sh -c 'setsid sh -c "
+		trap \"sleep 0.2; echo cleanup; exit\" TERM; sleep 200 & echo started $PPID; wait"; true'`
 
 	_, _, ends := s.start(job)
 	s.run(`flotilla kv rm job --scheduler `+s.Endpoint(), 0, ``)

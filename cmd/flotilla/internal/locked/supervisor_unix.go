@@ -165,7 +165,7 @@ func (s *supervisor) follow(orders <-chan order, children <-chan os.Signal) {
 				s.carryOut(o)
 			} else { // flotilla has died
 				orders = nil
-				s.killAt = min(s.killAt, systemClock()+min(s.grace, leftoverTime))
+				s.killAt = s.earliestKill()
 			}
 		case <-children:
 		case <-time.After(pause):
@@ -180,8 +180,13 @@ func (s *supervisor) carryOut(o order) {
 	case o.Signal != 0:
 		s.passOn(o)
 	case !s.terminated || o.KillAt < s.killAt:
-		s.killAt = o.KillAt
+		s.killAt = max(o.KillAt, s.earliestKill()) // KillAt has passed if the key was deleted
 	}
+}
+
+// earliestKill leaves the processes time to handle SIGTERM, but never postpones the kill.
+func (s *supervisor) earliestKill() time.Duration {
+	return min(s.killAt, systemClock()+min(s.grace, leftoverTime))
 }
 
 func (s *supervisor) leftoversAreDue() bool {
