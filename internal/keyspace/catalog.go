@@ -72,6 +72,10 @@ type Keyspace struct {
 	Full   bool              `json:"full,omitempty"`   // it has exceeded Quota.Bytes
 	Config map[string]string `json:"config,omitempty"` // kept for PD's clients
 	Grants Grants            `json:"grants,omitempty"`
+
+	// RecoveredAt is the timestamp of the last recovery in which a keyspace of etcd's API may have
+	// lost writes, or 0. It is set only in the copies that clients receive.
+	RecoveredAt uint64 `json:"recovered_at,omitempty"`
 }
 
 // Quota limits a keyspace. Zero means no limit.

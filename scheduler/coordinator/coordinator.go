@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
@@ -38,6 +39,10 @@ type Options struct {
 	// Send sends a command to the store of its target peer. It must not block, and may
 	// drop the command.
 	Send func(*pdpb.RegionHeartbeatResponse)
+
+	// BeforeRecovery, if not nil, is called with the regions that are about to lose writes in a
+	// recovery. An error prevents the recovery.
+	BeforeRecovery func(context.Context, []*metapb.Region) error
 
 	// Ended, if not nil, is called for every operator that ends. It must not block.
 	Ended func(operator.Record)

@@ -32,6 +32,8 @@ const downAfter = time.Minute
 // fleet is a coordinator over a model of stores that obey, lose a part of the
 // commands, and report what they hold. Its time is virtual.
 type fleet struct {
+	recovered []*metapb.Region // as BeforeRecovery has got them
+
 	t     *testing.T
 	world *env.Virtual
 	model *cluster.Cluster
@@ -74,6 +76,10 @@ func newFleet(t *testing.T, stores int, repair bool) *fleet {
 	config.Schedule.EnableReplicaChecker, config.Schedule.MaxStoreDownTime = repair, quantity.Duration(downAfter)
 	config.Schedule.NoBalancing() // tests/placement tests balancing
 	f.options = coordinator.Options{
+		BeforeRecovery: func(_ context.Context, regions []*metapb.Region) error {
+			f.recovered = regions
+			return nil
+		},
 		Cluster: f.model, KV: f.kv, Config: config, NewID: func(context.Context) (uint64, error) { return f.newID(), nil },
 		Send: f.obey, Ended: func(r operator.Record) { f.ended = append(f.ended, r) }, Env: f.world, Logger: quiet,
 	}

@@ -102,6 +102,19 @@ func (c *Coordinator) known() (all []*metapb.Region) {
 	return all
 }
 
+// plannedRegions returns the regions that the recovery continues or replaces.
+func (c *Coordinator) plannedRegions() (all []*metapb.Region) {
+	plan := c.Recovery().Plan
+	if plan == nil { // the recovery has failed meanwhile, and another has begun
+		return nil
+	}
+
+	for _, r := range plan.Regions {
+		all = append(all, r.Meta)
+	}
+	return append(all, plan.Gone...)
+}
+
 // prepareRecovery removes the lost stores permanently. The scheduler rejects them from
 // then on, so that their data cannot contradict the recovered regions.
 //
@@ -109,6 +122,9 @@ func (c *Coordinator) known() (all []*metapb.Region) {
 // which watches may continue. The stores ask for a new one, and their watches send resets.
 func (c *Coordinator) prepareRecovery(ctx context.Context, lost []uint64, count int) {
 	_, err := c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{storage.Delete(storage.FeedsSincePath)}})
+	if err == nil && c.o.BeforeRecovery != nil {
+		err = c.o.BeforeRecovery(ctx, c.plannedRegions())
+	}
 	if err == nil {
 		err = c.o.Cluster.Destroy(ctx, lost)
 	}

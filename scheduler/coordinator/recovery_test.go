@@ -55,10 +55,12 @@ func TestRecoveryBelievesWhoIsLeft(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, s.Removed(), "a plan changes nothing")
 
+	require.Empty(t, f.recovered)
 	require.NoError(t, f.c.ExecuteRecovery(planned.ID))
 	for rounds := 0; !beat(); rounds++ {
 		require.Less(t, rounds, 5)
 	}
+	require.Equal(t, []*metapb.Region{old.Meta}, f.recovered)
 	for _, id := range []uint64{1, 2} {
 		s, err := f.model.Store(id)
 		require.NoError(t, err)

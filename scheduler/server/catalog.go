@@ -46,6 +46,11 @@ func (s schedulerService) SyncCatalog(ctx context.Context, req *pdpb.GetClusterC
 }
 
 func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
+	t, err := s.leading(req.Header)
+	if err != nil {
+		return nil, err
+	}
+
 	return s.serveCatalog(req, func(k *catalog.Keeper) (u keyspace.Update, err error) {
 		x, err := k.Index()
 		if err != nil {
@@ -55,8 +60,23 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 		if s.access.FromGateway(ctx) {
 			visible = s.access.CatalogForGateway(visible, x.Catalog)
 		}
-		return keyspace.Update{Catalog: visible.Encode()}, nil
+		return keyspace.Update{Catalog: t.recoveries.AddTo(visible).Encode()}, nil
 	})
+}
+
+// recordRecovery keeps gateways from serving the keyspaces of etcd's API in some regions, until
+// their histories are restarted.
+func (t *term) recordRecovery(ctx context.Context, regions []*metapb.Region) error {
+	now, err := t.timestamp(ctx)
+	if err != nil {
+		return err
+	}
+
+	x, err := t.catalog.Index()
+	if err != nil || t.catalog.Adopting() {
+		x = nil
+	}
+	return t.recoveries.Record(ctx, x, regions, now)
 }
 
 func (s schedulerService) EnsureDefaultKeyspace(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {

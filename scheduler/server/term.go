@@ -45,6 +45,7 @@ type term struct {
 	takeover    *takeover.Takeover
 	copies      *takeover.Distributor
 	catalog     *catalog.Keeper
+	recoveries  *catalog.Recoveries
 	backups     *lastBackups
 	topology    *topology.Feed
 	events      *events.Log
@@ -132,6 +133,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.catalog, err = s.openCatalog(ctx, t, termKV{kv, ctx}); err != nil {
 		return nil, err
 	}
+	if t.recoveries, err = catalog.LoadRecoveries(ctx, termKV{kv, ctx}); err != nil {
+		return nil, err
+	}
 	copying := takeover.Options{
 		KV: termKV{kv, ctx}, Cluster: model, Coordinator: t.coordinator, GC: t.gc, Config: s.config.scheduling(), GCLife: s.config.gcLife(),
 		Send: s.streams.send, Clock: s.host.Clock, Env: s.env, Logger: s.log,
@@ -175,7 +179,7 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		Probation: &s.probation,
 		Cluster:   t.cluster, KV: kv, Config: s.config.scheduling(),
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
-		Send:  s.streams.send, Ended: s.metrics.operatorEnded,
+		Send:  s.streams.send, Ended: s.metrics.operatorEnded, BeforeRecovery: t.recordRecovery,
 		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,
 		PlansChanged: func(p admin.Plans) { t.topology.PlanChanged(p) }, Event: t.events.Record,
 		Env: s.env, Logger: s.log,

@@ -48,6 +48,9 @@ const (
 	// OutagesPath holds the times at which the whole cluster was down.
 	OutagesPath = root + "outages"
 
+	// RecoveriesPath holds the times at which keyspaces of etcd's API may have lost writes.
+	RecoveriesPath = root + "recoveries"
+
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 

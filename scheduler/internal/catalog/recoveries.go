@@ -1,0 +1,104 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// Recoveries remembers when keyspaces of etcd's API may have lost writes in a recovery.
+//
+// The times are stored beside the catalog. A scheduler that replaces a lost one cannot change the
+// catalog until the regions have leaders, which may need the recovery first.
+type Recoveries struct {
+	kv    storage.KV
+	times atomic.Pointer[recoveryTimes]
+}
+
+// recoveryTimes has the timestamps of the latest recoveries.
+type recoveryTimes struct {
+	All  uint64            `json:"all,omitempty"` // of a recovery while the catalog was unknown
+	ByID map[uint32]uint64 `json:"by_id,omitempty"`
+}
+
+// LoadRecoveries reads the stored times for a term.
+func LoadRecoveries(ctx context.Context, kv storage.KV) (*Recoveries, error) {
+	item, err := kv.Get(ctx, storage.RecoveriesPath)
+	if err != nil {
+		return nil, err
+	}
+
+	var times recoveryTimes
+	if item != nil {
+		if err := json.Unmarshal(item.Value, &times); err != nil {
+			return nil, fmt.Errorf("read %s: %w", storage.RecoveriesPath, err)
+		}
+	}
+
+	r := &Recoveries{kv: kv}
+	r.times.Store(&times)
+	return r, nil
+}
+
+// Record stores that regions are recovered after the timestamp now. x is nil if the catalog is
+// unknown. Only one call may run at a time.
+func (r *Recoveries) Record(ctx context.Context, x *keyspace.Index, regions []*metapb.Region, now uint64) error {
+	if len(regions) == 0 {
+		return nil
+	}
+
+	next := r.times.Load().after(x, regions, now)
+	value, _ := json.Marshal(next) // no field can fail
+	if _, err := r.kv.Commit(ctx, storage.Txn{Then: []storage.Op{storage.Put(storage.RecoveriesPath, value)}}); err != nil {
+		return err
+	}
+	r.times.Store(next)
+	return nil
+}
+
+// after returns the times with one more recovery, and without the keyspaces that are gone.
+func (t *recoveryTimes) after(x *keyspace.Index, regions []*metapb.Region, now uint64) *recoveryTimes {
+	if x == nil {
+		return &recoveryTimes{All: now}
+	}
+
+	next := &recoveryTimes{All: t.All, ByID: make(map[uint32]uint64)}
+	for _, k := range x.Keyspaces {
+		keys := keyspace.Txn.Range(k.ID)
+		bounds := keyspace.Range{Start: x.Bound(keys.Start), End: x.Bound(keys.End)}
+		overlaps := func(r *metapb.Region) bool { return bounds.Overlaps(keyspace.Range{Start: r.StartKey, End: r.EndKey}) }
+
+		if k.Etcd() && slices.ContainsFunc(regions, overlaps) {
+			next.ByID[k.ID] = now
+		} else if earlier, found := t.ByID[k.ID]; found {
+			next.ByID[k.ID] = earlier
+		}
+	}
+	return next
+}
+
+// AddTo returns a catalog in which the keyspaces have the field RecoveredAt. It does not change c.
+func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
+	t := r.times.Load()
+	if t.All == 0 && len(t.ByID) == 0 {
+		return c
+	}
+
+	c = c.Clone()
+	for i := range c.Keyspaces {
+		k := &c.Keyspaces[i]
+		k.RecoveredAt = t.ByID[k.ID]
+		if k.Etcd() && k.CreatedAt <= base.Time(t.All).Unix() {
+			k.RecoveredAt = max(k.RecoveredAt, t.All)
+		}
+	}
+	return c
+}

@@ -1,0 +1,39 @@
+package catalog
+
+import (
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+func TestRecoveriesMarkTheAffectedKeyspaces(t *testing.T) {
+	etcd := map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd}
+	x := keyspace.NewIndex(&keyspace.Catalog{Kind: kind.Transactional, Keyspaces: []keyspace.Keyspace{
+		{ID: 1, Config: etcd}, {ID: 2, Config: etcd}, {ID: 3}, {ID: 4, Config: etcd, CreatedAt: 1000},
+	}})
+	kv := storage.NewMemory()
+
+	// Each call is in a new term.
+	record := func(known *keyspace.Index, from, to uint32, now uint64) (times []uint64) {
+		r, err := LoadRecoveries(t.Context(), kv)
+		require.NoError(t, err)
+		region := &metapb.Region{StartKey: x.Bound(keyspace.Txn.Prefix(from)), EndKey: x.Bound(keyspace.Txn.Prefix(to))}
+		require.NoError(t, r.Record(t.Context(), known, []*metapb.Region{region}, now))
+
+		for _, k := range r.AddTo(x.Catalog).Keyspaces {
+			times = append(times, k.RecoveredAt)
+		}
+		return times
+	}
+
+	require.Equal(t, []uint64{0, 10, 0, 0}, record(x, 2, 4, 10))
+	require.Equal(t, []uint64{20, 10, 0, 0}, record(x, 1, 2, 20))
+	require.Equal(t, []uint64{30, 30, 0, 0}, record(nil, 1, 2, 30))
+	require.Equal(t, []uint64{40, 30, 0, 0}, record(x, 1, 2, 40))
+	require.Zero(t, x.Keyspaces[0].RecoveredAt)
+}
