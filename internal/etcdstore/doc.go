@@ -35,5 +35,6 @@
 //
 // [Create], [BeginImport] and [Restart] each begin a history, in which revisions only grow. A
 // restored keyspace has lost the revisions that followed its backup, and clients may have seen them.
-// So a Store does not serve rows that were copied until Restart has skipped those revisions.
+// So a Store does not serve rows that were copied until Restart has skipped those revisions. The same
+// holds for a keyspace that has lost writes (loss.go). [Rebuild] also repairs its rows.
 package etcdstore

@@ -30,9 +30,9 @@ var (
 		"the keyspace is not set up for etcd's API: wait for its restore, or run flotilla keyspace create --etcd"}
 	errImporting error = &failure{codes.Unavailable,
 		"an import into the keyspace has not finished: wait for it, or run it again"}
-	errCopied error = &failure{codes.Unavailable, "the keyspace was restored or copied, so its revisions could repeat: " +
-		"when the copy is complete, run flotilla keyspace restart-history"}
-	errWentBack error = &failure{codes.Unavailable, "the keyspace has lost its latest writes, so its revisions could repeat: " +
+	errCopied error = &failure{codes.Unavailable, "the keyspace was restored or copied, or has lost writes, " +
+		"so its revisions could repeat: unless a restore is in progress, run flotilla keyspace restart-history"}
+	errWentBack error = &failure{codes.Unavailable, "the keyspace may have lost writes, so its revisions could repeat: " +
 		"restore it from a backup, or run flotilla keyspace restart-history"}
 	errStalled error = &failure{codes.Unavailable, "the keyspace's journal does not respond: see flotilla status"}
 
@@ -49,10 +49,13 @@ var (
 	errClockBehind error = &failure{codes.FailedPrecondition,
 		"the clocks are behind the keyspace's last write, so revisions could repeat: correct the clocks"}
 
-	errDamaged error = &failure{codes.DataLoss,
-		"a row of the keyspace is missing or was not written through etcd's API: restore the keyspace from a backup"}
-	errUnknownFormat error = &failure{codes.FailedPrecondition,
-		"a row of the keyspace has an unknown format: upgrade Flotilla, or restore the keyspace from a backup"}
+	errDamaged error = &failure{codes.DataLoss, "a row of the keyspace is missing or was not written through etcd's API: " +
+		"restore the keyspace from a backup, or rebuild it with flotilla keyspace restart-history"}
+	errUnknownFormat error = &failure{codes.FailedPrecondition, "a row of the keyspace has an unknown format: " +
+		"upgrade Flotilla, or drop the row with flotilla keyspace restart-history"}
+	errHistoryUnreadable error = &failure{codes.FailedPrecondition, "the history of the keyspace has an unknown format: " +
+		"upgrade Flotilla; if a direct write has damaged it, run flotilla keyspace restart-history --force"}
+	errHistoryMissing = fmt.Errorf("%w; if it has lost rows, run flotilla keyspace restart-history --force", errNoHistory)
 
 	errPanicked error = &failure{codes.Internal, "the request failed with an internal error: " +
 		"unless it is a transaction that changes a key twice, report this as a bug with the gateway's log"}

@@ -50,7 +50,8 @@ func (h history) checkServable(ctx context.Context, kv *client.Client) error {
 		return errImporting
 	}
 
-	versions, _, err := kv.RecentHistory(ctx, rowKey(historyPrefix), 256)
+	// Each rejected write of the row may have left the record of a rollback.
+	versions, err := kv.History(ctx, rowKey(historyPrefix))
 	if err != nil {
 		return err
 	}

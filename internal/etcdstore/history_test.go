@@ -144,16 +144,3 @@ func TestRestartRejectsAWrongClock(t *testing.T) {
 	r.Advance(time.Hour)
 	require.ErrorContains(t, errorOf(Restart(t.Context(), r.kv)), "correct the clock")
 }
-
-func TestStoreDoesNotRepeatLostRevisions(t *testing.T) {
-	r := start(t)
-	s := r.manual()
-	before := s.latest().position
-	lost := s.put("k", "v")
-	must(r.kv.Txn().Delete(t.Context(), journalRow(before)))
-
-	s.mustReload.Store(true)
-	require.ErrorIs(t, errorOf(s.Sync(t.Context())), errWentBack)
-	must(Restart(t.Context(), r.kv))
-	require.Greater(t, s.put("k", "v"), lost)
-}

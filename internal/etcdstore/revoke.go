@@ -107,7 +107,7 @@ func (e *evaluation) revoke(l lease) (complete bool) {
 		if i%fetchRows == 0 {
 			e.fetch(rows[i:min(i+fetchRows, len(rows))])
 		}
-		e.deleteKey(row, e.get(row))
+		e.deleteBound(l.id, row)
 	}
 
 	if complete {
@@ -116,4 +116,15 @@ func (e *evaluation) revoke(l lease) (complete bool) {
 		e.replaceLease(l, lease{id: l.id, ttl: l.ttl})
 	}
 	return complete
+}
+
+// deleteBound deletes a key that the index lists for a lease. If the key's row was lost, the key
+// may be missing, or have been put again without that lease. Then only the index changes.
+func (e *evaluation) deleteBound(id int64, row []byte) {
+	value := e.get(row)
+	if kv, err := decodeKeyValue(row, value); err == nil && kv.Lease == id {
+		e.deleteKey(row, value)
+	} else {
+		e.rebind(row[1:], id, 0)
+	}
 }

@@ -116,7 +116,7 @@ func (r *rounds) catchUp(ctx context.Context) (*client.Tx, *state, error) {
 	}
 
 	st := r.current.Load()
-	if st == nil || r.mustReload.Load() || time.Since(r.caughtUp) > maxStateAge {
+	if st == nil || r.mustReload.Load() || time.Since(r.caughtUp) > maxStateAge || r.awaitsRestart(st.base.history) {
 		st = nil
 	} else if st, err = r.advance(ctx, tx, st, base); err != nil {
 		return nil, nil, err
@@ -132,11 +132,22 @@ func (r *rounds) catchUp(ctx context.Context) (*client.Tx, *state, error) {
 // do not continue the state. The last entry is never trimmed, so a store that has missed entries
 // always finds a gap, and never writes at a position that only seems free.
 func (r *rounds) advance(ctx context.Context, tx *client.Tx, last *state, base *checkpoint) (*state, error) {
+	// The scan begins with the last known entry, to confirm that the journal has not gone back.
+	from, known := last.position, last.lastEntry
+	reread, confirmed := known.size <= rereadBytes, false
+	if reread {
+		from = known.from
+	}
+
 	st := last
 	journal := journalReader{tx: tx}
-	for e, err := range journal.entries(ctx, st.position) {
+	for e, err := range journal.entries(ctx, from) {
 		if err != nil {
 			return nil, err
+		}
+		if e.from == known.from {
+			confirmed = e.start == known.start
+			continue
 		}
 		if e.from != st.position || st.size > 2*maxTailBytes {
 			return nil, nil
@@ -148,6 +159,15 @@ func (r *rounds) advance(ctx context.Context, tx *client.Tx, last *state, base *
 		st.apply(e)
 	}
 	r.turn.observe(journal.claim)
+
+	if !confirmed && (reread || r.mayHaveBeenDown()) {
+		switch err := checkContinues(ctx, tx, last, st); {
+		case errors.Is(err, errWentBack): // the reload finds out whether the history is still the same
+			return nil, nil
+		case err != nil:
+			return nil, err
+		}
+	}
 
 	switch present, _ := decodeHistory(journal.history); {
 	case present != st.base.history:
@@ -169,9 +189,15 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error)
 	if err == nil {
 		st, err = loadState(ctx, tx, base)
 	}
-	if err == nil && r.last != nil && r.last.base.history == base.history && st.index < r.last.index {
-		err = errWentBack
+	if err == nil {
+		err = r.checkForLoss(ctx, tx, st)
 	}
+
+	// If the suspension fails, the next round finds the loss again.
+	if errors.Is(err, errWentBack) && suspend(ctx, r.kv, tx, base.history) == nil {
+		r.log.Error("etcd endpoint has stopped serving its keyspace", "why", err)
+	}
+	err = r.explainLoss(err, base.history)
 
 	r.mustReload.Store(err != nil)
 	if _, unservable := errors.AsType[*failure](err); unservable {

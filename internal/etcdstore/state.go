@@ -52,6 +52,8 @@ type state struct {
 	entries []*entry               // from base.folded to position
 	tail    *btree.BTreeG[*change] // the last change of each row in the entries
 	size    int                    // of the entries
+
+	lastEntry *entry // leads to position; loadState leaves it nil if it is folded
 }
 
 // loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
@@ -89,7 +91,7 @@ func (st *state) apply(e *entry) {
 		st.tail.ReplaceOrInsert(c)
 	}
 
-	st.entries = append(st.entries, e)
+	st.entries, st.lastEntry = append(st.entries, e), e
 	st.position, st.compacted = e.to, e.compacted
 	st.size += e.size
 }

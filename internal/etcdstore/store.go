@@ -20,7 +20,7 @@ import (
 // Options configures a Store. Only Client is required.
 type Options struct {
 	Client    *client.Client    // works in the keyspace; the caller closes it after the store
-	Scheduler *scheduler.Client // names the regions, so that they are counted in parallel
+	Scheduler *scheduler.Client // reports recoveries, and names the regions for parallel counts
 	Logger    *slog.Logger
 
 	// LifeTime returns the cluster's gc.life-time, or 0 while that is unknown. The store compacts the
@@ -53,6 +53,8 @@ type Store struct {
 	mustReload atomic.Bool
 	head       headPublisher
 	followers  atomic.Int64
+
+	recoveredAt atomic.Uint64 // see NoteRecovery
 
 	queue             queue
 	roundDue, foldDue signal

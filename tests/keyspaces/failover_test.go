@@ -11,10 +11,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -102,6 +105,11 @@ func TestProcessesLoseEveryReplica(t *testing.T) {
 	for _, req := range requests {
 		c.commit(c.create(req), "lost")
 	}
+	kube := c.create(keyspaceadmin.CreateRequest{
+		Name: "kube", Kind: "transactional", Config: map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd},
+	})
+	require.NoError(t, etcdstore.Create(t.Context(), kube))
+
 	var lost []uint64
 	for _, s := range p.Stores {
 		status, err := s.StoreStatus(t.Context())
@@ -129,4 +137,19 @@ func TestProcessesLoseEveryReplica(t *testing.T) {
 		require.Equal(t, []string{req.Name}, c.committed(kv))
 	}
 	c.drop("vol")
+
+	// The keyspace of etcd's API looks like a new one, and only the scheduler knows of the loss.
+	require.NoError(t, etcdstore.Create(t.Context(), kube))
+	pd, err := scheduler.New(t.Context(), c.endpoints, scheduler.Options{})
+	require.NoError(t, err)
+	defer pd.Close()
+	store := etcdstore.Open(etcdstore.Options{Client: kube, Scheduler: pd})
+	defer store.Close()
+
+	_, err = store.Sync(t.Context())
+	require.ErrorContains(t, err, "may have lost writes")
+	_, _, err = etcdstore.Rebuild(t.Context(), kube, etcdstore.RebuildOptions{})
+	require.NoError(t, err)
+	_, err = store.Sync(t.Context())
+	require.NoError(t, err)
 }

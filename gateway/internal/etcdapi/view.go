@@ -88,6 +88,8 @@ func (e *endpoint) viewOf(ctx context.Context, c *keyspace.Catalog) *view {
 			return &view{err: status.Errorf(codes.Unavailable, "flotilla: open keyspace %q: %v", e.Keyspace, err)}
 		}
 	}
+
+	next.binding.store.NoteRecovery(client.Timestamp(k.RecoveredAt))
 	return next
 }
 

@@ -1,0 +1,158 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// A keyspace loses acknowledged writes if its disks are replaced by older copies, or in a recovery
+// from a lost majority. Its history must not continue then, because clients have seen the lost
+// revisions. A Store learns of a loss in three ways:
+//
+//   - The journal lacks the last entry that the Store has seen, or has another in its place.
+//   - The journal ends before the folded position.
+//   - The scheduler reports a recovery that is later than the beginning of the history.
+//
+// It then suspends the history, which stops all other gateways too, also those that start later.
+
+const (
+	// A round reads the last known entry again, in the scan for the following ones, unless it is
+	// larger than rereadBytes. A larger entry is read again only after rereadPause without a
+	// successful round. A journal goes back only while its region is down, which takes longer.
+	rereadBytes = 8 << 10
+	rereadPause = idleInterval * 3 / 2
+)
+
+// NoteRecovery takes the keyspace's field RecoveredAt from a catalog.
+func (s *Store) NoteRecovery(at client.Timestamp) {
+	for {
+		known := s.recoveredAt.Load()
+		if uint64(at) <= known || s.recoveredAt.CompareAndSwap(known, uint64(at)) {
+			return
+		}
+	}
+}
+
+// awaitsRestart reports whether a recovery may have made a history repeat revisions. That includes
+// a later history from Create, which takes a keyspace that has lost all its rows for a new one.
+func (s *Store) awaitsRestart(h history) bool {
+	at := client.Timestamp(s.recoveredAt.Load())
+	return at != 0 && (h.id < at || h.firstEvent == 0)
+}
+
+// checkRecoveries asks the scheduler, because NoteRecovery may come a moment after the recovered
+// regions respond again. The scheduler records a recovery before it begins.
+func (s *Store) checkRecoveries(ctx context.Context, h history) error {
+	if s.scheduler != nil {
+		own, err := s.kv.Keyspace(ctx)
+		if err != nil {
+			return err
+		}
+		catalog, err := s.scheduler.Catalog(ctx)
+		if err != nil {
+			return err
+		}
+		if k := catalog.WithID(own.ID); k != nil {
+			s.NoteRecovery(client.Timestamp(k.RecoveredAt))
+		}
+	}
+
+	if s.awaitsRestart(h) {
+		return errWentBack
+	}
+	return nil
+}
+
+// checkForLoss returns errWentBack if a state that was just loaded lacks acknowledged writes. It
+// also sets st.lastEntry.
+func (r *rounds) checkForLoss(ctx context.Context, tx *client.Tx, st *state) (err error) {
+	if st.lastEntry == nil {
+		if st.lastEntry, err = entryBefore(ctx, tx, st.position); err != nil {
+			return err
+		}
+	}
+	if r.last != nil {
+		if err := checkContinues(ctx, tx, r.last, st); err != nil {
+			return err
+		}
+	}
+	return r.checkRecoveries(ctx, st.base.history)
+}
+
+// entryBefore returns the journal's last entry, which must lead to end.
+func entryBefore(ctx context.Context, tx *client.Tx, end position) (*entry, error) {
+	journal := journalReader{tx: tx}
+	from, err := journal.find(ctx, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+
+	for e, err := range journal.entries(ctx, from) {
+		if err != nil || e.to == end {
+			return e, err
+		}
+	}
+	return nil, errWentBack
+}
+
+// checkContinues returns errWentBack unless st, which is the state in the snapshot of tx, follows
+// from an earlier one. Positions alone do not show that: a gateway that has started after the loss
+// may have written as many entries as were lost.
+func checkContinues(ctx context.Context, tx *client.Tx, earlier, st *state) error {
+	switch {
+	case st.revision < earlier.revision:
+		return errWentBack
+	case st.base.history != earlier.base.history:
+		return nil
+	}
+
+	known := earlier.lastEntry
+	value, found, err := tx.Get(ctx, journalRow(known.from))
+	if err != nil {
+		return err
+	}
+
+	trimmed := !found && st.index > earlier.index && known.from.revision <= st.compacted
+	if trimmed || startOfEntry(value) == known.start {
+		return nil
+	}
+	return errWentBack
+}
+
+// startOfEntry returns the field start from the first row of an entry, or 0 if that is damaged.
+func startOfEntry(value []byte) client.Timestamp {
+	var parts, revision, history, start int64
+	encoded, _ := parseRowValue(value, &parts)
+	_, _ = parseRowValue(encoded, &revision, &history, &start)
+	return client.Timestamp(start)
+}
+
+// mayHaveBeenDown reports whether the journal's region can have restarted since the last round.
+func (r *rounds) mayHaveBeenDown() bool { return time.Since(r.caughtUp) > rereadPause }
+
+// suspend commits a transaction that has read a history, and keeps all gateways from serving that.
+func suspend(ctx context.Context, kv *client.Client, tx *client.Tx, h history) error {
+	if err := putSuspended(tx, h); err != nil {
+		return err
+	}
+	return commitAndSettle(ctx, kv, tx)
+}
+
+// putSuspended writes a history with another id. The row then looks like a copy, which earlier
+// releases do not serve either.
+func putSuspended(tx *client.Tx, h history) error {
+	h.id--
+	return tx.Put(rowKey(historyPrefix), h.encode())
+}
+
+// explainLoss replaces the errors that have a recovery as their likely cause.
+func (s *Store) explainLoss(err error, h history) error {
+	if (errors.Is(err, errNoHistory) || errors.Is(err, errCopied)) && s.awaitsRestart(h) {
+		return errWentBack
+	}
+	return err
+}

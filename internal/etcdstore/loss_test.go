@@ -1,0 +1,119 @@
+package etcdstore
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// lose deletes the rows in [from, to), as the loss of a region does.
+func (r *rig) lose(from, to []byte) {
+	tx := must(r.kv.Begin(r.t.Context()))
+	for row, err := range must(r.kv.Begin(r.t.Context())).Range(r.t.Context(), client.Scan{From: from, To: to}) {
+		require.NoError(r.t, tx.Delete(must(row, err).Key))
+	}
+	require.NoError(r.t, tx.Commit(r.t.Context()))
+}
+
+// sibling returns another keyspace of the cluster that is ready for a Store.
+func (r *rig) sibling(name string) *rig {
+	other := r.emptyKeyspace(name)
+	require.NoError(r.t, Create(r.t.Context(), other.kv))
+	return other
+}
+
+func (s *testStore) putLeased(lease int64, keys ...string) {
+	must(s.LeaseGrant(s.t.Context(), &pb.LeaseGrantRequest{ID: lease, TTL: 3600}))
+	for _, key := range keys {
+		must(s.Put(s.t.Context(), &pb.PutRequest{Key: []byte(key), Lease: lease}))
+	}
+}
+
+func TestStoreDoesNotRepeatLostRevisions(t *testing.T) {
+	cluster := start(t)
+	for name, c := range map[string]struct {
+		reload bool
+		writes int // of a store that has started after the loss
+	}{
+		"shorter": {}, "equal": {writes: 1}, "longer": {writes: 2},
+		"reloaded": {reload: true}, "reloaded-longer": {reload: true, writes: 2},
+	} {
+		r := cluster.sibling(name)
+		s := r.manual()
+		before := s.latest().position
+		lost := s.put("k", "v")
+		s.latest()
+		r.lose(journalRow(before), rowKey(historyPrefix))
+
+		later := r.manual()
+		for range c.writes {
+			later.put("other", "v")
+		}
+
+		s.mustReload.Store(c.reload)
+		require.ErrorIs(t, errorOf(s.Sync(t.Context())), errWentBack, name)
+		require.ErrorIs(t, errorOf(later.Sync(t.Context())), errCopied, name)
+		must(Restart(t.Context(), r.kv))
+		require.Greater(t, s.put("k", "v"), lost)
+	}
+}
+
+func TestLossOfALargeEntryIsNoticedAfterAPause(t *testing.T) {
+	r := start(t)
+	writer := r.manual()
+	before := writer.latest().position
+	writer.put("k", strings.Repeat("v", rereadBytes))
+
+	_, loop := r.stepped(client.Options{})
+	must(loop.round(t.Context()))
+	r.lose(journalRow(before), rowKey(historyPrefix))
+
+	loop.caughtUp = time.Now().Add(-time.Second)
+	require.ErrorIs(t, errorOf(loop.round(t.Context())), errWentBack)
+}
+
+func TestNewStoreNoticesRowsAheadOfTheJournal(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	before := s.latest().position
+	s.put("k", "v")
+	s.foldAll()
+
+	r.lose(journalRow(before), rowKey(historyPrefix))
+	require.ErrorIs(t, errorOf(r.manual().Sync(t.Context())), errWentBack)
+}
+
+func TestRecoveryStopsAStoreUntilTheRestart(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	for range 2 {
+		s.put("k", "v")
+		s.NoteRecovery(must(r.kv.Now(t.Context())))
+		require.ErrorIs(t, errorOf(s.Sync(t.Context())), errWentBack)
+		require.Error(t, errorOf(s.Range(t.Context(), &pb.RangeRequest{Key: []byte("k"), Serializable: true})))
+
+		must(Restart(t.Context(), r.kv))
+		require.NotNil(t, s.get("k"))
+	}
+}
+
+func TestLeaseThatHasLostKeysIsRevoked(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	s.putLeased(7, "held", "lost", "put again")
+	s.foldAll()
+	r.lose(keyRow([]byte("lost")), rowKey(journalPrefix))
+
+	s = r.manual()
+	s.put("put again", "without a lease")
+	must(s.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: 7}))
+	require.Nil(t, s.get("held"))
+	require.NotNil(t, s.get("put again"))
+	s.foldAll()
+	require.Empty(t, r.rows(boundPrefix))
+}

@@ -1,0 +1,148 @@
+package etcdstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// RebuildOptions configure Rebuild and Repair.
+type RebuildOptions struct {
+	// Recovered says that a recovery has affected the keyspace. Otherwise a keyspace without a history
+	// is taken for an unfinished restore.
+	Recovered bool
+
+	Force  bool // replaces a history that is missing or unreadable
+	DryRun bool
+}
+
+// Rebuild runs Repair and Restart. The revision is 0 after a dry run.
+func Rebuild(ctx context.Context, kv *client.Client, o RebuildOptions) (revision int64, _ Repairs, _ error) {
+	if err := checkClocks(ctx, kv); err != nil { // Restart would fail, and leave the history suspended
+		return 0, Repairs{}, err
+	}
+
+	repairs, err := Repair(ctx, kv, o)
+	if err == nil && !o.DryRun {
+		revision, err = Restart(ctx, kv)
+	}
+	return revision, repairs, err
+}
+
+// Repair makes a keyspace consistent, with the rows and the entries that are left. It reads all
+// rows, and does not change an intact keyspace.
+//
+// Gateways do not serve a damaged keyspace from the first change until Restart, so Repair can be
+// repeated after an error. With an error, the result has the repairs that it may have begun.
+func Repair(ctx context.Context, kv *client.Client, o RebuildOptions) (Repairs, error) {
+	for {
+		s, err := takeSurvey(ctx, kv, o)
+		if err != nil {
+			return Repairs{}, err
+		}
+
+		if s.Damaged && !o.DryRun {
+			err = s.repair(ctx, kv)
+		}
+		if !errors.Is(err, client.ErrConflict) {
+			return s.Repairs, err
+		}
+	}
+}
+
+// repair writes the survey's changes, and begins a suspended history. It returns
+// client.ErrConflict if the survey is out of date.
+func (s *survey) repair(ctx context.Context, kv *client.Client) error {
+	if !s.HistoryLost {
+		if err := s.requireSuspended(ctx, kv); err != nil {
+			return err
+		}
+	}
+
+	rows := slices.Sorted(maps.Keys(s.changes))
+	for len(rows) > 0 {
+		err := s.update(ctx, kv, func(tx *client.Tx) error {
+			for size := 0; size < importBytes && len(rows) > 0; rows = rows[1:] {
+				value := s.changes[rows[0]].value
+				if err := setRow(tx, []byte(rows[0]), value); err != nil {
+					return err
+				}
+				size += rowOverhead + len(rows[0]) + len(value)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	// A lost history has the origin 0, which is earlier than the true one, and therefore safe.
+	revision := max(s.end.revision, s.newestKey, emptyRevision) + 1
+	return s.update(ctx, kv, func(tx *client.Tx) error {
+		h := history{id: tx.StartTS(), firstEvent: revision, origin: s.history.origin}
+		if err := beginFoldedHistory(tx, &state{position: s.end}, h, revision, revision); err != nil {
+			return err
+		}
+		return putSuspended(tx, h)
+	})
+}
+
+// requireSuspended suspends a history that gateways still serve. It then returns
+// client.ErrConflict, because they may have written since the survey.
+func (s *survey) requireSuspended(ctx context.Context, kv *client.Client) error {
+	switch err := s.history.checkServable(ctx, kv); {
+	case errors.Is(err, errCopied):
+		return nil
+	case err != nil:
+		return err
+	}
+
+	if err := suspend(ctx, kv, s.tx, s.history); err != nil {
+		return err
+	}
+	return client.ErrConflict
+}
+
+// update commits a transaction, unless the keyspace has changed since the survey.
+//
+// A round or a fold that began before the suspension may still commit, and so may another Repair.
+// Each of them writes one of the rows that are compared here. Writing those rows too makes the
+// transactions that are still in progress fail.
+func (s *survey) update(ctx context.Context, kv *client.Client, write func(*client.Tx) error) error {
+	tx, err := kv.Begin(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, guard := range s.guards {
+		value, _, err := tx.Get(ctx, guard.Key)
+		if err != nil {
+			return err
+		}
+
+		_, dropped := s.changes[string(guard.Key)]
+		if !bytes.Equal(value, guard.Value) && (value != nil || !dropped) {
+			return client.ErrConflict
+		}
+		if err := setRow(tx, guard.Key, value); err != nil {
+			return err
+		}
+	}
+
+	if err := write(tx); err != nil {
+		return err
+	}
+	return commitAndSettle(ctx, kv, tx)
+}
+
+// setRow deletes the row if value is nil.
+func setRow(tx *client.Tx, row, value []byte) error {
+	if value == nil {
+		return tx.Delete(row)
+	}
+	return tx.Put(row, value)
+}
