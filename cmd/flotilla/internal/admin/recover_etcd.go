@@ -23,7 +23,8 @@ func noteEtcdKeyspaces(ctx context.Context, con *command.Console, api *admin.Cli
 		}
 	}
 	if len(names) > 0 {
-		con.Notef("lost writes can make these keyspaces of etcd's API repeat revisions: %s; afterwards, restore "+
-			"those with a recovered region, or at least run flotilla keyspace restart-history", strings.Join(names, ", "))
+		con.Notef("lost writes can make these keyspaces of etcd's API repeat revisions: %s; gateways stop serving "+
+			"those with a recovered region until you restore them, or run flotilla keyspace restart-history",
+			strings.Join(names, ", "))
 	}
 }

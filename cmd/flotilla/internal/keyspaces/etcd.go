@@ -36,7 +36,7 @@ func starvesEtcd(quota keyspaceadmin.Quota) bool {
 
 // InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them.
 func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string) error {
-	return inEtcd(ctx, cluster, name, func(c *client.Client) error {
+	return inEtcd(ctx, cluster, name, func(_ *scheduler.Client, c *client.Client) error {
 		if err := etcdstore.Create(ctx, c); err != nil {
 			return fmt.Errorf("initialize keyspace %s: %w", name, err)
 		}
@@ -65,11 +65,13 @@ func CreateForImport(con *command.Console, f command.Flags) error {
 
 // inEtcd calls do with a client of a keyspace, which must be one of etcd's API. An administrator
 // can use the client even if the keyspace is disabled or full.
-func inEtcd(ctx context.Context, cluster *command.Cluster, name string, do func(*client.Client) error) error {
+func inEtcd(
+	ctx context.Context, cluster *command.Cluster, name string, do func(*scheduler.Client, *client.Client) error,
+) error {
 	cluster = cluster.AllowingEtcd()
 	cluster.Keyspace = name
 
-	return cluster.Connect(ctx, client.Options{AllKeyspaces: true}, func(_ *scheduler.Client, c *client.Client) error {
+	return cluster.Connect(ctx, client.Options{AllKeyspaces: true}, func(pd *scheduler.Client, c *client.Client) error {
 		k, err := c.Keyspace(ctx)
 		if err != nil {
 			return err
@@ -77,7 +79,7 @@ func inEtcd(ctx context.Context, cluster *command.Cluster, name string, do func(
 		if !k.Etcd {
 			return command.NotForEtcd(name)
 		}
-		return do(c)
+		return do(pd, c)
 	})
 }
 
