@@ -207,6 +207,9 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 
 	err = r.cluster.InKeyspace(name, func(c *client.Client) (err error) {
 		return r.claim.Do(ctx, func(ctx context.Context) error {
+			if err := r.repairEtcd(ctx, c, name); err != nil {
+				return err
+			}
 			if r.NoExpiry {
 				if err := etcdstore.DetachLeases(ctx, c); err != nil {
 					return err
