@@ -1,7 +1,7 @@
 package keyspace
 
-// A keyspace that holds the data of etcd's API has this key and value in its Config. Stores ignore
-// them. Commands and gateways use them to keep other writes out of the keyspace.
+// A keyspace that holds the data of etcd's API has this key and value in its Config. Stores,
+// commands and gateways use them to keep other writes out of the keyspace.
 const (
 	ConfigAPI = "api"
 	APIEtcd   = "etcd"

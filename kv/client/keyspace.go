@@ -22,7 +22,7 @@ type Keyspace struct {
 	RawPrefix, TxnPrefix []byte
 
 	// Etcd is true if gateways serve the keyspace through etcd's API. Its rows then have an internal
-	// format, and any write by another program damages it.
+	// format, and any write by another program damages it. With TLS, stores reject such writes.
 	Etcd bool
 }
 

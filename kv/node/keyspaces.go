@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
+	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -33,10 +34,10 @@ func (n *Node) guard() caller.Guard {
 const ensureTimeout = 10 * time.Second
 
 // newGate returns the gate that enforces the catalog.
-func (n *Node) newGate(b backend.Backend, values gate.Values) *gate.Gate {
+func (n *Node) newGate(b backend.Backend, values gate.Values, delegate *resolvelock.Delegate) *gate.Gate {
 	return gate.New(gate.Options{
 		Catalog: &n.catalog, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
-		UseMargin: n.catalog.UseMargin, Values: values,
+		UseMargin: n.catalog.UseMargin, Values: values, Versions: delegate.History,
 		Region: func(id uint64) *metapb.Region {
 			if p, found := n.store.Progress(id); found {
 				return p.Region

@@ -353,7 +353,7 @@ func (n *Node) serve() error {
 		RawV2: raw.New(anyKind, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
 		Txn:   n.txn,
 	}
-	gate := n.newGate(anyKind, values)
+	gate := n.newGate(anyKind, values, delegate)
 	n.feed = n.newFeed(anyKind, gate)
 	n.server = server.New(server.Options{
 		StoreID:     n.ident.store,

@@ -80,6 +80,8 @@ func (a *admission) decide(ctx context.Context, x *keyspace.Index) (*keyspace.Ke
 	case nil:
 		a.reader = readerOf(x, a.who, a.request, in)
 		err = checkOpenEnd(x, a.message, in)
+	case errOnlyForEtcd:
+		k, err = a.decideEtcdLoad(ctx, x, in)
 	case errUnreserved:
 		err = a.beforeReservation(x)
 	case ErrEmpty:

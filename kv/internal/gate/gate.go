@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -44,6 +45,9 @@ type Options struct {
 
 	// Values tell renewals from other puts into a full keyspace.
 	Values Values
+
+	// Versions reads a key in any region of the cluster, without waiting for its lock.
+	Versions func(ctx context.Context, key []byte) (client.History, error)
 
 	WaitingBytes int // of all requests that wait
 	Metrics      prometheus.Registerer

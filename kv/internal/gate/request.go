@@ -33,6 +33,8 @@ type Request struct {
 	// Keyspace is the id of the keyspace that the request is meant for, or 0.
 	Keyspace uint32
 
+	loadsEtcd bool // it is known to belong to an import or a restore; see etcd.go
+
 	// Primary and Secondaries are the keys that its locks name. They may be in other regions.
 	Primary     []byte
 	Secondaries [][]byte

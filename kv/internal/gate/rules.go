@@ -85,7 +85,7 @@ func decideIn(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace.Plac
 	case err != nil:
 		return err
 	}
-	return checkTransaction(x, who, r, p)
+	return cmp.Or(checkEtcd(who, r, p), checkTransaction(x, who, r, p))
 }
 
 // checkVersion keeps the keys of API V1 and V2 apart, and the two modes of V2.

@@ -92,3 +92,9 @@ func (d *Delegate) FindLock(ctx context.Context, start uint64, from, to []byte) 
 	}
 	return nil, nil
 }
+
+// History reads the lock and the versions of any key of the cluster. It is for the store's own
+// decisions, so its error must not reach a user.
+func (d *Delegate) History(ctx context.Context, key []byte) (kv.History, error) {
+	return d.client.History(ctx, key)
+}
