@@ -99,13 +99,18 @@ func TestLockLetsAChildPrompt(t *testing.T) {
 
 func TestLockSuspendsTheJob(t *testing.T) {
 	s := newLockScene(t)
-	const script = `set -m; command='trap "echo cleanup; exit" TERM; echo started $PPID; read x; echo "got $x"'
+	const script = `set -m; command='trap "echo cleanup; exit" TERM; echo started $PPID $$; read x; echo "got $x"'
 		$LOCK job --ttl %s -- sh -c "$command"; echo "suspended $?"; read x; fg; echo "ended $?"`
 
 	l := s.onTerminal(fmt.Sprintf(script, "1h"))
-	awaitOwnGroup(t, l.expect("started"))
+	started := l.expect("started")
+	awaitOwnGroup(t, started)
 	l.press(ctrlZ)
 	l.expect("suspended 148")
+	wait.Until(t, "the command to stop reading the terminal", func() bool {
+		stat, _ := os.ReadFile("/proc/" + strings.Fields(started)[2] + "/stat")
+		return strings.Contains(string(stat), ") T ")
+	})
 	l.press("\nyes\n")
 	require.Contains(t, l.expect("ended 0"), "got yes")
 	require.NoError(t, l.bash.Wait())
