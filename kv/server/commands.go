@@ -230,9 +230,7 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		readerKeys = seat.Reader
 	}
 
-	ticket, err := s.claims.Admit(req, func(keys keyspace.Range) error {
-		return s.o.Gate.CheckWrite(s.o.Gate.Caller(ctx), keys)
-	})
+	ticket, err := s.checkClaims(ctx, opened.ref, req)
 	defer ticket.Done()
 	if err != nil {
 		return none, err

@@ -33,7 +33,8 @@ func (t *Table) Covers(key []byte) bool {
 	return false
 }
 
-// Concerns reports whether a transactional request must pass Admit.
+// Concerns reports whether a write names a claim, or may lie in one. A transactional request needs
+// Admit only then.
 func (t *Table) Concerns(m Message) bool {
 	writes, _ := classify(m)
 	return writes && (extpb.Context(m.GetContext()).Claim() != 0 || len(t.covered(m)) > 0)
@@ -150,8 +151,10 @@ func (k Ticket) Done() {
 // because a restore meets the locks of its prewrite. UnsafeDestroyRange sends a DeleteRange to each
 // region.
 func classify(m Message) (writes, raw bool) {
-	switch m.(type) {
-	case *kvrpcpb.PrewriteRequest, *kvrpcpb.DeleteRangeRequest:
+	switch m := m.(type) {
+	case *kvrpcpb.DeleteRangeRequest:
+		return !m.NotifyOnly, false
+	case *kvrpcpb.PrewriteRequest:
 		return true, false
 	case *kvrpcpb.RawPutRequest, *kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawCASRequest,
 		*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawBatchDeleteRequest, *kvrpcpb.RawDeleteRangeRequest:
