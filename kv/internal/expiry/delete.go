@@ -155,6 +155,9 @@ func keysInUse(err error) (users [][]byte) {
 		if locked, ok := errors.AsType[*txn.Locked](err); ok {
 			users = append(users, locked.Key)
 		} else if conflict, ok := errors.AsType[*txn.WriteConflict](err); ok {
+			if conflict.RolledBack { // a range deletion has ended the whole transaction
+				return nil
+			}
 			users = append(users, conflict.Key)
 		}
 	}
