@@ -14,8 +14,9 @@ const deletePrefixKeys = 4096
 // number and the last commit timestamp, also after an error.
 //
 // It takes one transaction for each 4,096 keys, so it is atomic only up to that number. A key that
-// is created during the call may remain, unless its transaction also writes or locks a key that the
-// call removes. For example, a key that is renamed within the prefix does not remain.
+// is created during the call may remain, unless its transaction also writes or locks one of the keys
+// that the deletion has found. So up to that number, a key that is renamed does not escape. If new
+// keys keep changing before the call can lock them, it fails when Options.Budget ends.
 func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, last Timestamp, _ error) {
 	if len(prefix) == 0 {
 		return 0, 0, refused("delete prefix", "the prefix is empty, which would delete all keys")
@@ -96,6 +97,7 @@ func (tx *Tx) scanAndLockKeys(ctx context.Context, s Scan) ([][]byte, error) {
 			return keys, nil
 		}
 
+		l.newKeys = true
 		if err := p.hop(ctx, ErrConflict); err != nil {
 			return nil, err
 		}

@@ -1,9 +1,11 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -73,4 +75,42 @@ func TestDeletePrefixBesideWriters(t *testing.T) {
 		})
 		require.Equal(t, []int{0, 0}, []int{deleted, left})
 	})
+}
+
+// Each worker renames its key without a pause, so most scans of the deletion are outdated at once.
+func TestDeletePrefixCatchesUpWithRenamedKeys(t *testing.T) {
+	t.Parallel()
+	const workers = 16
+	c, ctx := startRealStore(t).relay(t, client.Options{}), t.Context()
+	errGone := errors.New("the key is gone")
+
+	var started, ended sync.WaitGroup
+	for worker := range workers {
+		key := func(n int) []byte { return fmt.Appendf(nil, "job/%d/%d", worker, n) }
+		rename := func(n int) error {
+			return c.Update(ctx, func(tx *client.Tx) error {
+				if _, found, err := tx.Get(ctx, key(n)); !found {
+					return cmp.Or(err, errGone)
+				}
+				return errors.Join(tx.Delete(key(n)), tx.Put(key(n+1), nil))
+			})
+		}
+
+		put(ctx, t, c.Client, string(key(0)), "")
+		started.Add(1)
+		ended.Go(func() {
+			err := rename(0)
+			started.Done()
+			for n := 1; err == nil; n++ {
+				err = rename(n)
+			}
+		})
+	}
+	t.Cleanup(ended.Wait)
+	started.Wait()
+
+	deleted, _, err := c.Txn().DeletePrefix(ctx, []byte("job/"))
+	require.NoError(t, err)
+	require.Equal(t, workers, deleted)
+	require.Empty(t, collect(t, c.begin(t, client.TxOptions{}), client.Prefix([]byte("job/"))))
 }

@@ -79,7 +79,7 @@ func (l *locker) lockItems(ctx context.Context, items []item, reads bool) error 
 // cut returns the end of the request that begins at from. Only a forced lock returns a value that is
 // newer than the snapshot, and it takes one key.
 func (s *lockSet) cut(from int) int {
-	if s.reads {
+	if s.reads || s.locker.newKeys {
 		return from + 1
 	}
 	return s.locker.tx.client.cut(&s.batch, from)

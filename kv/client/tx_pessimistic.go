@@ -39,6 +39,9 @@ type locker struct {
 	read readSet // from the snapshot
 	held map[string]heldLock
 
+	// newKeys says that the keys to lock have commits after the start, which fail a request for several.
+	newKeys bool
+
 	mu      sync.Mutex      // guards the fields below while requests run concurrently
 	unsure  map[string]bool // keys that an unanswered request may have locked, or may still lock
 	primary []byte          // the first key that was certainly locked
