@@ -83,7 +83,7 @@ func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 	}
 	c.Flags().Var(&f.at, "at", momentHelp)
 	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that are read, except by scans")
-	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "run again if a key that the script has read changes")
+	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "run again if a key or range that the script has read changes")
 	f.addPrintCommit(c)
 	return c
 }
