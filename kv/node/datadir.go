@@ -176,6 +176,17 @@ func (d *dataDir) examineNew() error {
 	return nil
 }
 
+// overwrite writes a file of fixed length in place. The text survives the process, but perhaps not
+// a power cut.
+func (d *dataDir) overwrite(name string, text []byte) error {
+	f, err := os.OpenFile(d.Join(name), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	return cmp.Or(err, f.Close())
+}
+
 // claim creates the subdirectories and then persists the identity.
 func (d *dataDir) claim(i ident) error {
 	for _, dir := range []string{d.log(), d.engine()} {

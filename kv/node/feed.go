@@ -21,7 +21,7 @@ func (n *Node) followChanges(e engine.Engine) engine.Engine {
 // openUptime prepares the check of watches for positions that the disks have lost.
 func (n *Node) openUptime() {
 	n.uptime = uptime.Open(uptime.Options{
-		Dir: n.dir.Dir, HasData: n.dir.hasRegions, Sync: n.client.SyncOutages,
+		Dir: n.dir.Dir, Overwrite: n.dir.overwrite, HasData: n.dir.hasRegions, Sync: n.client.SyncOutages,
 		Env: cmp.Or(n.host.Clock, env.Real()), Logger: n.log,
 	})
 }

@@ -1,11 +1,9 @@
 package uptime
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
-	"os"
 	"sync"
 
 	"github.com/flotillakv/flotilla/datadir"
@@ -49,11 +47,11 @@ func (r *record) begin(since uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.since, r.until = since, max(r.until, since)
-	r.save(r.replace)
+	r.save(r.dir.Write)
 }
 
-// extend raises the end of the run. write is replace or overwrite.
-func (r *record) extend(until uint64, write func([]byte) error) {
+// extend raises the end of the run. write is Dir.Write or Options.Overwrite.
+func (r *record) extend(until uint64, write func(name string, text []byte) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if until <= r.until {
@@ -67,23 +65,10 @@ func (r *record) extend(until uint64, write func([]byte) error) {
 }
 
 // REQUIRES: r.mu is held.
-func (r *record) save(write func([]byte) error) {
-	err := write(textsum.Append(fmt.Appendf(nil, recordText, r.since, r.until)))
+func (r *record) save(write func(name string, text []byte) error) {
+	err := write(File, textsum.Append(fmt.Appendf(nil, recordText, r.since, r.until)))
 	if err != nil && !r.failing {
 		r.log.Warn("uptime could not be saved; a restart of the whole cluster may reset watches", "err", err)
 	}
 	r.failing = err != nil
-}
-
-// replace writes the file durably.
-func (r *record) replace(text []byte) error { return r.dir.Write(File, text) }
-
-// overwrite writes the file so that it survives the process, but perhaps not a power cut.
-func (r *record) overwrite(text []byte) error {
-	f, err := os.OpenFile(r.dir.Join(File), os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	return errors.Join(err, f.Close())
 }

@@ -34,6 +34,9 @@ type Options struct {
 	Dir     *datadir.Dir
 	HasData bool // the store has regions from an earlier process
 
+	// Overwrite is like Dir.Write, but quick: it need be neither atomic nor durable.
+	Overwrite func(name string, text []byte) error
+
 	// Sync is SyncOutages of the scheduler's client.
 	Sync func(context.Context, *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error)
 
@@ -102,12 +105,12 @@ func (t *Tracker) Report() {
 }
 
 // RecordMark records a mark that a watch is about to send.
-func (t *Tracker) RecordMark(mark uint64) { t.record.extend(mark, t.record.overwrite) }
+func (t *Tracker) RecordMark(mark uint64) { t.record.extend(mark, t.opts.Overwrite) }
 
 // RecordStop records an orderly stop. That covers the positions of reads and commits too.
 func (t *Tracker) RecordStop() {
 	stop := t.opts.Env.Now().Add(stopMargin)
-	t.record.extend(base.ComposeTS(stop.UnixMilli(), 0), t.record.replace)
+	t.record.extend(base.ComposeTS(stop.UnixMilli(), 0), t.opts.Dir.Write)
 }
 
 // OutageEnd returns the end of the outage in which a mark lies, or 0 if it lies in none. If decided

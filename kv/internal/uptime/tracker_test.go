@@ -44,7 +44,9 @@ func (r *rig) sync(_ context.Context, req *schedulerpb.SyncOutagesRequest) (*sch
 
 // start returns a tracker that has tried to report once.
 func (r *rig) start(hasData bool) *Tracker {
-	tracker := Open(Options{Dir: r.dir, HasData: hasData, Sync: r.sync, Env: r, Logger: slog.New(slog.DiscardHandler)})
+	tracker := Open(Options{
+		Dir: r.dir, Overwrite: r.dir.Write, HasData: hasData, Sync: r.sync, Env: r, Logger: slog.New(slog.DiscardHandler),
+	})
 	_, _, err := tracker.OutageEnd(r.t.Context(), 1)
 	require.ErrorIs(r.t, err, r.err)
 	return tracker
