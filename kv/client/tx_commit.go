@@ -95,6 +95,8 @@ func (k *committer) decide(ctx context.Context) (version uint64, err error) {
 	switch err := k.prewrite(ctx); {
 	case err != nil && k.mayCommit():
 		return k.afterDoubt(ctx, err)
+	case err != nil && isErased(err): // no attempt has committed, so a new transaction is safe
+		return 0, ErrConflict
 	case err != nil:
 		return 0, err
 	case k.got.committed != 0:

@@ -208,10 +208,6 @@ func (g *prewritten) succeed(cmd *wire.Prewrite, a *kvrpcpb.PrewriteResponse) {
 // is final. Any other refusal says nothing about a lost attempt. Nor is a missing pessimistic lock
 // final: a late copy of the lock request may restore it, and a late copy of the prewrite then succeed.
 func (g *prewritten) fail(err error, a answer, lost bool) {
-	if !lost && isErased(err) {
-		err = ErrConflict // no earlier attempt has left records
-	}
-
 	locks, _ := blockingLocks("prewrite", wire.KeyErrors(a)...) // err has the reason
 	blocked := len(locks) > 0 || slices.ContainsFunc(wire.KeyErrors(a), wire.LockLost)
 	g.mu.Lock()
