@@ -52,7 +52,31 @@ func (l *Ledger) onScan(in *Arrival, q *kvrpcpb.ScanRequest, pairs []*kvrpcpb.Kv
 			to = last + "\x00"
 		}
 	}
-	l.onPairs(in, l.keysIn(in.region, from, to), q.Version, pairs)
+
+	keys := l.keysIn(in.region, from, to)
+	if q.KeyOnly {
+		l.onValidation(in, q, keys, pairs)
+	} else {
+		l.onPairs(in, keys, q.Version, pairs)
+	}
+}
+
+// onValidation judges the scan with which a serializable commit looks for phantoms. No other scan of
+// a run omits the values. It first passes its own transaction, which commits at the time of the scan,
+// so it does not count as a read of that transaction's keys.
+func (l *Ledger) onValidation(in *Arrival, q *kvrpcpb.ScanRequest, keys []string, pairs []*kvrpcpb.KvPair) {
+	own := l.known[q.Context.ResolvedLocks[0]]
+	keys = slices.DeleteFunc(keys, func(key string) bool { return own.writes[key] != nil })
+
+	var withValues []*kvrpcpb.KvPair
+	for _, p := range pairs {
+		value := []byte("some value")
+		if w := l.key(string(p.Key)).at(q.Version); w != nil && len(w.value) > 0 {
+			value = w.value
+		}
+		withValues = append(withValues, &kvrpcpb.KvPair{Key: p.Key, Value: value, Error: p.Error})
+	}
+	l.onPairs(in, keys, q.Version, withValues)
 }
 
 // onScanLock counts a scan of locks as a read of the keys that have none. The keys of a run are too
