@@ -14,7 +14,7 @@ var regionsElsewhere = []struct{ Name, Why string }{
 var Regions = append([]Mutant{
 	// Snapshots.
 	{"S1-no-room", "a replica that a merge has left behind stays in the way of a snapshot of its successor", "raftstore/stale_replicas.go",
-		"\tif m := s.router.find(source.Id); m != nil {\n\t\ts.destroySource(m)\n\t}\n", ""},
+		"\t\ts.destroySource(m)\n", ""},
 	{"S1-room-early", "a region makes room for a snapshot before it is known to be taken over", "raftstore/stale_replicas.go",
 		"if ended == nil || ended.Id != by.Id ||", "if ended != nil && ended.Id != by.Id || ended != nil &&"},
 	{"S5-wide-snapshot", "a late snapshot of a wider range is installed over a region that came meanwhile", "raftstore/snapshots.go",
