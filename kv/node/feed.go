@@ -5,6 +5,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/outagehook"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
@@ -21,7 +22,7 @@ func (n *Node) followChanges(e engine.Engine) engine.Engine {
 // openUptime prepares the check of watches for positions that the disks have lost.
 func (n *Node) openUptime() {
 	n.uptime = uptime.Open(uptime.Options{
-		Dir: n.dir.Dir, Overwrite: n.dir.overwrite, HasData: n.dir.hasRegions, Sync: n.client.SyncOutages,
+		Dir: n.dir.Dir, Overwrite: n.dir.overwrite, HasData: n.dir.hasRegions, Sync: outagehook.SyncOf(n.client),
 		Env: cmp.Or(n.host.Clock, env.Real()), Logger: n.log,
 	})
 }

@@ -6,12 +6,16 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/outagehook"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
-// SyncOutages reports when a store has run, and returns the times at which the cluster has not. It
-// sets the request's cluster id. The response is nil if the scheduler's release records no outages.
-func (c *Client) SyncOutages(ctx context.Context, req *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error) {
+func init() {
+	outagehook.SyncOf = func(client any) outagehook.Sync { return client.(*Client).syncOutages }
+}
+
+// syncOutages implements [outagehook.Sync].
+func (c *Client) syncOutages(ctx context.Context, req *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error) {
 	var resp *schedulerpb.SyncOutagesResponse
 	err := c.callMember(ctx, func(ctx context.Context, m *member) (err error) {
 		req.ClusterId = c.ClusterID()

@@ -9,7 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/outages"
 )
 
-// SyncOutages implements the client's SyncOutages.
+// SyncOutages implements schedulerpb.SchedulerServer.
 func (s schedulerService) SyncOutages(ctx context.Context, req *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error) {
 	t, err := s.leading(&pdpb.RequestHeader{ClusterId: req.ClusterId})
 	if err != nil {
