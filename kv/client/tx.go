@@ -138,6 +138,7 @@ type Tx struct {
 	managed   bool        // the client ends it, not the caller
 	writable  bool
 	writes    *btree.BTreeG[row] // nil before the first write
+	after     uint64             // see commithook.After
 	committed uint64
 	aborted   error // the error that has ended it, such as a deadlock
 

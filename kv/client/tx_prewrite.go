@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/commithook"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -24,6 +25,10 @@ type plan struct {
 	minCommit       uint64        // 0 for locks that readers cannot push
 	maxCommit       uint64        // 0 for two phases
 	age             time.Duration // of the transaction by the scheduler's clock, if known
+}
+
+func init() {
+	commithook.After = func(tx any, timestamp uint64) { tx.(*Tx).after = timestamp }
 }
 
 // makePlan chooses the protocols to try.
@@ -51,8 +56,8 @@ func (k *committer) makePlan(ctx context.Context, oneGroup bool) (err error) {
 		return nil
 	}
 
-	now := k.tx.start
-	if !k.tx.writeOnly {
+	now := max(k.tx.start, k.tx.after)
+	if !k.tx.writeOnly && k.tx.after == 0 {
 		if now, err = c.timestamp(ctx); err != nil {
 			return err
 		}
