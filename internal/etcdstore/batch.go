@@ -31,7 +31,7 @@ func newBatch(last *state, start client.Timestamp) *batch {
 // nextEntry returns an entry without changes that follows the state.
 func (st *state) nextEntry(start client.Timestamp) *entry {
 	return &entry{
-		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted,
+		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted, upgraded: st.upgraded,
 		history: st.base.history.id, start: start, own: true, arrived: time.Now(),
 	}
 }

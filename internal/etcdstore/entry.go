@@ -39,6 +39,7 @@ type entry struct {
 	history   client.Timestamp // the id of the history that it belongs to
 	start     client.Timestamp // of its transaction, whose snapshot has exactly the entries before it
 	compacted int64
+	upgraded  bool
 	changes   []*change
 
 	// The other fields are not stored.
@@ -61,13 +62,14 @@ func (e *entry) encode() []byte {
 			body = append(binary.AppendUvarint(body, uint64(len(field))), field...)
 		}
 	}
-	return rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
+	value := rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
+	return markUpgraded(value, e.upgraded)
 }
 
 func decodeEntry(from position, encoded []byte) (*entry, error) {
 	e := &entry{from: from, to: position{index: from.index + 1}, arrived: time.Now()}
 	var history, start int64
-	compressed, err := parseRowValue(encoded, &e.to.revision, &history, &start, &e.compacted)
+	compressed, err := parseMarkedValue(encoded, &e.upgraded, &e.to.revision, &history, &start, &e.compacted)
 	if err != nil {
 		return nil, err
 	}

@@ -86,7 +86,9 @@ func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries
 	}
 
 	s.totals.folds.Add(1)
-	return checkpoint{at: tx.CommitTS(), history: old.history, folded: last.to, compacted: last.compacted}, nil
+	return checkpoint{
+		at: tx.CommitTS(), history: old.history, folded: last.to, compacted: last.compacted, upgraded: last.upgraded,
+	}, nil
 }
 
 // firstToFold returns as many of the entries as one transaction folds.

@@ -127,7 +127,7 @@ func checkContinues(ctx context.Context, tx *client.Tx, earlier, st *state) erro
 func startOfEntry(value []byte) client.Timestamp {
 	var parts, revision, history, start int64
 	encoded, _ := parseRowValue(value, &parts)
-	_, _ = parseRowValue(encoded, &revision, &history, &start)
+	_, _ = parseMarkedValue(encoded, new(bool), &revision, &history, &start)
 	return client.Timestamp(start)
 }
 

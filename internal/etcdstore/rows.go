@@ -9,8 +9,11 @@ import (
 // MaxKey is the length of the longest key. The rest of the cluster's 8 KiB is for prefixes.
 const MaxKey = 8000
 
-// formatVersion is the first byte of every value. No value is empty, so nil means a missing row.
-const formatVersion = 1
+// The first byte of every value is a version. No value is empty, so nil means a missing row.
+const (
+	formatVersion   = 1
+	upgradedVersion = 2 // of the entries and the folded position, after Upgrade
+)
 
 // The first byte of a row's key. None of them is text, so a stray key is not mistaken for a row.
 const (
@@ -71,6 +74,23 @@ func rowValue(payload []byte, numbers ...int64) []byte {
 	return append(append(make([]byte, 0, len(head)+len(payload)), head...), payload...)
 }
 
+// markUpgraded changes the version of a result of rowValue, if upgraded is set.
+func markUpgraded(value []byte, upgraded bool) []byte {
+	if upgraded {
+		value[0] = upgradedVersion
+	}
+	return value
+}
+
+// parseMarkedValue is parseRowValue for a result of markUpgraded.
+func parseMarkedValue(value []byte, upgraded *bool, numbers ...*int64) (payload []byte, err error) {
+	*upgraded = len(value) > 0 && value[0] == upgradedVersion
+	if *upgraded {
+		return parseNumbers(value[1:], numbers)
+	}
+	return parseRowValue(value, numbers...)
+}
+
 // parseRowValue is the inverse of rowValue. The payload is a part of value.
 func parseRowValue(value []byte, numbers ...*int64) (payload []byte, err error) {
 	if len(value) == 0 {
@@ -79,8 +99,10 @@ func parseRowValue(value []byte, numbers ...*int64) (payload []byte, err error) 
 	if value[0] != formatVersion {
 		return nil, errUnknownFormat
 	}
+	return parseNumbers(value[1:], numbers)
+}
 
-	payload = value[1:]
+func parseNumbers(payload []byte, numbers []*int64) (rest []byte, _ error) {
 	for _, n := range numbers {
 		var size int
 		if *n, size = binary.Varint(payload); size <= 0 {

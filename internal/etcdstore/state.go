@@ -13,10 +13,13 @@ import (
 
 // checkpoint says which entries the rows contain in the snapshot at a timestamp.
 type checkpoint struct {
-	at        client.Timestamp
-	history   history
-	folded    position
-	compacted int64 // at that position
+	at      client.Timestamp
+	history history
+	folded  position
+
+	// These are the values at that position.
+	compacted int64
+	upgraded  bool
 }
 
 func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
@@ -32,13 +35,13 @@ func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
 	if c.history, err = decodeHistory(values[0]); err != nil {
 		return c, err
 	}
-	_, err = parseRowValue(values[1], &c.folded.revision, &c.folded.index, &c.compacted)
+	_, err = parseMarkedValue(values[1], &c.upgraded, &c.folded.revision, &c.folded.index, &c.compacted)
 	return c, err
 }
 
 // putFolded records that the rows contain all entries up to and including e.
 func putFolded(tx *client.Tx, e *entry) error {
-	return tx.Put(rowKey(foldPrefix), rowValue(nil, e.to.revision, e.to.index, e.compacted))
+	return tx.Put(rowKey(foldPrefix), markUpgraded(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.upgraded))
 }
 
 // state is the contents of the keyspace at one position. A state that other goroutines can see is
@@ -46,6 +49,7 @@ func putFolded(tx *client.Tx, e *entry) error {
 type state struct {
 	position
 	compacted int64
+	upgraded  bool
 
 	base    checkpoint
 	cache   *rowCache              // has rows of the base
@@ -59,7 +63,8 @@ type state struct {
 // loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
 func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, error) {
 	st := &state{
-		position: base.folded, compacted: base.compacted, base: base, cache: newRowCache(base),
+		position: base.folded, compacted: base.compacted, upgraded: base.upgraded,
+		base: base, cache: newRowCache(base),
 		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
 	}
 
@@ -92,7 +97,7 @@ func (st *state) apply(e *entry) {
 	}
 
 	st.entries, st.lastEntry = append(st.entries, e), e
-	st.position, st.compacted = e.to, e.compacted
+	st.position, st.compacted, st.upgraded = e.to, e.compacted, e.upgraded
 	st.size += e.size
 }
 

@@ -19,6 +19,7 @@ type survey struct {
 	folded    position // zero if its row is lost
 	end       position // no entry and no folded position is later
 	newestKey int64    // the highest revision of a key
+	upgraded  bool
 
 	changes map[string]repair // by row
 	guards  []client.Pair     // see update
@@ -93,8 +94,8 @@ func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
 		return errHistoryUnreadable
 	}
 
-	if _, err := parseRowValue(fold, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
-		s.folded, s.Damaged = position{}, true
+	if _, err := parseMarkedValue(fold, &s.upgraded, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
+		s.folded, s.upgraded, s.Damaged = position{}, false, true
 	}
 	return nil
 }
