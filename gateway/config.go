@@ -1,9 +1,11 @@
 package gateway
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
@@ -40,6 +42,9 @@ type PortConfig struct {
 	// Addr is the address on which the gateway serves HTTP, gRPC, metrics and health checks. Port 0
 	// picks a free port.
 	Addr string `toml:"addr"`
+	// AdvertiseAddr is the host:port at which other gateways reach Addr, to forward writes of etcd's API.
+	// The default is Addr, with the machine's name if that is on all interfaces.
+	AdvertiseAddr string `toml:"advertise-addr"`
 	// Insecure allows the gateway to listen without TLS on an address that other machines can reach.
 	Insecure bool `toml:"insecure"`
 	// DrainTimeout is how long a shutdown waits for requests in progress.
@@ -79,7 +84,7 @@ func DefaultConfig() Config {
 // Options returns the options that a valid configuration stands for.
 func (c *Config) Options() Options {
 	return Options{
-		Addr: c.Server.Addr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
+		Addr: c.Server.Addr, AdvertiseAddr: c.Server.AdvertiseAddr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
 		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
 		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,
 		Etcd: c.etcdEndpoints(),
@@ -90,6 +95,10 @@ func (c *Config) Options() Options {
 func (c *Config) Validate() error {
 	bad := complaint.List{Of: "gateway"}
 	c.checkAddr(&bad, "server.addr", c.Server.Addr)
+	if addr := c.Server.AdvertiseAddr; addr != "" {
+		bad.When(!network.IsAddr(addr) || network.IsWildcard(addr) || strings.HasSuffix(addr, ":0"),
+			"server.advertise-addr", "%q is not a host:port that other gateways can dial", addr)
+	}
 	bad.When(c.Server.DrainTimeout < 0, "server.graceful-shutdown-timeout", "%v is negative", time.Duration(c.Server.DrainTimeout))
 	bad.When(c.Gateway.MemoryLimit < leastMemory, "gateway.memory-limit", "%v is less than %v", c.Gateway.MemoryLimit, leastMemory)
 	bad.When(c.Gateway.RequestTimeout <= 0, "gateway.request-timeout", "%v is not positive", time.Duration(c.Gateway.RequestTimeout))
@@ -125,7 +134,7 @@ func (c *Config) CheckFiles() error {
 
 // certificateUse describes a gateway. On all interfaces, it cannot know the name that clients dial.
 func certificateUse(o Options) security.Use {
-	addrs := []string{o.Addr}
+	addrs := []string{o.Addr, cmp.Or(o.AdvertiseAddr, o.Addr)}
 	for _, e := range o.Etcd {
 		addrs = append(addrs, e.Addr)
 	}

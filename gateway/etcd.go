@@ -90,7 +90,13 @@ func (s *Server) advertisedEtcd() map[string]string {
 }
 
 func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
+	own := EtcdEndpoint{Addr: o.Addr}
+	if len(o.Etcd) > 0 {
+		own.Host = o.Etcd[0].Host
+	}
+
 	s.etcd = etcdapi.Start(etcdapi.Options{
+		PeerAddr: cmp.Or(o.AdvertiseAddr, own.advertised(s.port.Addr())), PeerTransport: s.links.web.Transport,
 		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
 		Scheduler: s.scheduler, Admin: s.links.admin,
 		Client: o.Client, TLS: o.TLS, Logger: s.log, Registry: m.registry, Idle: idleTimeout, Stall: o.Stall,

@@ -47,7 +47,8 @@ type Options struct {
 	Stall          time.Duration  // how long a client may take for 256 KiB of a message; 0 means 30s
 	MaxConnections int
 
-	Etcd []EtcdEndpoint // further ports, which serve etcd's API
+	Etcd          []EtcdEndpoint // further ports, which serve etcd's API
+	AdvertiseAddr string         // described in PortConfig
 }
 
 // Server is a running gateway.
@@ -101,13 +102,13 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled())
 
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	s.serveEtcd(ctx, o, m)
 	s.tasks.Go(func() { s.followCluster(ctx) })
 	s.tasks.Go(func() { s.reportCallers(ctx) })
 	s.tasks.Go(func() { watchCertificate(ctx, o) })
 	s.tasks.Go(func() { _ = s.web.Serve(s.port.Web()) }) // fails only with the port
 	s.tasks.Go(func() { _ = s.rpc.Serve(s.port.RPC()) }) // likewise
 	s.tasks.Go(func() { s.accept(ctx, s.port) })
-	s.serveEtcd(ctx, o, m)
 	return s, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -27,6 +28,11 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 		Ready:    probe.Probe{Checks: s.readiness, Format: func(c probe.Check) string { return c.Name + ": " + c.What }},
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if peerlink.Requested(r) {
+			s.etcd.ServePeer(w, r)
+			return
+		}
+
 		switch r.URL.Path {
 		case "/livez", "/readyz", "/metrics":
 			conn, deadline := http.NewResponseController(w), time.Now().Add(statusTimeout)

@@ -82,7 +82,7 @@ func (e *evaluation) DeleteRange(key, end []byte) (deleted, revision int64) {
 
 	from, to := keyRows(key, end)
 	if end != nil {
-		check(e.state.scan(e.ctx, e.store.kv, client.Scan{From: from, To: to}, remove))
+		check(e.scan(e.state, client.Scan{From: from, To: to}, remove))
 	} else if value := e.get(from); value != nil {
 		remove(from, value)
 	}

@@ -24,8 +24,15 @@ type batch struct {
 
 func newBatch(last *state, start client.Timestamp) *batch {
 	b := &batch{state: last.clone(), entry: last.nextEntry(start)}
-	b.apply(b.entry)
+	b.entry.previous = last.lastEntry.start
+	b.position, b.pending = b.entry.to, b.entry
 	return b
+}
+
+// committed returns the state after the entry, which must replace the one before it.
+func (b *batch) committed() *state {
+	b.entries, b.lastEntry, b.pending = append(b.entries, b.entry), b.entry, nil
+	return b.state
 }
 
 // nextEntry returns an entry without changes that follows the state.
@@ -57,6 +64,9 @@ func (b *batch) evaluate(w *write) {
 	defer w.mu.Unlock()
 
 	w.err = w.ctx.Err()
+	if w.err == nil && !w.store.mayWrite(b.state, w.origin) { // the batch may have ended the term
+		w.err = errMoved
+	}
 	if w.err != nil {
 		return
 	}

@@ -37,20 +37,29 @@ func (c *change) size() int { return rowOverhead + len(c.row) + len(c.value) + l
 type entry struct {
 	from, to  position
 	history   client.Timestamp // the id of the history that it belongs to
-	start     client.Timestamp // of its transaction, whose snapshot has exactly the entries before it
+	start     client.Timestamp // unique; its snapshot has exactly the entries before this one
 	compacted int64
 	upgraded  bool
 	changes   []*change
 
 	// The other fields are not stored.
-	size    int // of the changes
-	own     bool
-	arrived time.Time
-	decoded struct {
+	size     int // of the changes
+	own      bool
+	previous client.Timestamp // the start of the entry before it, if known
+	encoded  []byte           // from its commit until it is pushed
+	arrived  time.Time
+	decoded  struct {
 		sync.Once
 		events []*mvccpb.Event
 		err    error
 	}
+}
+
+func sizeOf(entries []*entry) (size int) {
+	for _, e := range entries {
+		size += e.size
+	}
+	return size
 }
 
 // encode returns all stored fields but from, which is in the key.

@@ -25,6 +25,12 @@ func (f *failure) Error() string              { return f.text }
 func (f *failure) GRPCStatus() *status.Status { return status.New(f.status, f.text) }
 func (f *failure) Code() string               { return errcode.FailedPrecondition }
 
+// isUnservable reports whether an error describes the keyspace's rows, and not a failed request.
+func isUnservable(err error) bool {
+	_, is := errors.AsType[*failure](err)
+	return is
+}
+
 var (
 	errNoHistory error = &failure{codes.Unavailable,
 		"the keyspace is not set up for etcd's API: wait for its restore, or run flotilla keyspace create --etcd"}

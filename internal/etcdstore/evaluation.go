@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -16,12 +16,6 @@ import (
 const (
 	// maxWriteBytes limits what one write reads, and what it changes, with the previous values.
 	maxWriteBytes = 32 << 20
-
-	// A request fetches its rows in groups, and stops in advance after so many bytes. The first group
-	// is small, because its memory is accounted for only when the sizes are known.
-	firstFetchRows = 4
-	fetchRows      = 32
-	fetchBytes     = 8 << 20
 
 	// serializableWait is how long a serializable read waits for a round.
 	serializableWait = 250 * time.Millisecond
@@ -34,6 +28,11 @@ type holdKey struct{}
 // after its return.
 func WithHold(ctx context.Context, hold func(total int) error) context.Context {
 	return context.WithValue(ctx, holdKey{}, hold)
+}
+
+func holdOf(ctx context.Context) func(total int) error {
+	hold, _ := ctx.Value(holdKey{}).(func(int) error)
+	return hold
 }
 
 // WithLimit is WithHold for calls that fail with tooLarge once they have read more than limit.
@@ -51,13 +50,15 @@ func WithLimit(ctx context.Context, limit int, tooLarge error) context.Context {
 // Its methods return no errors, because etcd's evaluator takes an error for a false comparison. They
 // call check instead, which unwinds the stack up to run.
 type evaluation struct {
-	store *Store
-	ctx   context.Context
-	hold  func(total int) error // may be nil
+	store  *Store
+	ctx    context.Context
+	hold   func(total int) error // may be nil
+	origin *origin               // likewise
 
 	// fetched has the values that some rows had in a committed state.
 	fetched struct {
 		values  map[string][]byte
+		ranges  []fetchedRange
 		size    int
 		history client.Timestamp
 		index   int64
@@ -71,17 +72,17 @@ type evaluation struct {
 }
 
 func (s *Store) newEvaluation(ctx context.Context) *evaluation {
-	hold, _ := ctx.Value(holdKey{}).(func(int) error)
-	return &evaluation{store: s, ctx: ctx, hold: hold}
+	return &evaluation{store: s, ctx: ctx, hold: holdOf(ctx), origin: originOfCall(ctx)}
 }
 
 // serveRead evaluates a request on the state of a new round. It fetches the named rows meanwhile. A
 // serializable request settles for the last state if the round fails or takes long.
 func serveRead[R any](
-	ctx context.Context, s *Store, named [][]byte, serializable bool, evaluate func(*evaluation) (R, error),
+	ctx context.Context, s *Store, named namedRows, serializable bool, evaluate func(*evaluation) (R, error),
 ) (R, error) {
 	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
 		round := s.joinRound()
+		named.ranges = nil // a read delays nobody with them
 		if err := e.prefetch(named); err != nil {
 			return err
 		}
@@ -108,15 +109,23 @@ func (s *Store) awaitState(ctx context.Context, round *barrier, serializable boo
 	return round.wait(ctx)
 }
 
-// serveWrite fetches the named rows, so that no round has to wait for them, and then lets a round
+// serveWrite fetches the named rows, so that the writer need not wait for them, and then lets it
 // evaluate the request.
-func serveWrite[R any](ctx context.Context, s *Store, named [][]byte, evaluate func(*evaluation) (R, error)) (R, error) {
+func serveWrite[R any](ctx context.Context, s *Store, named namedRows, evaluate func(*evaluation) (R, error)) (R, error) {
+	return serveWriteWith(ctx, s, ordinary, named, evaluate)
+}
+
+func serveWriteWith[R any](
+	ctx context.Context, s *Store, p priority, named namedRows, evaluate func(*evaluation) (R, error),
+) (R, error) {
 	return serve(ctx, s, evaluate, func(e *evaluation, evaluate func(*evaluation) error) error {
-		s.roundDue.raise() // an idle store reads the journal meanwhile
+		if !s.hasRecentRound() {
+			s.roundDue.raise() // the writer will need one
+		}
 		if err := e.prefetch(named); err != nil {
 			return err
 		}
-		return s.submit(e, evaluate)
+		return s.submit(e, p, evaluate)
 	})
 }
 
@@ -128,6 +137,9 @@ func serve[R any](
 	var response R
 	keep := func(e *evaluation) (err error) {
 		response, err = evaluate(e)
+		if o := e.origin; err == nil && o != nil && o.readLimit > 0 && e.read > o.readLimit {
+			return overLimit(e.read)
+		}
 		return err
 	}
 
@@ -173,7 +185,7 @@ func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) 
 
 	// A row that has changed since it was fetched is in the tail, unless the base has moved further.
 	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > st.index {
-		f.values, f.size = nil, 0
+		f.values, f.ranges, f.size = nil, nil, 0
 		f.history, f.index = st.base.history.id, st.index
 		if b != nil {
 			f.index = b.entry.from.index
@@ -195,25 +207,6 @@ func (s *Store) reportPanic(value any) {
 		s.log.Error("an etcd request panicked: "+
 			"report this as a bug, unless it was a transaction that changed a key twice",
 			"panic", value, "stack", string(debug.Stack()))
-	})
-}
-
-// prefetch reads rows from the latest state.
-func (e *evaluation) prefetch(rows [][]byte) error {
-	st := e.store.current.Load()
-	if st == nil || len(rows) == 0 {
-		return nil
-	}
-
-	return e.run(st, nil, func(e *evaluation) error {
-		first := min(len(rows), firstFetchRows)
-		e.fetch(rows[:first])
-		for group := range slices.Chunk(rows[first:], fetchRows) {
-			if e.fetched.size < fetchBytes {
-				e.fetch(group)
-			}
-		}
-		return nil
 	})
 }
 
@@ -259,7 +252,19 @@ func (e *evaluation) known(row []byte) (value []byte, known bool) {
 	if value, known = e.state.changed(row); !known {
 		value, known = e.fetched.values[string(row)]
 	}
-	return value, known
+	if known || len(e.fetched.ranges) == 0 {
+		return value, known
+	}
+
+	only := rowRange{row, base.NextKey(row)}
+	f := e.fetchedRange(only)
+	if f == nil {
+		return nil, false
+	}
+	if rows := f.within(only); len(rows) > 0 {
+		value = rows[0].Value
+	}
+	return value, true
 }
 
 // get returns the value of a row, or nil.

@@ -15,13 +15,10 @@ import (
 const (
 	expiryTick    = 500 * time.Millisecond
 	expiryLeases  = 2048 // in one step
-	expiryWorkers = 32
+	expiryWorkers = 256
 
-	// outage is the delay from which a store assumes that clients could not renew their leases.
-	outage = 2 * time.Second
-
-	// maxGrace limits the seconds that a lease gets after an outage.
-	maxGrace = 30
+	// lookAhead is how far a scan for leases that are due looks for the next one.
+	lookAhead = time.Minute
 )
 
 // expiry decides when leases end. Times are Unix milliseconds.
@@ -31,8 +28,8 @@ const (
 type expiry struct {
 	now func() time.Time // the machine's clock
 
-	mu        sync.Mutex
-	recovered time.Time // the end of the last outage
+	mu sync.Mutex
+	availability
 
 	// No lease has a deadline below earliest. The index has a deleted row there for each renewal, which
 	// a scan would have to pass.
@@ -69,27 +66,14 @@ func (x *expiry) earliestTime(fresh client.Timestamp, asked time.Time) int64 {
 	return min(x.now().UnixMilli(), fresh.Time().UnixMilli())
 }
 
-func (x *expiry) noteOutage() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.recovered = x.now()
-}
-
-// spares reports whether the holder of a lease may not have had the time to renew it since an outage.
-func (x *expiry) spares(l lease) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return l.live() && x.now().Sub(x.recovered) < time.Duration(min(l.ttl, maxGrace))*time.Second
-}
-
-// noteChanges looks for new deadlines after a state has been published in place of last.
-func (x *expiry) noteChanges(last, st *state) {
-	if last == nil || last.base.history != st.base.history || last.index < st.base.folded.index {
+// noteChanges looks for new deadlines after a state has been published. See state.entriesSince.
+func (x *expiry) noteChanges(added []*entry, complete bool) {
+	if !complete {
 		x.noteDeadline(0)
 		return
 	}
 
-	for _, e := range st.entriesAfter(last.position) {
+	for _, e := range added {
 		for _, c := range e.changes {
 			if c.row[0] == duePrefix && c.value != nil {
 				l, _ := decodeLease(c.value) // the scan reports a damaged row
@@ -113,23 +97,36 @@ func (x *expiry) takeEarliest() (deadline int64) {
 	return deadline
 }
 
-// expireLeases revokes the leases that are due. Every store does so.
+// expireLeases revokes the leases that are due. Stored deadlines are never early, so a gateway that
+// does not reach the sequencer acts on them too.
 func (s *Store) expireLeases(ctx context.Context, _ *state) error {
+	if s.subscribed() {
+		return nil
+	}
+	inMemory := s.expireInMemory(ctx)
+
 	due, err := s.dueLeases(ctx)
 	if err != nil {
 		s.expiry.noteOutage()
 		return err
 	}
-
-	var workers errgroup.Group
-	workers.SetLimit(expiryWorkers)
-	for _, l := range due {
-		workers.Go(func() error { return s.expire(ctx, l) })
-	}
-	return workers.Wait()
+	return errors.Join(inMemory, s.expireEach(ctx, due, s.isOverdue))
 }
 
+func (s *Store) isOverdue(_ *evaluation, l lease) bool { return !s.expiry.spares(l) }
+
+func (x *expiry) mayBeDue() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.earliest < x.now().Add(-commitAllowance).UnixMilli()
+}
+
+// dueLeases returns leases whose stored deadlines have passed.
 func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
+	if !s.expiry.mayBeDue() {
+		return nil, nil
+	}
+
 	asked := s.expiry.now()
 	fresh, err := s.kv.Now(ctx)
 	if err != nil {
@@ -153,13 +150,17 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 	defer responded()
 
 	var damaged error
-	rows := client.Scan{From: rowKey(duePrefix, from), To: rowKey(duePrefix, now), Limit: 1}
+	horizon := now + lookAhead.Milliseconds()
+	rows := client.Scan{From: rowKey(duePrefix, from), To: rowKey(duePrefix, horizon), Limit: 1}
 	err = st.scan(ctx, s.kv, rows, func(_, value []byte) bool {
 		responded()
 
 		var l lease
 		l, damaged = decodeLease(value)
 		s.expiry.noteDeadline(l.deadline)
+		if l.deadline >= now {
+			return false
+		}
 		if !s.expiry.spares(l) {
 			due = append(due, l)
 		}
@@ -170,15 +171,34 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 		s.expiry.noteDeadline(from)
 		return nil, err
 	}
-	s.expiry.noteDeadline(now)
+	s.expiry.noteDeadline(horizon)
 	return due, nil
 }
 
-// expire revokes a lease that was found to be due, unless it has changed since.
-func (s *Store) expire(ctx context.Context, l lease) error {
+// expireEach revokes leases that were found to be due, unless they have changed since. Their writes
+// ask isDue once more, because they may have waited as long as the renewals.
+func (s *Store) expireEach(ctx context.Context, leases []lease, isDue func(*evaluation, lease) bool) error {
+	var workers errgroup.Group
+	workers.SetLimit(expiryWorkers)
+	for _, l := range leases {
+		workers.Go(func() error { return s.expire(ctx, l, isDue) })
+	}
+	return workers.Wait()
+}
+
+func (s *Store) expire(ctx context.Context, l lease, isDue func(*evaluation, lease) bool) error {
+	var changed bool
 	ended, err := serveRevoke(ctx, s, l.id, func(e *evaluation) (bool, error) {
-		return e.lease(l.id) == l && !s.expiry.spares(l) && e.revoke(l), nil
+		changed = e.lease(l.id) != l
+		if changed || l.live() && s.peers != nil && s.peers.mayMissRenewals() {
+			return false, nil
+		}
+		return isDue(e, l) && e.revoke(l), nil
 	})
+
+	if err == nil && changed {
+		s.deadlines.forget(l)
+	}
 	if ended {
 		s.totals.expired.Add(1)
 	}

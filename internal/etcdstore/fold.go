@@ -26,7 +26,8 @@ const (
 // too, or garbage collection would pass its base.
 type folder struct {
 	*Store
-	waiting []agingCheckpoint // the oldest first
+	waiting  []agingCheckpoint // the oldest first
+	lastRead time.Time
 }
 
 type agingCheckpoint struct {
@@ -35,24 +36,32 @@ type agingCheckpoint struct {
 }
 
 func (f *folder) step(ctx context.Context, st *state) error {
+	if len(st.entries) == 0 && time.Since(f.lastRead) < f.quietInterval() {
+		f.release(st, false)
+		return nil
+	}
+
+	f.lastRead = time.Now()
 	tx, err := f.kv.Begin(ctx)
 	if err != nil {
 		return err
 	}
 
 	present, err := readCheckpoint(ctx, tx)
-	if _, unservable := errors.AsType[*failure](err); err != nil && !unservable {
+	if err != nil && !isUnservable(err) {
 		return err
 	}
 	if err != nil || present.history != st.base.history || present.folded.index < st.base.folded.index {
 		f.mustReload.Store(true)
+		f.roundDue.raise()
 		return err
 	}
 
 	if unfolded := st.entriesAfter(present.folded); foldIsDue(unfolded) {
 		present, err = f.fold(ctx, tx, present, unfolded)
 	}
-	f.offer(present, st.size > maxTailBytes/2 && present.folded != st.base.folded)
+	f.waiting = append(f.waiting, agingCheckpoint{present, time.Now()})
+	f.release(st, st.size > maxTailBytes/2 && present.folded != st.base.folded)
 	return err
 }
 
@@ -61,12 +70,8 @@ func foldIsDue(unfolded []*entry) bool {
 		return false
 	}
 
-	size := 0
-	for _, e := range unfolded {
-		size += e.size
-	}
 	age := time.Since(unfolded[0].arrived)
-	return age >= foldOverdue || unfolded[len(unfolded)-1].own && (age >= foldAge || size >= foldBytes)
+	return age >= foldOverdue || unfolded[len(unfolded)-1].own && (age >= foldAge || sizeOf(unfolded) >= foldBytes)
 }
 
 // fold writes the first of the entries that follow the transaction's checkpoint. It returns the new
@@ -88,6 +93,7 @@ func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries
 	s.totals.folds.Add(1)
 	return checkpoint{
 		at: tx.CommitTS(), history: old.history, folded: last.to, compacted: last.compacted, upgraded: last.upgraded,
+		storedTerm: termAfter(old.storedTerm, entries...),
 	}, nil
 }
 
@@ -131,13 +137,15 @@ func putChanges(tx *client.Tx, entries []*entry) error {
 	return nil
 }
 
-// offer adds a checkpoint, and passes those that are old enough to the rounds. If memory is short,
-// none waits.
-func (f *folder) offer(c checkpoint, urgent bool) {
-	f.waiting = append(f.waiting, agingCheckpoint{c, time.Now()})
-	for len(f.waiting) > 0 && (urgent || time.Since(f.waiting[0].since) >= baseAge) {
-		f.nextBase.Store(new(f.waiting[0].checkpoint))
+// release passes the checkpoints that are old enough to the rounds. If memory is short, none waits.
+func (f *folder) release(st *state, all bool) {
+	for len(f.waiting) > 0 && (all || time.Since(f.waiting[0].since) >= baseAge) {
+		base := f.waiting[0].checkpoint
+		f.nextBase.Store(&base)
 		f.waiting = f.waiting[1:]
-		f.roundDue.raise()
+
+		if base.folded != st.base.folded { // any other frees no memory, and can wait for the next round
+			f.roundDue.raise()
+		}
 	}
 }

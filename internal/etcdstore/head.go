@@ -1,22 +1,27 @@
 package etcdstore
 
 import (
+	"cmp"
 	"context"
 	"sync"
+	"time"
 )
+
+// stallTimeout is the time after which Head reports a round or a commit that hangs.
+const stallTimeout = 3 * time.Second
 
 // Head describes the end of the journal, as far as a Store knows it.
 type Head struct {
 	Revision  int64 // 0 until the first round has succeeded
 	Compacted int64 // -1 until the first compaction
 
-	// Err is set while rounds fail or hang. In etcd's terms, there is no leader then.
+	// Err is set while rounds fail, or rounds or commits hang. In etcd's terms, there is no leader then.
 	Err error
 
 	Changed <-chan struct{} // is closed when there is a different Head
 }
 
-// Head returns the result of the last round.
+// Head returns what the Store knows without asking the cluster.
 func (s *Store) Head() Head {
 	s.head.mu.Lock()
 	defer s.head.mu.Unlock()
@@ -29,37 +34,70 @@ func (s *Store) Sync(ctx context.Context) (Head, error) {
 	return s.Head(), err
 }
 
-// Follow makes the store look for the writes of others every 20 ms, until stop is called.
+// Follow makes the Store look every 20 ms for writes that nobody pushes to it, until stop is called.
 func (s *Store) Follow() (stop func()) {
 	s.followers.Add(1)
 	s.roundDue.raise()
 	return sync.OnceFunc(func() { s.followers.Add(-1) })
 }
 
+// loop names a part of a Store that can fail by itself.
+type loop int
+
+const (
+	roundLoop loop = iota
+	writerLoop
+	loopCount
+)
+
+// watchForStall reports a step of a loop that hangs. The loop calls finished with the step's result.
+func (s *Store) watchForStall(l loop) (finished func(error)) {
+	reported := make(chan struct{})
+	stall := time.AfterFunc(stallTimeout, func() {
+		defer close(reported)
+		s.report(l, errStalled)
+	})
+
+	return func(err error) {
+		if !stall.Stop() {
+			<-reported
+		}
+		s.report(l, err)
+	}
+}
+
 type headPublisher struct {
 	mu      sync.Mutex
 	last    Head
+	errs    [loopCount]error
 	changed chan struct{}
 }
 
-// publish keeps the last revisions if st is nil.
-func (p *headPublisher) publish(st *state, err error) {
+func (p *headPublisher) setState(st *state) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	next := p.last
-	next.Err = err
-	if st != nil {
-		next.Revision, next.Compacted = st.revision, st.compacted
+	if p.last.Revision != st.revision || p.last.Compacted != st.compacted {
+		p.last.Revision, p.last.Compacted = st.revision, st.compacted
+		p.announce()
 	}
-	if err == nil && next == p.last {
-		return
-	}
+}
 
+func (p *headPublisher) setError(l loop, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if err != nil || p.errs[l] != nil {
+		p.errs[l] = err
+		p.last.Err = cmp.Or(p.errs[:]...)
+		p.announce()
+	}
+}
+
+func (p *headPublisher) announce() {
 	if p.changed != nil {
 		close(p.changed)
 	}
 	p.changed = make(chan struct{})
-	next.Changed = p.changed
-	p.last = next
+	p.last.Changed = p.changed
 }

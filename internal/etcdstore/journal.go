@@ -14,11 +14,13 @@ const partBytes = 1 << 20
 // journalRow returns the key of the first row of the entry that follows p.
 func journalRow(p position) []byte { return rowKey(journalPrefix, p.revision, p.index, 0) }
 
-// putEntry writes an entry. The value of each row begins with the number of rows.
-func putEntry(tx *client.Tx, e *entry) error {
-	parts := slices.Collect(slices.Chunk(e.encode(), partBytes))
+func putEntry(tx *client.Tx, e *entry) error { return putEncoded(tx, e.from, e.encode()) }
+
+// putEncoded writes an entry. The value of each row begins with the number of rows.
+func putEncoded(tx *client.Tx, from position, encoded []byte) error {
+	parts := slices.Collect(slices.Chunk(encoded, partBytes))
 	for i, part := range parts {
-		row := rowKey(journalPrefix, e.from.revision, e.from.index, int64(i))
+		row := rowKey(journalPrefix, from.revision, from.index, int64(i))
 		if err := tx.Put(row, rowValue(part, int64(len(parts)))); err != nil {
 			return err
 		}

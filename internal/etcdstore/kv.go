@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"go.uber.org/zap"
+
+	"github.com/flotillakv/flotilla/internal/sequencerpb"
 )
 
 // noLog is the evaluator's logger. Its messages would contain keys.
@@ -29,6 +31,10 @@ func (s *Store) Range(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRespo
 
 // Put writes a key.
 func (s *Store) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
+	return dispatch(ctx, s, sequencerpb.Method_PUT, req, (*Store).servePut)
+}
+
+func (s *Store) servePut(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
 	var named namedRows
 	named.addPut(req)
 
@@ -40,6 +46,10 @@ func (s *Store) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, e
 
 // DeleteRange deletes keys.
 func (s *Store) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+	return dispatch(ctx, s, sequencerpb.Method_DELETE_RANGE, req, (*Store).serveDeleteRange)
+}
+
+func (s *Store) serveDeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	var named namedRows
 	named.add(req.Key, &req.RangeEnd)
 
@@ -51,10 +61,17 @@ func (s *Store) DeleteRange(ctx context.Context, req *pb.DeleteRangeRequest) (*p
 
 // Txn runs a transaction.
 func (s *Store) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if !MayWrite(req) {
+		return s.serveTxn(ctx, req)
+	}
+	return dispatch(ctx, s, sequencerpb.Method_TXN, req, (*Store).serveTxn)
+}
+
+func (s *Store) serveTxn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
 	var named namedRows
 	named.addTxn(req)
-	slices.SortFunc(named, bytes.Compare)
-	named = slices.CompactFunc(named, bytes.Equal)
+	slices.SortFunc(named.single, bytes.Compare)
+	named.single = slices.CompactFunc(named.single, bytes.Equal)
 
 	evaluate := func(e *evaluation) (*pb.TxnResponse, error) {
 		resp, _, err := txn.Txn(ctx, noLog, req, false, etcdKV{e: e}, etcdLessor{e: e}, false)
@@ -84,7 +101,11 @@ func MayWrite(req *pb.TxnRequest) bool {
 // Compact ends the reads and watches of the revisions below that of the request. Their entries are
 // deleted later, and their versions by the cluster's garbage collection.
 func (s *Store) Compact(ctx context.Context, req *pb.CompactionRequest) (*pb.CompactionResponse, error) {
-	return serveWrite(ctx, s, nil, func(e *evaluation) (*pb.CompactionResponse, error) {
+	return dispatch(ctx, s, sequencerpb.Method_COMPACT, req, (*Store).serveCompact)
+}
+
+func (s *Store) serveCompact(ctx context.Context, req *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+	return serveWrite(ctx, s, namedRows{}, func(e *evaluation) (*pb.CompactionResponse, error) {
 		switch {
 		case req.Revision <= e.state.compacted:
 			return nil, rpctypes.ErrGRPCCompacted
@@ -97,34 +118,38 @@ func (s *Store) Compact(ctx context.Context, req *pb.CompactionRequest) (*pb.Com
 	})
 }
 
-// namedRows collects the single rows that a request may read.
-type namedRows [][]byte
-
 // add also replaces an empty end by nil. Both mean a single key in a request, as from JSON, but the
 // evaluator takes an empty one for all following keys.
 func (n *namedRows) add(key []byte, end *[]byte) {
 	if len(*end) > 0 {
+		from, to := keyRows(key, *end)
+		if bytes.Equal(*end, []byte{0}) {
+			from, to = keyRows(key, nil)
+		}
+		if r := (rowRange{from, to}); len(n.ranges) == 0 || !n.ranges[len(n.ranges)-1].contains(r) {
+			n.ranges = append(n.ranges, r)
+		}
 		return
 	}
 
 	if *end != nil {
 		*end = nil
 	}
-	*n = append(*n, keyRow(key))
+	n.single = append(n.single, keyRow(key))
 }
 
 func (n *namedRows) addRange(req *pb.RangeRequest) {
-	before := len(*n)
+	before := *n
 	n.add(req.Key, &req.RangeEnd)
 	if req.Revision > 0 {
-		*n = (*n)[:before]
+		*n = before
 	}
 }
 
 func (n *namedRows) addPut(req *pb.PutRequest) {
-	*n = append(*n, keyRow(req.Key))
+	n.single = append(n.single, keyRow(req.Key))
 	if req.Lease != 0 {
-		*n = append(*n, leaseRow(req.Lease))
+		n.single = append(n.single, leaseRow(req.Lease))
 	}
 }
 

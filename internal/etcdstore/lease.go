@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	etcdlease "go.etcd.io/etcd/server/v3/lease"
 
+	"github.com/flotillakv/flotilla/internal/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -76,11 +77,19 @@ func (e *evaluation) replaceLease(last, next lease) {
 	}
 }
 
-// extend lets a lease live for ttl seconds from now on.
-func (e *evaluation) extend(l lease, ttl int64) {
-	now := e.store.expiry.latestTime(e.batch.entry.start)
-	e.replaceLease(l, lease{id: l.id, ttl: ttl, deadline: now + 1000*ttl})
+// extend lets a lease live for ttl seconds from now on, and for an extra time.
+func (e *evaluation) extend(l lease, ttl int64, extra time.Duration) {
+	deadline := e.store.expiry.latestTime(e.batch.entry.start) + 1000*ttl + extra.Milliseconds()
+
+	// The sequencer may use the old reserve until this write commits. It notices the renewal by the
+	// change of the row.
+	if e.state.upgraded {
+		deadline = max(deadline, l.deadline+1)
+	}
+	e.replaceLease(l, lease{id: l.id, ttl: ttl, deadline: deadline})
 }
+
+func namedLease(id int64) namedRows { return namedRows{leases: [][]byte{leaseRow(id)}} }
 
 // rebind moves a key from one lease to another. The id 0 means none.
 func (e *evaluation) rebind(key []byte, from, to int64) {
@@ -96,70 +105,51 @@ func (e *evaluation) rebind(key []byte, from, to int64) {
 func (e *evaluation) visitBound(id int64, visit func(key []byte) (more bool)) {
 	rows := client.Prefix(boundRow(id, nil))
 	rows.KeyOnly = true
-	check(e.state.scan(e.ctx, e.store.kv, rows, func(row, _ []byte) bool { return visit(row[len(rows.From):]) }))
+	check(e.scan(e.state, rows, func(row, _ []byte) bool { return visit(row[len(rows.From):]) }))
 }
 
 // LeaseGrant creates a lease.
 func (s *Store) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
+	return dispatch(ctx, s, sequencerpb.Method_GRANT, req, (*Store).serveGrant)
+}
+
+func (s *Store) serveGrant(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	if req.TTL > etcdlease.MaxLeaseTTL {
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	}
 	id, ttl := cmp.Or(req.ID, 1+rand.Int64N(math.MaxInt64)), max(req.TTL, minTTL)
 
-	var extended time.Time
-	resp, err := serveWrite(ctx, s, [][]byte{leaseRow(id)}, func(e *evaluation) (*pb.LeaseGrantResponse, error) {
+	var covered time.Time // until then the deadline gives a holder its full time
+	resp, err := serveWrite(ctx, s, namedLease(id), func(e *evaluation) (*pb.LeaseGrantResponse, error) {
 		l := e.lease(id)
 		if l.exists() {
 			return nil, rpctypes.ErrGRPCLeaseExist
 		}
 
-		extended = s.expiry.now()
-		e.extend(l, ttl)
+		extra := s.expiry.commitMargin()
+		if ttl <= shortTTL {
+			extra += e.reserveFor(id)
+		}
+		covered = s.expiry.now().Add(extra + commitAllowance)
+		e.extend(l, ttl, extra)
 		return &pb.LeaseGrantResponse{Header: header(e.state.revision), ID: id, TTL: ttl}, nil
 	})
 
-	if err == nil && s.expiry.now().Sub(extended) > commitAllowance {
-		if _, err := s.LeaseRenew(ctx, &pb.LeaseKeepAliveRequest{ID: id}); err != nil {
+	if err == nil && s.expiry.now().After(covered) {
+		if _, err := s.serveRenewals(withOrigin(ctx, nil), &sequencerpb.RenewRequest{Ids: []int64{id}}); err != nil {
 			return nil, &client.OutcomeUnknown{Op: "grant the lease", Cause: err}
 		}
 	}
 	return resp, err
 }
 
-// LeaseRenew gives a lease its full time again. The response has the TTL 0 if the lease has ended.
-func (s *Store) LeaseRenew(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	var extended time.Time
-	renew := func(e *evaluation) (*pb.LeaseKeepAliveResponse, error) {
-		extended = s.expiry.now()
-		resp := &pb.LeaseKeepAliveResponse{Header: header(e.state.revision), ID: req.ID}
-		if l := e.lease(req.ID); l.live() {
-			e.extend(l, l.ttl)
-			resp.TTL = l.ttl
-		}
-		return resp, nil
-	}
-
-	for repeated := false; ; repeated = true {
-		resp, err := serveWrite(ctx, s, [][]byte{leaseRow(req.ID)}, renew)
-		if resp.GetTTL() == 0 {
-			return resp, err
-		}
-
-		// If commits stay slow, the holder gets the time that is really left.
-		late := s.expiry.now().Sub(extended) - commitAllowance
-		if late <= 0 {
-			return resp, nil
-		}
-		resp.TTL -= int64(late/time.Second) + 1
-		if repeated && resp.TTL > 0 {
-			return resp, nil
-		}
-	}
-}
-
 // LeaseTimeToLive describes a lease. The response has the TTL -1 if the lease does not exist.
 func (s *Store) LeaseTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	named := [][]byte{leaseRow(req.ID)}
+	return dispatch(ctx, s, sequencerpb.Method_TIME_TO_LIVE, req, (*Store).serveTimeToLive)
+}
+
+func (s *Store) serveTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	named := namedLease(req.ID)
 	return serveRead(ctx, s, named, false, func(e *evaluation) (*pb.LeaseTimeToLiveResponse, error) {
 		resp := &pb.LeaseTimeToLiveResponse{Header: header(e.state.revision), ID: req.ID, TTL: -1}
 		l := e.lease(req.ID)
@@ -167,7 +157,8 @@ func (s *Store) LeaseTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequ
 			return resp, nil
 		}
 
-		remaining := l.deadline - s.expiry.latestTime(e.state.base.at) - 1
+		clock := s.expiry.latestTime(e.state.base.at)
+		remaining := e.actual(l, clock).deadline - clock - 1
 		resp.GrantedTTL, resp.TTL = l.ttl, min(max(remaining/1000, 0), l.ttl)
 		if req.Keys {
 			e.visitBound(l.id, func(key []byte) bool {
@@ -181,15 +172,20 @@ func (s *Store) LeaseTimeToLive(ctx context.Context, req *pb.LeaseTimeToLiveRequ
 }
 
 // LeaseLeases lists the leases in the order of their deadlines.
-func (s *Store) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	return serveRead(ctx, s, nil, false, func(e *evaluation) (*pb.LeaseLeasesResponse, error) {
+func (s *Store) LeaseLeases(ctx context.Context, req *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	return dispatch(ctx, s, sequencerpb.Method_LEASES, req, (*Store).serveLeases)
+}
+
+func (s *Store) serveLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	return serveRead(ctx, s, namedRows{}, false, func(e *evaluation) (*pb.LeaseLeasesResponse, error) {
 		// The index of deadlines has this order, but also a deleted row for each renewal.
 		var leases []lease
+		clock := s.expiry.latestTime(e.state.base.at)
 		check(e.state.scan(ctx, s.kv, client.Prefix(rowKey(leasePrefix)), func(_, value []byte) bool {
 			l, err := decodeLease(value)
 			check(err)
 			e.account(rowOverhead)
-			leases = append(leases, l)
+			leases = append(leases, e.actual(l, clock))
 			return true
 		}))
 		slices.SortStableFunc(leases, func(a, b lease) int { return cmp.Compare(a.deadline, b.deadline) })

@@ -19,7 +19,7 @@ func (s *testStore) grant(ttl int64) (id int64) {
 }
 
 func (s *testStore) renew(id int64) (ttl int64) {
-	return must(s.LeaseRenew(s.t.Context(), &pb.LeaseKeepAliveRequest{ID: id})).TTL
+	return must(s.RenewLeases(s.t.Context(), []int64{id})).TTLs[0]
 }
 
 // due returns the leases that are due long after any outage.
@@ -101,7 +101,7 @@ func TestOverdueLease(t *testing.T) {
 
 	// A renewal wins against an expiry that has already found it.
 	require.EqualValues(t, 600, s.renew(id))
-	require.NoError(t, s.expire(t.Context(), due[0]))
+	require.NoError(t, s.expire(t.Context(), due[0], s.isOverdue))
 	require.NotNil(t, s.get("k0000"))
 
 	pass(time.Hour)
@@ -113,16 +113,16 @@ func TestOverdueLease(t *testing.T) {
 	}
 }
 
-func TestPauseOfRoundsIsAnOutage(t *testing.T) {
+func TestPauseOfTheProcessIsAnOutage(t *testing.T) {
 	s, loop := start(t).stepped(client.Options{})
-	must(loop.round(t.Context()))
+	require.NoError(t, loop.rounds.round(t.Context()))
 	overdue := lease{ttl: 600, deadline: 1}
 
 	s.skew.Store(int64(time.Hour))
 	require.False(t, s.expiry.spares(overdue))
 
-	loop.caughtUp = loop.caughtUp.Add(-outage)
-	must(loop.round(t.Context()))
+	s.expiry.lastTick = time.Now().Add(-2 * outage)
+	s.expiry.tick()
 	require.True(t, s.expiry.spares(overdue))
 }
 
@@ -134,7 +134,7 @@ func TestAnotherStoreCompletesALargeRevocation(t *testing.T) {
 	require.Empty(t, other.due())
 
 	revokePart := func(e *evaluation) (bool, error) { return e.revoke(e.lease(id)), nil }
-	require.False(t, must(serveWrite(t.Context(), s.Store, nil, revokePart)))
+	require.False(t, must(serveWrite(t.Context(), s.Store, namedRows{}, revokePart)))
 	require.Zero(t, s.renew(id))
 	require.Equal(t, rpctypes.ErrGRPCLeaseNotFound, errorOf(s.Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Lease: id})))
 	require.Len(t, other.due(), 1)
@@ -202,12 +202,12 @@ func TestExpiryDoesNotHoldUpRoundsWithAnUnreadableKey(t *testing.T) {
 
 	s, loop := r.stepped(client.Options{})
 	holder.renew(l.id) // only the key is not in the tail
-	must(loop.round(t.Context()))
+	require.NoError(t, loop.rounds.round(t.Context()))
 	s.link.failGets.Store(true)
 
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
 	defer cancel()
-	require.ErrorContains(t, s.expire(ctx, l), "the read has failed", "without a round")
+	require.ErrorContains(t, s.expire(ctx, l, s.isOverdue), "the read has failed", "without a round")
 }
 
 func TestSlowRenewalStillGivesTheWholeTime(t *testing.T) {

@@ -31,7 +31,11 @@ const (
 func (s *Store) NoteRecovery(at client.Timestamp) {
 	for {
 		known := s.recoveredAt.Load()
-		if uint64(at) <= known || s.recoveredAt.CompareAndSwap(known, uint64(at)) {
+		if uint64(at) <= known {
+			return
+		}
+		if s.recoveredAt.CompareAndSwap(known, uint64(at)) {
+			s.roundDue.raise()
 			return
 		}
 	}
@@ -69,14 +73,14 @@ func (s *Store) checkRecoveries(ctx context.Context, h history) error {
 
 // checkForLoss returns errWentBack if a state that was just loaded lacks acknowledged writes. It
 // also sets st.lastEntry.
-func (r *rounds) checkForLoss(ctx context.Context, tx *client.Tx, st *state) (err error) {
+func (r *rounds) checkForLoss(ctx context.Context, tx *client.Tx, last, st *state) (err error) {
 	if st.lastEntry == nil {
 		if st.lastEntry, err = entryBefore(ctx, tx, st.position); err != nil {
 			return err
 		}
 	}
-	if r.last != nil {
-		if err := checkContinues(ctx, tx, r.last, st); err != nil {
+	if last != nil {
+		if err := checkContinues(ctx, tx, last, st.base.history, st.lastEntry); err != nil {
 			return err
 		}
 	}
@@ -99,14 +103,14 @@ func entryBefore(ctx context.Context, tx *client.Tx, end position) (*entry, erro
 	return nil, errWentBack
 }
 
-// checkContinues returns errWentBack unless st, which is the state in the snapshot of tx, follows
-// from an earlier one. Positions alone do not show that: a gateway that has started after the loss
+// checkContinues returns errWentBack unless the newest entry in the snapshot of tx follows from an
+// earlier state. Positions alone do not show that: a gateway that has started after the loss
 // may have written as many entries as were lost.
-func checkContinues(ctx context.Context, tx *client.Tx, earlier, st *state) error {
+func checkContinues(ctx context.Context, tx *client.Tx, earlier *state, h history, newest *entry) error {
 	switch {
-	case st.revision < earlier.revision:
+	case newest.to.revision < earlier.revision:
 		return errWentBack
-	case st.base.history != earlier.base.history:
+	case h != earlier.base.history:
 		return nil
 	}
 
@@ -116,7 +120,7 @@ func checkContinues(ctx context.Context, tx *client.Tx, earlier, st *state) erro
 		return err
 	}
 
-	trimmed := !found && st.index > earlier.index && known.from.revision <= st.compacted
+	trimmed := !found && newest.to.index > earlier.index && known.from.revision <= newest.compacted
 	if trimmed || startOfEntry(value) == known.start {
 		return nil
 	}

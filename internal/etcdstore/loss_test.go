@@ -70,11 +70,11 @@ func TestLossOfALargeEntryIsNoticedAfterAPause(t *testing.T) {
 	writer.put("k", strings.Repeat("v", rereadBytes))
 
 	_, loop := r.stepped(client.Options{})
-	must(loop.round(t.Context()))
+	require.NoError(t, loop.rounds.round(t.Context()))
 	r.lose(journalRow(before), rowKey(historyPrefix))
 
-	loop.caughtUp = time.Now().Add(-time.Second)
-	require.ErrorIs(t, errorOf(loop.round(t.Context())), errWentBack)
+	loop.rounds.caughtUp = time.Now().Add(-time.Second)
+	require.ErrorIs(t, loop.rounds.round(t.Context()), errWentBack)
 }
 
 func TestNewStoreNoticesRowsAheadOfTheJournal(t *testing.T) {

@@ -1,6 +1,7 @@
 package etcdstore
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -9,14 +10,23 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// maxWaitingWrites is above the number of calls that a gateway admits.
-const maxWaitingWrites = 16384
+// maxWaitingWrites is above the number of calls that a gateway admits, including forwarded ones.
+const maxWaitingWrites = 32768
 
-// queue holds the requests that wait for a round.
+// priority orders the waiting writes.
+type priority int
+
+const (
+	urgent priority = iota // renewals and changes of term
+	ordinary
+	priorities
+)
+
+// queue holds the requests that wait for a round or a commit.
 type queue struct {
 	mu     sync.Mutex
 	reads  *barrier // nil if no read waits
-	writes []*write
+	writes [priorities][]*write
 	closed bool
 }
 
@@ -43,11 +53,13 @@ func (b *barrier) wait(ctx context.Context) (*state, error) {
 	}
 }
 
-// write is a request that may change rows. Rounds evaluate it until one of them commits.
+// write is a request that may change rows. The writer evaluates it again after each conflict.
 type write struct {
 	*evaluation
-	evaluate func(*evaluation) error
-	queued   time.Time
+	evaluate   func(*evaluation) error
+	priority   priority
+	queued     time.Time
+	afterRound uint64 // the number of rounds that had begun by then
 
 	// mu is held during an evaluation, so that the caller can wait for its end before it gives up.
 	mu   sync.Mutex
@@ -79,12 +91,15 @@ func (s *Store) joinRound() *barrier {
 }
 
 // submit queues a write and waits for its result.
-func (s *Store) submit(e *evaluation, evaluate func(*evaluation) error) error {
-	w := &write{evaluation: e, evaluate: evaluate, queued: time.Now(), done: make(chan struct{})}
+func (s *Store) submit(e *evaluation, p priority, evaluate func(*evaluation) error) error {
+	w := &write{
+		evaluation: e, evaluate: evaluate, priority: p,
+		queued: time.Now(), afterRound: s.totals.rounds.Load(), done: make(chan struct{}),
+	}
 	if err := s.queue.add(w); err != nil {
 		return err
 	}
-	s.roundDue.raise()
+	s.writeDue.raise()
 
 	select {
 	case <-w.done:
@@ -92,7 +107,7 @@ func (s *Store) submit(e *evaluation, evaluate func(*evaluation) error) error {
 	case <-e.ctx.Done():
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.evaluate, e.fetched.values = nil, nil // the queue keeps w while a round hangs
+		w.evaluate, e.fetched.values, e.fetched.ranges = nil, nil, nil // the queue keeps w while a round hangs
 		return e.ctx.Err()
 	}
 }
@@ -104,33 +119,36 @@ func (q *queue) add(w *write) error {
 	switch {
 	case q.closed:
 		return rpctypes.ErrGRPCStopped
-	case len(q.writes) >= maxWaitingWrites:
+	case len(q.writes[w.priority]) >= maxWaitingWrites:
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
-	q.writes = append(q.writes, w)
+	q.writes[w.priority] = append(q.writes[w.priority], w)
 	return nil
 }
 
-// take removes all requests from the queue.
-func (q *queue) take() (reads *barrier, writes []*write) {
+func (q *queue) takeReads() (reads *barrier) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	reads, writes = q.reads, q.writes
-	q.reads, q.writes = nil, nil
-	return reads, writes
+	reads, q.reads = q.reads, nil
+	return reads
 }
 
-// takeWrites removes the writes. It also takes back their call for a round, unless a read needs one.
-func (s *Store) takeWrites() (writes []*write) {
-	q := &s.queue
+func (q *queue) hasWrites() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.writes[urgent])+len(q.writes[ordinary]) > 0
+}
+
+// takeWrites removes all writes, and returns the urgent ones first. One ordinary write precedes
+// them, so that a flood of renewals cannot fill every entry.
+func (q *queue) takeWrites() (writes []*write) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	writes, q.writes = q.writes, nil
-	if len(writes) > 0 && q.reads == nil {
-		s.roundDue.clear()
-	}
+	writes = q.writes[ordinary]
+	writes = slices.Insert(writes, min(len(writes), 1), q.writes[urgent]...)
+	clear(q.writes[:])
 	return writes
 }
 
@@ -142,10 +160,34 @@ func (q *queue) putBack(writes []*write) {
 
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.writes = slices.DeleteFunc(slices.Concat(writes, q.writes), func(w *write) bool { return w.ctx.Err() != nil })
+
+	writes = slices.Concat(writes, q.writes[urgent], q.writes[ordinary])
+	clear(q.writes[:])
+	for _, w := range writes {
+		if w.ctx.Err() == nil {
+			q.writes[w.priority] = append(q.writes[w.priority], w)
+		}
+	}
 }
 
-// close fails all present and future requests. Rounds must have ended.
+// reject removes some writes, and fails them.
+func (q *queue) reject(err error, selected func(*write) bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	for p := range q.writes {
+		q.writes[p] = slices.DeleteFunc(q.writes[p], func(w *write) bool {
+			rejected := selected(w)
+			if rejected {
+				w.err = cmp.Or(w.ctx.Err(), err)
+				close(w.done)
+			}
+			return rejected
+		})
+	}
+}
+
+// close fails all present and future requests. The loops must have ended.
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -157,6 +199,7 @@ func (q *queue) close() {
 		q.reads = &barrier{done: make(chan struct{})}
 	}
 	q.reads.release(nil, rpctypes.ErrGRPCStopped)
-	finishWrites(q.writes, rpctypes.ErrGRPCStopped)
-	q.writes, q.closed = nil, true
+	finishWrites(slices.Concat(q.writes[:]...), rpctypes.ErrGRPCStopped)
+	clear(q.writes[:])
+	q.closed = true
 }

@@ -90,7 +90,7 @@ func (r keyReader) one(row []byte) []*mvccpb.KeyValue {
 // visit passes the keys of the rows in [from, to) to a function, which is expected to take limit.
 func (r keyReader) visit(from, to []byte, limit int64, take func(*mvccpb.KeyValue) (more bool)) {
 	rows := client.Scan{From: from, To: to, Limit: int(min(max(limit, 0), 1<<30))}
-	r.checkRead(r.at.scan(r.ctx, r.store.kv, rows, func(row, value []byte) bool { return take(r.decode(row, value)) }))
+	r.checkRead(r.scan(r.at, rows, func(row, value []byte) bool { return take(r.decode(row, value)) }))
 }
 
 func (r keyReader) decode(row, value []byte) *mvccpb.KeyValue {
@@ -131,7 +131,15 @@ func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
 	return total
 }
 
-func (r keyReader) countRows(from, to []byte) int {
+func (r keyReader) countRows(from, to []byte) (n int) {
+	if r.fetchedRange(rowRange{from, to}) != nil {
+		r.checkRead(r.scan(r.at, client.Scan{From: from, To: to, KeyOnly: true}, func(_, _ []byte) (more bool) {
+			n++
+			return true
+		}))
+		return n
+	}
+
 	n, err := r.store.count(r.ctx, r.at, from, to)
 	r.checkRead(err)
 	return n
@@ -164,7 +172,7 @@ func (s *Store) RangeStream(ctx context.Context, req *pb.RangeRequest, send func
 	}
 
 	for {
-		chunk, err := serveRead(ctx, s, nil, req.Serializable, stream.next)
+		chunk, err := serveRead(ctx, s, namedRows{}, req.Serializable, stream.next)
 		if err != nil {
 			return err
 		}

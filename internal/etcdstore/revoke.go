@@ -7,6 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/internal/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -27,6 +28,14 @@ var errLargeRevocation = errors.New("the revocation needs more memory")
 
 // LeaseRevoke deletes a lease and its keys. A large lease takes several revisions.
 func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	return dispatch(ctx, s, sequencerpb.Method_REVOKE, req, (*Store).serveLeaseRevoke)
+}
+
+func (s *Store) serveLeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	if o := originOfCall(ctx); o != nil { // the response has none of the keys that it reads
+		ctx = withOrigin(ctx, &origin{forwarded: o.forwarded})
+	}
+
 	for begun := false; ; begun = true {
 		resp, err := serveRevoke(ctx, s, req.ID, func(e *evaluation) (*pb.LeaseRevokeResponse, error) {
 			switch l := e.lease(req.ID); {
@@ -45,6 +54,7 @@ func (s *Store) LeaseRevoke(ctx context.Context, req *pb.LeaseRevokeRequest) (*p
 		if err != nil || resp != nil {
 			return resp, err
 		}
+		ctx = withOrigin(ctx, nil) // the call has had an effect, so it can no longer move
 	}
 }
 
@@ -78,19 +88,14 @@ func serveRevoke[R any](ctx context.Context, s *Store, id int64, evaluate func(*
 	return attemptRevoke(WithHold(ctx, nil), s, id, evaluate)
 }
 
-// attemptRevoke names the lease's keys, so that a region that is down delays only this request, and
-// not the rounds.
+// attemptRevoke fetches the lease's keys, so that a region that is slow or down delays only this
+// request, and not the writer.
 func attemptRevoke[R any](ctx context.Context, s *Store, id int64, evaluate func(*evaluation) (R, error)) (R, error) {
-	named := [][]byte{leaseRow(id)}
-	if st := s.current.Load(); st != nil {
-		err := s.newEvaluation(ctx).run(st, nil, func(e *evaluation) error {
-			keys, _ := e.firstBound(id)
-			named = append(named, keys...)
-			return nil
-		})
-		if err != nil && !errors.Is(err, client.ErrTooOld) { // serveWrite handles that
-			return *new(R), err
-		}
+	named, bound := namedLease(id), client.Prefix(boundRow(id, nil))
+	named.ranges = []rowRange{{bound.From, bound.To}}
+	named.derived = func(e *evaluation) [][]byte {
+		keys, _ := e.firstBound(id)
+		return keys
 	}
 	return serveWrite(ctx, s, named, evaluate)
 }

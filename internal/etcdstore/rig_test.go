@@ -99,16 +99,15 @@ func (r *rig) open() *testStore {
 }
 
 // stepped returns a store that does nothing unless the test calls its steps.
-func (r *rig) stepped(options client.Options) (*testStore, *rounds) {
+func (r *rig) stepped(options client.Options) (*testStore, *writer) {
 	o, l := r.connect(options)
 	s := &testStore{Store: newStore(o), t: r.t, link: l}
 	s.trimmer.Store, s.boundsTimeout = s.Store, wait.Deadline
 	s.expiry.now = func() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) }
-	return s, &rounds{Store: s.Store}
+	return s, &writer{Store: s.Store, rounds: newRounds(s.Store)}
 }
 
 // manual returns a store that runs rounds only for requests, and neither folds nor trims by itself.
-// It does not notice its pauses.
 func (r *rig) manual() *testStore { return r.manualWith(client.Options{}) }
 
 func (r *rig) manualWith(o client.Options) *testStore {
@@ -123,12 +122,20 @@ func (r *rig) manualWith(o client.Options) *testStore {
 			case <-ctx.Done():
 				return
 			case <-s.roundDue:
-				loop.caughtUp = time.Now()
-				_, _ = loop.round(ctx) // the requests get the error
+				if s.queue.hasReads() {
+					_ = loop.rounds.round(ctx) // the reads get the error
+				}
 			}
 		}
 	})
+	s.loops.Go(func() { loop.run(ctx) })
 	return s
+}
+
+func (q *queue) hasReads() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.reads != nil
 }
 
 func (s *testStore) latest() *state { return must(s.joinRound().wait(s.t.Context())) }
@@ -161,7 +168,7 @@ func (s *testStore) awaitWrites(n int) {
 	wait.Until(s.t, "the writes are queued", func() bool {
 		s.queue.mu.Lock()
 		defer s.queue.mu.Unlock()
-		return len(s.queue.writes) == n
+		return len(s.queue.writes[urgent])+len(s.queue.writes[ordinary]) == n
 	})
 }
 

@@ -10,34 +10,42 @@ import (
 
 const (
 	// These are the longest times from the beginning of one round to that of the next.
+	quietInterval     = 5 * time.Second // while the Store learns of all entries without rounds
 	idleInterval      = 500 * time.Millisecond
 	followingInterval = 20 * time.Millisecond
-	waitingInterval   = 5 * time.Millisecond // while writes are held back
+
+	// otherWriterMemory is how long a sequencer expects more writes of a gateway that has bypassed it.
+	otherWriterMemory = 3 * time.Second
 
 	failurePause = 50 * time.Millisecond
-	stallTimeout = 3 * time.Second // after which Head reports a round that hangs
 
 	// maxStateAge is the pause after which a state is loaded again instead of being brought up to date.
-	maxStateAge = 10 * time.Second
-
-	// maxTailBytes is the size of a state at which writes wait for a fold.
-	maxTailBytes = 64 << 20
+	maxStateAge = 3 * quietInterval
 )
 
-// rounds is the loop that reads and extends the journal. The package comment has its steps.
+var errMustReload = errors.New("the journal does not continue the state")
+
+// rounds is the loop that reads the journal. The writer runs rounds too.
 type rounds struct {
 	*Store
-	caughtUp time.Time // when the last successful round began
-	unfolded int       // bytes that it has written since it last asked for a fold
-	turn     turn
-	last     *state // that it has published; it stays when the keyspace cannot be served
+	running  chan struct{} // has an element during a round, and guards caughtUp
+	caughtUp time.Time     // when the last successful round began
 }
+
+// roundResult describes a round that has succeeded.
+type roundResult struct {
+	number uint64
+	ended  time.Time
+	took   time.Duration
+	claim  []byte
+	tx     *client.Tx // for the writer
+}
+
+func newRounds(s *Store) *rounds { return &rounds{Store: s, running: make(chan struct{}, 1)} }
 
 func (r *rounds) run(ctx context.Context) {
 	next := time.NewTimer(0)
 	defer next.Stop()
-	stalled := time.AfterFunc(stallTimeout, func() { r.head.publish(nil, errStalled) })
-	defer stalled.Stop()
 
 	for due := r.roundDue; ; {
 		select {
@@ -48,90 +56,152 @@ func (r *rounds) run(ctx context.Context) {
 		}
 
 		began := time.Now()
-		stalled.Reset(stallTimeout)
-		held, err := r.round(ctx)
-
-		due = r.roundDue
-		switch {
-		case err != nil:
+		if r.round(ctx) != nil {
 			due = nil
 			next.Reset(failurePause)
-		case held:
-			next.Reset(waitingInterval)
-		case r.followers.Load() > 0:
-			next.Reset(followingInterval - time.Since(began))
-		default:
-			next.Reset(idleInterval)
+		} else {
+			due = r.roundDue
+			next.Reset(r.interval() - time.Since(began))
 		}
 	}
 }
 
-// round serves the waiting requests, and reports whether it has held writes back.
-func (r *rounds) round(ctx context.Context) (held bool, _ error) {
-	r.totals.rounds.Add(1)
-	reads, writes := r.queue.take()
-
-	began := time.Now()
-	tx, st, err := r.catchUp(ctx)
-	if err != nil || time.Since(r.caughtUp) > outage || len(writes) > 0 && time.Since(writes[0].queued) > outage {
-		r.expiry.noteOutage()
-	}
-	if err != nil {
-		r.head.publish(nil, err)
-		reads.release(nil, err)
-		finishWrites(writes, err)
-		return false, err
-	}
-
-	r.caughtUp = began
-	r.publish(st)
-	reads.release(st, nil)
-
-	early := len(writes)
-	writes = append(writes, r.takeWrites()...)
-	if len(writes) == 0 {
-		r.turn.giveUp(ctx, tx)
-		return false, nil
-	}
-
-	if st.size >= maxTailBytes || r.turn.belongsToAnother() {
-		r.queue.putBack(writes)
-		return true, nil
-	}
-
-	rest := r.write(ctx, tx, st, writes, early)
-	if len(rest) > 0 {
-		r.queue.putBack(rest)
-		r.roundDue.raise()
-	}
-	return false, nil
-}
-
-// catchUp begins a transaction, and returns the state that its snapshot has.
-func (r *rounds) catchUp(ctx context.Context) (*client.Tx, *state, error) {
-	base := r.nextBase.Swap(nil) // before the transaction, so that this sees all entries of the base
-	tx, err := r.kv.Begin(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-
+func (r *rounds) interval() time.Duration {
 	st := r.current.Load()
-	if st == nil || r.mustReload.Load() || time.Since(r.caughtUp) > maxStateAge || r.awaitsRestart(st.base.history) {
-		st = nil
-	} else if st, err = r.advance(ctx, tx, st, base); err != nil {
-		return nil, nil, err
-	}
+	informed := st != nil && st.upgraded && !r.contested(st) && r.Head().Err == nil
 
-	if st == nil {
-		st, err = r.reload(ctx, tx)
+	switch sequencer := r.sequences(st); {
+	case informed && (r.subscribed() || sequencer && !r.hasOtherWriters(st)):
+		return r.quietInterval()
+	case r.followers.Load() > 0, informed && len(r.listSubscribers()) > 0:
+		return followingInterval
 	}
-	return tx, st, err
+	return idleInterval
 }
 
-// advance applies the entries of other writers, and a new base if there is one. It returns nil if they
-// do not continue the state. The last entry is never trimmed, so a store that has missed entries
-// always finds a gap, and never writes at a position that only seems free.
-func (r *rounds) advance(ctx context.Context, tx *client.Tx, last *state, base *checkpoint) (*state, error) {
+// quietInterval is shorter than usual if garbage collection would pass the base in that time.
+func (s *Store) quietInterval() time.Duration {
+	if life := s.lifeTime(); life > 0 {
+		return min(quietInterval, max(life/12, idleInterval))
+	}
+	return quietInterval
+}
+
+func (s *Store) noteOtherWriter() {
+	known := s.otherWriterSeen.elapsed() < otherWriterMemory
+	s.otherWriterSeen.set(time.Now())
+	if !known {
+		s.roundDue.raise() // their interval changes
+	}
+}
+
+// hasOtherWriters reports whether a sequencer must expect entries that are not its own.
+func (s *Store) hasOtherWriters(st *state) bool {
+	return s.otherWriterSeen.elapsed() < otherWriterMemory || s.contested(st)
+}
+
+// hasRecentRound reports whether the journal's region cannot have restarted since the last round.
+func (s *Store) hasRecentRound() bool {
+	last := s.lastResult.Load()
+	return last != nil && time.Since(last.ended) < rereadPause
+}
+
+func (r *rounds) round(ctx context.Context) error {
+	r.running <- struct{}{}
+	defer func() { <-r.running }()
+	return r.serveReads(ctx)
+}
+
+func (r *rounds) roundUnlessRecent(ctx context.Context) error {
+	if r.hasRecentRound() {
+		return nil
+	}
+
+	r.running <- struct{}{}
+	defer func() { <-r.running }()
+	if r.hasRecentRound() {
+		return nil
+	}
+	return r.serveReads(ctx)
+}
+
+// serveReads brings the state up to date, and lets the reads continue that were waiting before.
+func (r *rounds) serveReads(ctx context.Context) error {
+	result := &roundResult{number: r.totals.rounds.Add(1)}
+	reads := r.queue.takeReads()
+
+	began, finished := time.Now(), r.watchForStall(roundLoop)
+	st, err := r.catchUp(ctx, result)
+	finished(err)
+
+	if err != nil {
+		r.expiry.noteOutage()
+		r.roundDue.raise() // only the loop repeats a round
+		reads.release(nil, err)
+		return err
+	}
+
+	r.caughtUp, result.ended, result.took = began, time.Now(), time.Since(began)
+	r.expiry.noteDelay(result.took)
+	r.lastResult.Store(result)
+	reads.release(st, nil)
+	return nil
+}
+
+// catchUp begins a transaction, and publishes a state that has at least the entries of its snapshot.
+func (r *rounds) catchUp(ctx context.Context, result *roundResult) (_ *state, err error) {
+	// These precede the transaction, so that its snapshot has all their entries.
+	base, last, asked := r.nextBase.Swap(nil), r.lastPublished(), r.expiry.now()
+	if result.tx, err = r.kv.Begin(ctx); err != nil {
+		return nil, err
+	}
+	r.expiry.earliestTime(result.tx.StartTS(), asked)
+
+	if !r.mustLoad(r.current.Load()) && time.Since(r.caughtUp) <= maxStateAge {
+		if st, err := r.advance(ctx, result, last, base); err != errMustReload {
+			return st, err
+		}
+	}
+	return r.reload(ctx, result.tx, last)
+}
+
+func (r *rounds) mustLoad(st *state) bool {
+	return st == nil || r.mustReload.Load() || r.awaitsRestart(st.base.history)
+}
+
+// advance publishes the entries that follow a state, and a new base if there is one.
+func (r *rounds) advance(ctx context.Context, result *roundResult, last *state, base *checkpoint) (*state, error) {
+	journal := journalReader{tx: result.tx}
+	entries, end, err := r.readAfter(ctx, &journal, last)
+	if err != nil {
+		return nil, err
+	}
+	if present, _ := decodeHistory(journal.history); present != last.base.history {
+		return nil, errMustReload
+	}
+
+	result.claim = journal.claim
+	st := r.update(func(current *state) *state {
+		next := current.followedBy(entries...)
+		if next != current && !next.lastEntry.own && r.sequences(current) {
+			r.noteOtherWriter()
+		}
+		return next
+	})
+
+	switch {
+	case st.index < end.index: // a push has not agreed with the journal
+		return nil, errMustReload
+	case base == nil || base.at <= st.base.at:
+		return st, nil
+	case base.history != st.base.history || base.folded.index < st.base.folded.index || base.folded.index > st.index:
+		return nil, errMustReload
+	}
+	return r.update(func(current *state) *state { return current.withBase(*base) }), nil
+}
+
+// readAfter returns the entries that follow a state, and the end of the journal.
+func (r *rounds) readAfter(ctx context.Context, journal *journalReader, last *state) ([]*entry, position, error) {
 	// The scan begins with the last known entry, to confirm that the journal has not gone back.
 	from, known := last.position, last.lastEntry
 	reread, confirmed := known.size <= rereadBytes, false
@@ -139,49 +209,48 @@ func (r *rounds) advance(ctx context.Context, tx *client.Tx, last *state, base *
 		from = known.from
 	}
 
-	st := last
-	journal := journalReader{tx: tx}
+	var entries []*entry
+	newest, size := known, last.size
 	for e, err := range journal.entries(ctx, from) {
 		if err != nil {
-			return nil, err
+			return nil, position{}, err
 		}
 		if e.from == known.from {
 			confirmed = e.start == known.start
 			continue
 		}
-		if e.from != st.position || st.size > 2*maxTailBytes {
-			return nil, nil
+
+		// Another gateway has trimmed entries that this one has not read. The last entry is never
+		// trimmed, so there always is such a gap.
+		if e.from != newest.to {
+			return nil, position{}, errMustReload
 		}
 
-		if st == last {
-			st = last.clone()
+		// A reload begins at the latest fold, and so needs less memory.
+		if size > 2*maxTailBytes {
+			return nil, position{}, errMustReload
 		}
-		st.apply(e)
+
+		e.previous = newest.start
+		if own := r.lastWritten.Load(); own != nil && own.start == e.start { // the writer may not know yet
+			e = own
+		}
+		entries, newest, size = append(entries, e), e, size+e.size
 	}
-	r.turn.observe(journal.claim)
 
 	if !confirmed && (reread || r.mayHaveBeenDown()) {
-		switch err := checkContinues(ctx, tx, last, st); {
+		switch err := checkContinues(ctx, journal.tx, last, last.base.history, newest); {
 		case errors.Is(err, errWentBack): // the reload finds out whether the history is still the same
-			return nil, nil
+			return nil, position{}, errMustReload
 		case err != nil:
-			return nil, err
+			return nil, position{}, err
 		}
 	}
-
-	switch present, _ := decodeHistory(journal.history); {
-	case present != st.base.history:
-		return nil, nil
-	case base == nil || base.at <= st.base.at:
-		return st, nil
-	case base.history != st.base.history || base.folded.index < st.base.folded.index || base.folded.index > st.index:
-		return nil, nil
-	}
-	return st.withBase(*base), nil
+	return entries, newest.to, nil
 }
 
-// reload reads the state from the keyspace.
-func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error) {
+// reload reads the state from the keyspace. last was published before the transaction began.
+func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (st *state, _ error) {
 	base, err := readCheckpoint(ctx, tx)
 	if err == nil {
 		err = base.history.checkServable(ctx, r.kv)
@@ -190,7 +259,7 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error)
 		st, err = loadState(ctx, tx, base)
 	}
 	if err == nil {
-		err = r.checkForLoss(ctx, tx, st)
+		err = r.checkForLoss(ctx, tx, last, st)
 	}
 
 	// If the suspension fails, the next round finds the loss again.
@@ -200,82 +269,19 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx) (st *state, _ error)
 	err = r.explainLoss(err, base.history)
 
 	r.mustReload.Store(err != nil)
-	if _, unservable := errors.AsType[*failure](err); unservable {
-		r.current.Store(nil)
+	if isUnservable(err) {
+		r.update(func(*state) *state { return nil })
 	}
-	if err == nil {
-		st.cache.limit = r.cacheBytes
-		r.totals.reloads.Add(1)
-	}
-	return st, err
-}
-
-func (r *rounds) publish(st *state) {
-	last := r.current.Swap(st)
-	r.last = st
-	r.head.publish(st, nil)
-	r.expiry.noteChanges(last, st)
-
-	if r.unfolded >= foldBytes || st.size > maxTailBytes/2 && st != last {
-		r.unfolded = 0
-		r.foldDue.raise()
-	}
-}
-
-// write commits as many writes as one entry takes, and returns those that need another round.
-//
-// Even a write that has changed nothing gets its response only after the commit, because it may have
-// read the changes of the writes before it.
-//
-// Only the first early writes have arrived before the transaction began. The state may be outdated for
-// the others, unless a commit proves that no entry has followed it.
-func (r *rounds) write(ctx context.Context, tx *client.Tx, st *state, writes []*write, early int) (rest []*write) {
-	b := newBatch(st, tx.StartTS())
-	taken := b.take(writes)
-	if len(b.entry.changes) == 0 && b.compacted == st.compacted {
-		taken = min(taken, early)
-		finishWrites(writes[:taken], nil)
-		r.turn.giveUp(ctx, tx)
-		return writes[taken:]
+	if err != nil {
+		return nil, err
 	}
 
-	err := r.commit(ctx, tx, b.entry)
-	switch {
-	case err == nil:
-		r.totals.commits.Add(1)
-		r.unfolded += b.entry.size
-		r.turn.won()
-		r.publish(b.state)
-	case errors.Is(err, client.ErrConflict):
-		r.totals.conflicts.Add(1)
-		r.turn.lost(ctx, r.kv, tx.StartTS(), time.Since(r.caughtUp))
-		return writes
-	default:
-		r.expiry.noteOutage()
-	}
-
-	finishWrites(writes[:taken], err)
-	return writes[taken:]
-}
-
-// commit returns ErrConflict only if the entry has certainly not been written, and never will be.
-func (r *rounds) commit(ctx context.Context, tx *client.Tx, e *entry) error {
-	if err := errors.Join(putEntry(tx, e), r.turn.end(tx)); err != nil {
-		return err
-	}
-	return commitAndSettle(ctx, r.kv, tx)
-}
-
-// commitAndSettle commits a transaction, and tries to find out an unknown outcome.
-func commitAndSettle(ctx context.Context, kv *client.Client, tx *client.Tx) error {
-	err := tx.Commit(ctx)
-	if !client.IsOutcomeUnknown(err) {
-		return err
-	}
-
-	committed, err := kv.Settle(ctx, err)
-	if err == nil && committed == 0 {
-		return client.ErrConflict
-	}
-	return err
+	st.cache.limit = r.cacheBytes
+	r.totals.reloads.Add(1)
+	return r.update(func(current *state) *state {
+		if current == nil {
+			return st
+		}
+		return st.followedBy(current.entries...) // commits and pushes have continued meanwhile
+	}), nil
 }

@@ -35,7 +35,7 @@ type txnResult struct {
 }
 
 // enqueue queues transactions in order on a stepped store. The function runs rounds until all are done.
-func enqueue(s *testStore, loop *rounds, requests ...*pb.TxnRequest) func() []txnResult {
+func enqueue(s *testStore, loop *writer, requests ...*pb.TxnRequest) func() []txnResult {
 	results := make([]txnResult, len(requests))
 	var callers sync.WaitGroup
 	for i, req := range requests {
@@ -44,8 +44,8 @@ func enqueue(s *testStore, loop *rounds, requests ...*pb.TxnRequest) func() []tx
 	}
 
 	return func() []txnResult {
-		for len(s.queue.writes) > 0 {
-			must(loop.round(s.t.Context()))
+		for s.queue.hasWrites() {
+			must(loop.step(s.t.Context()))
 		}
 		callers.Wait()
 		return results
@@ -101,14 +101,15 @@ func TestLateWriteThatChangesNothingIsNotStale(t *testing.T) {
 	s, loop := r.stepped(client.Options{})
 	other := r.manual()
 	other.put("k", "old")
-	must(loop.round(t.Context()))
+	require.NoError(t, loop.rounds.round(t.Context()))
 
 	finish := make(chan func() []txnResult, 1)
 	s.link.afterScan.Store(new(sync.OnceFunc(func() {
 		other.put("k", "new")
 		finish <- enqueue(s, loop, create("k", "v"))
 	})))
-	must(loop.round(t.Context()))
+	loop.turn.losses = 1 // so that it takes a step without writes
+	must(loop.step(t.Context()))
 
 	require.Equal(t, "new", string((<-finish)()[0].Responses[0].GetResponseRange().Kvs[0].Value))
 }
@@ -147,7 +148,7 @@ func TestFailedWriteLeavesNothingInItsBatch(t *testing.T) {
 func TestFetchedValueIsDroppedWhenTheBasePassesIt(t *testing.T) {
 	r := start(t)
 	s, loop := r.stepped(client.Options{})
-	must(loop.round(t.Context()))
+	require.NoError(t, loop.rounds.round(t.Context()))
 	finish := enqueue(s, loop, create("k", "late")) // has fetched that the key is missing
 
 	other := r.manual()
@@ -342,12 +343,12 @@ func TestOutageOfTheScheduler(t *testing.T) {
 func TestTurnEndsWhenItsWriteIsCanceled(t *testing.T) {
 	r := start(t)
 	s, loop := r.stepped(client.Options{})
-	must(loop.round(t.Context()))
+	require.NoError(t, loop.rounds.round(t.Context()))
 	for range lossesBeforeClaim {
 		loop.turn.lost(t.Context(), s.kv, 1, time.Second)
 	}
 	require.Len(t, r.rows(turnPrefix), 1)
 
-	must(loop.round(t.Context()))
+	must(loop.step(t.Context()))
 	require.Empty(t, r.rows(turnPrefix))
 }

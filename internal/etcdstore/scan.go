@@ -11,6 +11,14 @@ import (
 // scan visits the rows of a state in [r.From, r.To) in order, until visit returns false. r.Limit
 // only says how many rows the caller expects to need.
 func (st *state) scan(ctx context.Context, kv *client.Client, r client.Scan, visit func(row, value []byte) bool) error {
+	return st.overlay(r, visit, func(visit func(row, value []byte) bool) error { return st.scanBase(ctx, kv, r, visit) })
+}
+
+// overlay is like scan, with the rows of the base from scanOlder. That may also pass the rows of any
+// state since the base, because the tail has every row in which those differ.
+func (st *state) overlay(
+	r client.Scan, visit func(row, value []byte) bool, scanOlder func(func(row, value []byte) bool) error,
+) error {
 	if bytes.Compare(r.From, r.To) >= 0 {
 		return nil
 	}
@@ -26,7 +34,7 @@ func (st *state) scan(ctx context.Context, kv *client.Client, r client.Scan, vis
 		return replaced
 	}
 
-	err := st.scanBase(ctx, kv, r, func(row, value []byte) bool {
+	err := scanOlder(func(row, value []byte) bool {
 		if replaced := visitTail(row); more && !replaced {
 			more = visit(row, value)
 		}

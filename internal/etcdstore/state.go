@@ -18,13 +18,14 @@ type checkpoint struct {
 	folded  position
 
 	// These are the values at that position.
-	compacted int64
-	upgraded  bool
+	compacted  int64
+	upgraded   bool
+	storedTerm term
 }
 
 func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
 	c := checkpoint{at: tx.StartTS()}
-	values, err := tx.BatchGet(ctx, [][]byte{rowKey(historyPrefix), rowKey(foldPrefix)})
+	values, err := tx.BatchGet(ctx, [][]byte{rowKey(historyPrefix), rowKey(foldPrefix), termRow})
 	if err != nil {
 		return c, err
 	}
@@ -35,6 +36,7 @@ func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
 	if c.history, err = decodeHistory(values[0]); err != nil {
 		return c, err
 	}
+	c.storedTerm = decodeTerm(values[2])
 	_, err = parseMarkedValue(values[1], &c.upgraded, &c.folded.revision, &c.folded.index, &c.compacted)
 	return c, err
 }
@@ -48,8 +50,9 @@ func putFolded(tx *client.Tx, e *entry) error {
 // never changed: change a clone.
 type state struct {
 	position
-	compacted int64
-	upgraded  bool
+	compacted  int64
+	upgraded   bool
+	storedTerm term
 
 	base    checkpoint
 	cache   *rowCache              // has rows of the base
@@ -58,12 +61,13 @@ type state struct {
 	size    int                    // of the entries
 
 	lastEntry *entry // leads to position; loadState leaves it nil if it is folded
+	pending   *entry // the entry of a batch, which is not in entries yet
 }
 
 // loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
 func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, error) {
 	st := &state{
-		position: base.folded, compacted: base.compacted, upgraded: base.upgraded,
+		position: base.folded, compacted: base.compacted, upgraded: base.upgraded, storedTerm: base.storedTerm,
 		base: base, cache: newRowCache(base),
 		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
 	}
@@ -81,8 +85,8 @@ func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, err
 	return st, nil
 }
 
-// clone takes constant time. The clone is valid as long as st does not change. Only one clone at a
-// time may add entries, because they share the list's array.
+// clone takes constant time. The clone is valid as long as st does not change. Only the clone that
+// replaces st may add entries, because they share the list's array.
 func (st *state) clone() *state {
 	next := *st
 	tail := *st.tail // Clone writes to its receiver, which other goroutines may be reading
@@ -98,7 +102,35 @@ func (st *state) apply(e *entry) {
 
 	st.entries, st.lastEntry = append(st.entries, e), e
 	st.position, st.compacted, st.upgraded = e.to, e.compacted, e.upgraded
+	st.storedTerm = termAfter(st.storedTerm, e)
 	st.size += e.size
+}
+
+// followedBy returns the state after those of the entries that continue it. The state may be nil.
+//
+// A position alone does not identify an entry's predecessor, if the journal has gone back since.
+func (st *state) followedBy(entries ...*entry) *state {
+	next := st
+	for _, e := range entries {
+		if st == nil || e.from != next.position || e.previous != next.lastEntry.start || e.history != st.base.history.id {
+			continue
+		}
+
+		if next == st {
+			next = st.clone()
+		}
+		next.apply(e)
+	}
+	return next
+}
+
+// entriesSince returns the entries that an earlier state lacks. If st does not have all of them, it
+// returns only the last.
+func (st *state) entriesSince(last *state) (_ []*entry, complete bool) {
+	if last == nil || last.base.history != st.base.history || last.index < st.base.folded.index {
+		return []*entry{st.lastEntry}, false
+	}
+	return st.entriesAfter(last.position), true
 }
 
 // entriesAfter returns the entries that follow p, which must not precede the base.
@@ -129,15 +161,18 @@ func (st *state) withBase(base checkpoint) *state {
 // first. The revision must not precede the base.
 func (st *state) changesAfter(revision int64) iter.Seq[*change] {
 	return func(yield func(*change) bool) {
-		for _, e := range slices.Backward(st.entries) {
+		visit := func(e *entry) (more bool) {
 			for _, c := range slices.Backward(e.changes) {
 				if c.revision > revision && c.revision <= st.revision && !yield(c) {
-					return
+					return false
 				}
 			}
-			if e.from.revision <= revision {
-				return
-			}
+			return e.from.revision > revision
+		}
+
+		more := st.pending == nil || visit(st.pending)
+		for i := len(st.entries) - 1; more && i >= 0; i-- {
+			more = visit(st.entries[i])
 		}
 	}
 }

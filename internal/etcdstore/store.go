@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +23,7 @@ import (
 type Options struct {
 	Client    *client.Client    // works in the keyspace; the caller closes it after the store
 	Scheduler *scheduler.Client // reports recoveries, and names the regions for parallel counts
+	Peers     *Peers            // without them, the Store always writes by itself
 	Logger    *slog.Logger
 
 	// LifeTime returns the cluster's gc.life-time, or 0 while that is unknown. The store compacts the
@@ -39,6 +42,8 @@ type Options struct {
 // After a context's error or a *client.OutcomeUnknown, a write may have taken effect. After any other
 // error it has not.
 type Store struct {
+	id         int64
+	peers      *Peers
 	kv         *client.Client
 	scheduler  *scheduler.Client
 	log        *slog.Logger
@@ -47,25 +52,34 @@ type Store struct {
 
 	boundsTimeout time.Duration // after which a count does without the bounds of regions
 
-	// Only rounds replace the state. It is nil while the keyspace cannot be served.
+	// Only update replaces the state. It is nil while the keyspace cannot be served.
 	current    atomic.Pointer[state]
+	publisher  publisher
 	nextBase   atomic.Pointer[checkpoint] // for the next round
 	mustReload atomic.Bool
 	head       headPublisher
 	followers  atomic.Int64
 
-	recoveredAt atomic.Uint64 // see NoteRecovery
+	lastResult  atomic.Pointer[roundResult]
+	lastWritten atomic.Pointer[entry] // it may not have committed
+	recoveredAt atomic.Uint64         // see NoteRecovery
 
-	queue             queue
-	roundDue, foldDue signal
+	route                      atomic.Pointer[route]
+	resigned                   atomic.Bool
+	ownWrites                  atomic.Int64 // since the last decision about the placement
+	termBegan, otherWriterSeen moment
 
-	readers  *semaphore.Weighted
-	revokers *semaphore.Weighted
-	past     pastStates
-	counts   knownCounts
-	expiry   expiry
-	totals   struct{ rounds, commits, conflicts, folds, reloads, expired, panics atomic.Uint64 }
-	panicLog rate.Sometimes
+	queue                                               queue
+	roundDue, writeDue, foldDue, expiryDue, termChanged signal
+
+	readers   *semaphore.Weighted
+	revokers  *semaphore.Weighted
+	past      pastStates
+	counts    knownCounts
+	expiry    expiry
+	deadlines deadlines
+	totals    struct{ rounds, commits, conflicts, folds, reloads, expired, panics, forwarded atomic.Uint64 }
+	panicLog  rate.Sometimes
 
 	stop  context.CancelFunc
 	loops sync.WaitGroup
@@ -77,23 +91,41 @@ func Open(o Options) *Store {
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
 
-	s.loops.Go(func() { (&rounds{Store: s}).run(ctx) })
+	rounds := newRounds(s)
+	s.loops.Go(func() { rounds.run(ctx) })
+	s.loops.Go(func() { (&writer{Store: s, rounds: rounds}).run(ctx) })
+	if s.peers != nil {
+		s.loops.Go(func() { (&electionLoop{Store: s}).run(ctx) })
+	}
+
+	tick := func(context.Context, *state) error {
+		s.expiry.tick()
+		return nil
+	}
+	s.loops.Go(func() { s.repeat(ctx, "notice pauses", expiryTick, nil, tick) })
 	s.loops.Go(func() { s.repeat(ctx, "fold", foldTick, s.foldDue, (&folder{Store: s}).step) })
 	s.loops.Go(func() { s.repeat(ctx, "trim", trimTick, nil, (&trimmer{Store: s}).step) })
-	s.loops.Go(func() { s.repeat(ctx, "expire leases", expiryTick, nil, s.expireLeases) })
+	s.loops.Go(func() { s.repeat(ctx, "expire leases", expiryTick, s.expiryDue, s.expireLeases) })
 	return s
 }
 
 func newStore(o Options) *Store {
 	s := &Store{
+		id: 1 + rand.Int64N(math.MaxInt64), peers: o.Peers,
 		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime, cacheBytes: o.CacheBytes,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
-		roundDue: make(signal, 1), foldDue: make(signal, 1),
+		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),
+		expiryDue: make(signal, 1), termChanged: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
 		expiry: expiry{now: time.Now}, boundsTimeout: time.Second,
 		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
-	s.head.publish(&state{compacted: neverCompacted}, nil)
+	if s.lifeTime == nil {
+		s.lifeTime = func() time.Duration { return 0 }
+	}
+
+	s.setRoute(term{}, nil)
+	s.head.setState(&state{compacted: neverCompacted})
 	s.expiry.noteOutage()
 	return s
 }
@@ -104,8 +136,8 @@ func (s *Store) Close() {
 	s.loops.Wait()
 
 	s.queue.close()
-	s.current.Store(nil)
-	s.head.publish(nil, rpctypes.ErrGRPCStopped)
+	s.update(func(*state) *state { return nil })
+	s.report(roundLoop, rpctypes.ErrGRPCStopped)
 }
 
 // repeat runs a task at every tick, and when it is due, while the store has a state.
@@ -148,18 +180,25 @@ func (s signal) raise() {
 	}
 }
 
-func (s signal) clear() {
-	select {
-	case <-s:
-	default:
+// moment is a time that several goroutines share. The zero value is long ago.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) set(t time.Time) { m.at.Store(&t) }
+
+func (m *moment) elapsed() time.Duration {
+	if at := m.at.Load(); at != nil {
+		return time.Since(*at)
 	}
+	return math.MaxInt64
 }
 
 // Stats counts the work of a Store since it was opened.
 type Stats struct {
-	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases, Panics uint64
+	Rounds, Commits, Conflicts, Folds, Reloads, ExpiredLeases, Panics, Forwarded uint64
 
-	TailBytes int // of the changes that it has in memory now
+	TailBytes int  // of the changes that it has in memory now
+	Sequencer bool // it is the keyspace's sequencer, as far as it knows
+	Contested bool // gateways of the keyspace cannot reach each other
 }
 
 // Stats returns the present counts.
@@ -168,10 +207,10 @@ func (s *Store) Stats() Stats {
 	stats := Stats{
 		Rounds: t.rounds.Load(), Commits: t.commits.Load(), Conflicts: t.conflicts.Load(),
 		Folds: t.folds.Load(), Reloads: t.reloads.Load(), ExpiredLeases: t.expired.Load(),
-		Panics: t.panics.Load(),
+		Panics: t.panics.Load(), Forwarded: t.forwarded.Load(),
 	}
 	if st := s.current.Load(); st != nil {
-		stats.TailBytes = st.size
+		stats.TailBytes, stats.Sequencer, stats.Contested = st.size, s.sequences(st), s.contested(st)
 	}
 	return stats
 }

@@ -25,17 +25,30 @@ type trimmer struct {
 
 	// The two ranges of trim are empty below these rows. A scan there would pass many deleted rows.
 	before, after []byte
+
+	done checkpoint // the base of the last step that has succeeded
 }
 
 func (t *trimmer) step(ctx context.Context, st *state) error {
 	t.past.dropUnused()
-	return errors.Join(t.compactOld(ctx, st), t.trim(ctx, st))
+	if t.subscribed() || st.base.at == t.done.at {
+		return nil
+	}
+
+	err := t.compactOld(ctx, st)
+	if st.base.history != t.done.history || st.base.folded != t.done.folded {
+		err = errors.Join(err, t.trim(ctx, st))
+	}
+	if err == nil {
+		t.done = st.base
+	}
+	return err
 }
 
 // compactOld compacts up to the revision of three quarters of gc.life-time ago. Reads of old revisions
 // need the snapshots of their time, and a compaction never holds back garbage collection.
 func (t *trimmer) compactOld(ctx context.Context, st *state) error {
-	if t.lifeTime == nil || st.compacted == st.revision {
+	if st.compacted == st.revision {
 		return nil
 	}
 	kept := t.lifeTime() / 4 * 3

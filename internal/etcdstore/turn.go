@@ -56,15 +56,21 @@ func (t *turn) end(tx *client.Tx) error {
 	return tx.Delete(rowKey(turnPrefix))
 }
 
-// giveUp ends the store's turn if it has nothing to commit.
-func (t *turn) giveUp(ctx context.Context, tx *client.Tx) {
-	if t.isOwn() && t.end(tx) == nil {
+// isClaiming reports whether the gateway may have a claim that it has not used.
+func (t *turn) isClaiming() bool { return t.losses > 0 }
+
+// giveUp ends the gateway's turn if it has nothing to commit, and reports whether it has used tx.
+func (t *turn) giveUp(ctx context.Context, tx *client.Tx) (used bool) {
+	used = t.isOwn()
+	if used && t.end(tx) == nil {
 		_ = tx.Commit(ctx) // otherwise the claim ends with its time
 	}
-	t.won()
+	t.losses, t.lostTime = 0, 0
+	return used
 }
 
-func (t *turn) won() { t.losses, t.lostTime = 0, 0 }
+// won follows a commit, which has deleted the claim.
+func (t *turn) won() { t.claim, t.losses, t.lostTime = nil, 0, 0 }
 
 // lost records a conflict of the round that began at start, and claims a turn if that is due.
 func (t *turn) lost(ctx context.Context, kv *client.Client, start client.Timestamp, took time.Duration) {

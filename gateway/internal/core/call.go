@@ -39,6 +39,21 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 	return c, nil
 }
 
+// BeginForwarded admits a request of another gateway, or returns nil if it would have to wait. Such
+// requests have their own limit, so that they cannot keep out this gateway's clients.
+func (s *Service) BeginForwarded(requestBytes int64) *Call {
+	if s.forwarded.take(caller.Identity{}) != nil {
+		return nil
+	}
+
+	c := &Call{service: s, place: s.forwarded, request: share{of: s.requests}, response: share{of: s.responses}}
+	if !c.request.try(requestBytes) {
+		c.End()
+		return nil
+	}
+	return c
+}
+
 // Grow adds to the size of the request, and waits like Begin.
 func (c *Call) Grow(ctx context.Context, bytes int64) error {
 	c.requestBytes += max(bytes, 0)

@@ -26,8 +26,8 @@ type Service struct {
 	catalog   *Catalog
 	clients   *clients
 
-	calls, parked, watches, orderedWatches *places
-	requests, responses                    *memory
+	calls, forwarded, parked, watches, orderedWatches *places
+	requests, responses                               *memory
 
 	watching   context.Context
 	endWatches context.CancelFunc
@@ -42,6 +42,7 @@ func New(o Options) *Service {
 		cluster:        &cluster{scheduler: o.Scheduler},
 		catalog:        NewCatalog(o.Scheduler.Catalog),
 		calls:          newPlaces(maxCalls, "requests in progress"),
+		forwarded:      newPlaces(maxCalls, "requests of other gateways"),
 		parked:         newPlaces(maxParked, "etcd streams and waiting locks"),
 		watches:        newPlaces(maxWatches, "watches"),
 		orderedWatches: newPlaces(maxOrderedWatches, "watches of whole transactions"),

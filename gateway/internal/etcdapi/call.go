@@ -49,7 +49,7 @@ func (c *call) admit(ctx context.Context) (err error) {
 	if err := c.authorize(ctx, keyspace.Read); err != nil {
 		return err
 	}
-	return c.endpoint.throttle(ctx)
+	return c.throttle(ctx)
 }
 
 // end releases the call's memory. err has been translated.

@@ -202,7 +202,12 @@ func TestTheQuotaCountsRequestsWithinStreams(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
+	c, ctx := e.newCall(ctx, caller.Identity{}, 1)
 	s := grpcStream{ServerStream: endlessStream{}, ctx: ctx, endpoint: e, duplex: true}
 	assert.NoError(t, s.RecvMsg(nil))
 	assert.Equal(t, rpctypes.ErrGRPCRequestTooManyRequests, s.RecvMsg(nil))
+
+	c.method = e.methods[pb.Lease_LeaseKeepAlive_FullMethodName]
+	assert.NoError(t, c.throttle(ctx), "a stream of renewals begins at once")
+	assert.NoError(t, s.RecvMsg(nil), "and so does each renewal")
 }

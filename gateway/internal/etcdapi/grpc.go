@@ -168,7 +168,7 @@ func (s *grpcStream) RecvMsg(m any) error {
 	if err := s.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	return s.endpoint.pace(s.ctx)
+	return callOf(s.ctx).pace(s.ctx)
 }
 
 func (s *grpcStream) SendMsg(m any) error {

@@ -92,6 +92,7 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 	if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/v3/") {
 		return noJSONRoute(r)
 	}
+	x.call.method = e.methods[jsonStreams[r.URL.Path]] // a unary route sets it later
 	if err := x.call.admit(ctx); err != nil {
 		return err
 	}

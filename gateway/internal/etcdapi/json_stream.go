@@ -25,7 +25,6 @@ var jsonStreams = map[string]string{
 }
 
 func (x *jsonExchange) serveStream(ctx context.Context, name string) error {
-	x.call.method = x.call.endpoint.methods[name]
 	ctx, err := runtime.AnnotateIncomingContext(ctx, x.routes, x.request, name)
 	if err != nil {
 		return err
@@ -112,7 +111,7 @@ func (s *jsonStream) RecvMsg(m any) error {
 	if err := jsonFormat.UnmarshalOptions.Unmarshal(object, m.(proto.Message)); err != nil {
 		return unreadable(err)
 	}
-	return s.exchange.call.endpoint.pace(s.ctx)
+	return s.exchange.call.pace(s.ctx)
 }
 
 func (s *jsonStream) SendMsg(m any) error {

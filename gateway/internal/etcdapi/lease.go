@@ -9,10 +9,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
 
-// maxRenewals limits the renewals in flight on one stream. A renewal is a write, and a client
-// renews all its leases on one stream, so they must share commits.
-const maxRenewals = 256
-
 // leaseService implements etcd's service Lease.
 type leaseService struct {
 	pb.UnimplementedLeaseServer
@@ -40,57 +36,86 @@ func (s leaseService) LeaseLeases(ctx context.Context, r *pb.LeaseLeasesRequest)
 	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).LeaseLeases)
 }
 
-// renewal has its result once done is closed.
-type renewal struct {
-	done     chan struct{}
-	response *pb.LeaseKeepAliveResponse
-	err      error
-}
-
-func startRenewal(ctx context.Context, store *etcdstore.Store, id int64) *renewal {
-	r := &renewal{done: make(chan struct{})}
-	go func() {
-		defer close(r.done)
-		r.response, r.err = runStep(ctx, &pb.LeaseKeepAliveRequest{ID: id}, store.LeaseRenew)
-	}()
-	return r
-}
-
-// LeaseKeepAlive renews leases concurrently, and responds in the order of the requests.
+// LeaseKeepAlive responds in the order of the requests. A client renews all its leases on one stream,
+// so the requests that arrive during one call of the store share the next.
 func (s leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	store, err := s.storeFor(stream.Context())
 	if err != nil {
 		return err
 	}
 
-	renewals := make(chan *renewal, maxRenewals)
+	q := &renewalQueue{filled: newWakeup(), drained: newWakeup()}
 	receive := func(ctx context.Context) error {
-		finish := sync.OnceFunc(func() { close(renewals) })
-		err := receiveAll(ctx, stream.Recv, func(r *pb.LeaseKeepAliveRequest) {
-			select {
-			case renewals <- startRenewal(ctx, store, r.ID):
-			case <-ctx.Done():
-			}
-		}, finish)
-
-		// Closing the channel at once would let send end the stream without the error.
-		context.AfterFunc(ctx, finish)
-		return err
+		return receiveAll(ctx, stream.Recv, func(r *pb.LeaseKeepAliveRequest) { q.add(ctx, r.ID) }, q.close)
 	}
 
-	send := func(context.Context) error {
-		for r := range renewals {
-			<-r.done
-			if r.err != nil {
-				return r.err
-			}
-
-			s.completeHeader(r.response.Header)
-			if err := stream.Send(r.response); err != nil {
+	send := func(ctx context.Context) error {
+		for await(ctx, q.filled) {
+			ids, closed := q.take()
+			if err := s.renew(ctx, store, ids, stream.Send); err != nil || closed {
 				return err
 			}
 		}
-		return nil
+		return ctx.Err()
 	}
 	return runStream(stream.Context(), store, receive, send)
+}
+
+func (s leaseService) renew(
+	ctx context.Context, store *etcdstore.Store, ids []int64, send func(*pb.LeaseKeepAliveResponse) error,
+) error {
+	renewed, err := runStep(ctx, ids, store.RenewLeases)
+	if err != nil {
+		return err
+	}
+
+	header := s.backend.header(renewed.Revision)
+	for i, id := range ids {
+		if err := send(&pb.LeaseKeepAliveResponse{Header: header, ID: id, TTL: renewed.TTLs[i]}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxQueuedRenewals limits the requests that a stream has read ahead. etcd's client sends each
+// overdue renewal again twice a second, and those of other leases must not wait behind the copies.
+const maxQueuedRenewals = 1 << 16
+
+// renewalQueue has the ids of a stream's requests. Unlike a channel, it takes memory only as needed.
+type renewalQueue struct {
+	filled, drained wakeup
+
+	mu     sync.Mutex
+	ids    []int64
+	closed bool
+}
+
+func (q *renewalQueue) add(ctx context.Context, id int64) {
+	q.mu.Lock()
+	q.ids = append(q.ids, id)
+	full := len(q.ids) >= maxQueuedRenewals
+	q.mu.Unlock()
+
+	q.filled.signal()
+	if full {
+		await(ctx, q.drained)
+	}
+}
+
+func (q *renewalQueue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	q.closed = true
+	q.filled.signal()
+}
+
+func (q *renewalQueue) take() (ids []int64, closed bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	ids, q.ids = q.ids, nil
+	q.drained.signal()
+	return ids, q.closed
 }

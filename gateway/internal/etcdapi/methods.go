@@ -19,6 +19,8 @@ type rule struct {
 	waits bool           // it has no timeout, and ends when its caller is no longer allowed
 }
 
+const keepAliveName = "lease_keep_alive"
+
 // rules has every method that is served.
 var rules = map[string]rule{
 	"/etcdserverpb.KV/Range":       {"range", keyspace.Read, false},
@@ -31,7 +33,7 @@ var rules = map[string]rule{
 
 	"/etcdserverpb.Lease/LeaseGrant":      {"lease_grant", keyspace.Write, false},
 	"/etcdserverpb.Lease/LeaseRevoke":     {"lease_revoke", keyspace.Write, false},
-	"/etcdserverpb.Lease/LeaseKeepAlive":  {"lease_keep_alive", keyspace.Write, true},
+	"/etcdserverpb.Lease/LeaseKeepAlive":  {keepAliveName, keyspace.Write, true},
 	"/etcdserverpb.Lease/LeaseTimeToLive": {"lease_time_to_live", keyspace.Read, false},
 	"/etcdserverpb.Lease/LeaseLeases":     {"lease_list", keyspace.Read, false},
 

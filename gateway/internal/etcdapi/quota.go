@@ -57,9 +57,18 @@ func limiterFor(q keyspace.Quota, last *rate.Limiter) *rate.Limiter {
 	}
 }
 
+// limiter returns the quota of requests for the call, or nil. Renewals have none: a lease would end
+// while its renewal waits behind other calls.
+func (c *call) limiter() *rate.Limiter {
+	if c.method != nil && c.method.name == keepAliveName {
+		return nil
+	}
+	return c.endpoint.view.Load().limiter
+}
+
 // throttle applies the quota of requests. Stores see only one request for a whole batch of calls.
-func (e *endpoint) throttle(ctx context.Context) error {
-	limiter := e.view.Load().limiter
+func (c *call) throttle(ctx context.Context) error {
+	limiter := c.limiter()
 	if limiter == nil || limiter.Allow() {
 		return nil
 	}
@@ -74,9 +83,9 @@ func (e *endpoint) throttle(ctx context.Context) error {
 }
 
 // pace applies the quota to a request within a stream. It only delays, because an error would end the
-// stream's other watches or leases.
-func (e *endpoint) pace(ctx context.Context) error {
-	if limiter := e.view.Load().limiter; limiter != nil && limiter.Wait(ctx) != nil {
+// stream's other watches.
+func (c *call) pace(ctx context.Context) error {
+	if limiter := c.limiter(); limiter != nil && limiter.Wait(ctx) != nil {
 		return rpctypes.ErrGRPCRequestTooManyRequests // the stream ends earlier
 	}
 	return nil

@@ -25,8 +25,7 @@ type schedulerPoller struct {
 	*Server
 	catalog, sizes, gateways *poller
 
-	lifeTime  atomic.Int64
-	published *keyspace.Catalog // from which the endpoints last got their views
+	lifeTime atomic.Int64
 }
 
 func newSchedulerPoller(s *Server) *schedulerPoller {
@@ -52,7 +51,7 @@ func (p *schedulerPoller) pollCatalog(context.Context) {
 		p.closeEndpoints(errNoCatalog)
 	case err != nil:
 		p.closeEndpoints(status.Errorf(codes.Unavailable, "flotilla: the scheduler rejects the gateway: %v", err))
-	case c != p.published:
+	case c != p.published.Load():
 		p.publishCatalog(c)
 	}
 }
@@ -61,7 +60,7 @@ func (p *schedulerPoller) publishCatalog(c *keyspace.Catalog) {
 	ctx, cancel := context.WithTimeout(p.ctx, pollTimeout)
 	defer cancel()
 
-	p.published = c
+	p.published.Store(c)
 	for _, e := range p.endpoints {
 		v := e.viewOf(ctx, c)
 		e.publish(v)

@@ -3,7 +3,9 @@ package etcdapi
 import (
 	"context"
 	"log/slog"
+	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -32,6 +36,9 @@ type Options struct {
 	Idle      time.Duration // after which an HTTP connection without requests is closed
 	Stall     time.Duration // allowed for each piece of a message
 
+	PeerAddr      string            // at which other gateways reach ServePeer
+	PeerTransport http.RoundTripper // to other gateways, including the credentials
+
 	CacheBytes int // for keys; each endpoint gets an equal share
 }
 
@@ -52,6 +59,8 @@ type Server struct {
 	metrics         *metrics
 	endpoints       []*endpoint
 	schedulerPoller *schedulerPoller
+	published       atomic.Pointer[keyspace.Catalog] // from which the endpoints last got their views
+	peers           *etcdstore.Peers
 	arriving        chan struct{}       // has an element for each large request that waits for memory
 	lists           *semaphore.Weighted // limits the RangeStreams
 
@@ -64,6 +73,7 @@ type Server struct {
 func Start(o Options) *Server {
 	s := &Server{o: o, metrics: newMetrics(o.Registry), arriving: make(chan struct{}, maxArriving)}
 	s.lists = semaphore.NewWeighted(maxLists(o.Service))
+	s.peers = s.newPeers()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if len(o.Endpoints) == 0 {
 		return s
@@ -89,6 +99,11 @@ func (s *Server) Stop(ctx context.Context) {
 
 	// The stores stay open meanwhile, so that a lock that has waited can delete its key.
 	var draining sync.WaitGroup
+	draining.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+		defer cancel()
+		s.peers.Leave(ctx)
+	})
 	for _, e := range s.endpoints {
 		e.stopping.Store(true)
 		e.recheckParked()

@@ -147,7 +147,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 
 	store := etcdstore.Open(etcdstore.Options{
 		Client: kv, Scheduler: s.o.Scheduler, LifeTime: s.schedulerPoller.gcLifeTime, Logger: e.log,
-		CacheBytes: s.o.CacheBytes / len(s.o.Endpoints),
+		CacheBytes: s.o.CacheBytes / len(s.o.Endpoints), Peers: s.peers,
 	})
 	open, end := context.WithCancel(s.ctx)
 	s.tasks.Go(func() {
@@ -165,6 +165,7 @@ func (e *endpoint) publish(next *view) {
 	last := e.view.Swap(next)
 	e.recheckParked()
 	if last.binding != nil && last.binding != next.binding {
+		last.binding.store.Resign()
 		last.binding.retire()
 	}
 

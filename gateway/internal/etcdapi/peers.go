@@ -1,0 +1,93 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// leaveTimeout is how long a gateway that stops waits for others to take over its keyspaces.
+const leaveTimeout = 2 * time.Second
+
+var errNoGateway = errors.New("the certificate is not in the schedulers' security.cert-gateway-cn")
+
+func (s *Server) newPeers() *etcdstore.Peers {
+	admit := func(requestBytes int) etcdstore.Admission {
+		if c := s.o.Service.BeginForwarded(int64(requestBytes)); c != nil {
+			return c
+		}
+		return nil
+	}
+	return etcdstore.NewPeers(etcdstore.PeerOptions{Addr: s.o.PeerAddr, Dial: s.dialPeer, Admit: admit})
+}
+
+// ServePeer serves the link that another gateway has requested on this gateway's own port.
+func (s *Server) ServePeer(w http.ResponseWriter, r *http.Request) {
+	who := caller.Identify(security.HTTPCertificate(r))
+	if err := s.checkPeer(who); err != nil {
+		http.Error(w, err.Error(), http.StatusForbidden)
+		return
+	}
+
+	if conn, err := peerlink.Accept(w); err == nil { // otherwise the other gateway has gone
+		s.peers.Serve(s.ctx, &peerConn{conn, s, who})
+	}
+}
+
+func (s *Server) dialPeer(ctx context.Context, addr string) (io.ReadWriteCloser, error) {
+	scheme := "http://"
+	if s.o.TLS.Enabled() {
+		scheme = "https://"
+	}
+
+	conn, secure, err := peerlink.Dial(ctx, s.o.PeerTransport, scheme+addr)
+	if err != nil {
+		return nil, err
+	}
+
+	var who caller.Identity
+	if secure != nil {
+		who = caller.Identify(secure.PeerCertificates[0])
+	}
+	if err := s.checkPeer(who); err != nil {
+		_ = conn.Close() // nothing was sent
+		return nil, err
+	}
+	return &peerConn{conn, s, who}, nil
+}
+
+// checkPeer returns nil for a gateway. Without TLS, nobody has an identity, or needs a permission.
+func (s *Server) checkPeer(who caller.Identity) error {
+	switch c := s.published.Load(); {
+	case c == nil:
+		return errors.New("the gateway does not serve etcd's API")
+	case !s.o.TLS.Enabled():
+		return nil
+	case c.Roles == nil || !who.IsGateway(&security.TLS{GatewayCN: c.Roles.Gateways}):
+		return errNoGateway
+	default:
+		return c.CheckCertificates(keyspace.Caller{Serial: who.Serial()})
+	}
+}
+
+// peerConn checks the other gateway again at each read, because a link may outlast a revocation.
+type peerConn struct {
+	io.ReadWriteCloser
+	server *Server
+	who    caller.Identity
+}
+
+func (c *peerConn) Read(p []byte) (int, error) {
+	if err := c.server.checkPeer(c.who); err != nil {
+		return 0, err
+	}
+	return c.ReadWriteCloser.Read(p)
+}

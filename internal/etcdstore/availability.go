@@ -1,0 +1,113 @@
+package etcdstore
+
+import "time"
+
+const (
+	// outage is the delay from which a Store assumes that clients could not renew their leases.
+	outage = 2 * time.Second
+
+	// maxGrace limits the seconds that a lease gets after an outage.
+	maxGrace = 30
+
+	// delayMemory is how long a slow round or commit makes leases last longer.
+	delayMemory = 5 * time.Second
+
+	// takeoverAllowance is the time in which gateways write the renewals that a broken link has held up.
+	takeoverAllowance = time.Second
+)
+
+// availability is what a Store knows about the delays of renewals. A renewal that was sent in time
+// must not lose against the expiry of its lease, however long it has to wait.
+type availability struct {
+	recovered time.Time // the end of the last outage
+	postponed time.Time // no lease ends before
+
+	delay   time.Duration // the longest of the recent rounds, commits and waits for the writer
+	delayAt time.Time
+
+	lastTick time.Time // shows a pause of the process
+}
+
+func (x *expiry) noteOutage() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.recovered = x.now()
+}
+
+func (x *expiry) noteDelay(d time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	switch now := x.now(); {
+	case d > outage:
+		x.recovered = now
+	case d >= x.recentDelay(now):
+		x.delay, x.delayAt = d, now
+	}
+}
+
+func (a *availability) recentDelay(now time.Time) time.Duration {
+	if now.Sub(a.delayAt) > delayMemory {
+		return 0
+	}
+	return a.delay
+}
+
+// tick must be called every expiryTick.
+func (x *expiry) tick() {
+	x.mu.Lock()
+	late := x.lateness()
+	x.mu.Unlock()
+	x.noteDelay(late)
+
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.lastTick = time.Now()
+}
+
+// lateness returns by how much the next tick is overdue.
+func (a *availability) lateness() time.Duration {
+	if a.lastTick.IsZero() {
+		return 0
+	}
+	return time.Since(a.lastTick) - expiryTick
+}
+
+func (x *expiry) postpone() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.postponed = x.now().Add(takeoverAllowance)
+}
+
+func (x *expiry) availableFor() time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.now().Sub(x.recovered)
+}
+
+// adoptAvailability replaces the Store's own outages, such as its start, by those of the sequencer.
+// No lease would otherwise end while gateways keep restarting in turn.
+func (x *expiry) adoptAvailability(availableFor time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.recovered = x.now().Add(-availableFor)
+}
+
+// commitMargin returns what a new deadline needs beyond commitAllowance to outlast its commit.
+func (x *expiry) commitMargin() time.Duration {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return max(2*x.recentDelay(x.now())-commitAllowance, 0)
+}
+
+// spares reports whether a lease's deadline has not passed, or its holder may have tried in vain to
+// renew it. A renewal waits for the earlier ones of its stream, and so for two delays.
+func (x *expiry) spares(l lease) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	now := x.now()
+	allowance := commitAllowance + 2*max(x.recentDelay(now), x.lateness())
+	grace := time.Duration(min(l.ttl, maxGrace)) * time.Second
+	return l.live() && (l.deadline >= now.Add(-allowance).UnixMilli() || now.Sub(x.recovered) < grace || now.Before(x.postponed))
+}
