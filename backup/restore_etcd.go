@@ -10,9 +10,11 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // A keyspace of etcd's API is restored in four steps, during which gateways may run:
@@ -215,6 +217,9 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 					return err
 				}
 			}
+			if err := r.upgradeEtcd(ctx, c, name); err != nil {
+				return err
+			}
 			revision, err = etcdstore.Restart(ctx, c)
 			return err
 		})
@@ -223,4 +228,19 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 		return 0, nil
 	}
 	return revision, err
+}
+
+// upgradeEtcd upgrades a keyspace in a new cluster. Elsewhere it keeps the backup's format.
+func (r *restoration) upgradeEtcd(ctx context.Context, c *client.Client, name string) error {
+	var gateways *admin.Gateways
+	err := r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
+		gateways, _, err = api.Gateways(ctx)
+		return err
+	})
+	if err != nil || !etcdupgrade.IsAutomatic(gateways, name) {
+		return err
+	}
+
+	_, err = etcdstore.Upgrade(ctx, c)
+	return err
 }

@@ -78,6 +78,10 @@ func TestAnEtcdKeyspaceIsRestoredToAnyMoment(t *testing.T) {
 		_, _, err := restored.Events(t.Context(), newest)
 		require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
 		newest = restored.put("k", "later")
+
+		upgraded, err := etcdstore.IsUpgraded(t.Context(), restored.kv)
+		require.NoError(t, err)
+		require.True(t, upgraded, "the cluster is new")
 	}
 }
 

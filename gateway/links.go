@@ -13,6 +13,7 @@ import (
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -51,7 +52,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	host, _ := os.Hostname() // without one, the address serves
 	leader, _ := s.scheduler.LeaderAddr(ctx)
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
-	source.Etcd = s.advertisedEtcd()
+	source.Etcd, source.EtcdFormat = s.advertisedEtcd(), etcdupgrade.Format
 	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
 
 	var state reach

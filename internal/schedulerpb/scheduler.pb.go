@@ -34,7 +34,9 @@ type ReportLinksRequest struct {
 	ClientPorts []uint64 `protobuf:"varint,6,rep,packed,name=client_ports,json=clientPorts,proto3" json:"client_ports,omitempty"`
 	PeerPorts   []uint64 `protobuf:"varint,7,rep,packed,name=peer_ports,json=peerPorts,proto3" json:"peer_ports,omitempty"`
 	// The host:port at which a gateway serves etcd's API, by the name of the keyspace.
-	Etcd          map[string]string `protobuf:"bytes,8,rep,name=etcd,proto3" json:"etcd,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Etcd map[string]string `protobuf:"bytes,8,rep,name=etcd,proto3" json:"etcd,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The newest format of such keyspaces that a gateway reads. 0.4.0 does not send it.
+	EtcdFormat    uint64 `protobuf:"varint,9,opt,name=etcd_format,json=etcdFormat,proto3" json:"etcd_format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -123,6 +125,13 @@ func (x *ReportLinksRequest) GetEtcd() map[string]string {
 		return x.Etcd
 	}
 	return nil
+}
+
+func (x *ReportLinksRequest) GetEtcdFormat() uint64 {
+	if x != nil {
+		return x.EtcdFormat
+	}
+	return 0
 }
 
 type ReportLinksResponse struct {
@@ -441,7 +450,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xeb\x02\n" +
+	"pdpb.proto\"\x8c\x03\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -453,7 +462,9 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\fclient_ports\x18\x06 \x03(\x04R\vclientPorts\x12\x1d\n" +
 	"\n" +
 	"peer_ports\x18\a \x03(\x04R\tpeerPorts\x12:\n" +
-	"\x04etcd\x18\b \x03(\v2&.flotilla.ReportLinksRequest.EtcdEntryR\x04etcd\x1a7\n" +
+	"\x04etcd\x18\b \x03(\v2&.flotilla.ReportLinksRequest.EtcdEntryR\x04etcd\x12\x1f\n" +
+	"\vetcd_format\x18\t \x01(\x04R\n" +
+	"etcdFormat\x1a7\n" +
 	"\tEtcdEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +

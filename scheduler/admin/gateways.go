@@ -9,6 +9,10 @@ import (
 // Gateways lists the gateways that have reported to the present leader within ten minutes.
 type Gateways struct {
 	Gateways []Gateway `json:"gateways"`
+
+	// InitialEtcdFormat is the EtcdFormat of the release that has created the cluster. New keyspaces
+	// of etcd's API get that format.
+	InitialEtcdFormat uint64 `json:"initial_etcd_format,omitempty"`
 }
 
 // Gateway describes a gateway by its last report.
@@ -20,6 +24,9 @@ type Gateway struct {
 
 	// Etcd has the host:port at which it serves etcd's API, by the name of the keyspace.
 	Etcd map[string]string `json:"etcd,omitempty"`
+
+	// EtcdFormat is the newest format of such keyspaces that it reads, or 0 for release 0.4.0.
+	EtcdFormat uint64 `json:"etcd_format,omitempty"`
 }
 
 // Gateways returns the gateways that have reported recently.

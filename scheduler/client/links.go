@@ -16,6 +16,9 @@ type LinkSource struct {
 	// Etcd has the host:port at which a gateway serves etcd's API, by the name of the keyspace.
 	Etcd map[string]string
 
+	// EtcdFormat is the newest format of such keyspaces that the gateway reads.
+	EtcdFormat uint64
+
 	// UnreachableStores, if set, returns the ids of the stores that the process cannot reach. It is
 	// called about once a second and must not block. A store that responds again must leave the
 	// result within three seconds, or its restart is shown as a broken link.
@@ -49,7 +52,7 @@ func (c *Client) sendLinks(ctx context.Context, from LinkSource, r *schedulerpb.
 	l, err := c.tracker.leader(ctx)
 	if err == nil {
 		r.ClusterId, r.FromStore, r.FromGateway = c.ClusterID(), from.Store, from.Gateway
-		r.Etcd = from.Etcd
+		r.Etcd, r.EtcdFormat = from.Etcd, from.EtcdFormat
 		_, err = schedulerpb.NewSchedulerClient(l.conn).ReportLinks(ctx, r)
 	}
 	if err != nil {

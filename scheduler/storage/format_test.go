@@ -18,6 +18,7 @@ func TestFormatIsPinned(t *testing.T) {
 	require.Equal(t, "/flotilla/id", storage.IDPath)
 	require.Equal(t, "/flotilla/timestamp", storage.TimestampPath)
 	require.Equal(t, "/flotilla/bootstrapped", storage.BootstrapPath)
+	require.Equal(t, "/flotilla/etcd_format", storage.EtcdFormatPath)
 	require.Equal(t, "/flotilla/kind", storage.KindPath)
 	require.Equal(t, "/flotilla/store/00000000000000000007", storage.StorePath(7))
 	require.Equal(t, "/flotilla/region/18446744073709551615", storage.RegionPath(math.MaxUint64))

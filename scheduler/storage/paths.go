@@ -36,6 +36,10 @@ const (
 	// without it holds raw keys, because it was created before kinds existed.
 	KindPath = root + "kind"
 
+	// EtcdFormatPath holds the format of new keyspaces of etcd's API. A cluster that 0.4.0 or an
+	// earlier release has bootstrapped lacks it.
+	EtcdFormatPath = root + "etcd_format"
+
 	// LevelPath holds the feature level in force, once that is above 1.
 	LevelPath = root + "level"
 

@@ -79,6 +79,7 @@ func TestUsersImportAndRestoreEtcdKeyspaces(t *testing.T) {
 	c.addEtcdOfShop(t, "source")
 	c.addEtcdOfShop(t, "k8s")
 	source := c.As("shop").KV(client.Options{Keyspace: "source"})
+	require.NoError(t, errorOnly(etcdstore.Upgrade(c.ctx, source)))
 
 	// The second import deletes the rows of the first.
 	var imported *etcdstore.Import

@@ -32,7 +32,7 @@ var prohibitions = []prohibition{
 		"the foundation is below all servers and clients"},
 	{"internal/...", servers + " -raftstore/region",
 		"shared code does not depend on a server"},
-	{"internal/... -internal/bulk -internal/etcdstore -internal/otherhalf", clients,
+	{"internal/... -internal/bulk -internal/etcdstore -internal/etcdupgrade -internal/otherhalf", clients,
 		"the clients build on the shared code"},
 
 	// Consensus and storage.

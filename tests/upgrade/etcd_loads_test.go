@@ -38,8 +38,12 @@ func TestTheLastReleaseStillWritesEtcdKeyspaces(t *testing.T) {
 		"--set", "security.ca-path=" + own.CAPath, "--set", "security.cert-path=" + own.CertPath, "--set", "security.key-path=" + own.KeyPath,
 	}
 	for i, name := range []string{"source", "imported", "restored"} {
-		require.NoError(t, c.CreateEtcdKeyspace(ctx, name))
-		_, err := c.Run(ctx, "access", "grant", "app", "write", "--keyspace", name)
+		// This release's command would upgrade the keyspace, because the cluster is new.
+		create := append([]string{"keyspace", "create", name, "--etcd", "--yes"}, c.Flags()...)
+		out, err := exec.CommandContext(ctx, old, create...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+
+		_, err = c.Run(ctx, "access", "grant", "app", "write", "--keyspace", name)
 		require.NoError(t, err)
 		endpoints[name] = process.Loopback(process.StorePort + offset + 1 + i)
 		args = append(args, "--etcd", name+"="+endpoints[name])

@@ -18,6 +18,8 @@ import (
 //   - Their first and last transactions replace the keyspace's history, which their rows show.
 //   - Between these, gateways do not serve the keyspace, which the row of its history shows.
 //
+// The entry that upgrades a keyspace passes in the first way.
+//
 // This prevents accidents. A user who imitates an import can still damage the keyspace, but could
 // also delete all of its keys through a gateway.
 

@@ -12,7 +12,8 @@ import (
 
 // This is all that stores know of the rows that internal/etcdstore/FORMAT.md describes.
 const (
-	etcdFormat = 1
+	etcdFormat     = 1
+	upgradedFormat = 2 // of entries and the fold row
 
 	foldRow    = 1
 	journalRow = 6
@@ -44,7 +45,7 @@ func isServed(versions client.History) bool {
 }
 
 // replacesHistory reports whether a prewrite has only rows of a transaction that begins an import
-// or a restore, or restarts the history. all is the field of its Request.
+// or a restore, restarts the history or upgrades the keyspace. all is the field of its Request.
 func replacesHistory(p *kvrpcpb.PrewriteRequest, keyspaceID uint32, all bool) bool {
 	prefix := keyspace.Txn.Prefix(keyspaceID)
 
@@ -55,6 +56,7 @@ func replacesHistory(p *kvrpcpb.PrewriteRequest, keyspaceID uint32, all bool) bo
 		put, primary := m.GetOp() == kvrpcpb.Op_Put, bytes.Equal(m.GetKey(), p.PrimaryLock)
 		switch {
 		case put && beginsHistory(bytes.TrimPrefix(m.Key, prefix), m.Value, int64(p.StartVersion)):
+		case put && isUpgrade(bytes.TrimPrefix(m.Key, prefix), m.Value, int64(p.StartVersion)):
 		case mayReserve && primary && put && bytes.HasPrefix(m.Value, []byte{etcdFormat}):
 		case mayReserve && !primary && m.GetOp() == kvrpcpb.Op_Del:
 		default:
@@ -86,13 +88,25 @@ func beginsHistory(row, value []byte, start int64) bool {
 	return false
 }
 
+// isUpgrade reports whether a row is an upgraded entry that names the start of its transaction.
+func isUpgrade(row, value []byte, start int64) bool {
+	if len(row) != journalKeyBytes || row[0] != journalRow {
+		return false
+	}
+
+	var parts, revision, history, named int64
+	entry, _ := parseEtcdValue(value, &parts)
+	_, valid := parseEtcdValue(entry, &revision, &history, &named)
+	return valid && entry[0] == upgradedFormat && named == start
+}
+
 // parseEtcdValue reads the first numbers of a row's value.
 func parseEtcdValue(value []byte, numbers ...*int64) (rest []byte, valid bool) {
-	rest, valid = bytes.CutPrefix(value, []byte{etcdFormat})
-	if !valid {
+	if len(value) == 0 || value[0] != etcdFormat && value[0] != upgradedFormat {
 		return nil, false
 	}
 
+	rest = value[1:]
 	for _, n := range numbers {
 		var size int
 		if *n, size = binary.Varint(rest); size <= 0 {

@@ -28,9 +28,10 @@ type gatewayReports struct {
 }
 
 type gatewayReport struct {
-	received time.Time
-	broken   []finding.Link
-	etcd     map[string]string
+	received   time.Time
+	broken     []finding.Link
+	etcd       map[string]string
+	etcdFormat uint64
 }
 
 // Gateways returns the gateways that have reported recently, sorted by address.
@@ -42,12 +43,12 @@ func (in *Inspector) Gateways() *admin.Gateways {
 	now := in.o.Env.Now()
 	g.forgetOld(now)
 
-	list := &admin.Gateways{Gateways: []admin.Gateway{}}
+	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: in.o.Cluster.InitialEtcdFormat()}
 	for _, address := range slices.Sorted(maps.Keys(g.byAddress)) {
 		report := g.byAddress[address]
 		age := now.Sub(report.received)
 		shown := admin.Gateway{Address: address, AgeSeconds: age.Seconds(), Silent: age > gatewaySilentAfter}
-		shown.Etcd = report.etcd
+		shown.Etcd, shown.EtcdFormat = report.etcd, report.etcdFormat
 		for _, l := range report.broken {
 			shown.Unreachable = append(shown.Unreachable, l.To)
 		}
@@ -56,7 +57,7 @@ func (in *Inspector) Gateways() *admin.Gateways {
 	return list
 }
 
-func (g *gatewayReports) put(now time.Time, address string, broken []finding.Link, etcd map[string]string) {
+func (g *gatewayReports) put(address string, report gatewayReport) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -64,12 +65,12 @@ func (g *gatewayReports) put(now time.Time, address string, broken []finding.Lin
 		g.byAddress = make(map[string]gatewayReport)
 	}
 	if _, known := g.byAddress[address]; !known {
-		g.forgetOld(now)
+		g.forgetOld(report.received)
 		if len(g.byAddress) >= maxLinkReports {
 			return
 		}
 	}
-	g.byAddress[address] = gatewayReport{now, broken, etcd}
+	g.byAddress[address] = report
 }
 
 func (g *gatewayReports) forgetOld(now time.Time) {

@@ -63,7 +63,7 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 
 	in.reported.put(in.o.Env.Now(), from, links)
 	if from.Kind == admin.SubjectGateway {
-		in.gateways.put(in.o.Env.Now(), from.ID, links, r.Etcd)
+		in.gateways.put(from.ID, gatewayReport{in.o.Env.Now(), links, r.Etcd, r.EtcdFormat})
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/kv/client"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // revisionGap separates a keyspace from an etcd that has changed during the import, and may still be
@@ -68,7 +69,7 @@ func (m *etcdMove) run(ctx context.Context) error {
 	if m.dryRun {
 		return m.copyAll(ctx)
 	}
-	return m.AllowingEtcd().WithClient(client.Options{}, m.write)
+	return m.AllowingEtcd().WithClients(m.Timeout, client.Options{}, m.write)
 }
 
 func (m *etcdMove) prepareKeyspace() error {
@@ -84,10 +85,14 @@ func (m *etcdMove) prepareKeyspace() error {
 	return err
 }
 
-func (m *etcdMove) write(ctx context.Context, c *client.Client) (err error) {
+func (m *etcdMove) write(ctx context.Context, pd *scheduler.Client, c *client.Client) (err error) {
 	if m.target, err = etcdstore.BeginImport(ctx, c); err != nil {
 		return err
 	}
+	if err := keyspaces.UpgradeNew(ctx, &m.Cluster, pd, c, m.progress.Notef); err != nil {
+		return err
+	}
+
 	if err := m.copyAll(ctx); err != nil {
 		m.progress.Notef("gateways do not serve keyspace %s until an import has finished; "+
 			"the same command starts over", m.Keyspace)

@@ -121,4 +121,8 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	head, err := late.Sync(ctx)
 	require.NoError(t, err)
 	require.EqualValues(t, 76+revisionGap, head.Compacted)
+
+	upgraded, err := etcdstore.IsUpgraded(ctx, w.cluster.Keyspace("late"))
+	require.NoError(t, err)
+	require.True(t, upgraded, "the cluster is new")
 }

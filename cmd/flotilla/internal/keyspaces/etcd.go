@@ -34,13 +34,14 @@ func starvesEtcd(quota keyspaceadmin.Quota) bool {
 	return quota.Requests > 0 && quota.Requests < minEtcdRequests
 }
 
-// InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them.
-func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string) error {
-	return inEtcd(ctx, cluster, name, func(_ *scheduler.Client, c *client.Client) error {
+// InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them, and calls
+// UpgradeNew.
+func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string, notef func(string, ...any)) error {
+	return inEtcd(ctx, cluster, name, func(pd *scheduler.Client, c *client.Client) error {
 		if err := etcdstore.Create(ctx, c); err != nil {
 			return fmt.Errorf("initialize keyspace %s: %w", name, err)
 		}
-		return nil
+		return UpgradeNew(ctx, cluster, pd, c, notef)
 	})
 }
 
@@ -83,6 +84,15 @@ func inEtcd(
 	})
 }
 
+// withEtcd is like inEtcd with its own time-out, so that the time for a user's answer does not count.
+func (p *commands) withEtcd(name string, do func(context.Context, *scheduler.Client, *client.Client) error) error {
+	return command.Interruptible(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, p.Timeout)
+		defer cancel()
+		return inEtcd(ctx, &p.Cluster, name, func(pd *scheduler.Client, c *client.Client) error { return do(ctx, pd, c) })
+	})
+}
+
 // createEtcd accepts a keyspace that matches the request, because an earlier run may have ended
 // between the two steps.
 func (p *commands) createEtcd(req keyspaceadmin.CreateRequest) error {
@@ -96,7 +106,7 @@ func (p *commands) createEtcd(req keyspaceadmin.CreateRequest) error {
 		}
 
 		if err == nil {
-			err = InitializeEtcd(ctx, &p.Cluster, req.Name)
+			err = InitializeEtcd(ctx, &p.Cluster, req.Name, p.con.Notef)
 		}
 		if err != nil && ctx.Err() != nil {
 			p.con.Notef("keyspace %s is not ready yet; the same command completes it", req.Name)

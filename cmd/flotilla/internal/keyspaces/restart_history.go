@@ -38,7 +38,7 @@ The command asks first. In a script it needs --yes. See docs/build/etcd.md.`,
 			if err := p.confirmRestart(args[0], o.DryRun); err != nil {
 				return err
 			}
-			return command.Interruptible(func(ctx context.Context) error { return p.restart(ctx, args[0], o) })
+			return p.restart(args[0], o)
 		},
 	})
 
@@ -65,11 +65,8 @@ func (p *commands) confirmRestart(name string, dryRun bool) error {
 	return p.requireConsent("Restart the history?")
 }
 
-func (p *commands) restart(ctx context.Context, name string, o etcdstore.RebuildOptions) error {
-	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
-	defer cancel()
-
-	return inEtcd(ctx, &p.Cluster, name, func(pd *scheduler.Client, c *client.Client) error {
+func (p *commands) restart(name string, o etcdstore.RebuildOptions) error {
+	return p.withEtcd(name, func(ctx context.Context, pd *scheduler.Client, c *client.Client) error {
 		catalog, err := pd.Catalog(ctx)
 		if err != nil {
 			return err

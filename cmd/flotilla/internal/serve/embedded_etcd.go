@@ -25,7 +25,9 @@ func ensureEtcdKeyspace(ctx context.Context, cluster *embedded.Cluster) error {
 	if err != nil {
 		return err
 	}
-	return keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace)
+
+	// An old data directory would repeat the advice to upgrade at every start.
+	return keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace, func(string, ...any) {})
 }
 
 // createEtcdKeyspace does nothing if an earlier run has created the keyspace.

@@ -168,7 +168,7 @@ func (a *appAdd) prepareKeyspace(ctx context.Context, api *keyspaceadmin.Client,
 		}
 	}
 	if a.etcd { // also with --keyspace, which is how an interrupted run is completed
-		return keyspaces.InitializeEtcd(ctx, &a.Cluster, name)
+		return keyspaces.InitializeEtcd(ctx, &a.Cluster, name, a.con.Notef)
 	}
 
 	k, _, err := api.Show(ctx, name)
