@@ -68,6 +68,10 @@ func (d *dataServices) serveWatches(ctx context.Context, source eventSource, con
 // handle carries out a request, and ignores one of an unknown kind. It blocks while the client
 // leaves too many responses unread.
 func (s *watchStream) handle(ctx context.Context, r *pb.WatchRequest) {
+	if s.tryCreatePending(ctx, r.GetCreateRequest()) {
+		return
+	}
+
 	// The client may have written or compacted through another gateway just before.
 	if r.GetCreateRequest() != nil || r.GetProgressRequest() != nil {
 		s.hub.sync(ctx)
@@ -86,10 +90,12 @@ func (s *watchStream) tryHandle(r *pb.WatchRequest) bool {
 	defer s.hub.mu.Unlock()
 
 	switch {
-	case s.closed || s.responses >= maxQueuedResponses:
+	case !s.canRespond():
 		return false
 	case r.GetCreateRequest() != nil:
-		s.create(r.GetCreateRequest(), head)
+		if w := s.create(r.GetCreateRequest()); w != nil {
+			s.begin(w, head.Compacted)
+		}
 	case r.GetCancelRequest() != nil:
 		s.cancel(r.GetCancelRequest().WatchId, head)
 	case r.GetProgressRequest() != nil:
@@ -99,7 +105,10 @@ func (s *watchStream) tryHandle(r *pb.WatchRequest) bool {
 	return true
 }
 
-func (s *watchStream) create(r *pb.WatchCreateRequest, head etcdstore.Head) {
+func (s *watchStream) canRespond() bool { return !s.closed && s.responses < maxQueuedResponses }
+
+// create responds to a request. It returns a watch that has yet to begin, or nil after a rejection.
+func (s *watchStream) create(r *pb.WatchCreateRequest) *watch {
 	w := &watch{
 		stream:   s,
 		keys:     watchedKeys(r),
@@ -112,7 +121,7 @@ func (s *watchStream) create(r *pb.WatchCreateRequest, head etcdstore.Head) {
 		prevFrom: math.MaxInt64,
 	}
 	if r.PrevKv {
-		w.prevFrom = head.Compacted + 1
+		w.prevFrom = 0
 	}
 
 	header := s.header(s.hub.revision)
@@ -120,12 +129,17 @@ func (s *watchStream) create(r *pb.WatchCreateRequest, head etcdstore.Head) {
 		s.respond(&pb.WatchResponse{
 			Header: header, WatchId: clientv3.InvalidWatchID, Created: true, Canceled: true, CancelReason: err.Error(),
 		})
-		return
+		return nil
 	}
 	s.respond(&pb.WatchResponse{Header: header, WatchId: w.id, Created: true})
+	return w
+}
 
-	if w.start != 0 && w.start < head.Compacted {
-		s.endCompacted(w, head.Compacted)
+// begin lets a new watch receive events, unless its start is compacted.
+func (s *watchStream) begin(w *watch, compacted int64) {
+	w.prevFrom = max(w.prevFrom, compacted+1)
+	if w.start != 0 && w.start < compacted {
+		s.endCompacted(w, compacted)
 	} else {
 		s.hub.place(w)
 	}
@@ -161,6 +175,7 @@ func (s *watchStream) register(w *watch, id int64) error {
 func (s *watchStream) unregister(w *watch) {
 	s.hub.end(w)
 	delete(s.watches, w.id)
+	delete(s.pending, w)
 	s.hub.watches--
 	s.hub.keyBytes -= w.keys.size()
 }
@@ -182,12 +197,12 @@ func (s *watchStream) endCompacted(w *watch, firstEvent int64) {
 	s.reportProgress()
 }
 
-// reportProgress responds to a pending progress request, once no watch of the stream is behind.
+// reportProgress responds to a progress request, once no watch of the stream is behind or pending.
 //
 // After a reconnection, clients resume all watches of the stream from that revision. So there is no
 // response if it is below the start of one of them.
 func (s *watchStream) reportProgress() {
-	if !s.progressWanted || len(s.behind) > 0 {
+	if !s.progressWanted || len(s.behind) > 0 || len(s.pending) > 0 {
 		return
 	}
 	s.progressWanted = false
@@ -214,7 +229,7 @@ func (s *watchStream) notifyProgress() {
 		return
 	}
 	for _, w := range s.watches {
-		if w.notify && !w.hadEvents && !w.ended && !s.behind[w] && w.start <= s.hub.revision {
+		if w.notify && !w.hadEvents && !w.ended && !s.behind[w] && !s.pending[w] && w.start <= s.hub.revision {
 			s.respond(&pb.WatchResponse{Header: s.header(s.hub.revision), WatchId: w.id})
 		}
 		w.hadEvents = false

@@ -65,6 +65,7 @@ type watchHub struct {
 	current  watchIndex
 
 	watches, keyBytes int
+	pending           int   // the running calls of beginAfterRound
 	retained          int64 // the bytes of all batches that were ever queued
 	lastEviction      int64 // retained at that time
 }
@@ -89,7 +90,7 @@ func (all *watchHubs) open(source eventSource, header func(int64) *pb.ResponseHe
 
 	s := &watchStream{
 		hub: all.hubs[source], header: header,
-		watches: map[int64]*watch{}, behind: map[*watch]bool{},
+		watches: map[int64]*watch{}, behind: map[*watch]bool{}, pending: map[*watch]bool{},
 		filled: newWakeup(), drained: newWakeup(),
 	}
 	s.hub.mu.Lock()
@@ -213,17 +214,17 @@ func (h *watchHub) advance(revision int64) {
 }
 
 // sync waits until the hub has published every write that was complete before the call, unless
-// rounds fail or take too long.
-func (h *watchHub) sync(ctx context.Context) {
+// rounds fail or take too long. It returns the result of its round, if there is one.
+func (h *watchHub) sync(ctx context.Context) (_ etcdstore.Head, ok bool) {
 	if h.source.Head().Err != nil {
-		return
+		return etcdstore.Head{}, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchSyncTimeout)
 	defer cancel()
 
 	head, err := h.source.Sync(ctx)
 	if err != nil {
-		return
+		return etcdstore.Head{}, false
 	}
 	for {
 		h.mu.Lock()
@@ -231,7 +232,7 @@ func (h *watchHub) sync(ctx context.Context) {
 		h.mu.Unlock()
 
 		if revision >= head.Revision || !await(ctx, advanced) {
-			return
+			return head, true
 		}
 	}
 }

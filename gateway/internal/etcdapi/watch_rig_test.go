@@ -27,6 +27,9 @@ type memorySource struct {
 	hung      int64 // reads below it do not return
 	read      int   // the events that were returned
 	followers int
+
+	roundTime          time.Duration
+	compactedElsewhere int64 // only a round finds it
 }
 
 // update runs f under the mutex, and then announces a change.
@@ -57,8 +60,19 @@ func (m *memorySource) Head() etcdstore.Head {
 	return m.head
 }
 
-func (m *memorySource) Sync(context.Context) (etcdstore.Head, error) {
+func (m *memorySource) Sync(ctx context.Context) (etcdstore.Head, error) {
 	head := m.Head()
+	m.mu.Lock()
+	roundTime, compacted := m.roundTime, m.compactedElsewhere
+	m.mu.Unlock()
+
+	if roundTime > 0 && !await(ctx, time.After(roundTime)) {
+		return m.Head(), ctx.Err()
+	}
+	if compacted > 0 {
+		head.Compacted = compacted
+		m.update(func() { m.head.Compacted = compacted })
+	}
 	return head, head.Err
 }
 

@@ -18,7 +18,7 @@ const (
 	maxQueuedResponses = 256
 )
 
-// A watch is current, behind or ended; see watchHub.
+// A watch is pending, current, behind or ended; see watchHub and watch_pending.go.
 type watch struct {
 	stream          *watchStream
 	id              int64
@@ -46,6 +46,7 @@ type watchStream struct {
 
 	watches        map[int64]*watch
 	behind         map[*watch]bool
+	pending        map[*watch]bool
 	nextID         int64
 	progressWanted bool
 	closed         bool
