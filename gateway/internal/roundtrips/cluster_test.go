@@ -3,7 +3,9 @@ package roundtrips
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -40,6 +42,16 @@ type cluster struct {
 	newClient func() *client.Client
 }
 
+// inVirtualTime runs a test with a cluster that has one region.
+func inVirtualTime(t *testing.T, test func(*testing.T, *cluster)) {
+	// Two collections empty every sync.Pool. Those hold channels of the previous test, which synctest
+	// rejects.
+	runtime.GC()
+	runtime.GC()
+
+	synctest.Test(t, func(t *testing.T) { test(t, start(t)) })
+}
+
 func start(t *testing.T) *cluster {
 	c := &cluster{}
 	t.Cleanup(func() { pass(time.Minute) }) // for the last timers of the servers
@@ -57,7 +69,6 @@ func start(t *testing.T) *cluster {
 	t.Cleanup(s.Close)
 	_, err = s.DecideKind(t.Context(), kind.Transactional)
 	require.NoError(t, err)
-	wait.NoError(t, "the split", func() error { return c.split(t.Context()) })
 
 	c.newClient = func() *client.Client { return client.New(client.Scheduler(s), client.Options{DialOptions: dial}) }
 	c.kv = c.newClient()

@@ -3,17 +3,16 @@ package roundtrips
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -33,13 +32,8 @@ type call func(ctx context.Context, n int) error
 var value = []byte("1")
 
 func TestRoundTrips(t *testing.T) {
-	// Two collections empty every sync.Pool. With -count, those hold channels of the previous run,
-	// which synctest rejects.
-	runtime.GC()
-	runtime.GC()
-
-	synctest.Test(t, func(t *testing.T) {
-		c := start(t)
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		wait.NoError(t, "the split", func() error { return c.split(t.Context()) })
 		all := append(clientCalls(c.kv), gatewayRequests(c.gateway)...)
 		for _, op := range all {
 			op.run(t) // opens the connections and fills the caches
