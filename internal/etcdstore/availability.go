@@ -25,7 +25,8 @@ type availability struct {
 	delay   time.Duration // the longest of the recent rounds, commits and waits for the writer
 	delayAt time.Time
 
-	lastTick time.Time // shows a pause of the process
+	slowReads int       // of the rows of leases, in progress
+	lastTick  time.Time // shows a pause of the process
 }
 
 func (x *expiry) noteOutage() {
@@ -39,7 +40,7 @@ func (x *expiry) noteDelay(d time.Duration) {
 	defer x.mu.Unlock()
 
 	switch now := x.now(); {
-	case d > outage:
+	case d >= outage:
 		x.recovered = now
 	case d >= x.recentDelay(now):
 		x.delay, x.delayAt = d, now
@@ -51,6 +52,24 @@ func (a *availability) recentDelay(now time.Time) time.Duration {
 		return 0
 	}
 	return a.delay
+}
+
+// watchRead keeps leases from ending while a read of their rows is slow. The renewals that wait
+// behind such a read are not known yet.
+func (x *expiry) watchRead() (finished func()) {
+	count := func(n int) {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.slowReads += n
+	}
+
+	began, slow := time.Now(), time.AfterFunc(commitAllowance, func() { count(1) })
+	return func() {
+		x.noteDelay(time.Since(began))
+		if !slow.Stop() {
+			count(-1)
+		}
+	}
 }
 
 // tick must be called every expiryTick.
@@ -109,5 +128,6 @@ func (x *expiry) spares(l lease) bool {
 	now := x.now()
 	allowance := commitAllowance + 2*max(x.recentDelay(now), x.lateness())
 	grace := time.Duration(min(l.ttl, maxGrace)) * time.Second
-	return l.live() && (l.deadline >= now.Add(-allowance).UnixMilli() || now.Sub(x.recovered) < grace || now.Before(x.postponed))
+	delayed := now.Sub(x.recovered) < grace || now.Before(x.postponed) || x.slowReads > 0
+	return l.live() && (delayed || l.deadline >= now.Add(-allowance).UnixMilli())
 }

@@ -1,35 +1,75 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
-// leases. It uses only the transactions of kv/client. FORMAT.md describes the rows, and ADR 0055
-// gives the reasons.
+// leases. It uses only the transactions of kv/client. Each gateway opens a [Store] on the keyspace.
+// FORMAT.md describes the rows, and ADRs 0055 and 0063 give the reasons.
 //
 // # The journal
 //
 // Every change is first written to a journal. An entry holds the changed rows of a batch of
-// requests, and its key is the position before it. Two writers that have seen the same journal
-// therefore write the same key, and only one of them commits. That is the only coordination that
-// safety needs, so any number of processes may open a [Store] on one keyspace.
+// requests, and its key is the position before it. About once a second, a fold copies the changes of
+// the latest entries to the rows themselves, which spread over all regions (fold.go). Entries stay
+// until their revisions are compacted (trim.go).
 //
-// About once a second, a fold copies the changes of the latest entries to the rows themselves, which
-// spread over all regions. A Store holds an immutable state: a base, which is a timestamp with the
-// position that was folded by then, and a tail, which has the rows that have changed since. A read
-// looks in the tail, and then in the snapshot at the base, whose single rows are cached (cache.go).
-// All of this can be loaded again at any time.
+// A Store holds an immutable state: a base, which is a timestamp with the position that was folded by
+// then, and a tail, which has the rows that have changed since. A read looks in the tail, and then in
+// the snapshot at the base, whose single rows are cached (cache.go). All of this can be loaded again
+// at any time. Three sources extend the state (publish.go):
 //
-// # Rounds
+//   - A round takes the waiting reads, and only then reads the journal at a new timestamp (round.go).
+//   - The writer evaluates the waiting writes in order on a copy of the state, with etcd's own
+//     evaluator, and commits their changes as the next entry (writer.go). After a conflict it runs a
+//     round, and evaluates them again. Writes fetch their rows before they queue (prefetch.go).
+//   - The sequencer pushes its entries.
 //
-// One goroutine runs rounds (round.go):
+// # The sequencer
 //
-//  1. It takes the waiting requests, and only then begins a transaction.
-//  2. It reads the journal after its state, and applies the entries of other writers. The state now
-//     has every write that was acknowledged before the requests arrived, so the reads continue, each
-//     in its own goroutine.
-//  3. It evaluates the writes in order on a copy of the state, with etcd's own evaluator. Those
-//     that have arrived since step 1 join them.
-//  4. It commits their changes as the next entry.
-//  5. It publishes the copy, and responds. After a conflict, the writes join the next round instead.
+// Any Store may write, but several at a time would waste most commits. So an entry names one Store as
+// the sequencer, which begins its term (term.go). The others subscribe to it, and forward their
+// writes (route.go). The sequencer needs no round before a commit. A Store that cannot reach it
+// writes by itself, and takes over (election.go).
 //
-// Three more goroutines fold the journal (fold.go), compact and trim it (trim.go), and end the leases
-// that are due (expiry.go).
+// # Leases
+//
+// A lease's row has a deadline, after which any Store may revoke it (expiry.go). In an upgraded
+// keyspace, the sequencer stores a deadline that is minutes too late. While that reserve lasts, it
+// keeps the true deadline in memory, and a renewal writes nothing (deadlines.go). Leases end later
+// while renewals may be delayed (availability.go).
+//
+// # Invariants
+//
+//  1. Each position has one entry, which was evaluated on exactly the entries before it. Its
+//     transaction began when the journal had no entry that its writer lacked. Any other entry for
+//     that position has therefore committed after that start, and causes a write conflict. This holds
+//     whoever is the sequencer, and for gateways that know of none.
+//  2. A published state has only committed entries, but may lack the latest. So a response needs a
+//     round that began after the request arrived, or the commit of the request's own batch.
+//  3. A write is evaluated again, or sent to another gateway, only if it has certainly had no effect.
+//     A forwarded write takes effect only in a term of its receiver.
+//  4. A stored deadline is never earlier than a time that was promised to the holder. Backups,
+//     restores and other gateways can rely on it without asking the sequencer.
+//  5. A renewal in memory succeeds only after a round has shown that neither the lease nor the term
+//     had ended when it arrived. The next sequencer counts the full time from its own beginning, which
+//     is later. Only an entry of the same term acts on a deadline in memory.
+//  6. Once a write has acted on a deadline in memory, the lease's next renewal is a write too. The
+//     journal then decides which of the two came first.
+//
+// # An example
+//
+// Gateway A is the sequencer, and B takes over while A is still alive. TestWorkedExample runs this.
+//
+//	time  event                                         deadline: stored  in A  in B
+//	0     A grants a lease of 10 s, and puts its key              400     10
+//	8     A renews it after a round, and writes nothing           400     18
+//	9     B cannot reach A, and commits its own term              400     18    19
+//	17    B renews the lease                                      400     18    27
+//	22    A takes the lease for expired, and commits
+//	      its revocation. That conflicts with B's entry,
+//	      so A runs a round, and drops its deadlines.             400           27
+//	23    A renews the lease through the journal                  400.001       33
+//	37    B has revoked the lease; a renewal in A fails
+//
+// B cannot know of the renewal at 8, so it assumes one at 9. If that happened again every few
+// seconds, an abandoned lease would live until 400. A sequencer that follows a short term therefore
+// stores the deadlines that it has assumed, and its successor adds nothing to those.
 //
 // # Histories
 //

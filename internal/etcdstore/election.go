@@ -100,7 +100,7 @@ func (l *electionLoop) follow(ctx context.Context, t term, witnessed bool) {
 
 		// Renewals have waited for this failure, here and in other gateways.
 		why := context.Cause(sub.ctx)
-		if reached && (errors.Is(why, peerlink.ErrSilent) || errors.Is(why, errNotServed)) {
+		if reached && (sub.link.Overdue() || errors.Is(why, errNotServed)) {
 			l.expiry.postpone()
 		}
 		l.setRoute(t, nil)

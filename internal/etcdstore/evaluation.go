@@ -183,13 +183,15 @@ func (e *evaluation) run(st *state, b *batch, evaluate func(*evaluation) error) 
 		}
 	}()
 
+	committed := st.index
+	if b != nil {
+		committed = b.entry.from.index
+	}
+
 	// A row that has changed since it was fetched is in the tail, unless the base has moved further.
-	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > st.index {
+	if f := &e.fetched; f.history != st.base.history.id || f.index < st.base.folded.index || f.index > committed {
 		f.values, f.ranges, f.size = nil, nil, 0
-		f.history, f.index = st.base.history.id, st.index
-		if b != nil {
-			f.index = b.entry.from.index
-		}
+		f.history, f.index = st.base.history.id, committed
 	}
 	return asStatus(evaluate(e))
 }
@@ -228,8 +230,11 @@ func (e *evaluation) fetch(rows [][]byte) {
 		return
 	}
 
-	values, err := e.state.getBase(e.ctx, e.store.kv, missing)
-	check(err)
+	var values [][]byte
+	e.readStore(missing[0], func(ctx context.Context) (err error) {
+		values, err = e.state.getBase(ctx, e.store.kv, missing)
+		return err
+	})
 
 	for i, row := range missing {
 		e.state.cache.add(e.state.base, row, values[i])

@@ -99,10 +99,16 @@ func (x *expiry) takeEarliest() (deadline int64) {
 
 // expireLeases revokes the leases that are due. Stored deadlines are never early, so a gateway that
 // does not reach the sequencer acts on them too.
-func (s *Store) expireLeases(ctx context.Context, _ *state) error {
-	if s.subscribed() {
+func (s *Store) expireLeases(ctx context.Context, _ *state) (err error) {
+	if !s.mayWrite(s.current.Load(), ownClient) {
 		return nil
 	}
+	defer func() {
+		if errors.As(err, new(*client.Unavailable)) {
+			s.readFailed.set(time.Now())
+		}
+	}()
+
 	inMemory := s.expireInMemory(ctx)
 
 	due, err := s.dueLeases(ctx)

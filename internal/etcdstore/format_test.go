@@ -47,12 +47,14 @@ func TestFormat(t *testing.T) {
 		require.Equal(t, stored, row)
 	}
 
-	require.ErrorIs(t, errorOf(decodeHistory([]byte{formatVersion + 1, 0, 0, 0})), errUnknownFormat)
+	require.ErrorIs(t, errorOf(decodeHistory([]byte{upgradedVersion + 1, 0, 0, 0})), errUnknownFormat)
 }
 
 func FuzzEntry(f *testing.F) {
 	f.Add(sampleEntry().encode())
 	f.Fuzz(func(t *testing.T, encoded []byte) {
+		require.Equal(t, decodeTerm(encoded), decodeTerm(decodeTerm(encoded).encode()))
+
 		e, err := decodeEntry(position{}, encoded)
 		if err != nil {
 			return
@@ -61,4 +63,15 @@ func FuzzEntry(f *testing.F) {
 		require.Equal(t, e.changes, must(decodeEntry(position{}, e.encode())).changes)
 		_, _ = new(eventPage).add(e) // must not panic
 	})
+}
+
+func TestFormatOfTermsAndUpgrades(t *testing.T) {
+	stored := term{member: member{5, "a:1"}, history: 6, began: 8, previous: 7, contested: true}
+	require.Equal(t, "\x01\x0a\x0c\x10\x0e\x02a:1", string(stored.encode()))
+	require.Equal(t, stored, decodeTerm(stored.encode()))
+
+	e := sampleEntry()
+	before := e.encode()
+	e.upgraded = true
+	require.Equal(t, append([]byte{2}, before[1:]...), e.encode())
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -26,6 +27,7 @@ type subscriber struct {
 	subscription uint64
 	link         *incomingLink
 	store        *Store
+	unfitUntil   time.Time
 	writes       atomic.Int64 // since the last decision about the placement
 }
 
@@ -34,10 +36,9 @@ func (l *incomingLink) serve(conn io.ReadWriteCloser) error {
 	for _, sub := range l.subscribers {
 		sub.store.removeSubscriber(sub)
 
-		// If the other gateway is still alive, it now writes by itself.
-		if errors.Is(err, peerlink.ErrSilent) {
-			sub.store.noteOtherWriter()
-		}
+		// If the other gateway is still alive, it now takes over.
+		time.AfterFunc(routeWait, sub.store.roundDue.raise)
+		time.AfterFunc(takeoverAllowance, sub.store.roundDue.raise)
 	}
 	return err
 }
@@ -53,6 +54,8 @@ func (l *incomingLink) handle(message []byte) error {
 		l.startCall(sub, m.GetCall())
 	case m.GetSubscribe() != nil:
 		return l.subscribe(m.Subscription, m.GetSubscribe())
+	case m.GetWritten() != nil && sub != nil:
+		sub.store.roundDue.raise()
 	case m.GetUnsubscribe() != nil && sub != nil:
 		sub.store.removeSubscriber(sub)
 		delete(l.subscribers, m.Subscription)
@@ -69,6 +72,9 @@ func (l *incomingLink) subscribe(id uint64, request *sequencerpb.Subscribe) erro
 
 	sub := &subscriber{
 		member: member{request.Id, request.Addr}, subscription: id, link: l, store: l.peers.store(request.Sequencer),
+	}
+	if request.Unfit {
+		sub.unfitUntil = time.Now().Add(settledTerm)
 	}
 	if sub.store == nil || !sub.store.addSubscriber(sub) {
 		sub.sendEnd()

@@ -47,7 +47,7 @@ func (p *Peers) subscribe(s *Store, t term) *subscription {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	request := &sequencerpb.Subscribe{Sequencer: t.id, Id: s.id, Addr: p.o.Addr}
+	request := &sequencerpb.Subscribe{Sequencer: t.id, Id: s.id, Addr: p.o.Addr, Unfit: s.isUnfit()}
 	if l := p.outgoing[t.addr]; l != nil {
 		if sub := l.subscribe(s, request); sub != nil {
 			return sub
@@ -201,4 +201,9 @@ func (sub *subscription) close() {
 
 func (sub *subscription) abandonWrites() {
 	sub.link.abandon(func(c pendingCall) bool { return c.via == sub })
+}
+
+// announceEntry tells the sequencer, and through it the other gateways, to read the journal.
+func (sub *subscription) announceEntry() {
+	sub.link.Send(&sequencerpb.Request{Subscription: sub.id, Kind: &sequencerpb.Request_Written{}})
 }

@@ -27,17 +27,22 @@ type placement struct {
 type candidate struct {
 	member
 	writes int64
+	unfit  bool
 }
+
+// isUnfit reports whether the Store is stopping, or may lack the link to one of the stores.
+func (s *Store) isUnfit() bool { return s.resigned.Load() || s.readFailed.elapsed() < settledTerm }
 
 // successor returns a subscriber that has been a better sequencer for two ticks in a row.
 func (p *placement) successor(ctx context.Context, t term) (_ member, found bool) {
-	candidates := []candidate{{t.member, p.ownWrites.Swap(0)}}
+	candidates := []candidate{{t.member, p.ownWrites.Swap(0), p.isUnfit()}}
 	for _, sub := range p.listSubscribers() {
-		candidates = append(candidates, candidate{sub.member, sub.writes.Swap(0)})
+		candidates = append(candidates, candidate{sub.member, sub.writes.Swap(0), time.Now().Before(sub.unfitUntil)})
 	}
 
 	// A new term prolongs the leases in memory, and its sequencer may not be reachable for everyone.
-	if (t.contested || p.deadlines.count() > 0) && t.previous != 0 && p.termAge() < settledTerm {
+	costly := t.previous != 0 && (t.contested || p.deadlines.count() > 0)
+	if costly && !p.isUnfit() && p.termAge() < settledTerm {
 		return member{}, false
 	}
 
@@ -47,13 +52,16 @@ func (p *placement) successor(ctx context.Context, t term) (_ member, found bool
 }
 
 // bestSequencer prefers a gateway that has nearly all writes, then one on the host that leads the
-// journal's region, and otherwise the first.
+// journal's region, and otherwise the first. It chooses an unfit one only if all are unfit.
 func bestSequencer(candidates []candidate, journalHost func() string) member {
 	var total int64
 	for _, c := range candidates {
 		total += c.writes
 	}
-	if total < placementWrites || len(candidates) == 1 {
+	if slices.ContainsFunc(candidates, func(c candidate) bool { return !c.unfit }) {
+		candidates = slices.DeleteFunc(candidates, func(c candidate) bool { return c.unfit })
+	}
+	if total < placementWrites || candidates[0].unfit || len(candidates) == 1 {
 		return candidates[0].member
 	}
 

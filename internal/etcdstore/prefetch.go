@@ -2,7 +2,9 @@ package etcdstore
 
 import (
 	"bytes"
+	"context"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -17,6 +19,9 @@ const (
 	// A write fetches its first ranges in advance, unless they are larger than this.
 	fetchRanges     = 8
 	fetchRangeBytes = 256 << 10
+
+	// forwardedReadTimeout is how long a sequencer waits for the rows of another gateway's call.
+	forwardedReadTimeout = 2 * time.Second
 )
 
 // namedRows collects the rows that a request may read.
@@ -68,7 +73,8 @@ func (e *evaluation) prefetch(named namedRows) error {
 		}
 
 		first := min(len(rows), firstFetchRows)
-		e.fetch(append(rows[:first:first], named.leases...))
+		e.fetch(named.leases)
+		e.fetch(rows[:first])
 		for group := range slices.Chunk(rows[first:], fetchRows) {
 			if e.fetched.size < fetchBytes {
 				e.fetch(group)
@@ -78,6 +84,28 @@ func (e *evaluation) prefetch(named namedRows) error {
 	})
 }
 
+// readStore runs a read that begins at a row. Rounds do not notice if that row's region is down, or
+// if this gateway cannot reach its leader.
+func (e *evaluation) readStore(row []byte, read func(context.Context) error) {
+	if row[0] == leasePrefix {
+		defer e.store.expiry.watchRead()()
+	}
+	if e.origin == nil || !e.origin.forwarded {
+		check(read(e.ctx))
+		return
+	}
+
+	ctx, cancel := context.WithTimeoutCause(e.ctx, forwardedReadTimeout, errDeclined)
+	defer cancel()
+
+	err := read(ctx)
+	if err != nil && context.Cause(ctx) == errDeclined {
+		e.store.readFailed.set(time.Now())
+		err = errDeclined
+	}
+	check(err)
+}
+
 // fetchRange keeps the rows of a range until the request ends, if they are few.
 func (e *evaluation) fetchRange(r rowRange) {
 	if e.fetchedRange(r) != nil {
@@ -85,11 +113,13 @@ func (e *evaluation) fetchRange(r rowRange) {
 	}
 
 	f, size := fetchedRange{rowRange: r}, 0
-	check(e.state.scan(e.ctx, e.store.kv, client.Scan{From: r.from, To: r.to}, func(row, value []byte) (more bool) {
-		f.rows = append(f.rows, client.Pair{Key: row, Value: value})
-		size += rowOverhead + len(row) + len(value)
-		return size <= fetchRangeBytes
-	}))
+	e.readStore(r.from, func(ctx context.Context) error {
+		return e.state.scan(ctx, e.store.kv, client.Scan{From: r.from, To: r.to}, func(row, value []byte) (more bool) {
+			f.rows = append(f.rows, client.Pair{Key: row, Value: value})
+			size += rowOverhead + len(row) + len(value)
+			return size <= fetchRangeBytes
+		})
+	})
 
 	if size <= fetchRangeBytes {
 		e.fetched.ranges = append(e.fetched.ranges, f)

@@ -28,6 +28,9 @@ type queue struct {
 	reads  *barrier // nil if no read waits
 	writes [priorities][]*write
 	closed bool
+
+	// These describe the last batch.
+	urgentLeft, yielded bool
 }
 
 // barrier is shared by the reads that wait for one round.
@@ -140,14 +143,21 @@ func (q *queue) hasWrites() bool {
 	return len(q.writes[urgent])+len(q.writes[ordinary]) > 0
 }
 
-// takeWrites removes all writes, and returns the urgent ones first. One ordinary write precedes
-// them, so that a flood of renewals cannot fill every entry.
+// takeWrites removes all writes, and returns the urgent ones first. If those have filled the last
+// entry, the others come first, so that a flood of renewals cannot keep them out.
 func (q *queue) takeWrites() (writes []*write) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
 	writes = q.writes[ordinary]
-	writes = slices.Insert(writes, min(len(writes), 1), q.writes[urgent]...)
+	q.yielded = q.urgentLeft && !q.yielded
+	if q.yielded {
+		writes = append(writes, q.writes[urgent]...)
+	} else {
+		writes = slices.Insert(writes, 0, q.writes[urgent]...)
+	}
+
+	q.urgentLeft = false
 	clear(q.writes[:])
 	return writes
 }
@@ -161,6 +171,7 @@ func (q *queue) putBack(writes []*write) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
+	q.urgentLeft = writes[0].priority == urgent
 	writes = slices.Concat(writes, q.writes[urgent], q.writes[ordinary])
 	clear(q.writes[:])
 	for _, w := range writes {

@@ -14,6 +14,9 @@ import (
 // still so small that the sequencer admits it while its memory for requests is in use.
 const maxRenewals = 1000
 
+// maxRenewing limits the renewals that are in progress for a Store's own clients.
+const maxRenewing = 1 << 17
+
 // Renewed is the result of RenewLeases.
 type Renewed struct {
 	Revision int64
@@ -23,14 +26,19 @@ type Renewed struct {
 // RenewLeases gives leases their full time again. An id may occur several times, and is renewed once.
 func (s *Store) RenewLeases(ctx context.Context, ids []int64) (r Renewed, _ error) {
 	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
+	weight := int64(min(len(distinct), maxRenewing))
+	if err := s.renewing.Acquire(ctx, weight); err != nil {
+		return r, err
+	}
+	defer s.renewing.Release(weight)
+
 	groups := slices.Collect(slices.Chunk(distinct, maxRenewals))
 	responses := make([]*sequencerpb.RenewResponse, len(groups))
 
 	var calls errgroup.Group
 	for i, group := range groups {
 		calls.Go(func() (err error) {
-			req := &sequencerpb.RenewRequest{Ids: group}
-			responses[i], err = dispatch(ctx, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
+			responses[i], err = s.dispatchRenewals(ctx, &sequencerpb.RenewRequest{Ids: group})
 			if err == nil && len(responses[i].Ttls) != len(group) {
 				return errNoResult
 			}
@@ -48,6 +56,23 @@ func (s *Store) RenewLeases(ctx context.Context, ids []int64) (r Renewed, _ erro
 		r.TTLs[i], r.Revision = resp.Ttls[at%maxRenewals], max(r.Revision, resp.Revision)
 	}
 	return r, nil
+}
+
+// dispatchRenewals waits only briefly for the sequencer of a keyspace that is not upgraded. Gateways
+// of 0.4.0 may serve that, and would end the leases without knowing that the sequencer has failed.
+func (s *Store) dispatchRenewals(ctx context.Context, req *sequencerpb.RenewRequest) (*sequencerpb.RenewResponse, error) {
+	if st := s.current.Load(); st == nil || st.upgraded || !s.subscribed() {
+		return dispatch(ctx, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
+	}
+
+	brief, cancel := context.WithTimeout(ctx, commitAllowance+s.expiry.commitMargin())
+	defer cancel()
+
+	resp, err := dispatch(brief, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
+	if err != nil && brief.Err() != nil {
+		return s.serveRenewals(ctx, req)
+	}
+	return resp, err
 }
 
 // renewals is a request in progress.

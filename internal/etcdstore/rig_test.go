@@ -217,6 +217,7 @@ type link struct {
 	beforeCommit atomic.Pointer[func()] // runs before each prewrite is sent
 	afterScan    atomic.Pointer[func()]
 	loseCommits  atomic.Bool // the responses to prewrites break the stream
+	beforeGet    atomic.Pointer[func()]
 	failGets     atomic.Bool
 	scannedRows  atomic.Int64
 	scanStarts   sync.Map // the first rows of the scans that were sent
@@ -240,6 +241,10 @@ func (s linkStream) SendMsg(m any) error {
 	for _, req := range frame.GetRequests() {
 		if start := req.GetScan().GetStartKey(); len(start) > 0 {
 			s.scanStarts.Store(string(start[4:]), true)
+		}
+
+		if hook := s.beforeGet.Load(); hook != nil && req.GetGet() != nil {
+			(*hook)()
 		}
 
 		prewrite, hook := req.GetPrewrite(), s.beforeCommit.Load()

@@ -75,7 +75,7 @@ func (s *Store) subscribed() bool { return s.route.Load().via != nil }
 // Only the sequencer evaluates forwarded writes. So a write whose sender has taken over, and has
 // reported an unknown outcome, cannot take effect long afterwards.
 func (s *Store) mayWrite(st *state, o *origin) bool {
-	if o == nil || s.sequences(st) {
+	if o == nil || s.peers == nil || s.sequences(st) {
 		return true
 	}
 

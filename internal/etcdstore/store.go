@@ -64,16 +64,17 @@ type Store struct {
 	lastWritten atomic.Pointer[entry] // it may not have committed
 	recoveredAt atomic.Uint64         // see NoteRecovery
 
-	route                      atomic.Pointer[route]
-	resigned                   atomic.Bool
-	ownWrites                  atomic.Int64 // since the last decision about the placement
-	termBegan, otherWriterSeen moment
+	route                                  atomic.Pointer[route]
+	resigned                               atomic.Bool
+	ownWrites                              atomic.Int64 // since the last decision about the placement
+	termBegan, otherWriterSeen, readFailed moment
 
 	queue                                               queue
 	roundDue, writeDue, foldDue, expiryDue, termChanged signal
 
 	readers   *semaphore.Weighted
 	revokers  *semaphore.Weighted
+	renewing  *semaphore.Weighted
 	past      pastStates
 	counts    knownCounts
 	expiry    expiry
@@ -117,7 +118,8 @@ func newStore(o Options) *Store {
 		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),
 		expiryDue: make(signal, 1), termChanged: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
-		expiry: expiry{now: time.Now}, boundsTimeout: time.Second,
+		renewing: semaphore.NewWeighted(maxRenewing),
+		expiry:   expiry{now: time.Now}, boundsTimeout: time.Second,
 		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
 	if s.lifeTime == nil {

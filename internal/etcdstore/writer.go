@@ -193,6 +193,7 @@ func (w *writer) write(ctx context.Context, st *state, next *client.Tx, writes [
 		return writes
 	default:
 		w.expiry.noteOutage()
+		w.roundDue.raise() // the entry may have been written
 	}
 
 	finishWrites(writes[:taken], err)
@@ -239,7 +240,11 @@ func (w *writer) commit(ctx context.Context, st *state, b *batch) error {
 	if err != nil {
 		return err
 	}
+
 	w.totals.commits.Add(1)
+	if via := w.route.Load().via; via != nil {
+		via.announceEntry()
+	}
 	if tx.CommitTS() != 0 { // a transaction that had to be settled has none
 		w.lastEntry, w.committedAt = e, tx.CommitTS()
 	}

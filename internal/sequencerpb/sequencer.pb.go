@@ -161,6 +161,7 @@ type Request struct {
 	//	*Request_Subscribe
 	//	*Request_Unsubscribe
 	//	*Request_Call
+	//	*Request_Written
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -237,6 +238,15 @@ func (x *Request) GetCall() *Call {
 	return nil
 }
 
+func (x *Request) GetWritten() *Written {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_Written); ok {
+			return x.Written
+		}
+	}
+	return nil
+}
+
 type isRequest_Kind interface {
 	isRequest_Kind()
 }
@@ -253,11 +263,17 @@ type Request_Call struct {
 	Call *Call `protobuf:"bytes,4,opt,name=call,proto3,oneof"`
 }
 
+type Request_Written struct {
+	Written *Written `protobuf:"bytes,5,opt,name=written,proto3,oneof"`
+}
+
 func (*Request_Subscribe) isRequest_Kind() {}
 
 func (*Request_Unsubscribe) isRequest_Kind() {}
 
 func (*Request_Call) isRequest_Kind() {}
+
+func (*Request_Written) isRequest_Kind() {}
 
 // Response is a message from a sequencer.
 type Response struct {
@@ -387,8 +403,10 @@ type Subscribe struct {
 	// The id in the journal. It is random, and so also identifies the keyspace.
 	Sequencer int64 `protobuf:"varint,1,opt,name=sequencer,proto3" json:"sequencer,omitempty"`
 	// With these the sequencer can name the subscriber as its successor.
-	Id            int64  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
-	Addr          string `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
+	Id   int64  `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	Addr string `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
+	// It is stopping, or has failed to read rows, and should not become the sequencer for a while.
+	Unfit         bool `protobuf:"varint,4,opt,name=unfit,proto3" json:"unfit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -444,6 +462,50 @@ func (x *Subscribe) GetAddr() string {
 	return ""
 }
 
+func (x *Subscribe) GetUnfit() bool {
+	if x != nil {
+		return x.Unfit
+	}
+	return false
+}
+
+// Written means that the subscriber has committed an entry by itself.
+type Written struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Written) Reset() {
+	*x = Written{}
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Written) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Written) ProtoMessage() {}
+
+func (x *Written) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Written.ProtoReflect.Descriptor instead.
+func (*Written) Descriptor() ([]byte, []int) {
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{3}
+}
+
 type Accepted struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For how long clients have been able to renew their leases.
@@ -454,7 +516,7 @@ type Accepted struct {
 
 func (x *Accepted) Reset() {
 	*x = Accepted{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[3]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -466,7 +528,7 @@ func (x *Accepted) String() string {
 func (*Accepted) ProtoMessage() {}
 
 func (x *Accepted) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[3]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -479,7 +541,7 @@ func (x *Accepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Accepted.ProtoReflect.Descriptor instead.
 func (*Accepted) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{3}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Accepted) GetAvailableMillis() int64 {
@@ -497,7 +559,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[4]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +571,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[4]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +584,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{4}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{5}
 }
 
 // Entry is a committed entry of the journal.
@@ -540,7 +602,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[5]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +614,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[5]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +627,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{5}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Entry) GetRevision() int64 {
@@ -610,7 +672,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +684,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +697,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{6}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Call) GetId() uint64 {
@@ -689,7 +751,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -701,7 +763,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -714,7 +776,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{7}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Result) GetId() uint64 {
@@ -768,7 +830,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -780,7 +842,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -793,7 +855,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{8}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RenewRequest) GetIds() []int64 {
@@ -814,7 +876,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -826,7 +888,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -839,7 +901,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{9}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RenewResponse) GetRevision() int64 {
@@ -860,12 +922,13 @@ var File_internal_sequencerpb_sequencer_proto protoreflect.FileDescriptor
 
 const file_internal_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\n" +
-	"$internal/sequencerpb/sequencer.proto\x12\x12flotilla.sequencer\"\xe1\x01\n" +
+	"$internal/sequencerpb/sequencer.proto\x12\x12flotilla.sequencer\"\x9a\x02\n" +
 	"\aRequest\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\x04R\fsubscription\x12=\n" +
 	"\tsubscribe\x18\x02 \x01(\v2\x1d.flotilla.sequencer.SubscribeH\x00R\tsubscribe\x12;\n" +
 	"\vunsubscribe\x18\x03 \x01(\v2\x17.flotilla.sequencer.EndH\x00R\vunsubscribe\x12.\n" +
-	"\x04call\x18\x04 \x01(\v2\x18.flotilla.sequencer.CallH\x00R\x04callB\x06\n" +
+	"\x04call\x18\x04 \x01(\v2\x18.flotilla.sequencer.CallH\x00R\x04call\x127\n" +
+	"\awritten\x18\x05 \x01(\v2\x1b.flotilla.sequencer.WrittenH\x00R\awrittenB\x06\n" +
 	"\x04kind\"\x8c\x02\n" +
 	"\bResponse\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\x04R\fsubscription\x12:\n" +
@@ -873,11 +936,13 @@ const file_internal_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\x05ended\x18\x03 \x01(\v2\x17.flotilla.sequencer.EndH\x00R\x05ended\x121\n" +
 	"\x05entry\x18\x04 \x01(\v2\x19.flotilla.sequencer.EntryH\x00R\x05entry\x124\n" +
 	"\x06result\x18\x05 \x01(\v2\x1a.flotilla.sequencer.ResultH\x00R\x06resultB\x06\n" +
-	"\x04kind\"M\n" +
+	"\x04kind\"c\n" +
 	"\tSubscribe\x12\x1c\n" +
 	"\tsequencer\x18\x01 \x01(\x03R\tsequencer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x03R\x02id\x12\x12\n" +
-	"\x04addr\x18\x03 \x01(\tR\x04addr\"5\n" +
+	"\x04addr\x18\x03 \x01(\tR\x04addr\x12\x14\n" +
+	"\x05unfit\x18\x04 \x01(\bR\x05unfit\"\t\n" +
+	"\aWritten\"5\n" +
 	"\bAccepted\x12)\n" +
 	"\x10available_millis\x18\x01 \x01(\x03R\x0favailableMillis\"\x05\n" +
 	"\x03End\"o\n" +
@@ -941,36 +1006,38 @@ func file_internal_sequencerpb_sequencer_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_sequencerpb_sequencer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_internal_sequencerpb_sequencer_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_internal_sequencerpb_sequencer_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_internal_sequencerpb_sequencer_proto_goTypes = []any{
 	(Method)(0),           // 0: flotilla.sequencer.Method
 	(Outcome)(0),          // 1: flotilla.sequencer.Outcome
 	(*Request)(nil),       // 2: flotilla.sequencer.Request
 	(*Response)(nil),      // 3: flotilla.sequencer.Response
 	(*Subscribe)(nil),     // 4: flotilla.sequencer.Subscribe
-	(*Accepted)(nil),      // 5: flotilla.sequencer.Accepted
-	(*End)(nil),           // 6: flotilla.sequencer.End
-	(*Entry)(nil),         // 7: flotilla.sequencer.Entry
-	(*Call)(nil),          // 8: flotilla.sequencer.Call
-	(*Result)(nil),        // 9: flotilla.sequencer.Result
-	(*RenewRequest)(nil),  // 10: flotilla.sequencer.RenewRequest
-	(*RenewResponse)(nil), // 11: flotilla.sequencer.RenewResponse
+	(*Written)(nil),       // 5: flotilla.sequencer.Written
+	(*Accepted)(nil),      // 6: flotilla.sequencer.Accepted
+	(*End)(nil),           // 7: flotilla.sequencer.End
+	(*Entry)(nil),         // 8: flotilla.sequencer.Entry
+	(*Call)(nil),          // 9: flotilla.sequencer.Call
+	(*Result)(nil),        // 10: flotilla.sequencer.Result
+	(*RenewRequest)(nil),  // 11: flotilla.sequencer.RenewRequest
+	(*RenewResponse)(nil), // 12: flotilla.sequencer.RenewResponse
 }
 var file_internal_sequencerpb_sequencer_proto_depIdxs = []int32{
-	4, // 0: flotilla.sequencer.Request.subscribe:type_name -> flotilla.sequencer.Subscribe
-	6, // 1: flotilla.sequencer.Request.unsubscribe:type_name -> flotilla.sequencer.End
-	8, // 2: flotilla.sequencer.Request.call:type_name -> flotilla.sequencer.Call
-	5, // 3: flotilla.sequencer.Response.accepted:type_name -> flotilla.sequencer.Accepted
-	6, // 4: flotilla.sequencer.Response.ended:type_name -> flotilla.sequencer.End
-	7, // 5: flotilla.sequencer.Response.entry:type_name -> flotilla.sequencer.Entry
-	9, // 6: flotilla.sequencer.Response.result:type_name -> flotilla.sequencer.Result
-	0, // 7: flotilla.sequencer.Call.method:type_name -> flotilla.sequencer.Method
-	1, // 8: flotilla.sequencer.Result.outcome:type_name -> flotilla.sequencer.Outcome
-	9, // [9:9] is the sub-list for method output_type
-	9, // [9:9] is the sub-list for method input_type
-	9, // [9:9] is the sub-list for extension type_name
-	9, // [9:9] is the sub-list for extension extendee
-	0, // [0:9] is the sub-list for field type_name
+	4,  // 0: flotilla.sequencer.Request.subscribe:type_name -> flotilla.sequencer.Subscribe
+	7,  // 1: flotilla.sequencer.Request.unsubscribe:type_name -> flotilla.sequencer.End
+	9,  // 2: flotilla.sequencer.Request.call:type_name -> flotilla.sequencer.Call
+	5,  // 3: flotilla.sequencer.Request.written:type_name -> flotilla.sequencer.Written
+	6,  // 4: flotilla.sequencer.Response.accepted:type_name -> flotilla.sequencer.Accepted
+	7,  // 5: flotilla.sequencer.Response.ended:type_name -> flotilla.sequencer.End
+	8,  // 6: flotilla.sequencer.Response.entry:type_name -> flotilla.sequencer.Entry
+	10, // 7: flotilla.sequencer.Response.result:type_name -> flotilla.sequencer.Result
+	0,  // 8: flotilla.sequencer.Call.method:type_name -> flotilla.sequencer.Method
+	1,  // 9: flotilla.sequencer.Result.outcome:type_name -> flotilla.sequencer.Outcome
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_internal_sequencerpb_sequencer_proto_init() }
@@ -982,6 +1049,7 @@ func file_internal_sequencerpb_sequencer_proto_init() {
 		(*Request_Subscribe)(nil),
 		(*Request_Unsubscribe)(nil),
 		(*Request_Call)(nil),
+		(*Request_Written)(nil),
 	}
 	file_internal_sequencerpb_sequencer_proto_msgTypes[1].OneofWrappers = []any{
 		(*Response_Accepted)(nil),
@@ -995,7 +1063,7 @@ func file_internal_sequencerpb_sequencer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_sequencerpb_sequencer_proto_rawDesc), len(file_internal_sequencerpb_sequencer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

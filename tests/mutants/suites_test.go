@@ -504,7 +504,10 @@ var suites = []suite{
 		name:    "etcd",
 		title:   "the store behind etcd's API",
 		mutants: Etcd,
-		rigs:    []rig{{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: brief}},
+		rigs: []rig{
+			{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: brief},
+			{name: "virtual time", pkg: "./gateway/internal/roundtrips", run: "Lease|Sequencer", args: brief},
+		},
 	},
 
 	// Commands and operation.

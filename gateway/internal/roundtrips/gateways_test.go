@@ -57,6 +57,7 @@ type valvedConn struct {
 
 func (v *valve) wrap(ctx context.Context, c net.Conn) net.Conn {
 	ctx, stop := context.WithCancel(ctx)
+	context.AfterFunc(ctx, func() { _ = c.Close() })
 	return &valvedConn{c, v, ctx, stop}
 }
 
@@ -87,7 +88,7 @@ func (c *valvedConn) Write(p []byte) (int, error) {
 
 func (c *valvedConn) Close() error {
 	c.stop()
-	return c.Conn.Close()
+	return nil
 }
 
 type unlimited struct{}
@@ -142,8 +143,10 @@ func (g *gateways) start(h *host) {
 	p.kill = func() {
 		cancel()
 		p.Close()
-		kv.Close()
-		pd.Close()
+		go func() { // the client first tries in vain to end its transactions
+			kv.Close()
+			pd.Close()
+		}()
 	}
 	h.running.Store(p)
 }

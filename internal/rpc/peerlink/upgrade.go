@@ -2,7 +2,6 @@ package peerlink
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,26 +10,26 @@ import (
 
 const protocol = "flotilla-sequencer/1"
 
-// Dial opens a connection for a link. The context limits only the call. The state is nil without TLS.
-func Dial(ctx context.Context, via http.RoundTripper, url string) (io.ReadWriteCloser, *tls.ConnectionState, error) {
+// Dial opens a connection for a link. The context limits only the call.
+func Dial(ctx context.Context, via http.RoundTripper, url string) (io.ReadWriteCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	req.Header.Set("Connection", "Upgrade")
 	req.Header.Set("Upgrade", protocol)
 
 	resp, err := via.RoundTrip(req)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if conn, upgraded := resp.Body.(io.ReadWriteCloser); upgraded && resp.Header.Get("Upgrade") == protocol {
-		return conn, resp.TLS, nil
+		return conn, nil
 	}
 
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 200)) // the status is enough
-	return nil, nil, fmt.Errorf("the response is %d, %q", resp.StatusCode, strings.TrimSpace(string(text)))
+	return nil, fmt.Errorf("the response is %d, %q", resp.StatusCode, strings.TrimSpace(string(text)))
 }
 
 // Requested reports whether a request comes from Dial. A web page cannot send such a request.
