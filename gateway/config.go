@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"net"
 	"slices"
 	"strconv"
@@ -43,7 +42,8 @@ type PortConfig struct {
 	// picks a free port.
 	Addr string `toml:"addr"`
 	// AdvertiseAddr is the host:port at which other gateways reach Addr, to forward writes of etcd's API.
-	// The default is Addr, with the machine's name if that is on all interfaces.
+	// The default is Addr. If that is on all interfaces, the host is OnlyOnHost, the machine's only IP
+	// address, or its name.
 	AdvertiseAddr string `toml:"advertise-addr"`
 	// Insecure allows the gateway to listen without TLS on an address that other machines can reach.
 	Insecure bool `toml:"insecure"`
@@ -134,7 +134,7 @@ func (c *Config) CheckFiles() error {
 
 // certificateUse describes a gateway. On all interfaces, it cannot know the name that clients dial.
 func certificateUse(o Options) security.Use {
-	addrs := []string{o.Addr, cmp.Or(o.AdvertiseAddr, o.Addr)}
+	addrs := []string{o.Addr}
 	for _, e := range o.Etcd {
 		addrs = append(addrs, e.Addr)
 	}

@@ -89,16 +89,43 @@ func (s *Server) advertisedEtcd() map[string]string {
 	return addrs
 }
 
-func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
-	own := EtcdEndpoint{Addr: o.Addr}
-	if len(o.Etcd) > 0 {
-		own.Host = o.Etcd[0].Host
+// peerAddr returns the host:port that other gateways dial. It prefers an IP address to the machine's
+// name, because the name of a container usually cannot be resolved elsewhere.
+func (s *Server) peerAddr(o Options) string {
+	if o.AdvertiseAddr != "" || len(o.Etcd) == 0 {
+		return o.AdvertiseAddr
 	}
 
+	interfaces, _ := net.InterfaceAddrs() // without them, the name serves
+	return EtcdEndpoint{Addr: o.Addr, Host: cmp.Or(o.Etcd[0].Host, onlyIP(interfaces))}.advertised(s.port.Addr())
+}
+
+// onlyIP returns the one address that other machines can reach, or "". IPv4 comes first.
+func onlyIP(interfaces []net.Addr) string {
+	var v4, v6 []string
+	for _, addr := range interfaces {
+		switch n, is := addr.(*net.IPNet); {
+		case !is || !n.IP.IsGlobalUnicast():
+		case n.IP.To4() != nil:
+			v4 = append(v4, n.IP.String())
+		default:
+			v6 = append(v6, n.IP.String())
+		}
+	}
+
+	switch {
+	case len(v4) == 1:
+		return v4[0]
+	case len(v4) == 0 && len(v6) == 1:
+		return v6[0]
+	}
+	return ""
+}
+
+func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
 	s.etcd = etcdapi.Start(etcdapi.Options{
-		PeerAddr: cmp.Or(o.AdvertiseAddr, own.advertised(s.port.Addr())), PeerTransport: s.links.web.Transport,
 		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
-		Scheduler: s.scheduler, Admin: s.links.admin,
+		Scheduler: s.scheduler, Admin: s.links.admin, PeerAddr: s.peerAddr(o),
 		Client: o.Client, TLS: o.TLS, Logger: s.log, Registry: m.registry, Idle: idleTimeout, Stall: o.Stall,
 		CacheBytes: s.service.ResponseMemory() / 2, // a sixteenth of gateway.memory-limit
 	})

@@ -33,7 +33,12 @@ type deployment struct {
 	clients  []*clientv3.Client // one for each gateway
 }
 
-func deploy(t *testing.T) *deployment {
+// unreachable is the advertised address of gateways that must write by themselves.
+const unreachable = "127.0.0.1:0"
+
+func deploy(t *testing.T) *deployment { return deployAdvertising(t, "") }
+
+func deployAdvertising(t *testing.T, addr string) *deployment {
 	const name = "etcd"
 	d := &deployment{t: t, ctx: t.Context(), cluster: testcluster.Start(t, testcluster.Stores(1))}
 
@@ -52,7 +57,7 @@ func deploy(t *testing.T) *deployment {
 	for range 2 {
 		server, err := gateway.Start(d.ctx, gateway.Options{
 			Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()}, Timeout: time.Minute,
-			Etcd: []gateway.EtcdEndpoint{{Keyspace: name, Addr: "127.0.0.1:0"}},
+			Etcd: []gateway.EtcdEndpoint{{Keyspace: name, Addr: "127.0.0.1:0"}}, AdvertiseAddr: addr,
 		})
 		require.NoError(t, err)
 		t.Cleanup(server.Close)

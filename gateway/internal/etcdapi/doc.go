@@ -13,4 +13,6 @@
 // served from memory. The gateway therefore names one user to the stores, and checks each caller
 // against its core.Catalog, which has the rules for an outage. A schedulerPoller renews the catalog
 // every second, and then ends the streams and waiting locks that are no longer allowed.
+//
+// A sequencer trusts these checks for the calls that other gateways forward to it (peers.go).
 package etcdapi

@@ -16,7 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
 
-// raftTerm is the term in all responses. Gateways hold no elections.
+// raftTerm is the term in all responses. Clients need not know of a change of sequencer.
 const raftTerm = 1
 
 // endpoint serves one keyspace. It implements backend.

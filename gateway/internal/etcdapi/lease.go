@@ -80,7 +80,7 @@ func (s leaseService) renew(
 
 // maxQueuedRenewals limits the requests that a stream has read ahead. etcd's client sends each
 // overdue renewal again twice a second, and those of other leases must not wait behind the copies.
-const maxQueuedRenewals = 1 << 16
+const maxQueuedRenewals = 1 << 14
 
 // renewalQueue has the ids of a stream's requests. Unlike a channel, it takes memory only as needed.
 type renewalQueue struct {

@@ -2,6 +2,8 @@ package etcdapi
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net/http"
@@ -11,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
+	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -43,25 +46,43 @@ func (s *Server) ServePeer(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) dialPeer(ctx context.Context, addr string) (io.ReadWriteCloser, error) {
-	scheme := "http://"
-	if s.o.TLS.Enabled() {
-		scheme = "https://"
-	}
-
-	conn, secure, err := peerlink.Dial(ctx, s.o.PeerTransport, scheme+addr)
+	config, err := s.o.TLS.HTTPClientConfig()
 	if err != nil {
 		return nil, err
 	}
 
-	var who caller.Identity
-	if secure != nil {
-		who = caller.Identify(secure.PeerCertificates[0])
+	c, url := &peerConn{server: s}, "http://"+addr
+	if config != nil {
+		// The role takes the place of the host name. All gateways are trusted alike, and the certificate
+		// of one behind a load balancer need not name its own address.
+		url, config.InsecureSkipVerify = "https://"+addr, true
+		config.VerifyConnection = func(state tls.ConnectionState) (err error) {
+			if c.who, err = verifyChain(state.PeerCertificates, config.RootCAs); err != nil {
+				return err
+			}
+			return s.checkPeer(c.who)
+		}
 	}
-	if err := s.checkPeer(who); err != nil {
-		_ = conn.Close() // nothing was sent
+
+	web := network.HTTPClient(config)
+	defer web.CloseIdleConnections()
+	if c.ReadWriteCloser, err = peerlink.Dial(ctx, web.Transport, url); err != nil {
 		return nil, err
 	}
-	return &peerConn{conn, s, who}, nil
+	return c, nil
+}
+
+// verifyChain returns the holder of a server's certificate. Package tls rejects an empty chain.
+func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) (caller.Identity, error) {
+	o := x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool()}
+	for _, c := range chain[1:] {
+		o.Intermediates.AddCert(c)
+	}
+
+	if _, err := chain[0].Verify(o); err != nil {
+		return caller.Identity{}, err
+	}
+	return caller.Identify(chain[0]), nil
 }
 
 // checkPeer returns nil for a gateway. Without TLS, nobody has an identity, or needs a permission.

@@ -3,7 +3,6 @@ package etcdapi
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,10 +35,8 @@ type Options struct {
 	Idle      time.Duration // after which an HTTP connection without requests is closed
 	Stall     time.Duration // allowed for each piece of a message
 
-	PeerAddr      string            // at which other gateways reach ServePeer
-	PeerTransport http.RoundTripper // to other gateways, including the credentials
-
-	CacheBytes int // for keys; each endpoint gets an equal share
+	PeerAddr   string // at which other gateways reach ServePeer
+	CacheBytes int    // for keys; each endpoint gets an equal share
 }
 
 // Endpoint describes the port of one keyspace.
