@@ -99,19 +99,25 @@ func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	}
 	stop()
 
-	for seen := int64(0); seen < created.Load(); {
+	requireEtcdKeys(t, watch, created.Load())
+
+	stored, err := etcd.Get(ctx, etcdKey(0), clientv3.WithRange(etcdKey(created.Load())))
+	require.NoError(t, err)
+	require.Len(t, stored.Kvs, int(created.Load()))
+}
+
+// requireEtcdKeys requires that a watch reports the keys of createEtcdKeys once each, in order.
+func requireEtcdKeys(t *testing.T, watch clientv3.WatchChan, created int64) {
+	t.Helper()
+	for seen := int64(0); seen < created; {
 		response, open := <-watch
-		require.True(t, open, "the watch has ended after %d of %d keys", seen, created.Load())
+		require.True(t, open, "the watch has ended after %d of %d keys", seen, created)
 		require.NoError(t, response.Err())
 		for _, event := range response.Events {
 			require.Equal(t, etcdKey(seen), string(event.Kv.Key))
 			seen++
 		}
 	}
-
-	stored, err := etcd.Get(ctx, etcdKey(0), clientv3.WithRange(etcdKey(created.Load())))
-	require.NoError(t, err)
-	require.Len(t, stored.Kvs, int(created.Load()))
 }
 
 func etcdKey(n int64) string { return fmt.Sprintf("key/%08d", n) }
