@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"errors"
-	"path/filepath"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -15,7 +14,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
-	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
 
@@ -99,13 +97,10 @@ func TestUsersImportAndRestoreEtcdKeyspaces(t *testing.T) {
 	tool := c.As("admin").KV(client.Options{Keyspace: "source", AllKeyspaces: true})
 	require.NoError(t, errorOnly(tool.Txn().Put(c.ctx, foreign, foreign)))
 
-	as := func(user string) backup.Cluster {
-		return backup.Cluster{Endpoints: c.Endpoints(), TLS: new(authority.Files(filepath.Join(string(c.Certs), user)))}
-	}
 	var notes string
 	dir, o := t.TempDir(), backup.Options{StateDir: t.TempDir(), Notify: func(text string) { notes += text }}
-	require.NoError(t, errorOnly(backup.Create(c.ctx, as("admin"), dir, backup.CreateOptions{Options: o, Keyspace: "source"})))
-	require.NoError(t, errorOnly(backup.Restore(c.ctx, as("shop"), dir, backup.RestoreOptions{Options: o, Keyspace: "k8s"})))
+	require.NoError(t, errorOnly(backup.Create(c.ctx, c.backupAs("admin"), dir, backup.CreateOptions{Options: o, Keyspace: "source"})))
+	require.NoError(t, errorOnly(backup.Restore(c.ctx, c.backupAs("shop"), dir, backup.RestoreOptions{Options: o, Keyspace: "k8s"})))
 	require.Contains(t, notes, "were not written through etcd's API: 1")
 
 	shop := c.startEtcd(t, "gateway")("shop")
