@@ -42,8 +42,8 @@ func (s *watchStream) tryCreatePending(ctx context.Context, r *pb.WatchCreateReq
 
 // beginAfterRound begins a pending watch. compacted is what the gateway knew at its creation.
 //
-// Only the first round after the creation counts. A compaction that a later round finds has followed
-// the creation, and must not end a watch whose events still exist.
+// Only a compaction that is known at the end of that round counts. Any other has followed the
+// creation, and must not end a watch whose events still exist.
 func (s *watchStream) beginAfterRound(ctx context.Context, w *watch, compacted int64) {
 	if head, ok := s.hub.sync(ctx); ok {
 		compacted = head.Compacted
