@@ -177,7 +177,7 @@ func (w *writer) write(ctx context.Context, st *state, next *client.Tx, writes [
 	taken := b.take(writes)
 	if len(b.entry.changes) == 0 && b.compacted == st.compacted {
 		w.giveUpTurn(ctx)
-		return append(w.finishUnchanged(writes[:taken]), writes[taken:]...)
+		return append(w.finishUnchanged(ctx, st, writes[:taken]), writes[taken:]...)
 	}
 
 	err := w.commit(ctx, st, b)
@@ -202,15 +202,24 @@ func (w *writer) write(ctx context.Context, st *state, next *client.Tx, writes [
 
 // finishUnchanged responds to the writes of a batch that needs no commit. Without one, only a round
 // that has begun after a write's arrival proves that it has not seen an outdated state.
-func (w *writer) finishUnchanged(writes []*write) (rest []*write) {
+func (w *writer) finishUnchanged(ctx context.Context, st *state, writes []*write) (rest []*write) {
 	for _, write := range writes {
 		if _, repeated := write.err.(overLimit); repeated || write.afterRound < w.lastRound.number {
 			close(write.done)
 		} else {
-			rest, w.mustScan = append(rest, write), true
+			rest = append(rest, write)
 		}
 	}
-	return rest
+	if len(rest) == 0 {
+		return nil
+	}
+
+	if w.rounds.round(ctx) != nil || w.lastPublished().lastEntry != st.lastEntry {
+		w.mustScan = true
+		return rest
+	}
+	finishWrites(rest, nil)
+	return nil
 }
 
 func (w *writer) giveUpTurn(ctx context.Context) {
