@@ -262,8 +262,12 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 
 // Run runs a command of the binary against the cluster, and returns its standard output.
 func (c *Cluster) Run(ctx context.Context, args ...string) ([]byte, error) {
+	return run(ctx, c.Scheduler.Path, args, c.Flags()...)
+}
+
+func run(ctx context.Context, binary string, args []string, flags ...string) ([]byte, error) {
 	var stderr strings.Builder
-	command := exec.CommandContext(ctx, c.Scheduler.Path, slices.Concat(args, c.Flags())...)
+	command := exec.CommandContext(ctx, binary, slices.Concat(args, flags)...)
 	command.Stderr = &stderr
 
 	out, err := command.Output()

@@ -5,6 +5,8 @@
 // gracefully, restarted with the same arguments, and queried for its CPU time and memory.
 // Its output goes to a file, and every error includes the end of that file.
 //
+// StartProduction starts the cluster that `flotilla init` writes, on three loopback addresses.
+//
 // A Network puts a Link on the path from each store to each other store, so that each
 // direction can fail separately. It needs no privileges. With several schedulers, each
 // Member can be cut off from the other members, or from everyone (Linux only). Role.LinksFrom

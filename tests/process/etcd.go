@@ -36,16 +36,20 @@ func (g *Gateway) WaitEtcd(ctx context.Context) error {
 
 // ReadEtcd sends one linearizable read in JSON to a gateway or a member of etcd.
 func ReadEtcd(ctx context.Context, address string) error {
+	return readEtcd(ctx, http.DefaultClient, "http://"+address)
+}
+
+func readEtcd(ctx context.Context, client *http.Client, endpoint string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 
-	url := "http://" + address + "/v3/kv/range"
+	url := endpoint + "/v3/kv/range"
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(`{"key": "AA=="}`))
 	if err != nil {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}

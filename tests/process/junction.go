@@ -3,12 +3,13 @@ package process
 import (
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 )
 
 // LinksFrom returns the links that carry the connections which a process opens to r, one for each
 // port. nil stands for all processes outside the cluster. Members have such links, and so do stores
-// with ClusterOptions.StoreJunctions.
+// with ClusterOptions.StoreJunctions and all servers with ProductionOptions.Links.
 func (r *Role) LinksFrom(from *Role) (links []*Link) {
 	for _, j := range r.junctions {
 		links = append(links, j.link(from))
@@ -45,6 +46,13 @@ func (c *callers) start(r *Role, command Command) (err error) {
 	return nil
 }
 
+func (c *callers) all() []*Role {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+
+	return slices.Clone(c.roles)
+}
+
 // owner returns the role that has a socket open, or nil.
 func (c *callers) owner(socket string) *Role {
 	c.mu.RLock()
@@ -72,7 +80,11 @@ type junction struct {
 
 // addJunction opens a junction in front of one of the callee's addresses.
 func (c *Cluster) addJunction(callee *Role, to string) (*junction, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	return c.addJunctionAt("127.0.0.1:0", callee, to)
+}
+
+func (c *Cluster) addJunctionAt(address string, callee *Role, to string) (*junction, error) {
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, err
 	}

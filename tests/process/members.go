@@ -21,7 +21,12 @@ type Member struct {
 }
 
 // Advertised is the address at which clients and stores reach the member.
-func (m *Member) Advertised() string { return m.clients.address() }
+func (m *Member) Advertised() string {
+	if m.clients == nil { // in a Production without links
+		return m.Address
+	}
+	return m.clients.address()
+}
 
 // Kill ends the member's process without warning.
 func (m *Member) Kill() error {

@@ -21,16 +21,17 @@ func (r *Role) zoneSetting(format string) string {
 	return fmt.Sprintf(format, r.zone)
 }
 
-// DelayZones sets the round trip between processes in different zones. Gateways and all processes
-// outside the cluster are in clientZone. The cluster needs Zones, Schedulers and StoreJunctions.
+// DelayZones sets the round trip between processes in different zones. Processes without a zone,
+// and all outside the cluster, are in clientZone. The cluster needs Zones, Schedulers and
+// StoreJunctions, or is a Production with Links.
 func (c *Cluster) DelayZones(roundTrip time.Duration, clientZone string) {
-	for _, from := range append(c.Roles(), nil) {
+	for _, from := range append(c.callers.all(), nil) {
 		zone := clientZone
 		if from != nil && from.zone != "" {
 			zone = from.zone
 		}
 
-		for _, to := range c.Roles() {
+		for _, to := range c.callers.all() {
 			delay := roundTrip
 			if to.zone == zone {
 				delay = 0
