@@ -1,3 +1,5 @@
+//go:build unix
+
 package etcd
 
 import (
@@ -61,18 +63,18 @@ func newControlPlane(s *site) *controlPlane {
 }
 
 // startOn starts both programs. The name tells their logs from those of an earlier start.
-func (k *controlPlane) startOn(name, endpoints string) {
+func (k *controlPlane) startOn(name string, storageFlags ...string) {
 	host, port, err := net.SplitHostPort(k.address)
 	require.NoError(k.t, err)
 
-	k.server = k.start("apiserver-on-"+name, "kube-apiserver",
-		"--etcd-servers="+endpoints, "--etcd-compaction-interval=15s",
+	k.server = k.start("apiserver-on-"+name, "kube-apiserver", append(storageFlags,
+		"--etcd-compaction-interval=15s",
 		"--bind-address="+host, "--advertise-address="+host, "--secure-port="+port,
 		"--endpoint-reconciler-type=none", // it rejects loopback
 		"--service-cluster-ip-range=192.0.2.0/24", "--cert-dir="+k.path("kubernetes"),
 		"--tls-cert-file="+k.files.CertPath, "--tls-private-key-file="+k.files.KeyPath,
 		"--client-ca-file="+k.files.CAPath, "--service-account-issuer=https://"+k.address,
-		"--service-account-key-file="+k.files.CertPath, "--service-account-signing-key-file="+k.files.KeyPath)
+		"--service-account-key-file="+k.files.CertPath, "--service-account-signing-key-file="+k.files.KeyPath)...)
 	k.await(http.MethodGet, "/readyz", "", http.StatusOK)
 
 	// The controller manager exits if it cannot renew its lease, so the lease must outlast the faults

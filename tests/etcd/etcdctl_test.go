@@ -1,3 +1,5 @@
+//go:build unix
+
 package etcd
 
 import (
@@ -19,14 +21,18 @@ type etcdctl struct {
 	endpoint string
 }
 
-// startEtcdctl starts a site, and returns an etcdctl for each gateway.
+// startEtcdctl starts a site, and returns an etcdctl for each of two gateways.
 func startEtcdctl(t *testing.T) (s *site, first, second etcdctl) {
 	needPrograms(t, "etcd", "etcdctl")
-	s = startSite(t, 1)
-	return s, etcdctl{s, s.Gateways[0].Etcd}, etcdctl{s, s.Gateways[1].Etcd}
+	s = startSite(t)
+	return s, etcdctl{s, s.app.Endpoints[0]}, etcdctl{s, s.app.Endpoints[1]}
 }
 
 func (e etcdctl) args(command string) []string {
+	if strings.HasPrefix(e.endpoint, "https://") {
+		files := e.site.app.Certificate
+		command = fmt.Sprintf("--cacert=%s --cert=%s --key=%s %s", files.CAPath, files.CertPath, files.KeyPath, command)
+	}
 	return strings.Fields("--dial-timeout=1m --command-timeout=1m --endpoints=" + e.endpoint + " " + command)
 }
 
@@ -36,7 +42,7 @@ func (e etcdctl) try(command string) (out, failure string) {
 	command, input, _ := strings.Cut(command, "\n")
 	var stderr strings.Builder
 	cmd := exec.CommandContext(e.site.ctx, "etcdctl", e.args(command)...)
-	cmd.Dir, cmd.Stdin, cmd.Stderr = e.site.dir, strings.NewReader(input), &stderr
+	cmd.Dir, cmd.Stdin, cmd.Stderr = e.site.Dir, strings.NewReader(input), &stderr
 
 	stdout, err := cmd.Output()
 	if err != nil {
@@ -182,7 +188,7 @@ func TestEtcdctlElect(t *testing.T) {
 func TestEtcdctlMakeMirrorCopiesTheKeysOut(t *testing.T) {
 	const keys = 1100 // more than one of its pages
 	s, first, second := startEtcdctl(t)
-	c := s.client(first.endpoint)
+	c := s.app.Client(first.endpoint)
 	for i := range keys {
 		_, err := c.Put(s.ctx, fmt.Sprint("item/", i), fmt.Sprint(i))
 		require.NoError(t, err)

@@ -1,20 +1,22 @@
+//go:build unix
+
 package etcd
 
 import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
-	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/tests/process"
+	"github.com/flotillakv/flotilla/tests/etcd/faults"
 )
 
 const (
@@ -34,12 +36,12 @@ const (
 
 func TestKubernetes(t *testing.T) {
 	needPrograms(t, "etcd", "kube-apiserver", "kube-controller-manager")
-	k := newControlPlane(startSite(t, 3))
+	k := newControlPlane(startSite(t))
 
 	t.Log("moving from etcd")
 	k.moveFromEtcd()
 
-	t.Log("scaling through a killed gateway and store")
+	t.Log("scaling through faults of the sequencer")
 	k.scaleThroughFaults()
 
 	t.Log("restoring a deleted namespace")
@@ -48,7 +50,7 @@ func TestKubernetes(t *testing.T) {
 
 func (k *controlPlane) moveFromEtcd() {
 	etcd, address := k.startEtcd()
-	k.startOn("etcd", "http://"+address)
+	k.startOn("etcd", "--etcd-servers=http://"+address)
 
 	k.create(namespaces, `{"metadata": {"name": "shop"}}`)
 	k.create(deployments, deployment)
@@ -64,20 +66,22 @@ func (k *controlPlane) moveFromEtcd() {
 
 	require.NoError(k.t, k.controllers.Kill())
 	require.NoError(k.t, k.server.Kill())
-	k.flotilla("kv", "import", "--from-etcd", address, "--keep-revisions", "--keyspace", keyspace)
-	for _, g := range k.Gateways {
-		require.NoError(k.t, g.WaitEtcd(k.ctx))
-		require.Equal(k.t, k.contents(address), k.contents(g.Etcd))
+	k.flotilla("kv", "import", "--from-etcd", address, "--keep-revisions", "--keyspace", k.app.Name)
+	require.NoError(k.t, k.WaitEtcd(k.ctx, k.app.App))
+	for _, endpoint := range k.app.Endpoints {
+		require.Equal(k.t, k.contents("http://"+address), k.contents(endpoint))
 	}
 	require.NoError(k.t, etcd.Kill())
 
-	k.startOn("flotilla", k.endpoints())
+	files := k.app.Certificate
+	k.startOn("flotilla", "--etcd-servers="+strings.Join(k.app.Endpoints, ","),
+		"--etcd-cafile="+files.CAPath, "--etcd-certfile="+files.CertPath, "--etcd-keyfile="+files.KeyPath)
 	require.Equal(k.t, before, k.objects())
 }
 
 // contents describes all keys of an endpoint, with their revisions and leases.
 func (s *site) contents(endpoint string) (lines []string) {
-	c := s.client(endpoint)
+	c := s.app.Client(endpoint)
 	all, err := c.Get(s.ctx, "", clientv3.WithPrefix())
 	require.NoError(s.t, err)
 
@@ -118,60 +122,57 @@ func (k *controlPlane) awaitPods(want int) {
 	})
 }
 
-// scaleThroughFaults kills each gateway in turn, with a store, while pods are being created.
+// scaleThroughFaults applies each fault to the sequencer while pods are being created. At last it
+// kills the sequencer while a store is down too.
 func (k *controlPlane) scaleThroughFaults() {
-	for _, gateway := range k.Gateways {
-		store := k.journalLeader()
-		before, version := k.list(pods)
-		next := k.watch(pods, version)
-
-		want := len(before) + 50
-		k.scale(want)
-		require.Equal(k.t, "ADDED", next().Type)
-		require.NoError(k.t, gateway.Kill())
-		require.NoError(k.t, store.Kill())
-		k.awaitPods(want)
-
-		// The first pods may all have preceded the faults.
-		k.scale(want + 5)
-		k.awaitPods(want + 5)
-
-		require.NoError(k.t, store.Restart())
-		require.NoError(k.t, gateway.Restart())
-		require.NoError(k.t, k.WaitCaughtUp(k.ctx))
-		require.NoError(k.t, gateway.WaitEtcd(k.ctx))
+	for _, f := range faults.Takeovers(time.Second) {
+		k.finishScaling(k.beginScaling(), f)
 	}
+
+	want := k.beginScaling()
+	require.NoError(k.t, k.app.Inject(k.ctx, faults.Kill.For(0, faults.LeadingStore), func(faults.Outage) {
+		k.finishScaling(want, faults.Fault{Action: faults.Kill, Target: faults.Sequencer, Takeover: true})
+	}))
+	require.NoError(k.t, k.WaitCaughtUp(k.ctx))
 
 	k.scale(10)
 	k.awaitPods(10)
 }
 
-// journalLeader returns the store that leads the keyspace's only region.
-func (s *site) journalLeader() (leader *process.Role) {
-	c, err := client.Dial(s.ctx, s.Endpoints(), nil, client.Options{Keyspace: keyspace})
-	require.NoError(s.t, err)
-	defer c.Close()
-	space, err := c.Keyspace(s.ctx)
-	require.NoError(s.t, err)
-	region, _, err := s.Admin().RegionByKey(s.ctx, mvcc.EncodeKey(space.TxnPrefix))
-	require.NoError(s.t, err)
+// beginScaling asks for more pods, and returns when the first of them exists.
+func (k *controlPlane) beginScaling() (want int) {
+	before, version := k.list(pods)
+	next := k.watch(pods, version)
 
-	leads := func(r process.Region) bool { return r.ID == region.ID && r.Leads }
-	wait.Until(s.t, "the region has a leader", func() bool {
-		for _, store := range s.Stores {
-			if status, err := store.StoreStatus(s.ctx); err == nil && slices.ContainsFunc(status.Regions, leads) {
-				leader = store
-			}
-		}
-		return leader != nil
+	want = len(before) + 40
+	k.scale(want)
+	require.Equal(k.t, "ADDED", next().Type)
+	return want
+}
+
+func (k *controlPlane) finishScaling(want int, f faults.Fault) {
+	finish := sync.OnceFunc(func() {
+		k.awaitPods(want)
+
+		// The first pods may all have preceded the fault.
+		k.scale(want + 5)
+		k.awaitPods(want + 5)
 	})
-	return leader
+
+	// etcd's client keeps sending to a gateway that is paused or lacks the stores, so Kubernetes can
+	// finish only after those faults.
+	require.NoError(k.t, k.app.Inject(k.ctx, f, func(faults.Outage) {
+		if f.Action == faults.Kill || f.Action == faults.CutFromGateways {
+			finish()
+		}
+	}))
+	finish()
 }
 
 // restoreNamespace returns to a backup while Kubernetes keeps running.
 func (k *controlPlane) restoreNamespace() {
 	before := k.objects()
-	k.flotilla("backup", "create", k.path("backups"), "--keyspace", keyspace)
+	k.flotilla("backup", "create", k.path("backups"), "--keyspace", k.app.Name)
 
 	k.await(http.MethodDelete, shop, "", http.StatusOK)
 	k.await(http.MethodGet, shop, "", http.StatusNotFound)
@@ -180,12 +181,13 @@ func (k *controlPlane) restoreNamespace() {
 
 	ctx, cancel := context.WithTimeout(k.ctx, wait.Deadline)
 	defer cancel()
-	direct := k.client(k.endpoints()).Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(lost))
+	direct := k.app.Client(k.app.Endpoints...).Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(lost))
 	require.NotEmpty(k.t, (<-direct).Events)
 	next := k.watch(namespaces, lost)
 
 	require.NoError(k.t, k.CreateEtcdKeyspace(k.ctx, "restored"))
 	k.flotilla("restore", k.path("backups"), "--keyspace", "restored")
+	k.flotilla("access", "grant", k.app.Name, "write", "--keyspace", "restored")
 	k.switchGateways("restored")
 
 	var last clientv3.WatchResponse
@@ -213,9 +215,9 @@ func (s *site) switchGateways(to string) {
 	for _, g := range s.Gateways {
 		require.NoError(s.t, g.Stop(wait.Deadline))
 	}
+	require.NoError(s.t, s.ReassignEtcdPort(s.app.App, to))
 	for _, g := range s.Gateways {
-		g.Args[slices.Index(g.Args, "--etcd")+1] = to + "=" + g.Etcd
 		require.NoError(s.t, g.Restart())
-		require.NoError(s.t, g.WaitEtcd(s.ctx))
 	}
+	require.NoError(s.t, s.WaitEtcd(s.ctx, s.app.App))
 }

@@ -63,6 +63,27 @@ func (p *Production) AddEtcdApp(ctx context.Context, name string) (*App, error) 
 	return app, p.WaitEtcd(ctx, app)
 }
 
+// ReassignEtcdPort edits the gateways' files, so that after their next start an application's
+// Endpoints serve another keyspace. Without a keyspace, it frees the port.
+func (p *Production) ReassignEtcdPort(app *App, keyspace string) error {
+	var line []byte
+	if keyspace != "" {
+		line = []byte(keyspace + " = \"$1\"\n")
+	}
+
+	for _, host := range p.Hosts {
+		file := p.Path(host, "gateway.toml")
+		config, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(file, app.listenLine().ReplaceAll(config, line), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // RestartGateways stops each gateway in order and starts it again. It waits until all are ready.
 func (p *Production) RestartGateways(ctx context.Context) error {
 	for _, g := range p.Gateways {

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"sync"
@@ -13,6 +14,7 @@ import (
 // back over the same link; calls in the other direction have theirs.
 type Link struct {
 	to       string
+	secure   *tls.Config // see NewTLSLink
 	listener net.Listener
 	running  sync.WaitGroup
 	carried  atomic.Uint64
@@ -25,13 +27,17 @@ type Link struct {
 }
 
 // NewLink is a healthy link to an address.
-func NewLink(to string) (*Link, error) {
+func NewLink(to string) (*Link, error) { return NewTLSLink(to, nil) }
+
+// NewTLSLink is like NewLink, for callers that have no setting for TLS. They send plaintext, and the
+// link is the client of TLS, unless secure is nil.
+func NewTLSLink(to string, secure *tls.Config) (*Link, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	l := newLink(to)
-	l.listener = listener
+	l.listener, l.secure = listener, secure
 	l.running.Go(l.accept)
 	return l, nil
 }
@@ -153,6 +159,9 @@ func (l *Link) serve(caller net.Conn) {
 		return
 	}
 	defer l.drop(callee)
+	if l.secure != nil {
+		callee = tls.Client(callee, l.secure)
+	}
 	var back sync.WaitGroup
 	back.Go(func() { l.pump(caller, callee, new(atomic.Uint64)) })
 	l.pump(callee, caller, &l.carried)

@@ -1,7 +1,6 @@
 // Package judges runs the tests of Kubernetes and etcd against etcd's API on Flotilla. Both are
-// dependencies, and none of their files is in this repository. A cluster has three schedulers, three
-// stores and three gateways for each keyspace, all real processes. It needs Linux. A failed test
-// names the directory with its logs.
+// dependencies, and none of their files is in this repository. They use the cluster of package
+// tests/etcd/faults, which needs Linux. A failed test names the directory with its logs.
 //
 // # Kubernetes's storage tests
 //
@@ -14,8 +13,11 @@
 // that a client sees as a delay:
 //
 //   - The leading scheduler, or the store that leads the journal, is killed or paused for a second.
-//     Or a gateway is paused for a second. The test continues meanwhile. An outage of more than three
-//     seconds would end its watches, which require a leader.
+//     Or a gateway is paused, or the sequencer is paused or cut off, too briefly for a takeover. The
+//     test continues meanwhile.
+//   - The sequencer is killed, paused or cut off between two requests, until another gateway has
+//     taken over. The test continues when the old one is back. Tests of watches and leases are
+//     spared: their leases are short, and an outage of three seconds ends a watch that requires a leader.
 //   - One gateway or all three are killed and started again between two requests, while watches are
 //     open. A write in flight would have an unknown outcome.
 //   - The tests with short time limits, which timedTests lists, get no fault. They can also fail on a
@@ -24,10 +26,14 @@
 // # etcd's robustness checks
 //
 // `make etcd-robustness` runs four kinds of traffic of go.etcd.io/etcd/tests/v3/robustness, with
-// watches and compactions. Faults come at any moment, last up to six seconds, and include killing
-// all processes of a role. etcd's validation then checks linearizability, the guarantees of watches,
-// and reads at old revisions. A check that is skipped, or has nothing to check, fails the test.
+// watches and compactions. Faults come at any moment. They include killing all processes of a role,
+// and killing, pausing and cutting off the sequencer until it has been replaced. etcd's validation
+// then checks linearizability, the guarantees of watches, and reads at old revisions. A check that
+// is skipped, or has nothing to check, fails the test.
 //
 // The last two checks need the persisted requests, which etcd's own tests take from its write-ahead
 // log. Here they come from the journal's rows in the stores, without a gateway's help.
+//
+// That traffic renews no lease. So TestLeases keeps leases alive through each fault of the sequencer,
+// and requires that an abandoned one ends during the fault, but not early.
 package judges

@@ -1,24 +1,15 @@
 package judges
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"testing"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 
 	"github.com/flotillakv/flotilla/kv/client"
-)
-
-// This file decodes the rows of internal/etcdstore/FORMAT.md by itself. With the gateways' decoder,
-// a bug would change the expected events along with the delivered ones.
-const (
-	formatVersion = 1
-	leasePrefix   = 2
-	journalPrefix = 6
+	"github.com/flotillakv/flotilla/tests/etcd/faults"
 )
 
 // feedPosition returns the present position of the change feed, which begins with its first watch.
@@ -45,7 +36,7 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 	now, err := rows.Now(ctx)
 	require.NoError(t, err)
 	journal := client.Watch{
-		From: []byte{journalPrefix}, To: []byte{journalPrefix + 1},
+		From: []byte{faults.JournalPrefix}, To: []byte{faults.JournalPrefix + 1},
 		After: start, Until: now, Transactions: true,
 	}
 
@@ -61,7 +52,7 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 			require.EqualValues(t, revision, binary.BigEndian.Uint64(event.Key[1:]), "the journal has a gap or a fork")
 			entries++
 
-			var changes []change
+			var changes []faults.Change
 			revision, changes = decodeEntry(t, event.Value)
 			requests = append(requests, requestsOf(t, changes)...)
 		}
@@ -72,63 +63,33 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 	return requests
 }
 
-// change is a changed row. An empty value means that the row does not exist.
-type change struct {
-	revision             uint64 // 0 unless it is the row of a key
-	row, value, previous []byte
-}
-
-func decodeEntry(t *testing.T, row []byte) (lastRevision int64, changes []change) {
-	parts, entry := decodeValue(t, row, 1)
+func decodeEntry(t *testing.T, row []byte) (lastRevision int64, changes []faults.Change) {
+	parts, entry, err := faults.DecodeValue(row, 1)
+	require.NoError(t, err)
 	require.EqualValues(t, 1, parts[0], "the entries of this traffic fit into one row")
 
-	header, compressed := decodeValue(t, entry, 4)
-	plain, err := s2.Decode(nil, compressed)
+	lastRevision, changes, err = faults.DecodeEntry(entry)
 	require.NoError(t, err)
-
-	body := bytes.NewBuffer(plain)
-	number := func() uint64 {
-		n, err := binary.ReadUvarint(body)
-		require.NoError(t, err)
-		return n
-	}
-	field := func() []byte { return body.Next(int(number())) }
-
-	for body.Len() > 0 {
-		changes = append(changes, change{revision: number(), row: field(), value: field(), previous: field()})
-	}
-	return header[0], changes
-}
-
-// decodeValue splits a row's value into count numbers and the rest.
-func decodeValue(t *testing.T, value []byte, count int) (numbers []int64, payload []byte) {
-	rest := bytes.NewBuffer(value)
-	require.Equal(t, []byte{formatVersion}, rest.Next(1))
-
-	for range count {
-		n, err := binary.ReadVarint(rest)
-		require.NoError(t, err)
-		numbers = append(numbers, n)
-	}
-	return numbers, rest.Bytes()
+	return lastRevision, changes
 }
 
 func decodeKey(t *testing.T, value []byte) (payload string, lease int64) {
-	numbers, rest := decodeValue(t, value, 4)
+	numbers, rest, err := faults.DecodeValue(value, 4)
+	require.NoError(t, err)
 	return string(rest), numbers[3]
 }
 
 // requestsOf returns a request for each revision of an entry, and for each grant and revocation.
-func requestsOf(t *testing.T, changes []change) (requests []model.EtcdRequest) {
+func requestsOf(t *testing.T, changes []faults.Change) (requests []model.EtcdRequest) {
 	var revision uint64
 	var unbound int64 // the last request has only deleted keys of this lease, unless it is 0
 
 	for _, c := range changes {
 		switch {
-		case c.revision != 0:
+		case c.Revision != 0:
 			operation, lease := operationOf(t, c)
-			if c.revision != revision {
-				revision, unbound = c.revision, lease
+			if c.Revision != revision {
+				revision, unbound = c.Revision, lease
 				requests = append(requests, model.EtcdRequest{Type: model.Txn, Txn: &model.TxnRequest{}})
 			}
 			if lease != unbound {
@@ -138,13 +99,13 @@ func requestsOf(t *testing.T, changes []change) (requests []model.EtcdRequest) {
 			txn := requests[len(requests)-1].Txn
 			txn.OperationsOnSuccess = append(txn.OperationsOnSuccess, operation)
 
-		case c.row[0] == leasePrefix:
-			id := int64(binary.BigEndian.Uint64(c.row[1:]))
+		case c.Row[0] == faults.LeasePrefix:
+			id := int64(binary.BigEndian.Uint64(c.Row[1:]))
 			request := model.EtcdRequest{Type: model.LeaseGrant, LeaseGrant: &model.LeaseGrantRequest{LeaseID: id}}
-			if len(c.value) == 0 {
+			if len(c.Value) == 0 {
 				request = model.EtcdRequest{Type: model.LeaseRevoke, LeaseRevoke: &model.LeaseRevokeRequest{LeaseID: id}}
 			} else {
-				require.Empty(t, c.previous, "this traffic renews no lease")
+				require.Empty(t, c.Previous, "this traffic renews no lease")
 			}
 
 			// A revocation deletes the keys and then the lease. The model deletes those keys itself,
@@ -159,14 +120,14 @@ func requestsOf(t *testing.T, changes []change) (requests []model.EtcdRequest) {
 }
 
 // operationOf returns the put or deletion of a key, and for a deletion the lease that the key had.
-func operationOf(t *testing.T, c change) (_ model.EtcdOperation, unbound int64) {
-	key := string(c.row[1:])
-	if len(c.value) == 0 {
-		_, lease := decodeKey(t, c.previous)
+func operationOf(t *testing.T, c faults.Change) (_ model.EtcdOperation, unbound int64) {
+	key := string(c.Row[1:])
+	if len(c.Value) == 0 {
+		_, lease := decodeKey(t, c.Previous)
 		return model.EtcdOperation{Type: model.DeleteOperation, Delete: model.DeleteOptions{Key: key}}, lease
 	}
 
-	value, lease := decodeKey(t, c.value)
+	value, lease := decodeKey(t, c.Value)
 	put := model.PutOptions{Key: key, Value: model.ToValueOrHash(value), LeaseID: lease}
 	return model.EtcdOperation{Type: model.PutOperation, Put: put}, 0
 }

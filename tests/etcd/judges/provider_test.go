@@ -4,29 +4,31 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/flotillakv/flotilla/tests/etcd/faults"
 )
 
 // provider serves the requests of package testserver, which runs in the process of Kubernetes's
 // tests. It handles one at a time, so a fault has ended before the next test begins.
 type provider struct {
-	t       *testing.T
-	cluster *cluster
-	faults  func(test string) []fault // those that a test tolerates
+	t         *testing.T
+	cluster   *faults.Cluster
+	tolerated func(test string) []faults.Fault
 
 	mu        sync.Mutex
-	keyspaces map[string]*keyspace
-	planned   map[string]fault // by keyspace
-	injected  map[fault]int
+	keyspaces map[string]*faults.Keyspace
+	injected  map[faults.Fault]int
 }
 
-func newProvider(t *testing.T, faults func(test string) []fault) *provider {
+func newProvider(t *testing.T, tolerated func(test string) []faults.Fault) *provider {
 	return &provider{
-		t: t, cluster: startCluster(t), faults: faults,
-		keyspaces: map[string]*keyspace{}, planned: map[string]fault{}, injected: map[fault]int{},
+		t: t, cluster: faults.Start(t, *seed), tolerated: tolerated,
+		keyspaces: map[string]*faults.Keyspace{}, injected: map[faults.Fault]int{},
 	}
 }
 
@@ -56,7 +58,7 @@ func (p *provider) open(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	name := fmt.Sprint("test-", len(p.keyspaces)+1)
-	k, err := p.cluster.openKeyspace(p.t.Context(), name, flags...)
+	k, err := p.cluster.Open(name, flags...)
 	p.keyspaces[name] = k // after an error too, because the name may be taken
 	if err != nil {
 		return err
@@ -64,35 +66,38 @@ func (p *provider) open(w http.ResponseWriter, r *http.Request) error {
 
 	// Most tests write only a few times, so the fault comes early.
 	faultAt := 0
-	if faults := p.faults(r.FormValue("test")); len(faults) > 0 {
-		p.planned[name] = faults[p.cluster.random.IntN(len(faults))]
-		faultAt = 1 + p.cluster.random.IntN(4)
+	if len(p.tolerated(r.FormValue("test"))) > 0 {
+		faultAt = 1 + p.cluster.Random.IntN(4)
 	}
 
-	respond(w, map[string]any{"Name": name, "Endpoints": k.endpoints, "FaultAt": faultAt})
+	respond(w, map[string]any{"Name": name, "Dir": k.Dir, "Endpoints": k.Endpoints, "FaultAt": faultAt})
 	return nil
 }
 
-// fault lets the test continue as soon as the fault has begun. Killed gateways are started again
-// first, because a write fails if the client has not yet noticed that its connection is gone.
+// fault injects one of the faults that the test tolerates, and that have been the rarest so far.
+//
+// The test continues as soon as a brief fault has begun. It waits for the end of a takeover, and for
+// the restart of a killed gateway, because a write on a connection that is gone would fail.
 func (p *provider) fault(w http.ResponseWriter, r *http.Request) error {
-	name := r.PathValue("keyspace")
-	k, f := p.keyspaces[name], p.planned[name]
+	k, choices := p.keyspaces[r.PathValue("keyspace")], slices.Clone(p.tolerated(r.FormValue("test")))
+	p.cluster.Random.Shuffle(len(choices), func(i, j int) { choices[i], choices[j] = choices[j], choices[i] })
+	f := slices.MinFunc(choices, func(a, b faults.Fault) int { return p.injected[a] - p.injected[b] })
 	p.injected[f]++
 
-	if f.action == pause || f.target != oneGateway && f.target != allGateways {
-		return k.inject(p.t.Context(), f, func() { respond(w, f.String()) })
+	release := sync.OnceFunc(func() { respond(w, f.String()) })
+	err := k.Inject(p.t.Context(), f, func(o faults.Outage) {
+		if !f.Takeover && (f.Action != faults.Kill || len(o.Hit) == 0) {
+			release()
+		}
+	})
+	if err == nil {
+		release()
 	}
-
-	if err := k.inject(p.t.Context(), f, func() {}); err != nil {
-		return err
-	}
-	respond(w, f.String())
-	return nil
+	return err
 }
 
 func (p *provider) close(w http.ResponseWriter, r *http.Request) error {
-	if err := p.keyspaces[r.PathValue("keyspace")].close(); err != nil {
+	if err := p.keyspaces[r.PathValue("keyspace")].Close(); err != nil {
 		return err
 	}
 	respond(w, nil)

@@ -15,6 +15,8 @@ import (
 	"go.etcd.io/etcd/tests/v3/robustness/validate"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest"
+
+	"github.com/flotillakv/flotilla/tests/etcd/faults"
 )
 
 var searchLimit = flag.Duration("search", patience, "how long to search for a linearization of one history")
@@ -36,44 +38,43 @@ var workloads = []struct {
 // Each role gets a history of its own. The pauses outlast an election, or a trim of the journal.
 var schedules = []struct {
 	name   string
-	faults []fault
+	faults []faults.Fault
 }{
-	{"gateways", []fault{
-		{kill, oneGateway, time.Second},
-		{pause, oneGateway, 6 * time.Second},
-		{kill, allGateways, 0},
+	{"sequencer", faults.Takeovers(time.Second)},
+	{"gateways", []faults.Fault{
+		faults.Kill.For(time.Second, faults.OneGateway),
+		faults.Pause.For(6*time.Second, faults.OneGateway),
+		faults.Kill.For(0, faults.AllGateways),
 	}},
-	{"stores", []fault{
-		{kill, leadingStore, 2 * time.Second},
-		{pause, leadingStore, 4 * time.Second},
-		{kill, allStores, 0},
+	{"stores", []faults.Fault{
+		faults.Kill.For(2*time.Second, faults.LeadingStore),
+		faults.Pause.For(4*time.Second, faults.LeadingStore),
+		faults.Kill.For(0, faults.AllStores),
 	}},
-	{"schedulers", []fault{
-		{kill, leadingScheduler, 2 * time.Second},
-		{pause, leadingScheduler, 6 * time.Second},
-		{kill, allSchedulers, 0},
+	{"schedulers", []faults.Fault{
+		faults.Kill.For(2*time.Second, faults.LeadingScheduler),
+		faults.Pause.For(6*time.Second, faults.LeadingScheduler),
+		faults.Kill.For(0, faults.AllSchedulers),
 	}},
 }
 
 func TestRobustness(t *testing.T) {
+	t.Parallel() // with TestLeases, which mostly waits
+
 	// With etcd's 200 ms, few requests succeed on a busy machine. The faults still outlast this.
 	traffic.RequestTimeout = time.Second
 
 	for _, w := range workloads {
 		for _, s := range schedules {
 			t.Run(w.name+"/"+s.name, func(t *testing.T) {
-				c := startCluster(t)
-				k, err := c.openKeyspace(t.Context(), "robustness", progressFlag+"100ms")
-				require.NoError(t, err)
-				defer func() { assert.NoError(t, k.close()) }()
-
-				start := feedPosition(t, k.rows)
+				k := faults.StartKeyspace(t, *seed, progressFlag+"100ms")
+				start := feedPosition(t, k.Rows)
 				reports := recordTraffic(t, k, w.traffic, w.compaction, s.faults)
-				persisted := append(readJournal(t, k.rows, start), uncertainCompactions(reports)...)
+				persisted := append(readJournal(t, k.Rows, start), uncertainCompactions(reports)...)
 
 				checkCoverage(t, reports)
 				narrowSearch(t, reports, persisted)
-				checkHistory(t, c.dir, w.traffic, reports, persisted)
+				checkHistory(t, k.Cluster.Dir, w.traffic, reports, persisted)
 			})
 		}
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/tests/etcd/faults"
 )
 
 var storageRun = flag.String("storage-run", "", "run only those of Kubernetes's tests that match this pattern")
@@ -23,24 +25,41 @@ const (
 	storageTests = 70 // in the version that testserver/go.mod requires
 )
 
-var storageFaults = []fault{
-	{kill, oneGateway, 0},
-	{kill, allGateways, 0},
-	{pause, oneGateway, time.Second},
-	{kill, leadingStore, time.Second},
-	{pause, leadingStore, time.Second},
-	{kill, leadingScheduler, time.Second},
-	{pause, leadingScheduler, time.Second},
+// briefSilence is well below the two seconds after which a forwarded write has an unknown outcome.
+const briefSilence = 700 * time.Millisecond
+
+// briefFaults only delay the requests and the watches of a test.
+var briefFaults = []faults.Fault{
+	faults.Kill.For(0, faults.Sequencer),
+	faults.Pause.For(briefSilence, faults.Sequencer),
+	faults.CutFromGateways.For(briefSilence, faults.Sequencer),
+	faults.CutFromStores.For(briefSilence, faults.Sequencer),
+	faults.CutFromAll.For(briefSilence, faults.Sequencer),
+	faults.Kill.For(0, faults.OneGateway),
+	faults.Kill.For(0, faults.AllGateways),
+	faults.Pause.For(briefSilence, faults.OneGateway),
+	faults.Kill.For(time.Second, faults.LeadingStore),
+	faults.Pause.For(time.Second, faults.LeadingStore),
+	faults.Kill.For(time.Second, faults.LeadingScheduler),
+	faults.Pause.For(time.Second, faults.LeadingScheduler),
 }
+
+var storageFaults = append(faults.Takeovers(0), briefFaults...)
+
+// impatientTests have watches that require a leader, or short leases. A takeover could end both.
+var impatientTests = regexp.MustCompile(`Watch|TTL|Lease`)
 
 // timedTests give a compaction 100 ms, an event 150 ms, and their writes a few seconds in all.
 var timedTests = regexp.MustCompile(`^TestCompact$|` +
 	`/(WatchSemantics(WithConcurrentDecode)?|WatcherTimeout|WatchInitializationSignal)$`)
 
 // toleratedFaults returns the faults that one of Kubernetes's tests can pass.
-func toleratedFaults(test string) []fault {
+func toleratedFaults(test string) []faults.Fault {
 	if timedTests.MatchString(test) {
 		return nil
+	}
+	if impatientTests.MatchString(test) {
+		return briefFaults
 	}
 	return storageFaults
 }
@@ -49,7 +68,7 @@ func TestStorage(t *testing.T) {
 	binary := buildStorageTests(t)
 
 	t.Run("healthy", func(t *testing.T) {
-		runStorageTests(t, binary, newProvider(t, func(string) []fault { return nil }))
+		runStorageTests(t, binary, newProvider(t, func(string) []faults.Fault { return nil }))
 	})
 
 	t.Run("faults", func(t *testing.T) {
@@ -59,6 +78,9 @@ func TestStorage(t *testing.T) {
 		assert.NotEmpty(t, p.injected, "no test has met a fault")
 		for _, f := range storageFaults {
 			t.Logf("%3d times: %v", p.injected[f], f)
+			if *storageRun == "" {
+				assert.Positive(t, p.injected[f], "no test has met this fault")
+			}
 		}
 	})
 }
@@ -104,7 +126,7 @@ func runGo(t *testing.T, dir string, args ...string) []byte {
 }
 
 func runStorageTests(t *testing.T, binary string, p *provider) {
-	log, err := os.Create(filepath.Join(p.cluster.dir, "kubernetes.log"))
+	log, err := os.Create(filepath.Join(p.cluster.Dir, "kubernetes.log"))
 	require.NoError(t, err)
 	t.Logf("the tests write to %s", log.Name())
 

@@ -3,6 +3,7 @@ package judges
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
+	"github.com/flotillakv/flotilla/tests/etcd/faults"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -23,17 +25,18 @@ import (
 const revisionsBetweenFaults = 200
 
 // recordTraffic runs etcd's clients during the faults, and returns what they have seen.
-func recordTraffic(t *testing.T, k *keyspace, load traffic.Traffic, compaction time.Duration,
-	faults []fault,
+func recordTraffic(t *testing.T, k *faults.Keyspace, load traffic.Traffic, compaction time.Duration,
+	schedule []faults.Fault,
 ) []report.ClientReport {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
 
+	endpoints := plainEndpoints(t, k)
 	clients := recording.NewSet(identity.NewIDProvider(), time.Now())
 	defer clients.Close()
 
 	// The validation needs a read of the empty keyspace first, and a successful write last.
-	own, err := clients.NewClient(k.endpoints)
+	own, err := clients.NewClient(endpoints)
 	require.NoError(t, err)
 	_, err = own.Get(ctx, "last")
 	require.NoError(t, err)
@@ -43,14 +46,14 @@ func recordTraffic(t *testing.T, k *keyspace, load traffic.Traffic, compaction t
 	defer close(lastRevision)
 	go func() {
 		watched <- recording.CollectClusterWatchEvents(ctx, recording.CollectClusterWatchEventsParam{
-			Lg: zap.NewNop(), Endpoints: k.endpoints, MaxRevisionChan: lastRevision, ClientSet: clients,
+			Lg: zap.NewNop(), Endpoints: endpoints, MaxRevisionChan: lastRevision, ClientSet: clients,
 		})
 	}()
 
-	stop := startTraffic(ctx, t, k.endpoints, clients, load, compaction)
+	stop := startTraffic(ctx, t, endpoints, clients, load, compaction)
 	waitForWrites(ctx, t, own)
-	for _, i := range k.cluster.random.Perm(len(faults)) {
-		require.NoError(t, k.inject(ctx, faults[i], func() { t.Log(faults[i]) }))
+	for _, i := range k.Cluster.Random.Perm(len(schedule)) {
+		require.NoError(t, k.Inject(ctx, schedule[i], func(faults.Outage) { t.Log(schedule[i]) }))
 		waitForWrites(ctx, t, own)
 	}
 	stop()
@@ -66,6 +69,21 @@ func recordTraffic(t *testing.T, k *keyspace, load traffic.Traffic, compaction t
 		t.Errorf("a watch has not reached revision %d", last.Header.Revision)
 	}
 	return clients.Reports()
+}
+
+// plainEndpoints returns addresses that lead to the gateways with the application's certificate,
+// because etcd's recording clients have no setting for TLS.
+func plainEndpoints(t *testing.T, k *faults.Keyspace) (addresses []string) {
+	for i, endpoint := range k.Endpoints {
+		secure := k.TLS.Clone()
+		secure.ServerName, secure.NextProtos = k.Cluster.Hosts[i], []string{"h2"}
+
+		link, err := process.NewTLSLink(strings.TrimPrefix(endpoint, "https://"), secure)
+		require.NoError(t, err)
+		t.Cleanup(link.Close)
+		addresses = append(addresses, link.Address())
+	}
+	return addresses
 }
 
 // startTraffic starts clients that read and write, watch, and compact. Some of them use one gateway,

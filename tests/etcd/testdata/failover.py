@@ -1,5 +1,6 @@
 """Two members of a Patroni cluster, without PostgreSQL, each begin at one of the given endpoints.
 
+The arguments are a client folder and the two endpoints.
 A member reads from a cache that its watch fills, so it sees the other's writes only as events.
 The script waits without a limit, because the test ends it.
 """
@@ -11,7 +12,11 @@ from patroni.dcs.etcd3 import Etcd3
 
 
 def join(name, endpoint):
-    return Etcd3({"scope": "db", "name": name, "host": endpoint, "ttl": 20, "loop_wait": 1, "retry_timeout": 10})
+    folder = sys.argv[1]
+    return Etcd3({
+        "scope": "db", "name": name, "url": endpoint, "ttl": 20, "loop_wait": 1, "retry_timeout": 10,
+        "cacert": folder + "/ca.pem", "cert": folder + "/cert.pem", "key": folder + "/key.pem",
+    })
 
 
 def until(member, what, condition):
@@ -21,7 +26,7 @@ def until(member, what, condition):
         time.sleep(0.05)
 
 
-ann, bob = join("ann", sys.argv[1]), join("bob", sys.argv[2])
+ann, bob = join("ann", sys.argv[2]), join("bob", sys.argv[3])
 for member in ann, bob:
     member.get_cluster()  # both have listed the keys before the first write
 for member in ann, bob:

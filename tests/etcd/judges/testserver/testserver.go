@@ -6,6 +6,7 @@ package testserver
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -19,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/kubernetes"
 	"go.etcd.io/etcd/server/v3/embed"
@@ -42,7 +44,13 @@ func RunEtcd(t testing.TB, config *embed.Config) *kubernetes.Client {
 	require.NoError(t, call("/open", form, k))
 	t.Cleanup(func() { assert.NoError(t, call("/close/"+k.Name, nil, nil)) })
 
+	files := transport.TLSInfo{TrustedCAFile: k.Dir + "/ca.pem", CertFile: k.Dir + "/cert.pem", KeyFile: k.Dir + "/key.pem"}
+	secure, err := files.ClientConfig()
+	require.NoError(t, err)
+
 	c, err := kubernetes.New(clientv3.Config{
+		Context:     context.WithValue(context.Background(), tlsKey{}, secure),
+		TLS:         secure,
 		Endpoints:   k.Endpoints,
 		Logger:      zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(k.intercept)},
@@ -56,9 +64,13 @@ func RunEtcd(t testing.TB, config *embed.Config) *kubernetes.Client {
 	return c
 }
 
+// tlsKey finds the configuration of TLS in the context of a client.
+type tlsKey struct{}
+
 // AnotherClient returns a client of the same keyspace, whose reads the tests do not count.
 func AnotherClient(t testing.TB, of *kubernetes.Client) *clientv3.Client {
-	c, err := clientv3.New(clientv3.Config{Endpoints: of.Endpoints(), Logger: zap.NewNop()})
+	secure := of.Ctx().Value(tlsKey{}).(*tls.Config)
+	c, err := clientv3.New(clientv3.Config{Endpoints: of.Endpoints(), TLS: secure, Logger: zap.NewNop()})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	return c
@@ -66,6 +78,7 @@ func AnotherClient(t testing.TB, of *kubernetes.Client) *clientv3.Client {
 
 type keyspace struct {
 	Name      string
+	Dir       string // the client folder
 	Endpoints []string
 	FaultAt   int64 // the number of the transaction before which to ask for a fault, or 0
 
@@ -82,7 +95,7 @@ func (k *keyspace) intercept(ctx context.Context, method string, request, respon
 	if _, ok := request.(*pb.TxnRequest); ok && k.transactions.Add(1) == k.FaultAt {
 		var fault string
 		k.inFlight.Lock()
-		assert.NoError(k.t, call("/fault/"+k.Name, nil, &fault))
+		assert.NoError(k.t, call("/fault/"+k.Name, url.Values{"test": {k.t.Name()}}, &fault))
 		k.inFlight.Unlock()
 		k.t.Logf("fault in %s before transaction %d: %s", k.Name, k.FaultAt, fault)
 	}

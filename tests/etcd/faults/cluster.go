@@ -1,0 +1,115 @@
+//go:build unix
+
+package faults
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/tests/process"
+)
+
+// Cluster is three hosts, with links between all their processes.
+type Cluster struct {
+	*process.Production
+	Dir    string
+	Random *rand.Rand // chooses the faults
+
+	t            *testing.T
+	scheduler    *scheduler.Client
+	gatewayFlags []string // at the end of each gateway's arguments
+}
+
+// Start starts a cluster for a test. Its directory remains if the test fails.
+func Start(t *testing.T, seed uint64) *Cluster {
+	binary := os.Getenv(process.BinaryVariable)
+	require.NotEmpty(t, binary, "set %s, or run the test through make", process.BinaryVariable)
+
+	dir, err := os.MkdirTemp("", "flotilla-etcd-")
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the seed was %d, and the logs are in %s", seed, dir)
+			return
+		}
+		assert.NoError(t, os.RemoveAll(dir))
+	})
+
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
+	defer cancel()
+
+	c := &Cluster{Dir: dir, Random: rand.New(rand.NewPCG(seed, 0)), t: t}
+	c.Production, err = process.StartProduction(ctx, process.ProductionOptions{Binary: binary, Dir: dir, Links: true})
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, errors.Join(c.Exited(), c.Kill())) })
+
+	c.scheduler, err = scheduler.New(ctx, c.Endpoints(), scheduler.Options{TLS: c.TLS})
+	require.NoError(t, err)
+	t.Cleanup(c.scheduler.Close)
+	return c
+}
+
+// Keyspace is a keyspace of etcd's API that all three gateways serve.
+type Keyspace struct {
+	*process.App
+	Cluster *Cluster
+	Rows    *client.Client // reads the stores directly
+}
+
+// Open adds an application, and restarts the gateways with the flags.
+func (c *Cluster) Open(name string, gatewayFlags ...string) (_ *Keyspace, err error) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Deadline)
+	defer cancel()
+
+	for _, g := range c.Gateways {
+		g.Args = slices.Concat(g.Args[:len(g.Args)-len(c.gatewayFlags)], gatewayFlags)
+	}
+	c.gatewayFlags = gatewayFlags
+
+	k := &Keyspace{Cluster: c}
+	if k.App, err = c.AddEtcdApp(ctx, name); err != nil {
+		return nil, err
+	}
+	if k.Rows, err = client.DialDir(ctx, c.Path("admin"), client.Options{Keyspace: name}); err != nil {
+		return nil, err
+	}
+	return k, nil
+}
+
+// Close frees the keyspace's port for the next Open.
+func (k *Keyspace) Close() error {
+	k.Rows.Close()
+	return k.Cluster.ReassignEtcdPort(k.App, "")
+}
+
+// StartKeyspace starts a cluster with one keyspace, for the length of a test.
+func StartKeyspace(t *testing.T, seed uint64, gatewayFlags ...string) *Keyspace {
+	k, err := Start(t, seed).Open("app", gatewayFlags...)
+	require.NoError(t, err)
+	t.Cleanup(k.Rows.Close)
+	return k
+}
+
+// Client returns etcd's client with the application's certificate, for the length of the test.
+func (k *Keyspace) Client(endpoints ...string) *clientv3.Client {
+	c, err := k.dial(endpoints...)
+	require.NoError(k.Cluster.t, err)
+	k.Cluster.t.Cleanup(func() { _ = c.Close() }) // it only ends streams
+	return c
+}
+
+func (k *Keyspace) dial(endpoints ...string) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: k.TLS, Logger: zap.NewNop()})
+}
