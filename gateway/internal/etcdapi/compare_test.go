@@ -26,23 +26,24 @@ import (
 )
 
 var (
-	seedFlag = flag.Uint64("seed", 0, "the seed of TestRandomRequests; random if 0")
-	episodes = flag.Int("episodes", 8, "the length of TestRandomRequests, in 100 requests")
+	seedFlag = flag.Uint64("seed", 0, "the seed of the random requests; random if 0")
+	episodes = flag.Int("episodes", 8, "the number of random requests, in hundreds")
 )
 
-// comparison sends each request to an etcd and to one of two gateways.
+// comparison sends each request to an etcd and to one of the gateways.
 type comparison struct {
 	*deployment
 	*generator
 	etcd     *grpc.ClientConn
 	outcomes map[string]int
 
-	changesTwice map[int64]bool // of the watchRecorder that sees all events
+	pairs        []watchPair    // one for each gateway
+	changesTwice map[int64]bool // shared by their recorders of etcd
 }
 
-func newComparison(t *testing.T, seed uint64) *comparison {
+func newComparison(d *deployment, seed uint64) *comparison {
 	return &comparison{
-		deployment: deploy(t), etcd: startEtcd(t), outcomes: map[string]int{},
+		deployment: d, etcd: startEtcd(d.t), outcomes: map[string]int{}, changesTwice: map[int64]bool{},
 		generator: &generator{Rand: rand.New(rand.NewPCG(seed, 0)), revision: 1},
 	}
 }
@@ -50,14 +51,24 @@ func newComparison(t *testing.T, seed uint64) *comparison {
 // same requires equal responses or errors, and returns them.
 func (c *comparison) same(request proto.Message) (response, error) {
 	c.t.Helper()
-	conn := pick(c.generator, c.clients...).ActiveConnection()
-	if mayBeStale(request) {
-		_, err := invoke(c.ctx, conn, &pb.RangeRequest{Key: []byte("a")})
-		require.NoError(c.t, err)
-	}
+	got, err := c.send(c.IntN(len(c.clients)), request)
+	return c.check(request, got, err)
+}
 
+func (c *comparison) send(gateway int, request proto.Message) (response, error) {
+	conn := c.clients[gateway].ActiveConnection()
+	if mayBeStale(request) {
+		if _, err := invoke(c.ctx, conn, &pb.RangeRequest{Key: []byte("a")}); err != nil {
+			return nil, err
+		}
+	}
+	return invoke(c.ctx, conn, request)
+}
+
+// check sends a request to etcd, requires the result that a gateway gave, and returns that result.
+func (c *comparison) check(request proto.Message, got response, err error) (response, error) {
+	c.t.Helper()
 	want, wantErr := invoke(c.ctx, c.etcd, request)
-	got, err := invoke(c.ctx, conn, request)
 	require.Equal(c.t, fmt.Sprint(wantErr), fmt.Sprint(err), "%T %.3000v", request, request)
 	c.outcomes[cmp.Or(status.Convert(err).Message(), "success")]++
 	if err != nil {
@@ -123,17 +134,21 @@ func (c *comparison) awaitTrim() {
 }
 
 // episode creates watches, sends random requests, and compares what the watches have received.
-func (c *comparison) episode(pairs []watchPair) (events int) {
+func (c *comparison) episode(midway func()) (events int) {
 	for range 8 {
-		pick(c.generator, pairs...).create(c.watch())
+		pick(c.generator, c.pairs...).create(c.watch())
 	}
 
 	started := c.revision + maxFutureStart
-	for n := 0; n < 100 || c.revision < started; n++ {
+	for n := 0; n < 50 || c.revision < started; n++ {
+		_, _ = c.same(c.request())
+	}
+	midway()
+	for range 50 {
 		_, _ = c.same(c.request())
 	}
 
-	for _, pair := range pairs {
+	for _, pair := range c.pairs {
 		events += pair.compare(c.revision)
 		for _, id := range append(slices.Sorted(maps.Keys(pair[0].open)), 1+c.Int64N(20)) {
 			if id != 0 && c.oneIn(3) {
@@ -148,19 +163,26 @@ func TestRandomRequests(t *testing.T) {
 	t.Parallel()
 	seed := cmp.Or(*seedFlag, rand.Uint64())
 	t.Logf("repeat with -seed %d -episodes %d", seed, *episodes)
-	c := newComparison(t, seed)
+	newComparison(deploy(t), seed).runEpisodes(func(int) {})
+}
 
-	var pairs []watchPair
-	for _, gw := range c.clients {
-		pair := watchPair{c.recordWatches(c.etcd), c.recordWatches(gw.ActiveConnection())}
-		pair.create(&pb.WatchCreateRequest{RangeEnd: []byte{0}, PrevKv: true})
-		pairs = append(pairs, pair)
+// watchAll opens a pair of streams, whose watch 0 has all keys.
+func (c *comparison) watchAll(gateway int, from int64) watchPair {
+	pair := watchPair{c.recordWatches(c.etcd), c.recordWatches(c.clients[gateway].ActiveConnection())}
+	pair[0].changesTwice = c.changesTwice
+	pair.create(&pb.WatchCreateRequest{RangeEnd: []byte{0}, PrevKv: true, StartRevision: from})
+	return pair
+}
+
+// runEpisodes calls midway in each episode, when all of its watches have started.
+func (c *comparison) runEpisodes(midway func(episode int)) {
+	for gateway := range c.clients {
+		c.pairs = append(c.pairs, c.watchAll(gateway, 0))
 	}
-	c.changesTwice = pairs[0][0].changesTwice
 
 	events := 0
 	for n := range *episodes {
-		events += c.episode(pairs)
+		events += c.episode(func() { midway(n) })
 
 		// etcd reads prev_kv when it sends an event, so only a compaction between two episodes has
 		// a definite result.
@@ -171,16 +193,16 @@ func TestRandomRequests(t *testing.T) {
 		}
 	}
 
-	t.Logf("%d revisions, %d events", c.revision, events)
+	c.t.Logf("%d revisions, %d events", c.revision, events)
 	for _, outcome := range slices.Sorted(maps.Keys(c.outcomes)) {
-		t.Logf("%7d %s", c.outcomes[outcome], outcome)
+		c.t.Logf("%7d %s", c.outcomes[outcome], outcome)
 	}
 }
 
 // TestChosenRequests compares the cases that random requests seldom or never reach.
 func TestChosenRequests(t *testing.T) {
 	t.Parallel()
-	c := newComparison(t, 1)
+	c := newComparison(deploy(t), 1)
 	for _, part := range []struct {
 		name string
 		run  func()

@@ -1,6 +1,7 @@
 package etcdapi_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 type watchRecorder struct {
 	t         *testing.T
 	stream    pb.Watch_WatchClient
+	close     context.CancelFunc
 	responses chan *pb.WatchResponse
 
 	log       map[int64][]string
@@ -27,11 +29,12 @@ type watchRecorder struct {
 }
 
 func (d *deployment) recordWatches(conn *grpc.ClientConn) *watchRecorder {
-	stream, err := pb.NewWatchClient(conn).Watch(d.ctx)
+	ctx, cancel := context.WithCancel(d.ctx)
+	stream, err := pb.NewWatchClient(conn).Watch(ctx)
 	require.NoError(d.t, err)
 
 	w := &watchRecorder{
-		t: d.t, stream: stream, responses: make(chan *pb.WatchResponse, 1<<16),
+		t: d.t, stream: stream, close: cancel, responses: make(chan *pb.WatchResponse, 1<<16),
 		log: map[int64][]string{}, open: map[int64]int64{}, changesTwice: map[int64]bool{},
 	}
 	go func() {

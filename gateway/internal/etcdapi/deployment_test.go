@@ -53,6 +53,8 @@ func deployAdvertising(t *testing.T, addr string) *deployment {
 	})
 	d.kv = d.cluster.Keyspace(name)
 	require.NoError(t, etcdstore.Create(d.ctx, d.kv))
+	_, err := etcdstore.Upgrade(d.ctx, d.kv)
+	require.NoError(t, err)
 
 	for range 2 {
 		server, err := gateway.Start(d.ctx, gateway.Options{
