@@ -214,21 +214,21 @@ alerts: build ## a real Prometheus scrapes real clusters: every panel has data, 
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
 .PHONY: etcd-compare
-etcd-compare: ## 100,000 random requests to two gateways and to an etcd give the same results (up to 9 minutes; ETCD_FLAGS="-seed 7")
-	$(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRandomRequests -episodes 1000 $(ETCD_FLAGS)
+etcd-compare: build ## 100,000 random requests to three gateways and to an etcd give the same results, while the sequencer fails (Linux, 12 minutes; ETCD_FLAGS="-seed 7")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRequestsUnderFaults -episodes 1000 -fault-rounds 4 $(ETCD_FLAGS)
 
 JUDGES = FLOTILLA_BIN=$(abspath $(BIN)) $(GO) -C tests/etcd/judges test -count=1 -timeout 1h -v .
 
 .PHONY: etcd-storage
-etcd-storage: build ## Kubernetes's storage tests through three gateways, then again with kills and pauses (Linux, 6 minutes; ETCD_FLAGS="-storage-run Watch")
+etcd-storage: build ## Kubernetes's storage tests through three gateways, then again with kills, pauses and cuts (Linux, 8 minutes; ETCD_FLAGS="-storage-run Watch")
 	$(JUDGES) -run TestStorage $(ETCD_FLAGS)
 
 .PHONY: etcd-robustness
-etcd-robustness: build ## etcd's robustness checks while gateways, stores and schedulers are killed and paused (Linux, 5 minutes; ETCD_FLAGS="-run Robustness/leases/stores")
-	$(JUDGES) -run TestRobustness $(ETCD_FLAGS)
+etcd-robustness: build ## etcd's robustness checks, and leases, while servers are killed and paused and the sequencer is cut off (Linux, 8 minutes; ETCD_FLAGS="-run Robustness/leases/stores")
+	$(JUDGES) -run 'TestRobustness|TestLeases' $(ETCD_FLAGS)
 
 .PHONY: etcd-kubernetes
-etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives kills and is restored; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 2 minutes; ETCD_FLAGS="-run Etcdctl")
+etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives faults of the sequencer and is restored; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 3 minutes; ETCD_FLAGS="-run Etcdctl")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)
 
 .PHONY: nginx
