@@ -52,6 +52,10 @@ func recordTraffic(t *testing.T, k *faults.Keyspace, load traffic.Traffic, compa
 
 	stop := startTraffic(ctx, t, endpoints, clients, load, compaction)
 	waitForWrites(ctx, t, own)
+
+	// The faults may make all of the traffic's few compactions fail. The validation judges the result.
+	_, _ = own.Compact(ctx, revisionsBetweenFaults/2)
+
 	for _, i := range k.Cluster.Random.Perm(len(schedule)) {
 		require.NoError(t, k.Inject(ctx, schedule[i], func(faults.Outage) { t.Log(schedule[i]) }))
 		waitForWrites(ctx, t, own)
