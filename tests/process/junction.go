@@ -3,7 +3,6 @@ package process
 import (
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 )
 
@@ -44,13 +43,6 @@ func (c *callers) start(r *Role, command Command) (err error) {
 	r.pid.Store(int64(r.PID()))
 	c.roles = append(c.roles, r)
 	return nil
-}
-
-func (c *callers) all() []*Role {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-
-	return slices.Clone(c.roles)
 }
 
 // owner returns the role that has a socket open, or nil.

@@ -216,25 +216,4 @@ func (p *Production) waitReplicated(ctx context.Context) error {
 	return p.WaitCaughtUp(ctx)
 }
 
-// StartBackup starts the continuous backup on the first host, with the flags of its backup.env. It
-// is not among the cluster's Roles, and the caller ends it.
-func (p *Production) StartBackup() (*Role, error) {
-	host := p.Hosts[0]
-	return p.StartOnHost(host, p.command("backup", "backup", "follow", p.backupDir(), "--compare", "--must-exist",
-		"--client-dir", p.Path(host, "backup"), "--state-dir", filepath.Join(p.options.Dir, "backup-state")), nil)
-}
-
-// StartOnHost starts another program, such as a member of etcd, which later calls of DelayZones
-// count to a host. For each entry of ports, a junction on the key leads to the value, where the
-// program listens. The program is not among the cluster's Roles, and the caller ends it.
-func (p *Production) StartOnHost(host string, command Command, ports map[int]int) (*Role, error) {
-	r := &Role{zone: host}
-	for advertised, listening := range ports {
-		if _, err := p.addJunctionAt(hostPort(host, advertised), r, hostPort(host, listening)); err != nil {
-			return nil, err
-		}
-	}
-	return r, p.callers.start(r, command)
-}
-
 func hostPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }

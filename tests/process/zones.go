@@ -25,13 +25,13 @@ func (r *Role) zoneSetting(format string) string {
 // and all outside the cluster, are in clientZone. The cluster needs Zones, Schedulers and
 // StoreJunctions, or is a Production with Links.
 func (c *Cluster) DelayZones(roundTrip time.Duration, clientZone string) {
-	for _, from := range append(c.callers.all(), nil) {
+	for _, from := range append(c.Roles(), nil) {
 		zone := clientZone
 		if from != nil && from.zone != "" {
 			zone = from.zone
 		}
 
-		for _, to := range c.callers.all() {
+		for _, to := range c.Roles() {
 			delay := roundTrip
 			if to.zone == zone {
 				delay = 0

@@ -12,7 +12,7 @@ func TestOnlyLinksBetweenZonesAreDelayed(t *testing.T) {
 		return &Role{Process: &Process{}, zone: zone, junctions: []*junction{{links: map[*Role]*Link{}}}}
 	}
 	scheduler, a, b := in("b"), in("a"), in("b")
-	c := Cluster{callers: callers{roles: []*Role{scheduler, a, b}}}
+	c := Cluster{Scheduler: scheduler, Stores: []*Role{a, b}}
 	c.DelayZones(2*time.Second, "a")
 
 	for want, paths := range map[time.Duration][][2]*Role{
