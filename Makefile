@@ -154,7 +154,7 @@ console-lint: console-scripts ## lint and type-check the console, and check its 
 	@diff -rq console/out/dist $(CONSOLE_DIST) || { echo "run make console, and commit the result"; exit 1; }
 
 .PHONY: bench
-bench: build ## compare with a three-process etcd in the same run (about 8 minutes)
+bench: build ## compare the production cluster, and then each engine, with etcd (Linux, 12 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
 # The course. Here the targets that grade take the product as the solution, or with

@@ -1,6 +1,26 @@
 // Command bench measures a cluster against a three-process etcd in the same run. It only
 // reports; the results are in docs/reference/performance.md.
 //
+// The default is an overview in two parts, among which -parts selects: production and engines. The
+// subcommand etcd also uses the production cluster.
+//
+// # The production cluster
+//
+// Our side is what `flotilla init` writes for three loopback addresses (Linux only): TLS,
+// permissions, pebble, and three each of schedulers, stores and gateways. Only balancing and splits
+// by load are off. The load has the certificate of an application. etcd has TLS with client
+// certificates, no users, and no compaction. For etcd's API, each side gets one client with all
+// three endpoints. Runs alternate as described below, and each directly follows a warm-up.
+//
+// The part production prints the README's table, for 1, 16 and 256 callers. The keyspace of our own
+// API has the highest number of -regions, and that of etcd's API has one, as it is created.
+//
+// The backup job runs only in its own row, because it would otherwise write its layers in etcd's
+// turn. That row compares puts with and without the job. Its runs take twice -duration, and each
+// includes a layer. So the job has its usual interval only with -duration 5s or more.
+//
+// # The engines
+//
 // Both sides run as separate processes with their default settings: a scheduler and three
 // stores, and three members of embedded etcd (this command, as `bench etcdnode`). They
 // share the machine, the file system, GOMAXPROCS, the keys and the load, which this
@@ -12,7 +32,7 @@
 // or below it. A cluster that waits for its turn is idle, so its engine may have compacted the rows
 // of the first fill by then.
 //
-// The default is an overview with 256 regions and 256 operations in flight: transactions, and then
+// The part engines has 256 regions and 256 operations in flight: transactions, and then
 // raw keys. Each transactional get takes its own timestamp. workloads.go has the requests of both
 // sides, -rows selects among them, and -chart draws the result. The tables are in Markdown.
 //
@@ -90,10 +110,33 @@
 //
 // # The API of etcd
 //
-// The subcommand etcd sends the same requests, with etcd's client, to one gateway and to etcd's
-// leader. Both get their best number of connections. A page has 1,000 keys from a random one, and
-// counts all that follow; its rate and CPU are per key. In the figures of events, each put follows
-// the last event at once, so it waits for a whole interval of the other gateway's polling.
+// The subcommand etcd sends the same requests to the production cluster and to etcd. It prints each
+// figure with its goal, and the CPU by role. A missed goal is no error. -run selects among the loads:
+//
+//   - one-get, gets-16 and gets have 1, 16 and 256 callers, and so have one-put, puts-16 and puts.
+//     In txns, 256 callers check that three keys exist, and put them.
+//   - page reads 1,000 keys from a random one, and counts all that follow. Its figures are per key.
+//   - kubernetes sends 350 requests a second, at random times: 100 conditional updates of 2 to 8 KiB,
+//     100 of 500 bytes, 50 puts with a lease, and 100 gets. Each endpoint has 67 watches, two of which
+//     get the updates. Times count from the sending of a request. A missing event is an error.
+//   - locks has 64 sessions, each of which locks and unlocks its own mutex.
+//   - resume-watches opens 1,000 watches of one client from a past revision, beside 200 puts a
+//     second, and waits for the event that each has missed.
+//   - The loads that begin with single use one endpoint: the first gateway, or etcd's leader. So do
+//     event-here and event-elsewhere, which time a put until its event, there or at another endpoint.
+//   - backup compares the puts of 256 callers with and without the backup job.
+//   - renewals keeps 10,000 leases of ten seconds alive from 30 clients, for seven times -duration.
+//     If a side loses leases, its CPU includes their expiry, so repeat the run with fewer -leases.
+//   - revocations revokes 10,000 leases without keys, from 256 callers.
+//   - first-write times a put after -rest. It waits up to half as long again for the journal's region
+//     to hibernate, and reports whether it did.
+//   - sequencer-stops, sequencer-dies and sequencer-freezes send SIGTERM, SIGKILL and SIGSTOP. Each
+//     other gateway has a caller, and the figure is the longest time between two of its successes.
+//   - idle-keyspaces lets all gateways serve 200 keyspaces, with one watch in each keyspace.
+//   - The loads that begin with distant have their own clusters. Proxies add a round trip of 4 ms
+//     between the servers of different hosts, including the gateways. Clients reach every endpoint
+//     directly. The proxies' CPU counts as the client's. Our traffic within a host passes them too,
+//     without a delay. The result depends on which hosts lead, so the command prints them.
 //
 // The subcommand etcd-large imports 1 GiB and 16 GiB into clusters of one store, which then take
 // turns with uniformly random keys. The page cache is left as it is, so the result depends on the

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"flag"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -33,6 +35,8 @@ func etcdNode(args []string) error {
 	advertised := flags.String("advertise-peer", "", "where members reach it, if not at -peer")
 	members := flags.String("members", "", "name=peer-url of all, comma separated")
 	history := flags.Duration("history", 0, "how much of its history it keeps, compacted as often; 0 keeps all of it, up to the default quota")
+	certificate := flags.String("certificate", "", "folder with its certificate; callers then need one too")
+	httpAddress := flags.String("http", "", "with -certificate, the host:port for HTTP")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -40,6 +44,9 @@ func etcdNode(args []string) error {
 	config.Name, config.Dir, config.InitialCluster, config.LogLevel = *name, *dir, *members, "error"
 	if *history > 0 {
 		config.AutoCompactionRetention, config.QuotaBackendBytes = history.String(), 1<<40 // the disk is the limit
+	}
+	if *certificate != "" {
+		secureEtcd(config, *certificate, *httpAddress)
 	}
 	for _, u := range []struct {
 		text string
@@ -72,54 +79,85 @@ func etcdNode(args []string) error {
 	}
 }
 
-// etcd is the other side: three members and clients that talk to the leader.
+func secureEtcd(config *embed.Config, certificate, httpAddress string) {
+	files, info := authority.Files(certificate), &config.ClientTLSInfo
+	info.TrustedCAFile, info.CertFile, info.KeyFile = files.CAPath, files.CertPath, files.KeyPath
+	info.ClientCertAuth = true
+	config.PeerTLSInfo = *info
+
+	// On a TLS port that also serves HTTP, etcd passes gRPC through net/http, which is slower.
+	config.ListenClientHttpUrls = []url.URL{{Scheme: "https", Host: httpAddress}}
+}
+
+// etcd is the other side: three members and their clients.
 type etcd struct {
 	members   []*process.Process
 	endpoints []string
 	leader    string
 	clients   []*clientv3.Client
+	tls       *tls.Config // nil for plaintext
 
 	// compares makes commit check that its keys exist. That is fair only if the other side gets the
 	// same request, because a transaction of our own client writes without reading.
 	compares bool
 }
 
-func startEtcd(ctx context.Context, dir string, history time.Duration) (*etcd, error) {
-	return startEtcdBehind(ctx, dir, history, func(url string) (string, error) { return url, nil })
+// etcdOptions say how the members differ from etcd's defaults.
+type etcdOptions struct {
+	history      time.Duration
+	certificates *process.Certificates // nil for plaintext
+
+	// proxy, unless it is nil, returns the address that a member advertises for its peer port.
+	proxy func(address string) (string, error)
 }
 
-// startEtcdBehind lets each member advertise the URL that proxy returns for its peer port.
-func startEtcdBehind(
-	ctx context.Context, dir string, history time.Duration, proxy func(url string) (string, error),
-) (e *etcd, err error) {
+func startEtcd(ctx context.Context, dir string, history time.Duration) (*etcd, error) {
+	return startEtcdWith(ctx, dir, etcdOptions{history: history})
+}
+
+func startEtcdWith(ctx context.Context, dir string, o etcdOptions) (_ *etcd, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	offset, err := process.FreeOffset(6) // three clients' ports and three peers'
+	offset, err := process.FreeOffset(9) // three ports each for clients, peers and HTTP
 	if err != nil {
 		return nil, err
 	}
-	port := func(i int) string { return "http://" + process.Loopback(process.StorePort+offset+i) }
-	var members, advertised []string
-	for i := range 3 {
-		peer, err := proxy(port(3 + i))
-		if err != nil {
+	port := func(i int) string { return process.Loopback(process.StorePort + offset + i) }
+
+	e, scheme, certificate := &etcd{}, "http://", ""
+	if o.certificates != nil {
+		scheme, certificate = "https://", filepath.Dir(o.certificates.Store.CertPath)
+		if e.tls, err = o.certificates.Admin.HTTPClientConfig(); err != nil {
 			return nil, err
 		}
-		advertised = append(advertised, peer)
-		members = append(members, fmt.Sprintf("etcd-%d=%s", i, peer))
 	}
-	e = &etcd{}
+
+	var members, advertised []string
+	for i := range 3 {
+		peer := port(3 + i)
+		if o.proxy != nil {
+			if peer, err = o.proxy(peer); err != nil {
+				return nil, err
+			}
+		}
+		advertised = append(advertised, scheme+peer)
+		members = append(members, fmt.Sprintf("etcd-%d=%s", i, scheme+peer))
+	}
+
 	for i := range 3 {
 		name := fmt.Sprintf("etcd-%d", i)
-		p, err := process.Start(process.Command{Name: name, Dir: dir, Path: self, Args: []string{"etcdnode",
-			"-name", name, "-dir", filepath.Join(dir, name), "-client", port(i), "-peer", port(3 + i),
-			"-advertise-peer", advertised[i], "-members", strings.Join(members, ","), "-history", history.String()}})
+		p, err := process.Start(process.Command{Name: name, Dir: dir, Path: self, Args: []string{
+			"etcdnode", "-name", name, "-dir", filepath.Join(dir, name),
+			"-client", scheme + port(i), "-peer", scheme + port(3+i), "-advertise-peer", advertised[i],
+			"-members", strings.Join(members, ","), "-history", o.history.String(),
+			"-certificate", certificate, "-http", port(6 + i),
+		}})
 		if err != nil {
 			return nil, errors.Join(err, e.close())
 		}
-		e.members, e.endpoints = append(e.members, p), append(e.endpoints, port(i))
+		e.members, e.endpoints = append(e.members, p), append(e.endpoints, scheme+port(i))
 	}
 	err = e.findLeader(ctx)
 	if err == nil {
@@ -135,7 +173,7 @@ func startEtcdBehind(
 func (e *etcd) findLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	c, err := newEtcdClient(e.endpoints...)
+	c, err := e.dial(e.endpoints...)
 	if err != nil {
 		return err
 	}
@@ -160,18 +198,23 @@ func (e *etcd) findLeader(ctx context.Context) error {
 	}
 }
 
-func newEtcdClient(endpoints ...string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+func (e *etcd) dial(endpoints ...string) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{
+		Endpoints: endpoints, TLS: e.tls, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
+	})
 }
 
-// connect makes the clients again, one connection each.
-func (e *etcd) connect(n int) (err error) {
+// connect replaces the clients with n that have one connection to the leader each.
+func (e *etcd) connect(n int) error { return e.connectTo(n, e.leader) }
+
+// connectTo replaces the clients with n that send their requests to the endpoints in turn.
+func (e *etcd) connectTo(n int, endpoints ...string) (err error) {
 	for _, c := range e.clients {
 		err = errors.Join(err, c.Close())
 	}
 	e.clients = nil
 	for range n {
-		c, err := newEtcdClient(e.leader)
+		c, err := e.dial(endpoints...)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -30,11 +30,12 @@ type etcdPlan struct {
 	selected regexp.Regexp
 }
 
+// flags takes the engine as the default if it is set. addPairFlags does so with the duration.
 func (p *etcdPlan) flags(name string, valueSize int) *flag.FlagSet {
 	flags := flag.NewFlagSet(name, flag.ExitOnError)
 	flags.StringVar(&p.binary, "flotilla", "bin/flotilla", "the binary to measure")
 	flags.StringVar(&p.dir, "dir", "", "where the clusters keep their data; a temporary directory if empty")
-	flags.StringVar(&p.engine, "engine", "badger", "engine of the stores")
+	flags.StringVar(&p.engine, "engine", cmp.Or(p.engine, "badger"), "engine of the stores")
 	flags.IntVar(&p.valueSize, "value-size", valueSize, "bytes of a value")
 	return flags
 }
@@ -42,7 +43,7 @@ func (p *etcdPlan) flags(name string, valueSize int) *flag.FlagSet {
 // addPairFlags adds the flags of a benchmark in which two sides take turns.
 func (p *etcdPlan) addPairFlags(flags *flag.FlagSet, names string) {
 	flags.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
-	flags.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
+	flags.DurationVar(&p.duration, "duration", cmp.Or(p.duration, 3*time.Second), "of each run")
 	flags.TextVar(&p.selected, "run", regexp.MustCompile(""), "`regexp` that selects among "+names)
 	flags.StringVar(&p.profiles, "profiles", "", "directory for the profiles of each figure; the gateway's needs perf")
 }
@@ -75,7 +76,7 @@ func (p *etcdPlan) compareWarm(ctx context.Context, ours, theirs entrant) (row, 
 	return p.compare(ctx, ours, theirs)
 }
 
-// etcdAPI is a cluster of ours, which etcd's client reaches through the first gateway.
+// etcdAPI is a cluster of ours, as etcd's client reaches it. Its first gateway counts as the leader.
 type etcdAPI struct {
 	etcd    // has the requests and the clients, and no members
 	label   string
@@ -119,30 +120,37 @@ func (p *etcdPlan) start(ctx context.Context, label string, stores int) (_ *etcd
 
 // split divides the rows of the keys evenly among regions, and spreads the leaders.
 func (a *etcdAPI) split(ctx context.Context, keys, regions int) error {
+	return splitKeyspace(ctx, a.cluster, a.rows, etcdKeyRows, keys, regions)
+}
+
+// splitKeyspace is like [etcdAPI.split] for the keyspace of any client, whose rows have a prefix.
+func splitKeyspace(
+	ctx context.Context, cluster *process.Cluster, c *client.Client, prefix string, keys, regions int,
+) error {
 	if regions <= 1 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 
-	keyspace, err := a.rows.Keyspace(ctx)
+	keyspace, err := c.Keyspace(ctx)
 	if err != nil {
 		return err
 	}
 	var bounds []string
 	for i := 1; i < regions; i++ {
-		bound := slices.Concat(keyspace.TxnPrefix, []byte(etcdKeyRows), key(i*keys/regions))
+		bound := slices.Concat(keyspace.TxnPrefix, []byte(prefix), key(i*keys/regions))
 		bounds = append(bounds, fmt.Sprintf("%x", mvcc.EncodeKey(bound)))
 	}
 
-	before, _, err := a.cluster.Admin().Regions(ctx, nil, 1)
+	before, _, err := cluster.Admin().Regions(ctx, nil, 1)
 	if err != nil {
 		return err
 	}
-	if _, _, err := a.cluster.Admin().SplitRegions(ctx, bounds); err != nil {
+	if _, _, err := cluster.Admin().SplitRegions(ctx, bounds); err != nil {
 		return err
 	}
-	return a.cluster.SpreadLeaders(ctx, before.Count+len(bounds))
+	return cluster.SpreadLeaders(ctx, before.Count+len(bounds))
 }
 
 // awaitRow waits until a key has its row where split expects it. With another format of rows, one
@@ -161,9 +169,7 @@ func (a *etcdAPI) name() string { return a.label }
 
 func (a *etcdAPI) gateway() *process.Gateway { return a.cluster.Gateways[0] }
 
-func (a *etcdAPI) scheduler() *process.Role { return a.cluster.Scheduler }
-
-func (a *etcdAPI) roles() []*process.Role { return (&flotilla{cluster: a.cluster}).roles() }
+func (a *etcdAPI) servers() *process.Cluster { return a.cluster }
 
 func (a *etcdAPI) stores() []*process.Process { return (&flotilla{cluster: a.cluster}).stores() }
 
@@ -187,20 +193,6 @@ func rateAtLeast(ratio float64) goal {
 	return func(r row) string {
 		got := r.ratio(rate)
 		return fmt.Sprintf("rate x %v, at least %g: %s", got, ratio, verdict(got.Median >= ratio))
-	}
-}
-
-func latencyAtMost(ratio float64) goal {
-	return func(r row) string {
-		got := measure.Ratio(measure.Column(r.Ours, p50), measure.Column(r.Theirs, p50))
-		return fmt.Sprintf("p50 x %v, at most %g: %s", got, ratio, verdict(got.Median <= ratio))
-	}
-}
-
-func latencyWithin(limit time.Duration) goal {
-	return func(r row) string {
-		got := median(r.Ours, p50)
-		return fmt.Sprintf("p50 %v, at most %v: %s", got, limit, verdict(got <= limit))
 	}
 }
 

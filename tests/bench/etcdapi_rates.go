@@ -1,201 +1,150 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
-	"slices"
+	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/jedib0t/go-pretty/v6/table"
-	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// An etcdLoad is a row in the benchmarks of etcd's API.
-type etcdLoad struct {
-	name, op string
-	inFlight int
-	goal     goal // may be nil
+// etcdComparison is one run of the subcommand etcd.
+type etcdComparison struct {
+	etcdPlan
+	sizes
+	keyRegions int
+	roundTrip  time.Duration
+	longPairs  int
+
+	outcomes []outcome
 }
 
-// The loads in which a put ends with its event.
-const (
-	eventHere      = "event-here"
-	eventElsewhere = "event-elsewhere"
-)
+// sizes belong to the loads that do not use -keys.
+type sizes struct{ leases, watches, keyspaces int }
 
-// etcdLoads has the reads first, while each key has one version. The last load adds a gateway.
-var etcdLoads = []etcdLoad{
-	{"gets", "get", 256, rateAtLeast(0.8)},
-	{"one-get", "get", 1, latencyAtMost(2)},
-	{"page", "scan", 1, nil},
-	{"one-put", "put", 1, latencyAtMost(2)},
-	{"puts", "put", 256, rateAtLeast(0.8)},
-	{"txns", "txn", 256, rateAtLeast(0.8)},
-	{eventHere, "put", 1, nil},
-	{eventElsewhere, "put", 1, latencyWithin(30 * time.Millisecond)},
-}
-
-func loadNames(loads []etcdLoad) string {
-	var names []string
-	for _, l := range loads {
-		names = append(names, l.name)
-	}
-	return strings.Join(names, ", ")
-}
-
-func (p *etcdPlan) choose(loads []etcdLoad) []etcdLoad {
-	return filter(loads, func(l etcdLoad) bool { return p.selected.MatchString(l.name) })
-}
-
-// etcdRates is the subcommand etcd. It sends the same requests to a gateway and to etcd.
+// etcdRates is the subcommand etcd. It sends the same requests to the production cluster and to etcd.
 func etcdRates(ctx context.Context, args []string) error {
-	p := &etcdPlan{plan: plan{env: []string{noLoadSplits}}}
-	flags := p.flags("etcd", 128)
-	p.addPairFlags(flags, loadNames(etcdLoads))
-	flags.IntVar(&p.keys, "keys", 100_000, "distinct keys")
-	regions := flags.Int("regions", 256, "that hold the keys")
+	c := &etcdComparison{longPairs: 1}
+	c.env, c.engine, c.duration = []string{noLoadSplits}, "pebble", 1500*time.Millisecond
 
-	return p.execute(flags, args, func() error {
-		loads := p.choose(etcdLoads)
-		if p.pairs < 1 || p.keys < max(txnKeys, *regions) || len(loads) == 0 {
-			return fmt.Errorf("want a pair, a key for each region, and a -run among %s", loadNames(etcdLoads))
+	var names []string
+	for _, s := range scenarios {
+		names = append(names, s.name)
+	}
+	choices := strings.Join(names, ", ")
+
+	flags := c.flags("etcd", 128)
+	c.addPairFlags(flags, choices)
+	flags.Lookup("pairs").Usage += "; without this flag, the loads of leases, failures and idle keyspaces run once"
+	flags.IntVar(&c.keys, "keys", 100_000, "distinct keys")
+	flags.IntVar(&c.keyRegions, "regions", 1, "that hold the keys")
+	flags.IntVar(&c.leases, "leases", 10_000, "that are renewed or revoked")
+	flags.IntVar(&c.watches, "watches", 1000, "that are resumed")
+	flags.IntVar(&c.keyspaces, "keyspaces", 200, "that are idle")
+	flags.DurationVar(&c.roundTrip, "round-trip", 4*time.Millisecond, "between hosts, in the distant loads")
+	flags.DurationVar(&c.rest, "rest", 8*time.Second, "without requests, before first-write and idle-keyspaces")
+
+	return c.execute(flags, args, func() error {
+		chosen := filter(scenarios, func(s scenario) bool { return c.selected.MatchString(s.name) })
+		if c.pairs < 1 || c.keys < max(txnKeys, c.keyRegions) || len(chosen) == 0 {
+			return fmt.Errorf("want a pair, a key for each region, and a -run among %s", choices)
+		}
+		if min(c.leases, c.watches, c.keyspaces) < 1 || min(c.roundTrip, c.rest) <= 0 {
+			return errors.New("-leases, -watches, -keyspaces, -round-trip and -rest must be above 0")
+		}
+		if isSet(flags, "pairs") {
+			c.longPairs = c.pairs
 		}
 
-		c := &clusters{plan: p.plan, engine: p.engine}
-		return errors.Join(p.againstEtcd(ctx, c, loads, *regions), c.close())
+		near := c.measureAll(ctx, 0, filter(chosen, func(s scenario) bool { return !s.distant }))
+		far := c.measureAll(ctx, c.roundTrip, filter(chosen, func(s scenario) bool { return s.distant }))
+		printOutcomes(os.Stdout, c.plan, c.outcomes)
+		return errors.Join(near, far)
 	})
 }
 
-func (p *etcdPlan) againstEtcd(ctx context.Context, c *clusters, loads []etcdLoad, regions int) error {
-	ours, err := p.start(ctx, "flotilla", 3)
-	if err != nil {
-		return err
-	}
-	if err := ours.split(ctx, p.keys, regions); err != nil {
-		return errors.Join(err, ours.close())
-	}
-	if err := c.fill(ctx, ours); err != nil {
-		return err
-	}
-	if err := ours.awaitRow(ctx, key(0)); err != nil {
-		return err
+// measureAll starts both sides for some scenarios. One that fails does not stop the others.
+func (c *etcdComparison) measureAll(ctx context.Context, roundTrip time.Duration, chosen []scenario) error {
+	if len(chosen) == 0 || ctx.Err() != nil {
+		return nil
 	}
 
-	other, err := c.etcd(ctx)
-	if err != nil {
-		return err
-	}
-	theirs := other.(*etcd)
-	theirs.compares = ours.compares
+	p := &production{plan: c.plan, engine: c.engine, roundTrip: roundTrip}
+	return p.with(ctx, c.keyRegions, func() (failures error) {
+		p.ours.compares, p.theirs.compares = true, true
+		for i, s := range chosen {
+			if i == 0 || s.oneEndpoint != chosen[i-1].oneEndpoint {
+				if err := p.prepareFor(ctx, s); err != nil {
+					return errors.Join(failures, err)
+				}
+			}
 
-	return p.report(ctx, loads, regions, func(e etcdLoad) (row, error) {
-		if err := theirs.findLeader(ctx); err != nil {
-			return row{}, err
+			if err := c.measureOne(ctx, p, s); err != nil {
+				fmt.Fprintf(os.Stderr, "%s has failed: %v\n", s.name, err)
+				failures = errors.Join(failures, fmt.Errorf("%s: %w", s.name, err))
+			}
+			if ctx.Err() != nil || p.cluster.Exited() != nil {
+				break
+			}
 		}
-
-		l := p.load(e.op, e.inFlight)
-		if e.name == eventHere || e.name == eventElsewhere {
-			return p.compareEvents(ctx, ours, theirs, l, e.name == eventElsewhere)
-		}
-		return p.compareWarm(ctx, entrant{ours, l}, entrant{theirs, l})
+		return failures
 	})
 }
 
-// report measures the loads, and prints the results with their goals.
-func (p *etcdPlan) report(ctx context.Context, loads []etcdLoad, regions int, run func(etcdLoad) (row, error)) error {
-	var figures []figure
-	for _, l := range loads {
-		figures = append(figures, figure{l.name, regions, func(context.Context) (row, error) { return run(l) }})
+// prepareFor connects to the endpoints of a scenario, and lets the sequencer move.
+func (p *production) prepareFor(ctx context.Context, s scenario) (err error) {
+	if s.oneEndpoint {
+		err = p.useOneEndpoint(ctx)
+	} else {
+		err = p.useAllEndpoints()
 	}
-	rows, err := measureFigures(ctx, p.plan, p.engine, figures)
 	if err != nil {
 		return err
 	}
 
-	report{
-		Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), ValueSize: p.valueSize, Keys: p.keys,
-		Pairs: p.pairs, Seconds: p.duration.Seconds(), Rows: rows,
-	}.print(os.Stdout)
-
-	fmt.Println("\nour CPU in µs for one operation, and the goals:")
-	t := newTable(os.Stdout, "op", "gateways", "stores", "scheduler", "load", "goal")
-	for i, r := range rows {
-		part := func(of func(result) time.Duration) string { return micros(median(r.Ours, of)) }
-		cells := table.Row{
-			r.Op,
-			part(func(r result) time.Duration { return r.CPU - r.StoreCPU - r.SchedulerCPU - r.LoadCPU }),
-			part(func(r result) time.Duration { return r.StoreCPU }),
-			part(func(r result) time.Duration { return r.SchedulerCPU }),
-			part(func(r result) time.Duration { return r.LoadCPU }),
-		}
-		if judge := loads[i].goal; judge != nil {
-			cells = append(cells, judge(r))
-		}
-		t.AppendRow(cells)
+	if err := p.settle(ctx); err != nil {
+		return err
 	}
-	t.Render()
+	return p.printLeaders(ctx, os.Stderr)
+}
+
+func (c *etcdComparison) measureOne(ctx context.Context, p *production, s scenario) error {
+	e := experiment{production: p, sizes: c.sizes, turns: c.pairs}
+	if s.long {
+		e.turns = c.longPairs
+	}
+	if c.profiles != "" {
+		e.profileDir = filepath.Join(c.profiles, s.name)
+	}
+
+	// etcd's client waits for a server without a limit of its own.
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(e.turns+1)*(3*time.Minute+20*c.duration+2*c.rest))
+	defer cancel()
+
+	begin := time.Now()
+	r, err := s.run(ctx, e)
+	if err != nil {
+		return err
+	}
+	if s.distant {
+		if err := checkDelayed(r, p.roundTrip); err != nil {
+			return err
+		}
+	}
+
+	r.Op, r.Engine = s.name, c.engine
+	o := outcome{r, s.readings}
+	c.outcomes = append(c.outcomes, o)
+	fmt.Fprintf(os.Stderr, "%v (%v)\n", o, time.Since(begin).Round(time.Second))
 	return nil
 }
 
-// compareEvents times puts until their events. Elsewhere is a second gateway, or a follower of etcd.
-func (p *etcdPlan) compareEvents(ctx context.Context, ours *etcdAPI, theirs *etcd, l load, elsewhere bool) (row, error) {
-	endpoints := [2]string{ours.leader, theirs.leader}
-	if elsewhere {
-		starting, cancel := context.WithTimeout(ctx, time.Minute)
-		defer cancel()
-		g, err := ours.cluster.StartEtcdGateway(starting, etcdKeyspace)
-		if err != nil {
-			return row{}, err
-		}
-		follower := slices.IndexFunc(theirs.endpoints, func(e string) bool { return e != theirs.leader })
-		endpoints = [2]string{g.Etcd, theirs.endpoints[follower]}
+// checkDelayed detects a side whose replication bypasses the proxies.
+func checkDelayed(r row, roundTrip time.Duration) error {
+	if fastest := min(median(r.Ours, p50), median(r.Theirs, p50)); fastest < roundTrip {
+		return fmt.Errorf("writes took only %v, so they are not delayed by %v", fastest, roundTrip)
 	}
-
-	var both [2]watched
-	for i, s := range []side{ours, theirs} {
-		c, err := newEtcdClient(endpoints[i])
-		if err != nil {
-			return row{}, err
-		}
-		defer func() { _ = c.Close() }() // it only ends the watch
-
-		both[i] = watched{s, c.Watch(ctx, "", clientv3.WithPrefix())} // returns when the watch exists
-	}
-	return p.compareWarm(ctx, entrant{watchedAPI{both[0], ours}, l}, entrant{both[1], l})
-}
-
-// watched is a side whose put returns when the event has arrived too. It takes one worker.
-type watched struct {
-	side
-	events clientv3.WatchChan
-}
-
-func (w watched) put(ctx context.Context, worker int, key, value []byte) error {
-	if err := w.side.put(ctx, worker, key, value); err != nil {
-		return err
-	}
-
-	select {
-	case r := <-w.events:
-		if len(r.Events) != 1 || !bytes.Equal(r.Events[0].Kv.Value, value) {
-			return errors.Join(fmt.Errorf("got %d events, want only that of %s", len(r.Events), key), r.Err())
-		}
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("no event for %s: %w", key, ctx.Err())
-	}
-}
-
-// tune does nothing, because the puts of the side's own tuning would leave events behind.
-func (watched) tune(context.Context, load) error { return nil }
-
-// watchedAPI keeps the scheduler's CPU apart from that of the gateways.
-type watchedAPI struct {
-	watched
-	scheduled
+	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/measure"
-	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // load is one kind of work, closed loop: each worker sends its next request when
@@ -51,8 +49,11 @@ type result struct {
 	SchedulerCPU time.Duration `json:"scheduler_cpu_ns_per_op,omitempty"`
 	LoadCPU      time.Duration `json:"load_cpu_ns_per_op,omitempty"`
 	StoreCPU     time.Duration `json:"store_cpu_ns_per_op,omitempty"`
+	GatewayCPU   time.Duration `json:"gateway_cpu_ns_per_op,omitempty"`
+	BackupCPU    time.Duration `json:"backup_cpu_ns_per_op,omitempty"`
 
 	latency *hdrhistogram.Histogram // in microseconds
+	special map[string]float64      // the figures that only this load has, by name
 }
 
 const (
@@ -242,84 +243,28 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 	for i := range workers {
 		workers[i] = newWorker(i)
 	}
-	before, err := takeMeter(ctx, s)
+
+	r, err = metered(ctx, s, func() (ops int64, err error) {
+		begin := time.Now()
+		p := &measure.Pace{Begin: begin, End: begin.Add(l.duration), Rate: l.rate}
+		err = measure.Each(workers, func(w *worker) error { return w.run(ctx, l, s, p) })
+		for _, w := range workers {
+			ops += w.ops
+		}
+		return ops, err
+	})
 	if err != nil {
 		return r, err
 	}
-	p := &measure.Pace{Begin: before.at, End: before.at.Add(l.duration), Rate: l.rate}
-	if err := measure.Each(workers, func(w *worker) error { return w.run(ctx, l, s, p) }); err != nil {
-		return r, err
-	}
-	after, err := takeMeter(ctx, s)
-	if err != nil {
-		return r, err
-	}
-	all := hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
+
+	r.latency = hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
 	for _, w := range workers {
-		all.Merge(w.latency)
-		r.Ops += w.ops
+		r.latency.Merge(w.latency)
 	}
-	if r.Ops == 0 {
-		return r, errors.New("nothing was answered")
-	}
-	r.latency = all
-	r.Rate = float64(r.Ops) / after.at.Sub(before.at).Seconds()
-	r.P50 = time.Duration(all.ValueAtQuantile(50)) * time.Microsecond
-	r.P99 = time.Duration(all.ValueAtQuantile(99)) * time.Microsecond
-	r.CPU = (after.cpu - before.cpu) / time.Duration(r.Ops)
-	r.SchedulerCPU = (after.schedulerCPU - before.schedulerCPU) / time.Duration(r.Ops)
-	r.LoadCPU = (after.loadCPU - before.loadCPU) / time.Duration(r.Ops)
-	r.StoreCPU = (after.storeCPU - before.storeCPU) / time.Duration(r.Ops)
-	r.Counters = after.since(before, r.Ops)
+	r.P50 = time.Duration(r.latency.ValueAtQuantile(50)) * time.Microsecond
+	r.P99 = time.Duration(r.latency.ValueAtQuantile(99)) * time.Microsecond
 	r.Checked, err = l.readBack(ctx, s, workers)
 	return r, err
-}
-
-// meter is what is read before and after a run.
-type meter struct {
-	at           time.Time
-	cpu          time.Duration // of all processes
-	loadCPU      time.Duration
-	storeCPU     time.Duration
-	schedulerCPU time.Duration
-	counters     map[string]uint64
-}
-
-// scheduled is a side that has a scheduler.
-type scheduled interface{ scheduler() *process.Role }
-
-func takeMeter(ctx context.Context, s side) (m meter, err error) {
-	if m.counters, err = s.counters(ctx); err != nil {
-		return m, err
-	}
-	if m.storeCPU, err = sumCPU(s.stores()); err != nil {
-		return m, err
-	}
-	if ours, ok := s.(scheduled); ok {
-		if m.schedulerCPU, err = ours.scheduler().CPU(); err != nil {
-			return m, err
-		}
-	}
-	if m.loadCPU, err = ownCPU(); err != nil {
-		return m, err
-	}
-	m.cpu, err = allCPU(s)
-	m.at = time.Now()
-	return m, err
-}
-
-// since gives the growth of each counter for one operation.
-func (m meter) since(before meter, ops int64) map[string]float64 {
-	if len(m.counters) == 0 {
-		return nil
-	}
-	per := map[string]float64{}
-	for name, n := range m.counters {
-		if grown := n - before.counters[name]; grown > 0 {
-			per[name] = float64(grown) / float64(ops)
-		}
-	}
-	return per
 }
 
 // readBack compares some of what was acknowledged with what is there.

@@ -34,6 +34,7 @@ type plan struct {
 	workloads []workload // of the overview
 	withEtcd  bool       // in the overview
 	chart     string
+	parts     []string // of the overview
 	inFlight  []int
 	pairs     int
 	duration  time.Duration
@@ -88,16 +89,19 @@ func readPlan() (p plan, err error) {
 	flag.StringVar(&p.against, "against", "",
 		"another binary, such as that of a release, which gets the same loads; it replaces etcd, except in the overview")
 	flag.StringVar(&p.dir, "dir", "", "where both clusters keep their data; a temporary directory if empty")
-	engines := flag.String("engines", "badger,pebble", "engines of the stores")
+	engines := flag.String("engines", "badger,pebble", "engines of the stores; the part production takes pebble if it is listed")
 	ops := flag.String("ops", "overview",
 		"kinds of load: overview, or put and get for raw keys, or txn for the figures of transactions, or ycsb, or gateway")
 	flag.StringVar(&p.only, "only", "", "only the figures whose name contains this")
 	rows := flag.String("rows", "", "rows of the overview: "+workloadIDs(workloads))
+	parts := flag.String("parts", "",
+		"of the overview: production, engines or both, with a comma (default both, or engines with -against)")
 	flag.BoolVar(&p.withEtcd, "etcd", true, "include etcd in the overview; false needs -against")
 	flag.StringVar(&p.chart, "chart", "", "file for the overview as an SVG chart")
-	inFlight := flag.String("inflight", "", "requests under way at once (default 256 in the overview, else 1,64,256)")
+	inFlight := flag.String("inflight", "",
+		"requests under way at once (default 1,16,256 in the part production, 256 in the part engines, else 1,64,256)")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
-	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run")
+	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run; the part production has a default of 1s")
 	flag.DurationVar(&p.rest, "rest", 30*time.Second,
 		"between the last write and the gets after a rest; with -against and -ops, before the first run")
 	flag.IntVar(&p.keys, "keys", 100_000, "distinct keys of puts and transactions")
@@ -120,9 +124,9 @@ func readPlan() (p plan, err error) {
 		return p, err
 	}
 	if *ops == "overview" {
-		err = p.selectOverview(*rows)
-	} else if *rows != "" || p.chart != "" || !p.withEtcd {
-		err = errors.New("-rows, -chart and -etcd belong to the overview: omit them, or omit -ops")
+		err = cmp.Or(p.selectOverview(*rows), p.selectParts(*parts))
+	} else if *rows != "" || *parts != "" || p.chart != "" || !p.withEtcd {
+		err = errors.New("-parts, -rows, -chart and -etcd belong to the overview: omit them, or omit -ops")
 	}
 	if err != nil {
 		return p, err
@@ -143,6 +147,12 @@ func readPlan() (p plan, err error) {
 	}
 	p.binary, err = filepath.Abs(p.binary)
 	return p, err
+}
+
+// isSet reports whether the command line has a flag.
+func isSet(flags *flag.FlagSet, name string) (set bool) {
+	flags.Visit(func(f *flag.Flag) { set = set || f.Name == name })
+	return set
 }
 
 // numbers parses the value of a flag that takes a list.

@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/flotillakv/flotilla/tests/measure"
@@ -30,6 +32,38 @@ func (p *plan) selectOverview(rows string) error {
 	return checkEngines(p.engines)
 }
 
+// The parts of the overview.
+const (
+	productionPart = "production"
+	enginesPart    = "engines"
+)
+
+// selectParts parses the flag -parts, after the workloads have been chosen.
+func (p *plan) selectParts(list string) error {
+	possible := p.against == "" && slices.ContainsFunc(p.workloads, workload.transactional)
+	switch {
+	case list != "":
+		p.parts = strings.Split(list, ",")
+	case possible:
+		p.parts = []string{productionPart, enginesPart}
+	default:
+		p.parts = []string{enginesPart}
+	}
+
+	for _, part := range p.parts {
+		if part != productionPart && part != enginesPart {
+			return fmt.Errorf("-parts %q: want production, engines or both, with a comma", list)
+		}
+		if part == productionPart && !possible {
+			return errors.New("the part production has no raw keys and no -against: use -parts engines")
+		}
+	}
+	if p.chart != "" && !slices.Contains(p.parts, enginesPart) {
+		return errors.New("-chart draws the part engines: add it to -parts")
+	}
+	return nil
+}
+
 var engineNames = map[string]string{"badger": "Badger", "pebble": "pebble"}
 
 func checkEngines(engines []string) error {
@@ -51,6 +85,21 @@ type overview struct {
 
 // runOverview also prints the rows that were complete before a failure.
 func runOverview(ctx context.Context, p plan, r report) (err error) {
+	if slices.Contains(p.parts, productionPart) {
+		r.Production, err = runProduction(ctx, p.ofProduction(flag.CommandLine))
+	}
+	if err == nil && slices.Contains(p.parts, enginesPart) {
+		err = runEngines(ctx, p, &r)
+	}
+
+	if p.output != "" && (r.Production != nil || len(r.Rows) > 0) {
+		err = errors.Join(err, writeJSON(p.output, r))
+	}
+	return err
+}
+
+// runEngines measures each engine without TLS and with one scheduler, and adds the rows to r.
+func runEngines(ctx context.Context, p plan, r *report) (err error) {
 	o := overview{connections: map[load]int{}}
 	for _, data := range []string{txnData, rawPutData, rawGetData} {
 		part := p.of(data)
@@ -64,13 +113,11 @@ func runOverview(ctx context.Context, p plan, r report) (err error) {
 	}
 
 	r.Rows = o.rows
+	fmt.Print("\nThe engines, with one scheduler and without TLS, beside etcd's leader or another binary.\n")
 	r.printOverview(os.Stdout)
 	printRequests(os.Stdout, p.workloads)
 	if p.chart != "" && err == nil {
 		err = os.WriteFile(p.chart, r.chart(), 0o644)
-	}
-	if p.output != "" {
-		err = errors.Join(err, writeJSON(p.output, r))
 	}
 	return err
 }

@@ -18,26 +18,34 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// A profiler is a side whose processes serve profiles.
-type profiler interface{ roles() []*process.Role }
-
 // profileDir returns the subdirectory for the profiles of a row, which is named after its title.
 func profileDir(dir string, r row) string {
 	words := strings.FieldsFunc(r.title(), func(c rune) bool { return strings.ContainsRune(" ,:", c) })
 	return filepath.Join(dir, strings.Join(words, "-"))
 }
 
-// profile runs a load once more, and saves the CPU profiles of the cluster and of this process
-// in dir. Afterwards it saves the cluster's allocations since its start.
-func profile(ctx context.Context, e entrant, dir string) (err error) {
-	p, ok := e.side.(profiler)
-	if !ok {
+// profile runs a load once more, and saves its profiles in dir.
+func profile(ctx context.Context, e entrant, dir string) error {
+	if _, ok := e.side.(ourSide); !ok {
 		return nil
 	}
-	if err := errors.Join(os.MkdirAll(dir, 0o755), e.prepare(ctx, e.side)); err != nil {
+	if err := e.prepare(ctx, e.side); err != nil {
 		return err
 	}
+
 	e.afterWrites, e.warmUp = false, 0
+	return profileDuring(ctx, e.side, dir, e.duration, func() error {
+		_, err := e.measure(ctx, e.side)
+		return err
+	})
+}
+
+// profileDuring saves the CPU profiles of our side and of this process, from the start of some work.
+// Afterwards it saves the cluster's allocations since its start.
+func profileDuring(ctx context.Context, s side, dir string, d time.Duration, work func() error) (err error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
 	own, err := os.Create(filepath.Join(dir, "load.cpu"))
 	if err != nil {
 		return err
@@ -47,10 +55,18 @@ func profile(ctx context.Context, e entrant, dir string) (err error) {
 		return err
 	}
 	defer pprof.StopCPUProfile()
-	seconds := max(1, int(e.duration.Seconds()))
+	seconds := max(1, int(d.Seconds()))
 	defer time.AfterFunc(time.Duration(seconds)*time.Second, pprof.StopCPUProfile).Stop() // before the writes are read back
 	var all errgroup.Group
-	for _, r := range p.roles() {
+	cluster := s.(ourSide).servers()
+	for _, r := range cluster.Roles() {
+		if isGateway(cluster, r) {
+			if _, ok := s.(*etcdAPI); ok {
+				all.Go(func() error { return perfRecord(ctx, r.Process, seconds, dir) })
+			}
+			continue
+		}
+
 		all.Go(func() error {
 			file := filepath.Join(dir, r.Name)
 			if err := download(ctx, r, fmt.Sprint("profile?seconds=", seconds), file+".cpu"); err != nil {
@@ -59,10 +75,7 @@ func profile(ctx context.Context, e entrant, dir string) (err error) {
 			return download(ctx, r, "allocs", file+".allocs")
 		})
 	}
-	if a, ok := e.side.(*etcdAPI); ok {
-		all.Go(func() error { return perfRecord(ctx, a.gateway().Process, seconds, dir) })
-	}
-	_, err = e.measure(ctx, e.side)
+	err = work()
 	return errors.Join(err, all.Wait())
 }
 

@@ -26,11 +26,14 @@ type report struct {
 	Pairs      int     `json:"pairs"`
 	Seconds    float64 `json:"seconds_per_run"`
 	Rows       []row   `json:"rows"`
+
+	Production *report `json:"production,omitempty"` // that part of the overview
 }
 
 // row is one kind of load: the runs of two sides, in the order they were made.
 type row struct {
 	Engine      string   `json:"engine"`
+	API         string   `json:"api,omitempty"` // only in the part production
 	Op          string   `json:"op"`
 	Regions     int      `json:"regions"`
 	InFlight    int      `json:"in_flight"`

@@ -132,11 +132,7 @@ func (f *flotilla) stores() (all []*process.Process) {
 	return all
 }
 
-func (f *flotilla) scheduler() *process.Role { return f.cluster.Scheduler }
-
-func (f *flotilla) roles() []*process.Role {
-	return append([]*process.Role{f.cluster.Scheduler}, f.cluster.Stores...)
-}
+func (f *flotilla) servers() *process.Cluster { return f.cluster }
 
 func (f *flotilla) counters(ctx context.Context) (map[string]uint64, error) {
 	return f.cluster.Counters(ctx)

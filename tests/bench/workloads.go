@@ -16,6 +16,7 @@ type workload struct {
 	op         string // of the load
 	writeOnly  bool
 	optional   bool   // it runs only if it is selected
+	etcdAPI    bool   // the production cluster also gets etcd's requests
 	ours, etcd string // the requests of each side, in Markdown
 }
 
@@ -35,13 +36,13 @@ const (
 // workloads has the reads first, while each key has one version.
 var workloads = []workload{
 	{
-		id: "get", name: "get", data: txnData, op: "lone-get",
+		id: "get", name: "get", data: txnData, op: "lone-get", etcdAPI: true,
 		ours: "`View` with one `Get`, including its timestamp", etcd: etcdGet,
 	}, {
 		id: "latest", name: "get without a timestamp", data: txnData, op: "latest",
 		ours: "`GetLatest`, which is linearizable for its key", etcd: etcdGet,
 	}, {
-		id: "put", name: "put of one key", data: txnData, op: "put", writeOnly: true,
+		id: "put", name: "put of one key", data: txnData, op: "put", writeOnly: true, etcdAPI: true,
 		ours: "a `WriteOnly` transaction", etcd: etcdPut,
 	}, {
 		id: "put-update", name: "put of one key, with Update", data: txnData, op: "put", optional: true,
@@ -67,6 +68,8 @@ var workloads = []workload{
 		ours: "`Get`, right after a run of puts", etcd: etcdGet + ", right after a run of puts",
 	},
 }
+
+func (w workload) transactional() bool { return w.data == txnData }
 
 func workloadIDs(all []workload) string {
 	var ids []string

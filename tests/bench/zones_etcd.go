@@ -14,19 +14,24 @@ import (
 // client is in the leader's zone. Like ours, it passes a proxy without a delay.
 type zonedEtcd struct {
 	etcd   *etcd
-	peers  []*process.Link
+	peers  peerLinks
 	client *process.Link
 }
 
+// peerLinks are the proxies in front of the peer ports of etcd's members.
+type peerLinks []*process.Link
+
+func (l *peerLinks) add(address string) (string, error) {
+	link, err := process.NewLink(address)
+	if err != nil {
+		return "", err
+	}
+	*l = append(*l, link)
+	return link.Address(), nil
+}
+
 func (z *zonedEtcd) start(ctx context.Context, p plan) (err error) {
-	z.etcd, err = startEtcdBehind(ctx, filepath.Join(p.dir, "etcd"), 0, func(url string) (string, error) {
-		link, err := process.NewLink(strings.TrimPrefix(url, "http://"))
-		if err != nil {
-			return "", err
-		}
-		z.peers = append(z.peers, link)
-		return "http://" + link.Address(), nil
-	})
+	z.etcd, err = startEtcdWith(ctx, filepath.Join(p.dir, "etcd"), etcdOptions{proxy: z.peers.add})
 	if err != nil {
 		return err
 	}
