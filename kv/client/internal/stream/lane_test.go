@@ -124,7 +124,13 @@ func TestEndOfAStream(t *testing.T) {
 func TestAFrameGathersCalls(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	gathered := 0
-	for try := 0; try < 100 && gathered <= 50; try++ {
+	for try := 0; try < 1000 && gathered <= 50; try++ {
+		// Go's scheduler changes the order of goroutines at every 61st switch, which ends a frame early.
+		// Tries of equal length could all meet that switch at the same point.
+		for range try % 61 {
+			runtime.Gosched()
+		}
+
 		s := &stream{wake: make(chan struct{}, 1)}
 		ask := func() { s.add(anyCall()) }
 		ask() // has woken the sender
