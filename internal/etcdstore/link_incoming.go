@@ -10,7 +10,11 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/internal/sequencerpb"
+	"github.com/flotillakv/flotilla/internal/workers"
 )
+
+// idleWorkers is the number of goroutines that a link keeps, so that a call need not grow a new stack.
+const idleWorkers = 256
 
 var errBadSubscription = errors.New("the other gateway has too many subscriptions, or an invalid one")
 
@@ -18,6 +22,7 @@ var errBadSubscription = errors.New("the other gateway has too many subscription
 type incomingLink struct {
 	*peerlink.Link
 	peers       *Peers
+	calls       *workers.Pool
 	subscribers map[uint64]*subscriber // belongs to the goroutine that reads the link
 }
 
@@ -32,6 +37,9 @@ type subscriber struct {
 }
 
 func (l *incomingLink) serve(conn io.ReadWriteCloser) error {
+	l.calls = workers.NewPool(idleWorkers)
+	defer l.calls.Close()
+
 	err := l.Run(conn, maxRequestMessage, l.handle)
 	for _, sub := range l.subscribers {
 		sub.store.removeSubscriber(sub)
@@ -111,9 +119,9 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 	if !isRepeatable(call.Method) {
 		sub.writes.Add(1)
 	}
-	go func() {
+	l.calls.Run(func() {
 		defer admission.End()
 		result := sub.store.serveForwarded(l.Context(), call, admission)
 		_ = l.SendWhenReady(l.Context(), response(result)) // or the link has ended
-	}()
+	})
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/phase"
-	"github.com/flotillakv/flotilla/kv/internal/workers"
+	"github.com/flotillakv/flotilla/internal/workers"
 )
 
 // startFollowerGets starts the groups that must ask their leader's store, and returns the others.

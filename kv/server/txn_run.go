@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/kv/internal/workers"
+	"github.com/flotillakv/flotilla/internal/workers"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

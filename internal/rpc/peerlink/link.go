@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -169,7 +170,10 @@ func (l *Link) write(w io.Writer) error {
 		case <-l.due:
 		}
 
-		data = l.exchange(data)
+		runtime.Gosched() // goroutines that are about to send join this write
+		if data = l.exchange(data); len(data) == 0 {
+			continue
+		}
 		if _, err := w.Write(data); err != nil {
 			return err
 		}
