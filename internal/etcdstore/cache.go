@@ -55,7 +55,8 @@ func (c *rowCache) add(base checkpoint, row, value []byte) {
 	}
 }
 
-// advance moves to a base that contains the given entries in addition.
+// advance moves to a base that contains the given entries in addition. Their keys take any free room,
+// because the next request for a key often comes to another gateway, or to the next sequencer.
 func (c *rowCache) advance(base checkpoint, folded []*entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,7 +64,9 @@ func (c *rowCache) advance(base checkpoint, folded []*entry) {
 	c.latest = base.folded.index
 	for _, e := range folded {
 		for _, change := range e.changes {
-			if row := string(change.row); c.remove(row) && change.value != nil {
+			row := string(change.row)
+			wanted := c.remove(row) || row[0] == keyPrefix && c.size+cachedSize(row, change.value) <= c.limit
+			if wanted && change.value != nil {
 				c.put(row, change.value)
 			}
 		}
@@ -78,16 +81,22 @@ func (c *rowCache) put(row string, value []byte) {
 		return
 	}
 
-	for other := range c.rows {
-		if c.size+size <= c.limit {
-			break
-		}
-		c.remove(other)
+	if c.size+size > c.limit {
+		c.shrinkTo(c.limit - size)
 	}
 
 	// The value may be part of a much larger response or entry.
 	c.rows[row] = cachedRow{value: bytes.Clone(value), since: c.latest}
 	c.size += size
+}
+
+func (c *rowCache) shrinkTo(size int) {
+	for row := range c.rows {
+		c.remove(row)
+		if c.size <= size {
+			return
+		}
+	}
 }
 
 func (c *rowCache) remove(row string) (found bool) {

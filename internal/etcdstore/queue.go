@@ -29,6 +29,9 @@ type queue struct {
 	writes [priorities][]*write
 	closed bool
 
+	expected int
+	gathered signal // raised when so many writes wait
+
 	// These describe the last batch.
 	urgentLeft, yielded bool
 }
@@ -126,7 +129,24 @@ func (q *queue) add(w *write) error {
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	q.writes[w.priority] = append(q.writes[w.priority], w)
+	q.checkGathered()
 	return nil
+}
+
+// whenWaiting returns a signal that is raised once so many writes wait. It replaces the last one.
+func (q *queue) whenWaiting(writes int) signal {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	q.expected, q.gathered = writes, make(signal, 1)
+	q.checkGathered()
+	return q.gathered
+}
+
+func (q *queue) checkGathered() {
+	if len(q.writes[urgent])+len(q.writes[ordinary]) >= q.expected {
+		q.gathered.raise()
+	}
 }
 
 func (q *queue) takeReads() (reads *barrier) {
@@ -137,10 +157,12 @@ func (q *queue) takeReads() (reads *barrier) {
 	return reads
 }
 
-func (q *queue) hasWrites() bool {
+func (q *queue) hasWrites() bool { return q.waitingWrites() > 0 }
+
+func (q *queue) waitingWrites() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.writes[urgent])+len(q.writes[ordinary]) > 0
+	return len(q.writes[urgent]) + len(q.writes[ordinary])
 }
 
 // takeWrites removes all writes, and returns the urgent ones first. If those have filled the last

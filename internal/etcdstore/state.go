@@ -149,8 +149,8 @@ func (st *state) withBase(base checkpoint) *state {
 	for _, e := range folded {
 		next.size -= e.size
 		for _, c := range e.changes {
-			if last, _ := next.tail.Get(c); last == c {
-				next.tail.Delete(c)
+			if last, found := next.tail.Delete(c); found && last != c {
+				next.tail.ReplaceOrInsert(last) // this is the rare case when the tail is large
 			}
 		}
 	}

@@ -31,6 +31,7 @@ type writer struct {
 	lastRound *roundResult
 	mustScan  bool // the next step begins with a round
 	turn      turn
+	gathering gathering
 	unfolded  int // bytes that it has written since it last asked for a fold
 
 	// unused is the transaction of the next commit. When it began, the journal had no entry that the
@@ -57,6 +58,7 @@ func (w *writer) run(ctx context.Context) {
 		case <-w.writeDue:
 		}
 
+		w.gathering.pause(&w.queue)
 		if held, err := w.step(ctx); err != nil {
 			time.Sleep(failurePause)
 		} else if held {
@@ -186,6 +188,9 @@ func (w *writer) write(ctx context.Context, st *state, next *client.Tx, writes [
 	case err == nil:
 		w.unused = next
 		w.turn.won()
+		if b.entry.size < batchBytes/2 { // a larger entry has no room for as many more
+			w.gathering.noteCommit(time.Since(b.entry.arrived), len(writes)+w.queue.waitingWrites())
+		}
 	case errors.Is(err, client.ErrConflict):
 		w.totals.conflicts.Add(1)
 		w.turn.lost(ctx, w.kv, next.StartTS(), w.lastRound.took+time.Since(b.entry.arrived))

@@ -1,0 +1,39 @@
+package etcdstore
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPausesBetweenCommits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const commit, reaction = 2 * time.Millisecond, time.Millisecond
+		var g gathering
+		pause := func(took time.Duration, callers, returning int) time.Duration {
+			q, began := new(queue), time.Now()
+			for range returning {
+				time.AfterFunc(reaction, func() { _ = q.add(new(write)) })
+			}
+
+			g.noteCommit(took, callers)
+			g.pause(q)
+			return time.Since(began)
+		}
+
+		require.Zero(t, pause(commit, 1, 1))
+		require.Equal(t, reaction, pause(commit, 3, 3))
+		require.Equal(t, 2*commit, pause(commit, 3, 2))
+
+		for range gatherRest - 1 {
+			require.Zero(t, pause(commit, 3, 3))
+		}
+		require.Equal(t, reaction, pause(commit, 3, 3))
+
+		for range 2 {
+			require.Equal(t, maxGatherTime, pause(time.Second, manyCallers, 1))
+		}
+	})
+}
