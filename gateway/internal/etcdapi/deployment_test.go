@@ -39,6 +39,13 @@ const unreachable = "127.0.0.1:0"
 func deploy(t *testing.T) *deployment { return deployAdvertising(t, "") }
 
 func deployAdvertising(t *testing.T, addr string) *deployment {
+	d := deployWithoutGateways(t)
+	d.addGateway(addr)
+	d.addGateway(addr)
+	return d
+}
+
+func deployWithoutGateways(t *testing.T) *deployment {
 	const name = "etcd"
 	d := &deployment{t: t, ctx: t.Context(), cluster: testcluster.Start(t, testcluster.Stores(1))}
 
@@ -55,17 +62,17 @@ func deployAdvertising(t *testing.T, addr string) *deployment {
 	require.NoError(t, etcdstore.Create(d.ctx, d.kv))
 	_, err := etcdstore.Upgrade(d.ctx, d.kv)
 	require.NoError(t, err)
-
-	for range 2 {
-		server, err := gateway.Start(d.ctx, gateway.Options{
-			Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()}, Timeout: time.Minute,
-			Etcd: []gateway.EtcdEndpoint{{Keyspace: name, Addr: "127.0.0.1:0"}}, AdvertiseAddr: addr,
-		})
-		require.NoError(t, err)
-		t.Cleanup(server.Close)
-		d.gateways, d.clients = append(d.gateways, server), append(d.clients, connect(t, server.EtcdAddr(name)))
-	}
 	return d
+}
+
+func (d *deployment) addGateway(advertised string) {
+	server, err := gateway.Start(d.ctx, gateway.Options{
+		Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()}, Timeout: time.Minute,
+		Etcd: []gateway.EtcdEndpoint{{Keyspace: "etcd", Addr: "127.0.0.1:0"}}, AdvertiseAddr: advertised,
+	})
+	require.NoError(d.t, err)
+	d.t.Cleanup(server.Close)
+	d.gateways, d.clients = append(d.gateways, server), append(d.clients, connect(d.t, server.EtcdAddr("etcd")))
 }
 
 // connect returns a client once the endpoint serves reads.

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // maxLocalRead limits the keys under the name of one lock or election, which a call reads whole.
@@ -34,10 +35,11 @@ var errLargeLocalRead = status.Errorf(codes.ResourceExhausted, "flotilla: the ke
 // A localCall is one call of the services Lock and Election. etcd builds those on a client, so the
 // call has one that reaches the other services without a connection.
 type localCall struct {
-	data   *dataServices
-	store  eventSource
-	client *clientv3.Client
-	waiter *waiter // while etcd's server runs Lock or Campaign
+	data    *dataServices
+	store   eventSource
+	client  *clientv3.Client
+	repeats int     // of a transaction, after unknown outcomes
+	waiter  *waiter // while etcd's server runs Lock or Campaign
 
 	// fail ends ctx. Every failure of a wait goes through it, because etcd's servers lose the causes.
 	ctx  context.Context
@@ -103,6 +105,9 @@ func (kv localKV) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, e
 	}
 
 	response, err := runStep(context.WithoutCancel(ctx), r, kv.kvService.Txn)
+	for n := 0; n < kv.call.repeats && client.IsOutcomeUnknown(err); n++ {
+		response, err = runStep(context.WithoutCancel(ctx), r, kv.kvService.Txn)
+	}
 	if w != nil && err == nil {
 		w.observe(r, response)
 	}

@@ -8,6 +8,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
+// waiterRepeats is how often a waiter repeats a transaction whose sequencer has failed. Their comparisons
+// make that safe, and a key that stayed would block the others for as long as its lease is renewed.
+const waiterRepeats = 3
+
 // A waiter is the key with which a call of Lock or Campaign waits.
 //
 // The key is named after the lease, so a client that repeats its call on another gateway finds the same
@@ -43,7 +47,7 @@ func callWaiting[Response any](
 ) (Response, error) {
 	return callLocal(ctx, d, func(c *localCall) (Response, error) {
 		w := new(waiter)
-		c.waiter = w
+		c.waiter, c.repeats = w, waiterRepeats
 		response, err := call(c)
 		c.waiter = nil
 
