@@ -6,6 +6,9 @@ const (
 	// outage is the delay from which a Store assumes that clients could not renew their leases.
 	outage = 2 * time.Second
 
+	// longWait is the same for a wait in a queue.
+	longWait = 5 * time.Second
+
 	// maxGrace limits the seconds that a lease gets after an outage.
 	maxGrace = 30
 
@@ -22,11 +25,30 @@ type availability struct {
 	recovered time.Time // the end of the last outage
 	postponed time.Time // no lease ends before
 
-	delay   time.Duration // the longest of the recent rounds, commits and waits for the writer
-	delayAt time.Time
+	delay recentLongest // of rounds, commits and reads
+	wait  recentLongest // for the writer, and on links
 
 	slowReads int       // of the rows of leases, in progress
 	lastTick  time.Time // shows a pause of the process
+}
+
+// recentLongest remembers the longest of some durations for delayMemory.
+type recentLongest struct {
+	longest time.Duration
+	noted   time.Time
+}
+
+func (r *recentLongest) note(now time.Time, d time.Duration) {
+	if d >= r.at(now) {
+		r.longest, r.noted = d, now
+	}
+}
+
+func (r *recentLongest) at(now time.Time) time.Duration {
+	if now.Sub(r.noted) > delayMemory {
+		return 0
+	}
+	return r.longest
 }
 
 func (x *expiry) noteOutage() {
@@ -35,23 +57,28 @@ func (x *expiry) noteOutage() {
 	x.recovered = x.now()
 }
 
+// noteDelay takes the time of a request to the cluster.
 func (x *expiry) noteDelay(d time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
-	switch now := x.now(); {
-	case d >= outage:
-		x.recovered = now
-	case d >= x.recentDelay(now):
-		x.delay, x.delayAt = d, now
+	if d >= outage {
+		x.recovered = x.now()
+	} else {
+		x.delay.note(x.now(), d)
 	}
 }
 
-func (a *availability) recentDelay(now time.Time) time.Duration {
-	if now.Sub(a.delayAt) > delayMemory {
-		return 0
+// noteWait takes a time that a renewal may have spent behind other requests. One large request must not
+// prolong all leases, so this is an outage only if renewals may have timed out.
+func (x *expiry) noteWait(d time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	x.wait.note(x.now(), d)
+	if d >= longWait {
+		x.recovered = x.now()
 	}
-	return a.delay
 }
 
 // watchRead keeps leases from ending while a read of their rows is slow. The renewals that wait
@@ -116,7 +143,7 @@ func (x *expiry) adoptAvailability(availableFor time.Duration) {
 func (x *expiry) commitMargin() time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return max(2*x.recentDelay(x.now())-commitAllowance, 0)
+	return max(2*x.delay.at(x.now())-commitAllowance, 0)
 }
 
 // spares reports whether a lease's deadline has not passed, or its holder may have tried in vain to
@@ -126,7 +153,7 @@ func (x *expiry) spares(l lease) bool {
 	defer x.mu.Unlock()
 
 	now := x.now()
-	allowance := commitAllowance + 2*max(x.recentDelay(now), x.lateness())
+	allowance := commitAllowance + 2*max(x.delay.at(now), x.wait.at(now), x.lateness())
 	grace := time.Duration(min(l.ttl, maxGrace)) * time.Second
 	delayed := now.Sub(x.recovered) < grace || now.Before(x.postponed) || x.slowReads > 0
 	return l.live() && (delayed || l.deadline >= now.Add(-allowance).UnixMilli())

@@ -162,3 +162,28 @@ func TestRenewalsGoAheadOfOtherWrites(t *testing.T) {
 	go loop.run(t.Context()) // a slow commit repeats the renewal
 	require.Equal(t, []int64{600, 0, 600}, (<-renewed).TTLs)
 }
+
+func TestSlowRenewalWithAReserveIsWrittenOnce(t *testing.T) {
+	s, _, clock := startUpgraded(t)
+	id, before := s.grant(2*shortTTL), s.Stats().Commits
+
+	s.link.beforeCommit.Store(new(func() { clock.seconds.Add(3) }))
+	s.renew(id)
+	require.Equal(t, before+1, s.Stats().Commits)
+}
+
+// If it were one, a slow transaction in every half minute would keep most leases from ending.
+func TestSlowEvaluationIsNoOutage(t *testing.T) {
+	s, _, clock := startUpgraded(t)
+	clock.seconds.Add(maxGrace)
+	must(serveWrite(t.Context(), s.Store, namedRows{}, func(e *evaluation) (struct{}, error) {
+		e.batch.entry.arrived = e.batch.entry.arrived.Add(-outage)
+		e.extend(lease{id: 1}, maxGrace, 0)
+		return struct{}{}, nil
+	}))
+
+	overdue := lease{id: 1, ttl: maxGrace, deadline: clock.now().Add(-outage).UnixMilli()}
+	require.True(t, s.expiry.spares(overdue))
+	clock.seconds.Add(maxGrace / 2)
+	require.False(t, s.expiry.spares(overdue))
+}

@@ -17,7 +17,8 @@
 //   - A round takes the waiting reads, and only then reads the journal at a new timestamp (round.go).
 //   - The writer evaluates the waiting writes in order on a copy of the state, with etcd's own
 //     evaluator, and commits their changes as the next entry (writer.go). After a conflict it runs a
-//     round, and evaluates them again. Writes fetch their rows before they queue (prefetch.go).
+//     round, and evaluates them again. Writes fetch their rows before they queue (prefetch.go), and
+//     a busy writer pauses for further ones (gather.go).
 //   - The sequencer pushes its entries.
 //
 // # The sequencer

@@ -231,10 +231,10 @@ func (e *evaluation) fetch(rows [][]byte) {
 	}
 
 	var values [][]byte
-	e.readStore(missing[0], func(ctx context.Context) (err error) {
+	check(e.readStore(missing[0], func(ctx context.Context) (err error) {
 		values, err = e.state.getBase(ctx, e.store.kv, missing)
 		return err
-	})
+	}))
 
 	for i, row := range missing {
 		e.state.cache.add(e.state.base, row, values[i])

@@ -109,6 +109,7 @@ func (s *Store) expireLeases(ctx context.Context, _ *state) (err error) {
 		}
 	}()
 
+	s.probeLinks()
 	inMemory := s.expireInMemory(ctx)
 
 	due, err := s.dueLeases(ctx)

@@ -3,7 +3,6 @@ package etcdstore
 import (
 	"context"
 	"errors"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -68,8 +67,6 @@ func (s *Store) serveForwarded(ctx context.Context, call *sequencerpb.Call, memo
 		return nil
 	}
 	ctx = withOrigin(WithHold(ctx, hold), &origin{forwarded: true, readLimit: int(call.ReadLimit)})
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(call.TimeoutMillis)*time.Millisecond)
-	defer cancel()
 
 	resp, err := serve(s, ctx, call.Request)
 	if err != nil {

@@ -1,8 +1,10 @@
 package etcdstore
 
 import (
+	"context"
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +26,10 @@ type incomingLink struct {
 	peers       *Peers
 	calls       *workers.Pool
 	subscribers map[uint64]*subscriber // belongs to the goroutine that reads the link
+	probe       linkProbe
+
+	mu      sync.Mutex
+	running map[uint64]context.CancelFunc // by the ids of the calls
 }
 
 // subscriber is the sequencer's end of a subscription.
@@ -37,7 +43,7 @@ type subscriber struct {
 }
 
 func (l *incomingLink) serve(conn io.ReadWriteCloser) error {
-	l.calls = workers.NewPool(idleWorkers)
+	l.calls, l.running = workers.NewPool(idleWorkers), make(map[uint64]context.CancelFunc)
 	defer l.calls.Close()
 
 	err := l.Run(conn, maxRequestMessage, l.handle)
@@ -60,6 +66,10 @@ func (l *incomingLink) handle(message []byte) error {
 	switch sub := l.subscribers[m.Subscription]; {
 	case m.GetCall() != nil:
 		l.startCall(sub, m.GetCall())
+	case m.GetCancel() != 0:
+		l.endCall(m.GetCancel())
+	case m.GetEcho() != nil:
+		l.probe.noteEcho()
 	case m.GetSubscribe() != nil:
 		return l.subscribe(m.Subscription, m.GetSubscribe())
 	case m.GetWritten() != nil && sub != nil:
@@ -110,7 +120,7 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 		return
 	}
 
-	admission := l.peers.o.Admit(len(call.Request))
+	admission := l.admit(call)
 	if admission == nil {
 		l.Send(response(&sequencerpb.Result{Outcome: sequencerpb.Outcome_DECLINED}))
 		return
@@ -119,9 +129,49 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 	if !isRepeatable(call.Method) {
 		sub.writes.Add(1)
 	}
+
+	ctx := l.beginCall(call)
 	l.calls.Run(func() {
 		defer admission.End()
-		result := sub.store.serveForwarded(l.Context(), call, admission)
-		_ = l.SendWhenReady(l.Context(), response(result)) // or the link has ended
+		defer l.endCall(call.Id)
+
+		m := response(sub.store.serveForwarded(ctx, call, admission))
+		if call.Method == sequencerpb.Method_RENEW {
+			l.Send(m)
+		} else {
+			_ = l.SendWhenReady(l.Context(), m) // or the link has ended
+		}
 	})
+}
+
+// admit gives renewals a limit of their own, so that a flood of writes cannot end leases.
+func (l *incomingLink) admit(call *sequencerpb.Call) Admission {
+	if call.Method == sequencerpb.Method_RENEW && len(call.Request) <= unheldBytes && l.calls.Busy() < maxWaitingWrites {
+		return noMemory{}
+	}
+	return l.peers.o.Admit(len(call.Request))
+}
+
+// noMemory admits a call that holds none.
+type noMemory struct{}
+
+func (noMemory) TryHold(int) bool { return false }
+func (noMemory) End()             {}
+
+func (l *incomingLink) beginCall(call *sequencerpb.Call) (ctx context.Context) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	ctx, l.running[call.Id] = context.WithTimeout(l.Context(), time.Duration(call.TimeoutMillis)*time.Millisecond)
+	return ctx
+}
+
+func (l *incomingLink) endCall(id uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if cancel := l.running[id]; cancel != nil {
+		cancel()
+		delete(l.running, id)
+	}
 }

@@ -114,6 +114,8 @@ func (l *outgoingLink) handle(message []byte) error {
 	l.mu.Unlock()
 
 	switch {
+	case m.GetProbe() != nil:
+		l.Send(&sequencerpb.Request{Kind: &sequencerpb.Request_Echo{}})
 	case sub == nil:
 	case m.GetEntry() != nil:
 		sub.store.receiveEntry(m.GetEntry())
@@ -171,7 +173,7 @@ func (sub *subscription) call(ctx context.Context, call *sequencerpb.Call) (*seq
 	l.mu.Unlock()
 
 	request := &sequencerpb.Request{Subscription: sub.id, Kind: &sequencerpb.Request_Call{Call: call}}
-	if call.Method == sequencerpb.Method_RENEW { // it must not wait behind large writes
+	if call.Method == sequencerpb.Method_RENEW { // it must not compete with large writes for room
 		l.Send(request)
 	} else if l.SendWhenReady(ctx, request) != nil {
 		l.finish(call.Id, nil)
@@ -182,6 +184,10 @@ func (sub *subscription) call(ctx context.Context, call *sequencerpb.Call) (*seq
 	case result := <-pending.result:
 		return result, nil
 	case <-ctx.Done():
+		// A write that still waits for its rows would take effect after the client's next ones.
+		if !isRepeatable(call.Method) {
+			l.Send(&sequencerpb.Request{Kind: &sequencerpb.Request_Cancel{Cancel: call.Id}})
+		}
 		l.finish(call.Id, nil)
 		return nil, ctx.Err()
 	}

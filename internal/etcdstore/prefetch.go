@@ -86,24 +86,30 @@ func (e *evaluation) prefetch(named namedRows) error {
 
 // readStore runs a read that begins at a row. Rounds do not notice if that row's region is down, or
 // if this gateway cannot reach its leader.
-func (e *evaluation) readStore(row []byte, read func(context.Context) error) {
+func (e *evaluation) readStore(row []byte, read func(context.Context) error) error {
 	if row[0] == leasePrefix {
 		defer e.store.expiry.watchRead()()
 	}
-	if e.origin == nil || !e.origin.forwarded {
-		check(read(e.ctx))
-		return
-	}
 
-	ctx, cancel := context.WithTimeoutCause(e.ctx, forwardedReadTimeout, errDeclined)
-	defer cancel()
+	ctx, began := e.ctx, time.Now()
+	forwarded := e.origin != nil && e.origin.forwarded
+	if forwarded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, forwardedReadTimeout)
+		defer cancel()
+	}
 
 	err := read(ctx)
-	if err != nil && context.Cause(ctx) == errDeclined {
-		e.store.readFailed.set(time.Now())
-		err = errDeclined
+	if err == nil || time.Since(began) < forwardedReadTimeout || !forwarded && e.batch == nil {
+		return err
 	}
-	check(err)
+
+	// The read has held up the clients of other gateways.
+	e.store.readFailed.set(time.Now())
+	if forwarded {
+		return errDeclined
+	}
+	return err
 }
 
 // fetchRange keeps the rows of a range until the request ends, if they are few.
@@ -113,13 +119,13 @@ func (e *evaluation) fetchRange(r rowRange) {
 	}
 
 	f, size := fetchedRange{rowRange: r}, 0
-	e.readStore(r.from, func(ctx context.Context) error {
+	check(e.readStore(r.from, func(ctx context.Context) error {
 		return e.state.scan(ctx, e.store.kv, client.Scan{From: r.from, To: r.to}, func(row, value []byte) (more bool) {
 			f.rows = append(f.rows, client.Pair{Key: row, Value: value})
 			size += rowOverhead + len(row) + len(value)
 			return size <= fetchRangeBytes
 		})
-	})
+	}))
 
 	if size <= fetchRangeBytes {
 		e.fetched.ranges = append(e.fetched.ranges, f)
@@ -143,7 +149,7 @@ func (e *evaluation) scan(st *state, r client.Scan, visit func(row, value []byte
 	part := rowRange{r.From, r.To}
 	f := e.fetchedRange(part)
 	if f == nil || st != e.state {
-		return st.scan(e.ctx, e.store.kv, r, visit)
+		return e.readStore(r.From, func(ctx context.Context) error { return st.scan(ctx, e.store.kv, r, visit) })
 	}
 
 	return st.overlay(r, visit, func(visit func(row, value []byte) bool) error {

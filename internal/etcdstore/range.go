@@ -35,8 +35,13 @@ func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
 		check(rpctypes.ErrGRPCCompacted)
 	}
 
-	at, err := e.store.stateAt(e.ctx, e.state, revision)
-	check(err)
+	at := e.state
+	if revision != at.revision {
+		check(e.readStore(rowKey(journalPrefix), func(ctx context.Context) (err error) {
+			at, err = e.store.stateAt(ctx, e.state, revision)
+			return err
+		}))
+	}
 	return keyReader{e, at, keysOnly}
 }
 
@@ -76,8 +81,11 @@ func (r keyReader) one(row []byte) []*mvccpb.KeyValue {
 	if r.at == r.state {
 		value = r.get(row)
 	} else if value, changed = r.at.changed(row); !changed {
-		values, err := r.at.getBase(r.ctx, r.store.kv, [][]byte{row})
-		r.checkRead(err)
+		var values [][]byte
+		r.checkRead(r.readStore(row, func(ctx context.Context) (err error) {
+			values, err = r.at.getBase(ctx, r.store.kv, [][]byte{row})
+			return err
+		}))
 		value = values[0]
 	}
 
@@ -140,8 +148,10 @@ func (r keyReader) countRows(from, to []byte) (n int) {
 		return n
 	}
 
-	n, err := r.store.count(r.ctx, r.at, from, to)
-	r.checkRead(err)
+	r.checkRead(r.readStore(from, func(ctx context.Context) (err error) {
+		n, err = r.store.count(ctx, r.at, from, to)
+		return err
+	}))
 	return n
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // maxRenewals is the number of leases in one write, or in one call of the sequencer. Such a call is
-// still so small that the sequencer admits it while its memory for requests is in use.
+// still below unheldBytes, so the sequencer admits it however busy it is.
 const maxRenewals = 1000
 
 // maxRenewing limits the renewals that are in progress for a Store's own clients.
@@ -137,13 +137,15 @@ func (s *Store) renewInMemory(ctx context.Context, r *renewals) ([]int, error) {
 func (s *Store) renewThroughJournal(ctx context.Context, r *renewals) error {
 	for margin := s.expiry.commitMargin(); ; {
 		var evaluated time.Time
+		leastReserve := leaseReserve
 		_, err := serveWriteWith(ctx, s, urgent, r.rows(), func(e *evaluation) (struct{}, error) {
 			evaluated, r.response.Revision = s.expiry.now(), e.state.revision
 			for _, i := range r.waiting {
 				r.response.Ttls[i] = 0
 				if l := e.lease(r.ids[i]); l.live() {
-					e.extend(l, l.ttl, margin+e.reserveFor(l.id))
-					r.response.Ttls[i] = l.ttl
+					reserve := e.reserveFor(l.id)
+					e.extend(l, l.ttl, margin+reserve)
+					r.response.Ttls[i], leastReserve = l.ttl, min(leastReserve, reserve)
 				}
 			}
 			return struct{}{}, nil
@@ -153,7 +155,7 @@ func (s *Store) renewThroughJournal(ctx context.Context, r *renewals) error {
 		}
 
 		took := s.expiry.now().Sub(evaluated)
-		if took <= margin+commitAllowance {
+		if took <= margin+leastReserve+commitAllowance {
 			return nil
 		}
 		margin = took

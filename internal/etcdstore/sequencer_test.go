@@ -36,7 +36,14 @@ func (s *testStore) skipNextRound() {
 	s.lastResult.Store(&last)
 }
 
-type testMemory struct{ full atomic.Bool }
+type testMemory struct{ full, crowded atomic.Bool }
+
+func (m *testMemory) admit(int) Admission {
+	if m.crowded.Load() {
+		return nil
+	}
+	return m
+}
 
 func (m *testMemory) TryHold(int) bool { return !m.full.Load() }
 func (*testMemory) End()               {}
@@ -54,7 +61,7 @@ func (r *rig) openPair(memory *testMemory) (sequencer, subscriber *testStore) {
 
 	open := func(addr string) *testStore {
 		o, l := r.connect(client.Options{})
-		o.Peers = NewPeers(PeerOptions{Addr: addr, Dial: dial, Admit: func(int) Admission { return memory }})
+		o.Peers = NewPeers(PeerOptions{Addr: addr, Dial: dial, Admit: memory.admit})
 		gateways.Store(addr, o.Peers)
 		s := &testStore{Store: Open(o), t: r.t, link: l}
 		r.t.Cleanup(s.Close)
@@ -177,9 +184,7 @@ func TestForwardedWriteEndsWithTheTerm(t *testing.T) {
 	deposed.skipNextRound()
 	next := r.manual().takeOver()
 
-	call := &sequencerpb.Call{
-		Method: sequencerpb.Method_TXN, Request: must(proto.Marshal(create("k", "v"))), TimeoutMillis: wait.Deadline.Milliseconds(),
-	}
+	call := &sequencerpb.Call{Method: sequencerpb.Method_TXN, Request: must(proto.Marshal(create("k", "v")))}
 	require.Equal(t, sequencerpb.Outcome_MOVED, deposed.serveForwarded(t.Context(), call, new(testMemory)).Outcome)
 	require.Nil(t, next.get("k"))
 }
@@ -202,17 +207,35 @@ func TestForwardedCallsKeepTheirErrorsAndLimits(t *testing.T) {
 	wait.Until(t, "the sequencer has the entry", func() bool { return sequencer.Head().Revision == revision })
 }
 
-func TestSequencerThatCannotReadRowsHandsOver(t *testing.T) {
-	sequencer, s := start(t).openPair(new(testMemory))
-	sequencer.link.beforeGet.Store(new(func() {
-		for !sequencer.isUnfit() && t.Context().Err() == nil {
-			<-time.After(waitingInterval)
-		}
-	}))
+func TestCrowdedSequencerTakesRenewals(t *testing.T) {
+	memory := new(testMemory)
+	_, s := start(t).openPair(memory)
+	id := s.grant(shortTTL)
 
-	s.put("k", "v")
-	wait.Until(t, "the other store is the sequencer", s.isSequencer)
-	require.EqualValues(t, 1, sequencer.get("k").Version)
+	memory.crowded.Store(true)
+	require.EqualValues(t, shortTTL, s.renew(id))
+	require.Zero(t, s.Stats().Commits)
+}
+
+func TestSequencerThatCannotReadRowsHandsOver(t *testing.T) {
+	for name, ops := range map[string][]*pb.RequestOp{
+		"before it queues": {putOp("k", "v"), putOp("new", "v")},
+		"in the writer":    {putOp("k", "v"), rangeOp(&pb.RangeRequest{Key: []byte("old"), Revision: 1})},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sequencer, s := start(t).openPair(new(testMemory))
+			s.put("k", "v")
+			sequencer.link.beforeGet.Store(new(func() {
+				for !sequencer.isUnfit() && t.Context().Err() == nil {
+					<-time.After(waitingInterval)
+				}
+			}))
+
+			must(s.Txn(t.Context(), &pb.TxnRequest{Success: ops}))
+			wait.Until(t, "the other store is the sequencer", s.isSequencer)
+			require.EqualValues(t, 2, sequencer.get("k").Version)
+		})
+	}
 }
 
 func TestBestSequencer(t *testing.T) {

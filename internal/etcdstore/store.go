@@ -101,6 +101,7 @@ func Open(o Options) *Store {
 
 	tick := func(context.Context, *state) error {
 		s.expiry.tick()
+		s.probeLinks() // also during a long step of expireLeases
 		return nil
 	}
 	s.loops.Go(func() { s.repeat(ctx, "notice pauses", expiryTick, nil, tick) })

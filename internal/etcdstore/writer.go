@@ -3,6 +3,7 @@ package etcdstore
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/commithook"
@@ -173,17 +174,19 @@ func (w *writer) write(ctx context.Context, st *state, next *client.Tx, writes [
 	if len(writes) == 0 {
 		return nil
 	}
-	w.expiry.noteDelay(time.Since(writes[0].queued))
+	oldest := slices.MinFunc(writes, func(a, b *write) int { return a.queued.Compare(b.queued) })
+	w.expiry.noteWait(time.Since(oldest.queued))
 
 	b := newBatch(st, next.StartTS())
-	taken := b.take(writes)
+	taken, evaluated := b.take(writes), time.Now()
+	w.expiry.noteWait(evaluated.Sub(b.entry.arrived))
 	if len(b.entry.changes) == 0 && b.compacted == st.compacted {
 		w.giveUpTurn(ctx)
 		return append(w.finishUnchanged(ctx, st, writes[:taken]), writes[taken:]...)
 	}
 
 	err := w.commit(ctx, st, b)
-	w.expiry.noteDelay(time.Since(b.entry.arrived))
+	w.expiry.noteDelay(time.Since(evaluated))
 	switch {
 	case err == nil:
 		w.unused = next

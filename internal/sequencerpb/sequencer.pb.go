@@ -162,6 +162,8 @@ type Request struct {
 	//	*Request_Unsubscribe
 	//	*Request_Call
 	//	*Request_Written
+	//	*Request_Echo
+	//	*Request_Cancel
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -247,6 +249,24 @@ func (x *Request) GetWritten() *Written {
 	return nil
 }
 
+func (x *Request) GetEcho() *Probe {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_Echo); ok {
+			return x.Echo
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetCancel() uint64 {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_Cancel); ok {
+			return x.Cancel
+		}
+	}
+	return 0
+}
+
 type isRequest_Kind interface {
 	isRequest_Kind()
 }
@@ -267,6 +287,15 @@ type Request_Written struct {
 	Written *Written `protobuf:"bytes,5,opt,name=written,proto3,oneof"`
 }
 
+type Request_Echo struct {
+	Echo *Probe `protobuf:"bytes,6,opt,name=echo,proto3,oneof"`
+}
+
+type Request_Cancel struct {
+	// The id of a call whose client has given up.
+	Cancel uint64 `protobuf:"varint,7,opt,name=cancel,proto3,oneof"`
+}
+
 func (*Request_Subscribe) isRequest_Kind() {}
 
 func (*Request_Unsubscribe) isRequest_Kind() {}
@@ -274,6 +303,10 @@ func (*Request_Unsubscribe) isRequest_Kind() {}
 func (*Request_Call) isRequest_Kind() {}
 
 func (*Request_Written) isRequest_Kind() {}
+
+func (*Request_Echo) isRequest_Kind() {}
+
+func (*Request_Cancel) isRequest_Kind() {}
 
 // Response is a message from a sequencer.
 type Response struct {
@@ -285,6 +318,7 @@ type Response struct {
 	//	*Response_Ended
 	//	*Response_Entry
 	//	*Response_Result
+	//	*Response_Probe
 	Kind          isResponse_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -370,6 +404,15 @@ func (x *Response) GetResult() *Result {
 	return nil
 }
 
+func (x *Response) GetProbe() *Probe {
+	if x != nil {
+		if x, ok := x.Kind.(*Response_Probe); ok {
+			return x.Probe
+		}
+	}
+	return nil
+}
+
 type isResponse_Kind interface {
 	isResponse_Kind()
 }
@@ -390,6 +433,10 @@ type Response_Result struct {
 	Result *Result `protobuf:"bytes,5,opt,name=result,proto3,oneof"`
 }
 
+type Response_Probe struct {
+	Probe *Probe `protobuf:"bytes,6,opt,name=probe,proto3,oneof"`
+}
+
 func (*Response_Accepted) isResponse_Kind() {}
 
 func (*Response_Ended) isResponse_Kind() {}
@@ -397,6 +444,8 @@ func (*Response_Ended) isResponse_Kind() {}
 func (*Response_Entry) isResponse_Kind() {}
 
 func (*Response_Result) isResponse_Kind() {}
+
+func (*Response_Probe) isResponse_Kind() {}
 
 type Subscribe struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -587,6 +636,43 @@ func (*End) Descriptor() ([]byte, []int) {
 	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{5}
 }
 
+// Probe is sent back at once. It shows how long messages wait on the link.
+type Probe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Probe) Reset() {
+	*x = Probe{}
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Probe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Probe) ProtoMessage() {}
+
+func (x *Probe) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Probe.ProtoReflect.Descriptor instead.
+func (*Probe) Descriptor() ([]byte, []int) {
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{6}
+}
+
 // Entry is a committed entry of the journal.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -602,7 +688,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -614,7 +700,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[6]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -627,7 +713,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{6}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Entry) GetRevision() int64 {
@@ -672,7 +758,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -684,7 +770,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[7]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -697,7 +783,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{7}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Call) GetId() uint64 {
@@ -751,7 +837,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -763,7 +849,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[8]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -776,7 +862,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{8}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Result) GetId() uint64 {
@@ -830,7 +916,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +928,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[9]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +941,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{9}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RenewRequest) GetIds() []int64 {
@@ -876,7 +962,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[10]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +974,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[10]
+	mi := &file_internal_sequencerpb_sequencer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +987,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{10}
+	return file_internal_sequencerpb_sequencer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RenewResponse) GetRevision() int64 {
@@ -922,20 +1008,23 @@ var File_internal_sequencerpb_sequencer_proto protoreflect.FileDescriptor
 
 const file_internal_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\n" +
-	"$internal/sequencerpb/sequencer.proto\x12\x12flotilla.sequencer\"\x9a\x02\n" +
+	"$internal/sequencerpb/sequencer.proto\x12\x12flotilla.sequencer\"\xe5\x02\n" +
 	"\aRequest\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\x04R\fsubscription\x12=\n" +
 	"\tsubscribe\x18\x02 \x01(\v2\x1d.flotilla.sequencer.SubscribeH\x00R\tsubscribe\x12;\n" +
 	"\vunsubscribe\x18\x03 \x01(\v2\x17.flotilla.sequencer.EndH\x00R\vunsubscribe\x12.\n" +
 	"\x04call\x18\x04 \x01(\v2\x18.flotilla.sequencer.CallH\x00R\x04call\x127\n" +
-	"\awritten\x18\x05 \x01(\v2\x1b.flotilla.sequencer.WrittenH\x00R\awrittenB\x06\n" +
-	"\x04kind\"\x8c\x02\n" +
+	"\awritten\x18\x05 \x01(\v2\x1b.flotilla.sequencer.WrittenH\x00R\awritten\x12/\n" +
+	"\x04echo\x18\x06 \x01(\v2\x19.flotilla.sequencer.ProbeH\x00R\x04echo\x12\x18\n" +
+	"\x06cancel\x18\a \x01(\x04H\x00R\x06cancelB\x06\n" +
+	"\x04kind\"\xbf\x02\n" +
 	"\bResponse\x12\"\n" +
 	"\fsubscription\x18\x01 \x01(\x04R\fsubscription\x12:\n" +
 	"\baccepted\x18\x02 \x01(\v2\x1c.flotilla.sequencer.AcceptedH\x00R\baccepted\x12/\n" +
 	"\x05ended\x18\x03 \x01(\v2\x17.flotilla.sequencer.EndH\x00R\x05ended\x121\n" +
 	"\x05entry\x18\x04 \x01(\v2\x19.flotilla.sequencer.EntryH\x00R\x05entry\x124\n" +
-	"\x06result\x18\x05 \x01(\v2\x1a.flotilla.sequencer.ResultH\x00R\x06resultB\x06\n" +
+	"\x06result\x18\x05 \x01(\v2\x1a.flotilla.sequencer.ResultH\x00R\x06result\x121\n" +
+	"\x05probe\x18\x06 \x01(\v2\x19.flotilla.sequencer.ProbeH\x00R\x05probeB\x06\n" +
 	"\x04kind\"c\n" +
 	"\tSubscribe\x12\x1c\n" +
 	"\tsequencer\x18\x01 \x01(\x03R\tsequencer\x12\x0e\n" +
@@ -945,7 +1034,8 @@ const file_internal_sequencerpb_sequencer_proto_rawDesc = "" +
 	"\aWritten\"5\n" +
 	"\bAccepted\x12)\n" +
 	"\x10available_millis\x18\x01 \x01(\x03R\x0favailableMillis\"\x05\n" +
-	"\x03End\"o\n" +
+	"\x03End\"\a\n" +
+	"\x05Probe\"o\n" +
 	"\x05Entry\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x03R\x05index\x12\x1a\n" +
@@ -1006,7 +1096,7 @@ func file_internal_sequencerpb_sequencer_proto_rawDescGZIP() []byte {
 }
 
 var file_internal_sequencerpb_sequencer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_internal_sequencerpb_sequencer_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_internal_sequencerpb_sequencer_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_internal_sequencerpb_sequencer_proto_goTypes = []any{
 	(Method)(0),           // 0: flotilla.sequencer.Method
 	(Outcome)(0),          // 1: flotilla.sequencer.Outcome
@@ -1016,28 +1106,31 @@ var file_internal_sequencerpb_sequencer_proto_goTypes = []any{
 	(*Written)(nil),       // 5: flotilla.sequencer.Written
 	(*Accepted)(nil),      // 6: flotilla.sequencer.Accepted
 	(*End)(nil),           // 7: flotilla.sequencer.End
-	(*Entry)(nil),         // 8: flotilla.sequencer.Entry
-	(*Call)(nil),          // 9: flotilla.sequencer.Call
-	(*Result)(nil),        // 10: flotilla.sequencer.Result
-	(*RenewRequest)(nil),  // 11: flotilla.sequencer.RenewRequest
-	(*RenewResponse)(nil), // 12: flotilla.sequencer.RenewResponse
+	(*Probe)(nil),         // 8: flotilla.sequencer.Probe
+	(*Entry)(nil),         // 9: flotilla.sequencer.Entry
+	(*Call)(nil),          // 10: flotilla.sequencer.Call
+	(*Result)(nil),        // 11: flotilla.sequencer.Result
+	(*RenewRequest)(nil),  // 12: flotilla.sequencer.RenewRequest
+	(*RenewResponse)(nil), // 13: flotilla.sequencer.RenewResponse
 }
 var file_internal_sequencerpb_sequencer_proto_depIdxs = []int32{
 	4,  // 0: flotilla.sequencer.Request.subscribe:type_name -> flotilla.sequencer.Subscribe
 	7,  // 1: flotilla.sequencer.Request.unsubscribe:type_name -> flotilla.sequencer.End
-	9,  // 2: flotilla.sequencer.Request.call:type_name -> flotilla.sequencer.Call
+	10, // 2: flotilla.sequencer.Request.call:type_name -> flotilla.sequencer.Call
 	5,  // 3: flotilla.sequencer.Request.written:type_name -> flotilla.sequencer.Written
-	6,  // 4: flotilla.sequencer.Response.accepted:type_name -> flotilla.sequencer.Accepted
-	7,  // 5: flotilla.sequencer.Response.ended:type_name -> flotilla.sequencer.End
-	8,  // 6: flotilla.sequencer.Response.entry:type_name -> flotilla.sequencer.Entry
-	10, // 7: flotilla.sequencer.Response.result:type_name -> flotilla.sequencer.Result
-	0,  // 8: flotilla.sequencer.Call.method:type_name -> flotilla.sequencer.Method
-	1,  // 9: flotilla.sequencer.Result.outcome:type_name -> flotilla.sequencer.Outcome
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	8,  // 4: flotilla.sequencer.Request.echo:type_name -> flotilla.sequencer.Probe
+	6,  // 5: flotilla.sequencer.Response.accepted:type_name -> flotilla.sequencer.Accepted
+	7,  // 6: flotilla.sequencer.Response.ended:type_name -> flotilla.sequencer.End
+	9,  // 7: flotilla.sequencer.Response.entry:type_name -> flotilla.sequencer.Entry
+	11, // 8: flotilla.sequencer.Response.result:type_name -> flotilla.sequencer.Result
+	8,  // 9: flotilla.sequencer.Response.probe:type_name -> flotilla.sequencer.Probe
+	0,  // 10: flotilla.sequencer.Call.method:type_name -> flotilla.sequencer.Method
+	1,  // 11: flotilla.sequencer.Result.outcome:type_name -> flotilla.sequencer.Outcome
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_internal_sequencerpb_sequencer_proto_init() }
@@ -1050,12 +1143,15 @@ func file_internal_sequencerpb_sequencer_proto_init() {
 		(*Request_Unsubscribe)(nil),
 		(*Request_Call)(nil),
 		(*Request_Written)(nil),
+		(*Request_Echo)(nil),
+		(*Request_Cancel)(nil),
 	}
 	file_internal_sequencerpb_sequencer_proto_msgTypes[1].OneofWrappers = []any{
 		(*Response_Accepted)(nil),
 		(*Response_Ended)(nil),
 		(*Response_Entry)(nil),
 		(*Response_Result)(nil),
+		(*Response_Probe)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1063,7 +1159,7 @@ func file_internal_sequencerpb_sequencer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_sequencerpb_sequencer_proto_rawDesc), len(file_internal_sequencerpb_sequencer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

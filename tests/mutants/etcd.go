@@ -21,7 +21,7 @@ var Etcd = []Mutant{
 	{"half-a-write", "a failed write leaves its first changes", "internal/etcdstore/batch.go",
 		"\t\tb.undo()\n", ""},
 	{"drops-newer-change", "a new base removes a change that is not folded", "internal/etcdstore/state.go",
-		"last == c {", "last != nil {"},
+		"found && last != c {", "found && last == nil {"},
 	{"trims-unfolded", "an entry is deleted before it is folded", "internal/etcdstore/trim.go",
 		"next.index = min(next.index, st.base.folded.index)", ""},
 	{"skips-events", "a watch continues after trimmed revisions", "internal/etcdstore/past.go",

@@ -43,7 +43,12 @@ type process struct {
 }
 
 // valve holds up the bytes of some connections while it is closed.
-type valve struct{ opens atomic.Int64 }
+type valve struct {
+	opens  atomic.Int64
+	narrow atomic.Bool // it lets narrowBytes be read in each round trip
+}
+
+const narrowBytes = 1 << 10
 
 func (v *valve) closeFor(d time.Duration) { v.opens.Store(time.Now().Add(d).UnixNano()) }
 func (v *valve) remaining() time.Duration { return time.Until(time.Unix(0, v.opens.Load())) }
@@ -72,6 +77,11 @@ func (c *valvedConn) await() error {
 }
 
 func (c *valvedConn) Read(p []byte) (int, error) {
+	if c.valve.narrow.Load() {
+		pass(roundTrip)
+		p = p[:min(len(p), narrowBytes)]
+	}
+
 	n, err := c.Conn.Read(p)
 	if c.await() != nil {
 		return 0, net.ErrClosed

@@ -210,3 +210,27 @@ func TestRenewalsInMemoryWriteNothing(t *testing.T) {
 		assert.True(t, l.hasEnded(id))
 	})
 }
+
+func TestRenewalWaitsOnASlowLink(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		const ttl, delay = 3, 6 * time.Second
+		l := watchLeases(startGateways(t, c, true))
+		sequencer, others := l.roles()
+		sequencer.toPeers.narrow.Store(true)
+		id, err := l.grant(t.Context(), others[0], ttl)
+		require.NoError(t, err)
+
+		large := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, narrowBytes*(delay/roundTrip))}
+		go func() { _, _ = others[0].running.Load().Put(t.Context(), large) }()
+		pass(time.Second)
+
+		sent := time.Now()
+		alive, err := l.renew(t.Context(), others[0], id)
+		require.NoError(t, err)
+		require.Greater(t, time.Since(sent), ttl*time.Second)
+		require.True(t, alive)
+
+		pass(2 * delay)
+		assert.True(t, l.hasEnded(id))
+	})
+}

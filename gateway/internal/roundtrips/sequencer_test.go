@@ -150,3 +150,20 @@ func TestSequencerMovesToTheOnlyGatewayWithWrites(t *testing.T) {
 		assert.Same(t, others[0], sequencer)
 	})
 }
+
+// A client that has given up on a lock deletes its key, which must not be put after that.
+func TestCanceledWriteDoesNotFollowLaterOnes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		sequencer, others := startGateways(t, c, true).roles()
+		before := sequencer.running.Load().Head().Revision
+		sequencer.toCluster.closeFor(time.Second)
+
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(5*roundTrip, cancel)
+		_, err := others[0].put(ctx, "k", 0)
+		require.ErrorIs(t, err, context.Canceled)
+
+		pass(2 * time.Second)
+		assert.Equal(t, before, sequencer.running.Load().Head().Revision)
+	})
+}
