@@ -28,7 +28,9 @@ const (
 	debt        = "flotilla_raftstore_engine_debt" + store1
 	differing   = "flotilla_raftstore_inconsistent_regions" + store1
 	expiry      = "flotilla_certificate_expiry_seconds"
-	etcdServing = `flotilla_gateway_etcd_serving{job="flotilla",instance="gateway-1",keyspace="kube"}`
+
+	etcdContested = `flotilla_gateway_etcd_contested{job="flotilla",instance="gateway-1",keyspace="kube"}`
+	etcdServing   = `flotilla_gateway_etcd_serving{job="flotilla",instance="gateway-1",keyspace="kube"}`
 
 	always0, always1 = "0x2000", "1x2000"
 	lastDay          = "86400-60x2000"
@@ -76,6 +78,8 @@ var histories = []struct {
 	{"a gateway that is not ready is one alert", "5m", "NoGatewayReady", samples{
 		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always0, "up" + gateway1: always1,
 	}},
+	{"gateways cannot reach each other", "10m", "EtcdGatewaysDisconnected", samples{etcdContested: always1}},
+	{"a link between gateways is back", "5m", "", samples{etcdContested: "0 1 1 0x10"}},
 	{"a keyspace rejects puts on two gateways", "5m", "EtcdNoSpace", samples{
 		`flotilla_gateway_etcd_no_space{job="flotilla",instance="gateway-1",keyspace="kube"}`: always1,
 		`flotilla_gateway_etcd_no_space{job="flotilla",instance="gateway-2",keyspace="kube"}`: always1,
