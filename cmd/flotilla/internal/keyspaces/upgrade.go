@@ -53,6 +53,9 @@ The command asks first. In a script it needs --yes. See docs/run/upgrade.md.`,
 					return err
 				}
 			}
+			if result.Upgraded && len(result.OldGateways) > 0 {
+				p.con.Notef("stop the gateways of 0.4.0 now, because their open watches get no further events")
+			}
 			return p.con.PrintResult(&p.Format, result, func() { p.printUpgrade(result) })
 		},
 	})
