@@ -505,7 +505,7 @@ var suites = []suite{
 		title:   "the store behind etcd's API",
 		mutants: Etcd,
 		rigs: []rig{
-			{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: brief},
+			{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: []string{"-test.timeout=5m"}},
 			{name: "virtual time", pkg: "./gateway/internal/roundtrips", run: "Lease|Sequencer", args: brief},
 		},
 	},
