@@ -6,8 +6,9 @@ const (
 	// A pause lasts at most twice as long as the commit before it, and at most maxGatherTime.
 	maxGatherTime = 8 * time.Millisecond
 
-	// From manyCallers on, a pause saves enough CPU even if it ends before all have written. Fewer may
-	// have met by chance. If those do not write again in time, the next gatherRest commits have no pause.
+	// With manyCallers, and one for each millisecond of the commit, a pause saves enough CPU even if it
+	// ends before all have written. Fewer may have met by chance. If those do not write again in time,
+	// the next gatherRest commits have no pause.
 	manyCallers = 8
 	gatherRest  = 32
 )
@@ -26,7 +27,7 @@ type gathering struct {
 // noteCommit takes the number of writes that a commit has had, or that have arrived during it.
 func (g *gathering) noteCommit(took time.Duration, callers int) {
 	g.rest = max(g.rest-1, 0)
-	if callers >= manyCallers || callers > 1 && g.rest == 0 {
+	if callers >= max(manyCallers, int(took.Milliseconds())) || callers > 1 && g.rest == 0 {
 		g.callers, g.until = callers, time.Now().Add(min(2*took, maxGatherTime))
 	}
 }

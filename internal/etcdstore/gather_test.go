@@ -33,7 +33,8 @@ func TestPausesBetweenCommits(t *testing.T) {
 		require.Equal(t, reaction, pause(commit, 3, 3))
 
 		for range 2 {
-			require.Equal(t, maxGatherTime, pause(time.Second, manyCallers, 1))
+			require.Equal(t, maxGatherTime, pause(3*commit, manyCallers, 1))
 		}
+		require.Zero(t, pause(time.Second, manyCallers, 1))
 	})
 }
