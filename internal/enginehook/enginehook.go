@@ -22,6 +22,9 @@ type Hooks[Batch, CF any] struct {
 	// AfterWrite runs when that batch is visible. It does not run if the write has failed.
 	AfterWrite func(Batch)
 
+	// AfterFailedWrite runs instead of AfterWrite if the write has failed.
+	AfterFailedWrite func(Batch)
+
 	// BeforeRange runs before the rows in [from, to) are deleted, discarded or replaced by an
 	// ingestion. An empty to is the end of the family.
 	BeforeRange func(cf CF, from, to []byte)
@@ -127,6 +130,9 @@ func (h *hooked[Batch, CF]) Write(b Batch) (uint64, error) {
 	seq, err := h.engine.Write(b)
 	if err == nil && h.hooks.AfterWrite != nil {
 		h.hooks.AfterWrite(b)
+	}
+	if err != nil && h.hooks.AfterFailedWrite != nil {
+		h.hooks.AfterFailedWrite(b)
 	}
 	return seq, err
 }

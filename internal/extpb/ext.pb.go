@@ -1538,6 +1538,28 @@ func (f *ScanRequestFields) HasPageBytes() bool { return has(f, fieldScanRequest
 // AddPageBytes appends a value of the field.
 func (f *ScanRequestFields) AddPageBytes(v uint64) { addUint64(f, fieldScanRequestPageBytes, v) }
 
+const fieldScanRequestHeads = 50990
+
+// Heads returns the field "optional bool ScanRequest.heads = 50990".
+func (f *ScanRequestFields) Heads() bool { return getBool(f, fieldScanRequestHeads) }
+
+// HasHeads reports whether the field is present.
+func (f *ScanRequestFields) HasHeads() bool { return has(f, fieldScanRequestHeads) }
+
+// AddHeads appends a value of the field.
+func (f *ScanRequestFields) AddHeads(v bool) { addBool(f, fieldScanRequestHeads, v) }
+
+const fieldScanRequestSkip = 50991
+
+// Skip returns the field "optional uint64 ScanRequest.skip = 50991".
+func (f *ScanRequestFields) Skip() uint64 { return getUint64(f, fieldScanRequestSkip) }
+
+// HasSkip reports whether the field is present.
+func (f *ScanRequestFields) HasSkip() bool { return has(f, fieldScanRequestSkip) }
+
+// AddSkip appends a value of the field.
+func (f *ScanRequestFields) AddSkip(v uint64) { addUint64(f, fieldScanRequestSkip, v) }
+
 // ScanResponseFields are the encoded fields of the schema's message ScanResponse.
 type ScanResponseFields []byte
 
@@ -1570,6 +1592,17 @@ func (f *ScanResponseFields) HasPageFull() bool { return has(f, fieldScanRespons
 
 // AddPageFull appends a value of the field.
 func (f *ScanResponseFields) AddPageFull(v bool) { addBool(f, fieldScanResponsePageFull, v) }
+
+const fieldScanResponseSkipped = 50991
+
+// Skipped returns the field "optional uint64 ScanResponse.skipped = 50991".
+func (f *ScanResponseFields) Skipped() uint64 { return getUint64(f, fieldScanResponseSkipped) }
+
+// HasSkipped reports whether the field is present.
+func (f *ScanResponseFields) HasSkipped() bool { return has(f, fieldScanResponseSkipped) }
+
+// AddSkipped appends a value of the field.
+func (f *ScanResponseFields) AddSkipped(v uint64) { addUint64(f, fieldScanResponseSkipped, v) }
 
 // RawScanRequestFields are the encoded fields of the schema's message RawScanRequest.
 type RawScanRequestFields []byte

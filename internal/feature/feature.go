@@ -17,6 +17,7 @@ const (
 	BackupLists                      // the scheduler's lists of reported backups
 	KeyspaceKinds                    // keyspaces that hold only one kind of key
 	ZoneSettings                     // leader-zones and isolation-level, which only the schedulers must know
+	ValueHeads                       // locks and versions that repeat the head of a long value
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -33,6 +34,7 @@ var levels = [...]uint64{
 	BackupLists:       6,
 	KeyspaceKinds:     6,
 	ZoneSettings:      6,
+	ValueHeads:        6, // the first release of this level writes none, and ignores them
 }
 
 // Newest is the level of this release, which is the highest in the table.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -59,6 +60,7 @@ type pager struct {
 	atEnd    bool
 
 	askTTL    bool
+	hints     *scanhint.Hints          // may be nil
 	rawAnswer *kvrpcpb.RawScanResponse // of the last page
 	txnAnswer *kvrpcpb.ScanResponse    // likewise
 }
@@ -122,11 +124,15 @@ func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full 
 		if trace := scantrace.From(ctx); trace != nil {
 			t.avoid = trace.Avoid
 		}
+		p.hints = scanhint.From(ctx)
 		a, r, err := p.tx.read(ctx, t)
 		if err != nil {
 			return nil, false, nil, err
 		}
 		p.txnAnswer = a.(*kvrpcpb.ScanResponse)
+		if p.hints != nil {
+			p.hints.Skip -= extpb.ScanResponse(p.txnAnswer).Skipped()
+		}
 		return p.txnAnswer.Pairs, extpb.ScanResponse(p.txnAnswer).PageFull(), r, nil
 	}
 	a, r, err := p.client.do(ctx, t)
@@ -189,10 +195,15 @@ func (p *pager) command(r *region, limit int) command {
 	if cmd.Reverse {
 		cmd.Start, cmd.End = cmd.End, cmd.Start
 	}
-	if p.tx != nil {
-		return &wire.Scan{RawScan: cmd, At: p.tx.start, Passed: p.tx.passing(), IgnoresLocks: p.tx.ignoresLocks}
+	if p.tx == nil {
+		return &cmd
 	}
-	return &cmd
+
+	scan := &wire.Scan{RawScan: cmd, At: p.tx.start, Passed: p.tx.passing(), IgnoresLocks: p.tx.ignoresLocks}
+	if p.hints != nil {
+		scan.Hints = *p.hints
+	}
+	return scan
 }
 
 func maxKey(a, b []byte) []byte {

@@ -10,6 +10,10 @@ import (
 // table of the engine, and costs about ten steps.
 const nearSteps = 16
 
+// fewVersions is how many versions of a key a cursor passes before it asks whether a run of deleted
+// keys follows.
+const fewVersions = 3
+
 // Cursor iterates over the keys of a range and finds each key's newest version as of a
 // timestamp. Keys are encoded.
 type Cursor struct {
@@ -23,7 +27,10 @@ type Cursor struct {
 	key     []byte
 	version Version
 	value   []byte // memory of version.Value, going backward
+	newer   bool   // the key has a version after the timestamp
 	err     error
+
+	runs runTracker
 }
 
 // NewCursor returns a cursor over [lower, upper). It must be closed before the view.
@@ -40,6 +47,9 @@ func NewCursor(view engine.Snapshot, lower, upper []byte, at uint64, back bool) 
 
 // Close releases the iterators.
 func (c *Cursor) Close() error {
+	c.endRun(minRunKeys) // also after a deadline has passed, so that the next attempt gets further
+	c.reportRuns()
+
 	err := c.it.Close()
 	if c.reader != nil {
 		if other := c.reader.Close(); err == nil {
@@ -65,12 +75,15 @@ func (c *Cursor) Next() bool {
 			c.err = corrupt(engine.Write, "a row's key of %d bytes is too short", len(c.it.Key()))
 			return false
 		}
-		c.key = append(c.key[:0], key...)
+		c.key, c.newer = append(c.key[:0], key...), false
 		found := false
 		if c.back {
 			found = c.newestBackward()
 		} else {
 			found = c.newestForward()
+		}
+		if c.err != nil || c.runs.known != nil && c.trackKey(found) {
+			continue
 		}
 		if found && c.err == nil {
 			return true
@@ -98,6 +111,7 @@ func (c *Cursor) row() (at uint64, ok bool) {
 func (c *Cursor) newestForward() bool {
 	at, ok := c.row()
 	for steps := 0; ok && at > c.at; steps++ {
+		c.newer = c.newer || at != frontTime
 		if steps == nearSteps {
 			c.valid = c.it.Seek(versionKey(c.key, c.at))
 		} else {
@@ -115,7 +129,10 @@ func (c *Cursor) newestForward() bool {
 // leave skips the older versions of the key.
 func (c *Cursor) leave() {
 	c.found = false
-	for range nearSteps {
+	for steps := range nearSteps {
+		if (steps == fewVersions || c.runs.followsRun) && c.leaveByRun() {
+			return
+		}
 		c.valid = c.it.Next()
 		if _, same := c.row(); !same {
 			return
@@ -137,6 +154,8 @@ func (c *Cursor) newestBackward() (found bool) {
 			c.value = append(c.value[:0], c.version.Value...)
 			c.version.Value = c.value
 			found = true
+		} else if at != frontTime {
+			c.newer = true
 		}
 		c.valid = c.it.Next()
 		at, ok = c.row()
@@ -150,7 +169,11 @@ func (c *Cursor) newestBackward() (found bool) {
 
 func (c *Cursor) seekBackward() (found bool) {
 	var err error
-	if c.version, found, err = c.reader.Version(c.key, c.at); err != nil {
+	c.version, found, err = c.reader.Version(c.key, frontTime)
+	if c.newer = found && c.version.Commit > c.at; c.newer {
+		c.version, found, err = c.reader.Version(c.key, c.at)
+	}
+	if err != nil {
 		c.err = err
 		return false
 	}

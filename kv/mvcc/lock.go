@@ -23,6 +23,10 @@ const (
 // 8,192 two-byte keys must fit one log entry.
 const ValueInline = 896
 
+// HeadBytes is the length of a value's head: its beginning, which the lock and the version of a long
+// value may repeat. A scan that needs no more then does not read the value.
+const HeadBytes = 32
+
 // Lock is the row that a prewrite or a pessimistic lock leaves in the lock family.
 type Lock struct {
 	Kind      Kind
@@ -33,7 +37,7 @@ type Lock struct {
 	MinCommit uint64 // the commit time is at least this
 	ForUpdate uint64 // of a Pessimistic lock: no commit of the key is later
 	Long      bool   // the value has a row of its own
-	Value     []byte // of a Put that is not Long
+	Value     []byte // of a Put; if that is Long, it is empty or the head
 
 	// Async means that the transaction is committed once all of its keys are locked, at
 	// the largest MinCommit. Its primary lock lists the other user keys in Secondaries.

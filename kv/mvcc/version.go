@@ -11,7 +11,7 @@ type Version struct {
 	Kind          Kind // Put or Delete
 	Start, Commit uint64
 	Long          bool   // the value has a row of its own
-	Value         []byte // of a Put that is not Long
+	Value         []byte // of a Put; if that is Long, it is empty or the head
 
 	// Deadline is the time in Unix milliseconds at which a Put expires, or 0. Reads ignore it: if the
 	// version is still the newest by then, the region's leader commits a deletion.

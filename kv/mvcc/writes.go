@@ -10,6 +10,9 @@ type Writes struct {
 
 	Newest uint64 // the largest commit time, or start of a rollback, in the rows
 	Writer uint64 // the start of the transaction whose version was added last
+
+	// KeepsHead, if not nil, reports whether the lock and the version of a key repeat a long value's head.
+	KeepsHead func(key []byte) bool
 }
 
 // Lock locks a key.
@@ -30,7 +33,12 @@ func (w *Writes) add(key []byte, l *Lock) {
 	if l.Kind == Put && len(l.Value) > ValueInline {
 		row := versionKey(key, l.Start)
 		w.Put(engine.Default, row, encodeOwn(row, ownLong, l.Value))
-		l.Long, l.Value = true, nil
+
+		var head []byte
+		if w.KeepsHead != nil && w.KeepsHead(key) {
+			head = l.Value[:HeadBytes]
+		}
+		l.Long, l.Value = true, head
 	}
 }
 

@@ -146,6 +146,10 @@ func (s shares) largestAnswer() int {
 // much again. Both come out of what the shares leave, so a store without watches loses nothing.
 func (s shares) watches() int64 { return min(max(s.spare/8/mib, 8), 128) * mib }
 
+// deletedRuns returns the memory for the runs of deleted keys that scans skip. It also comes out of
+// what the shares leave.
+func (s shares) deletedRuns() int64 { return min(max(s.spare/32/mib, 2), 64) * mib }
+
 // window returns the flow control window of incoming streams. A stream carries at most that much in a
 // round trip, and holds that much while the store does not read it. gRPC has one size for all streams,
 // so the window grows only as far as 128 full ones fit into what the shares leave.

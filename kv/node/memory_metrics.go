@@ -49,6 +49,7 @@ func (m memoryMetrics) Collect(to chan<- prometheus.Metric) {
 		{"server-answers", m.room.Bytes(), share.answers},
 		{"feed-notes", n.changes.Bytes(), share.watches()},
 		{"feed-responses", n.feed.UnsentBytes(), share.watches()},
+		{"txn-deleted-runs", int64(n.deletedRuns.Bytes()), share.deletedRuns()},
 		{"txn-locks", int64(n.locks.View().Len()) * lockBytes, share.locks},
 	} {
 		gauge(memoryHeld, owner.held, owner.name)

@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
+	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
@@ -33,11 +34,28 @@ func (n *Node) followLocks() (raftstore.Follow, error) {
 	return raftstore.Follow{CF: engine.Lock, Follower: n.locks}, nil
 }
 
+// followDeletedRuns returns the engine for raftstore, whose writes keep n.deletedRuns up to date.
+func (n *Node) followDeletedRuns(e engine.Engine) engine.Engine {
+	n.deletedRuns = deletedruns.NewTable(int(n.memory.deletedRuns()))
+	return n.deletedRuns.Follow(e)
+}
+
+// keepsHead selects the keyspaces of etcd's API, whose values begin with their revisions.
+func (n *Node) keepsHead(key []byte) bool {
+	x := n.catalog.Index()
+	if x == nil {
+		return false
+	}
+	k := x.OfKey(key).Keyspace // encoding leaves the prefix of a keyspace as it is
+	return k != nil && k.Etcd() && n.level.Has(feature.ValueHeads)
+}
+
 // transactions returns the transaction layer over b. Its large answers share room with raw ones.
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
 		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Spare: n.grace.Spare, Upgraded: n.needs(feature.AsyncCommit),
 		Room: room, AnswerBytes: n.memory.largestAnswer(), ReportWaits: n.detector.Detect, Metrics: n.registry,
+		DeletedRuns: n.deletedRuns, KeepsHead: n.keepsHead,
 		Closed: &closedtime.Options{
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,
 			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.storeConnOptions()),

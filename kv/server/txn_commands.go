@@ -65,7 +65,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		verify := extpb.ScanRequest(req).Verify()
 		found, err := s.o.Txn.ScanPage(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
-			Bytes: page.limit, Verify: verify,
+			Bytes: page.limit, Verify: verify, Heads: extpb.ScanRequest(req).Heads(), Skip: extpb.ScanRequest(req).Skip(),
 		})
 		for i := range found.Pairs {
 			page.add(found.Pairs[i].Key, found.Pairs[i].Value)
@@ -74,6 +74,9 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		response := &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(found.Pairs, false)}
 		if page.full() {
 			extpb.ScanResponse(response).AddPageFull(true)
+		}
+		if found.Skipped > 0 {
+			extpb.ScanResponse(response).AddSkipped(found.Skipped)
 		}
 		if verify {
 			extpb.ScanResponse(response).AddDeletedAt(found.DeletedAt)

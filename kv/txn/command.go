@@ -176,7 +176,7 @@ func (kv *KV) newDraft(ctx context.Context, ref region.Ref, all commands) (*draf
 	r := mvcc.NewReader(view, all[0].keys[0].Stored, last)
 	// No other request changes the lock of a latched key, so memory agrees with the later view.
 	r.LockRow, r.Floor = locks.Row, view.Floor()
-	return &draft{view: view, reader: r, recent: &kv.recent, writers: &kv.writers}, nil
+	return &draft{view: view, reader: r, writes: mvcc.Writes{KeepsHead: kv.keepsHead}, recent: &kv.recent, writers: &kv.writers}, nil
 }
 
 // add lets a command decide, and reports whether it has added rows.

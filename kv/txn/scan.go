@@ -8,10 +8,9 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
-	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -25,6 +24,8 @@ type Scan struct {
 	Step       uint32 // returns every Step-th key and ignores locks; 0 and 1 return every key
 	Bytes      int    // if not 0, the scan ends with the row that brings its keys and values to this size
 	Verify     bool   // fail if damage may have hidden rows; see engine.Verify
+	Heads      bool   // values may be cut to mvcc.HeadBytes
+	Skip       uint64 // up to so many of the first rows are only counted
 }
 
 // Scan returns up to Limit rows, and fewer only if the region has no more, or they have reached
@@ -36,7 +37,8 @@ func (kv *KV) Scan(ctx context.Context, ref region.Ref, r Read, s Scan) ([]Pair,
 
 // Page is the result of a scan.
 type Page struct {
-	Pairs []Pair
+	Pairs   []Pair
+	Skipped uint64
 
 	// DeletedAt is the time of a range deletion after the read's that may have taken rows from the
 	// page, or 0. Only a scan with Verify looks for one.
@@ -55,6 +57,13 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 	if s.Step > 1 {
 		ref = onLeader(ref) // it ignores locks, and only the leader has surely applied their commits
 	}
+
+	var runs *deletedruns.Scan
+	if kv.deletedRuns != nil && !s.Verify { // a copy must depend on nothing but the verified rows
+		runs = kv.deletedRuns.Begin(encodeBound(lower), encodeBound(upper), r.At, kv.recentTime(r.At))
+		defer runs.End()
+	}
+
 	v, err := kv.viewOfRange(ctx, ref, r.At, lower, upper)
 	if err != nil {
 		return Page{}, err
@@ -70,7 +79,7 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 	if empty || s.Limit == 0 {
 		return Page{}, nil
 	}
-	w := scanner{view: v, read: r, scan: s, size: kv.answer(&r)}
+	w := scanner{view: v, read: r, scan: s, runs: runs, size: kv.answer(&r)}
 	if s.Step > 1 {
 		w.read.ReadCommitted = true
 	}
@@ -81,12 +90,20 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 		if err := w.verify(from, to); err != nil {
 			return Page{}, err
 		}
-		return Page{pairs, kv.deletedAfter(v.view, from, to, r.At)}, nil
+		return Page{Pairs: pairs, Skipped: w.skipped, DeletedAt: kv.deletedAfter(v.view, from, to, r.At)}, nil
 	}
 	if _, large := err.(*request.TooLarge); large {
 		err = errors.WithMessagef(err, "scan with a batch size of %d (SetScanBatchSize in client-go)", s.Limit)
 	}
-	return Page{Pairs: pairs}, err
+	return Page{Pairs: pairs, Skipped: w.skipped}, err
+}
+
+// recentTime returns the timestamp of a read, or for Newest a recent one.
+func (kv *KV) recentTime(at uint64) uint64 {
+	if at == Newest {
+		return kv.locks.LargestRead()
+	}
+	return at
 }
 
 // clip encodes bounds that users gave and cuts them to the region.
@@ -106,18 +123,20 @@ type scanner struct {
 	view *View
 	read Read
 	scan Scan
+	runs *deletedruns.Scan // may be nil
 
-	pairs []Pair
-	size  request.Answer
-	slab  request.Slab
-	seen  uint32 // keys that Step counts
-	bytes int    // of the keys and values in pairs
+	skipped uint64
+	pairs   []Pair
+	size    request.Answer
+	slab    request.Slab
+	seen    uint32 // keys that Step counts
+	bytes   int    // of the keys and values in pairs
 }
 
 func (w *scanner) run(from, to []byte) ([]Pair, error) {
 	locks := w.view.lockedKeys(&w.read, from, to, w.scan.Reverse)
 	defer locks.close()
-	versions := mvcc.NewCursor(w.view.view, from, to, w.read.horizon(), w.scan.Reverse)
+	versions := w.cursor(from, to)
 	defer func() { _ = versions.Close() }() // the reads have reported their errors
 
 	locked, err := locks.next()
@@ -155,6 +174,13 @@ func (w *scanner) run(from, to []byte) ([]Pair, error) {
 		return nil, err
 	}
 	return w.pairs, nil
+}
+
+func (w *scanner) cursor(from, to []byte) *mvcc.Cursor {
+	if w.runs == nil {
+		return mvcc.NewCursor(w.view.view, from, to, w.read.horizon(), w.scan.Reverse)
+	}
+	return mvcc.NewSkippingCursor(w.view.view, from, to, w.read.horizon(), w.scan.Reverse, w.runs)
 }
 
 // covered returns the part of [from, to) that the scan has passed. If a page were checked beyond
@@ -231,6 +257,11 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 			return nil
 		}
 	}
+	if w.skipped < w.scan.Skip && len(w.pairs) == 0 {
+		w.skipped++
+		return nil
+	}
+
 	user, ok := mvcc.AppendDecoded(w.slab.Take(len(stored))[:0], stored)
 	if !ok {
 		return &engine.Corrupt{Where: engine.Write.String(), What: "a version's key is not encoded"}
@@ -238,10 +269,15 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 	p := Pair{Key: user, Commit: v.Commit, Deadline: v.Deadline}
 	switch {
 	case w.scan.KeyOnly:
+	case w.scan.Heads && len(v.Value) >= mvcc.HeadBytes:
+		p.Value = w.slab.Copy(v.Value[:mvcc.HeadBytes])
 	case v.Long:
 		var err error
 		if p.Value, err = w.view.over().Value(stored, v); err != nil {
 			return err
+		}
+		if w.scan.Heads {
+			p.Value = w.slab.Copy(p.Value[:mvcc.HeadBytes])
 		}
 	default:
 		p.Value = w.slab.Copy(v.Value)
@@ -262,66 +298,4 @@ func (w *scanner) add(p Pair) error {
 	}
 	w.pairs, w.bytes = append(w.pairs, p), w.bytes+len(p.Key)+len(p.Value)
 	return nil
-}
-
-// lockedKeys are the keys of a range that may be locked, in the order of a scan.
-type lockedKeys struct {
-	view     *View
-	read     *Read
-	from, to []byte
-	back     bool
-	engine   engine.Iterator // instead of the locks in memory
-	begun    bool
-	none     bool
-}
-
-// lockedKeys uses the in-memory locks, unless they are incomplete for the range or the
-// read is at Newest (see lock).
-func (v *View) lockedKeys(r *Read, from, to []byte, back bool) *lockedKeys {
-	l := &lockedKeys{view: v, read: r, from: from, to: to, back: back, none: r.ReadCommitted}
-	if !l.none && (r.At == Newest || !v.locks.Complete(from, to)) {
-		l.engine = v.view.Iterator(engine.Lock, engine.IterOptions{Lower: from, Upper: to, Reverse: back, KeyOnly: true})
-	}
-	return l
-}
-
-func (l *lockedKeys) close() {
-	if l.engine != nil {
-		_ = l.engine.Close() // the reads have reported their errors
-	}
-}
-
-// next returns the next key, nil after the last.
-func (l *lockedKeys) next() (key []byte, err error) {
-	switch {
-	case l.none:
-		return nil, nil
-	case l.engine != nil:
-		valid := false
-		if l.begun {
-			valid = l.engine.Next()
-		} else {
-			valid = l.engine.First()
-		}
-		l.begun = true
-		if !valid {
-			return nil, l.engine.Err()
-		}
-		return bytes.Clone(l.engine.Key()), nil
-	}
-	l.view.locks.Scan(l.from, l.to, l.back, func(held memlock.Lock) bool {
-		if held.Start <= l.read.horizon() && held.Kind != mvcc.Pessimistic {
-			key = held.Key
-		}
-		return key == nil
-	})
-	switch {
-	case key == nil:
-		l.none = true
-	case l.back:
-		l.to = key
-	default:
-		l.from = base.NextKey(key)
-	}
-	return key, nil
 }

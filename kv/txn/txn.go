@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/latch"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -28,6 +29,12 @@ type Options struct {
 	// except for a Read with AnySize: its maximum is 1,792 MiB.
 	AnswerBytes int
 	Locks       *memlock.Table // follows the lock family of the backend's engine
+
+	// DeletedRuns follows the backend's engine too. If it is nil, scans read every deleted key.
+	DeletedRuns *deletedruns.Table
+
+	// KeepsHead selects the encoded keys for which scans with Heads must be cheap. It may be nil.
+	KeepsHead func(key []byte) bool
 
 	// Now returns a new timestamp of the scheduler; nil: times of requests are not checked.
 	Now func(context.Context) (uint64, error)
@@ -83,6 +90,9 @@ type KV struct {
 	writers writers
 	steps   Steps
 
+	deletedRuns *deletedruns.Table    // may be nil
+	keepsHead   func(key []byte) bool // likewise
+
 	largestAnswer int // for a Read with AnySize
 
 	pessimistic func(context.Context) (bool, error)
@@ -124,6 +134,7 @@ func New(b backend.Backend, o Options) *KV {
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines,
+		deletedRuns: o.DeletedRuns, keepsHead: o.KeepsHead,
 	}
 	if o.Closed != nil {
 		kv.closed = closedtime.New(*o.Closed, commits{kv})

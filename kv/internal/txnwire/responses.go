@@ -81,8 +81,11 @@ func MvccInfo(h txn.History) *kvrpcpb.MvccInfo {
 	info := new(kvrpcpb.MvccInfo)
 	if l := h.Lock; l != nil {
 		info.Lock = &kvrpcpb.MvccLock{
-			Type: opOf(l.Kind), StartTs: l.Start, Primary: l.Primary, ShortValue: l.Value, Ttl: l.TTL, TxnSize: l.TxnSize,
+			Type: opOf(l.Kind), StartTs: l.Start, Primary: l.Primary, Ttl: l.TTL, TxnSize: l.TxnSize,
 			UseAsyncCommit: l.Async, Secondaries: l.Secondaries, ForUpdateTs: l.ForUpdate,
+		}
+		if !l.Long {
+			info.Lock.ShortValue = l.Value
 		}
 	}
 	for _, v := range h.Versions {

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/proto/decided"
 )
 
@@ -60,6 +61,7 @@ type Scan struct {
 	At           uint64
 	Passed       []uint64
 	IgnoresLocks bool
+	Hints        scanhint.Hints
 }
 
 func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
@@ -71,7 +73,14 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 		Context: passing(ctx, c.Passed), Version: c.At,
 		StartKey: c.Start, EndKey: c.End, Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly,
 	}
-	*extpb.ScanRequest(body) = c.fields()
+	fields := extpb.ScanRequest(body)
+	*fields = c.fields()
+	if c.Hints.Heads {
+		extpb.Unshare(fields).AddHeads(true)
+	}
+	if c.Hints.Skip > 0 {
+		extpb.Unshare(fields).AddSkip(c.Hints.Skip)
+	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
 }
 
