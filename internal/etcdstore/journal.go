@@ -72,6 +72,29 @@ func (r *journalReader) entries(ctx context.Context, from position) iter.Seq2[*e
 	}
 }
 
+// entry returns the entry that has a revision, or nil if that is trimmed. It reads no other entry.
+func (r *journalReader) entry(ctx context.Context, revision int64) (*entry, error) {
+	from, err := r.find(ctx, revision)
+	if err != nil {
+		return nil, err
+	}
+
+	var parts partJoiner
+	for row, err := range r.tx.Range(ctx, client.Scan{From: journalRow(from), To: rowKey(journalPrefix, revision)}) {
+		if err != nil {
+			return nil, err
+		}
+		if e, err := parts.add(row); err != nil || e != nil && e.to.revision >= revision {
+			return e, err
+		}
+	}
+
+	if parts.next != 0 {
+		return nil, errDamaged
+	}
+	return nil, nil
+}
+
 // partJoiner joins the rows of an entry.
 type partJoiner struct {
 	from    position

@@ -141,7 +141,7 @@ func (n *namedRows) add(key []byte, end *[]byte) {
 func (n *namedRows) addRange(req *pb.RangeRequest) {
 	before := *n
 	n.add(req.Key, &req.RangeEnd)
-	if req.Revision > 0 {
+	if req.Revision > 0 && req.RangeEnd != nil { // a single key is often unchanged since
 		*n = before
 	}
 }

@@ -38,9 +38,9 @@ func (s *Store) stateAt(ctx context.Context, st *state, revision int64) (*state,
 		return past, nil
 	}
 
-	err := s.readJournal(ctx, st, revision+1, func(e *entry) (more bool, err error) {
+	err := s.readEntry(ctx, st, revision+1, func(e *entry) (err error) {
 		past, err = s.stateAfter(ctx, e)
-		return false, err
+		return err
 	})
 	if err != nil {
 		return nil, compactedIfCollected(err)
@@ -69,6 +69,26 @@ func (s *Store) stateAfter(ctx context.Context, e *entry) (st *state, err error)
 	}
 	st.apply(e)
 	return st, nil
+}
+
+// readEntry is like readJournal, but reads only the first entry.
+func (s *Store) readEntry(ctx context.Context, st *state, revision int64, visit func(*entry) error) error {
+	if err := s.readers.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.readers.Release(1)
+
+	return s.kv.ViewWith(ctx, client.ViewOptions{At: st.base.at}, func(tx *client.Tx) error {
+		journal := journalReader{tx: tx}
+		e, err := journal.entry(ctx, revision)
+		if err != nil {
+			return err
+		}
+		if e == nil {
+			return rpctypes.ErrGRPCCompacted
+		}
+		return visit(e)
+	})
 }
 
 // readJournal visits the entry that has a revision, and some following ones. The revision must

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -24,17 +25,22 @@ type keyReader struct {
 	keysOnly bool
 }
 
-// keysAt returns a reader of a revision, or of the latest one for 0 and below.
-func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
+// checkRevision returns a revision that can be read, or the latest one for 0 and below.
+func (e *evaluation) checkRevision(revision int64) int64 {
 	switch {
 	case revision <= 0:
-		revision = e.state.revision
+		return e.state.revision
 	case revision > e.state.revision:
 		check(rpctypes.ErrGRPCFutureRev)
 	case revision < e.state.compacted:
 		check(rpctypes.ErrGRPCCompacted)
 	}
+	return revision
+}
 
+// keysAt returns a reader of a revision, or of the latest one for 0 and below.
+func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
+	revision = e.checkRevision(revision)
 	at := e.state
 	if revision != at.revision {
 		check(e.readStore(rowKey(journalPrefix), func(ctx context.Context) (err error) {
@@ -47,11 +53,13 @@ func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
 
 // Range reads one key if end is nil. An empty end means no upper bound.
 func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
-	keys := e.keysAt(o.Rev, o.FastKeysOnly)
 	result := &mvcc.RangeResult{Rev: e.state.revision}
 
 	if end == nil {
-		result.KVs = keys.one(keyRow(key))
+		row := keyRow(key)
+		if value := e.getAt(row, e.checkRevision(o.Rev)); value != nil {
+			result.KVs = []*mvccpb.KeyValue{e.decode(row, value, o.FastKeysOnly)}
+		}
 		result.Count = len(result.KVs)
 		if o.CountOnly {
 			result.KVs = nil
@@ -59,6 +67,7 @@ func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptio
 		return result, nil
 	}
 
+	keys := e.keysAt(o.Rev, o.FastKeysOnly)
 	from, to := keyRows(key, end)
 	if !o.CountOnly {
 		keys.visit(from, to, o.Limit, func(kv *mvccpb.KeyValue) (more bool) {
@@ -74,41 +83,22 @@ func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptio
 	return result, nil
 }
 
-// one returns the key of a row, or nothing.
-func (r keyReader) one(row []byte) []*mvccpb.KeyValue {
-	var value []byte
-	var changed bool
-	if r.at == r.state {
-		value = r.get(row)
-	} else if value, changed = r.at.changed(row); !changed {
-		var values [][]byte
-		r.checkRead(r.readStore(row, func(ctx context.Context) (err error) {
-			values, err = r.at.getBase(ctx, r.store.kv, [][]byte{row})
-			return err
-		}))
-		value = values[0]
-	}
-
-	if value == nil {
-		return nil
-	}
-	return []*mvccpb.KeyValue{r.decode(row, value)}
-}
-
 // visit passes the keys of the rows in [from, to) to a function, which is expected to take limit.
 func (r keyReader) visit(from, to []byte, limit int64, take func(*mvccpb.KeyValue) (more bool)) {
 	rows := client.Scan{From: from, To: to, Limit: int(min(max(limit, 0), 1<<30))}
-	r.checkRead(r.scan(r.at, rows, func(row, value []byte) bool { return take(r.decode(row, value)) }))
+	hints := &scanhint.Hints{Heads: r.keysOnly}
+	r.checkRead(r.scanWith(hints, r.at, rows, func(row, value []byte) bool { return take(r.decode(row, value, r.keysOnly)) }))
 }
 
-func (r keyReader) decode(row, value []byte) *mvccpb.KeyValue {
-	kv, err := decodeKeyValue(row, value)
-	check(err)
-
-	if r.keysOnly { // etcd omits the lease too; the copy releases the memory of the value
-		kv.Key, kv.Value, kv.Lease = bytes.Clone(kv.Key), nil, 0
+func (e *evaluation) decode(row, value []byte, keysOnly bool) *mvccpb.KeyValue {
+	decode := decodeKeyValue
+	if keysOnly {
+		decode = decodeKey
 	}
-	r.account(rowOverhead + len(kv.Key) + len(kv.Value))
+
+	kv, err := decode(row, value)
+	check(err)
+	e.account(rowOverhead + len(kv.Key) + len(kv.Value))
 	return kv
 }
 

@@ -59,6 +59,7 @@ func TestPagesAreCountedExactlyAndOnce(t *testing.T) {
 
 func TestRegionsAreCountedInParallel(t *testing.T) {
 	s := start(t).manual()
+	s.countStep = 100
 	s.fill(1000, 0)
 	s.foldAndTrim()
 
@@ -103,6 +104,116 @@ func TestPagesOfAChangingRangeAreCountedOnce(t *testing.T) {
 		remaining += 2 - page
 	}
 	require.Less(t, s.link.scannedRows.Load(), int64(4*keys))
+}
+
+// traffic returns the bytes that the scans of a request receive.
+func (s *testStore) traffic(req *pb.RangeRequest) (*pb.RangeResponse, int) {
+	s.link.scannedBytes.Store(0)
+	resp := must(s.Range(s.t.Context(), req))
+	return resp, int(s.link.scannedBytes.Load())
+}
+
+func TestStoresCountAndTheTailCorrects(t *testing.T) {
+	const keys = 7000
+	s := start(t).manual()
+	want := map[int64]int64{s.fill(keys, 0): keys}
+	left := int64(keys)
+	for i := range 2 {
+		s.foldAndTrim()
+		from, to := fmt.Append(nil, "k", 3+i, "00"), fmt.Append(nil, "k", 3+i, "01")
+		want[must(s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: from, RangeEnd: to})).Header.Revision] = left - 10
+		want[s.put(string(from)+"5", "back")] = left - 9
+		want[s.put("k6000", "changed")] = left - 9
+		want[s.put(fmt.Sprint("x", i), "outside")] = left - 9
+		left -= 9
+	}
+
+	for _, oldStores := range []bool{true, false} {
+		s.link.dropHints.Store(oldStores)
+		for _, s.countStep = range []int{1000, countStep} {
+			for revision, count := range want {
+				s.counts.counts = nil
+				resp, _ := s.traffic(&pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), CountOnly: true, Revision: revision})
+				require.Equal(t, count, resp.Count)
+			}
+		}
+	}
+
+	count := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("m"), CountOnly: true}
+	resp := must(s.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{putOp("kz", "v"), rangeOp(count)}}))
+	require.Equal(t, left+1, resp.Responses[1].GetResponseRange().Count)
+
+	_, received := s.traffic(count)
+	require.Less(t, received, keys/2)
+}
+
+func TestKeysOnlyReceivesNoValues(t *testing.T) {
+	s := start(t).manual()
+	for i, size := range []int{0, 20, 30, 800, 900, 100_000} {
+		s.put(fmt.Sprint("k", i), "first")
+		s.put(fmt.Sprint("k", i), strings.Repeat("v", size))
+	}
+	s.foldAndTrim()
+	s.put("k9", "in the tail")
+
+	req := allKeys()
+	want, _ := s.traffic(req)
+	for _, kv := range want.Kvs {
+		kv.Value = nil
+	}
+
+	req.KeysOnly = true
+	for _, oldStores := range []bool{true, false} {
+		s.link.dropHints.Store(oldStores)
+		got, received := s.traffic(req)
+		require.Equal(t, want.String(), got.String())
+		require.Equal(t, oldStores, received > 1000)
+	}
+}
+
+func TestOldGetDoesNotLoadTheWritesAroundIt(t *testing.T) {
+	r := start(t, testcluster.GCLifeTime(time.Hour))
+	s := r.manual()
+	for _, key := range []string{"same", "next", "soon", "later", "deleted"} {
+		s.put(key, "old")
+	}
+	s.fill(5000, 0)
+	old := s.put("last", "old")
+	s.put("next", "new")
+	s.put("soon", "new")
+	s.foldAll()
+	tx := must(s.kv.Begin(t.Context()))
+	entry := must((&journalReader{tx: tx}).entry(t.Context(), old+1))
+	foldedInTime := tx.StartTS().Time().Sub(entry.start.Time()) < 2*foldAge // not on a stalled machine
+
+	r.Advance(time.Minute)
+	s.put("later", "new")
+	must(s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("deleted")}))
+	s.foldAndTrim()
+	s.put("same", "changed only in the tail")
+
+	for _, c := range []struct {
+		key   string
+		cheap bool
+	}{{"last", true}, {"same", true}, {"next", true}, {"later", foldedInTime}, {"deleted", foldedInTime}, {"soon", false}} {
+		resp, received := s.traffic(&pb.RangeRequest{Key: []byte(c.key), Revision: old})
+		require.Equal(t, "old", string(resp.Kvs[0].Value), c.key)
+		require.True(t, !c.cheap || received < 2000, "%s: %d bytes", c.key, received)
+	}
+}
+
+func TestOldGetDoesNotTrustALateFold(t *testing.T) {
+	r := start(t, testcluster.GCLifeTime(time.Hour))
+	s := r.manual()
+	s.put("k", "older")
+	s.foldAll()
+	old := s.put("k", "old")
+	s.put("other", "v")
+
+	r.Advance(time.Minute)
+	s.put("k", "new")
+	s.foldAndTrim()
+	require.Equal(t, "old", string(must(s.Range(t.Context(), &pb.RangeRequest{Key: []byte("k"), Revision: old})).Kvs[0].Value))
 }
 
 func TestLongKeys(t *testing.T) {

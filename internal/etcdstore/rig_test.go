@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -219,8 +220,10 @@ type link struct {
 	loseCommits  atomic.Bool // the responses to prewrites break the stream
 	beforeGet    atomic.Pointer[func()]
 	failGets     atomic.Bool
-	scannedRows  atomic.Int64
-	scanStarts   sync.Map // the first rows of the scans that were sent
+	scannedRows  atomic.Int64 // including those that the stores have only counted
+	scannedBytes atomic.Int64
+	dropHints    atomic.Bool // as for a store of an earlier release
+	scanStarts   sync.Map    // the first rows of the scans that were sent
 }
 
 func (l *link) intercept(
@@ -241,6 +244,9 @@ func (s linkStream) SendMsg(m any) error {
 	for _, req := range frame.GetRequests() {
 		if start := req.GetScan().GetStartKey(); len(start) > 0 {
 			s.scanStarts.Store(string(start[4:]), true)
+			if s.dropHints.Load() {
+				req.GetScan().XXX_unrecognized = nil
+			}
 		}
 
 		if hook := s.beforeGet.Load(); hook != nil && req.GetGet() != nil {
@@ -259,7 +265,8 @@ func (s linkStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	frame, _ := m.(*tikvpb.BatchCommandsResponse)
 	for _, resp := range frame.GetResponses() {
-		s.scannedRows.Add(int64(len(resp.GetScan().GetPairs())))
+		s.scannedRows.Add(int64(len(resp.GetScan().GetPairs())) + int64(extpb.ScanResponse(resp.GetScan()).Skipped()))
+		s.scannedBytes.Add(int64(resp.GetScan().Size()))
 		if hook := s.afterScan.Load(); hook != nil && resp.GetScan() != nil {
 			(*hook)()
 		}

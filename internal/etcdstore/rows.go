@@ -1,6 +1,7 @@
 package etcdstore
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -121,5 +122,14 @@ func encodeKeyValue(kv *mvccpb.KeyValue) []byte {
 func decodeKeyValue(row, value []byte) (kv *mvccpb.KeyValue, err error) {
 	kv = &mvccpb.KeyValue{Key: row[1:len(row):len(row)]}
 	kv.Value, err = parseRowValue(value, &kv.CreateRevision, &kv.ModRevision, &kv.Version, &kv.Lease)
+	return kv, err
+}
+
+// decodeKey is like decodeKeyValue, but omits the value and the lease, as etcd does for keys_only. It
+// needs only the head of a value, in which three numbers always fit. It copies the key, because that
+// may share its memory with values.
+func decodeKey(row, head []byte) (kv *mvccpb.KeyValue, err error) {
+	kv = &mvccpb.KeyValue{Key: bytes.Clone(row[1:])}
+	_, err = parseRowValue(head, &kv.CreateRevision, &kv.ModRevision, &kv.Version)
 	return kv, err
 }

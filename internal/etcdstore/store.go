@@ -51,6 +51,7 @@ type Store struct {
 	cacheBytes int
 
 	boundsTimeout time.Duration // after which a count does without the bounds of regions
+	countStep     int
 
 	// Only update replaces the state. It is nil while the keyspace cannot be served.
 	current    atomic.Pointer[state]
@@ -120,7 +121,7 @@ func newStore(o Options) *Store {
 		expiryDue: make(signal, 1), termChanged: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
 		renewing: semaphore.NewWeighted(maxRenewing),
-		expiry:   expiry{now: time.Now}, boundsTimeout: time.Second,
+		expiry:   expiry{now: time.Now}, boundsTimeout: time.Second, countStep: countStep,
 		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
 	if s.lifeTime == nil {
