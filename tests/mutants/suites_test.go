@@ -146,6 +146,12 @@ var suites = []suite{
 		},
 	},
 	{
+		name:    "scan",
+		title:   "the runs of deleted keys that scans skip",
+		mutants: Scans,
+		rigs:    []rig{unit("kv/internal/deletedruns", "kv/mvcc")},
+	},
+	{
 		name:    "expiry",
 		title:   "the deadlines of transactional keys",
 		mutants: Expiry,
