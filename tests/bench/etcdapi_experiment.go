@@ -29,28 +29,75 @@ type target struct {
 	profiled bool
 }
 
-// onBoth gives both sides the same load, in turns. Profiles come from one more run of ours.
+// onBoth gives both sides the same load, in turns.
 func onBoth(run func(context.Context, target) (result, error)) runner {
 	return func(ctx context.Context, e experiment) (row, error) {
 		both := [2]target{
 			{experiment: e, side: e.ours, api: &e.ours.etcd},
 			{experiment: e, side: e.theirs, api: e.theirs},
 		}
-		runOn := func(i int) (result, error) {
-			r, err := run(ctx, both[i])
-			if err != nil {
-				return r, fmt.Errorf("%s: %w", both[i].side.name(), err)
-			}
-			return r, nil
-		}
-
-		runs, err := measure.Alternate(e.turns, runOn)
-		if err == nil && e.profileDir != "" {
-			both[0].profiled = true
-			_, err = runOn(0)
-		}
-		return row{Ours: runs[0], Against: "etcd", Theirs: runs[1]}, err
+		return e.alternate(ctx, both, "etcd", run)
 	}
+}
+
+// alternate lets two targets take turns. Profiles come from one more run of the first.
+func (e experiment) alternate(
+	ctx context.Context, both [2]target, against string, run func(context.Context, target) (result, error),
+) (row, error) {
+	runOn := func(i int) (result, error) {
+		r, err := run(ctx, both[i])
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", both[i].side.name(), err)
+		}
+		return r, nil
+	}
+
+	runs, err := measure.Alternate(e.turns, runOn)
+	if err == nil && e.profileDir != "" {
+		both[0].profiled = true
+		_, err = runOn(0)
+	}
+	return row{Ours: runs[0], Against: against, Theirs: runs[1]}, err
+}
+
+// fillOnce writes the data that several scenarios share, unless that was done under the same name.
+// It then rests, so that the folds and compactions of these writes do not count in a run.
+func (e experiment) fillOnce(ctx context.Context, name string, fill func() error) error {
+	if e.filled[name] {
+		return nil
+	}
+	if err := fill(); err != nil {
+		return fmt.Errorf("fill: %w", err)
+	}
+	e.filled[name] = true
+
+	select {
+	case <-time.After(e.rest):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// repeat measures callers that repeat a read, after a warm-up.
+func (t target) repeat(ctx context.Context, callers int, read func() error) (result, error) {
+	var times timings
+	run := func(d time.Duration) (int64, error) {
+		sent, err := measure.Load{Workers: callers, Duration: d}.Run(func(_ int, begin time.Time) error {
+			defer times.addSince(begin)
+			return read()
+		})
+		return int64(sent.Requests), err
+	}
+
+	if _, err := run(t.warmUp() / 2); err != nil {
+		return result{}, err
+	}
+	times.take()
+
+	r, err := t.measure(ctx, func() (int64, error) { return run(t.duration) })
+	r.P50, r.P99 = times.take()
+	return r, err
 }
 
 func (t target) client() *clientv3.Client { return t.api.at(0) }

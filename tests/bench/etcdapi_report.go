@@ -123,8 +123,8 @@ func printOutcomes(w io.Writer, p plan, outcomes []outcome) {
 		load, runs := o.row.Op, fmt.Sprint(len(o.row.Ours))
 		for _, f := range o.readings {
 			ours, theirs, ratio, goal := f.cells(o.row)
-			if o.row.Against == withoutBackup {
-				theirs = fmt.Sprintf("(Flotilla %s: %s)", withoutBackup, theirs)
+			if o.row.Against == withoutBackup || o.row.Against == withoutHistory {
+				theirs = fmt.Sprintf("(Flotilla %s: %s)", o.row.Against, theirs)
 			}
 			t.AppendRow(table.Row{load, runs, f.name, ours, theirs, ratio, goal})
 			load, runs = "", ""

@@ -53,6 +53,12 @@ var scenarios = []scenario{
 	{name: "sequencer-freezes", long: true, run: loseSequencer(freeze), readings: []reading{
 		special(longestPause).within(3000), special(failedWrites),
 	}},
+
+	{name: "queue-head", run: againstFresh("queue", drainedQueue, findQueueHead), readings: withCPU(serversCPU.atMost(2))},
+	{name: "aged-gets", run: agedRequests("lone-get"), readings: withCPU(perSecond.atLeast(0.8))},
+	{name: "aged-scans", run: againstFresh("keys", churnedKeys, shortScans), readings: withCPU(perSecond.atLeast(0.8))},
+	{name: "aged-puts", run: agedRequests("put"), readings: withCPU(perSecond.atLeast(0.8))},
+
 	{name: "idle-keyspaces", long: true, run: idleKeyspaces, readings: []reading{
 		special(storeRequests).within(400), special(coreShare),
 	}},

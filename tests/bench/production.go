@@ -24,11 +24,15 @@ type production struct {
 	ours    *etcdAPI
 	theirs  *etcd
 	peers   peerLinks
+
+	natives map[string]*client.Client // by keyspace
+	filled  map[string]bool           // see [experiment.fillOnce]
 }
 
 // with starts and fills both sides, and ends them after use. The regions are those of etcd's API.
 func (p *production) with(ctx context.Context, regions int, use func() error) (err error) {
 	defer func() { err = errors.Join(err, p.close()) }()
+	p.natives, p.filled = map[string]*client.Client{}, map[string]bool{}
 
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()
@@ -107,6 +111,22 @@ func (p *production) startTheirs(ctx context.Context) (err error) {
 	return err
 }
 
+// nativeApp returns an application of our own API. The first call for a keyspace creates it.
+func (p *production) nativeApp(ctx context.Context, keyspace string) (transactions, error) {
+	c := p.natives[keyspace]
+	if c == nil {
+		app, err := p.cluster.AddApp(ctx, keyspace)
+		if err != nil {
+			return transactions{}, err
+		}
+		if c, err = client.DialDir(ctx, app.Dir, client.Options{}); err != nil {
+			return transactions{}, err
+		}
+		p.natives[keyspace] = c
+	}
+	return transactions{flotilla: &flotilla{cluster: p.cluster.Cluster, client: c}, writeOnly: true}, nil
+}
+
 // useAllEndpoints gives each side one client with three endpoints, as the manual advises.
 func (p *production) useAllEndpoints() error {
 	return errors.Join(p.ours.connectTo(1, p.ours.endpoints...), p.theirs.connectTo(1, p.theirs.endpoints...))
@@ -148,6 +168,9 @@ func (p *production) warmLoad(op string, callers int) load {
 }
 
 func (p *production) close() (err error) {
+	for _, c := range p.natives {
+		c.Close()
+	}
 	if p.ours != nil {
 		err = p.ours.close()
 	}

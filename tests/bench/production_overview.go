@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/measure"
 )
 
@@ -56,19 +55,12 @@ type productionOverview struct {
 	rows   []row
 }
 
-func (o *productionOverview) measureAll(ctx context.Context) error {
-	app, err := o.cluster.AddApp(ctx, "native")
-	if err != nil {
+func (o *productionOverview) measureAll(ctx context.Context) (err error) {
+	if o.native, err = o.nativeApp(ctx, "native"); err != nil {
 		return err
 	}
-	c, err := client.DialDir(ctx, app.Dir, client.Options{})
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	o.native = transactions{flotilla: &flotilla{cluster: o.cluster.Cluster, client: c}, writeOnly: true}
 
-	if err := splitKeyspace(ctx, o.cluster.Cluster, c, "", o.keys, slices.Max(o.regions)); err != nil {
+	if err := splitKeyspace(ctx, o.cluster.Cluster, o.native.client, "", o.keys, slices.Max(o.regions)); err != nil {
 		return err
 	}
 	if err := o.load("put", 0).fillInBulk(ctx, o.native); err != nil {
