@@ -335,7 +335,7 @@ bench-gateway: build ## puts and gets over HTTP, on raw and transactional keys, 
 	$(GO) run ./tests/bench -flotilla $(BIN) -ops gateway -engines badger -regions 256 -inflight 256 -pairs 5 -duration 2s $(BENCH_FLAGS)
 
 .PHONY: bench-etcd
-bench-etcd: build ## etcd's API in the production cluster, against etcd: requests, watches, locks, leases and failover (Linux, 10 minutes; BENCH_FLAGS="-run puts")
+bench-etcd: build ## etcd's API in the production cluster, against etcd: requests, watches, locks, leases, failover and aged data (Linux, 15 minutes; BENCH_FLAGS="-run puts")
 	$(GO) run ./tests/bench etcd -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-etcd-large

@@ -132,6 +132,18 @@
 //     to hibernate, and reports whether it did.
 //   - sequencer-stops, sequencer-dies and sequencer-freezes send SIGTERM, SIGKILL and SIGSTOP. Each
 //     other gateway has a caller, and the figure is the longest time between two of its successes.
+//   - list-pages, list-keys and list-count read 10,000 objects of 2 to 8 KiB that resemble JSON: in
+//     pages of 500, without values, or only their number. The figures are per list.
+//   - large-updates has 64 callers, which send 8,000 conditional updates of 1,024 such objects. Its
+//     bytes include half of -rest after each run. Those of the disk include all other processes.
+//   - old-unchanged and old-changed get a key at a random revision among 8,000 such updates: a small
+//     key that none of them has changed, or one of the objects.
+//   - queue-head and the loads that begin with aged use our transactional API. They compare two
+//     keyspaces with the same live keys, of which one has history. Both share the stores' engines.
+//     queue-head finds the item that follows 50,000 deleted ones, after a warm-up.
+//   - aged-gets, aged-scans and aged-puts have 64 callers and 10,000 keys. Each key has 20 versions,
+//     and ten deleted keys follow it. A scan returns ten keys. The puts come last, because they also
+//     age the fresh keyspace.
 //   - idle-keyspaces lets all gateways serve 200 keyspaces, with one watch in each keyspace.
 //   - The loads that begin with distant have their own clusters. Proxies add a round trip of 4 ms
 //     between the servers of different hosts, including the gateways. Clients reach every endpoint

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/tests/measure"
 )
 
@@ -70,13 +71,7 @@ func (e experiment) fillOnce(ctx context.Context, name string, fill func() error
 		return fmt.Errorf("fill: %w", err)
 	}
 	e.filled[name] = true
-
-	select {
-	case <-time.After(e.rest):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return env.Real().Sleep(ctx, e.rest/2)
 }
 
 // repeat measures callers that repeat a read, after a warm-up.

@@ -203,15 +203,21 @@ func (k *controlPlane) request(ctx context.Context, n *node, turn int64) (err er
 
 func (k *controlPlane) update(ctx context.Context, o *object, r *rand.Rand) error {
 	k.missing.Add(k.watchers)
-	unchanged := clientv3.Compare(clientv3.ModRevision(o.key), "=", o.revision)
-	response, err := k.client.Txn(ctx).If(unchanged).Then(o.put(r)).Else(clientv3.OpGet(o.key)).Commit()
+	return updateObject(ctx, k.client, o.put(r), &o.revision)
+}
+
+// updateObject carries out a put whose key must have a revision, and then sets the new revision.
+func updateObject(ctx context.Context, c *clientv3.Client, put clientv3.Op, revision *int64) error {
+	name := string(put.KeyBytes())
+	unchanged := clientv3.Compare(clientv3.ModRevision(name), "=", *revision)
+	response, err := c.Txn(ctx).If(unchanged).Then(put).Else(clientv3.OpGet(name)).Commit()
 	if err != nil {
 		return err
 	}
 	if !response.Succeeded {
-		return fmt.Errorf("%s does not have the revision of its last update", o.key)
+		return fmt.Errorf("%s does not have the revision of its last update", name)
 	}
 
-	o.revision = response.Header.Revision
+	*revision = response.Header.Revision
 	return nil
 }

@@ -25,6 +25,7 @@ type etcdComparison struct {
 type sizes struct {
 	leases, watches, keyspaces     int
 	queueItems, agedKeys, versions int
+	objects, updates               int
 }
 
 // etcdRates is the subcommand etcd. It sends the same requests to the production cluster and to etcd.
@@ -49,9 +50,11 @@ func etcdRates(ctx context.Context, args []string) error {
 	flags.IntVar(&c.queueItems, "queue-items", 50_000, "that have passed through the queue")
 	flags.IntVar(&c.agedKeys, "aged-keys", 10_000, "live keys of the aged loads")
 	flags.IntVar(&c.versions, "versions", 20, "of each live key of the aged loads")
+	flags.IntVar(&c.objects, "objects", 10_000, "that are listed")
+	flags.IntVar(&c.updates, "updates", 8000, "in a run of large-updates, and before the gets at old revisions")
 	flags.DurationVar(&c.roundTrip, "round-trip", 4*time.Millisecond, "between hosts, in the distant loads")
 	flags.DurationVar(&c.rest, "rest", 8*time.Second,
-		"without requests, before first-write and idle-keyspaces, and after a load has written its own data")
+		"without requests, before first-write and idle-keyspaces, and half as long after large writes")
 
 	return c.execute(flags, args, func() error {
 		chosen := filter(scenarios, func(s scenario) bool { return c.selected.MatchString(s.name) })
@@ -61,8 +64,9 @@ func etcdRates(ctx context.Context, args []string) error {
 		if min(c.leases, c.watches, c.keyspaces) < 1 || min(c.roundTrip, c.rest) <= 0 {
 			return errors.New("-leases, -watches, -keyspaces, -round-trip and -rest must be above 0")
 		}
-		if min(c.queueItems, c.versions) < 1 || c.agedKeys < shortScanRows {
-			return fmt.Errorf("-queue-items and -versions must be above 0, and -aged-keys at least %d", shortScanRows)
+		if min(c.queueItems, c.versions, c.objects, c.updates) < 1 || c.agedKeys < shortScanRows {
+			return fmt.Errorf("-queue-items, -versions, -objects and -updates must be above 0, and -aged-keys at least %d",
+				shortScanRows)
 		}
 		if isSet(flags, "pairs") {
 			c.longPairs = c.pairs

@@ -54,6 +54,15 @@ var scenarios = []scenario{
 		special(longestPause).within(3000), special(failedWrites),
 	}},
 
+	{name: "list-pages", run: listObjects(inPages), readings: withCPU(serversCPU.atMost(2))},
+	{name: "list-keys", run: listObjects(onlyKeys), readings: withCPU(serversCPU.atMost(5))},
+	{name: "list-count", run: listObjects(onlyCount), readings: withCPU(serversCPU.atMost(5))},
+	{name: "old-unchanged", run: oldGets(unchangedKey), readings: withCPU(serversCPU.atMost(5))},
+	{name: "old-changed", run: oldGets(changedKey), readings: withCPU(serversCPU)},
+	{name: "large-updates", run: onBoth(largeUpdates), readings: withCPU(
+		perSecond.atLeast(1), special(diskBytes), special(dirtiedBytes).atMost(2.5),
+	)},
+
 	{name: "queue-head", run: againstFresh("queue", drainedQueue, findQueueHead), readings: withCPU(serversCPU.atMost(2))},
 	{name: "aged-gets", run: agedRequests("lone-get"), readings: withCPU(perSecond.atLeast(0.8))},
 	{name: "aged-scans", run: againstFresh("keys", churnedKeys, shortScans), readings: withCPU(perSecond.atLeast(0.8))},

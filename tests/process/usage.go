@@ -52,9 +52,14 @@ func PeakMemory(pid int) (int64, error) {
 	return kib << 10, err
 }
 
+// DirtiedBytes is the size of the pages of files that the process has changed so far. Linux only.
+func (p *Process) DirtiedBytes() (int64, error) { return procNumber(p.PID(), "io", "write_bytes") }
+
 // status is the number in a line of /proc/PID/status.
-func status(pid int, name string) (int64, error) {
-	path := fmt.Sprintf("/proc/%d/status", pid)
+func status(pid int, name string) (int64, error) { return procNumber(pid, "status", name) }
+
+func procNumber(pid int, file, name string) (int64, error) {
+	path := fmt.Sprintf("/proc/%d/%s", pid, file)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
