@@ -1,13 +1,14 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
 // leases. It uses only the transactions of kv/client. Each gateway opens a [Store] on the keyspace.
-// FORMAT.md describes the rows, and ADRs 0055 and 0063 give the reasons.
+// FORMAT.md describes the rows, and ADRs 0055, 0063 and 0066 give the reasons.
 //
 // # The journal
 //
 // Every change is first written to a journal. An entry holds the changed rows of a batch of
 // requests, and its key is the position before it. About once a second, a fold copies the changes of
 // the latest entries to the rows themselves, which spread over all regions (fold.go). Entries stay
-// until their revisions are compacted (trim.go).
+// until their revisions are compacted (trim.go). An automatic compaction leaves a summary of the
+// changed keys, so that watches of other keys can still resume (summarize.go).
 //
 // A Store holds an immutable state: a base, which is a timestamp with the position that was folded by
 // then, and a tail, which has the rows that have changed since. A read looks in the tail, and then in

@@ -52,7 +52,11 @@ func TestFormat(t *testing.T) {
 
 func FuzzEntry(f *testing.F) {
 	f.Add(sampleEntry().encode())
+	f.Add(sampleSummary().encode())
 	f.Fuzz(func(t *testing.T, encoded []byte) {
+		if s := decodeSummary(encoded); s != nil {
+			require.Equal(t, s, decodeSummary(s.encode()))
+		}
 		require.Equal(t, decodeTerm(encoded), decodeTerm(decodeTerm(encoded).encode()))
 
 		e, err := decodeEntry(position{}, encoded)

@@ -15,10 +15,25 @@ type Head struct {
 	Revision  int64 // 0 until the first round has succeeded
 	Compacted int64 // -1 until the first compaction
 
+	Summary Summary // nil unless the last compaction was automatic
+
 	// Err is set while rounds fail, or rounds or commits hang. In etcd's terms, there is no leader then.
 	Err error
 
 	Changed <-chan struct{} // is closed when there is a different Head
+}
+
+// Summary describes the changes below the compacted revision.
+type Summary interface {
+	// Unchanged reports whether it is certain that no key in [key, end) has such a change from a
+	// revision on. An empty end means no bound.
+	Unchanged(key, end string, since int64) bool
+}
+
+// CanSkipCompacted reports whether a watch of the keys in [key, end), whose next revision is below
+// the compacted one, may continue there: it misses no event, and no client has compacted past it.
+func (h Head) CanSkipCompacted(key, end string, next int64) bool {
+	return h.Summary != nil && h.Summary.Unchanged(key, end, next)
 }
 
 // Head returns what the Store knows without asking the cluster.
@@ -78,7 +93,10 @@ func (p *headPublisher) setState(st *state) {
 	defer p.mu.Unlock()
 
 	if p.last.Revision != st.revision || p.last.Compacted != st.compacted {
-		p.last.Revision, p.last.Compacted = st.revision, st.compacted
+		p.last.Revision, p.last.Compacted, p.last.Summary = st.revision, st.compacted, nil
+		if s := st.summary(); s != nil {
+			p.last.Summary = s
+		}
 		p.announce()
 	}
 }

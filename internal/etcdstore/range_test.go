@@ -252,6 +252,7 @@ func TestOldRevisionsAreCompactedBeforeTheyAreCollected(t *testing.T) {
 	r.Advance(10 * time.Minute)
 	s.foldAndTrim()
 	require.Equal(t, old, s.Head().Compacted)
+	require.True(t, s.Head().CanSkipCompacted("quiet", "", old-1))
 
 	req := &pb.RangeRequest{Key: []byte("k"), Revision: old}
 	require.Equal(t, "b", string(must(s.Range(t.Context(), req)).Kvs[0].Value))

@@ -261,6 +261,9 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (st *st
 	if err == nil {
 		err = r.checkForLoss(ctx, tx, last, st)
 	}
+	if err == nil {
+		err = st.loadSummary(ctx, tx)
+	}
 
 	// If the suspension fails, the next round finds the loss again.
 	if errors.Is(err, errWentBack) && suspend(ctx, r.kv, tx, base.history) == nil {

@@ -54,6 +54,8 @@ type state struct {
 	upgraded   bool
 	storedTerm term
 
+	storedSummary *summary // loadState leaves it nil if it is folded
+
 	base    checkpoint
 	cache   *rowCache              // has rows of the base
 	entries []*entry               // from base.folded to position
@@ -98,6 +100,10 @@ func (st *state) clone() *state {
 func (st *state) apply(e *entry) {
 	for _, c := range e.changes {
 		st.tail.ReplaceOrInsert(c)
+	}
+
+	if e.compacted != st.compacted {
+		st.storedSummary = summaryAfter(st.storedSummary, e)
 	}
 
 	st.entries, st.lastEntry = append(st.entries, e), e

@@ -134,7 +134,7 @@ func (s *survey) accept(leases *leaseSurvey, row, value []byte) bool {
 
 	switch row[0] {
 	case foldPrefix, historyPrefix, turnPrefix:
-		return len(row) == 1 || bytes.Equal(row, termRow)
+		return len(row) == 1 || bytes.Equal(row, termRow) || bytes.Equal(row, summaryRow)
 	case leasePrefix, duePrefix, boundPrefix:
 		return leases.accept(row, value)
 	case keyPrefix:

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/flotillakv/flotilla/internal/base"
@@ -27,6 +26,8 @@ type trimmer struct {
 	before, after []byte
 
 	done checkpoint // the base of the last step that has succeeded
+
+	lastCompaction time.Time // by the cluster's clock
 }
 
 func (t *trimmer) step(ctx context.Context, st *state) error {
@@ -63,7 +64,7 @@ func (t *trimmer) compactOld(ctx context.Context, st *state) error {
 		return err
 	})
 	if err == nil && old.history == st.base.history && old.folded.revision > st.compacted {
-		_, err = t.Compact(ctx, &pb.CompactionRequest{Revision: old.folded.revision})
+		err = t.compactWithSummary(ctx, st, old.folded.revision)
 	}
 
 	// The snapshot is gone if the setting was raised recently.

@@ -513,6 +513,7 @@ var suites = []suite{
 		rigs: []rig{
 			{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: []string{"-test.timeout=5m"}},
 			{name: "virtual time", pkg: "./gateway/internal/roundtrips", run: "Lease|Sequencer", args: brief},
+			{name: "watches", pkg: "./gateway/internal/etcdapi", run: "QuietWatch", args: brief},
 		},
 	},
 

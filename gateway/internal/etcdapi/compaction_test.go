@@ -17,6 +17,10 @@ func TestGatewaysCompactWithinTheClustersLifeTime(t *testing.T) {
 	t.Parallel()
 	d := deploy(t)
 	etcd := d.clients[0]
+	created, err := etcd.Put(d.ctx, "brief", "1")
+	require.NoError(t, err)
+	_, err = etcd.Delete(d.ctx, "brief")
+	require.NoError(t, err)
 	put, err := etcd.Put(d.ctx, "a", "1")
 	require.NoError(t, err)
 
@@ -33,4 +37,21 @@ func TestGatewaysCompactWithinTheClustersLifeTime(t *testing.T) {
 		_, err := etcd.Get(d.ctx, "a", clientv3.WithRev(put.Header.Revision-1))
 		return errors.Is(err, rpctypes.ErrCompacted)
 	})
+
+	// Such a compaction ends only the watches that have missed something, unlike that of a client.
+	last, err := etcd.Put(d.ctx, "quiet", "1")
+	require.NoError(t, err)
+	resume := func(c *clientv3.Client, key string) *clientv3.WatchResponse {
+		return new(<-c.Watch(d.ctx, key, clientv3.WithRev(created.Header.Revision)))
+	}
+	for _, c := range d.clients {
+		require.Len(t, resume(c, "quiet").Events, 1)
+		require.ErrorIs(t, resume(c, "brief").Err(), rpctypes.ErrCompacted)
+	}
+
+	_, err = etcd.Compact(d.ctx, last.Header.Revision)
+	require.NoError(t, err)
+	for _, c := range d.clients {
+		require.ErrorIs(t, resume(c, "quiet").Err(), rpctypes.ErrCompacted)
+	}
 }

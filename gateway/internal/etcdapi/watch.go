@@ -94,7 +94,7 @@ func (s *watchStream) tryHandle(r *pb.WatchRequest) bool {
 		return false
 	case r.GetCreateRequest() != nil:
 		if w := s.create(r.GetCreateRequest()); w != nil {
-			s.begin(w, head.Compacted)
+			s.begin(w, head)
 		}
 	case r.GetCancelRequest() != nil:
 		s.cancel(r.GetCancelRequest().WatchId, head)
@@ -135,14 +135,27 @@ func (s *watchStream) create(r *pb.WatchCreateRequest) *watch {
 	return w
 }
 
-// begin lets a new watch receive events, unless its start is compacted.
-func (s *watchStream) begin(w *watch, compacted int64) {
-	w.prevFrom = max(w.prevFrom, compacted+1)
-	if w.start != 0 && w.start < compacted {
-		s.endCompacted(w, compacted)
-	} else {
-		s.hub.place(w)
+// begin lets a new watch receive events, unless some of them may be compacted.
+func (s *watchStream) begin(w *watch, head etcdstore.Head) {
+	if w.start != 0 && w.start < head.Compacted {
+		s.skipOrEnd(w, head)
+		return
 	}
+
+	w.prevFrom = max(w.prevFrom, head.Compacted+1)
+	s.hub.place(w)
+}
+
+// skipOrEnd moves a watch up to the compacted revision, or ends it if it might miss an event.
+func (s *watchStream) skipOrEnd(w *watch, head etcdstore.Head) {
+	if !head.CanSkipCompacted(w.keys.start, w.keys.end, w.next) {
+		s.endCompacted(w, head.Compacted)
+		return
+	}
+
+	w.next = head.Compacted
+	s.hub.place(w)
+	s.reportProgress()
 }
 
 // register checks a new watch, and gives it the id that the client chose, or else the next free one.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
 
 // A lane is one of the hub's three goroutines that read events. Most watches start just after a
@@ -57,7 +59,7 @@ func (h *watchHub) catchUp(ctx context.Context, l lane) {
 			h.offer(b)
 		case errors.Is(err, rpctypes.ErrGRPCCompacted):
 			h.sync(ctx) // a scan can notice a compaction before a round does
-			h.endBelow(max(h.source.Head().Compacted, first+1))
+			h.passCompacted(h.source.Head(), first)
 		default:
 			await(ctx, time.After(readRetryPause))
 		}
@@ -117,15 +119,20 @@ func (h *watchHub) offer(b *eventBatch) {
 	h.evictSlowStreams()
 }
 
-// endBelow ends the watches that need events before the revision firstEvent.
-func (h *watchHub) endBelow(firstEvent int64) {
+// passCompacted moves or ends the watches at compacted revisions, after a read of the revision
+// missing has failed.
+func (h *watchHub) passCompacted(head etcdstore.Head, missing int64) {
+	if head.Compacted <= missing { // the head's summary does not cover the gap
+		head = etcdstore.Head{Compacted: missing + 1}
+	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
 	for s := range h.lagging {
 		for w := range s.behind {
-			if w.next < firstEvent {
-				s.endCompacted(w, firstEvent)
+			if w.next < head.Compacted {
+				s.skipOrEnd(w, head)
 			}
 		}
 	}

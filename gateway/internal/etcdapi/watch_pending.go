@@ -4,6 +4,8 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
 
 // A new watch needs a round, because the client may have written or compacted through another
@@ -35,18 +37,18 @@ func (s *watchStream) tryCreatePending(ctx context.Context, r *pb.WatchCreateReq
 	if w := s.create(r); w != nil {
 		s.pending[w] = true
 		s.hub.pending++
-		go s.beginAfterRound(ctx, w, s.hub.source.Head().Compacted)
+		go s.beginAfterRound(ctx, w, s.hub.source.Head())
 	}
 	return true
 }
 
-// beginAfterRound begins a pending watch. compacted is what the gateway knew at its creation.
+// beginAfterRound begins a pending watch. known is what the gateway knew at its creation.
 //
 // Only a compaction that is known at the end of that round counts. Any other has followed the
 // creation, and must not end a watch whose events still exist.
-func (s *watchStream) beginAfterRound(ctx context.Context, w *watch, compacted int64) {
+func (s *watchStream) beginAfterRound(ctx context.Context, w *watch, known etcdstore.Head) {
 	if head, ok := s.hub.sync(ctx); ok {
-		compacted = head.Compacted
+		known = head
 	}
 
 	s.hub.mu.Lock()
@@ -55,7 +57,7 @@ func (s *watchStream) beginAfterRound(ctx context.Context, w *watch, compacted i
 	s.hub.pending--
 	if s.pending[w] { // otherwise it was canceled
 		delete(s.pending, w)
-		s.begin(w, compacted)
+		s.begin(w, known)
 		s.reportProgress()
 	}
 }

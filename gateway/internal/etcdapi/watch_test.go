@@ -59,6 +59,49 @@ func TestWatchEndsAtAGap(t *testing.T) {
 	})
 }
 
+// lastChanges is a summary for watches of single keys.
+type lastChanges map[string]int64
+
+func (c lastChanges) Unchanged(key, _ string, since int64) bool { return c[key] < since }
+
+func TestQuietWatchStartsBelowTheCompactedRevision(t *testing.T) {
+	withWatches(t, func(t *testing.T, r *watchRig) {
+		r.update(func() {
+			for _, key := range []string{"quiet", "busy", "quiet"} {
+				r.add(nil, key)
+			}
+			r.head.Compacted, r.trimmed, r.head.Summary = 4, 4, lastChanges{"quiet": 2, "busy": 3}
+		})
+
+		p := r.connect(t.Context())
+		p.watch("quiet", 3)
+		p.expect("0: quiet@4")
+		p.watch("quiet", 3) // all but the first watch of a stream are pending at first
+		p.expect("1: quiet@4")
+		p.watch("quiet", 2)
+		p.expect("2: compacted 4")
+	})
+}
+
+func TestQuietWatchPassesOnlyASummarizedGap(t *testing.T) {
+	for trimmed, want := range map[int64]string{3: "0: quiet@4", 4: "0: compacted 4"} {
+		withWatches(t, func(t *testing.T, r *watchRig) {
+			quiet, busy := r.connect(t.Context()), r.connect(t.Context())
+			quiet.watch("quiet", 0)
+			busy.watch("busy", 0)
+
+			r.update(func() {
+				for _, key := range []string{"busy", "busy", "quiet"} {
+					r.add(nil, key)
+				}
+				r.head.Compacted, r.trimmed, r.head.Summary = 3, trimmed, lastChanges{"busy": 2}
+			})
+			quiet.expect(want)
+			busy.expect("0: compacted 3")
+		})
+	}
+}
+
 func TestNoProgressBelowTheStartOfAWatch(t *testing.T) {
 	withWatches(t, func(t *testing.T, r *watchRig) {
 		p := r.connect(t.Context())
