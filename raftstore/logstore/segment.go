@@ -120,6 +120,11 @@ func (f *files) make(h segmentHeader) (*segment, error) {
 // log's own syncs never wait for much of it.
 const fillBytes = 1 << 20
 
+// zeroBytes is the size of one write of zeros. Linux may cache a file in units as large as the
+// writes that created it, and each later append then makes a whole unit dirty. With units of 1 MiB,
+// appends of 36 KiB counted as 25 times their size, and took half as much CPU again.
+const zeroBytes = 16 << 10
+
 // fill makes a durable file of zeros after a header: its blocks exist, and a sync of
 // later writes has no metadata to write.
 func (f *files) fill(name string, h segmentHeader) error {
@@ -131,12 +136,17 @@ func (f *files) fill(name string, h segmentHeader) error {
 	if _, err := file.Write(h.encode()); err != nil {
 		return errors.Wrapf(err, "raft log: fill segment %d", h.number)
 	}
-	zeros := make([]byte, min(fillBytes, h.size))
-	for at := int64(blockBytes); at < h.size; at += int64(len(zeros)) {
+	zeros := make([]byte, zeroBytes)
+	for at := int64(blockBytes); at < h.size; {
 		clear(zeros) // Write may modify its argument
-		zeros = zeros[:min(int64(len(zeros)), h.size-at)]
-		if _, err := file.Write(zeros); err != nil {
+		size := min(zeroBytes-at%zeroBytes, h.size-at)
+		if _, err := file.Write(zeros[:size]); err != nil {
 			return errors.Wrapf(err, "raft log: fill segment %d", h.number)
+		}
+
+		at += size
+		if at%fillBytes != 0 && at < h.size {
+			continue
 		}
 		if err := file.SyncData(); err != nil {
 			return errors.Wrapf(err, "raft log: sync segment %d", h.number)
