@@ -1,7 +1,6 @@
 package pebbledb_test
 
 import (
-	"strconv"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -11,27 +10,83 @@ import (
 	"github.com/flotillakv/flotilla/engine/pebbledb"
 )
 
-// Pebble counts its memtables against the block cache, and they grow with the first writes.
+const cacheBytes = 2 << 20
+
+// cacheRig is an engine with memtables of half the size of its cache.
+type cacheRig struct {
+	engine.Engine
+	t        *testing.T
+	rows     int
+	withheld int64
+}
+
+func newCacheRig(t *testing.T) *cacheRig {
+	c := &cacheRig{t: t}
+	c.Engine = open(t, "db", pebbledb.Options{
+		FS: vfs.NewMem(), MemtableBytes: 2 * cacheBytes, CacheBytes: cacheBytes,
+		CacheWithheld: func() int64 { return c.withheld },
+	})
+	t.Cleanup(func() { require.NoError(t, c.Close()) })
+	for range 6 { // memtables grow with the first writes
+		c.flushMemtable()
+	}
+	return c
+}
+
+func (c *cacheRig) flushMemtable() {
+	for range 100 {
+		put(c.t, c, string(rowKey(c.rows)), string(make([]byte, 8<<10)))
+		c.rows++
+	}
+	require.NoError(c.t, c.Flush(c.t.Context()))
+}
+
+// requireCapacity reads more rows than fit, and checks the size of the cached blocks.
+func (c *cacheRig) requireCapacity(bytes int) {
+	c.t.Helper()
+	c.Debt()
+	for i := range c.rows {
+		get(c.t, c, string(rowKey(i)))
+	}
+	require.InDelta(c.t, bytes, c.Stats().CacheBytes, cacheBytes/8)
+}
+
 func TestMemtablesLeaveTheCacheToBlocks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("much data from one goroutine")
+	c := newCacheRig(t)
+	c.requireCapacity(cacheBytes)
+
+	view := c.Snapshot()
+	defer view.Close()
+	var iterators []engine.Iterator
+	for range 15 {
+		iterators = append(iterators, view.Iterator(engine.Raw, engine.IterOptions{}))
+		c.flushMemtable()
+		c.Debt()
 	}
-	e, err := pebbledb.Open("db", pebbledb.Options{FS: vfs.NewMem()})
-	require.NoError(t, err)
-	for i := range 1000 {
-		var b engine.Batch
-		b.Put(engine.Raw, []byte(strconv.Itoa(i)), make([]byte, 64<<10))
-		_, err := e.Write(&b)
-		require.NoError(t, err)
+	require.Greater(t, c.Stats().MemtableBytes, uint64(5*cacheBytes), "each iterator holds one")
+	c.requireCapacity(cacheBytes)
+
+	c.withheld = cacheBytes / 4
+	c.Debt()
+	require.Greater(t, c.Stats().CacheBytes, uint64(cacheBytes/2), "resizing keeps the other blocks")
+
+	c.withheld = 0
+	for _, it := range iterators {
+		require.NoError(t, it.Close())
 	}
-	require.NoError(t, e.Flush(t.Context()))
-	view := e.Snapshot()
-	for i := range 200 {
-		_, found, err := view.Get(engine.Raw, []byte(strconv.Itoa(i)))
-		require.NoError(t, err)
-		require.True(t, found)
-	}
-	view.Close()
-	require.Greater(t, e.Stats().CacheBytes, uint64(8<<20))
-	require.NoError(t, e.Close())
+	require.NoError(t, c.Engine.(*pebbledb.Engine).Settle())
+	c.requireCapacity(cacheBytes)
+}
+
+func TestTheCacheGivesUpWhatIsWithheld(t *testing.T) {
+	c := newCacheRig(t)
+	c.requireCapacity(cacheBytes)
+
+	c.withheld = cacheBytes / 4 * 3
+	c.Debt()
+	require.Less(t, c.Stats().CacheBytes, uint64(cacheBytes/3), "without waiting for reads")
+	c.requireCapacity(cacheBytes / 4)
+
+	c.withheld = 0
+	c.requireCapacity(cacheBytes)
 }

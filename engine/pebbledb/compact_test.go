@@ -71,17 +71,27 @@ type heap struct {
 	t           *testing.T
 	disk        *sizedDisk
 	rows, value int
+	zeros       int   // the bytes of a value that compress
 	memtables   int64 // bytes
 }
 
 func newHeap(t *testing.T, value int, look time.Duration) *heap {
+	h := newEmptyHeap(t, value, look)
+	h.fill()
+	return h
+}
+
+func newEmptyHeap(t *testing.T, value int, look time.Duration) *heap {
 	h := &heap{t: t, disk: &sizedDisk{MemFS: vfs.NewCrashableMem()}, rows: heapBytes / value, value: value, memtables: 256 << 10}
 	h.disk.leave(1 << 40)
 	h.open(look)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
-	h.change(func(b *engine.Batch, i int) { b.Put(engine.Raw, rowKey(i), h.valueOf(i)) })
-	require.NoError(t, h.Flush(t.Context()))
 	return h
+}
+
+func (h *heap) fill() {
+	h.change(func(b *engine.Batch, i int) { b.Put(engine.Raw, rowKey(i), h.valueOf(i)) })
+	require.NoError(h.t, h.Flush(h.t.Context()))
 }
 
 func (h *heap) open(look time.Duration) {
@@ -97,7 +107,16 @@ func (h *heap) restart(look time.Duration) {
 
 func rowKey(i int) []byte { return fmt.Appendf(nil, "row%06d", i) }
 
-func (h *heap) valueOf(i int) []byte { return bytes.Repeat([]byte{byte(i)}, h.value) }
+func (h *heap) valueOf(i int) []byte {
+	return append(noise(i, h.value-h.zeros), make([]byte, h.zeros)...)
+}
+
+// noise returns bytes that do not compress, so that files hold them as they are.
+func noise(seed, size int) []byte {
+	b := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(b) // never fails
+	return b
+}
 
 func (h *heap) change(row func(b *engine.Batch, i int)) {
 	var b engine.Batch

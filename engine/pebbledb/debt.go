@@ -47,7 +47,7 @@ func (u *unflushed) settle(size, newest int64) int64 {
 	return settled
 }
 
-// Debt implements engine.Engine.
+// Debt implements engine.Engine. Each call also adjusts the brakes and the cache.
 func (e *Engine) Debt() float64 {
 	e.inUse.RLock()
 	defer e.inUse.RUnlock()
@@ -55,6 +55,7 @@ func (e *Engine) Debt() float64 {
 		return 0
 	}
 	m := e.db.Metrics()
+	e.resizeCache(m)
 	waiting := e.unflushed.settle(int64(m.MemTable.Size), e.opts.memtableSize())
 	memtables, layers := float64(waiting)/float64(e.opts.memtableSize()), float64(m.Levels[0].Sublevels)
 	e.level0Full.Store(layers >= level0Stop)
@@ -89,11 +90,20 @@ func (e *Engine) awaitLevel0() error {
 	})
 }
 
-// compactionSlots returns how many compactions may run at once, usually and at most. Each pauses
-// by itself, so under the brake a second one would double the share that requests lose.
+// mostCompactions limits the concurrent compactions on any machine, and with them their buffers.
+const mostCompactions = 8
+
+// compactionSlots returns how many compactions may run at once, usually and at most. Pebble uses
+// more than the usual number only when it has a backlog.
 func (e *Engine) compactionSlots() (usual, most int) {
+	// Each compaction pauses by itself, so under the brake every further one adds to the share of
+	// the processors that requests lose.
+	least, byCores := 2, e.cores/2
 	if e.compactionBrake.Force() > 0 {
-		return 1, 1
+		least, byCores = 1, e.cores/4
 	}
-	return 1, 2
+
+	// A value file cannot be cancelled, so many compactions at once could overfill a disk.
+	byDisk := int(min(e.room.lastFree.Load()/shortBytes, mostCompactions))
+	return 1, max(least, min(byCores, byDisk))
 }

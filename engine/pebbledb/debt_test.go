@@ -60,16 +60,34 @@ func TestDebtTellsOfAStallBeforeItComes(t *testing.T) {
 	require.NoError(t, e.Close())
 }
 
-func TestOneCompactionRunsWhileWritesArrive(t *testing.T) {
-	e := open(t, "db", pebbledb.Options{FS: vfs.NewMem()}).(*pebbledb.Engine)
-	require.Eventually(t, func() bool {
-		put(t, e, "k", "v")
-		e.Debt()
-		return e.MostCompactions() == 1
-	}, 10*time.Second, time.Millisecond)
-	e.Debt() // no write since the last poll
-	require.Equal(t, 2, e.MostCompactions())
-	require.NoError(t, e.Close())
+func TestCompactionsScaleWithCoresAndFreeSpace(t *testing.T) {
+	for _, c := range []struct {
+		cores         int
+		free          int64
+		writing, idle int
+	}{
+		{1, 1 << 40, 1, 2},
+		{2, 1 << 40, 1, 2},
+		{8, 1 << 40, 2, 4},
+		{64, 1 << 40, 8, 8},
+		{64, 3500 << 20, 3, 3},
+		{64, 500 << 20, 1, 2},
+	} {
+		disk := &sizedDisk{MemFS: vfs.NewMem()}
+		disk.leave(c.free)
+		e, err := pebbledb.OpenWithCores("db", pebbledb.Options{FS: disk}, c.cores)
+		require.NoError(t, err)
+
+		require.Eventually(t, func() bool {
+			put(t, e, "k", "v")
+			e.Debt()
+			return e.MostCompactions() == c.writing
+		}, 10*time.Second, time.Millisecond, "%+v", c)
+
+		e.Debt() // no write since the last poll
+		require.Equal(t, c.idle, e.MostCompactions(), "%+v", c)
+		require.NoError(t, e.Close())
+	}
 }
 
 func BenchmarkDebt(b *testing.B) {

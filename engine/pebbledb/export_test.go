@@ -34,6 +34,13 @@ func OpenLooking(dir string, o Options, look time.Duration) (*Engine, error) {
 	return e, e.open(dir, func(*pebble.Options) {})
 }
 
+// OpenWithCores is Open on a machine with so many cores.
+func OpenWithCores(dir string, o Options, cores int) (*Engine, error) {
+	e := newEngine(dir, o)
+	e.cores = cores
+	return e, e.open(dir, func(*pebble.Options) {})
+}
+
 // Steps returns how many stored entries a scan of everything visits, including deleted ones.
 func (e *Engine) Steps() (uint64, error) {
 	it, err := e.db.NewIter(nil)

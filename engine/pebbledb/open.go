@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,7 @@ type Engine struct {
 	refused error // ErrClosed, or the first failure; nil while in service
 
 	views views
+	cache blockCache
 
 	last, durable atomic.Uint64
 	flushed       atomic.Bool // a memtable became a table since durable was looked up
@@ -53,6 +55,7 @@ type Engine struct {
 	thorough   atomic.Int32  // calls of Compact that wait for value files
 	rewrites   atomic.Int64  // of value files
 	lookEvery  time.Duration // of the reclaimer
+	cores      int
 
 	life       context.Context // ends when the engine closes or fails
 	end        context.CancelFunc
@@ -85,7 +88,7 @@ func Open(dir string, o Options) (engine.Engine, error) {
 func newEngine(dir string, o Options) *Engine {
 	e := &Engine{
 		opts: o.withDefaults(), failed: make(chan struct{}), tableBytes: defaultTableBytes,
-		compacting: make(chan struct{}, 1), lookEvery: lookInterval,
+		compacting: make(chan struct{}, 1), lookEvery: lookInterval, cores: runtime.GOMAXPROCS(0),
 	}
 	e.room.fs, e.room.dir, e.room.floor = e.opts.FS, dir, 2*e.opts.memtableSize()
 	e.life, e.end = context.WithCancel(context.Background())
@@ -112,6 +115,7 @@ func (e *Engine) open(dir string, adjust func(*pebble.Options)) (err error) {
 	options.Lock = e.lock
 	adjust(options)
 	e.room.measure()
+	e.cache.Cache = options.Cache // the database keeps it alive
 	defer options.Cache.Unref()
 	if err := e.clearIngests(dir); err != nil {
 		return err
@@ -120,7 +124,7 @@ func (e *Engine) open(dir string, adjust func(*pebble.Options)) (err error) {
 		return errors.Wrapf(engine.FullDisk(dir, err), "open %s", dir)
 	}
 	options.EnsureDefaults()
-	e.tableOptions = options.MakeWriterOptions(0, e.db.TableFormat())
+	e.tableOptions = options.MakeWriterOptions(lastLevel, e.db.TableFormat())
 	last, err := lastSeq(e.db)
 	e.opened.Store(true)
 	if err == nil {

@@ -291,7 +291,7 @@ func TestDamageConcernsWhoeverReadsIt(t *testing.T) {
 func testDamage(t *testing.T, apart int, files string) {
 	dir := t.TempDir()
 	e := open(t, dir, pebbledb.Options{ApartBytes: apart})
-	value := strings.Repeat("0123456789", 1000)
+	value := "0123" + string(noise(1, 5000)) + strings.Repeat("compresses", 500)
 	for _, key := range "abcdefghij" {
 		put(t, e, string(key), string(key)+value)
 	}
@@ -301,7 +301,7 @@ func testDamage(t *testing.T, apart int, files string) {
 	require.Len(t, tables, 1)
 	damaged, err := os.ReadFile(tables[0])
 	require.NoError(t, err)
-	damaged[bytes.Index(damaged, []byte("e0123"))+5000] ^= 4
+	damaged[bytes.Index(damaged, []byte("e0123"))+2500] ^= 4
 	require.NoError(t, os.WriteFile(tables[0], damaged, 0o644))
 
 	e = open(t, dir, pebbledb.Options{ApartBytes: apart})

@@ -23,6 +23,10 @@ type Options struct {
 	// CacheBytes is for table blocks; 0 is 32 MiB.
 	CacheBytes int64
 
+	// CacheWithheld returns how much of CacheBytes is needed elsewhere at present. Each call of
+	// Debt asks it, and resizes the cache. It may be nil.
+	CacheWithheld func() int64
+
 	// ApartBytes is the minimum size of a value that is stored in a value file, where most
 	// compactions do not rewrite it; 0 is 1 KiB. Scans read such values one by one, which
 	// is expensive for short ones.
@@ -74,6 +78,9 @@ func (o Options) withDefaults() Options {
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
 	}
+	if o.CacheWithheld == nil {
+		o.CacheWithheld = func() int64 { return 0 }
+	}
 	if o.ApartBytes == 0 {
 		o.ApartBytes = defaultApartBytes
 	}
@@ -89,7 +96,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		FS:                          files{o.FS, e},
 		ReadOnly:                    o.ReadOnly,
 		DisableWAL:                  true,
-		Cache:                       pebble.NewCache(o.CacheBytes + 2*o.memtableSize()), // pebble takes its memtables out of it
+		Cache:                       pebble.NewCache(o.CacheBytes + usualMemtables*o.memtableSize()),
 		MaxOpenFiles:                min(max(o.OpenFiles, leastOpenFiles), mostOpenFiles),
 		MemTableSize:                uint64(o.memtableSize()),
 		MemTableStopWritesThreshold: memtableStop,
@@ -102,7 +109,7 @@ func (o Options) pebble(e *Engine) *pebble.Options {
 		Logger:                      &logger{log: o.Logger, engine: e},
 		EventListener:               e.events(),
 	}
-	p.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	p.ApplyCompressionSettings(compression)
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}

@@ -25,9 +25,9 @@ type room struct {
 	dir   string
 	floor int64 // free bytes that compactions leave for flushes and the Raft log
 
-	taken       atomic.Int64 // bytes that compactions have written since the last one ended
-	cancels     atomic.Int64 // calls of cancelWaiting
-	noValueFile atomic.Bool  // the disk had no room for a value file at the last call of measure
+	taken    atomic.Int64 // bytes that compactions have written since the last one ended
+	cancels  atomic.Int64 // calls of cancelWaiting
+	lastFree atomic.Int64 // the available bytes at the last call of measure
 
 	mu      sync.Mutex
 	until   time.Time // the end of the pause
@@ -59,8 +59,11 @@ func (r *room) free() int64 {
 // short reports whether a compaction may not fit.
 func (r *room) short() bool { return r.free() < shortBytes }
 
-// measure updates noValueFile, which pebble reads too often to ask the disk each time.
-func (r *room) measure() { r.noValueFile.Store(r.free() < tableSize) }
+// measure updates lastFree, which pebble reads too often to ask the disk each time.
+func (r *room) measure() { r.lastFree.Store(r.free()) }
+
+// noValueFile reports whether the disk had no room for a value file at the last call of measure.
+func (r *room) noValueFile() bool { return r.lastFree.Load() < tableSize }
 
 func (r *room) full() error { return &engine.NoRoom{Dir: r.dir, Err: syscall.ENOSPC} }
 

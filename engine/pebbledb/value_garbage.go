@@ -26,7 +26,7 @@ func (o Options) valueFileAge() time.Duration {
 func (e *Engine) apart() pebble.ValueSeparationPolicy {
 	ratio := garbageRatio
 	switch {
-	case e.room.noValueFile.Load():
+	case e.room.noValueFile():
 		ratio = 1 // never
 	case e.thorough.Load() > 0:
 		ratio = compactedRatio
@@ -76,7 +76,7 @@ func (e *Engine) rewriteValueFiles(ctx context.Context) error {
 		switch {
 		case garbageOf(m) <= compactedRatio || e.rewrites.Load() >= enough:
 			return nil
-		case e.room.noValueFile.Load() || e.room.paused():
+		case e.room.noValueFile() || e.room.paused():
 			return e.room.full()
 		case m.Compact.NumInProgress > 0 || time.Now().Before(aged):
 			idle = 0

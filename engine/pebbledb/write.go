@@ -81,6 +81,12 @@ func (e *Engine) DeleteRange(cf engine.CF, from, to []byte) (uint64, error) {
 
 // apply writes the batch that fill builds, together with its sequence number.
 func (e *Engine) apply(bytes int, fill func(*pebble.Batch) error) (uint64, error) {
+	// Writers copy their rows side by side. Filling a batch does not touch the database, which may
+	// therefore be closed.
+	p := e.db.NewBatchWithSize(bytes + 64)
+	defer p.Close() // it fails only when it is called twice
+	err := fill(p)
+
 	e.writing.Lock()
 	defer e.writing.Unlock()
 	if err := e.refusal(); err != nil {
@@ -90,16 +96,11 @@ func (e *Engine) apply(bytes int, fill func(*pebble.Batch) error) (uint64, error
 		return 0, engine.ErrReadOnly
 	}
 	seq := e.last.Load() + 1
-	p := e.db.NewBatchWithSize(bytes + 64)
-	err := fill(p)
 	if err == nil {
 		err = p.Set(seqKey, binary.BigEndian.AppendUint64(nil, seq), nil)
 	}
 	if err == nil {
 		err = e.db.Apply(p, pebble.NoSync)
-	}
-	if closeErr := p.Close(); err == nil {
-		err = closeErr
 	}
 	if err != nil {
 		return 0, e.fail(errors.Wrapf(err, "write batch %d", seq))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/google/btree"
 
@@ -19,7 +20,14 @@ type row struct {
 }
 
 func (r row) value() []byte {
-	return bytes.Repeat(binary.LittleEndian.AppendUint64(nil, r.put), r.size/8+1)[:r.size]
+	value := bytes.Repeat(binary.LittleEndian.AppendUint64(nil, r.put), r.size/8+1)
+
+	// Most of the value does not compress, so that the rows still fill several levels.
+	random := rand.NewPCG(r.put, 0)
+	for at := 8; at < r.size/4*3; at += 8 {
+		binary.LittleEndian.PutUint64(value[at:], random.Uint64())
+	}
+	return value[:r.size]
 }
 
 // model is what an engine, or a snapshot of it, must hold.
