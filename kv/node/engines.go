@@ -2,11 +2,9 @@ package node
 
 import (
 	"cmp"
-	"log/slog"
 	"math"
 	"runtime"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -48,21 +46,22 @@ func (n *Node) resolveEngine() {
 	}
 }
 
-// openEngine opens the engine that the config names. A nil fs is the file system.
-func openEngine(fs vfs.FS, dir string, c *StorageConfig, log *slog.Logger, fatal func(error)) (engine.Engine, error) {
+// openEngine opens the engine that the config names.
+func (n *Node) openEngine() (engine.Engine, error) {
+	fs, dir, c := n.host.FS, n.dir.engine(), &n.config.Storage
 	switch c.Engine {
 	case Badger:
 		if fs != nil {
 			return nil, errors.New("engine badger runs only on the real file system: choose pebble")
 		}
 		return badgerdb.Open(dir, badgerdb.Options{
-			Logger: log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: fatal,
+			Logger: n.log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: n.fail,
 			ScrubBytesPerSec: int64(c.ScrubBytes),
 		})
 	case Pebble:
 		return pebbledb.Open(dir, pebbledb.Options{
-			Logger: log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: fatal,
-			OpenFiles: pebbleFiles(), FS: fs,
+			Logger: n.log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: n.fail,
+			OpenFiles: pebbleFiles(), FS: fs, CacheWithheld: n.cacheWithheld,
 		})
 	}
 	return nil, errors.Errorf("engine %q is not known", c.Engine)

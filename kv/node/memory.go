@@ -27,6 +27,7 @@ type shares struct {
 	answers  int64 // large ones that are being made or sent
 	locks    int64 // of transactions
 	spare    int64 // what all of them leave
+	loan     int64 // of spare, which the cache uses while the heap has room
 }
 
 const mib = 1 << 20
@@ -70,6 +71,9 @@ func divide(limit int64, engine string, c *Config) (s shares, least int64) {
 			*o.share = max(o.need, min(o.most, o.need+left*o.part/100/o.times)/mib*mib)
 		}
 		s.spare -= o.times * *o.share
+	}
+	if engine == Pebble && c.Storage.CacheSize == 0 {
+		s.loan = cacheLoan(s.spare)
 	}
 	if s.peer = int64(c.RaftStore.PeerPendingBytes); s.peer == 0 {
 		s.peer = min(s.writes, max(entries, 64*mib))
@@ -118,7 +122,7 @@ func (c *Config) settle() shares {
 		c.Storage.MemoryLimit = DefaultMemoryLimit(c, 1)
 	}
 	s := c.shares()
-	c.Storage.MemtableSize, c.Storage.CacheSize = quantity.Size(s.memtable), quantity.Size(s.cache)
+	c.Storage.MemtableSize, c.Storage.CacheSize = quantity.Size(s.memtable), quantity.Size(s.cache+s.loan)
 	c.RaftLog.CacheSize = quantity.Size(s.logCache)
 	c.RaftStore.PeerPendingBytes, c.RaftStore.StorePendingBytes = quantity.Size(s.peer), quantity.Size(s.writes)
 	return s

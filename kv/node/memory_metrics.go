@@ -41,7 +41,7 @@ func (m memoryMetrics) Collect(to chan<- prometheus.Metric) {
 		held, share int64
 	}{
 		{"engine-memtables", int64(engine.MemtableBytes), 3 * share.memtable},
-		{"engine-cache", int64(engine.CacheBytes), share.cache},
+		{"engine-cache", int64(engine.CacheBytes), share.cache + share.loan},
 		{"raftstore-entry_cache", n.raftLog.Stats().CacheBytes, share.logCache},
 		{"raftstore-writes", writes, share.writes},
 		{"raftstore-messages", messages, share.messages},

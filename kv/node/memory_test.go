@@ -40,7 +40,7 @@ func TestMemoryIsDivided(t *testing.T) {
 				require.Zero(t, *share%mib)
 				*share /= mib
 			}
-			got.spare = 0
+			got.spare, got.loan = 0, 0
 			require.Equal(t, c.want, got)
 			require.Equal(t, c.least, least/mib)
 		})

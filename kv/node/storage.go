@@ -28,7 +28,7 @@ func (n *Node) openStorage() (err error) {
 	if err := n.dir.checkLog(len(n.raftLog.Regions())); err != nil {
 		return err
 	}
-	n.engine, err = openEngine(n.host.FS, n.dir.engine(), &n.config.Storage, n.log, n.fail)
+	n.engine, err = n.openEngine()
 	if isDamage(err) {
 		return n.dir.damaged(engineDir, err)
 	}
