@@ -113,6 +113,9 @@ func TestAWholeClusterComesBackWithItsKeyspaces(t *testing.T) {
 	from.fill("leaving", 2)
 	from.fill(keyspace.DefaultName, 2)
 	from.must(from.keyspaces().SetQuota(ctx, "shop", keyspaceadmin.QuotaRequest{Bytes: new(uint64(1)), Requests: new(uint64(500))}))
+	for _, name := range []string{"shop", "volume"} {
+		from.must(from.keyspaces().SetHistory(ctx, name, keyspaceadmin.HistoryRequest{LifeTime: new("15m")}))
+	}
 	from.must(from.keyspaces().Drop(ctx, "leaving", keyspaceadmin.DropRequest{}))
 	for _, name := range []string{"shop", keyspace.DefaultName} {
 		require.NoError(t, remote.Configure(ctx, from.api(), new(keyspace.Keyspace), &keyspace.Keyspace{Name: name, Config: map[string]string{"owner": name}}))
@@ -126,6 +129,7 @@ func TestAWholeClusterComesBackWithItsKeyspaces(t *testing.T) {
 	requireFormat(t, dir, info, "2")
 
 	to.add("neighbour", "") // takes the id of shop
+	to.add("volume", "v/")  // lacks the history
 	to.fill("neighbour", 2)
 	stopping, o := to.stoppingAt("loading", 250<<10)
 	_, err := Restore(stopping, to.address, dir, RestoreOptions{Options: o})

@@ -26,7 +26,7 @@ type Options struct {
 	Peers     *Peers            // without them, the Store always writes by itself
 	Logger    *slog.Logger
 
-	// LifeTime returns the cluster's gc.life-time, or 0 while that is unknown. The store compacts the
+	// LifeTime returns the keyspace's life time, or 0 while that is unknown. The store compacts the
 	// revisions that are about to lose their versions.
 	LifeTime func() time.Duration
 

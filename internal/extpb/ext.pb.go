@@ -1246,6 +1246,23 @@ func (f *GetGCSafePointResponseFields) AddCollectPoint(v uint64) {
 	addUint64(f, fieldGetGCSafePointResponseCollectPoint, v)
 }
 
+const fieldGetGCSafePointResponseKeyspaceCollectPoints = 51400
+
+// KeyspaceCollectPoints returns the field "repeated uint64 GetGCSafePointResponse.keyspace_collect_points = 51400".
+func (f *GetGCSafePointResponseFields) KeyspaceCollectPoints() Packed {
+	return getPacked(f, fieldGetGCSafePointResponseKeyspaceCollectPoints)
+}
+
+// HasKeyspaceCollectPoints reports whether the field is present.
+func (f *GetGCSafePointResponseFields) HasKeyspaceCollectPoints() bool {
+	return has(f, fieldGetGCSafePointResponseKeyspaceCollectPoints)
+}
+
+// AddKeyspaceCollectPoints appends a value of the field.
+func (f *GetGCSafePointResponseFields) AddKeyspaceCollectPoints(v []uint64) {
+	addPacked(f, fieldGetGCSafePointResponseKeyspaceCollectPoints, v)
+}
+
 // AllocIDRequestFields are the encoded fields of the schema's message AllocIDRequest.
 type AllocIDRequestFields []byte
 

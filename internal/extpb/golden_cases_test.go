@@ -177,6 +177,9 @@ var goldenCases = []goldenCase{
 			*f = append(*f, keyspace.EncodeUpdate(u)...)
 		},
 		func(f *extpb.ClusterFields) any { return keyspace.DecodeUpdate(f) }),
+	viewCase("collect points of keyspaces",
+		func(f *extpb.GetGCSafePointResponseFields, n uint64) { f.AddKeyspaceCollectPoints([]uint64{7, n}) },
+		func(f *extpb.GetGCSafePointResponseFields) any { return []byte(f.KeyspaceCollectPoints()) }),
 	viewCase("all keyspaces",
 		func(f *extpb.ContextFields, _ uint64) { f.AddAllKeyspaces(true) },
 		func(f *extpb.ContextFields) any { return f.AllKeyspaces() }),

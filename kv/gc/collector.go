@@ -87,8 +87,8 @@ func (c *Collector) Poll(ctx context.Context) {
 			continue // the store reports a missing scheduler elsewhere
 		}
 		var due []Region
-		if point != 0 {
-			due = c.notes[i].due(c.o.Regions(), point)
+		if own := regionPoints(s); point != 0 || len(own) > 0 {
+			due = c.notes[i].due(c.o.Regions(), point, own)
 		}
 		c.metrics.waiting.WithLabelValues(s.Name()).Set(float64(len(due)))
 		if len(due) > 0 {
@@ -150,7 +150,10 @@ func (p *pass) run(ctx context.Context, due []Region) {
 
 // sweep visits one region, and notes when the next visit is due.
 func (p *pass) sweep(ctx context.Context, r Region, now uint64) error {
-	point := p.point
+	point := max(p.point, regionPoints(p.sweeper)[r.Ref])
+	if point == 0 { // the region has lost its own point during the pass
+		return nil
+	}
 	swept, err := p.sweeper.Sweep(ctx, r.Ref, point, p)
 	p.deleted += swept.Deleted
 	p.metrics.deleted.WithLabelValues(p.sweeper.Name()).Add(float64(swept.Deleted))

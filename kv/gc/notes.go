@@ -22,16 +22,17 @@ type note struct {
 // notes holds the notes of one sweeper, by region id.
 type notes map[uint64]note
 
-// due returns the regions that this store leads and that may hold garbage at a point. It drops the
-// notes of regions that have changed their range or left the store.
-func (n *notes) due(regions []Region, point uint64) (due []Region) {
+// due returns the regions that this store leads and that may hold garbage at a point, or at
+// their own. It drops the notes of regions that have changed their range or left the store.
+func (n *notes) due(regions []Region, common uint64, own map[region.Ref]uint64) (due []Region) {
 	kept := make(notes, len(*n))
 	for _, r := range regions {
 		last, known := (*n)[r.Ref.Region]
 		if known = known && last.version == r.Ref.Epoch.Version; known {
 			kept[r.Ref.Region] = last
 		}
-		if r.Leads && (!known || last.outdated(r, point)) {
+		point := max(common, own[r.Ref])
+		if r.Leads && point != 0 && (!known || last.outdated(r, point)) {
 			due = append(due, r)
 		}
 	}

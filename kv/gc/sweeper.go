@@ -29,6 +29,20 @@ type Sweeper interface {
 	Sweep(ctx context.Context, ref region.Ref, point uint64, p Pace) (Swept, error)
 }
 
+// regionalSweeper is a Sweeper for which some regions have points of their own.
+type regionalSweeper interface {
+	// RegionPoints returns these points as of the last call of Point. Each is valid only for the
+	// epoch in its key, because a merge may add keys with a longer history.
+	RegionPoints() map[region.Ref]uint64
+}
+
+func regionPoints(s Sweeper) map[region.Ref]uint64 {
+	if regional, is := s.(regionalSweeper); is {
+		return regional.RegionPoints()
+	}
+	return nil
+}
+
 // Swept is the result of a sweep.
 type Swept struct {
 	Deleted int    // rows, also after an error

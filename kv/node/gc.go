@@ -6,6 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/gc"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -37,7 +38,7 @@ func (n *Node) collect() {
 	gc.New(gc.Options{
 		Env: n.host.Clock,
 		Sweepers: []gc.Sweeper{
-			gc.Versions{KV: n.txn, Engine: n.engine, CollectPoint: n.collectPoint, Timestamp: n.timestamp},
+			n.oldVersions(),
 			n.expiredValues(),
 		},
 		Regions:  n.replicas,
@@ -49,13 +50,46 @@ func (n *Node) collect() {
 	}).Run(n.ctx)
 }
 
-// collectPoint returns the time up to which versions may be deleted; 0 in a cluster without any.
-func (n *Node) collectPoint(ctx context.Context) (uint64, error) {
+// oldVersions is the gc.Sweeper of old versions, with the collect points of keyspaces.
+type oldVersions struct {
+	gc.Versions
+	node   *Node
+	points map[region.Ref]uint64
+}
+
+func (n *Node) oldVersions() *oldVersions {
+	v := &oldVersions{node: n}
+	v.Versions = gc.Versions{KV: n.txn, Engine: n.engine, CollectPoint: v.poll, Timestamp: n.timestamp}
+	return v
+}
+
+// poll returns the time up to which versions may be deleted in all regions; 0 in a cluster without
+// any. It also renews the points of single regions.
+func (v *oldVersions) poll(ctx context.Context) (uint64, error) {
+	n := v.node
 	if !n.kind.Transactional() {
 		return 0, nil
 	}
-	return n.scheduler.CollectPoint(ctx)
+	point, keyspaces, err := n.client.CollectPoints(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	v.points = make(map[region.Ref]uint64)
+	if catalog := n.catalog.Index(); catalog != nil && len(keyspaces) > 0 {
+		for r := range n.store.Led() {
+			// A region that crosses a bound also has keys of a neighbour, and only one floor.
+			place, within := catalog.OfRegion(r.StartKey, r.EndKey)
+			if within && place.Keyspace != nil && place.Mode != keyspace.Raw {
+				v.points[region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}] = keyspaces[place.Keyspace.ID]
+			}
+		}
+	}
+	return point, nil
 }
+
+// RegionPoints gives the collector the points of the regions in keyspaces.
+func (v *oldVersions) RegionPoints() map[region.Ref]uint64 { return v.points }
 
 // replicas lists the store's regions for the collector.
 func (n *Node) replicas() []gc.Region {

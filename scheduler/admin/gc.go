@@ -34,6 +34,19 @@ type GC struct {
 
 	HeldKey TxnKey             `json:"held_key,omitempty"` // a locked key, if HeldBy is a transaction
 	Stuck   []StuckTransaction `json:"stuck,omitempty"`    // the oldest first, and at most ten
+
+	Keyspaces []KeyspaceGC `json:"keyspaces,omitempty"` // those with a shorter history
+}
+
+// KeyspaceGC is the state of garbage collection in a keyspace that has chosen a shorter history, or
+// whose safe point is still ahead of the cluster's because it once had.
+type KeyspaceGC struct {
+	ID               uint32 `json:"id"`
+	Name             string `json:"name"`
+	LifeTime         string `json:"life_time"` // the one in force, which may be the cluster's
+	FollowCompaction bool   `json:"follow_compaction"`
+	SafePoint        Moment `json:"safe_point"`
+	HeldBy           *Hold  `json:"held_by"`
 }
 
 // StuckTransaction is a transaction whose locks a round could not end. Rounds fail once the safe
@@ -60,6 +73,9 @@ type Hold struct {
 	At      Moment    `json:"at"`
 	Since   time.Time `json:"since"` // when it was set; in GC.HeldBy, when it began to keep the safe point back
 	Expires time.Time `json:"expires,omitzero"`
+
+	// Warning is set in the response to a HoldRequest that comes too late for some keyspaces.
+	Warning string `json:"warning,omitempty"`
 }
 
 // HoldRequest sets a barrier, or moves or renews the one of that name.

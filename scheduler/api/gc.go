@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/quantity"
@@ -48,11 +49,45 @@ func (h *handler) showGC(r *http.Request, c *gc.Collector) (any, error) {
 	for _, hold := range s.Holds {
 		x.Holds = append(x.Holds, *showHold(&hold))
 	}
+	x.Keyspaces = showKeyspacesGC(&s, c.Keyspaces())
 	h.addLocksLeft(x)
 	if h.Access != nil {
 		h.Access.Port.HideKeys(r.Context(), x)
 	}
 	return x, err
+}
+
+func showKeyspacesGC(s *gc.Status, keyspaces []gc.Keyspace) (list []admin.KeyspaceGC) {
+	for _, k := range keyspaces {
+		point := max(s.Txn, s.Keyspace(k.ID).At)
+		if !k.Shortens() && point == s.Txn {
+			continue
+		}
+
+		x := admin.KeyspaceGC{
+			ID: k.ID, Name: k.Name, LifeTime: min(s.Life, cmp.Or(k.Life, s.Life)).String(),
+			FollowCompaction: k.FollowCompaction, SafePoint: showMoment(point),
+		}
+		if k.Shortens() {
+			x.HeldBy = showHold((*safepoint.Hold)(s.KeyspaceBlocker(k.ID, s.Life)))
+		}
+		list = append(list, x)
+	}
+	return list
+}
+
+// lateHoldWarning names the keyspaces whose safe points have passed a time, or returns "".
+func lateHoldWarning(s *safepoint.State, keyspaces []gc.Keyspace, at uint64) string {
+	var names []string
+	for _, k := range keyspaces {
+		if at < s.Keyspace(k.ID).At {
+			names = append(names, k.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "reads at the barrier's time may fail in these keyspaces, whose own safe points have passed it: " + strings.Join(names, ", ")
 }
 
 // runGC runs a round. If the round itself fails, the response is the state, which says why.
@@ -78,14 +113,16 @@ func setHold(r *http.Request, c *gc.Collector) (any, error) {
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr) // empty if the address has another form
 	var h safepoint.Hold
-	_, err = c.Change(r.Context(), func(s *safepoint.State, now uint64) (err error) {
+	state, err := c.Change(r.Context(), func(s *safepoint.State, now uint64) (err error) {
 		h, err = s.SetHold(now, safepoint.Hold{Kind: safepoint.Barrier, Name: req.Name, From: from, At: cmp.Or(req.At, now)}, ttl)
 		return err
 	})
 	if err == nil {
 		events.Record(r.Context(), "gc", "barrier %q is set at %s with the ttl %s", h.Name, safepoint.Time(h.At).UTC().Format(time.RFC3339), req.TTL)
 	}
-	return showHold(&h), err
+	shown := showHold(&h)
+	shown.Warning = lateHoldWarning(&state, c.Keyspaces(), h.At)
+	return shown, err
 }
 
 func releaseHold(r *http.Request, c *gc.Collector) (any, error) {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/keyspaceapi"
 )
@@ -25,6 +26,14 @@ func (h *handler) withKeyspaces(do keyspaceRoute) http.HandlerFunc {
 			return nil, errNotLeading
 		})
 	}
+}
+
+func (h *handler) setHistory(s keyspaces, ctx context.Context, name string, req keyspaceadmin.HistoryRequest) (*keyspaceadmin.Keyspace, error) {
+	c := h.GC()
+	if c == nil {
+		return nil, errNotLeading
+	}
+	return s.SetHistory(ctx, name, req, c.Settings().Life)
 }
 
 func listKeyspaces(s keyspaces, _ *http.Request) (any, error) { return s.List() }

@@ -318,6 +318,9 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces/{name}", h.withKeyspaces(showKeyspace("name", keyspaces.Show)))
 	// Sets one or both limits of `{"bytes": 1073741824, "requests": 2000}`. 0 removes a limit.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/quota", h.withKeyspaces(changeKeyspace(keyspaces.SetQuota)))
+	// Sets one or both of `{"life_time": "15m", "follow_compaction": true}`. The life time `"0"` is
+	// the cluster's.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/history", h.withKeyspaces(changeKeyspace(h.setHistory)))
 	// Makes the stores refuse the requests to a keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/disable", h.withKeyspaces(setKeyspaceState(keyspace.Disabled)))
 	// Serves a disabled keyspace again, and undoes its drop.

@@ -14,15 +14,28 @@ import (
 // but no more than the time up to which the scheduler itself has ended all locks. It is 0 when
 // nothing may be deleted, and always with a scheduler that does not end locks.
 func (c *Client) CollectPoint(ctx context.Context) (uint64, error) {
+	point, _, err := c.CollectPoints(ctx)
+	return point, err
+}
+
+// CollectPoints is like CollectPoint, and also returns the points of the keyspaces with a shorter
+// history, by id. In such a keyspace, the later of the two points counts.
+func (c *Client) CollectPoints(ctx context.Context) (cluster uint64, keyspaces map[uint32]uint64, err error) {
 	var resp *pdpb.GetGCSafePointResponse
-	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
+	err = c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
 		resp, err = pd.GetGCSafePoint(ctx, &pdpb.GetGCSafePointRequest{Header: c.header()})
 		return err
 	})
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
-	return extpb.GetGCSafePointResponse(resp).CollectPoint(), headerError(resp.Header)
+
+	fields := extpb.GetGCSafePointResponse(resp)
+	keyspaces = make(map[uint32]uint64)
+	for pairs := fields.KeyspaceCollectPoints().All(); len(pairs) >= 2; pairs = pairs[2:] {
+		keyspaces[uint32(pairs[0])] = pairs[1]
+	}
+	return fields.CollectPoint(), keyspaces, headerError(resp.Header)
 }
 
 // UpdateServiceSafePoint keeps the versions that a read at safePoint needs, until ttl has passed. A

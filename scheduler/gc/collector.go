@@ -24,7 +24,8 @@ type Settings struct {
 	Interval time.Duration // between two rounds
 }
 
-// Options connects a Collector to its cluster. Only Ended may be nil.
+// Options connects a Collector to its cluster. Ended may be nil, and so may Keyspaces together
+// with Uncompacted.
 type Options struct {
 	Settings
 
@@ -37,6 +38,13 @@ type Options struct {
 	// EndLocks ends every lock of the key space whose transaction began at or before upTo. It spares
 	// live transactions that began after spareAfter, and returns the start of the oldest, or 0.
 	EndLocks func(ctx context.Context, upTo, spareAfter uint64) (oldestSpared uint64, err error)
+
+	// Keyspaces returns the keyspaces in the order of their ids. It does not block.
+	Keyspaces func() []Keyspace
+
+	// Uncompacted returns the oldest time that the uncompacted revisions of a keyspace with etcd's
+	// API need, or 0 if nothing is compacted.
+	Uncompacted func(ctx context.Context, keyspace uint32) (uint64, error)
 
 	// Transactional reports whether the cluster holds transactions. No round runs until it does.
 	Transactional func() bool
@@ -70,6 +78,9 @@ func Open(ctx context.Context, o Options) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.Keyspaces == nil {
+		o.Keyspaces = func() []Keyspace { return nil }
+	}
 	c := &Collector{o: o, writing: env.NewSlots(o.Env, 1), stored: s, wake: func() {}}
 	return c, c.adoptPublished(ctx)
 }
@@ -102,6 +113,9 @@ func (c *Collector) SetUnconfirmed(unconfirmed bool) { c.unconfirmed.Store(uncon
 
 var errUnconfirmed = safepoint.Refuse(safepoint.Conflict,
 	"the safe point does not advance until the settings of the recovered scheduler are confirmed: see flotilla status")
+
+// Settings returns the settings of the cluster.
+func (c *Collector) Settings() Settings { return c.o.Settings }
 
 // Points returns the safe points. It does not block.
 func (c *Collector) Points() safepoint.Points { return c.current().Points }

@@ -23,6 +23,11 @@
 //
 // When a client moves the GC safe point, a round of step 4 alone follows.
 //
+// Keyspaces with a shorter history follow each round, and also have rounds of their own, twice in
+// the shortest history. One pass ends the locks of dead transactions before the latest time that a
+// keyspace wants. One write then moves each keyspace's safe point, but not past a hold or a live
+// transaction. Only the cluster's safe point ever rolls a live transaction back.
+//
 // No step waits for clients to learn the new safe point, which they cache for ten seconds. A store
 // refuses reads before the time up to which it has deleted.
 //

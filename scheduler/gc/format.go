@@ -18,14 +18,17 @@ type stored struct {
 
 // load reads the state in one atomic read.
 func load(ctx context.Context, kv storage.KV) (s stored, err error) {
-	items, err := kv.Range(ctx, storage.GCHoldPrefix, storage.GCPointsPath+"\x00", 0)
+	items, err := kv.Range(ctx, storage.GCHoldPrefix, storage.GCKeyspacesPath+"\x00", 0)
 	if err != nil {
 		return stored{}, err
 	}
 	for _, it := range items {
-		if it.Key == storage.GCPointsPath {
+		switch it.Key {
+		case storage.GCPointsPath:
 			s.revision, err = it.Revision, json.Unmarshal(it.Value, &s.Points)
-		} else {
+		case storage.GCKeyspacesPath:
+			err = json.Unmarshal(it.Value, &s.Keyspaces)
+		default:
 			var h safepoint.Hold
 			if err = json.Unmarshal(it.Value, &h); err == nil && holdPath(h) != it.Key {
 				return stored{}, &storage.Corrupt{Key: it.Key, What: "holds " + h.String()}
@@ -50,6 +53,9 @@ func (s *stored) replace(next *safepoint.State) storage.Txn {
 	ops := []storage.Op{
 		storage.Put(storage.GCPointsPath, encode(next.Points)),
 		storage.Put(storage.SafePointPath, strconv.AppendUint(nil, next.Txn, 10)),
+	}
+	if !slices.Equal(s.Keyspaces, next.Keyspaces) {
+		ops = append(ops, storage.Put(storage.GCKeyspacesPath, encode(next.Keyspaces)))
 	}
 	kept := make(map[string]bool)
 	for _, h := range next.Holds {

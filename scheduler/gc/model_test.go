@@ -24,6 +24,9 @@ func TestModel(t *testing.T) {
 				w.duringPass = func() { w.act(fmt.Sprint("in pass ", w.passes), seed%2 == 0) }
 				for range 150 {
 					w.act("between passes", seed%2 == 0)
+					if seed%3 != 0 {
+						w.changeHistories()
+					}
 					w.disturb()
 				}
 				w.faults, w.duringPass = 0, func() {}
@@ -32,6 +35,11 @@ func TestModel(t *testing.T) {
 				w.pass(2 * interval)
 				require.Empty(t, w.locks)
 				require.Greater(t, w.durable.CollectPoint(), w.ago(life+2*interval))
+				for id, k := range w.keyspaces {
+					if k.Life != 0 {
+						require.Greater(t, w.points[id], w.ago(k.Life+2*interval))
+					}
+				}
 				require.Zero(t, w.status().Failures)
 			})
 		})
@@ -58,6 +66,16 @@ func (w *world) act(client string, clientsAdvance bool) {
 		if clientsAdvance {
 			_ = w.advance(w.ago(within(life)))
 		}
+	}
+}
+
+// changeHistories sometimes changes the settings of a keyspace, or compacts.
+func (w *world) changeHistories() {
+	switch r := w.Rand(); r.IntN(6) {
+	case 0:
+		w.shorten(r.IntN(len(w.keyspaces)), time.Duration(r.IntN(4))*4*time.Minute, r.IntN(2) == 0)
+	case 1:
+		w.uncompacted = max(w.uncompacted, w.ago(time.Duration(r.IntN(20))*time.Minute))
 	}
 }
 

@@ -73,6 +73,10 @@ type schedule struct {
 	tried time.Time     // when the last round ended
 	pause time.Duration // after tried; 0 if that round left nothing to do
 	gc    uint64        // the GC safe point when that round began
+
+	// These are like last and owed, for the safe points of keyspaces.
+	keyspacesLast time.Time
+	keyspacesOwed bool
 }
 
 // Run runs rounds until ctx ends.
@@ -81,6 +85,7 @@ func (c *Collector) Run(ctx context.Context) {
 	if last := c.Points().LastRound; last != 0 {
 		s.last = safepoint.Time(last)
 	}
+	s.keyspacesLast = s.last
 	for stopped := false; !stopped; {
 		asleep, wake := context.WithCancel(ctx)
 		stopped = ctx.Err() != nil
@@ -110,30 +115,49 @@ func (c *Collector) step(ctx context.Context, s *schedule, requested bool) error
 	// Distances are absolute, so that a clock that steps back does not stop the rounds.
 	now, points := c.o.Env.Now(), c.Points()
 	s.owed = s.owed || requested || c.o.Enabled && now.Sub(s.last).Abs() >= c.o.Interval
+	s.keyspacesOwed = s.keyspacesOwed || s.owed || c.o.Enabled && now.Sub(s.keyspacesLast).Abs() >= c.keyspaceInterval()
 	failing := c.Progress().Failures > 0
 	rested := now.Sub(s.tried).Abs() >= s.pause
 	switch {
 	case requested:
 	case failing && !rested:
 		return nil
-	case !failing && !s.owed && !(points.AwaitsLocks() && (rested || points.GC > s.gc)):
+	case !failing && !s.keyspacesOwed && !(points.AwaitsLocks() && (rested || points.GC > s.gc)):
 		return nil
 	}
 	c.began()
-	err := c.round(ctx, s.owed)
+	err := c.runOwed(ctx, s, now)
 	if ctx.Err() != nil {
 		return errStopped
 	}
 	c.ended(err)
-	if err == nil && s.owed {
-		s.last, s.owed = now, false
-	}
 	s.tried, s.gc = c.o.Env.Now(), points.GC
 	s.pause = backoff.Double(s.pause, tick, min(maxPause, c.o.Interval))
 	if err == nil && !c.Points().AwaitsLocks() {
 		s.pause = 0
 	}
 	return err
+}
+
+// runOwed runs the cluster's part of a round, the keyspaces' part, or both. The second is due more
+// often. It then leaves the cluster's safe point alone, whose every move makes the stores scan.
+func (c *Collector) runOwed(ctx context.Context, s *schedule, now time.Time) error {
+	if s.owed || !s.keyspacesOwed || c.Points().AwaitsLocks() {
+		if err := c.round(ctx, s.owed); err != nil {
+			return err
+		}
+	}
+	if s.owed {
+		s.last, s.owed = now, false
+	}
+
+	if s.keyspacesOwed {
+		if err := c.advanceKeyspaces(ctx); err != nil {
+			return err
+		}
+		s.keyspacesLast, s.keyspacesOwed = now, false
+	}
+	return nil
 }
 
 // settle writes the state if the last write has an unknown outcome. It also stores when the

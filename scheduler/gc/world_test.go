@@ -54,6 +54,12 @@ type world struct {
 	holds   map[string]safepoint.Hold // those that their owners may rely on
 	asked   uint64                    // the largest safe point that a client has asked for
 	durable safepoint.Points
+
+	keyspaces   [3]gc.Keyspace // by id
+	uncompacted uint64
+	unreadable  bool      // the compacted revision
+	givenUp     [3]uint64 // by the earlier settings of each keyspace
+	points      [3]uint64 // the durable safe points of the keyspaces
 }
 
 // inWorld runs test as a task of a new world.
@@ -62,6 +68,9 @@ func inWorld(t *testing.T, seed uint64, test func(w *world)) {
 		Coroutines: env.NewCoroutines(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), seed), Memory: storage.NewMemory(), t: t,
 		settings: gc.Settings{Enabled: true, Life: life, Interval: interval},
 		stop:     func() {}, duringPass: func() {}, locks: make(map[uint64]bool), holds: make(map[string]safepoint.Hold),
+	}
+	for id := range w.keyspaces {
+		w.keyspaces[id].ID = uint32(id)
 	}
 	defer w.Close()
 	require.NoError(t, w.Run(func() {
@@ -79,6 +88,7 @@ func (w *world) lead() {
 	c, err := gc.Open(ctx, gc.Options{
 		Settings: w.settings, KV: storage.Guarded(w, storage.Cond{Key: storage.LeaderPath, Revision: revision}),
 		Timestamp: func(context.Context) (uint64, error) { return w.now(), nil }, EndLocks: w.endLocks,
+		Keyspaces: func() []gc.Keyspace { return slices.Clone(w.keyspaces[:]) }, Uncompacted: w.readUncompacted,
 		Transactional: func() bool { return !w.raw }, Env: w, Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(w.t, err)
@@ -153,6 +163,7 @@ func (w *world) check() {
 		require.False(t, alive && !w.overdue(start) && p.Txn > max(start, w.asked), "the safe point has passed a live transaction")
 	}
 	w.durable = p
+	w.checkKeyspaces()
 }
 
 func (w *world) overdue(start uint64) bool {

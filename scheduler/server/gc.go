@@ -1,15 +1,19 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/internal/etcdhistory"
 	"github.com/flotillakv/flotilla/scheduler/internal/gcservice"
 	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -22,9 +26,65 @@ func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collec
 	return gc.Open(ctx, gc.Options{
 		Settings: s.gcSettings(),
 		KV:       kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
+		Keyspaces: s.gcKeyspaces, Uncompacted: uncompacted(ender),
 		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
 		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
 	})
+}
+
+// gcKeyspaces returns none while the catalog is unknown, so that no history is shortened.
+func (s *Server) gcKeyspaces() (all []gc.Keyspace) {
+	keeper := s.keeper()
+	if keeper == nil {
+		return nil
+	}
+	x, err := keeper.Index()
+	if err != nil {
+		return nil
+	}
+
+	for i := range x.Keyspaces {
+		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled || k.State == keyspace.Disabled {
+			h := k.History()
+			all = append(all, gc.Keyspace{ID: k.ID, Name: k.Name, Life: h.LifeTime, FollowCompaction: h.FollowCompaction})
+		}
+	}
+	return all
+}
+
+// keepsBound implements cluster.Options.KeepsBound.
+//
+// A merge takes the later of two floors. So the regions of a dropped prefix keyspace stay apart
+// while its safe point is ahead, or their neighbours would reject reads within gc.life-time.
+func (t *term) keepsBound(bound []byte) string {
+	why := t.catalog.KeepsBound(bound)
+	x, err := t.catalog.Index()
+	if why != "" || err != nil {
+		return why
+	}
+
+	for i := range x.Keyspaces {
+		k := &x.Keyspaces[i]
+		if k.State != keyspace.Tombstone || k.V2() || !t.gc.IsAhead(k.ID) {
+			continue
+		}
+		if r := keyspace.PrefixRange(k.Prefix); bytes.Equal(bound, x.Bound(r.Start)) || bytes.Equal(bound, x.Bound(r.End)) {
+			return "a dropped keyspace with a shorter history began or ended between them"
+		}
+	}
+	return ""
+}
+
+func uncompacted(ender *locks.Ender) func(context.Context, uint32) (uint64, error) {
+	return func(ctx context.Context, id uint32) (needed uint64, err error) {
+		err = ender.WithClient(ctx, func(ctx context.Context, c *client.Client) error {
+			return c.View(ctx, func(tx *client.Tx) (err error) {
+				needed, err = etcdhistory.Uncompacted(ctx, tx, id)
+				return err
+			})
+		})
+		return needed, err
+	}
 }
 
 func (s *Server) gcService() *gcservice.Service {

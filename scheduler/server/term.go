@@ -114,7 +114,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	model, err := cluster.Load(ctx, cluster.Options{
 		ID: s.ClusterID(), MaxReplicas: uint32(s.config.Replication.MaxReplicas),
 		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Transactional: s.becomeTransactional, Raising: s.markLevel,
-		Observer: feed.Observer(), KeepsBound: func(bound []byte) string { return t.catalog.KeepsBound(bound) },
+		Observer: feed.Observer(), KeepsBound: t.keepsBound,
 	})
 	if err != nil {
 		return nil, err

@@ -89,6 +89,10 @@ const (
 	GCHoldPrefix = root + "gc/hold/"
 	GCPointsPath = root + "gc/points"
 
+	// GCKeyspacesPath holds the safe points of keyspaces. It follows GCPointsPath, where the read of
+	// earlier releases ends, so they neither reject nor overwrite it.
+	GCKeyspacesPath = GCPointsPath + "/keyspaces"
+
 	// SafePointPath is where clients of TiKV look for the transaction safe point.
 	SafePointPath = "/tidb/store/gcworker/saved_safe_point"
 )

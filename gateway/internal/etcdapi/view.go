@@ -146,7 +146,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 	}
 
 	store := etcdstore.Open(etcdstore.Options{
-		Client: kv, Scheduler: s.o.Scheduler, LifeTime: s.schedulerPoller.gcLifeTime, Logger: e.log,
+		Client: kv, Scheduler: s.o.Scheduler, LifeTime: e.lifeTime, Logger: e.log,
 		CacheBytes: s.o.CacheBytes / len(s.o.Endpoints), Peers: s.peers,
 	})
 	open, end := context.WithCancel(s.ctx)
@@ -158,6 +158,17 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 
 	e.clusterID.Store(hashID(fmt.Sprint(o.ClusterID, "/", key.keyspaceID)))
 	return &binding{bindingKey: key, store: store, retire: func() { time.AfterFunc(retireDelay, end) }}, nil
+}
+
+// lifeTime returns how long the keyspace's versions live, or 0 while that is unknown.
+func (e *endpoint) lifeTime() time.Duration {
+	life := e.server.schedulerPoller.gcLifeTime()
+	if k := e.view.Load().keyspace; k != nil {
+		if own := k.History().LifeTime; own != 0 && (life == 0 || own < life) {
+			return own
+		}
+	}
+	return life
 }
 
 // publish puts a view in force, also for the calls that wait.

@@ -49,6 +49,11 @@ func (c *Client) SetQuota(ctx context.Context, name string, req QuotaRequest) (*
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/quota", req)
 }
 
+// SetHistory changes how long a keyspace keeps old versions. Those that it gives up are deleted soon.
+func (c *Client) SetHistory(ctx context.Context, name string, req HistoryRequest) (*Keyspace, json.RawMessage, error) {
+	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/history", req)
+}
+
 // Disable makes the stores refuse the requests to a keyspace. Its data is kept.
 func (c *Client) Disable(ctx context.Context, name string) (*Keyspace, json.RawMessage, error) {
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/disable", nil)

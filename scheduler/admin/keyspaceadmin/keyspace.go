@@ -35,6 +35,8 @@ type Keyspace struct {
 	Usage  Usage             `json:"usage"`
 	Config map[string]string `json:"config,omitempty"` // kept for PD's clients
 
+	History History `json:"history,omitzero"`
+
 	// Unconfirmed lists the stores that do not enforce the newest change yet. It is empty in a List.
 	Unconfirmed []uint64 `json:"unconfirmed_stores,omitempty"`
 }
@@ -46,6 +48,15 @@ func (k *Keyspace) Etcd() bool { return k.Config[keyspace.ConfigAPI] == keyspace
 type Quota struct {
 	Bytes    uint64 `json:"bytes"`    // of one replica, with old versions
 	Requests uint64 `json:"requests"` // in a second, on each store
+}
+
+// History says which old versions a keyspace gives up before the cluster does.
+type History struct {
+	// LifeTime, such as "15m0s", replaces a longer gc.life-time. Empty means the cluster's.
+	LifeTime string `json:"life_time,omitempty"`
+
+	// FollowCompaction lets Compact of etcd's API free the space of the compacted revisions.
+	FollowCompaction bool `json:"follow_compaction,omitempty"`
 }
 
 // Usage is the sum of what the regions of a keyspace have last reported.
@@ -85,6 +96,12 @@ type CreateRequest struct {
 type QuotaRequest struct {
 	Bytes    *uint64 `json:"bytes,omitempty"`
 	Requests *uint64 `json:"requests,omitempty"`
+}
+
+// HistoryRequest changes the settings of a History that are not nil.
+type HistoryRequest struct {
+	LifeTime         *string `json:"life_time,omitempty"` // "0" returns to the cluster's
+	FollowCompaction *bool   `json:"follow_compaction,omitempty"`
 }
 
 // DropRequest says how a keyspace is dropped.

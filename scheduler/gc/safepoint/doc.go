@@ -12,4 +12,7 @@
 //
 // Stores delete up to the smaller of the last two. Clients may move the first two, but never the
 // third, so no client can have a version deleted that a remaining lock depends on.
+//
+// A keyspace may have a later safe point of its own, a [KeyspacePoint]. Only rounds move it, and
+// only after they have ended the locks, so one time does the work of all three.
 package safepoint

@@ -57,6 +57,7 @@ func (s *State) Spare(r Round, start uint64) {
 func (s *State) Finish(r Round) {
 	s.GC = max(s.GC, min(r.Wanted, s.Txn, s.LocksEnded+1))
 	s.LastRound = r.Now
+	s.forgetKeyspaces()
 }
 
 // Blocker is what keeps collection back. Since is when it began to do so, and Expires is when it

@@ -8,13 +8,16 @@ import (
 )
 
 // State is all that garbage collection remembers. The zero value is that of a new cluster. The
-// methods never change the elements of Holds, so a copy of a State is independent.
+// methods never change the elements of its slices, so a copy of a State is independent.
 type State struct {
 	Points
 	Holds []Hold // sorted by compareHolds
+
+	Keyspaces []KeyspacePoint // sorted by id
 }
 
-// Points is the part of a State beside its holds. All fields are timestamps; 0 means none.
+// Points is the part of a State that concerns the whole cluster, beside its holds.
+// All fields are timestamps; 0 means none.
 type Points struct {
 	Txn        uint64 `json:"txn_safe_point"`
 	GC         uint64 `json:"gc_safe_point"`

@@ -223,6 +223,9 @@ func describe(before, after *keyspace.Keyspace) string {
 		return "is " + strings.ToLower(string(after.State))
 	case after.Quota != before.Quota:
 		return fmt.Sprintf("has a quota of %d bytes and %d requests a second (0 is no limit)", after.Quota.Bytes, after.Quota.Requests)
+	case after.History() != before.History():
+		h := after.History()
+		return fmt.Sprintf("has a life time of %v (0s is the cluster's), and follow-compaction is %t", h.LifeTime, h.FollowCompaction)
 	case !maps.Equal(after.Config, before.Config):
 		return "has a new configuration"
 	}

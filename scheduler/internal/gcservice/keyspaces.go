@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
@@ -47,6 +48,23 @@ func holdName(id uint32, name string) string {
 		return name
 	}
 	return holdPrefix(id) + name
+}
+
+// backupHoldPrefix begins the names of the holds of backups and chains, in every release.
+const backupHoldPrefix = "backup-"
+
+// keyspacePointFor returns the latest safe point among the keyspaces that a hold is known to be
+// for, or 0. A backup counts for all of them: after a rejection its job starts again at the present,
+// and otherwise it would keep retrying reads that the stores reject.
+//
+// Other holds may be meant for a neighbour, whose history must not depend on these keyspaces.
+func (r request) keyspacePointFor(name string) (latest uint64) {
+	for _, k := range r.state.Keyspaces {
+		if strings.HasPrefix(name, backupHoldPrefix) || strings.HasPrefix(name, holdPrefix(k.ID)) {
+			latest = max(latest, k.At)
+		}
+	}
+	return latest
 }
 
 // GetGCSafePointV2 is GetGCSafePoint for a keyspace.

@@ -17,7 +17,7 @@ import (
 // A refusal fails the whole call: clients of 2022 ignore an error in the header of these responses,
 // and would rely on a service safe point that was never stored.
 
-// GetGCSafePoint also tells stores the collect point.
+// GetGCSafePoint also tells stores the collect points.
 func (s *Service) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRequest) (*pdpb.GetGCSafePointResponse, error) {
 	model, c, err := s.Term(req.Header)
 	if err != nil {
@@ -30,6 +30,14 @@ func (s *Service) GetGCSafePoint(_ context.Context, req *pdpb.GetGCSafePointRequ
 	p := c.Points()
 	resp := &pdpb.GetGCSafePointResponse{Header: s.Header(), SafePoint: p.GC}
 	extpb.GetGCSafePointResponse(resp).AddCollectPoint(p.CollectPoint())
+
+	var pairs []uint64
+	for _, k := range c.KeyspacePoints() {
+		pairs = append(pairs, uint64(k.ID), k.CollectPoint())
+	}
+	if len(pairs) > 0 {
+		extpb.GetGCSafePointResponse(resp).AddKeyspaceCollectPoints(pairs)
+	}
 	return resp, nil
 }
 
@@ -57,6 +65,11 @@ func (s *Service) UpdateServiceGCSafePoint(ctx context.Context, req *pdpb.Update
 			if h.At == r.state.Txn {
 				resp.ServiceId, resp.TTL = []byte(h.Name), toSeconds(h.TTL(r.now))
 			}
+		}
+
+		// Otherwise the minimum stays the cluster's, because callers may move the safe point to it.
+		if passed := r.keyspacePointFor(string(req.ServiceId)); req.TTL > 0 && req.SafePoint < passed {
+			resp.MinSafePoint = max(resp.MinSafePoint, passed)
 		}
 		return nil
 	})

@@ -94,6 +94,10 @@ func (r request) hold(kind safepoint.Kind, name string, at uint64, ttl time.Dura
 	if err := r.checkRoom(h); err != nil {
 		return safepoint.Hold{}, err
 	}
+	if passed := r.keyspacePointFor(name); at < passed {
+		return safepoint.Hold{}, safepoint.Refuse(safepoint.TooLate,
+			"%v is behind the safe point %d of a keyspace with a shorter history: older versions may be deleted already", &h, passed)
+	}
 	return r.state.SetHold(r.now, h, ttl)
 }
 

@@ -94,7 +94,12 @@ func (s Service) PDSetConfig(ctx context.Context, name string, req PDConfig) (*P
 	if len(req.Preconditions) > 0 {
 		return nil, invalidf("Flotilla does not check preconditions: send the change without them")
 	}
-	k, err := s.load(name)
+
+	// PD's clients cannot load a prefix keyspace, but restores set its history through this route.
+	_, k, err := s.named(name)
+	if err != nil || k.V2() {
+		k, err = s.load(name)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -52,7 +52,8 @@ func gcRun(con *command.Console, f *clusterFlags) *cobra.Command {
 		Short: "Run a round of garbage collection now",
 		Long: `Run a round of garbage collection now, and wait until it ends.
 
-Like every round, it keeps the versions that are needed to read within gc.life-time.`,
+Like every round, it keeps the versions that are needed to read within gc.life-time, or within
+a keyspace's shorter history.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
@@ -107,6 +108,9 @@ keeps its time.`,
 				h, raw, err := api.Hold(ctx, req)
 				if err != nil {
 					return err
+				}
+				if h.Warning != "" {
+					con.Notef("%s", h.Warning)
 				}
 				return con.PrintResult(&f.Format, raw, func() { fmt.Fprintf(con.Out, "set %s; expires: %s\n", holdLine(h), expiry(h)) })
 			})

@@ -39,6 +39,9 @@ func printGC(w io.Writer, s *admin.GC) {
 	for _, t := range s.Stuck {
 		fmt.Fprintf(w, "cannot be ended:  transaction %s\n", lockedKeyText(t.Start, t.Key))
 	}
+	for _, k := range s.Keyspaces {
+		printKeyspaceGC(w, &k)
+	}
 	if len(s.Holds) == 0 {
 		return
 	}
@@ -48,6 +51,17 @@ func printGC(w io.Writer, s *admin.GC) {
 		t.AppendRow(table.Row{h.Name, h.Kind, command.WallTime(h.At.Time), command.WallTime(h.Since), holder(&h), expiry(&h)})
 	}
 	t.Render()
+}
+
+func printKeyspaceGC(w io.Writer, k *admin.KeyspaceGC) {
+	life := k.LifeTime
+	if k.FollowCompaction {
+		life += ", or until they are compacted"
+	}
+	fmt.Fprintf(w, "\nkeyspace:         %s\nlife of versions: %s\nsafe point:       %s\n", k.Name, life, momentText(k.SafePoint))
+	if k.HeldBy != nil {
+		fmt.Fprintf(w, "held by:          %s\n", holdLine(k.HeldBy))
+	}
 }
 
 func lockedKeyText(start admin.Moment, key []byte) string {

@@ -159,7 +159,7 @@ func (e *exporter) hold(ctx context.Context, cluster bulk.Cluster) (at client.Ti
 	case err == nil:
 		return hold.At, hold.Release, nil
 	case command.ExitCode(err) == command.ExitDenied:
-		e.con.Notef("you may not hold back garbage collection, so the export fails if it takes longer than gc.life-time")
+		e.con.Notef("you may not hold back garbage collection, so the export fails if it takes longer than gc.life-time or the keyspace's history")
 		return cmp.Or(at, now), func(context.Context) {}, nil
 	case errors.Is(err, client.ErrTooOld):
 		err = command.Advise(err, "a later --at; flotilla gc show prints the safe point")

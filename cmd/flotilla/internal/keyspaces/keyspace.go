@@ -46,7 +46,7 @@ permissions, and can be dropped as a whole. See docs/run/keyspaces.md.`,
 	}
 	p.Add(c)
 	c.AddCommand(p.create(), p.list(), p.acceptLoss())
-	for _, sub := range []*cobra.Command{p.show(), p.quota(), p.disable(), p.enable(), p.drop(), p.restartHistory(), p.upgrade()} {
+	for _, sub := range []*cobra.Command{p.show(), p.quota(), p.history(), p.disable(), p.enable(), p.drop(), p.restartHistory(), p.upgrade()} {
 		sub.Args, sub.ValidArgsFunction = oneName, p.completeName
 		c.AddCommand(sub)
 	}

@@ -68,6 +68,9 @@ func (p *commands) printDetails(k *keyspaceadmin.Keyspace) {
 	line("reads", fmt.Sprintf("%.0f requests/s, %s/s", k.Usage.Reads, size(uint64(k.Usage.BytesRead))))
 	line("writes", fmt.Sprintf("%.0f requests/s, %s/s", k.Usage.Writes, size(uint64(k.Usage.BytesWritten))))
 	line("quota", quotaOf(k))
+	if k.History != (keyspaceadmin.History{}) {
+		line("history", historyOf(k))
+	}
 	for _, name := range slices.Sorted(maps.Keys(k.Config)) {
 		line("config", command.AsTyped(name)+"="+command.AsTyped(k.Config[name]))
 	}

@@ -60,7 +60,11 @@ func checkConfig(config map[string]string) error {
 	case size > MaxConfigBytes:
 		return invalidf("the keyspace's configuration has %d bytes, and the limit is %d", size, MaxConfigBytes)
 	case config["gc_management_type"] == "keyspace_level":
-		return invalidf("all keyspaces share one safe point: leave out gc_management_type=keyspace_level")
+		return invalidf("clients of all keyspaces share one safe point: leave out gc_management_type=keyspace_level, " +
+			"and see flotilla keyspace history")
+	}
+	if _, err := keyspace.ParseHistory(config); err != nil {
+		return invalidf("%v", err)
 	}
 	return nil
 }
