@@ -163,7 +163,7 @@ gateway-chaos: build ## histories through two gateways under 15 rounds of faults
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestGatewaysUnderChaos -gateway-rounds 15 $(CHAOS_FLAGS)
 
 .PHONY: txn-chaos
-txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, beside range deletions and a faulty reader, half of them with collection, checked for isolation (25 minutes)
+txn-chaos: build ## 30 histories of at least 5,000 transactions under the faults of chaos, in all modes and commit protocols, beside range deletions and a faulty reader, most with collection, some in keyspaces of different histories, checked for isolation (25 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/cluster -run TestTransactionsUnderChaos -histories 30 $(CHAOS_FLAGS)
 
 .PHONY: crash

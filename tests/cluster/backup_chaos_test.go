@@ -37,7 +37,8 @@ func bankValue(balance int) []byte { return fmt.Appendf(nil, "%-200d", balance) 
 func balanceOf(value []byte) (int, error) { return strconv.Atoi(strings.TrimSpace(string(value))) }
 
 // TestBackupUnderChaos backs up a bank under the faults and orders of TestChaos, while versions live
-// for one second. Each backup takes at least five seconds. Restored on one store of the other engine,
+// for one second in a keyspace with half of the accounts, and for three elsewhere.
+// Each backup takes at least five seconds. Restored on one store of the other engine,
 // it must have every account and the right total. So must the last one after a restore under the faults.
 // Every other backup is compared with a second replica.
 func TestBackupUnderChaos(t *testing.T) {
@@ -45,7 +46,8 @@ func TestBackupUnderChaos(t *testing.T) {
 		t.Skip("needs -backups; make chaos and make backup set it")
 	}
 	t.Parallel()
-	s := newBankStage(t)
+	s := newBankStage(t, "3s")
+	s.addShortKeyspaces(t, shortKeyspace{"short", "account/0", "1s"})
 	transfers, stopTellers := openBank(t, s, bankAccounts)
 	orders := orderBank(t, s, bankAccounts)
 
@@ -85,10 +87,10 @@ func TestBackupUnderChaos(t *testing.T) {
 	auditBackups(t, dir, ids)
 }
 
-// newBankStage starts the cluster of TestChaos, with versions that live for one second.
-func newBankStage(t *testing.T) *stage {
+// newBankStage starts the cluster of TestChaos, with versions that live for a short time.
+func newBankStage(t *testing.T, life string) *stage {
 	o := chaosCluster()
-	o.Dir, o.Env = t.TempDir(), []string{"FLOTILLA_GC_LIFE_TIME=1s", "FLOTILLA_GC_RUN_INTERVAL=300ms", "FLOTILLA_GC_POLL_INTERVAL=" + storePoll.String()}
+	o.Dir, o.Env = t.TempDir(), []string{"FLOTILLA_GC_LIFE_TIME=" + life, "FLOTILLA_GC_RUN_INTERVAL=300ms", "FLOTILLA_GC_POLL_INTERVAL=" + storePoll.String()}
 	return newStage(t, o, *seed)
 }
 

@@ -94,6 +94,12 @@ func runHistory(t *testing.T, seed uint64, mode txnMode, sum *txnTotals) {
 		}
 	}
 	check(t, s.Split(within(t, 30*time.Second), first...))
+	if mode.keyspaces {
+		s.addShortKeyspaces(t, historyKeyspaces...)
+		for _, k := range historyKeyspaces {
+			s.runUntilAccepted(t, "access", "grant", "reader", "read", "--keyspace", k.name)
+		}
+	}
 	kv := dial(t, s.Cluster, client.Options{})
 	clients := startTxnClients(t, s, mode, keys)
 	neighbours := startTxnNeighbours(t, s, s.addReader(t, certificates))

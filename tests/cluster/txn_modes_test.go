@@ -18,17 +18,25 @@ import (
 
 // txnMode is how the transactions of a history commit, and whether old versions go meanwhile.
 type txnMode struct {
-	protocol client.Protocol
-	collects bool
+	protocol  client.Protocol
+	collects  bool
+	keyspaces bool // most keys are in historyKeyspaces
 }
 
 // txnModes take turns.
 var txnModes = []txnMode{
-	{client.OnePhase, true}, {client.AsyncCommit, true}, {client.TwoPhases, true},
-	{client.OnePhase, false}, {client.AsyncCommit, false}, {client.TwoPhases, false},
+	{client.OnePhase, true, false}, {client.AsyncCommit, true, false}, {client.TwoPhases, true, false},
+	{client.OnePhase, false, false}, {client.AsyncCommit, false, false}, {client.TwoPhases, false, false},
+	{client.OnePhase, true, true}, {client.AsyncCommit, true, true}, {client.TwoPhases, true, true},
 }
 
+// historyKeyspaces have shorter histories than the other keys. Transactions span all of them.
+var historyKeyspaces = []shortKeyspace{{"short", "txn/0", "2s"}, {"medium", "txn/12", "4s"}}
+
 func (m txnMode) String() string {
+	if m.keyspaces {
+		return fmt.Sprintf("%v-keyspaces", m.protocol)
+	}
 	if m.collects {
 		return fmt.Sprintf("%v-collected", m.protocol)
 	}
@@ -43,7 +51,11 @@ func (m txnMode) env() []string {
 	if !m.collects {
 		return nil
 	}
-	return []string{"FLOTILLA_GC_LIFE_TIME=2s", "FLOTILLA_GC_RUN_INTERVAL=500ms", "FLOTILLA_GC_POLL_INTERVAL=" + storePoll.String()}
+	life := "2s"
+	if m.keyspaces {
+		life = "10s"
+	}
+	return []string{"FLOTILLA_GC_LIFE_TIME=" + life, "FLOTILLA_GC_RUN_INTERVAL=500ms", "FLOTILLA_GC_POLL_INTERVAL=" + storePoll.String()}
 }
 
 // requireUsed checks that the stores have served the protocols of the mode and no others.

@@ -25,7 +25,6 @@ import (
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
-	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // deletedPrefixes lie before and after the keys of a history, so range deletions meet both primary
@@ -53,13 +52,8 @@ type txnNeighbours struct {
 // addReader turns permissions on, and returns the certificate of a user who may only read.
 func (s *stage) addReader(t *testing.T, certificates authority.Dir) *security.TLS {
 	check(t, certificates.Add("reader", authority.Client, nil, time.Hour))
-	ctx := within(t, time.Minute)
-	for _, args := range [][]string{{"access", "grant", "reader", "read", "--outside"}, {"access", "enable", "--yes"}} {
-		check(t, process.Poll(ctx, 200*time.Millisecond, func() error { // until all stores have reported
-			_, err := s.Run(ctx, args...)
-			return err
-		}))
-	}
+	s.runUntilAccepted(t, "access", "grant", "reader", "read", "--outside")
+	s.runUntilAccepted(t, "access", "enable", "--yes")
 	return new(certificates.Config("reader"))
 }
 

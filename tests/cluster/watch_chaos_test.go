@@ -30,7 +30,7 @@ func TestWatchUnderChaos(t *testing.T) {
 		t.Skip("needs -watch; make chaos sets it")
 	}
 	t.Parallel()
-	s := newBankStage(t)
+	s := newBankStage(t, "1s")
 	transfers, stopTellers := openBank(t, s, watchedAccounts)
 	pd, err := scheduler.New(within(t, 30*time.Second), s.Endpoints(), scheduler.Options{})
 	check(t, err)
