@@ -45,7 +45,7 @@ func NewCursor(view engine.Snapshot, lower, upper []byte, at uint64, back bool) 
 	return c
 }
 
-// Close releases the iterators.
+// Close releases the iterators. If it finds damage among the deleted keys, Err returns that.
 func (c *Cursor) Close() error {
 	c.endRun(minRunKeys) // also after a deadline has passed, so that the next attempt gets further
 	c.reportRuns()
@@ -130,7 +130,7 @@ func (c *Cursor) newestForward() bool {
 func (c *Cursor) leave() {
 	c.found = false
 	for steps := range nearSteps {
-		if (steps == fewVersions || c.runs.followsRun) && c.leaveByRun() {
+		if (steps == fewVersions || c.runs.blind > 0) && c.leaveByRun() {
 			return
 		}
 		c.valid = c.it.Next()

@@ -11,8 +11,15 @@ const (
 	// minRunKeys deleted keys in a row cost more than a seek, and are worth remembering.
 	minRunKeys = 8
 
-	// maxUnverifiedRuns limits the runs that a cursor holds.
+	// New runs are verified together, which also checks all rows between them. To leave out a known
+	// run, which may be very long, a cursor verifies before it skips that. But a verification has a
+	// high fixed cost on Badger, so a cursor does that only maxEarlyReports times.
 	maxUnverifiedRuns = 256
+	maxEarlyReports   = 4
+
+	// After a cursor has met a run, it seeks past the runs behind so many live keys without looking at
+	// their rows first. It must look again then, because writes leave runs that have no rows.
+	blindSkips = 16
 )
 
 // DeletedRun is the encoded keys in [From, To). The newest version of each is a deletion at or
@@ -44,8 +51,9 @@ type runTracker struct {
 	keys       int
 	since      uint64
 
-	followsRun bool         // the cursor has skipped a run directly before its last live key
-	unverified []DeletedRun // found since it last skipped
+	blind      int // what is left of blindSkips
+	unverified []DeletedRun
+	reports    int
 }
 
 // NewSkippingCursor is like NewCursor, but the cursor may omit keys whose version is a deletion.
@@ -113,8 +121,11 @@ func (c *Cursor) skipRun(from, atLeast []byte) (skipped bool) {
 	}
 
 	c.endRun(1) // however few keys lie before the run, they have cost this seek
-	c.reportRuns()
-	r.start, r.followsRun = end, true
+	if r.reports < maxEarlyReports {
+		c.reportRuns()
+	}
+
+	r.start, r.blind = end, blindSkips
 	c.found, c.valid = false, len(end) > 0 && c.it.Seek(end)
 	return true
 }
@@ -122,8 +133,14 @@ func (c *Cursor) skipRun(from, atLeast []byte) (skipped bool) {
 // leaveByRun skips the older versions of a live key together with the run that follows it.
 func (c *Cursor) leaveByRun() (skipped bool) {
 	r := &c.runs
-	r.followsRun = false
-	return r.known != nil && r.keys == 0 && c.skipRun(r.start, r.start)
+	blind := r.blind
+	r.blind = 0
+
+	skipped = r.known != nil && r.keys == 0 && c.skipRun(r.start, r.start)
+	if skipped && blind > 0 {
+		r.blind = blind - 1
+	}
+	return skipped
 }
 
 // endRun makes a run of the deleted keys that the cursor has just passed, if there are enough.
@@ -151,6 +168,7 @@ func (c *Cursor) reportRuns() {
 		return
 	}
 	c.runs.unverified = runs[:0]
+	c.runs.reports++
 
 	lowest, highest := runs[0], runs[len(runs)-1]
 	if c.back {

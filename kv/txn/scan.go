@@ -133,11 +133,16 @@ type scanner struct {
 	bytes   int    // of the keys and values in pairs
 }
 
-func (w *scanner) run(from, to []byte) ([]Pair, error) {
+func (w *scanner) run(from, to []byte) (pairs []Pair, err error) {
 	locks := w.view.lockedKeys(&w.read, from, to, w.scan.Reverse)
 	defer locks.close()
 	versions := w.cursor(from, to)
-	defer func() { _ = versions.Close() }() // the reads have reported their errors
+	defer func() {
+		_ = versions.Close() // the reads have reported their errors
+		if err == nil && versions.Err() != nil {
+			pairs, err = nil, versions.Err()
+		}
+	}()
 
 	locked, err := locks.next()
 	var key []byte // of the next version, nil after the last

@@ -1,4 +1,4 @@
-package keyspaces_test
+package keyspaces
 
 import (
 	"context"

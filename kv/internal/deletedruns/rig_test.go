@@ -116,7 +116,7 @@ func (r *rig) churn(from, to int) {
 
 // scan returns the first keys at a time, and how often the engine's iterators have moved for them.
 func (r *rig) scan(at uint64, limit uint32, reverse bool) (keys [][]byte, moves int) {
-	r.reads.moves = 0
+	r.reads.moves, r.reads.seeks, r.reads.verifications = 0, 0, 0
 	pairs, err := r.skipping.Scan(r.t.Context(), r.ref, txn.Read{At: at}, txn.Scan{Limit: limit, Reverse: reverse})
 	require.NoError(r.t, err)
 	for _, p := range pairs {
@@ -128,10 +128,10 @@ func (r *rig) scan(at uint64, limit uint32, reverse bool) (keys [][]byte, moves 
 // observed is an engine that counts the moves of its iterators, and can let them fail.
 type observed struct {
 	engine.Engine
-	moves     int
-	failAt    int    // the move that fails; 0 means none
-	damaged   bool   // engine.Verify fails
-	afterView func() // runs once, when the next view has been taken
+	moves, seeks, verifications int
+	failAt                      int    // the move that fails; 0 means none
+	damaged                     bool   // engine.Verify fails
+	afterView                   func() // runs once, when the next view has been taken
 }
 
 func (o *observed) Snapshot() engine.Snapshot {
@@ -151,8 +151,11 @@ type observedView struct {
 var errUnreadable = &engine.Corrupt{Where: "the test", What: "a block is damaged"}
 
 func (v observedView) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator {
-	if o.Verify && v.of.damaged {
-		return engine.BrokenIterator(errUnreadable)
+	if o.Verify {
+		v.of.verifications++
+		if v.of.damaged {
+			return engine.BrokenIterator(errUnreadable)
+		}
 	}
 	return &observedIterator{Iterator: v.Snapshot.Iterator(cf, o), of: v.of}
 }
@@ -169,9 +172,13 @@ func (it *observedIterator) move() bool {
 	return !it.failed
 }
 
-func (it *observedIterator) First() bool          { return it.move() && it.Iterator.First() }
-func (it *observedIterator) Next() bool           { return it.move() && it.Iterator.Next() }
-func (it *observedIterator) Seek(key []byte) bool { return it.move() && it.Iterator.Seek(key) }
+func (it *observedIterator) First() bool { return it.move() && it.Iterator.First() }
+func (it *observedIterator) Next() bool  { return it.move() && it.Iterator.Next() }
+
+func (it *observedIterator) Seek(key []byte) bool {
+	it.of.seeks++
+	return it.move() && it.Iterator.Seek(key)
+}
 
 func (it *observedIterator) Err() error {
 	if it.failed {

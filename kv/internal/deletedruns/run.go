@@ -41,8 +41,9 @@ type run struct {
 	oldest uint64 // the earliest since of the runs that it was joined from
 	added  uint64 // Table.additions when its latest part entered the table
 
-	// cuts is how many more writes may divide the run. It begins as the number of deleted keys, so
-	// keeping a run never costs the writes much more than finding it again would cost a scan.
+	// cuts is how many more writes in a row may divide the run, each in a part that the one before has
+	// left. It begins as the number of deleted keys. So keys that are appended behind a short run soon
+	// end it, and a long one, which is costly to find again, stays.
 	cuts int
 
 	used atomic.Bool // a scan has skipped it since evict last came by

@@ -11,9 +11,11 @@ const (
 	// scans only skip runs.
 	maxAddingScans = 32
 
-	// These limit the memory of the keys that one scan collects.
-	maxFoundBytes   = 512 << 10
-	maxChangedBytes = 256 << 10
+	maxFoundBytes = 512 << 10 // of one scan
+
+	// maxChangedBytes limits the changed keys that all scans together note, as does the table's own limit.
+	maxChangedBytes = 8 << 20
+	spanOverhead    = 32
 )
 
 // Scan is one scan's access to a table. It implements mvcc.DeletedRuns, and belongs to one goroutine.
@@ -61,6 +63,7 @@ func (s *Scan) End() {
 
 	i := slices.Index(t.scans, s)
 	t.scans = slices.Delete(t.scans, i, i+1)
+	defer func() { t.changedBytes -= s.changedBytes }()
 	if s.found == nil {
 		return
 	}
@@ -107,14 +110,17 @@ func (s *Scan) noteChange(c change) {
 }
 
 func (s *Scan) noteKeys(keys span) {
-	if s.changedBytes >= maxChangedBytes {
+	t := s.table
+	if len(s.changed) > 0 && t.changedBytes >= min(t.limit, maxChangedBytes) {
 		last := &s.changed[len(s.changed)-1]
 		*last = last.hull(keys)
 		return
 	}
 
 	s.changed = append(s.changed, keys)
-	s.changedBytes += len(keys.from) + len(keys.to)
+	size := spanOverhead + max(len(keys.from), len(keys.to)) // the bounds of one key share their memory
+	s.changedBytes += size
+	t.changedBytes += size
 }
 
 // Skip implements mvcc.DeletedRuns.

@@ -76,6 +76,51 @@ func TestScanSeeksFromOneLiveKeyToTheNext(t *testing.T) {
 	})
 }
 
+// A verification on Badger looks at all tables.
+func TestScatteredDeletionsShareVerifications(t *testing.T) {
+	forEachDirection(t, func(r *rig, reverse bool) {
+		r.churn(0, 2000)
+		r.scan(r.now, 1, reverse)
+		for i := 5; i < 2000; i += 10 {
+			r.churn(i, i+1)
+		}
+
+		r.scan(r.now, 1, reverse)
+		require.Less(r.t, r.reads.verifications, 10)
+		_, moves := r.scan(r.now, 1, reverse)
+		require.Less(r.t, moves, 10)
+	})
+}
+
+func TestRefilledRangeIsReadWithoutSeeks(t *testing.T) {
+	forEachDirection(t, func(r *rig, reverse bool) {
+		r.churn(0, 1000)
+		r.scan(r.now, 1, reverse)
+		r.commit(mvcc.Put, 0, 1)
+		r.commit(mvcc.Put, 20, 1000)
+
+		found, _ := r.scan(r.now, 1000, reverse)
+		require.Len(r.t, found, 981)
+		require.Less(r.t, r.reads.seeks, 20)
+	})
+}
+
+func TestLongScanKeepsItsRunsUnderScatteredWrites(t *testing.T) {
+	forEachDirection(t, func(r *rig, reverse bool) {
+		r.churn(1, 1000)
+		r.reads.afterView = func() {
+			for range 4000 {
+				r.commit(mvcc.Put, 0, 1)
+				r.commit(mvcc.Put, 1000, 1001)
+			}
+		}
+		r.scan(r.now, 2, reverse)
+
+		_, moves := r.scan(r.now, 2, reverse)
+		require.Less(r.t, moves, 100)
+	})
+}
+
 func TestInterruptedScansMakeProgress(t *testing.T) {
 	forEachDirection(t, func(r *rig, reverse bool) {
 		r.churn(0, 1000)
@@ -115,14 +160,15 @@ func TestDamagedRangeIsNotRemembered(t *testing.T) {
 	forEachDirection(t, func(r *rig, reverse bool) {
 		r.churn(0, 100)
 		r.reads.damaged = true
-		r.scan(r.now, 1, reverse)
+		_, err := r.skipping.Scan(r.t.Context(), r.ref, txn.Read{At: r.now}, txn.Scan{Limit: 1, Reverse: reverse})
+		require.ErrorIs(r.t, err, errUnreadable)
 		require.Zero(r.t, r.table.Bytes())
 	})
 }
 
 func TestManyWritesDuringAScanAreNotSkipped(t *testing.T) {
 	forEachDirection(t, func(r *rig, reverse bool) {
-		const keys = 10_000 // more than a scan notes one by one
+		const keys = 20_000 // more than a scan notes one by one
 		r.churn(0, 100)
 		r.churn(3*keys, 3*keys+100)
 		r.reads.afterView = func() {

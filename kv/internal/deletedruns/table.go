@@ -17,7 +17,9 @@ type Table struct {
 	evictFrom string // where evict continues
 
 	changes []change // that the engine is carrying out
-	scans   []*Scan  // that may add runs, the oldest first
+	scans   []*Scan  // that may add runs
+
+	changedBytes int // of those scans
 }
 
 // entry repeats the start of its run, so that a lookup allocates nothing.
