@@ -29,7 +29,8 @@ func TestTheCacheGrowsWithTheLimit(t *testing.T) {
 		config.Storage.Engine, config.Storage.DataDir = c.engine, t.TempDir()
 		config.Storage.MemoryLimit, config.Storage.CacheSize = c.limit*mib, c.set*mib
 		s := config.settle()
-		require.EqualValues(t, c.cache, config.Storage.CacheSize/mib, "%+v", c)
+		require.EqualValues(t, c.cache, (int64(config.Storage.CacheSize)+s.loan)/mib, "%+v", c)
+		require.LessOrEqual(t, config.Storage.CacheSize/mib, max(32, c.set), "a copy of the printed size must not fix the loan")
 		require.Equal(t, c.answer, s.largestAnswer()/mib, "%+v", c)
 		require.NoError(t, config.Validate())
 	}

@@ -80,7 +80,7 @@ type StorageConfig struct {
 	// restart replays up to that much of the Raft log. 0 derives it from storage.memory-limit.
 	MemtableSize quantity.Size `toml:"memtable-size"`
 	// CacheSize is the size of pebble's block cache; Badger has none. 0 derives it from
-	// storage.memory-limit, and lets it shrink while the store needs the memory.
+	// storage.memory-limit, and lets it borrow spare memory in addition.
 	CacheSize quantity.Size `toml:"cache-size"`
 	// ReserveSpace is the disk space that the store keeps free. With less free space it rejects
 	// writes and still serves reads. 0 disables the check, so that a full disk stops the store.

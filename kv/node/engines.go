@@ -60,7 +60,7 @@ func (n *Node) openEngine() (engine.Engine, error) {
 		})
 	case Pebble:
 		return pebbledb.Open(dir, pebbledb.Options{
-			Logger: n.log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize), OnFatal: n.fail,
+			Logger: n.log, MemtableBytes: int64(c.MemtableSize), CacheBytes: int64(c.CacheSize) + n.memory.loan, OnFatal: n.fail,
 			OpenFiles: pebbleFiles(), FS: fs, CacheWithheld: n.cacheWithheld,
 		})
 	}

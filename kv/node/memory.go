@@ -122,7 +122,7 @@ func (c *Config) settle() shares {
 		c.Storage.MemoryLimit = DefaultMemoryLimit(c, 1)
 	}
 	s := c.shares()
-	c.Storage.MemtableSize, c.Storage.CacheSize = quantity.Size(s.memtable), quantity.Size(s.cache+s.loan)
+	c.Storage.MemtableSize, c.Storage.CacheSize = quantity.Size(s.memtable), quantity.Size(s.cache)
 	c.RaftLog.CacheSize = quantity.Size(s.logCache)
 	c.RaftStore.PeerPendingBytes, c.RaftStore.StorePendingBytes = quantity.Size(s.peer), quantity.Size(s.writes)
 	return s
