@@ -115,16 +115,21 @@ func TestADroppedKeyspaceDoesNotPassItsFloorToANeighbour(t *testing.T) {
 	c, ctx := startCollected(t, testcluster.Stores(1)), t.Context()
 	c.SplitTxn()
 	c.PrefixKeyspace("short", []byte("short/"))
-	c.shorten("short")
+	id := c.shorten("short").ID
 	c.RunGC()
 
 	keyspaces := keyspaceadmin.New(c.api)
-	_, _, err := keyspaces.Drop(ctx, "short", keyspaceadmin.DropRequest{Now: true})
-	require.NoError(t, err)
-	wait.Until(t, "the keyspace is gone", func() bool {
-		list, _, err := keyspaces.List(ctx)
-		return err == nil && len(list.Keyspaces) == 0
-	})
+	drop := func(names ...string) {
+		for _, name := range names {
+			_, _, err := keyspaces.Drop(ctx, name, keyspaceadmin.DropRequest{Now: true})
+			require.NoError(t, err)
+		}
+		wait.Until(t, "the keyspaces are gone", func() bool {
+			list, _, err := keyspaces.List(ctx)
+			return err == nil && len(list.Keyspaces) == 0
+		})
+	}
+	drop("short")
 
 	pd, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
 	require.NoError(t, err)
@@ -142,6 +147,17 @@ func TestADroppedKeyspaceDoesNotPassItsFloorToANeighbour(t *testing.T) {
 		return strings.Contains(fmt.Sprint(err), "a dropped keyspace with a shorter history")
 	}
 	wait.Until(t, "the merge is rejected", keptApart)
+
+	others := make([]string, 16)
+	for i := range others {
+		others[i] = fmt.Sprintf("z%02d", i)
+		c.PrefixKeyspace(others[i], []byte(others[i]))
+	}
+	drop(others...)
+	catalog, err := pd.Catalog(ctx)
+	require.NoError(t, err)
+	require.Nil(t, catalog.WithID(id), "later tombstones have replaced the keyspace's")
+	require.True(t, keptApart())
 
 	c.Advance(4 * time.Hour)
 	c.RunGC()

@@ -29,11 +29,11 @@ func (h *handler) withKeyspaces(do keyspaceRoute) http.HandlerFunc {
 }
 
 func (h *handler) setHistory(s keyspaces, ctx context.Context, name string, req keyspaceadmin.HistoryRequest) (*keyspaceadmin.Keyspace, error) {
-	c := h.GC()
-	if c == nil {
+	c, ender := h.GC(), h.ender()
+	if c == nil || ender == nil {
 		return nil, errNotLeading
 	}
-	return s.SetHistory(ctx, name, req, c.Settings().Life)
+	return s.SetHistory(ctx, name, req, c.Settings().Life, ender)
 }
 
 func listKeyspaces(s keyspaces, _ *http.Request) (any, error) { return s.List() }

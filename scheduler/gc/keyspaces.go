@@ -1,7 +1,9 @@
 package gc
 
 import (
+	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"time"
@@ -17,6 +19,8 @@ const compactedLife = 5 * time.Minute
 type Keyspace struct {
 	ID               uint32
 	Name             string
+	Prefix           string        // empty for a keyspace of API V2
+	Etcd             bool          // it has etcd's API
 	Life             time.Duration // 0 means the cluster's
 	FollowCompaction bool
 }
@@ -32,10 +36,17 @@ func (c *Collector) KeyspacePoints() []safepoint.KeyspacePoint {
 	return slices.Clone(c.current().Keyspaces)
 }
 
-// IsAhead reports whether stores may delete more in a keyspace than elsewhere. It does not block.
-func (c *Collector) IsAhead(keyspace uint32) bool {
+// PrefixesAhead returns the prefixes of the prefix keyspaces, dropped or not, in which stores may
+// delete more than elsewhere. It does not block.
+func (c *Collector) PrefixesAhead() (prefixes [][]byte) {
 	s := c.current()
-	return s.Keyspace(keyspace).CollectPoint() > s.CollectPoint()
+	for _, k := range s.Keyspaces {
+		prefix, _ := hex.DecodeString(k.HexPrefix) // goalsOf has encoded it
+		if len(prefix) > 0 && k.CollectPoint() > s.CollectPoint() {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return prefixes
 }
 
 // keyspaceInterval returns half of the shortest history, or Forever if no keyspace has its own.
@@ -98,7 +109,9 @@ func (c *Collector) goalsOf(ctx context.Context, keyspaces []Keyspace) (goals []
 
 	for _, k := range keyspaces {
 		var wanted uint64
-		if k.Life != 0 {
+		if err := c.checkLife(ctx, k); err != nil {
+			unread = cmp.Or(unread, err)
+		} else if k.Life != 0 {
 			wanted = ago(k.Life)
 		}
 		if k.FollowCompaction {
@@ -109,10 +122,19 @@ func (c *Collector) goalsOf(ctx context.Context, keyspaces []Keyspace) (goals []
 			}
 		}
 		if wanted > ago(c.o.Life) {
-			goals = append(goals, safepoint.KeyspacePoint{ID: k.ID, Wanted: wanted})
+			goals = append(goals, safepoint.KeyspacePoint{ID: k.ID, HexPrefix: hex.EncodeToString([]byte(k.Prefix)), Wanted: wanted})
 		}
 	}
 	return goals, unread
+}
+
+// checkLife runs in every round, because a life time can also come with a keyspace's
+// configuration, before the keyspace has any rows to check.
+func (c *Collector) checkLife(ctx context.Context, k Keyspace) error {
+	if !k.Etcd || k.Life == 0 {
+		return nil
+	}
+	return c.o.CheckLife(ctx, k)
 }
 
 // unchanged returns the goals of the keyspaces whose settings are still the same. A pass can take

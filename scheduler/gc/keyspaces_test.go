@@ -63,6 +63,7 @@ func (w *world) keyspaceBlocker(id uint32) *safepoint.Blocker {
 
 func TestAKeyspaceHasRoundsOfItsOwn(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
+		w.keyspaces[1].Prefix = "\xff/"
 		w.lead()
 		w.shorten(1, time.Minute, false)
 		w.pass(interval - time.Minute)
@@ -73,7 +74,7 @@ func TestAKeyspaceHasRoundsOfItsOwn(t *testing.T) {
 		w.shorten(1, 0, false)
 		w.lead()
 		w.pass(2 * interval)
-		require.True(t, w.c.IsAhead(1), "the deleted versions do not come back")
+		require.Equal(t, [][]byte{{0xff, '/'}}, w.c.PrefixesAhead(), "the deleted versions do not come back")
 		w.pass(life)
 		require.Empty(t, w.c.KeyspacePoints())
 	})

@@ -26,7 +26,7 @@ func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collec
 	return gc.Open(ctx, gc.Options{
 		Settings: s.gcSettings(),
 		KV:       kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
-		Keyspaces: s.gcKeyspaces, Uncompacted: uncompacted(ender),
+		Keyspaces: s.gcKeyspaces, Uncompacted: uncompacted(ender), CheckLife: checkLife(ender),
 		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
 		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
 	})
@@ -46,7 +46,10 @@ func (s *Server) gcKeyspaces() (all []gc.Keyspace) {
 	for i := range x.Keyspaces {
 		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled || k.State == keyspace.Disabled {
 			h := k.History()
-			all = append(all, gc.Keyspace{ID: k.ID, Name: k.Name, Life: h.LifeTime, FollowCompaction: h.FollowCompaction})
+			all = append(all, gc.Keyspace{
+				ID: k.ID, Name: k.Name, Prefix: string(k.Prefix), Etcd: k.Etcd(),
+				Life: h.LifeTime, FollowCompaction: h.FollowCompaction,
+			})
 		}
 	}
 	return all
@@ -63,16 +66,20 @@ func (t *term) keepsBound(bound []byte) string {
 		return why
 	}
 
-	for i := range x.Keyspaces {
-		k := &x.Keyspaces[i]
-		if k.State != keyspace.Tombstone || k.V2() || !t.gc.IsAhead(k.ID) {
-			continue
-		}
-		if r := keyspace.PrefixRange(k.Prefix); bytes.Equal(bound, x.Bound(r.Start)) || bytes.Equal(bound, x.Bound(r.End)) {
+	for _, prefix := range t.gc.PrefixesAhead() {
+		if r := keyspace.PrefixRange(prefix); bytes.Equal(bound, x.Bound(r.Start)) || bytes.Equal(bound, x.Bound(r.End)) {
 			return "a dropped keyspace with a shorter history began or ended between them"
 		}
 	}
 	return ""
+}
+
+func checkLife(ender *locks.Ender) func(context.Context, gc.Keyspace) error {
+	return func(ctx context.Context, k gc.Keyspace) error {
+		return ender.WithClient(ctx, func(ctx context.Context, c *client.Client) error {
+			return etcdhistory.CheckLifeTime(ctx, c, k.ID, k.Name)
+		})
+	}
 }
 
 func uncompacted(ender *locks.Ender) func(context.Context, uint32) (uint64, error) {

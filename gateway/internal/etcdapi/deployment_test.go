@@ -46,6 +46,13 @@ func deployAdvertising(t *testing.T, addr string) *deployment {
 }
 
 func deployWithoutGateways(t *testing.T) *deployment {
+	d := deployWithoutUpgrade(t)
+	_, err := etcdstore.Upgrade(d.ctx, d.kv)
+	require.NoError(t, err)
+	return d
+}
+
+func deployWithoutUpgrade(t *testing.T) *deployment {
 	const name = "etcd"
 	d := &deployment{t: t, ctx: t.Context(), cluster: testcluster.Start(t, testcluster.Stores(1))}
 
@@ -60,8 +67,6 @@ func deployWithoutGateways(t *testing.T) *deployment {
 	})
 	d.kv = d.cluster.Keyspace(name)
 	require.NoError(t, etcdstore.Create(d.ctx, d.kv))
-	_, err := etcdstore.Upgrade(d.ctx, d.kv)
-	require.NoError(t, err)
 	return d
 }
 

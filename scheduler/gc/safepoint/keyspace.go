@@ -12,6 +12,10 @@ type KeyspacePoint struct {
 	ID uint32 `json:"id"`
 	At uint64 `json:"safe_point"` // only grows; all earlier locks of the cluster were ended
 
+	// HexPrefix is the prefix of a prefix keyspace, which the catalog may forget after a drop. It is
+	// hexadecimal, because a string of JSON cannot hold arbitrary bytes.
+	HexPrefix string `json:"prefix,omitempty"`
+
 	// Wanted is the last round's goal, and Spared the start of the oldest live transaction that it
 	// found, or 0. They only explain At.
 	Wanted uint64 `json:"wanted"`
