@@ -23,8 +23,8 @@ type Hold struct {
 }
 
 // Hold holds at, or the present time if at is 0. The name appears in flotilla gc show, and must be
-// unique. If at is no longer readable, the error matches client.ErrTooOld. The caller must call
-// Release or Leave.
+// unique. If the scheduler rejects at as too old (see Renew), the error matches client.ErrTooOld.
+// The caller must call Release or Leave.
 func (c Cluster) Hold(ctx context.Context, name string, at client.Timestamp, ttl time.Duration) (*Hold, error) {
 	h := &Hold{At: at, cluster: c, name: name, ttl: ttl, stopped: make(chan struct{})}
 	if err := h.take(ctx); err != nil {
@@ -55,7 +55,9 @@ func (h *Hold) take(ctx context.Context) (err error) {
 	return err
 }
 
-// Renew extends the hold now. If it succeeds, the safe point has never passed At.
+// Renew extends the hold now. If it succeeds, the cluster's safe point has never passed At.
+// That of a keyspace may have passed it before the hold began, unless the hold is a backup's.
+// The scheduler's CollectPoints shows whether it has.
 func (h *Hold) Renew(ctx context.Context) error {
 	return Retry(ctx, func() error {
 		oldest, err := h.cluster.Scheduler.UpdateServiceSafePoint(ctx, h.name, uint64(h.At), h.ttl)

@@ -106,6 +106,11 @@ func (e *exporter) run(ctx context.Context, cluster bulk.Cluster, path string) (
 			return err
 		}
 		defer release(ctx)
+
+		// This follows the hold, which keeps the safe points from passing the time afterwards.
+		if err := bulk.Retry(ctx, func() error { return e.checkHistories(ctx, cluster, at) }); err != nil {
+			return err
+		}
 		result.At = uint64(at)
 	}
 	write := func(out io.Writer) error {
@@ -162,7 +167,7 @@ func (e *exporter) hold(ctx context.Context, cluster bulk.Cluster) (at client.Ti
 		e.con.Notef("you may not hold back garbage collection, so the export fails if it takes longer than gc.life-time or the keyspace's history")
 		return cmp.Or(at, now), func(context.Context) {}, nil
 	case errors.Is(err, client.ErrTooOld):
-		err = command.Advise(err, "a later --at; flotilla gc show prints the safe point")
+		err = command.Advise(err, laterTimeAdvice)
 	}
 	return 0, nil, err
 }
