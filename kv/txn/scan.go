@@ -8,7 +8,6 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -58,10 +57,11 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 		ref = onLeader(ref) // it ignores locks, and only the leader has surely applied their commits
 	}
 
-	var runs *deletedruns.Scan
-	if kv.deletedRuns != nil && !s.Verify { // a copy must depend on nothing but the verified rows
-		runs = kv.deletedRuns.Begin(encodeBound(lower), encodeBound(upper), r.At, kv.recentTime(r.At))
-		defer runs.End()
+	var runs mvcc.DeletedRuns
+	if kv.beginScan != nil && !s.Verify { // a copy must depend on nothing but the verified rows
+		var end func()
+		runs, end = kv.beginScan(encodeBound(lower), encodeBound(upper), r.At, kv.recentTime(r.At))
+		defer end()
 	}
 
 	v, err := kv.viewOfRange(ctx, ref, r.At, lower, upper)
@@ -123,7 +123,7 @@ type scanner struct {
 	view *View
 	read Read
 	scan Scan
-	runs *deletedruns.Scan // may be nil
+	runs mvcc.DeletedRuns // may be nil
 
 	skipped uint64
 	pairs   []Pair

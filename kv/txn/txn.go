@@ -12,9 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend"
-	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/latch"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -30,8 +30,10 @@ type Options struct {
 	AnswerBytes int
 	Locks       *memlock.Table // follows the lock family of the backend's engine
 
-	// DeletedRuns follows the backend's engine too. If it is nil, scans read every deleted key.
-	DeletedRuns *deletedruns.Table
+	// BeginScan returns the runs of deleted keys for a scan of the encoded keys in [from, to) at a
+	// timestamp. now is a recent one. It is called before the scan takes its view, and end after the
+	// scan. If it is nil, scans read every deleted key.
+	BeginScan func(from, to []byte, at, now uint64) (runs mvcc.DeletedRuns, end func())
 
 	// KeepsHead selects the encoded keys for which scans with Heads must be cheap. It may be nil.
 	KeepsHead func(key []byte) bool
@@ -90,8 +92,8 @@ type KV struct {
 	writers writers
 	steps   Steps
 
-	deletedRuns *deletedruns.Table    // may be nil
-	keepsHead   func(key []byte) bool // likewise
+	beginScan func(from, to []byte, at, now uint64) (mvcc.DeletedRuns, func()) // may be nil
+	keepsHead func(key []byte) bool                                            // likewise
 
 	largestAnswer int // for a Read with AnySize
 
@@ -134,7 +136,7 @@ func New(b backend.Backend, o Options) *KV {
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines,
-		deletedRuns: o.DeletedRuns, keepsHead: o.KeepsHead,
+		beginScan: o.BeginScan, keepsHead: o.KeepsHead,
 	}
 	if o.Closed != nil {
 		kv.closed = closedtime.New(*o.Closed, commits{kv})

@@ -74,7 +74,7 @@ func newRig(t *testing.T, e engine.Engine, limit int) *rig {
 	}))
 
 	r.serve(local.WholeRange(1, 2, 3))
-	r.skipping = txn.New(&r.backends[0], txn.Options{Locks: locks, DeletedRuns: r.table})
+	r.skipping = txn.New(&r.backends[0], txn.Options{Locks: locks, BeginScan: r.table.Begin})
 	r.plain = txn.New(&r.backends[1], txn.Options{Locks: locks})
 	return r
 }

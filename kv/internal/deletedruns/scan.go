@@ -37,8 +37,8 @@ type Scan struct {
 }
 
 // Begin starts a scan of the encoded keys in [from, to) at a timestamp. now is a recent timestamp.
-// The caller must take its view afterwards, and must call End.
-func (t *Table) Begin(from, to []byte, at, now uint64) *Scan {
+// The caller must take its view afterwards, and must call end.
+func (t *Table) Begin(from, to []byte, at, now uint64) (_ mvcc.DeletedRuns, end func()) {
 	s := &Scan{table: t, keys: span{string(from), string(to)}, at: at, now: now}
 
 	t.mu.Lock()
@@ -48,11 +48,11 @@ func (t *Table) Begin(from, to []byte, at, now uint64) *Scan {
 	if s.adds {
 		t.scans = append(t.scans, s)
 	}
-	return s
+	return s, s.end
 }
 
-// End adds the runs that the scan has found to the table.
-func (s *Scan) End() {
+// end adds the runs that the scan has found to the table.
+func (s *Scan) end() {
 	if !s.adds {
 		return
 	}

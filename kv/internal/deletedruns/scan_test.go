@@ -235,8 +235,8 @@ func TestConcurrentScansFindTheLiveKey(t *testing.T) {
 
 // countLive may be called from any goroutine.
 func (r *rig) countLive(reverse bool) (live int) {
-	scan := r.table.Begin(nil, nil, txn.Newest, txn.Newest)
-	defer scan.End()
+	scan, end := r.table.Begin(nil, nil, txn.Newest, txn.Newest)
+	defer end()
 	view := r.engine.Snapshot()
 	defer view.Close()
 
