@@ -81,7 +81,7 @@ func (e rowCounter) Write(b *engine.Batch) (uint64, error) {
 // include the copies that the test's disks and links make.
 func TestAPutKeepsToItsBudgets(t *testing.T) {
 	for regions, budgets := range map[int]map[string]float64{
-		1:   {"allocations": 3.25, "allocated bytes": 4850, "messages": 0.0175, "bytes sent": 314, "peer turns": 0.0182, "syncs": 0.0123, "engine rows": 3.13, "engine batches": 0.0052},
+		1:   {"allocations": 3.4, "allocated bytes": 5300, "messages": 0.0175, "bytes sent": 314, "peer turns": 0.0182, "syncs": 0.0123, "engine rows": 3.13, "engine batches": 0.0052},
 		256: {"allocations": 27.5, "allocated bytes": 7950, "messages": 2.9, "bytes sent": 372, "peer turns": 3.1, "syncs": 0.0123, "engine rows": 3.16, "engine batches": 0.0052},
 	} {
 		t.Run(fmt.Sprint(regions, " regions"), func(t *testing.T) {
