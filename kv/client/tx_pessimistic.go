@@ -115,7 +115,12 @@ func (l *locker) lockSome(ctx context.Context, b *batch, to int, reads bool) (ta
 			return bytes.Equal(key, e.Locked.GetKey()) || bytes.Equal(key, e.Conflict.GetKey())
 		})
 	}
-	return 1, l.lockOne(ctx, b.items[0].key, reads)
+
+	key := b.items[0].key
+	if err = l.lockOne(ctx, key, reads); err != nil && ctx.Err() != nil {
+		l.tx.client.resolveLater(ctx, key, l.tx.start)
+	}
+	return 1, err
 }
 
 // lockOne waits for the lock of a key, and passes it to granted.

@@ -35,6 +35,7 @@ func TestPessimisticStories(t *testing.T) {
 		"deadlock":          deadlock,
 		"optimistic writer": optimisticWriter,
 		"dead holder":       deadHolder,
+		"impatient waiters": impatientWaiters,
 		"primary cut off":   unreachablePrimary,
 		"lost response":     lostLockResponse,
 		"lock in doubt":     lockOfUnknownOutcome,
@@ -329,6 +330,32 @@ func deadHolder(t *testing.T, s *realStore) {
 	require.Zero(t, alive)
 	s.awaitNoLocks(t, "gone/")
 	s.requireNoRecords(t, "gone/primary", "gone/a", "gone/c")
+}
+
+// Every caller gives up before the store has ended its wait, and so never sees the lock in its way.
+func impatientWaiters(t *testing.T, s *realStore) {
+	const patience = 500 * time.Millisecond
+	c := s.relay(t, client.Options{})
+	tryLock := func(key string) error {
+		ctx, cancel := context.WithCancel(t.Context()) // without a deadline, like an HTTP request
+		defer cancel()
+		defer time.AfterFunc(patience, cancel).Stop()
+
+		return c.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error {
+			_, _, err := tx.GetForUpdate(ctx, []byte(key))
+			return err
+		})
+	}
+
+	holder := c.begin(t, pessimistic)
+	set(t, holder, lock(t, holder, "hurry/live")+"+", "hurry/live")
+	require.ErrorIs(t, tryLock("hurry/live"), context.Canceled)
+
+	s.abandon(t, "hurry/primary", "hurry/secondary")
+	for _, key := range []string{"hurry/secondary", "hurry/primary"} {
+		wait.NoError(t, "a lock of "+key, func() error { return tryLock(key) })
+	}
+	require.NoError(t, holder.Commit(t.Context()))
 }
 
 // A rollback record on a key that a lock has named as its primary key could pass for the outcome.

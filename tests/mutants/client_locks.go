@@ -19,6 +19,8 @@ var ClientLocks = []Mutant{
 		"\tdefer tx.releaseLater(ctx) // after a panic\n", ""},
 	{"client-forgets-unanswered", "a rollback skips a key whose lock request got no response", "kv/client/tx_pessimistic.go",
 		"\tif p.unanswered {\n", "\tif false {\n"},
+	{"client-leaves-dead-lock", "a waiter whose context ends never checks on the holder", "kv/client/tx_pessimistic.go",
+		"err != nil && ctx.Err() != nil {", "false {"},
 	{"client-waits-for-holder", "an optimistic commit waits for a pessimistic lock", "kv/client/tx_locks.go",
 		"case status.live && wire.IsPessimistic(held[0]):", "case false:"},
 	{"client-short-lock", "a lock's time to live ignores how long its transaction has waited", "kv/client/tx_pessimistic.go",
