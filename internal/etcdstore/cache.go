@@ -3,6 +3,8 @@ package etcdstore
 import (
 	"bytes"
 	"sync"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 // maxCacheShare keeps a large row from evicting more than this fraction of a cache.
@@ -65,7 +67,7 @@ func (c *rowCache) advance(base checkpoint, folded []*entry) {
 	for _, e := range folded {
 		for _, change := range e.changes {
 			row := string(change.row)
-			wanted := c.remove(row) || row[0] == keyPrefix && c.size+cachedSize(row, change.value) <= c.limit
+			wanted := c.remove(row) || row[0] == etcdrow.Key && c.size+cachedSize(row, change.value) <= c.limit
 			if wanted && change.value != nil {
 				c.put(row, change.value)
 			}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -139,7 +140,7 @@ func (s *Store) noteLeases(st *state, added []*entry, complete bool) {
 	for _, e := range added {
 		for _, c := range e.changes {
 			var id int64
-			if c.row[0] != leasePrefix || parseRowKey(c.row, &id) != nil {
+			if c.row[0] != etcdrow.Lease || parseRowKey(c.row, &id) != nil {
 				continue
 			}
 
@@ -165,7 +166,7 @@ func (s *Store) inheritLeases(ctx context.Context) error {
 	st := s.lastPublished()
 	clock := s.expiry.latestTime(st.base.at)
 	var leases []lease
-	err := st.scan(ctx, s.kv, client.Prefix(rowKey(leasePrefix)), func(_, value []byte) (more bool) {
+	err := st.scan(ctx, s.kv, client.Prefix(rowKey(etcdrow.Lease)), func(_, value []byte) (more bool) {
 		if l, err := decodeLease(value); err == nil && l.hasReserve(clock) {
 			leases = append(leases, l)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -12,7 +13,7 @@ import (
 //
 // It does nothing after Restart, because clients may have attached keys since.
 func DetachLeases(ctx context.Context, kv *client.Client) error {
-	for from := rowKey(boundPrefix); from != nil; {
+	for from := rowKey(etcdrow.Bound); from != nil; {
 		var next []byte
 		err := updateHistory(ctx, kv, func(tx *client.Tx, st *state) (err error) {
 			next = nil
@@ -50,7 +51,7 @@ func DetachLeases(ctx context.Context, kv *client.Client) error {
 // which follow them. It returns the row at which to continue, or nil.
 func detachSome(ctx context.Context, tx *client.Tx, from []byte) (next []byte, _ error) {
 	size := 0
-	for row, err := range tx.Range(ctx, client.Scan{From: from, To: rowKey(keyPrefix + 1)}) {
+	for row, err := range tx.Range(ctx, client.Scan{From: from, To: rowKey(etcdrow.Key + 1)}) {
 		if err != nil {
 			return nil, err
 		}
@@ -68,7 +69,7 @@ func detachSome(ctx context.Context, tx *client.Tx, from []byte) (next []byte, _
 
 // detach leaves a row that it cannot decode as it is.
 func detach(tx *client.Tx, row client.Pair) error {
-	if row.Key[0] == boundPrefix {
+	if row.Key[0] == etcdrow.Bound {
 		return tx.Delete(row.Key)
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -296,7 +297,7 @@ func (e *evaluation) account(bytes int) {
 // set changes a row. The first change of a key gives the request the next revision.
 func (e *evaluation) set(row, value, previous []byte) {
 	c := &change{row: row, value: value, previous: previous}
-	if row[0] == keyPrefix {
+	if row[0] == etcdrow.Key {
 		c.revision = e.began + 1
 		e.batch.revision = c.revision
 	}

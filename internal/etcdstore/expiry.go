@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -75,7 +76,7 @@ func (x *expiry) noteChanges(added []*entry, complete bool) {
 
 	for _, e := range added {
 		for _, c := range e.changes {
-			if c.row[0] == duePrefix && c.value != nil {
+			if c.row[0] == etcdrow.Due && c.value != nil {
 				l, _ := decodeLease(c.value) // the scan reports a damaged row
 				x.noteDeadline(l.deadline)
 			}
@@ -158,7 +159,7 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 
 	var damaged error
 	horizon := now + lookAhead.Milliseconds()
-	rows := client.Scan{From: rowKey(duePrefix, from), To: rowKey(duePrefix, horizon), Limit: 1}
+	rows := client.Scan{From: rowKey(etcdrow.Due, from), To: rowKey(etcdrow.Due, horizon), Limit: 1}
 	err = st.scan(ctx, s.kv, rows, func(_, value []byte) bool {
 		responded()
 

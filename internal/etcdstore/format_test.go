@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -34,20 +35,20 @@ func TestFormat(t *testing.T) {
 	require.NoError(t, putChanges(tx, []*entry{e}))
 	require.NoError(t, putFolded(tx, e))
 	require.NoError(t, putEntry(tx, e))
-	require.NoError(t, tx.Put(rowKey(historyPrefix), history{id: 1000, firstEvent: 6, origin: 3000}.encode()))
+	require.NoError(t, tx.Put(rowKey(etcdrow.History), history{id: 1000, firstEvent: 6, origin: 3000}.encode()))
 	require.NoError(t, tx.Commit(t.Context()))
 
 	golden := strings.Fields(string(must(os.ReadFile("testdata/format.golden"))))
 	require.Len(t, r.rows(), len(golden)/2)
 	for i, row := range r.rows() {
 		stored := client.Pair{Key: must(hex.DecodeString(golden[2*i])), Value: must(hex.DecodeString(golden[2*i+1]))}
-		if row.Key[0] == journalPrefix { // compression may differ between versions and platforms
+		if row.Key[0] == etcdrow.Journal { // compression may differ between versions and platforms
 			stored.Value = rowValue(must(new(partJoiner).add(stored)).encode(), 1)
 		}
 		require.Equal(t, stored, row)
 	}
 
-	require.ErrorIs(t, errorOf(decodeHistory([]byte{upgradedVersion + 1, 0, 0, 0})), errUnknownFormat)
+	require.ErrorIs(t, errorOf(decodeHistory([]byte{etcdrow.UpgradedVersion + 1, 0, 0, 0})), errUnknownFormat)
 }
 
 func FuzzEntry(f *testing.F) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -51,7 +52,7 @@ func (h history) checkServable(ctx context.Context, kv *client.Client) error {
 	}
 
 	// Each rejected write of the row may have left the record of a rollback.
-	versions, err := kv.History(ctx, rowKey(historyPrefix))
+	versions, err := kv.History(ctx, rowKey(etcdrow.History))
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (h history) checkServable(ctx context.Context, kv *client.Client) error {
 
 // expectHistory reads the history with a method of a transaction, and checks its id.
 func expectHistory(ctx context.Context, get func(context.Context, []byte) ([]byte, bool, error), id client.Timestamp) error {
-	value, _, err := get(ctx, rowKey(historyPrefix))
+	value, _, err := get(ctx, rowKey(etcdrow.History))
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func beginHistory(tx *client.Tx, st *state, h history, revision, compacted int64
 	h.id = tx.StartTS()
 	e := st.nextEntry(h.id)
 	e.history, e.to.revision, e.compacted = h.id, revision, compacted
-	return e, errors.Join(tx.Put(rowKey(historyPrefix), h.encode()), putEntry(tx, e))
+	return e, errors.Join(tx.Put(rowKey(etcdrow.History), h.encode()), putEntry(tx, e))
 }
 
 // beginFoldedHistory is like beginHistory, and discards the changes that are not folded.

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -72,8 +73,8 @@ func TestStoreNoticesThatItsRowsAreGone(t *testing.T) {
 	r := start(t)
 	s := r.manual()
 	s.put("k", "v")
-	must(deleteRows(t.Context(), r.kv, s.latest().base.history.id, nil, rowKey(historyPrefix)))
-	must(r.kv.Txn().Delete(t.Context(), rowKey(historyPrefix)))
+	must(deleteRows(t.Context(), r.kv, s.latest().base.history.id, nil, rowKey(etcdrow.History)))
+	must(r.kv.Txn().Delete(t.Context(), rowKey(etcdrow.History)))
 
 	require.ErrorIs(t, errorOf(s.Txn(t.Context(), create("other", "v"))), errNoHistory)
 	require.Empty(t, r.rows())

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -44,7 +45,7 @@ func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
 		return nil, err
 	}
 
-	if _, err := deleteRows(ctx, kv, i.history, rowKey(leasePrefix), rowKey(journalPrefix)); err != nil {
+	if _, err := deleteRows(ctx, kv, i.history, rowKey(etcdrow.Lease), rowKey(etcdrow.Journal)); err != nil {
 		return nil, err
 	}
 	return i, nil
@@ -52,7 +53,7 @@ func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
 
 func checkUnused(ctx context.Context, kv *client.Client, st *state) error {
 	used := st.revision != emptyRevision
-	err := st.scan(ctx, kv, client.Prefix(rowKey(leasePrefix)), func(_, _ []byte) (more bool) {
+	err := st.scan(ctx, kv, client.Prefix(rowKey(etcdrow.Lease)), func(_, _ []byte) (more bool) {
 		used = true
 		return false
 	})

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -12,7 +13,7 @@ import (
 const partBytes = 1 << 20
 
 // journalRow returns the key of the first row of the entry that follows p.
-func journalRow(p position) []byte { return rowKey(journalPrefix, p.revision, p.index, 0) }
+func journalRow(p position) []byte { return rowKey(etcdrow.Journal, p.revision, p.index, 0) }
 
 func putEntry(tx *client.Tx, e *entry) error { return putEncoded(tx, e.from, e.encode()) }
 
@@ -20,7 +21,7 @@ func putEntry(tx *client.Tx, e *entry) error { return putEncoded(tx, e.from, e.e
 func putEncoded(tx *client.Tx, from position, encoded []byte) error {
 	parts := slices.Collect(slices.Chunk(encoded, partBytes))
 	for i, part := range parts {
-		row := rowKey(journalPrefix, from.revision, from.index, int64(i))
+		row := rowKey(etcdrow.Journal, from.revision, from.index, int64(i))
 		if err := tx.Put(row, rowValue(part, int64(len(parts)))); err != nil {
 			return err
 		}
@@ -41,17 +42,17 @@ type journalReader struct {
 func (r *journalReader) entries(ctx context.Context, from position) iter.Seq2[*entry, error] {
 	return func(yield func(*entry, error) bool) {
 		var parts partJoiner
-		for row, err := range r.tx.Range(ctx, client.Scan{From: journalRow(from), To: rowKey(endPrefix)}) {
+		for row, err := range r.tx.Range(ctx, client.Scan{From: journalRow(from), To: rowKey(etcdrow.End)}) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
 
 			switch row.Key[0] {
-			case historyPrefix:
+			case etcdrow.History:
 				r.history = row.Value
 				continue
-			case turnPrefix:
+			case etcdrow.Turn:
 				r.claim = row.Value
 				continue
 			}
@@ -80,7 +81,7 @@ func (r *journalReader) entry(ctx context.Context, revision int64) (*entry, erro
 	}
 
 	var parts partJoiner
-	for row, err := range r.tx.Range(ctx, client.Scan{From: journalRow(from), To: rowKey(journalPrefix, revision)}) {
+	for row, err := range r.tx.Range(ctx, client.Scan{From: journalRow(from), To: rowKey(etcdrow.Journal, revision)}) {
 		if err != nil {
 			return nil, err
 		}
@@ -137,7 +138,7 @@ func (j *partJoiner) add(row client.Pair) (*entry, error) {
 // revision, if any has it. The result is zero if there is no such entry.
 func (r *journalReader) find(ctx context.Context, revision int64) (p position, _ error) {
 	last := client.Scan{
-		From: rowKey(journalPrefix), To: rowKey(journalPrefix, revision),
+		From: rowKey(etcdrow.Journal), To: rowKey(etcdrow.Journal, revision),
 		Reverse: true, KeyOnly: true, Limit: 1,
 	}
 	for row, err := range r.tx.Range(ctx, last) {

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	etcdlease "go.etcd.io/etcd/server/v3/lease"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/sequencerpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -35,9 +36,9 @@ type lease struct {
 func (l lease) exists() bool { return l.ttl != 0 }
 func (l lease) live() bool   { return l.deadline != 0 }
 
-func leaseRow(id int64) []byte             { return rowKey(leasePrefix, id) }
-func boundRow(id int64, key []byte) []byte { return append(rowKey(boundPrefix, id), key...) }
-func (l lease) dueRow() []byte             { return rowKey(duePrefix, l.deadline, l.id) }
+func leaseRow(id int64) []byte             { return rowKey(etcdrow.Lease, id) }
+func boundRow(id int64, key []byte) []byte { return append(rowKey(etcdrow.Bound, id), key...) }
+func (l lease) dueRow() []byte             { return rowKey(etcdrow.Due, l.deadline, l.id) }
 
 // boundValue is the value of the rows that list the keys of a lease.
 var boundValue = rowValue(nil)
@@ -181,7 +182,7 @@ func (s *Store) serveLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.
 		// The index of deadlines has this order, but also a deleted row for each renewal.
 		var leases []lease
 		clock := s.expiry.latestTime(e.state.base.at)
-		check(e.state.scan(ctx, s.kv, client.Prefix(rowKey(leasePrefix)), func(_, value []byte) bool {
+		check(e.state.scan(ctx, s.kv, client.Prefix(rowKey(etcdrow.Lease)), func(_, value []byte) bool {
 			l, err := decodeLease(value)
 			check(err)
 			e.account(rowOverhead)

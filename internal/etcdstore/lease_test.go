@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -108,7 +109,7 @@ func TestOverdueLease(t *testing.T) {
 	s.expireAll()
 	require.Zero(t, s.renew(id))
 	s.foldAll()
-	for _, prefix := range []byte{leasePrefix, duePrefix, boundPrefix, keyPrefix} {
+	for _, prefix := range []byte{etcdrow.Lease, etcdrow.Due, etcdrow.Bound, etcdrow.Key} {
 		require.Empty(t, r.rows(prefix))
 	}
 }
@@ -176,7 +177,7 @@ func TestRenewalsDoNotFillTheJournal(t *testing.T) {
 			s.renew(id)
 		}
 		s.foldAndTrim()
-		require.Len(t, r.rows(journalPrefix), 2)
+		require.Len(t, r.rows(etcdrow.Journal), 2)
 	}
 	require.Equal(t, []string{"2 k >v"}, describe(must(r.manual().eventsFrom(2))))
 }
@@ -198,7 +199,7 @@ func TestExpiryDoesNotHoldUpRoundsWithAnUnreadableKey(t *testing.T) {
 	holder := r.manual()
 	holder.fill(1, holder.grant(600))
 	holder.foldAll()
-	l := must(decodeLease(r.rows(leasePrefix)[0].Value))
+	l := must(decodeLease(r.rows(etcdrow.Lease)[0].Value))
 
 	s, loop := r.stepped(client.Options{})
 	holder.renew(l.id) // only the key is not in the tail

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -150,7 +151,7 @@ func suspend(ctx context.Context, kv *client.Client, tx *client.Tx, h history) e
 // releases do not serve either.
 func putSuspended(tx *client.Tx, h history) error {
 	h.id--
-	return tx.Put(rowKey(historyPrefix), h.encode())
+	return tx.Put(rowKey(etcdrow.History), h.encode())
 }
 
 // explainLoss replaces the errors that have a recovery as their likely cause.

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -48,7 +49,7 @@ func TestStoreDoesNotRepeatLostRevisions(t *testing.T) {
 		before := s.latest().position
 		lost := s.put("k", "v")
 		s.latest()
-		r.lose(journalRow(before), rowKey(historyPrefix))
+		r.lose(journalRow(before), rowKey(etcdrow.History))
 
 		later := r.manual()
 		for range c.writes {
@@ -71,7 +72,7 @@ func TestLossOfALargeEntryIsNoticedAfterAPause(t *testing.T) {
 
 	_, loop := r.stepped(client.Options{})
 	require.NoError(t, loop.rounds.round(t.Context()))
-	r.lose(journalRow(before), rowKey(historyPrefix))
+	r.lose(journalRow(before), rowKey(etcdrow.History))
 
 	loop.rounds.caughtUp = time.Now().Add(-time.Second)
 	require.ErrorIs(t, loop.rounds.round(t.Context()), errWentBack)
@@ -84,7 +85,7 @@ func TestNewStoreNoticesRowsAheadOfTheJournal(t *testing.T) {
 	s.put("k", "v")
 	s.foldAll()
 
-	r.lose(journalRow(before), rowKey(historyPrefix))
+	r.lose(journalRow(before), rowKey(etcdrow.History))
 	require.ErrorIs(t, errorOf(r.manual().Sync(t.Context())), errWentBack)
 }
 
@@ -107,7 +108,7 @@ func TestLeaseThatHasLostKeysIsRevoked(t *testing.T) {
 	s := r.manual()
 	s.putLeased(7, "held", "lost", "put again")
 	s.foldAll()
-	r.lose(keyRow([]byte("lost")), rowKey(journalPrefix))
+	r.lose(keyRow([]byte("lost")), rowKey(etcdrow.Journal))
 
 	s = r.manual()
 	s.put("put again", "without a lease")
@@ -115,5 +116,5 @@ func TestLeaseThatHasLostKeysIsRevoked(t *testing.T) {
 	require.Nil(t, s.get("held"))
 	require.NotNil(t, s.get("put again"))
 	s.foldAll()
-	require.Empty(t, r.rows(boundPrefix))
+	require.Empty(t, r.rows(etcdrow.Bound))
 }

@@ -39,20 +39,15 @@ func (s *Store) stateAt(ctx context.Context, st *state, revision int64) (*state,
 	}
 
 	err := s.readEntry(ctx, st, revision+1, func(e *entry) (err error) {
-		past, err = s.stateAfter(ctx, e)
+		past, err = s.rebuildPast(ctx, e, revision)
 		return err
 	})
-	if err != nil {
-		return nil, compactedIfCollected(err)
-	}
-
-	past = past.rewind(revision)
-	s.past.add(past)
-	return past, nil
+	return past, compactedIfCollected(err)
 }
 
-// stateAfter rebuilds the state that an entry has produced, from the snapshot that its writer had.
-func (s *Store) stateAfter(ctx context.Context, e *entry) (st *state, err error) {
+// rebuildPast returns the state of a revision, and keeps it. It reads the snapshot that the writer of
+// e had, which is the entry with the next revision.
+func (s *Store) rebuildPast(ctx context.Context, e *entry, revision int64) (st *state, err error) {
 	err = s.kv.ViewWith(ctx, client.ViewOptions{At: e.start}, func(tx *client.Tx) error {
 		base, err := readCheckpoint(ctx, tx)
 		if err == nil {
@@ -68,18 +63,27 @@ func (s *Store) stateAfter(ctx context.Context, e *entry) (st *state, err error)
 		return nil, errDamaged
 	}
 	st.apply(e)
+
+	st = st.rewind(revision)
+	s.past.add(st)
 	return st, nil
 }
 
-// readEntry is like readJournal, but reads only the first entry.
-func (s *Store) readEntry(ctx context.Context, st *state, revision int64, visit func(*entry) error) error {
+// viewJournal reads the journal at the base of st, where no later compaction has trimmed anything.
+func (s *Store) viewJournal(ctx context.Context, st *state, read func(*journalReader) error) error {
 	if err := s.readers.Acquire(ctx, 1); err != nil {
 		return err
 	}
 	defer s.readers.Release(1)
 
 	return s.kv.ViewWith(ctx, client.ViewOptions{At: st.base.at}, func(tx *client.Tx) error {
-		journal := journalReader{tx: tx}
+		return read(&journalReader{tx: tx})
+	})
+}
+
+// readEntry is like readJournal, but reads only the first entry.
+func (s *Store) readEntry(ctx context.Context, st *state, revision int64, visit func(*entry) error) error {
+	return s.viewJournal(ctx, st, func(journal *journalReader) error {
 		e, err := journal.entry(ctx, revision)
 		if err != nil {
 			return err
@@ -92,15 +96,9 @@ func (s *Store) readEntry(ctx context.Context, st *state, revision int64, visit 
 }
 
 // readJournal visits the entry that has a revision, and some following ones. The revision must
-// be folded in the base of st. It reads at that base, where no later compaction has trimmed anything.
+// be folded in the base of st.
 func (s *Store) readJournal(ctx context.Context, st *state, revision int64, visit func(*entry) (bool, error)) error {
-	if err := s.readers.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer s.readers.Release(1)
-
-	return s.kv.ViewWith(ctx, client.ViewOptions{At: st.base.at}, func(tx *client.Tx) error {
-		journal := journalReader{tx: tx}
+	return s.viewJournal(ctx, st, func(journal *journalReader) error {
 		from, err := journal.find(ctx, revision)
 		if err != nil {
 			return err

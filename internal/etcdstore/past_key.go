@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -27,7 +28,7 @@ func (e *evaluation) getAt(row []byte, revision int64) []byte {
 		return value
 	}
 
-	check(e.readStore(rowKey(journalPrefix), func(ctx context.Context) (err error) {
+	check(e.readStore(rowKey(etcdrow.Journal), func(ctx context.Context) (err error) {
 		value, err = e.store.getFolded(ctx, st, row, revision)
 		return compactedIfCollected(err)
 	}))
@@ -44,11 +45,15 @@ func unchangedSince(value []byte, revision int64) bool {
 
 // getFolded is getAt for a revision before the base of st.
 func (s *Store) getFolded(ctx context.Context, st *state, row []byte, revision int64) (value []byte, err error) {
-	if s.past.get(st.base.history.id, revision) == nil {
+	past := s.past.get(st.base.history.id, revision)
+	if past == nil {
 		var known bool
 		err := s.readEntry(ctx, st, revision+1, func(e *entry) (err error) {
 			if value, known = e.valueAt(row, revision); !known {
 				value, known, err = s.getAfterFold(ctx, st, e, row, revision)
+			}
+			if err == nil && !known {
+				past, err = s.rebuildPast(ctx, e, revision)
 			}
 			return err
 		})
@@ -57,10 +62,6 @@ func (s *Store) getFolded(ctx context.Context, st *state, row []byte, revision i
 		}
 	}
 
-	past, err := s.stateAt(ctx, st, revision)
-	if err != nil {
-		return nil, err
-	}
 	if value, changed := past.changed(row); changed {
 		return value, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -82,7 +83,7 @@ func (s *Store) journalHost(ctx context.Context) string {
 	if err != nil || s.scheduler == nil {
 		return ""
 	}
-	region, err := s.scheduler.GetRegion(ctx, mvcc.EncodeKey(slices.Concat(in.TxnPrefix, rowKey(historyPrefix))))
+	region, err := s.scheduler.GetRegion(ctx, mvcc.EncodeKey(slices.Concat(in.TxnPrefix, rowKey(etcdrow.History))))
 	if err != nil || region == nil {
 		return ""
 	}

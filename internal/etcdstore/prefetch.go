@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -88,7 +89,7 @@ func (e *evaluation) prefetch(named namedRows) error {
 // readStore runs a read that begins at a row. Rounds do not notice if that row's region is down, or
 // if this gateway cannot reach its leader.
 func (e *evaluation) readStore(row []byte, read func(context.Context) error) error {
-	if row[0] == leasePrefix {
+	if row[0] == etcdrow.Lease {
 		defer e.store.expiry.watchRead()()
 	}
 

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -43,7 +44,7 @@ func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
 	revision = e.checkRevision(revision)
 	at := e.state
 	if revision != at.revision {
-		check(e.readStore(rowKey(journalPrefix), func(ctx context.Context) (err error) {
+		check(e.readStore(rowKey(etcdrow.Journal), func(ctx context.Context) (err error) {
 			at, err = e.store.stateAt(ctx, e.state, revision)
 			return err
 		}))

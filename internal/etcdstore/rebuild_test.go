@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -61,7 +62,7 @@ func TestRebuildDropsForeignRows(t *testing.T) {
 	want := s.contents()
 
 	foreign := [][]byte{{}, append(journalRow(before), 0), journalRow(s.latest().position)}
-	for prefix := range endPrefix + 1 {
+	for prefix := range etcdrow.End + 1 {
 		foreign = append(foreign, []byte{prefix, 'x'})
 	}
 	for _, row := range append(foreign, keyRow([]byte("overwritten"))) {
@@ -80,8 +81,8 @@ func TestRebuildAfterALostRegion(t *testing.T) {
 	r := start(t)
 	s := r.manual()
 	for _, lost := range [][2]byte{
-		{foldPrefix, leasePrefix}, {foldPrefix, journalPrefix}, {leasePrefix, boundPrefix}, {keyPrefix, journalPrefix},
-		{journalPrefix, historyPrefix}, {historyPrefix, endPrefix}, {journalPrefix, endPrefix},
+		{etcdrow.Fold, etcdrow.Lease}, {etcdrow.Fold, etcdrow.Journal}, {etcdrow.Lease, etcdrow.Bound}, {etcdrow.Key, etcdrow.Journal},
+		{etcdrow.Journal, etcdrow.History}, {etcdrow.History, etcdrow.End}, {etcdrow.Journal, etcdrow.End},
 	} {
 		s.putLeased(7, "leased")
 		s.put("deleted", "v")
@@ -93,7 +94,7 @@ func TestRebuildAfterALostRegion(t *testing.T) {
 		r.lose(rowKey(lost[0]), rowKey(lost[1]))
 		repairs := r.rebuild(RebuildOptions{Recovered: true})
 		require.True(t, repairs.Damaged, lost)
-		require.Equal(t, lost[0] == journalPrefix, repairs.JournalLost, lost)
+		require.Equal(t, lost[0] == etcdrow.Journal, repairs.JournalLost, lost)
 		require.Equal(t, want, s.contents(), lost)
 		require.Greater(t, s.Head().Compacted, highest)
 
@@ -126,12 +127,12 @@ func TestRebuildKeepsKeysThatAreNewerThanTheJournal(t *testing.T) {
 	r := start(t)
 	s := r.manual()
 	s.put("k", "old")
-	from, oldFold := s.latest().position, r.rows(foldPrefix)
+	from, oldFold := s.latest().position, r.rows(etcdrow.Fold)
 	s.put("k", "new")
 	s.foldAll()
 
 	r.putRows(oldFold)
-	r.lose(journalRow(from), rowKey(historyPrefix))
+	r.lose(journalRow(from), rowKey(etcdrow.History))
 	require.True(t, r.rebuild(RebuildOptions{}).JournalLost)
 	require.Equal(t, "new", string(s.get("k").Value))
 }
@@ -142,8 +143,8 @@ func TestRebuildGrantsLostLeasesAgain(t *testing.T) {
 	s.putLeased(7, "a", "lost")
 	s.compact(s.put("b", "v"))
 	s.foldAndTrim()
-	r.lose(nil, rowKey(boundPrefix))
-	r.lose(keyRow([]byte("lost")), rowKey(journalPrefix))
+	r.lose(nil, rowKey(etcdrow.Bound))
+	r.lose(keyRow([]byte("lost")), rowKey(etcdrow.Journal))
 
 	orphans := [][]byte{[]byte("a")}
 	require.Equal(t, Repairs{Damaged: true, Keys: 2, Orphans: orphans, IndexRows: 2}, r.rebuild(RebuildOptions{}))
@@ -159,13 +160,13 @@ func TestRebuildLeavesLoadsAlone(t *testing.T) {
 		return err
 	}
 
-	backup := r.rows(foldPrefix)
+	backup := r.rows(etcdrow.Fold)
 	require.NoError(t, Vacate(ctx, r.kv))
 	require.ErrorIs(t, attempt(RebuildOptions{Force: true}), errRestoring)
 	r.putRows(backup)
 	require.ErrorIs(t, attempt(RebuildOptions{}), errNoHistory)
 
-	r.putRows([]client.Pair{{Key: rowKey(historyPrefix), Value: []byte{formatVersion + 1}}})
+	r.putRows([]client.Pair{{Key: rowKey(etcdrow.History), Value: []byte{etcdrow.FirstVersion + 1}}})
 	require.ErrorIs(t, attempt(RebuildOptions{Recovered: true}), errHistoryUnreadable)
 	require.NoError(t, attempt(RebuildOptions{Force: true}))
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -13,7 +14,7 @@ var placeholder = rowValue(nil)
 
 // IsPlaceholder reports whether a row is the one that Vacate leaves.
 func IsPlaceholder(key, value []byte) bool {
-	return len(key) == 1 && key[0] == foldPrefix && bytes.Equal(value, placeholder)
+	return len(key) == 1 && key[0] == etcdrow.Fold && bytes.Equal(value, placeholder)
 }
 
 // CheckUnused returns an error for which IsUsed is true, unless the keyspace is empty or has only
@@ -53,7 +54,7 @@ func Vacate(ctx context.Context, kv *client.Client) error {
 			if err != nil {
 				return err
 			}
-			if len(row.Key) == 0 || row.Key[0] < foldPrefix || row.Key[0] >= endPrefix {
+			if len(row.Key) == 0 || row.Key[0] < etcdrow.Fold || row.Key[0] >= etcdrow.End {
 				return errForeignKeys
 			}
 			if err := tx.Delete(row.Key); err != nil {
@@ -62,7 +63,7 @@ func Vacate(ctx context.Context, kv *client.Client) error {
 		}
 
 		// The deletion conflicts with the entry of a round in progress. Later rounds find no history.
-		return errors.Join(tx.Delete(journalRow(st.position)), tx.Put(rowKey(foldPrefix), placeholder))
+		return errors.Join(tx.Delete(journalRow(st.position)), tx.Put(rowKey(etcdrow.Fold), placeholder))
 	})
 }
 
@@ -70,7 +71,7 @@ func Vacate(ctx context.Context, kv *client.Client) error {
 func IsUsed(err error) bool { return errors.Is(err, errInUse) || errors.Is(err, errForeignKeys) }
 
 // IsRoot reports whether a key is that of the row without which Restart fails. A copy writes it last.
-func IsRoot(key []byte) bool { return len(key) == 1 && key[0] == historyPrefix }
+func IsRoot(key []byte) bool { return len(key) == 1 && key[0] == etcdrow.History }
 
 // IsIncomplete reports whether Restart has failed because the creation, the import or the restore
 // of the keyspace has not finished.

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -42,7 +43,7 @@ func start(t *testing.T, options ...testcluster.Option) *rig {
 
 	r := cluster.emptyKeyspace("etcd")
 	prefix := string(must(r.kv.Keyspace(t.Context())).TxnPrefix)
-	for _, row := range [][]byte{keyRow([]byte("k3")), keyRow([]byte("k6")), rowKey(journalPrefix)} {
+	for _, row := range [][]byte{keyRow([]byte("k3")), keyRow([]byte("k6")), rowKey(etcdrow.Journal)} {
 		r.SplitTxn([]byte(prefix + string(row)))
 	}
 
@@ -254,7 +255,7 @@ func (s linkStream) SendMsg(m any) error {
 		}
 
 		prewrite, hook := req.GetPrewrite(), s.beforeCommit.Load()
-		if prewrite != nil && prewrite.PrimaryLock[4] == journalPrefix && hook != nil {
+		if prewrite != nil && prewrite.PrimaryLock[4] == etcdrow.Journal && hook != nil {
 			(*hook)()
 		}
 	}

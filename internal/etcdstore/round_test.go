@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -224,7 +225,7 @@ func TestStoreThatSleptThroughATrimWritesAtTheEnd(t *testing.T) {
 		other.put("k", "other")
 		other.compact(other.put("last", "other"))
 		other.foldAndTrim()
-		assert.Len(t, r.rows(journalPrefix), 2)
+		assert.Len(t, r.rows(etcdrow.Journal), 2)
 	}
 
 	sleeper.put("k", "first")
@@ -262,10 +263,10 @@ func TestClaimOfADeadStoreEnds(t *testing.T) {
 	r := start(t)
 	s := r.open()
 	s.latest()
-	must(r.kv.Txn().Put(t.Context(), rowKey(turnPrefix), rowValue(nil, 100, 1)))
+	must(r.kv.Txn().Put(t.Context(), rowKey(etcdrow.Turn), rowValue(nil, 100, 1)))
 
 	s.put("k", "v")
-	require.Empty(t, r.rows(turnPrefix))
+	require.Empty(t, r.rows(etcdrow.Turn))
 }
 
 func TestLargeWrites(t *testing.T) {
@@ -347,8 +348,8 @@ func TestTurnEndsWhenItsWriteIsCanceled(t *testing.T) {
 	for range lossesBeforeClaim {
 		loop.turn.lost(t.Context(), s.kv, 1, time.Second)
 	}
-	require.Len(t, r.rows(turnPrefix), 1)
+	require.Len(t, r.rows(etcdrow.Turn), 1)
 
 	must(loop.step(t.Context()))
-	require.Empty(t, r.rows(turnPrefix))
+	require.Empty(t, r.rows(etcdrow.Turn))
 }

@@ -5,29 +5,12 @@ import (
 	"encoding/binary"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 // MaxKey is the length of the longest key. The rest of the cluster's 8 KiB is for prefixes.
 const MaxKey = 8000
-
-// The first byte of every value is a version. No value is empty, so nil means a missing row.
-const (
-	formatVersion   = 1
-	upgradedVersion = 2 // of the entries and the folded position, after Upgrade
-)
-
-// The first byte of a row's key. None of them is text, so a stray key is not mistaken for a row.
-const (
-	foldPrefix byte = 1 + iota
-	leasePrefix
-	duePrefix
-	boundPrefix
-	keyPrefix
-	journalPrefix
-	historyPrefix // these two follow the journal, so that a round reads all three in one scan
-	turnPrefix
-	endPrefix
-)
 
 // rowKey returns a prefix followed by numbers. Those that are not negative sort in their order.
 func rowKey(prefix byte, numbers ...int64) []byte {
@@ -54,13 +37,13 @@ func parseRowKey(row []byte, numbers ...*int64) error {
 // which keeps their order relative to the stored keys.
 func keyRow(key []byte) []byte {
 	key = key[:min(len(key), MaxKey+1)]
-	return append(append(make([]byte, 0, 1+len(key)), keyPrefix), key...)
+	return append(append(make([]byte, 0, 1+len(key)), etcdrow.Key), key...)
 }
 
 // keyRows returns the bounds of the rows of the keys in [key, end). An empty end means no bound.
 func keyRows(key, end []byte) (from, to []byte) {
 	if len(end) == 0 {
-		return keyRow(key), rowKey(keyPrefix + 1)
+		return keyRow(key), rowKey(etcdrow.Key + 1)
 	}
 	return keyRow(key), keyRow(end)
 }
@@ -68,7 +51,7 @@ func keyRows(key, end []byte) (from, to []byte) {
 // rowValue returns the format version, the numbers and then the payload.
 func rowValue(payload []byte, numbers ...int64) []byte {
 	var buffer [64]byte
-	head := append(buffer[:0], formatVersion)
+	head := append(buffer[:0], etcdrow.FirstVersion)
 	for _, n := range numbers {
 		head = binary.AppendVarint(head, n)
 	}
@@ -78,14 +61,14 @@ func rowValue(payload []byte, numbers ...int64) []byte {
 // markUpgraded changes the version of a result of rowValue, if upgraded is set.
 func markUpgraded(value []byte, upgraded bool) []byte {
 	if upgraded {
-		value[0] = upgradedVersion
+		value[0] = etcdrow.UpgradedVersion
 	}
 	return value
 }
 
 // parseMarkedValue is parseRowValue for a result of markUpgraded.
 func parseMarkedValue(value []byte, upgraded *bool, numbers ...*int64) (payload []byte, err error) {
-	*upgraded = len(value) > 0 && value[0] == upgradedVersion
+	*upgraded = len(value) > 0 && value[0] == etcdrow.UpgradedVersion
 	if *upgraded {
 		return parseNumbers(value[1:], numbers)
 	}
@@ -97,21 +80,18 @@ func parseRowValue(value []byte, numbers ...*int64) (payload []byte, err error) 
 	if len(value) == 0 {
 		return nil, errDamaged
 	}
-	if value[0] != formatVersion {
+	if value[0] != etcdrow.FirstVersion {
 		return nil, errUnknownFormat
 	}
 	return parseNumbers(value[1:], numbers)
 }
 
-func parseNumbers(payload []byte, numbers []*int64) (rest []byte, _ error) {
-	for _, n := range numbers {
-		var size int
-		if *n, size = binary.Varint(payload); size <= 0 {
-			return nil, errDamaged
-		}
-		payload = payload[size:]
+func parseNumbers(payload []byte, numbers []*int64) ([]byte, error) {
+	rest, valid := etcdrow.ParseNumbers(payload, numbers...)
+	if !valid {
+		return nil, errDamaged
 	}
-	return payload, nil
+	return rest, nil
 }
 
 func encodeKeyValue(kv *mvccpb.KeyValue) []byte {

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/sequencerpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -131,7 +132,7 @@ func TestSlowCommitNoticesThatTheJournalHasGoneBack(t *testing.T) {
 	s.put("k", "lost")
 
 	s.link.beforeCommit.Store(new(sync.OnceFunc(func() {
-		r.lose(journalRow(before), rowKey(historyPrefix))
+		r.lose(journalRow(before), rowKey(etcdrow.History))
 		wait.Until(t, "the region has had the time to restart", func() bool { return !s.hasRecentRound() })
 	})))
 	require.True(t, client.IsOutcomeUnknown(errorOf(s.Txn(t.Context(), create("next", "v")))))
@@ -146,7 +147,7 @@ func TestTermAndUpgradeAfterARebuild(t *testing.T) {
 	require.Equal(t, s.id, r.manual().latest().term().id)
 	require.False(t, must(Repair(t.Context(), r.kv, RebuildOptions{})).Damaged)
 
-	r.lose(rowKey(journalPrefix), rowKey(historyPrefix))
+	r.lose(rowKey(etcdrow.Journal), rowKey(etcdrow.History))
 	_, _, err := Rebuild(t.Context(), r.kv, RebuildOptions{})
 	require.NoError(t, err)
 	require.Zero(t, s.latest().term())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/btree"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -25,7 +26,7 @@ type checkpoint struct {
 
 func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
 	c := checkpoint{at: tx.StartTS()}
-	values, err := tx.BatchGet(ctx, [][]byte{rowKey(historyPrefix), rowKey(foldPrefix), termRow})
+	values, err := tx.BatchGet(ctx, [][]byte{rowKey(etcdrow.History), rowKey(etcdrow.Fold), termRow})
 	if err != nil {
 		return c, err
 	}
@@ -43,7 +44,7 @@ func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
 
 // putFolded records that the rows contain all entries up to and including e.
 func putFolded(tx *client.Tx, e *entry) error {
-	return tx.Put(rowKey(foldPrefix), markUpgraded(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.upgraded))
+	return tx.Put(rowKey(etcdrow.Fold), markUpgraded(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.upgraded))
 }
 
 // state is the contents of the keyspace at one position. A state that other goroutines can see is

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -15,7 +16,7 @@ import (
 const compactionsPerLifeTime = 24
 
 // summaryRow has the summary of the last automatic compaction, and changes in the same entry.
-var summaryRow = []byte{foldPrefix, 2}
+var summaryRow = []byte{etcdrow.Fold, 2}
 
 // summary returns the summary that ends at the compacted revision, or nil.
 //

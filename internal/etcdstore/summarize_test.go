@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -199,7 +200,7 @@ func TestSummaryIsNoDamageAndEndsWithItsHistory(t *testing.T) {
 
 func TestUnreadableEntryIsCompactedAndEndsOlderWatches(t *testing.T) {
 	r := start(t)
-	for _, value := range [][]byte{nil, {formatVersion}, []byte("foreign")} {
+	for _, value := range [][]byte{nil, {etcdrow.FirstVersion}, []byte("foreign")} {
 		s := r.manual()
 		s.put("other", "v")
 		row, lost := journalRow(s.latest().position), s.put("watched", "v")

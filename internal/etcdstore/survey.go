@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -70,17 +71,17 @@ func (s *survey) readGuard(ctx context.Context, row []byte) (value []byte, err e
 
 // readRoots reads the history and the folded position. It rejects a keyspace that is being loaded.
 func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
-	fold, err := s.readGuard(ctx, rowKey(foldPrefix))
+	fold, err := s.readGuard(ctx, rowKey(etcdrow.Fold))
 	if err != nil {
 		return err
 	}
-	root, err := s.readGuard(ctx, rowKey(historyPrefix))
+	root, err := s.readGuard(ctx, rowKey(etcdrow.History))
 	if err != nil {
 		return err
 	}
 
 	switch h, err := decodeHistory(root); {
-	case root == nil && IsPlaceholder(rowKey(foldPrefix), fold):
+	case root == nil && IsPlaceholder(rowKey(etcdrow.Fold), fold):
 		return errRestoring
 	case err == nil && h.firstEvent == unfinished:
 		return errImporting
@@ -105,7 +106,7 @@ func (s *survey) drop(row []byte) { s.DroppedRows = append(s.DroppedRows, bytes.
 // checkRows checks all rows outside the journal, with the values that the journal gives them.
 func (s *survey) checkRows(ctx context.Context) error {
 	leases := newLeaseSurvey()
-	for _, rows := range []client.Scan{{To: rowKey(journalPrefix)}, {From: rowKey(historyPrefix)}} {
+	for _, rows := range []client.Scan{{To: rowKey(etcdrow.Journal)}, {From: rowKey(etcdrow.History)}} {
 		for row, err := range s.tx.Range(ctx, rows) {
 			if err != nil {
 				return err
@@ -133,11 +134,11 @@ func (s *survey) accept(leases *leaseSurvey, row, value []byte) bool {
 	}
 
 	switch row[0] {
-	case foldPrefix, historyPrefix, turnPrefix:
+	case etcdrow.Fold, etcdrow.History, etcdrow.Turn:
 		return len(row) == 1 || bytes.Equal(row, termRow) || bytes.Equal(row, summaryRow)
-	case leasePrefix, duePrefix, boundPrefix:
+	case etcdrow.Lease, etcdrow.Due, etcdrow.Bound:
 		return leases.accept(row, value)
-	case keyPrefix:
+	case etcdrow.Key:
 		kv, err := decodeKeyValue(row, value)
 		if err != nil || len(kv.Key) == 0 || len(kv.Key) > MaxKey {
 			return false

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -48,7 +49,7 @@ func (s *survey) replayJournal(ctx context.Context) error {
 
 	for row, c := range s.changes {
 		s.Damaged = s.Damaged || c.overdue
-		if c.overdue && row[0] == keyPrefix {
+		if c.overdue && row[0] == etcdrow.Key {
 			s.Replayed++
 		}
 	}
@@ -116,7 +117,7 @@ func (r *replay) compare(ctx context.Context) error {
 // isNewerKey reports whether a row is that of a key that was changed after a revision.
 func isNewerKey(row, value []byte, revision int64) bool {
 	kv, err := decodeKeyValue(row, value)
-	return row[0] == keyPrefix && err == nil && kv.ModRevision > revision
+	return row[0] == etcdrow.Key && err == nil && kv.ModRevision > revision
 }
 
 // visitEntries visits the complete entries in order, and drops all other rows of the journal.
@@ -128,7 +129,7 @@ func (s *survey) visitEntries(ctx context.Context, visit func(*entry) error) err
 		parts, joined = partJoiner{}, nil
 	}
 
-	for row, err := range s.tx.Range(ctx, client.Prefix(rowKey(journalPrefix))) {
+	for row, err := range s.tx.Range(ctx, client.Prefix(rowKey(etcdrow.Journal))) {
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,8 @@ package etcdstore
 import (
 	"bytes"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 )
 
 // LostLeaseTTL is the time to live of a lease of which Rebuild finds only keys. It leaves the holder
@@ -28,7 +30,7 @@ func newLeaseSurvey() *leaseSurvey {
 // accept takes the row of a lease or of an index, and reports whether it has the format.
 func (ls *leaseSurvey) accept(row, value []byte) bool {
 	switch l, err := decodeLease(value); {
-	case row[0] == boundPrefix && bytes.Equal(value, boundValue):
+	case row[0] == etcdrow.Bound && bytes.Equal(value, boundValue):
 		ls.index[string(row)] = boundValue
 	case err != nil || !l.exists():
 		return false

@@ -5,6 +5,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -12,7 +13,7 @@ import (
 const maxAddr = 512
 
 // termRow names the sequencer. It changes through the journal, like the rows of keys and leases.
-var termRow = []byte{foldPrefix, 1}
+var termRow = []byte{etcdrow.Fold, 1}
 
 // member identifies an open Store.
 type member struct {

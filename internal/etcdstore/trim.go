@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -103,10 +104,10 @@ func (t *trimmer) trim(ctx context.Context, st *state) error {
 	}
 	next.index = min(next.index, st.base.folded.index)
 
-	if err := t.deleteOnce(ctx, &t.before, rowKey(journalPrefix), journalRow(kept)); err != nil {
+	if err := t.deleteOnce(ctx, &t.before, rowKey(etcdrow.Journal), journalRow(kept)); err != nil {
 		return err
 	}
-	return t.deleteOnce(ctx, &t.after, rowKey(journalPrefix, compacted), journalRow(next))
+	return t.deleteOnce(ctx, &t.after, rowKey(etcdrow.Journal, compacted), journalRow(next))
 }
 
 // deleteOnce deletes the rows in [from, to) that are not below done, and advances done.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -53,7 +54,7 @@ func (t *turn) end(tx *client.Tx) error {
 	if t.claim == nil {
 		return nil
 	}
-	return tx.Delete(rowKey(turnPrefix))
+	return tx.Delete(rowKey(etcdrow.Turn))
 }
 
 // isClaiming reports whether the gateway may have a claim that it has not used.
@@ -82,7 +83,7 @@ func (t *turn) lost(ctx context.Context, kv *client.Client, start client.Timesta
 
 	t.own = rowValue(nil, (shortestTurn + 3*took).Milliseconds(), int64(start))
 	tx, err := kv.BeginWith(ctx, client.TxOptions{WriteOnly: true})
-	if err == nil && tx.Put(rowKey(turnPrefix), t.own) == nil {
+	if err == nil && tx.Put(rowKey(etcdrow.Turn), t.own) == nil {
 		_ = tx.Commit(ctx) // otherwise the next loss claims again
 	}
 }

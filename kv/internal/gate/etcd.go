@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -69,7 +70,7 @@ func (a *admission) checkNotServed(ctx context.Context, k *keyspace.Keyspace) er
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 
-	switch versions, err := a.o.Versions(ctx, append(keyspace.Txn.Prefix(k.ID), historyRow)); {
+	switch versions, err := a.o.Versions(ctx, append(keyspace.Txn.Prefix(k.ID), etcdrow.History)); {
 	case err != nil:
 		return &region.Busy{Reason: "the store cannot find out whether gateways serve " + nameOf(k) + ": see flotilla status"}
 	case isServed(versions):

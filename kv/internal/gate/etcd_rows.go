@@ -2,24 +2,16 @@ package gate
 
 import (
 	"bytes"
-	"encoding/binary"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // This is all that stores know of the rows that internal/etcdstore/FORMAT.md describes.
 const (
-	etcdFormat     = 1
-	upgradedFormat = 2 // of entries and the fold row
-
-	foldRow    = 1
-	journalRow = 6
-	historyRow = 7
-	turnRow    = 8
-
 	journalKeyBytes = 1 + 3*8
 
 	emptyRevision    = 1
@@ -37,7 +29,7 @@ func isServed(versions client.History) bool {
 	for _, r := range versions.Records {
 		if r.Effect == client.EffectPut || r.Effect == client.EffectDelete {
 			var id, firstEvent int64
-			_, valid := parseEtcdValue(r.Value, &id, &firstEvent)
+			_, valid := etcdrow.Parse(r.Value, &id, &firstEvent)
 			return valid && id == int64(r.Start) && firstEvent != unfinishedImport
 		}
 	}
@@ -50,14 +42,14 @@ func replacesHistory(p *kvrpcpb.PrewriteRequest, keyspaceID uint32, all bool) bo
 	prefix := keyspace.Txn.Prefix(keyspaceID)
 
 	// A restore puts a placeholder into the first row of an unused keyspace, and deletes the others.
-	mayReserve := all && bytes.Equal(bytes.TrimPrefix(p.PrimaryLock, prefix), []byte{foldRow})
+	mayReserve := all && bytes.Equal(bytes.TrimPrefix(p.PrimaryLock, prefix), []byte{etcdrow.Fold})
 
 	for _, m := range p.Mutations {
 		put, primary := m.GetOp() == kvrpcpb.Op_Put, bytes.Equal(m.GetKey(), p.PrimaryLock)
 		switch {
 		case put && beginsHistory(bytes.TrimPrefix(m.Key, prefix), m.Value, int64(p.StartVersion)):
 		case put && isUpgrade(bytes.TrimPrefix(m.Key, prefix), m.Value, int64(p.StartVersion)):
-		case mayReserve && primary && put && bytes.HasPrefix(m.Value, []byte{etcdFormat}):
+		case mayReserve && primary && put && bytes.HasPrefix(m.Value, []byte{etcdrow.FirstVersion}):
 		case mayReserve && !primary && m.GetOp() == kvrpcpb.Op_Del:
 		default:
 			return false
@@ -71,18 +63,18 @@ func replacesHistory(p *kvrpcpb.PrewriteRequest, keyspaceID uint32, all bool) bo
 func beginsHistory(row, value []byte, start int64) bool {
 	var id, revision, compacted, ignored int64
 	switch {
-	case bytes.Equal(row, []byte{foldRow}):
-		_, valid := parseEtcdValue(value, &revision, &ignored, &compacted)
+	case bytes.Equal(row, []byte{etcdrow.Fold}):
+		_, valid := etcdrow.Parse(value, &revision, &ignored, &compacted)
 		return valid && revision == emptyRevision && compacted == neverCompacted
-	case bytes.Equal(row, []byte{historyRow}):
-		_, valid := parseEtcdValue(value, &id)
+	case bytes.Equal(row, []byte{etcdrow.History}):
+		_, valid := etcdrow.Parse(value, &id)
 		return valid && id == start
-	case bytes.Equal(row, []byte{turnRow}):
-		rest, valid := parseEtcdValue(value, &ignored, &ignored)
+	case bytes.Equal(row, []byte{etcdrow.Turn}):
+		rest, valid := etcdrow.Parse(value, &ignored, &ignored)
 		return valid && len(rest) == 0
-	case len(row) == journalKeyBytes && row[0] == journalRow:
-		entry, _ := parseEtcdValue(value, &ignored)
-		_, valid := parseEtcdValue(entry, &revision, &id)
+	case len(row) == journalKeyBytes && row[0] == etcdrow.Journal:
+		entry, _ := etcdrow.Parse(value, &ignored)
+		_, valid := etcdrow.Parse(entry, &revision, &id)
 		return valid && id == start
 	}
 	return false
@@ -90,29 +82,12 @@ func beginsHistory(row, value []byte, start int64) bool {
 
 // isUpgrade reports whether a row is an upgraded entry that names the start of its transaction.
 func isUpgrade(row, value []byte, start int64) bool {
-	if len(row) != journalKeyBytes || row[0] != journalRow {
+	if len(row) != journalKeyBytes || row[0] != etcdrow.Journal {
 		return false
 	}
 
 	var parts, revision, history, named int64
-	entry, _ := parseEtcdValue(value, &parts)
-	_, valid := parseEtcdValue(entry, &revision, &history, &named)
-	return valid && entry[0] == upgradedFormat && named == start
-}
-
-// parseEtcdValue reads the first numbers of a row's value.
-func parseEtcdValue(value []byte, numbers ...*int64) (rest []byte, valid bool) {
-	if len(value) == 0 || value[0] != etcdFormat && value[0] != upgradedFormat {
-		return nil, false
-	}
-
-	rest = value[1:]
-	for _, n := range numbers {
-		var size int
-		if *n, size = binary.Varint(rest); size <= 0 {
-			return nil, false
-		}
-		rest = rest[size:]
-	}
-	return rest, true
+	entry, _ := etcdrow.Parse(value, &parts)
+	_, valid := etcdrow.Parse(entry, &revision, &history, &named)
+	return valid && entry[0] == etcdrow.UpgradedVersion && named == start
 }

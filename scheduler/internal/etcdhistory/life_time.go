@@ -6,11 +6,10 @@ import (
 	"math"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
-
-const upgradedFormat = 2
 
 // CheckLifeTime returns an error if a keyspace must not have its own life time. c is a client of
 // all keyspaces.
@@ -35,14 +34,14 @@ func CheckLifeTime(ctx context.Context, c *client.Client, id uint32, name string
 }
 
 func admitsOldGateways(ctx context.Context, tx *client.Tx, id uint32) (bool, error) {
-	fold, _, err := tx.Get(ctx, append(keyspace.Txn.Prefix(id), foldRow))
+	fold, _, err := tx.Get(ctx, append(keyspace.Txn.Prefix(id), etcdrow.Fold))
 	if err != nil {
 		return false, err
 	}
 
 	// No gateway serves a keyspace whose row has no numbers, as during a restore.
 	var ignored int64
-	if _, valid := parse(fold, &ignored); !valid || fold[0] >= upgradedFormat {
+	if _, valid := etcdrow.Parse(fold, &ignored); !valid || fold[0] >= etcdrow.UpgradedVersion {
 		return false, nil
 	}
 
@@ -51,6 +50,6 @@ func admitsOldGateways(ctx context.Context, tx *client.Tx, id uint32) (bool, err
 	if err != nil {
 		return false, err
 	}
-	entry, _ := parse(row, &ignored)
-	return len(entry) == 0 || entry[0] < upgradedFormat, nil
+	entry, _ := etcdrow.Parse(row, &ignored)
+	return len(entry) == 0 || entry[0] < etcdrow.UpgradedVersion, nil
 }

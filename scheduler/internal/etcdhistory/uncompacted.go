@@ -6,18 +6,13 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-const (
-	newestFormat = 2
-
-	foldRow    = 1
-	journalRow = 6
-
-	partBytes = 8 // the end of a journal's key, which numbers the rows of one entry
-)
+// partBytes is the end of a journal's key, which numbers the rows of one entry.
+const partBytes = 8
 
 var errUnreadable = errors.New("its journal is damaged, or has the format of a later release")
 
@@ -27,14 +22,14 @@ var errUnreadable = errors.New("its journal is damaged, or has the format of a l
 // A gateway reads an old revision in the snapshot that is named by the entry with the next
 // revision. Later entries name later snapshots. Watches read the entries at the present time.
 func Uncompacted(ctx context.Context, tx *client.Tx, id uint32) (uint64, error) {
-	fold, _, err := tx.Get(ctx, append(keyspace.Txn.Prefix(id), foldRow))
+	fold, _, err := tx.Get(ctx, append(keyspace.Txn.Prefix(id), etcdrow.Fold))
 	if err != nil {
 		return 0, err
 	}
 
 	// The row has no numbers during a restore.
 	var ignored, compacted int64
-	if _, valid := parse(fold, &ignored, &ignored, &compacted); !valid || compacted <= 0 {
+	if _, valid := etcdrow.Parse(fold, &ignored, &ignored, &compacted); !valid || compacted <= 0 {
 		return 0, nil
 	}
 
@@ -44,8 +39,8 @@ func Uncompacted(ctx context.Context, tx *client.Tx, id uint32) (uint64, error) 
 	}
 
 	var revision, snapshot int64
-	entry, _ := parse(row, &ignored)
-	if _, valid := parse(entry, &revision, &ignored, &snapshot); !valid {
+	entry, _ := etcdrow.Parse(row, &ignored)
+	if _, valid := etcdrow.Parse(entry, &revision, &ignored, &snapshot); !valid {
 		return 0, errUnreadable
 	}
 	if revision <= compacted { // the compacted revision is the present one
@@ -57,7 +52,7 @@ func Uncompacted(ctx context.Context, tx *client.Tx, id uint32) (uint64, error) 
 // lastEntryBelow returns the first row of the last entry that begins below a revision, or nil.
 // That entry has the revision, if any has it.
 func lastEntryBelow(ctx context.Context, tx *client.Tx, id uint32, revision int64) (value []byte, _ error) {
-	from := append(keyspace.Txn.Prefix(id), journalRow)
+	from := append(keyspace.Txn.Prefix(id), etcdrow.Journal)
 	to := binary.BigEndian.AppendUint64(slices.Clone(from), uint64(revision))
 
 	for row, err := range tx.Range(ctx, client.Scan{From: from, To: to, Reverse: true, KeyOnly: true, Limit: 1}) {
@@ -75,21 +70,4 @@ func lastEntryBelow(ctx context.Context, tx *client.Tx, id uint32, revision int6
 		}
 	}
 	return value, nil
-}
-
-// parse reads the first numbers of a value.
-func parse(value []byte, numbers ...*int64) (rest []byte, valid bool) {
-	if len(value) == 0 || value[0] == 0 || value[0] > newestFormat {
-		return nil, false
-	}
-
-	rest = value[1:]
-	for _, n := range numbers {
-		var size int
-		if *n, size = binary.Varint(rest); size <= 0 {
-			return nil, false
-		}
-		rest = rest[size:]
-	}
-	return rest, true
 }

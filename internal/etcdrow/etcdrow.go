@@ -1,0 +1,44 @@
+// Package etcdrow has what gateways, stores and schedulers share of the rows of a keyspace with etcd's
+// API. internal/etcdstore/FORMAT.md describes these rows.
+package etcdrow
+
+import "encoding/binary"
+
+// The first byte of every value is a version. No value is empty, so nil means a missing row.
+const (
+	FirstVersion    = 1
+	UpgradedVersion = 2 // of the entries and the folded position of an upgraded keyspace
+)
+
+// The first byte of a row's key. None of them is text, so a stray key is not mistaken for a row.
+const (
+	Fold byte = 1 + iota
+	Lease
+	Due
+	Bound
+	Key
+	Journal
+	History // these two follow the journal, so that a round reads all three in one scan
+	Turn
+	End
+)
+
+// Parse reads the first numbers of a value of either version.
+func Parse(value []byte, numbers ...*int64) (rest []byte, valid bool) {
+	if len(value) == 0 || value[0] != FirstVersion && value[0] != UpgradedVersion {
+		return nil, false
+	}
+	return ParseNumbers(value[1:], numbers...)
+}
+
+// ParseNumbers is like Parse, for bytes that do not begin with a version.
+func ParseNumbers(encoded []byte, numbers ...*int64) (rest []byte, valid bool) {
+	for _, n := range numbers {
+		var size int
+		if *n, size = binary.Varint(encoded); size <= 0 {
+			return nil, false
+		}
+		encoded = encoded[size:]
+	}
+	return encoded, true
+}
