@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // A session is a key with a deadline. Its transaction also puts a plain key into another region.
@@ -30,21 +28,6 @@ func (b *bank) has(key []byte) (found bool) {
 	return found
 }
 
-// leadsSession reports whether a store leads the region of the session, and asks for that if not.
-func (b *bank) leadsSession(ctx context.Context, store uint64) bool {
-	r, _ := b.scheduler.GetRegion(ctx, mvcc.EncodeKey(sessionKey)) // the caller tries again
-	if r == nil {
-		return false
-	}
-	if r.Leader.GetStoreId() == store {
-		return true
-	}
-
-	transfer := admin.OperatorRequest{Name: "transfer-leader", Region: r.Meta.Id, ToStore: store}
-	_, _, _ = b.Admin().AddOperator(ctx, transfer) // it fails while another order runs
-	return false
-}
-
 // requireDeadlineTooEarly requires that a put with a deadline fails without effect, and says what to
 // do, whichever store leads.
 func (b *bank) requireDeadlineTooEarly() {
@@ -53,7 +36,7 @@ func (b *bank) requireDeadlineTooEarly() {
 	for _, store := range b.Stores {
 		s, err := store.StoreStatus(ctx)
 		require.NoError(t, err)
-		leads := func() bool { return b.leadsSession(ctx, s.StoreID) }
+		leads := func() bool { return leadsKey(ctx, b.Cluster, b.scheduler, s.StoreID, sessionKey) }
 
 		for led := false; !led; led = leads() { // an order may move the leader meanwhile
 			require.Eventually(t, leads, time.Minute, poll)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -92,18 +94,41 @@ func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	created, stop := createEtcdKeys(ctx, etcd)
 	defer stop()
 
-	for _, role := range c.Roles() {
-		replace(t, c, role, current(t))
-		goal := created.Load() + 30
-		wait.Until(t, "the client creates more keys", func() bool { return created.Load() >= goal })
+	roll := func(binary string, roles []*process.Role) {
+		for _, role := range roles {
+			replace(t, c, role, binary)
+			goal := created.Load() + 30
+			wait.Until(t, "the client creates more keys", func() bool { return created.Load() >= goal })
+			requireEtcdRanges(ctx, t, etcd, goal)
+		}
 	}
+	roll(current(t), c.Roles())
+
+	// These stores get versions that repeat the heads of their values, and scans with hints.
+	roll(latest.binary(t), c.Stores)
 	stop()
 
 	requireEtcdKeys(t, watch, created.Load())
+}
 
-	stored, err := etcd.Get(ctx, etcdKey(0), clientv3.WithRange(etcdKey(created.Load())))
-	require.NoError(t, err)
-	require.Len(t, stored.Kvs, int(created.Load()))
+// requireEtcdRanges reads the first keys of createEtcdKeys with and without values, and counts them.
+func requireEtcdRanges(ctx context.Context, t *testing.T, etcd *clientv3.Client, n int64) {
+	t.Helper()
+	get := func(options ...clientv3.OpOption) *clientv3.GetResponse {
+		response, err := etcd.Get(ctx, etcdKey(0), append(options, clientv3.WithRange(etcdKey(n)))...)
+		require.NoError(t, err)
+		require.Equal(t, n, response.Count)
+		return response
+	}
+
+	get(clientv3.WithCountOnly())
+	pairs := get().Kvs
+	require.Len(t, pairs, int(n))
+	for _, pair := range pairs {
+		require.Equal(t, etcdValue(string(pair.Key)), string(pair.Value))
+		pair.Value = nil
+	}
+	require.Equal(t, pairs, get(clientv3.WithKeysOnly()).Kvs)
 }
 
 // requireEtcdKeys requires that a watch reports the keys of createEtcdKeys once each, in order.
@@ -122,6 +147,9 @@ func requireEtcdKeys(t *testing.T, watch clientv3.WatchChan, created int64) {
 
 func etcdKey(n int64) string { return fmt.Sprintf("key/%08d", n) }
 
+// etcdValue is long, so that stores keep it apart from its version.
+func etcdValue(key string) string { return strings.Repeat(key, mvcc.ValueInline/len(key)+1) }
+
 // createEtcdKeys creates one key after another until stop is called, and counts those that were
 // acknowledged.
 func createEtcdKeys(ctx context.Context, etcd *clientv3.Client) (created *atomic.Int64, stop func()) {
@@ -134,7 +162,7 @@ func createEtcdKeys(ctx context.Context, etcd *clientv3.Client) (created *atomic
 			// The condition makes it safe to repeat a request whose gateway has stopped.
 			key := etcdKey(created.Load())
 			absent := clientv3.Compare(clientv3.Version(key), "=", 0)
-			if _, err := etcd.Txn(ctx).If(absent).Then(clientv3.OpPut(key, "value")).Commit(); err == nil {
+			if _, err := etcd.Txn(ctx).If(absent).Then(clientv3.OpPut(key, etcdValue(key))).Commit(); err == nil {
 				created.Add(1)
 			}
 		}

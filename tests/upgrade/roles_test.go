@@ -1,6 +1,7 @@
 package upgrade_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,6 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/tests/cluster"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -121,4 +125,19 @@ func rowsOnDisk(t *testing.T, c *process.Cluster, dir, engine string, live int) 
 	require.NoError(t, err)
 	require.NotZero(t, compared)
 	return most
+}
+
+// leadsKey reports whether a store leads the region of a key. If not, it asks for that.
+func leadsKey(ctx context.Context, c *process.Cluster, s *scheduler.Client, store uint64, key []byte) bool {
+	r, _ := s.GetRegion(ctx, mvcc.EncodeKey(key)) // the caller tries again
+	if r == nil {
+		return false
+	}
+	if r.Leader.GetStoreId() == store {
+		return true
+	}
+
+	transfer := admin.OperatorRequest{Name: "transfer-leader", Region: r.Meta.Id, ToStore: store}
+	_, _, _ = c.Admin().AddOperator(ctx, transfer) // it fails while another order runs
+	return false
 }

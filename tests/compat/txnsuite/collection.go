@@ -3,6 +3,7 @@ package txnsuite
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -31,6 +32,7 @@ func Collection(t *testing.T, advance func(time.Duration)) {
 	t.Run("LongReader", c.longReader)
 	t.Run("ServiceSafePoint", c.service)
 	t.Run("PessimisticLocks", c.pessimisticLocks)
+	t.Run("KeyspaceWithAShortHistory", c.shortHistory)
 }
 
 // AdvanceByOperator returns the function for Collection, for a cluster in another process.
@@ -141,6 +143,25 @@ func (c *collection) pessimisticLocks(t *testing.T) {
 	c.advance(4 * time.Hour)
 	c.awaitUnlocked(t)
 	want(t, c.GetSnapshot(c.now(t)), keyA, "1", keyB, "")
+}
+
+// shortHistory reads between the safe points of the cluster and of a keyspace. The client knows only
+// the first, so it depends on the stores' refusal.
+func (c *collection) shortHistory(t *testing.T) {
+	keyspace := fmt.Sprintf(`{"name": "short", "prefix": "%x"}`, "short/")
+	check(t, c.callScheduler(t, http.MethodPost, "flotilla/keyspaces", keyspace, new(any)))
+	check(t, c.callScheduler(t, http.MethodPost, "flotilla/keyspaces/short/history", `{"life_time": "10m"}`, new(any)))
+
+	c.rewrite(t, "neighbour/", "old")
+	old := c.rewrite(t, "short/", "old")
+	c.rewrite(t, "neighbour/", "new")
+	c.rewrite(t, "short/", "new")
+	c.advance(30 * time.Minute)
+
+	c.awaitRefusal(t, old, "short/", "old")
+	check(t, c.CheckVisibility(old))
+	check(t, c.readAll(t, old, "neighbour/", "old"))
+	check(t, c.readAll(t, c.now(t), "short/", "new"))
 }
 
 const collectedRows = 300
