@@ -23,6 +23,7 @@ type Client struct {
 	scope      *scope.Scope
 	tickets    atomic.Uint64 // spreads requests over connections
 	followUps  tasks.Background
+	holders    holderChecks
 	heartbeats tasks.Delayed
 	replicas   replicaChooser
 	recent     staleClock

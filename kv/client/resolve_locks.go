@@ -6,7 +6,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -61,29 +60,4 @@ func (c *Client) resolveLocks(ctx context.Context, infos []*kvrpcpb.LockInfo) (a
 		}
 	}
 	return alive, nil
-}
-
-// resolveLater resolves the expired lock of a key in the background, for a waiter whose context has ended.
-//
-// A waiter learns of the holder only when the store ends its wait. If all callers give up sooner,
-// nobody else would remove the lock of a dead client.
-func (c *Client) resolveLater(ctx context.Context, key []byte, waiter uint64) {
-	key = slices.Clone(key)
-	c.followUps.Run(ctx, func(ctx context.Context) {
-		_ = c.resolveHolder(ctx, key, waiter) // the next waiter tries again
-	})
-}
-
-func (c *Client) resolveHolder(ctx context.Context, key []byte, waiter uint64) error {
-	now, err := c.timestamp(ctx)
-	if err != nil {
-		return err
-	}
-
-	locks, _, err := c.pageOfLocks(ctx, key, base.NextKey(key), Timestamp(now))
-	if err != nil || len(locks) == 0 || locks[0].LockVersion == waiter || !expired(locks[0], now) {
-		return err
-	}
-	_, err = c.resolveLocks(ctx, locks)
-	return err
 }

@@ -118,7 +118,7 @@ func (l *locker) lockSome(ctx context.Context, b *batch, to int, reads bool) (ta
 
 	key := b.items[0].key
 	if err = l.lockOne(ctx, key, reads); err != nil && ctx.Err() != nil {
-		l.tx.client.resolveLater(ctx, key, l.tx.start)
+		l.tx.client.resolveLater(ctx, string(key), l.tx.start)
 	}
 	return 1, err
 }

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -347,7 +348,13 @@ func impatientWaiters(t *testing.T, s *realStore) {
 		})
 	}
 
+	// Heartbeats extend only the primary key's lock, so the others of a live transaction expire.
 	holder := c.begin(t, pessimistic)
+	lock(t, holder, "hurry/first")
+	c.once(isLock, func(ctx context.Context, q *request) (*response, error) {
+		q.GetPessimisticLock().LockTtl = 1
+		return s.call(ctx, q)
+	})
 	set(t, holder, lock(t, holder, "hurry/live")+"+", "hurry/live")
 	require.ErrorIs(t, tryLock("hurry/live"), context.Canceled)
 
@@ -355,6 +362,7 @@ func impatientWaiters(t *testing.T, s *realStore) {
 	for _, key := range []string{"hurry/secondary", "hurry/primary"} {
 		wait.NoError(t, "a lock of "+key, func() error { return tryLock(key) })
 	}
+	require.Len(t, s.locks(t, "hurry/live"), 1)
 	require.NoError(t, holder.Commit(t.Context()))
 }
 
@@ -701,6 +709,36 @@ func TestPessimisticWaitForAFullQueue(t *testing.T) {
 		assert.ErrorIs(t, w.UpdateWith(t.Context(), o, func(tx *client.Tx) error { return tx.Put([]byte("a"), nil) }), client.ErrLockWait)
 	})
 	require.InDelta(t, time.Minute, w.Now().Sub(began), float64(100*time.Millisecond))
+}
+
+// The checks on the holders get no response, as when a keyspace has used up its quota of requests.
+func TestPessimisticWaitersThatGiveUpAllRollBack(t *testing.T) {
+	const waiters = 300 // more than the client's background tasks
+	w := newScripted(t, client.Options{})
+	var giveUp context.CancelFunc
+	rollbacks := 0
+	w.serve = func(ctx context.Context, _ uint64, q *request) (*response, error) {
+		if q.GetBatchRollback() != nil && ctx.Err() == nil {
+			rollbacks++
+			return &response{Cmd: &tikvpb.BatchCommandsResponse_Response_BatchRollback{BatchRollback: &kvrpcpb.BatchRollbackResponse{}}}, nil
+		}
+		if isLock(q) {
+			giveUp()
+		}
+		return nil, cmp.Or(w.Sleep(ctx, time.Second), errLost)
+	}
+
+	w.run(func() {
+		for i := range waiters {
+			ctx, cancel := context.WithCancel(t.Context())
+			giveUp = cancel
+			err := w.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error { return tx.Put(fmt.Append(nil, "a", i), nil) })
+			assert.ErrorIs(t, err, context.Canceled)
+			assert.NoError(t, w.Sleep(t.Context(), time.Millisecond))
+		}
+		assert.NoError(t, w.Sleep(t.Context(), time.Minute))
+	})
+	require.Equal(t, waiters, rollbacks)
 }
 
 // The transaction waits for ten seconds, holds its lock, and is then forgotten.
