@@ -1,6 +1,8 @@
 package testcluster_test
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -134,18 +136,19 @@ func TestADroppedKeyspaceDoesNotPassItsFloorToANeighbour(t *testing.T) {
 	pd, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
 	require.NoError(t, err)
 	defer pd.Close()
-	keptApart := func() bool {
+	merge := func() error {
 		order := map[string]any{"name": "merge-region"}
 		for field, key := range map[string]string{"source_region_id": "short/", "target_region_id": "a"} {
 			r, err := pd.GetRegion(ctx, mvcc.EncodeKey([]byte(key)))
 			if err != nil || r == nil { // the drop has just split it
-				return false
+				return cmp.Or(err, errors.New("the region is unknown"))
 			}
 			order[field] = r.Meta.Id
 		}
 		_, err := c.api.Do(ctx, http.MethodPost, "/pd/api/v1/operators", order, nil)
-		return strings.Contains(fmt.Sprint(err), "a dropped keyspace with a shorter history")
+		return err
 	}
+	keptApart := func() bool { return strings.Contains(fmt.Sprint(merge()), "a dropped keyspace with a shorter history") }
 	wait.Until(t, "the merge is rejected", keptApart)
 
 	others := make([]string, 16)
@@ -157,9 +160,13 @@ func TestADroppedKeyspaceDoesNotPassItsFloorToANeighbour(t *testing.T) {
 	catalog, err := pd.Catalog(ctx)
 	require.NoError(t, err)
 	require.Nil(t, catalog.WithID(id), "later tombstones have replaced the keyspace's")
-	require.True(t, keptApart())
+	wait.Until(t, "the merge is still rejected", keptApart)
 
 	c.Advance(4 * time.Hour)
 	c.RunGC()
-	require.False(t, keptApart())
+	wait.Until(t, "the regions are merged", func() bool {
+		_ = merge() // it fails if the checker has begun the same merge
+		r, err := pd.GetRegion(ctx, mvcc.EncodeKey([]byte("short/")))
+		return err == nil && r != nil && string(r.Meta.StartKey) < "short/"
+	})
 }
