@@ -11,6 +11,10 @@ const (
 	// minRunKeys deleted keys in a row cost more than a seek, and are worth remembering.
 	minRunKeys = 8
 
+	// A longer stretch becomes several runs, each with its own time. A read that is older than the
+	// last deletion of a queue can then skip most of it.
+	maxRunKeys = 8 << 10
+
 	// New runs are verified together, which also checks all rows between them. To leave out a known
 	// run, which may be very long, a cursor verifies before it skips that. But a verification has a
 	// high fixed cost on Badger, so a cursor does that only maxEarlyReports times.
@@ -108,6 +112,10 @@ func (c *Cursor) trackKey(found bool) (skipped bool) {
 	r.keys++
 	if found {
 		r.since = max(r.since, c.version.Commit)
+	}
+	if r.keys == maxRunKeys {
+		c.endRun(minRunKeys)
+		r.start = append(r.start[:0], r.end...)
 	}
 	return r.keys > 1 && c.skipRun(r.end, r.end)
 }

@@ -49,6 +49,22 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 	if err := kv.limits.CheckScan(s.Limit); err != nil {
 		return Page{}, err
 	}
+
+	for waits := 0; ; waits++ {
+		attempt := &scanAttempt{scans: &kv.slowScans, at: r.At, mayWait: waits < maxScanWaits}
+		page, err := kv.scanOnce(ctx, ref, r, s, attempt)
+		if !errors.Is(err, errScanWaits) {
+			return page, err
+		}
+		if err := attempt.retry.Wait(ctx); err != nil {
+			return Page{}, err
+		}
+	}
+}
+
+func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, attempt *scanAttempt) (Page, error) {
+	defer attempt.end()
+
 	lower, upper := s.Start, s.End
 	if s.Reverse {
 		lower, upper = upper, lower
@@ -79,7 +95,8 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 	if empty || s.Limit == 0 {
 		return Page{}, nil
 	}
-	w := scanner{view: v, read: r, scan: s, runs: runs, size: kv.answer(&r)}
+	attempt.keys = engine.Range{From: from, To: to}
+	w := scanner{view: v, read: r, scan: s, runs: runs, attempt: attempt, size: kv.answer(&r)}
 	if s.Step > 1 {
 		w.read.ReadCommitted = true
 	}
@@ -120,10 +137,11 @@ func encodeBound(key []byte) []byte {
 
 // scanner merges two sorted sequences: keys with versions and keys with locks.
 type scanner struct {
-	view *View
-	read Read
-	scan Scan
-	runs mvcc.DeletedRuns // may be nil
+	view    *View
+	read    Read
+	scan    Scan
+	runs    mvcc.DeletedRuns // may be nil
+	attempt *scanAttempt
 
 	skipped uint64
 	pairs   []Pair
@@ -168,17 +186,27 @@ func (w *scanner) run(from, to []byte) (pairs []Pair, err error) {
 			return w.pairs, nil
 		default:
 			wanted = true
-			if w.read.NewestOnly && version.Commit > w.read.At {
-				err = w.read.outdated(storedKey(key).User, version.Start, version.Commit)
-			} else if version.Kind == mvcc.Put {
-				err = w.addVersion(key, version)
-			}
+			err = w.visit(key, version)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	return w.pairs, nil
+}
+
+// visit handles the version that a key has at the time of the read.
+func (w *scanner) visit(stored []byte, v mvcc.Version) error {
+	switch {
+	case w.read.NewestOnly && v.Commit > w.read.At:
+		return w.read.outdated(storedKey(stored).User, v.Start, v.Commit)
+	case v.Kind == mvcc.Put:
+		w.attempt.passLive()
+		return w.addVersion(stored, v)
+	case w.runs != nil:
+		return w.attempt.passDeleted(stored)
+	}
+	return nil
 }
 
 func (w *scanner) cursor(from, to []byte) *mvcc.Cursor {

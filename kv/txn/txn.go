@@ -94,6 +94,7 @@ type KV struct {
 
 	beginScan func(from, to []byte, at, now uint64) (mvcc.DeletedRuns, func()) // may be nil
 	keepsHead func(key []byte) bool                                            // likewise
+	slowScans slowScans
 
 	largestAnswer int // for a Read with AnySize
 
@@ -136,7 +137,7 @@ func New(b backend.Backend, o Options) *KV {
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines,
-		beginScan: o.BeginScan, keepsHead: o.KeepsHead,
+		beginScan: o.BeginScan, keepsHead: o.KeepsHead, slowScans: slowScans{env: o.Env},
 	}
 	if o.Closed != nil {
 		kv.closed = closedtime.New(*o.Closed, commits{kv})

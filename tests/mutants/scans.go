@@ -6,7 +6,7 @@ const (
 	runCursorFile  = "kv/mvcc/deleted_runs.go"
 )
 
-// Scans are bugs of the runs of deleted keys. All but the last make a scan skip a live key.
+// Scans are bugs of the runs of deleted keys. All but the last four make a scan skip a live key.
 var Scans = []Mutant{
 	{"run-not-cut", "a write leaves its key in a run", runChangesFile,
 		"t.cut(spanOfKey(key))", "continue"},
@@ -32,4 +32,10 @@ var Scans = []Mutant{
 		"highest.To); err != nil", "highest.To); false"},
 	{"run-always-joined", "a read that is a little late passes all deleted keys", "kv/internal/deletedruns/run.go",
 		"since-min(a.oldest, b.oldest) <= age", "true"},
+	{"run-never-divided", "a read that is older than the first scan passes all deleted keys", runCursorFile,
+		"r.keys == maxRunKeys", "false"},
+	{"scan-never-waits", "all scans after a restart read all deleted keys", "kv/txn/slow_scans.go",
+		"a.mayWait && ", "false && "},
+	{"scan-waits-for-any", "a scan waits for one of other keys", "kv/txn/slow_scans.go",
+		" && other.keys.Contains(key)", ""},
 }

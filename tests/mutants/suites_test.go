@@ -149,7 +149,7 @@ var suites = []suite{
 		name:    "scan",
 		title:   "the runs of deleted keys that scans skip",
 		mutants: Scans,
-		rigs:    []rig{unit("kv/internal/deletedruns", "kv/mvcc")},
+		rigs:    []rig{unit("kv/internal/deletedruns", "kv/mvcc", "kv/txn")},
 	},
 	{
 		name:    "expiry",

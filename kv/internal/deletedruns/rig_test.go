@@ -132,6 +132,9 @@ type observed struct {
 	failAt                      int    // the move that fails; 0 means none
 	damaged                     bool   // engine.Verify fails
 	afterView                   func() // runs once, when the next view has been taken
+
+	pauseAt int // the move that waits for resumed; 0 means none
+	resumed <-chan struct{}
 }
 
 func (o *observed) Snapshot() engine.Snapshot {
@@ -167,7 +170,9 @@ type observedIterator struct {
 }
 
 func (it *observedIterator) move() bool {
-	it.of.moves++
+	if it.of.moves++; it.of.moves == it.of.pauseAt {
+		<-it.of.resumed
+	}
 	it.failed = it.of.moves == it.of.failAt
 	return !it.failed
 }
