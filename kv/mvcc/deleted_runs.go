@@ -42,6 +42,9 @@ type DeletedRuns interface {
 
 	// Found receives a run of the cursor's view.
 	Found(DeletedRun)
+
+	// Remembers reports whether later cursors get the runs that Found receives.
+	Remembers() bool
 }
 
 // runTracker is the part of a cursor that skips known runs and finds new ones. All its bounds lie

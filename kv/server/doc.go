@@ -22,7 +22,8 @@
 //   - No command waits for another one of its stream. Single gets, puts and
 //     deletes for one region that arrive in one frame are served together, and one
 //     worker takes those of many regions (groups.go). A command that waits for a lock
-//     leaves its frame and the limits below (lock_waits.go).
+//     leaves its frame and the limits below (lock_waits.go). As an exception, a scan of
+//     many deleted keys may wait for another one that is already reading them.
 //   - Everything has a limit: commands of a stream, bytes of all requests in
 //     service, answers that wait to be sent. A stream is read when there is room for
 //     its next frame, and a frame larger than the room is served while it arrives

@@ -50,11 +50,18 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 		return Page{}, err
 	}
 
-	for waits := 0; ; waits++ {
-		attempt := &scanAttempt{scans: &kv.slowScans, at: r.At, mayWait: waits < maxScanWaits}
+	var furthest []byte
+	for vain := 0; ; {
+		attempt := &scanAttempt{scans: &kv.slowScans, at: r.At, mayWait: vain < maxVainWaits}
 		page, err := kv.scanOnce(ctx, ref, r, s, attempt)
 		if !errors.Is(err, errScanWaits) {
 			return page, err
+		}
+
+		if furthest == nil || s.before(furthest, attempt.reached) {
+			furthest = attempt.reached
+		} else {
+			vain++
 		}
 		if err := attempt.retry.Wait(ctx); err != nil {
 			return Page{}, err
@@ -63,7 +70,7 @@ func (kv *KV) ScanPage(ctx context.Context, ref region.Ref, r Read, s Scan) (Pag
 }
 
 func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, attempt *scanAttempt) (Page, error) {
-	defer attempt.end()
+	defer attempt.release() // last, so that the waiting scans see the new runs
 
 	lower, upper := s.Start, s.End
 	if s.Reverse {
@@ -78,6 +85,7 @@ func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, atte
 		var end func()
 		runs, end = kv.beginScan(encodeBound(lower), encodeBound(upper), r.At, kv.recentTime(r.At))
 		defer end()
+		attempt.remembers = runs.Remembers()
 	}
 
 	v, err := kv.viewOfRange(ctx, ref, r.At, lower, upper)
@@ -175,7 +183,7 @@ func (w *scanner) run(from, to []byte) (pairs []Pair, err error) {
 		}
 		wanted = false
 		switch {
-		case locked != nil && (key == nil || !w.before(key, locked)):
+		case locked != nil && (key == nil || !w.scan.before(key, locked)):
 			var handled bool
 			if handled, err = w.addLocked(locked); err != nil {
 				break
@@ -244,8 +252,8 @@ func (w *scanner) full() bool {
 }
 
 // before reports whether a comes before b in the order of the scan.
-func (w *scanner) before(a, b []byte) bool {
-	if w.scan.Reverse {
+func (s *Scan) before(a, b []byte) bool {
+	if s.Reverse {
 		a, b = b, a
 	}
 	return bytes.Compare(a, b) < 0

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// A scan is slow when it has read slowScanKeys deleted keys. The first shortStretch of each stretch
-	// do not count, because they may be too few for a run.
+	// A scan is slow when it has read slowScanKeys deleted keys, until as many live keys follow in a
+	// row. The first shortStretch deleted keys in a row do not count, because they may make no run.
 	slowScanKeys = 1024
 	shortStretch = 8
 
-	// maxScanWaits limits how often one scan waits, because the others may find no run that it can use.
-	maxScanWaits = 3
+	// maxVainWaits limits the waits after which a scan gets no further than before.
+	maxVainWaits = 3
 )
 
 var errScanWaits = errors.New("another scan is reading the same deleted keys")
@@ -35,25 +35,37 @@ type slowScans struct {
 
 // scanAttempt is the work of a scan on one view.
 type scanAttempt struct {
-	scans   *slowScans
-	at      uint64
-	keys    engine.Range // encoded, and within the region
-	mayWait bool
+	scans     *slowScans
+	at        uint64
+	keys      engine.Range // encoded, and within the region
+	mayWait   bool
+	remembers bool // its runs serve later scans
 
-	stretch, deleted int
-	retry            env.Event   // set with errScanWaits
-	waiters          []env.Event // slowScans.mu protects it
+	deleted                   int // that count as slow
+	deletedInARow, liveInARow int
+	slow                      bool        // it is in scans.all
+	waiters                   []env.Event // scans.mu protects it
+
+	// These are set with errScanWaits.
+	reached []byte
+	retry   env.Event
 }
 
 // passLive notes a key that has a value.
-func (a *scanAttempt) passLive() { a.stretch = 0 }
+func (a *scanAttempt) passLive() {
+	a.deletedInARow = 0
+	if a.liveInARow++; a.liveInARow == slowScanKeys {
+		a.release()
+	}
+}
 
 // passDeleted notes a deleted key. It may return errScanWaits.
 func (a *scanAttempt) passDeleted(key []byte) error {
-	if a.stretch++; a.stretch <= shortStretch {
+	if a.deletedInARow++; a.deletedInARow <= shortStretch {
 		return nil
 	}
-	if a.deleted++; a.deleted != slowScanKeys {
+	a.liveInARow = 0
+	if a.deleted++; a.slow || a.deleted%slowScanKeys != 0 {
 		return nil
 	}
 
@@ -64,18 +76,21 @@ func (a *scanAttempt) passDeleted(key []byte) error {
 	for _, other := range s.all {
 		// The runs of a later read may not hold for this one.
 		if a.mayWait && other.at <= a.at && other.keys.Contains(key) {
-			a.retry = env.NewEvent(s.env)
+			a.reached, a.retry = slices.Clone(key), env.NewEvent(s.env)
 			other.waiters = append(other.waiters, a.retry)
 			return errScanWaits
 		}
 	}
-	s.all = append(s.all, a)
+
+	if a.remembers {
+		a.slow, s.all = true, append(s.all, a)
+	}
 	return nil
 }
 
-// end wakes the scans that wait for this one. REQUIRES: they can see its runs.
-func (a *scanAttempt) end() {
-	if a.deleted < slowScanKeys {
+// release wakes the scans that wait for this one.
+func (a *scanAttempt) release() {
+	if !a.slow {
 		return
 	}
 
@@ -87,4 +102,7 @@ func (a *scanAttempt) end() {
 	for _, waiter := range a.waiters {
 		waiter.Wake()
 	}
+
+	// It has come too far to begin again.
+	a.slow, a.waiters, a.mayWait = false, nil, false
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 )
@@ -60,9 +63,13 @@ func (q *slowQueue) start(ctx context.Context, at uint64, s txn.Scan) *scanResul
 
 // pause starts a scan, and stops it after a tenth of the queue.
 func (q *slowQueue) pause(ctx context.Context, s txn.Scan) (resume func()) {
+	return q.pauseAt(ctx, q.tick(), s)
+}
+
+func (q *slowQueue) pauseAt(ctx context.Context, at uint64, s txn.Scan) (resume func()) {
 	resumed, cancel := context.WithCancel(q.t.Context())
 	q.reads.pauseAt, q.reads.resumed = q.reads.moves+queueItems/10, resumed.Done()
-	require.False(q.t, q.start(ctx, q.tick(), s).done)
+	require.False(q.t, q.start(ctx, at, s).done)
 
 	return func() {
 		cancel()
@@ -140,4 +147,74 @@ func TestAnOlderReadSkipsMostOfTheFirstRun(t *testing.T) {
 		require.Equal(q.t, key(last), q.start(ctx, stale, q.head).key)
 		require.Less(q.t, q.reads.moves, queueItems/5)
 	})
+}
+
+// The scans that the last one waits for fail one after another, as they would at their deadlines.
+func TestAScanKeepsWaitingWhileOthersGetFurther(t *testing.T) {
+	forEachQueue(t, func(q *slowQueue) {
+		const others = 5
+		ctx := q.t.Context()
+
+		// Each is older than the one before, so that they do not wait for each other.
+		var resumes []func()
+		q.now += others
+		for i := range uint64(others) {
+			resumes = append(resumes, q.pauseAt(ctx, q.now-i, q.head))
+		}
+
+		last := q.start(ctx, q.tick(), q.head)
+		for _, resume := range resumes {
+			require.False(q.t, last.done)
+			q.reads.failAt = q.reads.moves + 10
+			resume()
+		}
+		require.Equal(q.t, q.want, last.key)
+	})
+}
+
+func TestAScanDoesNotWaitForOneThatRemembersNothing(t *testing.T) {
+	forEachQueue(t, func(q *slowQueue) {
+		var ends []func()
+		for range 100 {
+			_, end := q.table.Begin(nil, nil, q.now, q.now)
+			ends = append(ends, end)
+		}
+		defer q.pause(q.t.Context(), q.head)()
+		for _, end := range ends {
+			end()
+		}
+
+		require.Equal(q.t, q.want, q.start(q.t.Context(), q.tick(), q.head).key)
+	})
+}
+
+func TestAScanDoesNotWaitForOneThatIsAmongLiveKeys(t *testing.T) {
+	forEachQueue(t, func(q *slowQueue) {
+		q.commit(mvcc.Put, 1500, queueItems-1500)
+		count := q.head
+		count.Skip = queueItems
+		defer q.pause(q.t.Context(), count)()
+
+		require.NotNil(q.t, q.start(q.t.Context(), q.tick(), q.head).key)
+	})
+}
+
+// The first scan of several million items leaves a long chain of runs.
+func TestAnOlderReadSkipsMostOfALongChain(t *testing.T) {
+	const runs = 500
+	second := base.DurationTS(time.Second)
+	table, now := deletedruns.NewTable(1<<20), runs*second
+
+	first, end := table.Begin(nil, nil, now, now)
+	for i := range runs {
+		first.Found(mvcc.DeletedRun{From: stored(i), To: stored(i + 1), Since: uint64(i) * second, Keys: 8000})
+	}
+	end()
+
+	for _, at := range []uint64{now, now - 10*second} {
+		scan, end := table.Begin(nil, nil, at, now)
+		reached, _ := scan.Skip(stored(0), false)
+		end()
+		require.Greater(t, reached, stored(runs-30))
+	}
 }

@@ -93,6 +93,9 @@ func (s *Scan) Found(r mvcc.DeletedRun) {
 	}
 }
 
+// Remembers implements mvcc.DeletedRuns.
+func (s *Scan) Remembers() bool { return s.adds }
+
 // noteChange records the keys of a change that the scan's view may lack. REQUIRES: Table.mu.
 func (s *Scan) noteChange(c change) {
 	if c.batch == nil {
@@ -170,7 +173,7 @@ func (s *Scan) findChain(bound string, back bool) (reached string) {
 
 func (s *Scan) hasJoinable() bool {
 	for i := 1; i < len(s.chain); i++ {
-		if s.mayJoin(s.chain[i-1], s.chain[i]) {
+		if s.mayJoin(s.chain[i-1], s.chain[i], len(s.chain)) {
 			return true
 		}
 	}
@@ -178,12 +181,12 @@ func (s *Scan) hasJoinable() bool {
 }
 
 // mayJoin also keeps a run for a scan that began before its neighbour was added.
-func (s *Scan) mayJoin(a, b *run) bool {
+func (s *Scan) mayJoin(a, b *run, length int) bool {
 	loses := func(other *Scan) bool {
 		return other.additions < max(a.added, b.added) && other.additions >= min(a.added, b.added) &&
 			other.keys.overlaps(a.hull(b.span))
 	}
-	return shouldJoin(a, b, len(s.chain), s.now) && !slices.ContainsFunc(s.table.scans, loses)
+	return shouldJoin(a, b, length, s.now) && !slices.ContainsFunc(s.table.scans, loses)
 }
 
 // joinChain shortens the chain at a bound for later scans.
@@ -193,8 +196,18 @@ func (s *Scan) joinChain(bound string, back bool) {
 	defer t.mu.Unlock()
 
 	s.findChain(bound, back) // a write may have cut it meanwhile
+	s.joinRuns(0)
+
+	// The chain counts as long only if joining by age has not been enough.
+	s.findChain(bound, back)
+	s.joinRuns(len(s.chain))
+}
+
+// joinRuns treats s.chain as one of the given length. REQUIRES: Table.mu.
+func (s *Scan) joinRuns(length int) {
+	t := s.table
 	for i := 1; i < len(s.chain); i++ {
-		if a, b := s.chain[i-1], s.chain[i]; s.mayJoin(a, b) {
+		if a, b := s.chain[i-1], s.chain[i]; s.mayJoin(a, b, length) {
 			t.remove(a)
 			t.remove(b)
 			s.chain[i] = join(a, b)
