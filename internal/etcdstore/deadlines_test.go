@@ -166,6 +166,7 @@ func TestRenewalsGoAheadOfOtherWrites(t *testing.T) {
 func TestSlowRenewalWithAReserveIsWrittenOnce(t *testing.T) {
 	s, _, clock := startUpgraded(t)
 	id, before := s.grant(2*shortTTL), s.Stats().Commits
+	clock.seconds.Add(shortTTL) // on a slow machine, the grant's margin would cover an early renewal
 
 	s.link.beforeCommit.Store(new(func() { clock.seconds.Add(3) }))
 	s.renew(id)

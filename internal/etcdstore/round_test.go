@@ -285,13 +285,16 @@ func TestLargeWrites(t *testing.T) {
 	}
 
 	// The tail is full, so a write waits for a fold, and reads do not.
-	written := make(chan int64)
-	go func() { written <- s.put("held", "v") }()
+	written := make(chan error, 1)
+	go func() {
+		written <- errorOf(s.Put(t.Context(), &pb.PutRequest{Key: []byte("held"), Value: []byte("v")}))
+	}()
 	s.awaitWrites(1)
 	s.latest()
 	require.Nil(t, s.get("held"))
 	s.foldAndTrim()
-	last := <-written
+	require.NoError(t, <-written)
+	last := s.latest().revision
 
 	_, err := s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
 	require.ErrorIs(t, err, errWriteTooLarge)

@@ -19,7 +19,7 @@ import (
 
 const (
 	holderTTL     = time.Second
-	writesPerTerm = 4 // in every other term, the holder pauses during the last one
+	writesPerTerm = 4 // in every other term, the holder pauses during one of them
 )
 
 // pause returns when the lock no longer has a holder's value.
@@ -113,8 +113,10 @@ func (h *goHolder) holdOnce(ctx context.Context) {
 	h.tokens.Store(l.Value(), l.Token())
 	h.terms++
 
+	// On a slow machine, the lock is usually lost before the later writes.
+	pausesIn := h.terms / 4 % writesPerTerm
 	for i := range writesPerTerm {
-		if i == writesPerTerm-1 && h.terms%2 == 1 {
+		if i == pausesIn && h.terms%2 == 1 {
 			h.setBeforeSend(h.pauser(ctx, l, h.terms%4 == 1))
 		}
 
