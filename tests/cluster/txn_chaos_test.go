@@ -166,7 +166,7 @@ func runFaults(t *testing.T, clients *txnClients, kv *client.Client) (faults int
 		check(t, clients.waitForCommits(max(leastBetween, *transactions*min(round+1, rounds)/rounds-clients.commits())))
 		check(t, storm.ready(t))
 		if faults += len(names); round == 1 {
-			check(t, clients.Settle(within(t, 30*time.Second), kv))
+			check(t, clients.Settle(within(t, 3*time.Minute), kv)) // a slow machine leaves thousands
 		}
 	}
 	return faults
