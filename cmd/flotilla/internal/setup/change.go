@@ -17,7 +17,16 @@ type change struct {
 	retired host   // the one that --replace names
 
 	backupHost string // gets the backup job
-	backupURL  string // empty if the job is that of the retired host
+	backupURL  string // empty if the job moves
+	backupFrom string // the former host whose job moves
+	backupKeys []string
+
+	models      []host // those whose settings the new hosts inherit
+	engineGiven bool
+
+	// What the run has done besides, for its output.
+	inherited, differing []string // settings
+	updated              []string // folders
 }
 
 // decide checks the options against a cluster, and writes nothing.
@@ -27,7 +36,14 @@ func decide(c cluster, o options) (*change, error) {
 		return nil, err
 	}
 
-	ch := &change{cluster: c, isNew: len(c.hosts) == 0, added: added}
+	if err := checkBackupKeys(o.backupKeys); err != nil {
+		return nil, err
+	}
+
+	ch := &change{
+		cluster: c, isNew: len(c.hosts) == 0, added: added, backupKeys: o.backupKeys,
+		models: slices.Concat(c.hosts, c.removed), engineGiven: o.engine != "",
+	}
 	if ch.isNew {
 		err = ch.create(o)
 	} else {
@@ -73,28 +89,31 @@ func (ch *change) create(o options) error {
 
 // extend adds hosts to an existing cluster.
 func (ch *change) extend(o options) error {
-	if len(ch.added) == 0 && o.backup == "" {
-		return usage("%s has a cluster already: give --hosts to add hosts, or --backup to add a backup", ch.dir)
-	}
-
 	for i := range ch.added {
 		h := &ch.added[i]
 		if ch.has(h.Name) {
 			return notMet("%s exists, and is not overwritten: name only new hosts, or a new directory for a new cluster; "+
 				"a reinstalled machine uses its old folder again", ch.path(h.Name))
 		}
-		h.Engine = cmp.Or(h.Engine, ch.hosts[0].Engine)
+		h.Engine, h.DNSName = cmp.Or(h.Engine, strings.ToLower(ch.hosts[0].Engine)), ch.hosts[0].DNSName
+		if !isEngine(h.Engine) {
+			return usage("the engine %q in %s is not pebble or badger: correct it, or give --engine",
+				h.Engine, ch.path(ch.hosts[0].Name, hostFile))
+		}
 	}
 
-	if o.replace == "" {
-		return nil
+	if o.replace != "" {
+		return ch.replace(strings.ToLower(o.replace))
 	}
-	return ch.replace(strings.ToLower(o.replace))
+	for i := range ch.added {
+		ch.added[i].Scheduler = len(ch.schedulers())+i < replicas
+	}
+	return nil
 }
 
 // replace gives the new host the duties of an old one.
 func (ch *change) replace(name string) error {
-	i := slices.IndexFunc(ch.hosts, named(name))
+	i := slices.IndexFunc(ch.models, named(name))
 	switch {
 	case len(ch.added) != 1:
 		return usage("--replace needs exactly one new host in --hosts")
@@ -102,11 +121,12 @@ func (ch *change) replace(name string) error {
 		return notMet("--replace %s is not one of the cluster's hosts: %s", name, joinNames(ch.hosts, ", "))
 	}
 
-	ch.retired = ch.hosts[i]
-	ch.hosts = slices.Concat(ch.hosts[:i], ch.hosts[i+1:])
+	schedulers := max(len(ch.schedulers()), replicas)
+	ch.retired = ch.models[i]
+	ch.hosts = slices.DeleteFunc(slices.Clone(ch.hosts), named(name))
 
 	h := &ch.added[0]
-	h.Scheduler, h.Zone = ch.retired.Scheduler, cmp.Or(h.Zone, ch.retired.Zone)
+	h.Scheduler, h.Zone = len(ch.schedulers()) < schedulers, cmp.Or(h.Zone, ch.retired.Zone)
 	return nil
 }
 
@@ -129,14 +149,21 @@ func checkAlike(hosts []host) error {
 
 // placeBackup chooses the host of the backup job, if the run adds or moves one.
 func (ch *change) placeBackup(url string) (err error) {
-	if url == "" && !ch.retired.Backup {
+	switch present, former := hostWithBackup(ch.hosts), hostWithBackup(ch.models); {
+	case present != "" && url != "":
+		return notMet("the cluster has a backup already: its URL is in %s", ch.path(present, backupFile))
+	case former == "" && url == "" && len(ch.backupKeys) > 0:
+		return usage("--backup-key needs a backup: add --backup")
+	case present != "" || former == "" && url == "":
 		return nil
-	}
-	if i := slices.IndexFunc(ch.hosts, func(h host) bool { return h.Backup }); i >= 0 && url != "" {
-		return notMet("the cluster has a backup already: its URL is in %s", ch.path(ch.hosts[i].Name, backupFile))
+	case url == "":
+		ch.backupFrom = former
 	}
 
-	h := &ch.changed()[0]
+	h := &ch.hosts[0]
+	if len(ch.added) > 0 {
+		h = &ch.added[0]
+	}
 	h.Backup, ch.backupHost = true, h.Name
 	if ch.has(h.Name, backupUser) {
 		return notMet("%s exists, and is not overwritten: move it away", ch.path(h.Name, backupUser))
@@ -148,10 +175,20 @@ func (ch *change) placeBackup(url string) (err error) {
 	return err
 }
 
-// changed returns the hosts whose folders the run writes to. Without new hosts, it adds a backup
-// job to the first one.
+// hostWithBackup returns the name of the first host that has a backup job, if any.
+func hostWithBackup(hosts []host) string {
+	for _, h := range hosts {
+		if h.Backup {
+			return h.Name
+		}
+	}
+	return ""
+}
+
+// changed returns the hosts that get new services. Without new hosts, a backup job goes to the
+// first one.
 func (ch *change) changed() []host {
-	if len(ch.added) == 0 {
+	if len(ch.added) == 0 && ch.backupHost != "" {
 		return ch.hosts[:1]
 	}
 	return ch.added

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -21,7 +22,7 @@ const (
 	backupFile   = "backup.env"
 	gatewayFile  = "gateway.toml"
 	hostFile     = "host.toml"
-	replacedFile = "replaced" // marks the folder of a host that has a successor
+	replacedFile = "replaced" // marks the folder of a host that has left the cluster
 	servicesFile = "services"
 
 	certificateLife = 365 * 24 * time.Hour
@@ -32,6 +33,7 @@ type host struct {
 	Name      string `toml:"name" json:"name"`
 	Zone      string `toml:"zone" json:"zone,omitempty"`
 	Engine    string `toml:"engine" json:"engine"`
+	DNSName   string `toml:"dns-name" json:"dns_name,omitempty"` // the same on all hosts
 	Scheduler bool   `toml:"scheduler" json:"scheduler"`
 	Backup    bool   `toml:"-" json:"backup"` // its folder has backup.env
 }
@@ -61,6 +63,8 @@ type cluster struct {
 	dir   string // as the user has typed it
 	abs   string
 	hosts []host // without those that were replaced; none if the directory is new
+
+	removed []host // those that have left without a successor
 }
 
 // readCluster reads a directory of flotilla init, which may also be empty or missing.
@@ -83,14 +87,19 @@ func readCluster(dir string) (cluster, error) {
 	}
 
 	for _, entry := range entries {
-		if !c.has(entry.Name(), hostFile) || c.has(entry.Name(), replacedFile) {
+		removed := c.awaitsSuccessor(entry.Name())
+		if !c.has(entry.Name(), hostFile) || c.has(entry.Name(), replacedFile) && !removed {
 			continue
 		}
-		h, err := c.readHost(entry.Name())
-		if err != nil {
+
+		switch h, err := c.readHost(entry.Name()); {
+		case err != nil:
 			return c, err
+		case removed:
+			c.removed = append(c.removed, h)
+		default:
+			c.hosts = append(c.hosts, h)
 		}
-		c.hosts = append(c.hosts, h)
 	}
 
 	if len(c.schedulers()) == 0 {
@@ -138,13 +147,26 @@ func (c cluster) schedulers() (names []string) {
 // clientSettings returns the client.toml of a client that works in a keyspace, or in none.
 func (c cluster) clientSettings(keyspace string) clientdir.Settings {
 	s := clientdir.Settings{Keyspace: keyspace}
-	for _, h := range c.hosts {
-		s.Gateways = append(s.Gateways, "https://"+h.Name+":8379")
-		if h.Scheduler {
-			s.Schedulers = append(s.Schedulers, h.Name+":2379")
-		}
+	for _, name := range c.namesOf(authority.Gateway) {
+		s.Gateways = append(s.Gateways, "https://"+name+":8379")
+	}
+	for _, name := range c.namesOf(authority.Scheduler) {
+		s.Schedulers = append(s.Schedulers, name+":2379")
 	}
 	return s
+}
+
+// namesOf returns the names under which clients reach the schedulers or the gateways.
+func (c cluster) namesOf(role authority.Role) (names []string) {
+	for _, h := range c.hosts {
+		if slices.Contains(h.roles(), role) {
+			names = append(names, h.Name)
+		}
+	}
+	if len(names) > 0 && c.hosts[0].DNSName != "" {
+		names = append(names, c.hosts[0].DNSName)
+	}
+	return names
 }
 
 // addClient writes a client folder. The last element of its name is the user.

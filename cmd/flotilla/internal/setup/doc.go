@@ -4,7 +4,7 @@
 //	HOST/     all that belongs in /etc/flotilla on one host
 //	APP/      an application's client folder
 //
-// Each host's folder has a file host.toml, from which a later run learns the cluster. Adding a
-// host therefore changes no existing file. A run first decides on a change, which checks all input,
-// and then writes it.
+// Each host's folder has a file host.toml, from which a later run learns the cluster. A run first
+// decides on a change, which checks all input, and then writes it. A new host inherits the settings
+// of the others (inherit.go). Last, all folders get the present addresses (addresses.go).
 package setup

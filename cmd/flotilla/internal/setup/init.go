@@ -2,6 +2,7 @@ package setup
 
 import (
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,8 +22,9 @@ func Init(con *command.Console) *cobra.Command {
 administrator's folder, which alone has the authority's key. The cluster is transactional, and has
 TLS and permissions on. Every host runs a store and a gateway, and three also run a scheduler.
 
-The command contacts no machine, overwrites no certificate or configuration, and prints the next
-commands. Run it again with the same DIR to add or replace a host, or to add a backup.
+The command contacts no machine, and prints the next commands. Run it again with the same DIR to
+add or replace a host, or to add a backup. A new host inherits the settings of the others. Every
+run updates the addresses in all folders, and keeps your other edits.
 
 To rehearse on one machine, give loopback addresses as hosts. See docs/run/production.md.`,
 		Example: `  flotilla init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup s3://backups/prod
@@ -30,35 +32,61 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
   flotilla init prod --hosts 10.0.0.5 --replace 10.0.0.3
   flotilla init rehearsal --hosts 127.0.0.1,127.0.0.2,127.0.0.3`,
 		Args: checkInitArguments,
-		RunE: func(_ *cobra.Command, args []string) error {
-			before, err := readCluster(args[0])
-			if err != nil {
-				return err
-			}
-			ch, err := decide(before, o)
-			if err != nil {
-				return err
-			}
-			if err := ch.write(); err != nil {
-				return err
-			}
-
-			result := struct {
-				ClientDir string `json:"client_dir"`
-				Hosts     []host `json:"hosts"`
-			}{filepath.Join(ch.abs, adminFolder), ch.changed()}
-			return con.PrintResult(&format, result, func() { ch.print(con) })
-		},
+		RunE: func(_ *cobra.Command, args []string) error { return initialize(con, &format, args[0], o) },
 	}
 
 	flags := c.Flags()
 	flags.Var(&o.hosts, "hosts", "comma-separated names or IPv4 addresses at which the hosts reach each other")
 	flags.Var(&o.zones, "zones", "the zone of each host, in the order of --hosts")
 	flags.StringVar(&o.backup, "backup", "", "back up continuously to this `URL`: s3://bucket/prefix or a mounted directory")
+	flags.Var(&o.backupKeys, "backup-key", "encrypt the backups for this public `key`, in place of earlier ones; may be repeated")
 	flags.StringVar(&o.engine, "engine", "", "storage engine: pebble or badger (default pebble, or that of the other hosts)")
-	flags.StringVar(&o.replace, "replace", "", "the lost `host` whose zone, scheduler and backup the new one takes over")
+	flags.StringVar(&o.replace, "replace", "", "the `host` whose zone, scheduler and backup the new one takes over")
 	format.Add(c)
 	return c
+}
+
+func initialize(con *command.Console, format *command.Format, dir string, o options) error {
+	before, err := readCluster(dir)
+	if err != nil {
+		return err
+	}
+	ch, err := decide(before, o)
+	if err != nil {
+		return err
+	}
+	if err := ch.write(); err != nil {
+		return err
+	}
+
+	ch.updated, err = ch.updateAddresses()
+	switch onlyAddresses := len(ch.changed()) == 0 && len(o.backupKeys) == 0; {
+	case onlyAddresses && err != nil:
+		return err
+	case onlyAddresses && len(ch.updated) == 0:
+		return usage("%s has a cluster already: give --hosts to add hosts, or --backup to add a backup", dir)
+	case err != nil:
+		con.Notef("%v", err) // the new folders exist by now, so the user needs the result
+	}
+	if len(ch.differing) > 0 {
+		con.Notef("the other hosts differ in these settings, so choose them before you copy the new folders: %s",
+			strings.Join(ch.differing, ", "))
+	}
+
+	result := struct {
+		ClientDir string   `json:"client_dir"`
+		Hosts     []host   `json:"hosts"`
+		Updated   []string `json:"updated_folders,omitempty"`
+	}{filepath.Join(ch.abs, adminFolder), append([]host{}, ch.changed()...), ch.updated}
+
+	return con.PrintResult(format, result, func() {
+		if len(ch.changed()) > 0 {
+			ch.print(con)
+		} else {
+			con.Printf("Updated the existing cluster.\n")
+		}
+		ch.printUpdates(con)
+	})
 }
 
 func checkInitArguments(c *cobra.Command, args []string) error {
@@ -67,7 +95,7 @@ func checkInitArguments(c *cobra.Command, args []string) error {
 	}
 
 	// A script's unset variable would otherwise create a cluster without zones or without a backup.
-	for _, name := range []string{"hosts", "zones", "backup", "engine", "replace"} {
+	for _, name := range []string{"hosts", "zones", "backup", "backup-key", "engine", "replace"} {
 		if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}

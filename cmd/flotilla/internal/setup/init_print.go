@@ -58,6 +58,10 @@ func (ch *change) printFolders(con *command.Console) {
 		fmt.Fprintf(table, "  %s\tyour certificate and the authority's key: keep it secret\n", ch.path(adminFolder))
 	}
 	table.Flush()
+
+	if len(ch.inherited) > 0 {
+		con.Printf("Inherited from the other hosts: %s.\n", strings.Join(ch.inherited, ", "))
+	}
 }
 
 // printStart prints the commands for machines that have the package.
@@ -101,9 +105,43 @@ func (ch *change) printRehearsal(con *command.Console) {
 		con.Printf("  mkdir -p %s\n", command.ShellQuote(ch.backupURL))
 	}
 
-	// The user's own shell may not split the flags into words.
-	const job = `. "$0.env"; exec flotilla backup follow "$BACKUP_URL" --client-dir "$0" $BACKUP_FOLLOW_FLAGS`
+	// The user's own shell may not split the flags into words, and no shell accepts CRLF.
+	const job = `eval "$(tr -d "\r" <"$0.env")"; ` +
+		`exec flotilla backup follow "$BACKUP_URL" --client-dir "$0" $BACKUP_FOLLOW_FLAGS`
 	con.Printf("  sh -ac '%s' %s >>%[2]s.log 2>&1 &\n", job, ch.argument(ch.backupHost, backupUser))
+}
+
+// printUpdates names the existing folders that have changed, because their copies have not.
+func (ch *change) printUpdates(con *command.Console) {
+	var hosts, clients []string
+	for _, name := range ch.updated {
+		if ch.has(name, hostFile) {
+			hosts = append(hosts, name)
+		} else if name != adminFolder {
+			clients = append(clients, ch.path(name))
+		}
+	}
+
+	rehearsal := ch.hosts[0].isLoopback()
+	if len(hosts) > 0 && !rehearsal {
+		con.Printf("\nThe folders of %s have new addresses. Copy them before you replace another host.\n",
+			strings.Join(hosts, ", "))
+	}
+	if len(clients) > 0 {
+		con.Printf("\nThese folders have new addresses, so hand them out again: %s.\n", strings.Join(clients, ", "))
+	}
+
+	switch name := hostWithBackup(ch.hosts); {
+	case len(ch.backupKeys) == 0 || ch.backupHost != "":
+	case rehearsal:
+		con.Printf("\nStop the backup, which jobs -l lists, and start it again to begin an encrypted chain.\n")
+	default:
+		con.Printf(`
+Copy the backup's settings, and restart it to begin an encrypted chain:
+  scp %[1]s root@%[2]s:/etc/flotilla/
+  ssh root@%[2]s systemctl restart flotilla-backup
+`, ch.argument(name, backupFile), name)
+	}
 }
 
 // argument returns a path in the directory as a word for a shell. No command takes it for a flag,

@@ -3,6 +3,7 @@ package setup
 import (
 	"bytes"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,6 +67,9 @@ func TestWrongInputWritesNothing(t *testing.T) {
 	mustInit(t, "zoned", "--hosts", "a,b,c", "--zones", "x,y,z")
 	mustInit(t, "torn", "--hosts", "a,b,c")
 	require.NoError(t, os.Remove("torn/c/services"))
+	mustInit(t, "edited", "--hosts", "a,b,c")
+	edit(t, "edited/a/host.toml", "pebble", "rocksdb")
+	edit(t, "edited/b/store.toml", "[pd]", "[pd")
 	before := allFiles(t)
 
 	for args, cause := range map[string]string{
@@ -104,6 +108,9 @@ func TestWrongInputWritesNothing(t *testing.T) {
 		"prod --hosts d,e --replace a":                  "exactly one",
 		"prod --hosts d --zones x":                      "without zones",
 		"zoned --hosts d":                               "give the zone of d",
+		"edited --hosts d":                              "edited/a/host.toml is not pebble",
+		"edited --hosts d --engine pebble":              "edited/b/store.toml",
+		"prod --backup-key AGE-SECRET-KEY-hush":         "takes the public key",
 		"torn --hosts d":                                "is incomplete",
 	} {
 		output, exitCode := runInit(strings.Fields(args)...)
@@ -114,7 +121,7 @@ func TestWrongInputWritesNothing(t *testing.T) {
 	}
 }
 
-func TestLaterRunsKeepAllFiles(t *testing.T) {
+func TestLaterRunsKeepCertificatesAndDuties(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustInit(t, "prod", "--hosts", "\ufeffA\r\nb\r\n\r\nc, d", "--zones", "x,x,y,z", "--engine", "Badger", "--backup", "s3://bucket")
 	require.NoError(t, os.WriteFile("prod/a/backup.env", []byte("edited"), 0o600))
@@ -123,6 +130,7 @@ func TestLaterRunsKeepAllFiles(t *testing.T) {
 	mustInit(t, "prod", "--hosts", "e", "--replace", "a")
 	mustInit(t, "prod", "--hosts", "f", "--zones", "y")
 	after := allFiles(t)
+	maps.DeleteFunc(before, func(path, _ string) bool { return addressLists[filepath.Base(path)] != nil })
 	require.Subset(t, after, before)
 	require.Equal(t, "edited", after["prod/e/backup.env"])
 	require.Equal(t, after["prod/a/services"], after["prod/e/services"])

@@ -26,6 +26,7 @@ var (
 type options struct {
 	hosts, zones list
 	backup       string
+	backupKeys   list
 	engine       string
 	replace      string
 }
@@ -52,7 +53,7 @@ func (o options) parseHosts() (hosts []host, err error) {
 	case len(o.zones) > 0 && len(o.zones) != len(o.hosts):
 		return nil, usage("--hosts names %d and --zones %d: give one zone for each host, in the same order",
 			len(o.hosts), len(o.zones))
-	case engine != "" && engine != "pebble" && engine != "badger":
+	case engine != "" && !isEngine(engine):
 		return nil, usage("--engine %q is not pebble or badger", o.engine)
 	case engine != "" && len(o.hosts) == 0:
 		return nil, usage("--engine applies only to new hosts: name them in --hosts")
@@ -77,6 +78,8 @@ func (o options) parseHosts() (hosts []host, err error) {
 	}
 	return hosts, nil
 }
+
+func isEngine(name string) bool { return name == "pebble" || name == "badger" }
 
 func named(name string) func(host) bool { return func(h host) bool { return h.Name == name } }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/atomicfile"
 	"github.com/flotillakv/flotilla/internal/clientdir"
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 // writer carries out a change, and remembers what it has created.
@@ -38,10 +39,8 @@ func (w *writer) writeAll() error {
 			return err
 		}
 	}
-	if w.backupHost != "" {
-		if err := w.writeBackup(); err != nil {
-			return err
-		}
+	if err := w.writeBackup(); err != nil {
+		return err
 	}
 
 	// The list of services comes last, so that nobody starts an incomplete folder.
@@ -54,7 +53,7 @@ func (w *writer) writeAll() error {
 	if w.retired.Name == "" {
 		return nil
 	}
-	return atomicfile.Write(w.path(w.retired.Name, replacedFile), []byte("by "+w.added[0].Name+"\n"), 0o644)
+	return w.markReplaced(w.retired.Name, "by "+w.added[0].Name)
 }
 
 func (w *writer) writeAdmin() error {
@@ -75,14 +74,27 @@ func (w *writer) writeHost(h host) error {
 		return err
 	}
 	for _, role := range h.roles() {
-		if err := w.authority().Add(path.Join(h.Name, string(role)), role, []string{h.Name}, certificateLife); err != nil {
-			return err
-		}
-		if err := w.writeTemplate(h, string(role)+".toml"); err != nil {
+		if err := w.writeServer(h, role); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (w *writer) writeServer(h host, role authority.Role) error {
+	names, err := w.certificateNames(h, role)
+	if err != nil {
+		return err
+	}
+	if err := w.authority().Add(path.Join(h.Name, string(role)), role, names, certificateLife); err != nil {
+		return err
+	}
+
+	text, err := w.configuration(h, role)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(w.path(h.Name, string(role)+".toml"), text, 0o644)
 }
 
 func (w *writer) writeTemplate(h host, name string) error {
@@ -94,8 +106,21 @@ func (w *writer) writeTemplate(h host, name string) error {
 }
 
 func (w *writer) writeBackup() error {
+	switch {
+	case w.backupHost != "":
+		return w.addBackup()
+	case len(w.backupKeys) > 0:
+		return editFile(w.path(hostWithBackup(w.hosts), backupFile), w.withBackupKeys)
+	}
+	return nil
+}
+
+func (w *writer) addBackup() error {
 	text, err := w.backupSettings()
 	if err != nil {
+		return err
+	}
+	if text, err = w.withBackupKeys(text); err != nil {
 		return err
 	}
 
@@ -110,7 +135,7 @@ func (w *writer) writeBackup() error {
 // backupSettings returns the content of backup.env. A job that moves keeps what the user has added.
 func (w *writer) backupSettings() ([]byte, error) {
 	if w.backupURL == "" {
-		return os.ReadFile(w.path(w.retired.Name, backupFile))
+		return os.ReadFile(w.path(w.backupFrom, backupFile))
 	}
 	return render(backupFile, w.backupURL)
 }

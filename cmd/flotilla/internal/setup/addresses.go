@@ -1,0 +1,191 @@
+package setup
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/flotillakv/flotilla/security/authority"
+)
+
+// addressList describes a key that lists the servers of one role.
+type addressList struct {
+	key          key
+	role         authority.Role
+	scheme, port string
+}
+
+const (
+	clientFile    = "client.toml"
+	schedulerFile = "scheduler.toml"
+)
+
+var (
+	endpoints   = addressList{key{"pd", "endpoints"}, authority.Scheduler, "", "2379"}
+	joinList    = addressList{key{"", "join"}, authority.Scheduler, "https://", "2379"}
+	foundersKey = key{"", "initial-cluster"}
+
+	addressLists = map[string][]addressList{
+		schedulerFile: {joinList},
+		"store.toml":  {endpoints},
+		gatewayFile:   {endpoints},
+		clientFile: {
+			{key{"", "schedulers"}, authority.Scheduler, "", "2379"},
+			{key{"", "gateways"}, authority.Gateway, "https://", "8379"},
+		},
+	}
+)
+
+// addressUpdate makes all folders of a directory name the hosts that it has now.
+type addressUpdate struct {
+	cluster
+	certificates []*x509.Certificate // without those of former hosts
+	changed      []string            // the folders at the top of the directory
+}
+
+// updateAddresses returns the folders that it has changed. It goes on after an error.
+func (c cluster) updateAddresses() (changed []string, err error) {
+	names, err := c.authority().Names()
+	if err != nil {
+		return nil, err
+	}
+
+	u := addressUpdate{cluster: c}
+	type file struct{ folder, name string }
+	var files []file
+	for _, h := range c.hosts {
+		for _, role := range h.roles() {
+			files = append(files, file{h.Name, string(role) + ".toml"})
+		}
+	}
+	for _, name := range names {
+		if top, _, _ := strings.Cut(name, "/"); c.has(top, replacedFile) {
+			continue
+		}
+		files = append(files, file{name, clientFile})
+		if certificate, err := c.authority().Certificate(name); err == nil { // a damaged one serves nobody
+			u.certificates = append(u.certificates, certificate)
+		}
+	}
+
+	for _, f := range files {
+		if c.has(f.folder, f.name) {
+			err = errors.Join(err, u.updateFile(f.folder, f.name))
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("some files keep their old addresses until you correct this and run flotilla init %s: %w",
+			c.argument(), err)
+	}
+	return u.changed, err
+}
+
+func (u *addressUpdate) updateFile(folder, name string) error {
+	path := u.path(folder, name)
+	present, err := readValues(path)
+	if err != nil {
+		return err
+	}
+
+	top, _, _ := strings.Cut(folder, "/")
+	if founders := entriesOf(present[foundersKey]); present[joinList.key] == nil && u.outdated(founders) {
+		u.changed = appendNew(u.changed, top)
+		return editFile(path, u.joinInstead)
+	}
+
+	for _, list := range addressLists[name] {
+		before := entriesOf(present[list.key])
+		after := u.current(list, before)
+		if len(before) == 0 || slices.Equal(before, after) {
+			continue
+		}
+
+		var value any = after
+		if _, isText := present[list.key].(string); isText {
+			value = strings.Join(after, ",")
+		}
+		if err := setInFile(path, list.key, value); err != nil {
+			return err
+		}
+		u.changed = appendNew(u.changed, top)
+	}
+	return nil
+}
+
+// outdated reports whether one of the first schedulers has left.
+func (u *addressUpdate) outdated(founders []string) bool {
+	return slices.ContainsFunc(founders, func(entry string) bool {
+		name, _ := splitAddress(entry)
+		return !u.serves(name, authority.Scheduler)
+	})
+}
+
+// joinInstead replaces initial-cluster. With a shorter list there, the remaining schedulers would
+// create a second cluster if they lost their disks.
+func (u *addressUpdate) joinInstead(text []byte) ([]byte, error) {
+	value, err := tomlValue(strings.Join(u.current(joinList, nil), ","))
+	return document(text).rename(foundersKey, joinList.key.name).set(joinList.key, value), err
+}
+
+// current returns a list without the servers that have left, and with those that it lacks.
+func (u *addressUpdate) current(list addressList, before []string) (after []string) {
+	port, namesHosts := list.port, false
+	for _, entry := range before {
+		if name, own := splitAddress(entry); own != "" && u.has(name, hostFile) {
+			port, namesHosts = own, true // an application of etcd's API has its own port
+		}
+	}
+
+	var listed []string
+	for _, entry := range before {
+		if name, own := splitAddress(entry); own != port || u.serves(name, list.role) {
+			after, listed = append(after, entry), append(listed, name)
+		}
+	}
+	if !namesHosts && len(before) > 0 && len(after) == len(before) {
+		return after // the user has chosen a load balancer
+	}
+
+	for _, name := range u.namesOf(list.role) {
+		if !slices.Contains(listed, name) {
+			after = append(after, list.scheme+name+":"+port)
+		}
+	}
+	return after
+}
+
+// serves reports whether clients can reach a server under a name. Users delete the folders of lost
+// hosts, and add names of their own. The certificates tell these apart.
+func (u *addressUpdate) serves(name string, role authority.Role) bool {
+	if u.has(name, hostFile) {
+		return slices.Contains(u.namesOf(role), name) || !u.has(name, replacedFile) && u.has(name, string(role))
+	}
+	return slices.ContainsFunc(u.certificates, func(c *x509.Certificate) bool {
+		return c.Subject.CommonName == string(role) && c.VerifyHostname(name) == nil
+	})
+}
+
+// entriesOf returns the elements of an array, or of a text with commas.
+func entriesOf(value any) (entries list) {
+	switch value := value.(type) {
+	case string:
+		_ = entries.Set(value) // it cannot fail
+	case []any:
+		for _, element := range value {
+			entries = append(entries, fmt.Sprint(element))
+		}
+	}
+	return entries
+}
+
+// splitAddress accepts host:port and URLs. Both results are empty for anything else.
+func splitAddress(entry string) (name, port string) {
+	if _, rest, found := strings.Cut(entry, "://"); found {
+		entry = strings.TrimSuffix(rest, "/")
+	}
+	name, port, _ = net.SplitHostPort(strings.ToLower(entry))
+	return name, port
+}

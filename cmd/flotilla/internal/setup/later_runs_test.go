@@ -1,0 +1,161 @@
+package setup
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/clientdir"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
+)
+
+func edit(t *testing.T, path, old, replacement string) {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Contains(t, string(text), old)
+	require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(text), old, replacement, 1)), 0o644))
+}
+
+func saveOnWindows(t *testing.T, path string) {
+	t.Helper()
+	text := "\ufeff" + strings.ReplaceAll(allFiles(t)[path], "\n", "\r\n")
+	file, err := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune(text)))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, file, 0o644))
+}
+
+func valuesIn(t *testing.T, path string) map[string]string {
+	t.Helper()
+	all, err := readValues(path)
+	require.NoError(t, err)
+
+	texts := make(map[string]string)
+	for k, value := range all {
+		texts[k.String()] = fmt.Sprint(value)
+	}
+	return texts
+}
+
+func TestNewHostInheritsSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c", "--zones", "x,y,z")
+	for _, h := range []string{"a", "b", "c"} {
+		edit(t, "prod/"+h+"/scheduler.toml", "name =", "lease = 9\ngc.life-time = '7d'\nname =")
+		edit(t, "prod/"+h+"/store.toml", "/var/lib/flotilla/store", "/disk/store")
+		edit(t, "prod/"+h+"/store.toml", "{ zone", "{ 'k8s.io/host' = '"+h+"', zone")
+
+		require.NoError(t, os.RemoveAll("prod/"+h+"/gateway"))
+		names := []string{h, h + ".example.com", "kv.example.com"}
+		require.NoError(t, authority.Dir("prod").Add(h+"/gateway", authority.Gateway, names, certificateLife))
+	}
+	edit(t, "prod/a/store.toml", "[storage]", "[storage]\nmemory-limit = '700MiB'\nreserve-space = '9GiB'")
+	edit(t, "prod/b/store.toml", "[storage]", "[storage]\nmemory-limit = '700MiB'")
+	saveOnWindows(t, "prod/b/store.toml")
+
+	output := mustInit(t, "prod", "--hosts", "d", "--replace", "c")
+	require.Subset(t, valuesIn(t, "prod/d/scheduler.toml"), map[string]string{"name": "d", "lease": "9", "gc.life-time": "7d"})
+
+	store := valuesIn(t, "prod/d/store.toml")
+	require.Subset(t, store, map[string]string{
+		"storage.memory-limit": "700MiB", "storage.data-dir": "/disk/store",
+		"server.labels.zone": "z", `server.labels."k8s.io/host"`: "d", "server.advertise-addr": "d:20160",
+	})
+	require.NotContains(t, store, "storage.reserve-space")
+	require.Contains(t, output, "before you copy the new folders: storage.reserve-space in store.toml\n")
+
+	certificate, err := authority.Dir("prod").Certificate("d/gateway")
+	require.NoError(t, err)
+	require.ElementsMatch(t, []string{"d", "kv.example.com", "localhost", "127.0.0.1", "::1"}, security.Hosts(certificate))
+}
+
+func TestFoldersFollowTheHosts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c,kept", "--backup", "/mnt/backups")
+	for name, gateways := range map[string][]string{"kube": {"https://a:8381"}, "proxied": {"https://proxy:443"}} {
+		require.NoError(t, authority.Dir("prod").Add(name, authority.Client, nil, certificateLife))
+		require.NoError(t, clientdir.Write("prod/"+name, clientdir.Settings{Schedulers: []string{"A:2379"}, Gateways: gateways}))
+	}
+	require.NoError(t, os.WriteFile("prod/kept/gateway.toml", []byte("pd = { endpoints = [\n'a:2379',\n] } # mine\n"), 0o644))
+	saveOnWindows(t, "prod/kept/store.toml")
+
+	output := mustInit(t, "prod", "--hosts", "d", "--replace", "a")
+	require.Contains(t, output, "The folders of b, c, kept have new addresses.")
+	require.Contains(t, output, "hand them out again: prod/kube, prod/proxied.")
+	require.NotContains(t, valuesIn(t, "prod/b/scheduler.toml"), "initial-cluster")
+	require.Equal(t, "https://b:2379,https://c:2379,https://d:2379", valuesIn(t, "prod/b/scheduler.toml")["join"])
+
+	mustInit(t, "prod", "--hosts", "e", "--replace", "b")
+	mustInit(t, "prod", "--hosts", "f", "--replace", "c")
+	const schedulers = "[d:2379 e:2379 f:2379]"
+	for _, folder := range []string{"admin", "kube", "d/backup"} {
+		require.Equal(t, schedulers, valuesIn(t, "prod/"+folder+"/client.toml")["schedulers"], folder)
+	}
+	for _, file := range []string{"d/gateway.toml", "kept/store.toml", "kept/gateway.toml"} {
+		require.Equal(t, schedulers, valuesIn(t, "prod/"+file)["pd.endpoints"], file)
+	}
+	require.Contains(t, allFiles(t)["prod/kept/gateway.toml"], "# mine")
+	require.Equal(t, "[https://kept:8381 https://d:8381 https://e:8381 https://f:8381]",
+		valuesIn(t, "prod/kube/client.toml")["gateways"])
+	require.Equal(t, "[https://proxy:443]", valuesIn(t, "prod/proxied/client.toml")["gateways"])
+}
+
+func TestDamagedFolderIsUpdatedLater(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	edit(t, "prod/admin/client.toml", "schedulers =", "schedulers ==")
+	require.Contains(t, mustInit(t, "prod", "--hosts", "d", "--replace", "c"), "run flotilla init prod: prod/admin/client.toml")
+
+	require.NoError(t, os.RemoveAll("prod/c"))
+	edit(t, "prod/admin/client.toml", "==", "=")
+	mustInit(t, "prod")
+	require.Equal(t, "[a:2379 b:2379 d:2379]", valuesIn(t, "prod/admin/client.toml")["schedulers"])
+}
+
+func TestNewHostsTakeOverFromRemovedOnes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c", "--backup", "/mnt/backups")
+	_, err := Retire("prod", "a", "b", "c")
+	require.ErrorContains(t, err, "no host with a scheduler")
+
+	changed, err := Retire("prod", "a", "b", "unknown")
+	require.NoError(t, err)
+	require.Equal(t, []string{"c", "admin"}, changed)
+
+	mustInit(t, "prod", "--hosts", "d")
+	mustInit(t, "prod", "--hosts", "e", "--replace", "a")
+	mustInit(t, "prod", "--hosts", "f", "--replace", "b")
+	c, err := readCluster("prod")
+	require.NoError(t, err)
+	require.Equal(t, []host{
+		{Name: "c", Engine: "pebble", Scheduler: true},
+		{Name: "d", Engine: "pebble", Scheduler: true, Backup: true},
+		{Name: "e", Engine: "pebble", Scheduler: true},
+		{Name: "f", Engine: "pebble"},
+	}, c.hosts)
+}
+
+func TestBackupKeysReplaceEarlierOnes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, first, err := backup.NewKey()
+	require.NoError(t, err)
+	_, second, err := backup.NewKey()
+	require.NoError(t, err)
+
+	output, _ := runInit("prod", "--hosts", "a,b,c", "--backup-key", first)
+	require.Contains(t, output, "needs a backup")
+
+	mustInit(t, "prod", "--hosts", "a,b,c", "--backup", "/mnt/backups", "--backup-key", first)
+	require.Contains(t, allFiles(t)["prod/a/backup.env"], `--must-exist --recipient `+first+`"`)
+
+	saveOnWindows(t, "prod/a/backup.env")
+	require.Contains(t, mustInit(t, "prod", "--backup-key", second), "ssh root@a systemctl restart flotilla-backup")
+	require.Contains(t, allFiles(t)["prod/a/backup.env"], `--must-exist --recipient `+second+`"`)
+}
