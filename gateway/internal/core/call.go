@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 type Call struct {
 	service           *Service
 	who               caller.Identity
+	keyspace          string // of a request that names none
 	place             *places
 	requestBytes      int64
 	request, response share
@@ -53,6 +55,9 @@ func (s *Service) BeginForwarded(requestBytes int64) *Call {
 	}
 	return c
 }
+
+// SetDefaultKeyspace names the keyspace of a request that names none itself.
+func (c *Call) SetDefaultKeyspace(name string) { c.keyspace = name }
 
 // Grow adds to the size of the request, and waits like Begin.
 func (c *Call) Grow(ctx context.Context, bytes int64) error {
@@ -103,7 +108,7 @@ type target struct {
 
 var errRawCluster = errcode.New(errcode.WrongDataKind,
 	"this cluster holds raw keys, which have no transactions and no history: "+
-		"use a conditional put or a batch without txn=true, or a new cluster for transactions")
+		"use a conditional put or a batch without txn=true, or a new cluster for transactions, such as flotilla dev --txn")
 
 var errRawKeyspace = errcode.New(errcode.WrongDataKind,
 	"this keyspace holds raw keys, which have no transactions and no history: "+
@@ -112,7 +117,7 @@ var errRawKeyspace = errcode.New(errcode.WrongDataKind,
 // open returns the target of a request. The caller must release its client.
 func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	t := target{txn: req.GetTxn(), maxKey: MaxKey}
-	key := clientKey{who: c.who, keyspace: req.GetKeyspace()}
+	key := clientKey{who: c.who, keyspace: cmp.Or(req.GetKeyspace(), c.keyspace)}
 	if key.keyspace != "" {
 		k, err := c.service.catalog.keyspace(ctx, key.keyspace)
 		if err != nil {

@@ -2,13 +2,26 @@ package core
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-var errRawIncrement = errcode.New(errcode.WrongDataKind,
-	"raw keys have no increment: use transactional keys (txn=true), or a get and a conditional put")
+var errRawIncrement = errcode.New(errcode.WrongDataKind, "raw keys have no increment: use a get and a conditional put")
+
+// rejectIncrement advises txn=true only where that works.
+func (t target) rejectIncrement() error {
+	advice := "a new cluster for transactions, such as flotilla dev --txn"
+	switch {
+	case t.only == kind.Raw:
+		advice = "another keyspace for transactions"
+	case t.v2 || t.undecided:
+		advice = "transactional keys (txn=true)"
+	}
+	return fmt.Errorf("%w, or %s", errRawIncrement, advice)
+}
 
 func isIncrement(op *gatewaypb.Operation) bool { return op.GetOp() == gatewaypb.Operation_INCREMENT }
 

@@ -51,7 +51,7 @@ func (t target) checkOperation(op *gatewaypb.Operation) error {
 	case op.TtlSeconds > 0 && !isPut && !isIncrement(op):
 		return Invalid("only a put and an increment take ttl_seconds")
 	case isIncrement(op) && !t.txn:
-		return errRawIncrement
+		return t.rejectIncrement()
 	}
 	return cmp.Or(t.checkKey(op.Key), checkValue(op.Value, op.TtlSeconds))
 }

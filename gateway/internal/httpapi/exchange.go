@@ -21,12 +21,19 @@ type exchange struct {
 	streaming bool       // a watch has sent its status
 }
 
+// keyspaceHeader lets a program name its keyspace once, among the default headers of its client.
+// The gateway does not infer it from the caller's grants, because a new grant would redirect writes.
+const keyspaceHeader = "Flotilla-Keyspace"
+
 // pieceSize is how much a client must send or receive within Options.ClientTimeout.
 const pieceSize = 256 << 10
 
 // admit waits until the service has memory for the request.
 func (x *exchange) admit(bodyBytes int64) (err error) {
 	x.call, err = x.service.Begin(x.r.Context(), x.who, int64(len(x.r.RequestURI))+bodyBytes)
+	if err == nil {
+		x.call.SetDefaultKeyspace(x.r.Header.Get(keyspaceHeader))
+	}
 	return err
 }
 

@@ -85,7 +85,7 @@ func (x *exchange) run(found route) error {
 	if err := x.service.CheckCertificate(x.who); err != nil {
 		return err
 	}
-	if err := checkHeaders(x.r.Header, routePath(x.r)); err != nil {
+	if err := checkHeaders(x.r); err != nil {
 		return err
 	}
 	return found.serve(x)
@@ -132,13 +132,19 @@ func (x *exchange) noRoute() error {
 }
 
 // checkHeaders rejects the headers that ask for something that the gateway would not do.
-func checkHeaders(h http.Header, path string) error {
+func checkHeaders(r *http.Request) error {
+	h, path := r.Header, routePath(r)
 	for _, coding := range h["Content-Encoding"] {
 		if !strings.EqualFold(coding, "identity") {
 			return reject(http.StatusUnsupportedMediaType, errcode.InvalidRequest, "Content-Encoding is not supported: send the body uncompressed")
 		}
 	}
-	switch {
+
+	switch writes := r.Method == http.MethodPut || r.Method == http.MethodPost; {
+	case writes && (h["Flotilla-Ttl-Seconds"] != nil || h["Flotilla-Deadline"] != nil):
+		return core.Invalid("Flotilla-Ttl-Seconds and Flotilla-Deadline are headers of responses: use ttl_seconds to let a key expire")
+	case h[keyspaceHeader] != nil && (len(h[keyspaceHeader]) > 1 || h.Get(keyspaceHeader) == ""):
+		return core.Invalid("%s must have the name of exactly one keyspace", keyspaceHeader)
 	case h["Content-Range"] != nil:
 		return core.Invalid("Content-Range is not supported: send the whole value")
 	case h["If-Unmodified-Since"] != nil:

@@ -264,7 +264,7 @@ components:
     keyspace:
       name: keyspace
       in: query
-      description: The name of the keyspace that holds the keys.
+      description: The name of the keyspace that holds the keys. The default is the header Flotilla-Keyspace.
       schema: {type: string}
     txn:
       name: txn

@@ -154,3 +154,22 @@ func TestAWatchOfOneKeyOmitsLongerKeys(t *testing.T) {
 	}
 	require.Equal(t, "a", w.until("put").data["key"])
 }
+
+func TestHeadersOfRequests(t *testing.T) {
+	f := start(t)
+	f.cluster.Keyspace("shop")
+	f.expect(204, "PUT /v1/kv/a", "1", keyspaceHeader+": shop")
+	f.expect(404, "GET /v1/kv/a", "")
+	f.expect(200, "GET /v1/kv/a?keyspace=shop", "", keyspaceHeader+": other")
+	f.expect(400, "PUT /v1/kv/a", "1", keyspaceHeader+": ")
+
+	for _, header := range []string{"Flotilla-Ttl-Seconds: 5", deadlineHeader + ": 2030-01-01T00:00:00Z"} {
+		require.Contains(t, f.expect(400, "PUT /v1/kv/a", "1", header).body, "use ttl_seconds")
+	}
+}
+
+func TestRawClusterDoesNotAdviseTransactions(t *testing.T) {
+	f := start(t)
+	f.expect(204, "PUT /v1/kv/a", "1")
+	require.Contains(t, f.expect(409, "POST /v1/increment/a", "").body, "flotilla dev --txn")
+}
