@@ -14,7 +14,8 @@ import (
 // Dev returns the command dev.
 func Dev(con *command.Console, b Build) *cobra.Command {
 	o := embedded.Options{FixedPorts: true}
-	logs, browse, etcd := logFlags{}, false, false
+	var logs logFlags
+	var browse, txn, etcd bool
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a persistent development cluster in one process",
@@ -23,6 +24,9 @@ func Dev(con *command.Console, b Build) *cobra.Command {
 When the cluster is ready, the command prints one line of JSON with the addresses of the
 scheduler, the stores, the console and the gateway. A script can wait for that line. If the
 gateway's port is in use, the gateway takes another.
+
+With --txn, the cluster is transactional, like a production cluster. Otherwise its first write
+decides permanently, and a plain put makes it raw.
 
 With --etcd, the gateway also serves etcd's API on a keyspace named etcd, and the field etcd has
 the endpoint for etcdctl. This makes a new cluster transactional.`,
@@ -42,7 +46,7 @@ the endpoint for etcdctl. This makes a new cluster transactional.`,
 				o.AdjustScheduler = browseKeys
 			}
 			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error {
-				return runDev(ctx, con, o, etcd)
+				return runDev(ctx, con, o, txn, etcd)
 			})
 		},
 	}
@@ -53,13 +57,14 @@ the endpoint for etcdctl. This makes a new cluster transactional.`,
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble; an existing directory keeps its engine")
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
 	c.Flags().BoolVar(&browse, "browse-keys", false, "show keys and values in the console (console.browse-keys)")
+	c.Flags().BoolVar(&txn, "txn", false, "make a new cluster transactional")
 	c.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's API, on a keyspace named etcd")
 	new(command.Format).AddLocal(c, "ignored, because the output is always JSON")
 	logs.add(c)
 	return c
 }
 
-func runDev(ctx context.Context, con *command.Console, o embedded.Options, etcd bool) error {
+func runDev(ctx context.Context, con *command.Console, o embedded.Options, txn, etcd bool) error {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	limitMemory(o.MemoryLimit() + gatewayMemory)
@@ -70,6 +75,12 @@ func runDev(ctx context.Context, con *command.Console, o embedded.Options, etcd 
 	if err := cluster.WaitReady(limited); err != nil {
 		return abort(ctx, cluster, fmt.Errorf("the cluster is not ready: %w", err))
 	}
+	if txn {
+		if err := makeTransactional(limited, cluster); err != nil {
+			return abort(ctx, cluster, err)
+		}
+	}
+
 	local, err := addGateway(ctx, cluster, o, etcd)
 	if err != nil {
 		return abort(ctx, cluster, err)
@@ -77,6 +88,10 @@ func runDev(ctx context.Context, con *command.Console, o embedded.Options, etcd 
 	if err := json.NewEncoder(con.Out).Encode(newReadyLine(local)); err != nil {
 		return err
 	}
+
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	go noteRawCluster(watching, con, cluster)
 	return serveEmbedded(ctx, local)
 }
 
