@@ -483,6 +483,28 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keyspace-full
 
+      - alert: FlotillaEtcdPortUnopened
+        expr: max by (job, code) (flotilla_scheduler_findings{code="etcd-port-unopened"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A gateway has not opened a port of etcd's API.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#etcd-port-unopened
+
+      - alert: FlotillaEtcdKeyspaceUnserved
+        expr: max by (job, code) (flotilla_scheduler_findings{code="etcd-keyspace-unserved"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: No gateway serves a keyspace of etcd's API.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#etcd-keyspace-unserved
+
       - alert: FlotillaKeyspaceNearlyFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-nearly-full"}) > 0
         for: 10m

@@ -36,9 +36,13 @@ type ReportLinksRequest struct {
 	// The host:port at which a gateway serves etcd's API, by the name of the keyspace.
 	Etcd map[string]string `protobuf:"bytes,8,rep,name=etcd,proto3" json:"etcd,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The newest format of such keyspaces that a gateway reads. 0.4.0 does not send it.
-	EtcdFormat    uint64 `protobuf:"varint,9,opt,name=etcd_format,json=etcdFormat,proto3" json:"etcd_format,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	EtcdFormat uint64 `protobuf:"varint,9,opt,name=etcd_format,json=etcdFormat,proto3" json:"etcd_format,omitempty"`
+	// The keyspaces whose ports a gateway has from the catalog. The value is empty, or says why the port
+	// cannot be opened. The gateway adds the offset to each of these ports.
+	ClusterPorts   map[string]string `protobuf:"bytes,20,rep,name=cluster_ports,json=clusterPorts,proto3" json:"cluster_ports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	EtcdPortOffset int32             `protobuf:"varint,21,opt,name=etcd_port_offset,json=etcdPortOffset,proto3" json:"etcd_port_offset,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReportLinksRequest) Reset() {
@@ -130,6 +134,20 @@ func (x *ReportLinksRequest) GetEtcd() map[string]string {
 func (x *ReportLinksRequest) GetEtcdFormat() uint64 {
 	if x != nil {
 		return x.EtcdFormat
+	}
+	return 0
+}
+
+func (x *ReportLinksRequest) GetClusterPorts() map[string]string {
+	if x != nil {
+		return x.ClusterPorts
+	}
+	return nil
+}
+
+func (x *ReportLinksRequest) GetEtcdPortOffset() int32 {
+	if x != nil {
+		return x.EtcdPortOffset
 	}
 	return 0
 }
@@ -450,7 +468,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\x8c\x03\n" +
+	"pdpb.proto\"\xcc\x04\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -464,8 +482,13 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"peer_ports\x18\a \x03(\x04R\tpeerPorts\x12:\n" +
 	"\x04etcd\x18\b \x03(\v2&.flotilla.ReportLinksRequest.EtcdEntryR\x04etcd\x12\x1f\n" +
 	"\vetcd_format\x18\t \x01(\x04R\n" +
-	"etcdFormat\x1a7\n" +
+	"etcdFormat\x12S\n" +
+	"\rcluster_ports\x18\x14 \x03(\v2..flotilla.ReportLinksRequest.ClusterPortsEntryR\fclusterPorts\x12(\n" +
+	"\x10etcd_port_offset\x18\x15 \x01(\x05R\x0eetcdPortOffset\x1a7\n" +
 	"\tEtcdEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +
+	"\x11ClusterPortsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +
 	"\x13ReportLinksResponse\"\x88\x01\n" +
@@ -512,7 +535,7 @@ func file_internal_schedulerpb_scheduler_proto_rawDescGZIP() []byte {
 	return file_internal_schedulerpb_scheduler_proto_rawDescData
 }
 
-var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_internal_schedulerpb_scheduler_proto_goTypes = []any{
 	(*ReportLinksRequest)(nil),            // 0: flotilla.ReportLinksRequest
 	(*ReportLinksResponse)(nil),           // 1: flotilla.ReportLinksResponse
@@ -522,37 +545,39 @@ var file_internal_schedulerpb_scheduler_proto_goTypes = []any{
 	(*Outages)(nil),                       // 5: flotilla.Outages
 	(*Outage)(nil),                        // 6: flotilla.Outage
 	nil,                                   // 7: flotilla.ReportLinksRequest.EtcdEntry
-	(*pdpb.GetClusterConfigRequest)(nil),  // 8: pdpb.GetClusterConfigRequest
-	(*pdpb.GetClusterConfigResponse)(nil), // 9: pdpb.GetClusterConfigResponse
+	nil,                                   // 8: flotilla.ReportLinksRequest.ClusterPortsEntry
+	(*pdpb.GetClusterConfigRequest)(nil),  // 9: pdpb.GetClusterConfigRequest
+	(*pdpb.GetClusterConfigResponse)(nil), // 10: pdpb.GetClusterConfigResponse
 }
 var file_internal_schedulerpb_scheduler_proto_depIdxs = []int32{
 	7,  // 0: flotilla.ReportLinksRequest.etcd:type_name -> flotilla.ReportLinksRequest.EtcdEntry
-	3,  // 1: flotilla.SyncOutagesRequest.previous:type_name -> flotilla.StoreRun
-	5,  // 2: flotilla.SyncOutagesResponse.outages:type_name -> flotilla.Outages
-	6,  // 3: flotilla.Outages.list:type_name -> flotilla.Outage
-	8,  // 4: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
-	8,  // 5: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
-	8,  // 6: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
-	8,  // 7: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
-	8,  // 8: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
-	8,  // 9: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
-	8,  // 10: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
-	0,  // 11: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
-	2,  // 12: flotilla.Scheduler.SyncOutages:input_type -> flotilla.SyncOutagesRequest
-	9,  // 13: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
-	9,  // 14: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
-	9,  // 15: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
-	9,  // 16: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
-	9,  // 17: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
-	9,  // 18: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
-	9,  // 19: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
-	1,  // 20: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
-	4,  // 21: flotilla.Scheduler.SyncOutages:output_type -> flotilla.SyncOutagesResponse
-	13, // [13:22] is the sub-list for method output_type
-	4,  // [4:13] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	8,  // 1: flotilla.ReportLinksRequest.cluster_ports:type_name -> flotilla.ReportLinksRequest.ClusterPortsEntry
+	3,  // 2: flotilla.SyncOutagesRequest.previous:type_name -> flotilla.StoreRun
+	5,  // 3: flotilla.SyncOutagesResponse.outages:type_name -> flotilla.Outages
+	6,  // 4: flotilla.Outages.list:type_name -> flotilla.Outage
+	9,  // 5: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
+	9,  // 6: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
+	9,  // 7: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
+	9,  // 8: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
+	9,  // 9: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
+	9,  // 10: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
+	9,  // 11: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
+	0,  // 12: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
+	2,  // 13: flotilla.Scheduler.SyncOutages:input_type -> flotilla.SyncOutagesRequest
+	10, // 14: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
+	10, // 15: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
+	10, // 16: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
+	10, // 17: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
+	10, // 18: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
+	10, // 19: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
+	10, // 20: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
+	1,  // 21: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
+	4,  // 22: flotilla.Scheduler.SyncOutages:output_type -> flotilla.SyncOutagesResponse
+	14, // [14:23] is the sub-list for method output_type
+	5,  // [5:14] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_internal_schedulerpb_scheduler_proto_init() }
@@ -566,7 +591,7 @@ func file_internal_schedulerpb_scheduler_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_schedulerpb_scheduler_proto_rawDesc), len(file_internal_schedulerpb_scheduler_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

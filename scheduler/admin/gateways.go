@@ -25,6 +25,11 @@ type Gateway struct {
 	// Etcd has the host:port at which it serves etcd's API, by the name of the keyspace.
 	Etcd map[string]string `json:"etcd,omitempty"`
 
+	// ClusterPorts has the keyspaces whose ports it has from the cluster, and not from its configuration.
+	// The value is empty, or says why the port cannot be opened. It adds EtcdPortOffset to these ports.
+	ClusterPorts   map[string]string `json:"cluster_ports,omitempty"`
+	EtcdPortOffset int               `json:"etcd_port_offset,omitempty"`
+
 	// EtcdFormat is the newest format of such keyspaces that it reads, or 0 for release 0.4.0.
 	EtcdFormat uint64 `json:"etcd_format,omitempty"`
 }

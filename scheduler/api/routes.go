@@ -24,6 +24,7 @@ func (h *handler) addRoutes(mux *http.ServeMux) {
 	h.addTransferRoutes(mux)
 	h.addBalanceRoutes(mux)
 	h.addKeyspaceRoutes(mux)
+	h.addAppRoutes(mux)
 	h.addKeyRoutes(mux)
 	h.addFigureRoutes(mux)
 	h.addGCRoutes(mux)
@@ -305,6 +306,20 @@ func (h *handler) addBalanceRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/hotspot/regions/write", h.hotRegions(writes))
 	// Returns the bytes, keys and requests per second that each store reads and writes.
 	mux.HandleFunc("GET /pd/api/v1/hotspot/stores", h.storeLoads)
+}
+
+// addAppRoutes adds the routes for applications.
+func (h *handler) addAppRoutes(mux *http.ServeMux) {
+	// Lists the applications with their keyspaces, permissions and endpoints. While permissions are on, a
+	// client sees only itself.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/apps", h.withKeyspaces(h.listApps))
+	// Takes all permissions from the user in `{"name": "shop"}`, and closes the ports that nobody else uses.
+	// `drop` lists keyspaces to drop, and `dry_run` only checks. It revokes no certificates.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/apps/remove", h.withKeyspaces(removeApp))
+	// Lets all gateways serve etcd's API for `{"keyspace": "kube"}`, and returns the port. `port` chooses it.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/apps/open-port", h.withKeyspaces(h.openEtcdPort))
+	// Checks the same body before the keyspace is created, and retires the port of an earlier one of its name.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/apps/prepare-port", h.withKeyspaces(h.prepareEtcdPort))
 }
 
 // addKeyspaceRoutes adds the routes for keyspaces.

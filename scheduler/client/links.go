@@ -16,6 +16,10 @@ type LinkSource struct {
 	// Etcd has the host:port at which a gateway serves etcd's API, by the name of the keyspace.
 	Etcd map[string]string
 
+	// EtcdState, if set, replaces Etcd for a gateway whose ports change. It must not block, and returns
+	// the same pointer until they do.
+	EtcdState func() *EtcdState
+
 	// EtcdFormat is the newest format of such keyspaces that the gateway reads.
 	EtcdFormat uint64
 
@@ -23,6 +27,16 @@ type LinkSource struct {
 	// called about once a second and must not block. A store that responds again must leave the
 	// result within three seconds, or its restart is shown as a broken link.
 	UnreachableStores func() []uint64
+}
+
+// EtcdState describes a gateway's ports of etcd's API.
+type EtcdState struct {
+	Addrs map[string]string // as LinkSource.Etcd
+
+	// ClusterPorts has the keyspaces whose ports the gateway has from the cluster. The value is empty,
+	// or says why the port cannot be opened.
+	ClusterPorts map[string]string
+	PortOffset   int // added to each of those ports
 }
 
 // ReportLinks checks the links of a store or a gateway to all schedulers, and tells the leader
@@ -35,15 +49,25 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 	conns := storeconn.New(storeconn.Options{Dial: c.members.dialOptions(c.members.creds.Clone())})
 	defer conns.Close()
 
+	var sent *EtcdState
+	send := func(ctx context.Context, r *schedulerpb.ReportLinksRequest) {
+		if from.EtcdState != nil {
+			sent = from.EtcdState()
+			from.Etcd, r.ClusterPorts, r.EtcdPortOffset = sent.Addrs, sent.ClusterPorts, int32(sent.PortOffset)
+		}
+		c.sendLinks(ctx, from, r)
+	}
+
 	linkcheck.Reporter{
 		Schedulers: func(ctx context.Context) (clientPorts, peerPorts []uint64) {
 			return linkcheck.ClientPorts(ctx, conns, c.tracker.membersToCheck()), nil
 		},
-		Stores: from.UnreachableStores,
-		Send:   func(ctx context.Context, r *schedulerpb.ReportLinksRequest) { c.sendLinks(ctx, from, r) },
-		Always: from.Gateway != "",
-		AtOnce: len(from.Etcd) > 0,
-		Env:    c.o.Env,
+		Stores:  from.UnreachableStores,
+		Send:    send,
+		Changed: func() bool { return from.EtcdState != nil && from.EtcdState() != sent },
+		Always:  from.Gateway != "",
+		AtOnce:  len(from.Etcd) > 0 || from.EtcdState != nil,
+		Env:     c.o.Env,
 	}.Run(ctx)
 }
 

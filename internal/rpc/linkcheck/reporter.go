@@ -21,6 +21,10 @@ const (
 
 	// MaxTargets limits each list of a report.
 	MaxTargets = 256
+
+	// A gateway reports up to MaxTargets open ports of the cluster, and as many errors of this length.
+	MaxClusterPorts = 2 * MaxTargets
+	MaxErrorBytes   = 200
 )
 
 // Reporter reports the broken links of one process.
@@ -37,6 +41,9 @@ type Reporter struct {
 
 	// Always sends a report after every check, even if all links work.
 	Always bool
+
+	// Changed, if set together with Stores, reports that Send has news. It must not block.
+	Changed func() bool
 
 	// AtOnce omits the pause before the first check.
 	AtOnce bool
@@ -60,7 +67,7 @@ func (r Reporter) Run(ctx context.Context) {
 	}
 }
 
-// wait returns when the next check is due, or a store has become unreachable.
+// wait returns when the next check is due, a store has become unreachable, or there is news.
 func (r Reporter) wait(ctx context.Context, broken bool) error {
 	if broken {
 		return r.Env.Sleep(ctx, reportInterval)
@@ -72,6 +79,9 @@ func (r Reporter) wait(ctx context.Context, broken bool) error {
 	for range checkInterval / reportInterval {
 		if err := r.Env.Sleep(ctx, reportInterval); err != nil || len(r.Stores()) > 0 {
 			return err
+		}
+		if r.Changed != nil && r.Changed() {
+			return nil
 		}
 	}
 	return nil

@@ -94,6 +94,9 @@ func (k *Keeper) Index() (*keyspace.Index, error) {
 	return r.visible(!k.o.Cluster.AwaitsStores(), k.o.Cluster.Level())
 }
 
+// Now returns the time for a change of the catalog.
+func (k *Keeper) Now() time.Time { return k.o.Clock.Now() }
+
 // KeepsBound implements cluster.Options.KeepsBound.
 func (k *Keeper) KeepsBound(bound []byte) string {
 	switch r := k.current.Load(); {

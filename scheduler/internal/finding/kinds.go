@@ -78,6 +78,9 @@ var (
 	keyspaceFull       = newKind("keyspace-full", admin.SeverityCritical, 0, 0)
 	keyspaceNearlyFull = newKind("keyspace-nearly-full", admin.SeverityWarning, twoHeartbeats, 0)
 
+	etcdPortUnopened = newKind("etcd-port-unopened", admin.SeverityWarning, twoHeartbeats, 0)
+	etcdUnserved     = newKind("etcd-keyspace-unserved", admin.SeverityWarning, twoHeartbeats, 0)
+
 	noReports = newKind("waiting-for-reports", admin.SeverityInfo, 0, 0)
 	diskLow   = newKind("disk-low", admin.SeverityInfo, 0, calm)
 	noBackup  = newKind("no-backup", admin.SeverityInfo, 0, 0)
@@ -90,5 +93,6 @@ var Kinds = []*Kind{
 	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, keyspaceNearlyFull,
+	etcdPortUnopened, etcdUnserved,
 	noReports, diskLow, noBackup,
 }

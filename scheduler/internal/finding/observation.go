@@ -63,6 +63,7 @@ func observe(s *State, fewest map[uint64]int, moves map[string]move) []observati
 	o.backups()
 	o.catalog()
 	o.keyspaces()
+	o.etcdKeyspaces()
 	return o.seen
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
@@ -128,6 +129,12 @@ var faults = []struct {
 	}},
 	{"the keyspaces are unknown", func(w *world) { w.state.CatalogUnknown = true }},
 	{"the keyspaces are lost", func(w *world) { w.state.CatalogUnknown, w.state.CatalogLost = true, true }},
+	{"gateways lack ports of etcd's API", func(w *world) {
+		lacking := []admin.UnopenedPort{{Gateway: "b:8379", Error: "listen: b:8380 is in use"}, {Gateway: "old:8379"}}
+		w.state.EtcdKeyspaces = []EtcdKeyspace{
+			{Name: "kube", Port: 8380, Addrs: []string{"a:8380"}, Unopened: lacking}, {Name: "stopped", Port: 8381}, {Name: "imported"},
+		}
+	}},
 	{"keyspaces approach their quotas", func(w *world) {
 		w.state.Keyspaces = []Keyspace{
 			{"below", 9<<30 - 1, 10 << 30, false}, {"near", 9 << 30, 10 << 30, false}, {"above", 11 << 30, 10 << 30, true}, {"vast", 1 << 62, 1<<64 - 1, false},

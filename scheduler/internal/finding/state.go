@@ -30,6 +30,8 @@ type State struct {
 
 	TimestampsAhead time.Duration // of the leader's clock
 
+	EtcdKeyspaces []EtcdKeyspace
+
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
 	CatalogLost    bool // no running store knows them either
 }

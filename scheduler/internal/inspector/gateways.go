@@ -32,6 +32,9 @@ type gatewayReport struct {
 	broken     []finding.Link
 	etcd       map[string]string
 	etcdFormat uint64
+
+	clusterPorts map[string]string
+	portOffset   int
 }
 
 // Gateways returns the gateways that have reported recently, sorted by address.
@@ -49,6 +52,7 @@ func (in *Inspector) Gateways() *admin.Gateways {
 		age := now.Sub(report.received)
 		shown := admin.Gateway{Address: address, AgeSeconds: age.Seconds(), Silent: age > gatewaySilentAfter}
 		shown.Etcd, shown.EtcdFormat = report.etcd, report.etcdFormat
+		shown.ClusterPorts, shown.EtcdPortOffset = report.clusterPorts, report.portOffset
 		for _, l := range report.broken {
 			shown.Unreachable = append(shown.Unreachable, l.To)
 		}

@@ -82,11 +82,12 @@ type Inspector struct {
 // New returns an Inspector without findings.
 func New(o Options) *Inspector { return &Inspector{o: o} }
 
-// Run inspects the cluster and probes the other schedulers until ctx ends.
+// Run inspects the cluster, probes the other schedulers and records the gateways' ports until ctx ends.
 func (in *Inspector) Run(ctx context.Context) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	probes.Go(func() { in.followMembers(ctx) })
+	probes.Go(func() { in.recordEtcdPorts(ctx) })
 	var due time.Time
 	var seen []storeMark
 	var seenLinks []finding.Link
@@ -151,7 +152,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	return in.tracker.Update(s)
 }
 
-// addKeyspaces adds the enabled keyspaces that have a quota of bytes, or that the catalog is unknown.
+// addKeyspaces adds the keyspaces that findings may concern, or that the catalog is unknown.
 func (in *Inspector) addKeyspaces(s *finding.State) {
 	if in.o.Catalog == nil {
 		return
@@ -161,6 +162,8 @@ func (in *Inspector) addKeyspaces(s *finding.State) {
 		s.CatalogUnknown, s.CatalogLost = !in.o.Cluster.AwaitsStores(), in.o.Catalog.Lost()
 		return
 	}
+	s.EtcdKeyspaces = in.etcdKeyspaces(x.Catalog)
+
 	usage := sync.OnceValue(in.o.Catalog.Usage) // it takes a pass over the regions
 	for i := range x.Keyspaces {
 		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled && k.Quota.Bytes > 0 {

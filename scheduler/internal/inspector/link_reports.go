@@ -41,7 +41,7 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 	if max(len(r.Stores), len(r.ClientPorts), len(r.PeerPorts)) > linkcheck.MaxTargets {
 		return fmt.Errorf("a list of broken links may have at most %d entries", linkcheck.MaxTargets)
 	}
-	if err := checkEtcdEndpoints(r.Etcd); err != nil {
+	if err := cmp.Or(checkEtcdEndpoints(r.Etcd), checkClusterPorts(r.ClusterPorts)); err != nil {
 		return err
 	}
 	from, err := in.senderOf(r)
@@ -63,7 +63,10 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 
 	in.reported.put(in.o.Env.Now(), from, links)
 	if from.Kind == admin.SubjectGateway {
-		in.gateways.put(from.ID, gatewayReport{in.o.Env.Now(), links, r.Etcd, r.EtcdFormat})
+		in.gateways.put(from.ID, gatewayReport{
+			received: in.o.Env.Now(), broken: links, etcd: r.Etcd, etcdFormat: r.EtcdFormat,
+			clusterPorts: r.ClusterPorts, portOffset: int(r.EtcdPortOffset),
+		})
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -54,7 +55,9 @@ func checkConfig(config map[string]string) error {
 		if key == "" || !utf8.ValidString(key) || !utf8.ValidString(config[key]) {
 			return invalidf("a keyspace's configuration must be UTF-8 text, and its keys must not be empty")
 		}
-		size += len(key) + len(config[key])
+		if !strings.HasPrefix(key, keyspace.ConfigPortPrefix) { // only the catalog's size limits these
+			size += len(key) + len(config[key])
+		}
 	}
 	switch {
 	case size > MaxConfigBytes:
@@ -62,6 +65,9 @@ func checkConfig(config map[string]string) error {
 	case config["gc_management_type"] == "keyspace_level":
 		return invalidf("clients of all keyspaces share one safe point: leave out gc_management_type=keyspace_level, " +
 			"and see flotilla keyspace history")
+	}
+	if _, err := keyspace.ParseEtcdPorts(config); err != nil {
+		return invalidf("%v", err)
 	}
 	if _, err := keyspace.ParseHistory(config); err != nil {
 		return invalidf("%v", err)

@@ -1,0 +1,41 @@
+package finding
+
+import "github.com/flotillakv/flotilla/scheduler/admin"
+
+// EtcdKeyspace describes a keyspace of etcd's API that gateways should serve.
+type EtcdKeyspace struct {
+	Name     string
+	Port     int      // on which all gateways should listen, or 0
+	Addrs    []string // at which running gateways serve it
+	Unopened []admin.UnopenedPort
+}
+
+// etcdKeyspaces observes the ports that gateways lack, and the keyspaces that none of them serves.
+func (o *observer) etcdKeyspaces() {
+	for _, k := range o.EtcdKeyspaces {
+		for _, u := range k.Unopened {
+			o.unopenedPort(k, u)
+		}
+
+		switch subject := (admin.Subject{Kind: admin.SubjectKeyspace, ID: k.Name}); {
+		case len(k.Addrs) > 0:
+		case k.Port != 0:
+			o.add(etcdUnserved, subject, "flotilla app list",
+				"no gateway serves keyspace %s to etcd's clients; start a gateway that can open port %d", k.Name, k.Port)
+		default:
+			o.add(etcdUnserved, subject, "flotilla app add NAME --keyspace "+k.Name,
+				"no gateway serves keyspace %s to etcd's clients; start its gateways, add an application, or disable it", k.Name)
+		}
+	}
+}
+
+func (o *observer) unopenedPort(k EtcdKeyspace, u admin.UnopenedPort) {
+	why, after := u.Error, reportsSettle
+	if why == "" {
+		why, after = "upgrade the gateway, or read its log", twoHeartbeats
+	}
+
+	found := o.add(etcdPortUnopened, admin.Subject{Kind: admin.SubjectGateway, ID: u.Gateway}, "flotilla app list",
+		"gateway %s has not opened port %d for keyspace %s: %s", u.Gateway, k.Port, k.Name, why)
+	found.detail, found.after = k.Name, after
+}
