@@ -87,7 +87,7 @@ func (c *Config) Options() Options {
 		Addr: c.Server.Addr, AdvertiseAddr: c.Server.AdvertiseAddr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
 		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
 		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,
-		Etcd: c.etcdEndpoints(),
+		Etcd: c.etcdEndpoints(), ClusterPorts: c.clusterPorts(),
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/etcdapi"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
+	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/network"
 )
 
@@ -39,7 +40,7 @@ func (s *Server) EtcdAddr(keyspace string) string {
 			return e.Port.Addr().String()
 		}
 	}
-	return ""
+	return s.clusterPorts.addr(keyspace)
 }
 
 func (s *Server) listenEtcd(o Options, m *metrics) error {
@@ -51,7 +52,7 @@ func (s *Server) listenEtcd(o Options, m *metrics) error {
 		switch err := keyspace.CheckName(e.Keyspace); {
 		case err != nil:
 			return fmt.Errorf("etcd.listen: %w", err)
-		case s.EtcdAddr(e.Keyspace) != "":
+		case s.advertisedEtcd()[e.Keyspace] != "":
 			return fmt.Errorf("etcd.listen: keyspace %q is given twice", e.Keyspace)
 		case !network.IsAddr(e.Addr):
 			return fmt.Errorf("etcd.listen: %q is not host:port", e.Addr)
@@ -61,12 +62,17 @@ func (s *Server) listenEtcd(o Options, m *metrics) error {
 		if err != nil {
 			return err
 		}
-		s.etcdPorts = append(s.etcdPorts, etcdapi.Endpoint{
-			Keyspace: e.Keyspace, Port: port, Advertised: e.advertised(port.Addr()),
-			ClientURLs: e.ClientURLs, ProgressInterval: e.ProgressInterval,
-		})
+		s.etcdPorts = append(s.etcdPorts, e.on(port))
 	}
 	return nil
+}
+
+// on returns the endpoint with its open port.
+func (e EtcdEndpoint) on(port *portmux.Mux) etcdapi.Endpoint {
+	return etcdapi.Endpoint{
+		Keyspace: e.Keyspace, Port: port, Advertised: e.advertised(port.Addr()),
+		ClientURLs: e.ClientURLs, ProgressInterval: e.ProgressInterval,
+	}
 }
 
 // advertised returns the host:port that clients are expected to dial.
@@ -80,7 +86,7 @@ func (e EtcdEndpoint) advertised(bound net.Addr) string {
 	return net.JoinHostPort(host, port)
 }
 
-// advertisedEtcd returns the endpoints by keyspace, for the other gateways' lists of members.
+// advertisedEtcd returns the configured endpoints by keyspace, for the gateways' lists of members.
 func (s *Server) advertisedEtcd() map[string]string {
 	addrs := make(map[string]string)
 	for _, e := range s.etcdPorts {
@@ -92,12 +98,16 @@ func (s *Server) advertisedEtcd() map[string]string {
 // peerAddr returns the host:port that other gateways dial. It prefers an IP address to the machine's
 // name, because the name of a container usually cannot be resolved elsewhere.
 func (s *Server) peerAddr(o Options) string {
-	if o.AdvertiseAddr != "" || len(o.Etcd) == 0 {
+	if o.AdvertiseAddr != "" {
 		return o.AdvertiseAddr
 	}
 
+	host := o.ClusterPorts.Host
+	if len(o.Etcd) > 0 {
+		host = cmp.Or(o.Etcd[0].Host, host)
+	}
 	interfaces, _ := net.InterfaceAddrs() // without them, the name serves
-	return EtcdEndpoint{Addr: o.Addr, Host: cmp.Or(o.Etcd[0].Host, onlyIP(interfaces))}.advertised(s.port.Addr())
+	return EtcdEndpoint{Addr: o.Addr, Host: cmp.Or(host, onlyIP(interfaces))}.advertised(s.port.Addr())
 }
 
 // onlyIP returns the one address that other machines can reach, or "". IPv4 comes first.
@@ -123,9 +133,10 @@ func onlyIP(interfaces []net.Addr) string {
 }
 
 func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
+	s.clusterPorts = newClusterPorts(o, m, s.advertisedEtcd())
 	s.etcd = etcdapi.Start(etcdapi.Options{
 		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
-		Scheduler: s.scheduler, Admin: s.links.admin, PeerAddr: s.peerAddr(o),
+		Scheduler: s.scheduler, Admin: s.links.admin, PeerAddr: s.peerAddr(o), Follow: s.clusterPorts.follow,
 		Client: o.Client, TLS: o.TLS, Logger: s.log, Registry: m.registry, Idle: idleTimeout, Stall: o.Stall,
 		CacheBytes: s.service.ResponseMemory() / 2, // a sixteenth of gateway.memory-limit
 	})

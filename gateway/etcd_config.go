@@ -12,13 +12,19 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 )
 
-const leastProgressInterval = 100 * time.Millisecond
+const (
+	leastProgressInterval = 100 * time.Millisecond
+	maxPortOffset         = keyspace.MaxPort - keyspace.FirstEtcdPort
+)
 
 // EtcdConfig holds the settings of etcd's API.
 type EtcdConfig struct {
 	// Listen gives each keyspace the address on which the gateway serves it to etcd's clients, such as
-	// { k8s = "127.0.0.1:8380" }.
+	// { k8s = "127.0.0.1:8380" }. A keyspace of flotilla app add needs no entry, because the cluster has its port.
 	Listen map[string]string `toml:"listen,inline"`
+	// PortOffset is added to the ports that the gateway learns from the cluster. Gateways that share an IP
+	// address need different offsets.
+	PortOffset int `toml:"port-offset"`
 	// ClientURLs replace the gateways' own addresses in the list of members, for clients behind a load
 	// balancer or NAT. Each is keyspace=URL. List all URLs of a keyspace on each of its gateways.
 	ClientURLs []string `toml:"advertise-client-urls"`
@@ -26,18 +32,25 @@ type EtcdConfig struct {
 	ProgressInterval quantity.Duration `toml:"watch-progress-notify-interval"`
 }
 
+func (c *Config) clusterPorts() ClusterPortOptions {
+	o := ClusterPortOptions{
+		Offset: c.Etcd.PortOffset, Host: c.Server.OnlyOnHost,
+		ClientURLs: make(map[string][]string), ProgressInterval: time.Duration(c.Etcd.ProgressInterval),
+	}
+	for _, entry := range c.Etcd.ClientURLs {
+		name, address, _ := strings.Cut(entry, "=")
+		o.ClientURLs[name] = append(o.ClientURLs[name], address)
+	}
+	return o
+}
+
 func (c *Config) etcdEndpoints() (endpoints []EtcdEndpoint) {
+	shared := c.clusterPorts()
 	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Listen)) {
-		e := EtcdEndpoint{
-			Keyspace: name, Addr: c.Etcd.Listen[name], Host: c.Server.OnlyOnHost,
-			ProgressInterval: time.Duration(c.Etcd.ProgressInterval),
-		}
-		for _, entry := range c.Etcd.ClientURLs {
-			if address, found := strings.CutPrefix(entry, name+"="); found {
-				e.ClientURLs = append(e.ClientURLs, address)
-			}
-		}
-		endpoints = append(endpoints, e)
+		endpoints = append(endpoints, EtcdEndpoint{
+			Keyspace: name, Addr: c.Etcd.Listen[name], Host: shared.Host,
+			ClientURLs: shared.ClientURLs[name], ProgressInterval: shared.ProgressInterval,
+		})
 	}
 	return endpoints
 }
@@ -45,6 +58,9 @@ func (c *Config) etcdEndpoints() (endpoints []EtcdEndpoint) {
 func (c *Config) checkEtcd(bad *complaint.List) {
 	bad.When(len(c.Etcd.Listen) > maxEtcdEndpoints, "etcd.listen",
 		"has more than %d keyspaces: divide them among several gateways", maxEtcdEndpoints)
+
+	bad.When(c.Etcd.PortOffset < 0 || c.Etcd.PortOffset > maxPortOffset, "etcd.port-offset",
+		"%d is not between 0 and %d", c.Etcd.PortOffset, maxPortOffset)
 
 	taken := map[string]bool{c.Server.Addr: true}
 	for _, e := range c.etcdEndpoints() {
@@ -58,10 +74,7 @@ func (c *Config) checkEtcd(bad *complaint.List) {
 	}
 
 	for _, entry := range c.Etcd.ClientURLs {
-		if name, address, _ := strings.Cut(entry, "="); isClientURL(address) {
-			_, served := c.Etcd.Listen[name]
-			bad.When(!served, "etcd.advertise-client-urls", "keyspace %q is not in etcd.listen", name)
-		} else {
+		if name, address, _ := strings.Cut(entry, "="); keyspace.CheckName(name) != nil || !isClientURL(address) {
 			bad.Add("etcd.advertise-client-urls", "%q is not keyspace=URL, such as k8s=https://example.com:8380", entry)
 		}
 	}

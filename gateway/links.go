@@ -46,13 +46,14 @@ func (s *Server) followCluster(ctx context.Context) {
 	if !s.awaitCluster(ctx) {
 		return
 	}
+	s.etcd.Refresh(ctx) // a gateway that is ready has opened the cluster's ports
 
 	var unreachable atomic.Pointer[[]uint64]
 	unreachable.Store(new([]uint64))
 	host, _ := os.Hostname() // without one, the address serves
 	leader, _ := s.scheduler.LeaderAddr(ctx)
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
-	source.Etcd, source.EtcdFormat = s.advertisedEtcd(), etcdupgrade.Format
+	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdupgrade.Format
 	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
 
 	var state reach

@@ -49,6 +49,8 @@ type Options struct {
 
 	Etcd          []EtcdEndpoint // further ports, which serve etcd's API
 	AdvertiseAddr string         // described in PortConfig
+
+	ClusterPorts ClusterPortOptions
 }
 
 // Server is a running gateway.
@@ -61,7 +63,9 @@ type Server struct {
 	web       *http.Server
 	rpc       *grpcapi.Server
 	etcd      *etcdapi.Server
-	etcdPorts []etcdapi.Endpoint
+	etcdPorts []etcdapi.Endpoint // those of Options.Etcd
+
+	clusterPorts *clusterPorts
 
 	checks atomic.Pointer[[]probe.Check] // the conditions of readiness
 	failed chan error
@@ -169,6 +173,7 @@ func (s *Server) Shutdown(ctx context.Context) {
 		s.log.Info("gateway stopping")
 		s.cancel()
 		s.closePorts()
+		s.clusterPorts.close()
 		s.service.EndWatches()
 		s.tasks.Go(func() { s.rpc.Stop(ctx) })
 		s.tasks.Go(func() { s.etcd.Stop(ctx) })

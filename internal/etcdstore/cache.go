@@ -16,9 +16,8 @@ const maxCacheShare = 16
 //
 // Bases are identified by the index of their folded position.
 type rowCache struct {
-	limit int // in bytes; it is set before the state is published
-
 	mu     sync.Mutex
+	limit  int   // in bytes
 	latest int64 // the base up to which the rows are valid
 	rows   map[string]cachedRow
 	size   int
@@ -90,6 +89,25 @@ func (c *rowCache) put(row string, value []byte) {
 	// The value may be part of a much larger response or entry.
 	c.rows[row] = cachedRow{value: bytes.Clone(value), since: c.latest}
 	c.size += size
+}
+
+func (c *rowCache) setLimit(limit int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.limit = limit
+	if c.size > limit {
+		c.shrinkTo(limit)
+	}
+}
+
+// SetCacheBytes replaces Options.CacheBytes. A concurrent reload may keep the old limit until the
+// next call.
+func (s *Store) SetCacheBytes(limit int) {
+	s.cacheBytes.Store(int64(limit))
+	if st := s.current.Load(); st != nil {
+		st.cache.setLimit(limit)
+	}
 }
 
 func (c *rowCache) shrinkTo(size int) {

@@ -279,7 +279,7 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (st *st
 		return nil, err
 	}
 
-	st.cache.limit = r.cacheBytes
+	st.cache.setLimit(int(r.cacheBytes.Load()))
 	r.totals.reloads.Add(1)
 	return r.update(func(current *state) *state {
 		if current == nil {

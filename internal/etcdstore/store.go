@@ -48,7 +48,7 @@ type Store struct {
 	scheduler  *scheduler.Client
 	log        *slog.Logger
 	lifeTime   func() time.Duration
-	cacheBytes int
+	cacheBytes atomic.Int64
 
 	boundsTimeout time.Duration // after which a count does without the bounds of regions
 	countStep     int
@@ -115,7 +115,7 @@ func Open(o Options) *Store {
 func newStore(o Options) *Store {
 	s := &Store{
 		id: 1 + rand.Int64N(math.MaxInt64), peers: o.Peers,
-		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime, cacheBytes: o.CacheBytes,
+		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),
 		expiryDue: make(signal, 1), termChanged: make(signal, 1),
@@ -124,6 +124,7 @@ func newStore(o Options) *Store {
 		expiry:   expiry{now: time.Now}, boundsTimeout: time.Second, countStep: countStep,
 		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
+	s.cacheBytes.Store(int64(o.CacheBytes))
 	if s.lifeTime == nil {
 		s.lifeTime = func() time.Duration { return 0 }
 	}

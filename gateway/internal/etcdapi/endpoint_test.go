@@ -40,7 +40,8 @@ func offlineEndpoint(t *testing.T, k keyspace.Keyspace) *endpoint {
 	e := newEndpoint(s, config)
 	t.Cleanup(e.rpc.Stop)
 
-	s.endpoints, s.schedulerPoller = []*endpoint{e}, newSchedulerPoller(s)
+	s.current.Store(&[]*endpoint{e})
+	s.schedulerPoller = newSchedulerPoller(s)
 	e.view.Store(&view{
 		catalog: new(keyspace.Catalog), keyspace: &k,
 		binding: &binding{bindingKey: bindingKey{keyspaceID: k.ID}, store: new(etcdstore.Store), retire: func() {}},

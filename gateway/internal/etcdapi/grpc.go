@@ -27,11 +27,12 @@ const workers = 512
 // newGRPCServer returns a server without a limit on the streams of a connection. A client would queue
 // an Unlock behind the calls that wait for it. Admission limits them instead.
 func (e *endpoint) newGRPCServer() *grpc.Server {
+	sharers := max(len(e.server.o.Endpoints), len(e.server.endpoints())+1)
 	return grpc.NewServer(
 		grpcapi.Identify(e.log),
 		codec.ServerOption(),
 		grpc.UnknownServiceHandler(e.handleGRPC),
-		grpc.NumStreamWorkers(uint32(workers/len(e.server.o.Endpoints))),
+		grpc.NumStreamWorkers(uint32(workers/sharers)),
 		grpc.StaticStreamWindowSize(maxStreamRequest),
 		grpc.StaticConnWindowSize(4<<20),
 		grpc.MaxHeaderListSize(maxHeaderBytes),

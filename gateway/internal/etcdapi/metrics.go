@@ -50,7 +50,7 @@ func newMetrics(r *prometheus.Registry) *metrics {
 		panics: counter("panics_total", "Panics during the evaluation of requests. The cause is a bug, "+
 			"or a transaction that changes a key twice. The gateway logs at most one a minute for each keyspace."),
 
-		serving:   gauge("serving", "1 if the gateway can serve the keyspace, and otherwise 0."),
+		serving:   gauge("serving", "1 if the gateway can serve the keyspace, and otherwise 0. A dropped keyspace has no series."),
 		sequencer: gauge("sequencer", "1 if the gateway orders the keyspace's writes, and otherwise 0."),
 		contested: gauge("contested", "1 while gateways of the keyspace cannot reach each other, and otherwise 0."),
 		noSpace:   gauge("no_space", "1 if puts are rejected because the keyspace is near its quota, and otherwise 0."),
@@ -89,8 +89,23 @@ func (c *call) count(err error) {
 // sampleMetrics updates the series that describe the endpoints' state. Only the schedulerPoller
 // calls it.
 func (s *Server) sampleMetrics() {
-	for _, e := range s.endpoints {
-		s.metrics.sample(e)
+	c := s.published.Load()
+	for _, e := range s.endpoints() {
+		// A port in the gateway's configuration outlasts its keyspace, which is no reason for an alert.
+		if c != nil && c.HasDroppedEtcd(e.Keyspace) {
+			s.metrics.forget(e.Keyspace)
+		} else {
+			s.metrics.sample(e)
+		}
+	}
+}
+
+// forget removes the series that describe the state of a keyspace.
+func (m *metrics) forget(name string) {
+	for _, g := range []*prometheus.GaugeVec{
+		m.serving, m.noSpace, m.revision, m.compacted, m.tail, m.streams, m.watches, m.sequencer, m.contested,
+	} {
+		g.DeleteLabelValues(name)
 	}
 }
 

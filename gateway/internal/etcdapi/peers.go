@@ -88,7 +88,7 @@ func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) (caller.
 // checkPeer returns nil for a gateway. Without TLS, nobody has an identity, or needs a permission.
 func (s *Server) checkPeer(who caller.Identity) error {
 	switch c := s.published.Load(); {
-	case c == nil:
+	case c == nil || len(s.endpoints()) == 0:
 		return errors.New("the gateway does not serve etcd's API")
 	case !s.o.TLS.Enabled():
 		return nil

@@ -23,20 +23,20 @@ const (
 // schedulerPoller tells the endpoints what the scheduler knows.
 type schedulerPoller struct {
 	*Server
-	catalog, sizes, gateways *poller
+	catalog, sizes, gateways, gc *poller
 
 	lifeTime atomic.Int64
 }
 
 func newSchedulerPoller(s *Server) *schedulerPoller {
-	return &schedulerPoller{Server: s, catalog: newPoller(), sizes: newPoller(), gateways: newPoller()}
+	return &schedulerPoller{Server: s, catalog: newPoller(), sizes: newPoller(), gateways: newPoller(), gc: newPoller()}
 }
 
 func (p *schedulerPoller) start() {
 	p.tasks.Go(func() { p.catalog.run(p.ctx, catalogInterval, p.pollCatalog) })
 	p.tasks.Go(func() { p.sizes.run(p.ctx, detailsInterval, p.overHTTP(p.pollSizes)) })
 	p.tasks.Go(func() { p.gateways.run(p.ctx, detailsInterval, p.overHTTP(p.pollGateways)) })
-	p.tasks.Go(func() { newPoller().run(p.ctx, detailsInterval, p.overHTTP(p.pollGC)) })
+	p.tasks.Go(func() { p.gc.run(p.ctx, detailsInterval, p.overHTTP(p.pollGC)) })
 }
 
 // pollCatalog ignores the poll's deadline, which would pass just before a fetch's own timeout and
@@ -61,9 +61,13 @@ func (p *schedulerPoller) publishCatalog(c *keyspace.Catalog) {
 	defer cancel()
 
 	p.published.Store(c)
-	for _, e := range p.endpoints {
+	p.o.Follow(p.Server, c)
+	for _, e := range p.endpoints() {
 		v := e.viewOf(ctx, c)
 		e.publish(v)
+		if v.binding != nil {
+			v.binding.store.SetCacheBytes(p.cacheShare())
+		}
 		if v.err == nil && v.keyspace.Quota.Bytes > 0 {
 			p.sizes.wake()
 		}
@@ -72,7 +76,7 @@ func (p *schedulerPoller) publishCatalog(c *keyspace.Catalog) {
 
 // closeEndpoints rejects all requests. The stores stay open for the locks that still wait.
 func (p *schedulerPoller) closeEndpoints(why error) {
-	for _, e := range p.endpoints {
+	for _, e := range p.endpoints() {
 		e.publish(&view{err: why, binding: e.view.Load().binding})
 	}
 }
@@ -81,6 +85,10 @@ func (p *schedulerPoller) closeEndpoints(why error) {
 func (p *schedulerPoller) overHTTP(poll func(context.Context, *admin.Client) error) func(context.Context) {
 	failing := false
 	return func(ctx context.Context) {
+		if len(p.endpoints()) == 0 {
+			return
+		}
+
 		api, err := p.o.Admin(ctx)
 		if err == nil {
 			err = poll(ctx, api)
@@ -99,7 +107,7 @@ func (p *schedulerPoller) pollSizes(ctx context.Context, api *admin.Client) erro
 		return err
 	}
 
-	for _, e := range p.endpoints {
+	for _, e := range p.endpoints() {
 		for _, k := range list.Keyspaces {
 			if k.Name == e.Keyspace {
 				e.usage.Store(&usage{keyspaceID: k.ID, bytes: k.Usage.Bytes})
@@ -115,7 +123,7 @@ func (p *schedulerPoller) pollGateways(ctx context.Context, api *admin.Client) e
 		return err
 	}
 
-	for _, e := range p.endpoints {
+	for _, e := range p.endpoints() {
 		e.members.learn(list.Gateways, time.Now())
 	}
 	return nil

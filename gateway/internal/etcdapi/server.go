@@ -3,12 +3,15 @@ package etcdapi
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
@@ -37,6 +40,10 @@ type Options struct {
 
 	PeerAddr   string // at which other gateways reach ServePeer
 	CacheBytes int    // for keys; each endpoint gets an equal share
+
+	// Follow is called with each catalog before the endpoints see it. Only it may call Add and Remove,
+	// and not once Stop has been called.
+	Follow func(*Server, *keyspace.Catalog)
 }
 
 // Endpoint describes the port of one keyspace.
@@ -54,7 +61,7 @@ type Endpoint struct {
 type Server struct {
 	o               Options
 	metrics         *metrics
-	endpoints       []*endpoint
+	current         atomic.Pointer[[]*endpoint] // a change replaces the slice
 	schedulerPoller *schedulerPoller
 	published       atomic.Pointer[keyspace.Catalog] // from which the endpoints last got their views
 	peers           *etcdstore.Peers
@@ -72,21 +79,53 @@ func Start(o Options) *Server {
 	s.lists = semaphore.NewWeighted(maxLists(o.Service))
 	s.peers = s.newPeers()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	if len(o.Endpoints) == 0 {
-		return s
-	}
+	s.schedulerPoller = newSchedulerPoller(s)
 
 	for _, config := range o.Endpoints {
-		s.endpoints = append(s.endpoints, newEndpoint(s, config))
+		s.Add(config)
 	}
-	s.schedulerPoller = newSchedulerPoller(s)
 	s.schedulerPoller.start()
-
-	for _, e := range s.endpoints {
-		s.tasks.Go(func() { _ = e.rpc.Serve(e.Port.RPC()) }) // fails only with the port
-		s.tasks.Go(func() { _ = e.web.Serve(e.Port.Web()) }) // likewise
-	}
 	return s
+}
+
+func (s *Server) endpoints() []*endpoint {
+	if all := s.current.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// Refresh waits briefly until Follow and the endpoints have seen the present catalog.
+func (s *Server) Refresh(ctx context.Context) { s.schedulerPoller.catalog.refresh(ctx) }
+
+// Add serves a further keyspace.
+func (s *Server) Add(config Endpoint) {
+	e := newEndpoint(s, config)
+	s.current.Store(new(append(slices.Clone(s.endpoints()), e)))
+	s.schedulerPoller.gc.wake()
+	s.schedulerPoller.sizes.wake()
+
+	s.tasks.Go(func() { _ = e.rpc.Serve(e.Port.RPC()) }) // fails only with the port
+	s.tasks.Go(func() { _ = e.web.Serve(e.Port.Web()) }) // likewise
+}
+
+// Remove stops serving a keyspace that was added. Its calls get some seconds to finish.
+func (s *Server) Remove(name string) {
+	all := s.endpoints()
+	i := slices.IndexFunc(all, func(e *endpoint) bool { return e.Keyspace == name })
+	e := all[i]
+	s.current.Store(new(slices.Concat(all[:i], all[i+1:])))
+
+	// Watches must end with an error that clients do not retry, as checkServable explains.
+	e.publish(&view{err: status.Errorf(codes.FailedPrecondition,
+		"flotilla: keyspace %q was dropped, or its application was removed", name)})
+	s.metrics.forget(name)
+
+	s.tasks.Go(func() {
+		ctx, cancel := context.WithTimeout(s.ctx, retireDelay)
+		defer cancel()
+		e.drain(ctx)
+	})
 }
 
 // Stop ends the streams and waiting locks, whose clients then go to another gateway, and lets the other
@@ -101,19 +140,24 @@ func (s *Server) Stop(ctx context.Context) {
 		defer cancel()
 		s.peers.Leave(ctx)
 	})
-	for _, e := range s.endpoints {
-		e.stopping.Store(true)
-		e.recheckParked()
-
-		draining.Go(func() { grpcapi.Drain(ctx, e.rpc, &e.running) })
-		draining.Go(func() {
-			if e.web.Shutdown(ctx) != nil {
-				_ = e.web.Close() // its listener is closed already
-			}
-		})
+	for _, e := range s.endpoints() {
+		draining.Go(func() { e.drain(ctx) })
 	}
 	draining.Wait()
 
 	s.cancel()
 	s.tasks.Wait()
+}
+
+// drain closes the endpoint's connections when their calls have finished, or ctx ends.
+func (e *endpoint) drain(ctx context.Context) {
+	e.stopping.Store(true)
+	e.recheckParked()
+
+	var draining sync.WaitGroup
+	draining.Go(func() { grpcapi.Drain(ctx, e.rpc, &e.running) })
+	if e.web.Shutdown(ctx) != nil {
+		_ = e.web.Close() // its listener is closed already
+	}
+	draining.Wait()
 }

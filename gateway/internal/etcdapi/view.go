@@ -147,7 +147,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 
 	store := etcdstore.Open(etcdstore.Options{
 		Client: kv, Scheduler: s.o.Scheduler, LifeTime: e.lifeTime, Logger: e.log,
-		CacheBytes: s.o.CacheBytes / len(s.o.Endpoints), Peers: s.peers,
+		CacheBytes: s.cacheShare(), Peers: s.peers,
 	})
 	open, end := context.WithCancel(s.ctx)
 	s.tasks.Go(func() {
@@ -159,6 +159,9 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 	e.clusterID.Store(hashID(fmt.Sprint(o.ClusterID, "/", key.keyspaceID)))
 	return &binding{bindingKey: key, store: store, retire: func() { time.AfterFunc(retireDelay, end) }}, nil
 }
+
+// cacheShare returns the bytes that each endpoint may cache. REQUIRES: there is an endpoint.
+func (s *Server) cacheShare() int { return s.o.CacheBytes / len(s.endpoints()) }
 
 // lifeTime returns how long the keyspace's versions live, or 0 while that is unknown.
 func (e *endpoint) lifeTime() time.Duration {
