@@ -79,6 +79,7 @@ type RestoreOptions struct {
 
 	// ApplySettings stores the backup's settings in the cluster before any key is written. Only an
 	// administrator may do that.
+	// The restore of a whole cluster then also turns permissions on, if the backup's cluster had them on.
 	ApplySettings bool
 }
 

@@ -103,6 +103,7 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 	if !r.withCatalog {
 		return nil
 	}
+	r.backup.Catalog.SetEtcdPorts(restoredPorts(&r.backup.Catalog, now, r.notef))
 	all := r.backup.Catalog.Keyspaces
 	err = Options{Parallel: keyspacesAtOnce}.each(ctx, len(all), func(ctx context.Context, i int) error {
 		return r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
@@ -121,7 +122,7 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 		}
 	}
 	if r.backup.Catalog.Access.Enabled && !now.Access.Enabled {
-		r.notef("rights were on in the backup's cluster, and are off in this one: every client can read and write all keys until you run flotilla access enable")
+		r.enablePermissions(ctx)
 	}
 	return nil
 }

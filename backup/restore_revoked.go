@@ -49,6 +49,7 @@ func (r *restoration) addRevocationsOf(ctx context.Context, d folder, e Entry) e
 	}
 
 	catalog, err := d.chain(m, full.identities).LatestCatalog(ctx, e.survey, &full.Catalog)
+	r.addLaterPorts(catalog)
 
 	access := &r.backup.Catalog.Access
 	all := slices.Concat(access.Revoked, catalog.Access.Revoked)

@@ -111,7 +111,7 @@ If the command is interrupted, run it again, and it continues. See docs/run/rest
 	c.Flags().BoolVar(&o.FromOutside, "from-outside", false, "restore only the keys that were outside all keyspaces")
 	c.Flags().StringVar(&prefix, "prefix", "", "restore only the keys with this prefix (default the backup's own prefix)")
 	c.Flags().StringVar(&toPrefix, "to-prefix", "", "replace that prefix with this one")
-	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored; needs an administrator")
+	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored, and turn permissions on if they were; needs an administrator")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		noteIgnoredVariable(con, c)
 		if o.Prefix, err = command.ParseBytes(prefix); err == nil && c.Flags().Changed("to-prefix") {

@@ -1,0 +1,76 @@
+package backup
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+)
+
+// addLaterPorts adds the ports of etcd's API that were handed out after the restored time. Their
+// clients may still dial them, so no other keyspace may get them.
+func (r *restoration) addLaterPorts(later *keyspace.Catalog) {
+	ports := r.backup.Catalog.EtcdPorts()
+	ports.Merge(later.EtcdPorts())
+	r.backup.Catalog.SetEtcdPorts(ports)
+}
+
+// restoredPorts returns the ports that a cluster has after the restore of a whole backup. The
+// cluster's own ports stay, because applications may be using them.
+func restoredPorts(backup, cluster *keyspace.Catalog, notef func(string, ...any)) keyspace.EtcdPorts {
+	saved := backup.EtcdPorts()
+	for number, p := range saved {
+		if p.State == keyspace.PortConfigured { // the files that named it may be lost
+			p.State = keyspace.PortOpen
+			saved[number] = p
+		}
+	}
+	ports := cluster.EtcdPorts()
+	ports.Merge(saved)
+
+	for _, k := range backup.Keyspaces {
+		if !k.Etcd() {
+			continue
+		}
+
+		before, now := saved.Of(k.Name), ports.Of(k.Name)
+		if before.State == keyspace.PortOpen && now.State == keyspace.PortClosed {
+			now.State = keyspace.PortOpen
+			ports.Set(now)
+		}
+
+		switch {
+		case before.Number == 0 && now.Number == 0 && len(k.Grants) > 0:
+			notef("the backup has no port for keyspace %q; flotilla app folders chooses one, "+
+				"unless you first run flotilla app add NAME --keyspace %[1]s --etcd-port PORT", k.Name)
+		case before.State != keyspace.PortOpen || now.Number == before.Number:
+		case now.Number == 0:
+			notef("keyspace %q had port %d, which this cluster has used for another; flotilla app folders chooses a new one",
+				k.Name, before.Number)
+		default:
+			notef("keyspace %q had port %d, and keeps port %d in this cluster", k.Name, before.Number, now.Number)
+		}
+	}
+	return ports
+}
+
+// enablePermissions turns permissions on, as they were in the backup's cluster. That may lock out the
+// cluster's other clients, so it needs ApplySettings. A failure is only a warning, because the cluster
+// of a drill has no TLS.
+func (r *restoration) enablePermissions(ctx context.Context) {
+	if r.ApplySettings {
+		err := r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
+			_, _, err := accessadmin.New(api).Enable(ctx)
+			return err
+		})
+		if err == nil {
+			r.notef("permissions are now on, as in the backup's cluster")
+			return
+		}
+		r.notef("permissions cannot be turned on: %v", err)
+	}
+
+	r.notef("rights were on in the backup's cluster, and are off in this one: " +
+		"every client can read and write all keys until you run flotilla access enable")
+}
