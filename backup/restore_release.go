@@ -15,7 +15,10 @@ func (r *restoration) checkRelease(ctx context.Context) error {
 
 	if needed := keyspace.FeatureOf(&r.backup.Catalog); r.withCatalog && needed != feature.Keyspaces {
 		what := "keyspaces with a kind"
-		if needed == feature.BackupPermission {
+		switch needed {
+		case feature.RevokedUsers:
+			what = "revoked users"
+		case feature.BackupPermission:
 			what = "the permission to back up"
 		}
 

@@ -59,5 +59,11 @@ func (r *restoration) addRevocationsOf(ctx context.Context, d folder, e Entry) e
 		r.notef("backup %s has certificates that were revoked after the restored time: %d", e.ID, added)
 	}
 	access.Revoked = all
+
+	for _, user := range catalog.Access.RevokedUsers {
+		if access.RevokeUser(user) && !user.Precaution {
+			r.notef("backup %s shows that user %q was revoked after the restored time", e.ID, user.User)
+		}
+	}
 	return err
 }

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
 const (
-	stampInterval  = 5 * time.Second     // between two looks for new files
-	lookInterval   = time.Hour           // between two checks of unchanged certificates
-	repeatInterval = 24 * time.Hour      // until a message is logged again
-	longestWarning = 30 * 24 * time.Hour // before a certificate expires
+	stampInterval  = 5 * time.Second // between two looks for new files
+	lookInterval   = time.Hour       // between two checks of unchanged certificates
+	repeatInterval = 24 * time.Hour  // until a message is logged again
 )
 
 // Watch warns once if no administrator is configured. Until ctx ends, it logs faults of the
@@ -80,11 +81,7 @@ func (t *TLS) notices(now time.Time, use Use) (lines []notice) {
 	return lines
 }
 
-// expiresSoon reports whether less than a quarter of a certificate's validity is left, and less
-// than thirty days.
-func expiresSoon(c *x509.Certificate, now time.Time) bool {
-	return c.NotAfter.Sub(now) < min(c.NotAfter.Sub(c.NotBefore)/4, longestWarning)
-}
+func expiresSoon(c *x509.Certificate, now time.Time) bool { return now.After(certinfo.WarnFrom(c)) }
 
 // ExpiresSoon returns a function that says when our certificate and its authority's expire. A time
 // is zero unless it is so near that Watch warns of it. Like Credentials, the function reads the

@@ -77,7 +77,9 @@ func serves(c *x509.Certificate, usage x509.ExtKeyUsage) bool {
 
 // nameOf returns the subject and serial number of a certificate, for messages.
 func nameOf(c *x509.Certificate) string {
-	return fmt.Sprintf("certificate %q, serial %x", c.Subject, c.SerialNumber)
+	subject := c.Subject
+	subject.SerialNumber = "" // a reader would take this attribute for the certificate's serial number
+	return fmt.Sprintf("certificate %q, serial %x", subject, c.SerialNumber)
 }
 
 // validity returns why a certificate is not valid at a time; empty if it is.

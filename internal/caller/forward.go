@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -35,7 +36,7 @@ func (f forwarding) GetRequestMetadata(context.Context, ...string) (map[string]s
 func (forwarding) RequireTransportSecurity() bool { return true }
 
 func (id Identity) encode() string {
-	return url.Values{"cn": {id.commonName}, "user": {id.user}, "serial": {id.serial}}.Encode()
+	return id.certificate.AddTo(url.Values{"cn": {id.commonName}, "user": {id.user}, "serial": {id.serial}}).Encode()
 }
 
 // decode rejects a serial number in another form than that of encode, which would escape its
@@ -46,7 +47,7 @@ func decode(text string) (_ Identity, ok bool) {
 	if err != nil || !ok {
 		return Identity{}, false
 	}
-	id := Identity{commonName: fields.Get("cn"), user: fields.Get("user"), serial: serial.Text(16)}
+	id := Identity{commonName: fields.Get("cn"), user: fields.Get("user"), serial: serial.Text(16), certificate: certinfo.From(fields)}
 	return id, id.serial == fields.Get("serial")
 }
 

@@ -3,6 +3,7 @@ package caller
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -26,7 +27,7 @@ func (g Guard) Check(who keyspace.Caller) error {
 	switch x := g.Index(); {
 	case x == nil || !x.Revokes(who):
 		return nil
-	case who.Via != "":
+	case who.Via != "" || !slices.Contains(x.Access.Revoked, who.Serial):
 		return x.CheckCertificates(who)
 	}
 	return keyspace.Denied.Errorf("certificate %s is revoked", who.Serial) // the commands add their own advice

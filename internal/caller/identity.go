@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
@@ -11,7 +12,10 @@ import (
 
 // Identity is what a certificate says about its holder. It carries no rights: each server derives
 // them from its own configuration. The zero value has no certificate.
-type Identity struct{ commonName, user, serial string }
+type Identity struct {
+	commonName, user, serial string
+	certificate              certinfo.Info
+}
 
 // Identify returns the identity in a verified certificate, which may be nil.
 func Identify(c *x509.Certificate) Identity {
@@ -19,6 +23,7 @@ func Identify(c *x509.Certificate) Identity {
 		return Identity{}
 	}
 	id := Identity{commonName: c.Subject.CommonName, user: c.Subject.CommonName, serial: c.SerialNumber.Text(16)}
+	id.certificate = certinfo.Of(c)
 	if units := c.Subject.OrganizationalUnit; id.commonName == string(authority.Client) && len(units) > 0 {
 		id.user = units[0]
 	}
@@ -26,8 +31,10 @@ func Identify(c *x509.Certificate) Identity {
 }
 
 // Named returns an identity without a certificate of its own, for the requests that a gateway makes
-// for many callers at once. No certificate has its serial number.
-func Named(commonName string) Identity { return Identity{commonName, commonName, "0"} }
+// for many callers at once. No certificate has its serial number, and no revoked user covers it.
+func Named(commonName string) Identity {
+	return Identity{commonName: commonName, user: commonName, serial: "0"}
+}
 
 // Among returns the holder as a gateway sees it, or a *keyspace.Refusal if it is a gateway too.
 func (id Identity) Among(roles *keyspace.Roles) (keyspace.Caller, error) {
@@ -37,8 +44,20 @@ func (id Identity) Among(roles *keyspace.Roles) (keyspace.Caller, error) {
 	return id.caller(&security.TLS{AdminCN: roles.Admins, PeerCN: roles.Servers}), nil
 }
 
-// Serial returns the certificate's serial number, in the form of keyspace.Caller.
-func (id Identity) Serial() string { return id.serial }
+// CheckIn returns a *keyspace.Refusal if a gateway's copy of the catalog revokes the certificate.
+func (id Identity) CheckIn(c *keyspace.Catalog) error {
+	var lists security.TLS
+	if c.Roles != nil {
+		lists.PeerCN, lists.GatewayCN = c.Roles.Servers, c.Roles.Gateways
+	}
+	return c.CheckCertificates(id.caller(&lists))
+}
+
+// IsServer reports whether t lists a common name as that of a store, a scheduler or a gateway.
+func IsServer(t *security.TLS, commonName string) bool {
+	id := Identity{commonName: commonName}
+	return id.in(t.PeerCN) || id.in(t.SchedulerCN) || id.in(t.GatewayCN)
+}
 
 // IsGateway reports whether t lists the holder as a gateway.
 func (id Identity) IsGateway(t *security.TLS) bool { return id != (Identity{}) && id.in(t.GatewayCN) }
@@ -49,7 +68,12 @@ func (id Identity) caller(t *security.TLS) keyspace.Caller {
 	if id == (Identity{}) {
 		return keyspace.Caller{}
 	}
-	return keyspace.Caller{User: id.user, Serial: id.serial, Privileged: id.in(t.AdminCN) || id.in(t.PeerCN) || id.in(t.SchedulerCN)}
+
+	who := keyspace.Caller{User: id.user, Serial: id.serial, Privileged: id.in(t.AdminCN) || id.in(t.PeerCN) || id.in(t.SchedulerCN)}
+	if !IsServer(t, id.commonName) { // servers share their names, so only a serial number revokes one
+		who.Certificate = id.certificate
+	}
+	return who
 }
 
 func (id Identity) in(commonNames []string) bool { return slices.Contains(commonNames, id.commonName) }

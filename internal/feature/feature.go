@@ -18,6 +18,7 @@ const (
 	KeyspaceKinds                    // keyspaces that hold only one kind of key
 	ZoneSettings                     // leader-zones and isolation-level, which only the schedulers must know
 	ValueHeads                       // locks and versions that repeat the head of a long value
+	RevokedUsers                     // revocations of all certificates of a user
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -35,10 +36,11 @@ var levels = [...]uint64{
 	KeyspaceKinds:     6,
 	ZoneSettings:      6,
 	ValueHeads:        6, // the first release of this level writes none, and ignores them
+	RevokedUsers:      7,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 6
+const Newest = 7
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.

@@ -3,6 +3,8 @@ package keyspace
 import (
 	"maps"
 	"slices"
+
+	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
 // Right is what a user may do with keys.
@@ -24,11 +26,15 @@ type Access struct {
 	Hold    []string `json:"hold,omitempty"`    // the users who may hold back garbage collection, sorted
 	Backup  []string `json:"backup,omitempty"`  // the users who may back up the cluster, sorted
 	Revoked []string `json:"revoked,omitempty"` // serial numbers, sorted; in force even if rights are off
+
+	// RevokedUsers is sorted by user, and likewise always in force. See MarshalJSON.
+	RevokedUsers []RevokedUser `json:"revoked_users,omitempty"`
 }
 
 func (a Access) clone() Access {
 	a.Outside = maps.Clone(a.Outside)
 	a.Hold, a.Backup, a.Revoked = slices.Clone(a.Hold), slices.Clone(a.Backup), slices.Clone(a.Revoked)
+	a.RevokedUsers = slices.Clone(a.RevokedUsers)
 	return a
 }
 
@@ -46,10 +52,14 @@ type Caller struct {
 	Serial     string // of its certificate, in lower-case hexadecimal without leading zeros
 	Privileged bool   // an administrator, a store or a scheduler, who has every right
 	Via        string // the serial number of the gateway that has forwarded the request, if any
+
+	Certificate certinfo.Info
 }
 
 // Revokes reports whether the caller's certificate is revoked, or that of its gateway.
-func (c *Catalog) Revokes(who Caller) bool { return c.revoked(who.Serial) || c.revoked(who.Via) }
+func (c *Catalog) Revokes(who Caller) bool {
+	return c.revoked(who.Serial) || c.revoked(who.Via) || c.Access.revokesHolder(who) || c.Access.cannotCheck(who)
+}
 
 // CheckCertificates returns a *Refusal that names the revoked certificate, or nil if Revokes is false.
 func (c *Catalog) CheckCertificates(who Caller) error {
@@ -58,6 +68,11 @@ func (c *Catalog) CheckCertificates(who Caller) error {
 		return Denied.Errorf("certificate %s is revoked: ask an administrator for a new one", who.Serial)
 	case c.revoked(who.Via):
 		return Denied.Errorf("the gateway's certificate %s is revoked: ask an administrator to renew it and restart the gateway", who.Via)
+	case c.Access.revokesHolder(who):
+		return Denied.Errorf("certificate %s is revoked, with the others of user %q: a renewal does not help, only a new folder",
+			who.Serial, who.Certificate.Holder)
+	case c.Access.cannotCheck(who):
+		return ErrCannotCheckUsers
 	}
 	return nil
 }

@@ -45,6 +45,8 @@ func (c *Catalog) Validate() error {
 		return errors.New("keyspaces need a cluster whose kind of data is decided")
 	case !slices.IsSorted(c.Access.Revoked) || !slices.IsSorted(c.Access.Hold) || !slices.IsSorted(c.Access.Backup):
 		return errors.New("a list of users or certificates is not sorted")
+	case !slices.IsSortedFunc(c.Access.RevokedUsers, byUser):
+		return errors.New("the list of revoked users is not sorted")
 	}
 	for i := range c.Keyspaces {
 		switch k := &c.Keyspaces[i]; {

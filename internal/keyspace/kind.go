@@ -21,6 +21,9 @@ func (k *Keyspace) CheckMode(m Mode) error {
 
 // FeatureOf returns the newest feature that a server needs to enforce a catalog.
 func FeatureOf(c *Catalog) feature.Feature {
+	if c.Access.RevokesUsers() {
+		return feature.RevokedUsers
+	}
 	if slices.ContainsFunc(c.Keyspaces, func(k Keyspace) bool { return k.Kind != "" }) {
 		return feature.KeyspaceKinds
 	}

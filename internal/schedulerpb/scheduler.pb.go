@@ -29,6 +29,11 @@ type ReportLinksRequest struct {
 	FromStore     uint64 `protobuf:"varint,2,opt,name=from_store,json=fromStore,proto3" json:"from_store,omitempty"`
 	FromScheduler uint64 `protobuf:"varint,3,opt,name=from_scheduler,json=fromScheduler,proto3" json:"from_scheduler,omitempty"` // a member's id
 	FromGateway   string `protobuf:"bytes,4,opt,name=from_gateway,json=fromGateway,proto3" json:"from_gateway,omitempty"`        // host:port
+	// The feature level of a gateway's release. 0.4.0 does not send it.
+	Level uint64 `protobuf:"varint,30,opt,name=level,proto3" json:"level,omitempty"`
+	// The Unix seconds at which a gateway's certificate and its authority's expire, if that is soon.
+	CertificateExpiry int64 `protobuf:"varint,31,opt,name=certificate_expiry,json=certificateExpiry,proto3" json:"certificate_expiry,omitempty"`
+	AuthorityExpiry   int64 `protobuf:"varint,32,opt,name=authority_expiry,json=authorityExpiry,proto3" json:"authority_expiry,omitempty"`
 	// What the sender cannot reach: stores, and the ports of members, all by id.
 	Stores      []uint64 `protobuf:"varint,5,rep,packed,name=stores,proto3" json:"stores,omitempty"`
 	ClientPorts []uint64 `protobuf:"varint,6,rep,packed,name=client_ports,json=clientPorts,proto3" json:"client_ports,omitempty"`
@@ -101,6 +106,27 @@ func (x *ReportLinksRequest) GetFromGateway() string {
 		return x.FromGateway
 	}
 	return ""
+}
+
+func (x *ReportLinksRequest) GetLevel() uint64 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *ReportLinksRequest) GetCertificateExpiry() int64 {
+	if x != nil {
+		return x.CertificateExpiry
+	}
+	return 0
+}
+
+func (x *ReportLinksRequest) GetAuthorityExpiry() int64 {
+	if x != nil {
+		return x.AuthorityExpiry
+	}
+	return 0
 }
 
 func (x *ReportLinksRequest) GetStores() []uint64 {
@@ -468,14 +494,17 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xcc\x04\n" +
+	"pdpb.proto\"\xbc\x05\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
 	"\n" +
 	"from_store\x18\x02 \x01(\x04R\tfromStore\x12%\n" +
 	"\x0efrom_scheduler\x18\x03 \x01(\x04R\rfromScheduler\x12!\n" +
-	"\ffrom_gateway\x18\x04 \x01(\tR\vfromGateway\x12\x16\n" +
+	"\ffrom_gateway\x18\x04 \x01(\tR\vfromGateway\x12\x14\n" +
+	"\x05level\x18\x1e \x01(\x04R\x05level\x12-\n" +
+	"\x12certificate_expiry\x18\x1f \x01(\x03R\x11certificateExpiry\x12)\n" +
+	"\x10authority_expiry\x18  \x01(\x03R\x0fauthorityExpiry\x12\x16\n" +
 	"\x06stores\x18\x05 \x03(\x04R\x06stores\x12!\n" +
 	"\fclient_ports\x18\x06 \x03(\x04R\vclientPorts\x12\x1d\n" +
 	"\n" +

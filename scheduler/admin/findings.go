@@ -49,12 +49,13 @@ const (
 	SubjectGateway   = "gateway"
 	SubjectRegion    = "region"
 	SubjectKeyspace  = "keyspace"
+	SubjectUser      = "user"
 )
 
 // Subject is what a Finding concerns.
 type Subject struct {
 	Kind string `json:"kind"`
-	ID   string `json:"id,omitempty"` // of a store or a region, or the name of a scheduler or a keyspace
+	ID   string `json:"id,omitempty"` // of a store or a region, or the name of a scheduler, a keyspace or a user
 }
 
 // Findings returns the cluster's findings. It returns a *NoRoute for a scheduler that is too old.

@@ -412,7 +412,8 @@ func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	// `{"serials": ["1f"]}` admits revoked certificates again.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/grant", h.changeAccess((*access.Service).Grant))
 	// Takes rights away, and revokes certificates. The body is the same. A certificate that the
-	// cluster's own processes use needs `"force": true`.
+	// cluster's own processes use needs `"force": true`. `{"users": [{"user": "alice"}]}` revokes all
+	// certificates of a user, and the route above undoes that.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/revoke", h.changeAccess((*access.Service).Revoke))
 	// Turns rights on, if every store and every member can enforce them.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.turnAccess((*access.Service).Enable))

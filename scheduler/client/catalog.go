@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
@@ -15,7 +17,9 @@ const noCatalogPause = 2 * time.Second
 // Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
 // its own grants, unless it may back up. The catalog is empty if the scheduler's release has none.
 func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
-	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.GetCatalog, nil)
+	var args extpb.GetClusterConfigRequestFields
+	args.AddLevel(feature.Newest)
+	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.GetCatalog, args)
 	switch {
 	case err != nil:
 		return nil, err

@@ -1,11 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // LinkSource is the process whose links ReportLinks reports. Either Store or Gateway is set.
@@ -50,10 +53,16 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 	defer conns.Close()
 
 	var sent *EtcdState
+	expiresSoon := cmp.Or(c.o.TLS, new(security.TLS)).ExpiresSoon()
 	send := func(ctx context.Context, r *schedulerpb.ReportLinksRequest) {
 		if from.EtcdState != nil {
 			sent = from.EtcdState()
 			from.Etcd, r.ClusterPorts, r.EtcdPortOffset = sent.Addrs, sent.ClusterPorts, int32(sent.PortOffset)
+		}
+		if from.Gateway != "" { // a store says all this in its registration and its heartbeats
+			own, authority := expiresSoon(c.o.Env.Now())
+			r.CertificateExpiry, r.AuthorityExpiry = max(own.Unix(), 0), max(authority.Unix(), 0)
+			r.Level = feature.Newest
 		}
 		c.sendLinks(ctx, from, r)
 	}

@@ -14,6 +14,7 @@ func (s *Server) newInspector(t *term) *inspector.Inspector {
 	return inspector.New(inspector.Options{
 		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, GCSettings: s.gcSettings(), Backups: t.backups.Show, Health: t.health.report,
 		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
+		ExpiringUsers: s.access.Expiring, FollowUsers: s.newAccessService().FollowMembers,
 		TimestampsAhead: t.oracle.Ahead,
 		Unsecured:       func() []uint64 { return access.UnsecuredStores(t.catalog) },
 	})

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -49,13 +50,16 @@ type Request struct {
 
 // Issue writes a new key, its certificate and the trusted authorities to Files(dir). It replaces
 // files that exist.
-func (a *Authority) Issue(dir string, r Request) error {
+func (a *Authority) Issue(dir string, r Request) error { return a.issue(dir, r, nil) }
+
+// issue chooses a random serial number if serial is nil.
+func (a *Authority) issue(dir string, r Request, serial *big.Int) error {
 	key, err := newKey()
 	if err != nil {
 		return err
 	}
 	template := &x509.Certificate{
-		Subject: r.Subject, NotBefore: r.From, NotAfter: r.To, BasicConstraintsValid: true,
+		SerialNumber: serial, Subject: r.Subject, NotBefore: r.From, NotAfter: r.To, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	if len(r.Hosts) > 0 {
@@ -90,7 +94,7 @@ func Files(dir string) security.TLS {
 func newKey() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
 func sign(template, issuer *x509.Certificate, public crypto.PublicKey, key crypto.Signer) (*x509.Certificate, error) {
-	der, err := x509.CreateCertificate(rand.Reader, template, issuer, public, key) // with a random serial number
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer, public, key)
 	if err != nil {
 		return nil, err
 	}

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/big"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -103,11 +105,17 @@ func (d Dir) Add(name string, role Role, hosts []string, life time.Duration) err
 	} else if err != nil {
 		return err
 	}
-	return d.issue(a, name, r, life)
+	return d.issueFirst(a, name, r, life)
 }
 
-// Renew replaces the named certificates and their keys. Each keeps its role and hosts.
+// Renew replaces the named certificates and their keys. Each keeps its role and hosts. The
+// renewed certificate of a revoked user is revoked too.
 func (d Dir) Renew(names []string, life time.Duration) error {
+	return d.RenewWithHosts(names, nil, life)
+}
+
+// RenewWithHosts is like Renew, and adds hosts to each certificate, which must then be a server's.
+func (d Dir) RenewWithHosts(names, hosts []string, life time.Duration) error {
 	a, err := d.signer()
 	if err != nil {
 		return err
@@ -122,22 +130,39 @@ func (d Dir) Renew(names []string, life time.Duration) error {
 			return err
 		}
 		requests[i] = Request{Subject: c.Subject, Hosts: security.Hosts(c)}
+		if len(hosts) > 0 {
+			extended, err := request(d.withoutHost(name), Role(c.Subject.CommonName), append(requests[i].Hosts, hosts...))
+			if err != nil {
+				return err
+			}
+			requests[i].Hosts = extended.Hosts
+		}
 	}
 	for i, name := range names {
-		if err := d.issue(a, name, requests[i], life); err != nil {
+		if err := d.issue(a, name, requests[i], nil, life); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d Dir) issue(a *Authority, name string, r Request, life time.Duration) error {
+// issueFirst issues the first certificate of a folder. A user's gets the mark that tells it from
+// the revoked ones of that name.
+func (d Dir) issueFirst(a *Authority, name string, r Request, life time.Duration) error {
+	var serial *big.Int
+	if !Role(r.Subject.CommonName).Serves() {
+		serial = certinfo.Mark(&r.Subject, time.Now())
+	}
+	return d.issue(a, name, r, serial, life)
+}
+
+func (d Dir) issue(a *Authority, name string, r Request, serial *big.Int, life time.Duration) error {
 	now := time.Now()
 	r.From, r.To = now.Add(-clocksDiffer), now.Add(life)
 	if end := a.trusted[0].NotAfter; r.To.After(end) {
 		r.To = end
 	}
-	return a.Issue(d.join(name), r)
+	return a.issue(d.join(name), r, serial)
 }
 
 // Rotate makes a new authority, which signs from now on. Every ca.pem trusts it and the old one.

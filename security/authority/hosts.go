@@ -23,7 +23,7 @@ func (d Dir) InitForHosts(life time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return d.issue(a, string(Admin), r, life)
+	return d.issueFirst(a, string(Admin), r, life)
 }
 
 // HasHosts reports whether InitForHosts has created the directory. A certificate may then be named

@@ -76,10 +76,11 @@ func (c Chain) catalog(ctx context.Context, m *Manifest, first *keyspace.Catalog
 
 // catalogBetween returns the catalog for a time inside a layer. The cluster keeps no history of it,
 // so that is the catalog before the layer, with the keyspaces that were created until the time, and
-// with the later list of revoked certificates.
+// with the later lists of revoked certificates and users.
 func catalogBetween(before, after *keyspace.Catalog, at time.Time) (c *keyspace.Catalog, lost []keyspace.Keyspace) {
 	c = before.Clone()
 	c.Access.Revoked = after.Access.Revoked
+	c.Access.RevokedUsers = slices.Clone(after.Access.RevokedUsers)
 	lost = slices.DeleteFunc(slices.Clone(c.Keyspaces), func(k keyspace.Keyspace) bool { return after.WithID(k.ID) != nil })
 	for _, k := range after.Keyspaces {
 		replaces := func(old keyspace.Keyspace) bool { return old.Name == k.Name || old.Ranges()[0].Overlaps(k.Ranges()[0]) }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -44,6 +45,9 @@ func (c *Connection) IsAdministrator(ctx context.Context) (bool, error) {
 
 // RestoreRights revokes the certificates first, so that none of them gains a right.
 func (c *Connection) RestoreRights(ctx context.Context, catalog *keyspace.Catalog) error {
+	if err := c.restoreRevokedUsers(ctx, &catalog.Access); err != nil {
+		return err
+	}
 	for serials := range slices.Chunk(catalog.Access.Revoked, grantsAtOnce) {
 		if err := c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
 			_, _, err := accessadmin.New(api).Revoke(ctx, accessadmin.Request{Serials: serials})
@@ -63,9 +67,33 @@ func (c *Connection) RestoreRights(ctx context.Context, catalog *keyspace.Catalo
 	return nil
 }
 
+func (c *Connection) restoreRevokedUsers(ctx context.Context, access *keyspace.Access) error {
+	for users := range slices.Chunk(access.RevokedUsers, grantsAtOnce/2) { // an entry is longer than a grant
+		req := accessadmin.Request{Restored: true}
+		for _, r := range users {
+			req.Users = append(req.Users, accessadmin.RevokedUser{
+				User: r.User, Until: time.Unix(0, r.Until), Precaution: r.Precaution,
+				ExceptSerial: r.ExceptSerial, ExceptCreated: time.Unix(0, r.ExceptCreated),
+			})
+		}
+
+		err := c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
+			_, _, err := accessadmin.New(api).Revoke(ctx, req)
+			if errors.Is(err, accessadmin.ErrCannotRevokeUsers) && !access.RevokesUsers() {
+				return nil // precautions do not keep a backup from an earlier release
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // HasRights reports whether a catalog has rights on, or any grant or revoked certificate.
 func HasRights(c *keyspace.Catalog) bool {
-	return c.Access.Enabled || len(c.Access.Revoked) > 0 || len(grantsIn(c)) > 0
+	return c.Access.Enabled || len(c.Access.Revoked)+len(c.Access.RevokedUsers) > 0 || len(grantsIn(c)) > 0
 }
 
 func grantsIn(c *keyspace.Catalog) (all []accessadmin.Grant) {

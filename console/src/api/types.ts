@@ -19,7 +19,7 @@ export interface Finding {
   code: string;
   severity: Severity;
   since: Time;
-  subject: { kind: "cluster" | "store" | "scheduler" | "gateway" | "region" | "keyspace"; id?: string };
+  subject: { kind: "cluster" | "store" | "scheduler" | "gateway" | "region" | "keyspace" | "user"; id?: string };
   text: string;
   command: string;
 }

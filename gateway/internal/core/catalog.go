@@ -113,7 +113,7 @@ func (c *Catalog) checkCertificate(who caller.Identity) error {
 	}
 
 	if known := c.state.Load().catalog; known != nil {
-		return known.CheckCertificates(keyspace.Caller{Serial: who.Serial()})
+		return who.CheckIn(known)
 	}
 	return nil
 }

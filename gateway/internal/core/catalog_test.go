@@ -57,7 +57,7 @@ func (r *catalogRig) serve(ctx context.Context) (*keyspace.Catalog, error) {
 		c.Keyspaces = []keyspace.Keyspace{{ID: response.shop, Name: "shop", State: cmp.Or(response.state, keyspace.Enabled)}}
 	}
 	if response.revoked {
-		c.Access.Revoked = []string{alice.Serial()}
+		c.Access.Revoked = []string{"0"} // that of alice
 	}
 
 	select {

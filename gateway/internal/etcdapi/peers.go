@@ -11,7 +11,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
-	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
@@ -95,7 +94,7 @@ func (s *Server) checkPeer(who caller.Identity) error {
 	case c.Roles == nil || !who.IsGateway(&security.TLS{GatewayCN: c.Roles.Gateways}):
 		return errNoGateway
 	default:
-		return c.CheckCertificates(keyspace.Caller{Serial: who.Serial()})
+		return who.CheckIn(c)
 	}
 }
 

@@ -3,7 +3,9 @@ package accessadmin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -35,6 +37,14 @@ type Access struct {
 	Grants  []Grant  `json:"grants"`  // sorted by user
 	Revoked []string `json:"revoked"` // the serial numbers of certificates, in hexadecimal
 
+	// RevokedUsers is nil if the scheduler's release cannot revoke users. Older lists the other
+	// processes whose release cannot.
+	RevokedUsers []RevokedUser `json:"revoked_users"`
+	Older        []string      `json:"older"`
+
+	// Certificates lists those of the clients and administrators that have connected recently.
+	Certificates []Certificate `json:"certificates"`
+
 	// Seen lists the certificates of clients that have called a scheduler or a gateway recently.
 	Seen []SeenCertificate `json:"seen"`
 
@@ -61,6 +71,13 @@ type Request struct {
 	Grants  []Grant  `json:"grants,omitempty"`
 	Serials []string `json:"serials,omitempty"` // of certificates, in hexadecimal
 	Force   bool     `json:"force,omitempty"`   // revoke them even if that cuts off stores or schedulers
+
+	// Users are revoked with all their certificates, which needs feature level 7. Grant undoes
+	// that, and reads only their names.
+	Users []RevokedUser `json:"users,omitempty"`
+
+	// Restored means that Users come from a backup, and keep their times.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // Client changes the rights through one scheduler. Its methods return the decoded response and its
@@ -73,6 +90,9 @@ func New(api *admin.Client) *Client { return &Client{api} }
 func (c *Client) call(ctx context.Context, method, route string, body any) (*Access, json.RawMessage, error) {
 	result := new(Access)
 	raw, err := c.api.Do(ctx, method, "/pd/api/v1/flotilla/access"+route, body, result)
+	if rejected := new(admin.Error); errors.As(err, &rejected) && strings.Contains(rejected.Message, `unknown field "users"`) {
+		err = ErrCannotRevokeUsers
+	}
 	if err != nil {
 		return nil, nil, err
 	}

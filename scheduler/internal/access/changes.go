@@ -52,12 +52,24 @@ func parseSerial(text string) (string, error) {
 // A change is applied to a catalog, and returns what it has done for the audit log.
 type change func(*keyspace.Catalog) (done []string, err error)
 
-// forEach returns the change that applies a request. onGrant and onSerial return "" if they change
+// forEach returns the change that applies a request. The functions return "" if they change
 // nothing.
-func forEach(req accessadmin.Request, onGrant func(*keyspace.Catalog, accessadmin.Grant) (string, error), onSerial func(*keyspace.Access, string) (string, error)) change {
+func forEach(
+	req accessadmin.Request,
+	onGrant func(*keyspace.Catalog, accessadmin.Grant) (string, error),
+	onSerial func(*keyspace.Access, string) (string, error),
+	onUser func(*keyspace.Catalog, accessadmin.RevokedUser) (string, error),
+) change {
 	return func(c *keyspace.Catalog) (done []string, err error) {
-		if len(req.Grants)+len(req.Serials) == 0 {
-			return nil, invalid("the request names no grant and no serial number")
+		if len(req.Grants)+len(req.Serials)+len(req.Users) == 0 {
+			return nil, invalid("the request names no grant and no serial number, and no user")
+		}
+		for _, u := range req.Users {
+			text, err := onUser(c, u)
+			if err != nil {
+				return nil, err
+			}
+			done = append(done, text)
 		}
 		for _, g := range req.Grants {
 			text, err := onGrant(c, g)

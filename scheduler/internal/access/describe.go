@@ -11,18 +11,24 @@ import (
 
 // describe returns the rights of a catalog, and what the members and stores have said about them.
 // Gateways need no grants, so they are never locked out.
-func describe(c *keyspace.Catalog, members []member, unsecured, unconfirmed []uint64, gateways []string) *accessadmin.Access {
+func describe(c *keyspace.Catalog, members []member, sightings []sighting, unsecured, unconfirmed []uint64, gateways []string) *accessadmin.Access {
 	a := &accessadmin.Access{
 		Enabled: c.Access.Enabled, Revoked: append([]string{}, c.Access.Revoked...), Seen: seenBy(members),
 		LockedOut: []string{}, Unsecured: storeNames(unsecured), Unconfirmed: storeNames(unconfirmed),
 	}
 	a.Grants, a.Ungranted = grantsOf(c)
+	a.RevokedUsers, a.Certificates = revokedUsersOf(c), certificatesOf(c, sightings)
+	revoked := make(map[string]bool)
+	for _, known := range a.Certificates {
+		revoked[known.Serial] = known.Revoked
+	}
+
 	reads := make(map[string]bool)
 	for _, g := range a.Grants {
 		reads[g.User] = reads[g.User] || g.Right != accessadmin.Hold
 	}
 	for _, seen := range a.Seen {
-		if !reads[seen.User] && !slices.Contains(gateways, seen.User) && !c.Revokes(keyspace.Caller{Serial: seen.Serial}) {
+		if !reads[seen.User] && !slices.Contains(gateways, seen.User) && !revoked[seen.Serial] && !slices.Contains(a.Revoked, seen.Serial) {
 			insert(&a.LockedOut, seen.User)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -55,7 +56,8 @@ func ForwardRequest(out *http.Request) {
 }
 
 func encode(who keyspace.Caller) string {
-	return url.Values{"user": {who.User}, "serial": {who.Serial}, "privileged": {strconv.FormatBool(who.Privileged)}}.Encode()
+	fields := url.Values{"user": {who.User}, "serial": {who.Serial}, "privileged": {strconv.FormatBool(who.Privileged)}}
+	return who.Certificate.AddTo(fields).Encode()
 }
 
 // original returns the caller for whom direct acts. It believes only those who have every right
@@ -65,5 +67,11 @@ func (p *Port) original(direct keyspace.Caller, headers []string) keyspace.Calle
 		return direct
 	}
 	named, _ := url.ParseQuery(headers[0]) // a malformed header names a user without rights
-	return keyspace.Caller{User: named.Get("user"), Serial: named.Get("serial"), Privileged: named.Get("privileged") == "true"}
+	who := keyspace.Caller{User: named.Get("user"), Serial: named.Get("serial"), Privileged: named.Get("privileged") == "true"}
+
+	// An earlier member does not describe the certificate. That must not cut off the stores.
+	if info := certinfo.From(named); who.Serial != "" && !(info.Missing && caller.IsServer(p.Guard.TLS, who.User)) {
+		who.Certificate = info
+	}
+	return who
 }

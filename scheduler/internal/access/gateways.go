@@ -4,11 +4,14 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/security"
@@ -26,7 +29,7 @@ func (p *Port) FromGateway(ctx context.Context) bool {
 // certificates, and who may use the keyspaces of etcd's API.
 func (p *Port) CatalogForGateway(visible, whole *keyspace.Catalog) *keyspace.Catalog {
 	c, t := *visible, p.Guard.TLS
-	c.Access.Revoked = whole.Access.Revoked
+	c.Access.Revoked, c.Access.RevokedUsers = whole.Access.Revoked, whole.Access.RevokedUsers
 	c.Roles = &keyspace.Roles{Admins: t.AdminCN, Servers: slices.Concat(t.PeerCN, t.SchedulerCN), Gateways: t.GatewayCN}
 
 	c.Keyspaces = slices.Clone(c.Keyspaces)
@@ -47,6 +50,21 @@ func markedForGateway(ctx context.Context) bool {
 func (p *Port) checkGatewayMark(ctx context.Context, method string) error {
 	if method == schedulerpb.Scheduler_GetCatalog_FullMethodName && markedForGateway(ctx) && !p.FromGateway(ctx) {
 		return status.Error(codes.Unavailable, "only a member may forward a gateway's call: check security.cert-scheduler-cn")
+	}
+	return nil
+}
+
+// checkGatewayRelease withholds the catalog from a gateway that would admit revoked users to etcd's
+// API. A gateway stops serving that API as soon as the scheduler rejects it.
+func (p *Port) checkGatewayRelease(ctx context.Context, method string, req any) error {
+	r, is := req.(*pdpb.GetClusterConfigRequest)
+	if !is || method != schedulerpb.Scheduler_GetCatalog_FullMethodName || !p.FromGateway(ctx) {
+		return nil
+	}
+
+	x := p.Guard.Index()
+	if x != nil && x.Access.RevokesUsers() && !feature.RevokedUsers.In(extpb.GetClusterConfigRequest(r).Level()) {
+		return caller.Status(keyspace.ErrCannotCheckUsers)
 	}
 	return nil
 }

@@ -5,10 +5,13 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 // SerialOf returns the serial number of the certificate in a process's files, or "" without TLS.
@@ -28,7 +31,7 @@ func (p *Port) noteStore(who keyspace.Caller, method string, req any) {
 	}
 	if c, id := p.Cluster(), extpb.GetClusterConfigRequest(poll).StoreID(); c != nil {
 		if _, err := c.Store(id); err == nil {
-			p.storeSerials.Store(id, who.Serial)
+			p.storeCallers.Store(id, who)
 		}
 	}
 }
@@ -42,11 +45,24 @@ func (p *Port) certificatesInUse(members []member) map[string][]string {
 	}
 	if c := p.Cluster(); c != nil {
 		for _, s := range c.Stores() {
-			if noted, found := p.storeSerials.Load(s.Meta.Id); found && !s.Removed() {
-				serial := noted.(string)
+			if noted, found := p.storeCallers.Load(s.Meta.Id); found && !s.Removed() {
+				serial := noted.(keyspace.Caller).Serial
 				names[serial] = append(names[serial], fmt.Sprint("store ", s.Meta.Id))
 			}
 		}
 	}
 	return names
+}
+
+// isServer reports whether servers have a name in their certificates. The lists of names may be
+// empty, so it also looks at the certificates in use.
+func (p *Port) isServer(name string) bool {
+	found := caller.IsServer(p.Guard.TLS, name) || authority.Role(name).Serves()
+	if own, err := security.ReadCertificates(p.Guard.TLS.CertPath); err == nil {
+		found = found || certinfo.Of(own[0]).Holder == name
+	}
+	for _, who := range p.storeCallers.Range {
+		found = found || who.(keyspace.Caller).Certificate.Holder == name
+	}
+	return found
 }

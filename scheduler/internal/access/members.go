@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
@@ -15,6 +16,8 @@ import (
 const (
 	memberTimeout = 2 * time.Second
 	memberPause   = 10 * time.Millisecond
+
+	sightingsInterval = time.Minute
 )
 
 // member is what a scheduler tells the leader.
@@ -24,6 +27,8 @@ type member struct {
 	Serial      string                        `json:"serial"` // of the certificate in its files
 	FirstSerial string                        `json:"first_serial"`
 	Seen        []accessadmin.SeenCertificate `json:"seen"`
+	Sightings   []sighting                    `json:"sightings"`
+	Level       uint64                        `json:"level"` // of its release; 0.4.0 does not send it
 
 	name     string // as in "scheduler a"
 	answered bool
@@ -39,10 +44,23 @@ func (s *Service) self() member {
 		m.Revision = x.Revision
 	}
 	m.Serial, m.FirstSerial = SerialOf(guard.TLS), s.Port.FirstSerial
+	m.Sightings, m.Level = s.Port.seen.sightings(s.Port.Env.Now()), feature.Newest
 	return m
 }
 
-// members asks all members in parallel, and gives each some time to reach a revision.
+// FollowMembers collects the certificates that the other members have seen, until ctx ends. A
+// client may have called only an earlier leader.
+func (s *Service) FollowMembers(ctx context.Context) {
+	for s.Port.Guard.TLS.Enabled() {
+		_, _ = s.members(ctx, 0) // the next round asks again
+		if s.Port.Env.Sleep(ctx, sightingsInterval) != nil {
+			return
+		}
+	}
+}
+
+// members asks all members in parallel, and gives each some time to reach a revision. This member
+// learns the certificates that they have seen.
 func (s *Service) members(ctx context.Context, revision uint64) ([]member, error) {
 	list, err := s.Members()
 	if err != nil {
@@ -54,10 +72,11 @@ func (s *Service) members(ctx context.Context, revision uint64) ([]member, error
 	var asking sync.WaitGroup
 	for i, listed := range list.Members {
 		asking.Go(func() {
-			if listed.MemberId == list.Leader.MemberId {
+			if listed.MemberId == list.Leader.GetMemberId() {
 				all[i] = s.self()
 			} else if len(listed.ClientUrls) > 0 {
 				all[i] = s.ask(ctx, listed.ClientUrls[0], revision)
+				s.Port.seen.learn(all[i].Sightings)
 			}
 			all[i].name = "scheduler " + listed.Name
 		})

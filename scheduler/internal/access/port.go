@@ -40,7 +40,7 @@ type Port struct {
 	Replacement bool   // the member was started to replace a lost scheduler
 
 	seen         seenTable
-	storeSerials sync.Map // of strings, by the id of the store
+	storeCallers sync.Map // of keyspace.Caller, by the id of the store
 }
 
 // Unsecured reports whether rights are on, and this member cannot enforce them.
@@ -89,6 +89,9 @@ func (p *Port) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, n
 	if err := cmp.Or(p.checkLinkReport(ctx, req), p.checkGatewayMark(ctx, info.FullMethod)); err != nil {
 		return nil, err
 	}
+	if err := p.checkGatewayRelease(ctx, info.FullMethod, req); err != nil {
+		return nil, err
+	}
 	return next(caller.With(ctx, who), req)
 }
 
@@ -118,6 +121,7 @@ func (p *Port) Handler(next http.Handler) http.Handler {
 			caller.Refuse(w, err)
 			return
 		}
+		p.seen.noteRequest(who, p.Env.Now())
 		next.ServeHTTP(w, r.WithContext(caller.With(r.Context(), who)))
 	}))
 }

@@ -14,16 +14,17 @@ const (
 	seenFor = 7 * 24 * time.Hour
 )
 
-// seenTable holds the certificates of the clients that have called this member, or that a gateway
-// has named to it.
+// seenTable holds the certificates of the clients and administrators that have called this member,
+// or that a gateway or another member has named to it.
 type seenTable struct {
 	mu      sync.Mutex
 	callers map[keyspace.Caller]visit
 }
 
 type visit struct {
-	last    time.Time
-	streams int // that are open
+	first, last time.Time
+	streams     int  // that are open
+	called      bool // it has used gRPC or a gateway, which monitoring does not
 }
 
 func (v visit) seenAt(now time.Time) time.Time {
@@ -35,15 +36,22 @@ func (v visit) seenAt(now time.Time) time.Time {
 
 // note records a call, and adds streams to the number of the caller's open streams.
 func (t *seenTable) note(who keyspace.Caller, now time.Time, streams int) {
-	if who.Privileged || who.Serial == "" {
+	t.add(who, now, visit{first: now, last: now, streams: streams, called: true})
+}
+
+// noteRequest records a request to an HTTP port.
+func (t *seenTable) noteRequest(who keyspace.Caller, now time.Time) {
+	t.add(who, now, visit{first: now, last: now})
+}
+
+func (t *seenTable) add(who keyspace.Caller, now time.Time, v visit) {
+	if who.Privileged && who.Certificate.Holder == "" || who.Serial == "" {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.callers == nil {
-		t.callers = make(map[keyspace.Caller]visit)
-	}
-	t.callers[who] = visit{now, max(t.callers[who].streams+streams, 0)}
+
+	t.merge(who, v)
 	if len(t.callers) <= maxSeen {
 		return
 	}
@@ -60,9 +68,69 @@ func (t *seenTable) list(now time.Time) (list []accessadmin.SeenCertificate) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for who, v := range t.callers {
-		if at := v.seenAt(now); now.Sub(at) < seenFor {
+		if at := v.seenAt(now); now.Sub(at) < seenFor && v.called && !who.Privileged {
 			list = append(list, accessadmin.SeenCertificate{User: who.User, Serial: who.Serial, Time: at.UTC()})
 		}
 	}
 	return list
+}
+
+// merge adds a visit to the caller's earlier ones. REQUIRES: t.mu.
+func (t *seenTable) merge(who keyspace.Caller, v visit) {
+	if t.callers == nil {
+		t.callers = make(map[keyspace.Caller]visit)
+	}
+
+	old, known := t.callers[who]
+	if known && old.first.Before(v.first) {
+		v.first = old.first
+	}
+	if old.last.After(v.last) {
+		v.last = old.last
+	}
+	v.streams, v.called = max(old.streams+v.streams, 0), v.called || old.called
+	t.callers[who] = v
+}
+
+// A sighting says between which times a user's certificate was used.
+type sighting struct {
+	Who   keyspace.Caller `json:"who"`
+	First time.Time       `json:"first"`
+	Last  time.Time       `json:"last"`
+}
+
+// holder returns the name by which the certificate is revoked, or "" for a server's.
+func (s sighting) holder() string {
+	if s.Who.Certificate.Missing {
+		return s.Who.User
+	}
+	return s.Who.Certificate.Holder
+}
+
+// sightings returns the recent certificates of users, in no order.
+func (t *seenTable) sightings(now time.Time) (all []sighting) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for who, v := range t.callers {
+		s := sighting{who, v.first, v.seenAt(now)}
+		if now.Sub(s.Last) >= seenFor {
+			delete(t.callers, who)
+		} else if s.holder() != "" {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// learn adds the sightings of another member, as far as the table has capacity.
+func (t *seenTable) learn(all []sighting) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for _, s := range all {
+		if _, known := t.callers[s.Who]; known || len(t.callers) < maxSeen {
+			t.merge(s.Who, visit{first: s.First, last: s.Last})
+		}
+	}
 }

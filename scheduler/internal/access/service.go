@@ -31,6 +31,9 @@ type Service struct {
 	Keeper  func() *catalog.Keeper // nil while the member does not lead
 	Members func() (*pdpb.GetMembersResponse, error)
 	HTTP    *http.Client // calls the other members
+
+	// OlderGateways names the running gateways whose release cannot check revoked users.
+	OlderGateways func() []string
 }
 
 // UnsecuredStores returns the stores that cannot enforce rights, if those are on.
@@ -65,18 +68,21 @@ func (s *Service) show(ctx context.Context, awaitStores bool) (*accessadmin.Acce
 	members, err := s.members(ctx, x.Revision)
 	stores.Wait()
 	unconfirmed := k.Unconfirmed(x.Revision)
-	return describe(x.Catalog, members, unsecured(k, unconfirmed), unconfirmed, s.Port.Guard.TLS.GatewayCN), err
+	sightings := s.Port.seen.sightings(s.Port.Env.Now())
+	a := describe(x.Catalog, members, sightings, unsecured(k, unconfirmed), unconfirmed, s.Port.Guard.TLS.GatewayCN)
+	a.Older = s.older(members)
+	return a, err
 }
 
 // Grant gives rights, and admits certificates again.
 func (s *Service) Grant(ctx context.Context, req accessadmin.Request) (any, error) {
-	return s.apply(ctx, forEach(req, grant, admitCertificate))
+	return s.apply(ctx, forEach(req, grant, admitCertificate, admitUser))
 }
 
 // Revoke takes rights away, and revokes certificates.
 func (s *Service) Revoke(ctx context.Context, req accessadmin.Request) (_ any, err error) {
 	var members []member
-	if len(req.Serials) > 0 {
+	if len(req.Serials)+len(req.Users) > 0 {
 		if members, err = s.members(ctx, 0); err != nil {
 			return nil, err
 		}
@@ -85,7 +91,13 @@ func (s *Service) Revoke(ctx context.Context, req accessadmin.Request) (_ any, e
 	if !req.Force {
 		inUse = s.Port.certificatesInUse(members)
 	}
-	return s.apply(ctx, forEach(req, revoke, revokeCertificate(caller.From(ctx), members, inUse)))
+
+	who, now := caller.From(ctx), s.Port.Env.Now()
+	users := userRevoker{
+		who: who, now: now, force: req.Force, restored: req.Restored,
+		sightings: s.Port.seen.sightings(now), olderGateways: s.OlderGateways(), isServer: s.Port.isServer,
+	}
+	return s.apply(ctx, unlessRevoked(who, forEach(req, revoke, revokeCertificate(who, members, inUse), users.revoke)))
 }
 
 // Enable turns rights on, if every process has said that it can enforce them.

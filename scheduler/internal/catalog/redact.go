@@ -20,6 +20,6 @@ func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
 	}
 	maps.DeleteFunc(c.Access.Outside, foreign)
 	c.Access.Hold = slices.DeleteFunc(c.Access.Hold, func(user string) bool { return user != who.User })
-	c.Access.Backup, c.Access.Revoked = nil, nil
+	c.Access.Backup, c.Access.Revoked, c.Access.RevokedUsers = nil, nil, nil
 	return c
 }

@@ -76,23 +76,6 @@ func (o *observer) processes() (all []process) {
 	return all
 }
 
-// certificates observes those that expire soon. All processes share the authority, which is
-// therefore one finding.
-func (o *observer) certificates() {
-	var authority time.Time
-	for _, p := range o.processes() {
-		if !p.Certificate.IsZero() {
-			o.add(certificate, p.Subject, "flotilla cert renew", "the certificate of %s %s, so renew it and replace the files", p.name(), o.expiry(p.Certificate))
-		}
-		if !p.Authority.IsZero() && (authority.IsZero() || p.Authority.Before(authority)) {
-			authority = p.Authority
-		}
-	}
-	if !authority.IsZero() {
-		o.add(certificate, theCluster, "flotilla cert rotate", "the certificate of the cluster's authority %s, so replace the authority", o.expiry(authority))
-	}
-}
-
 // rights observes the processes that cannot enforce them.
 func (o *observer) rights() {
 	add := func(p admin.Subject) {
@@ -106,13 +89,6 @@ func (o *observer) rights() {
 			add(theScheduler(m.Name))
 		}
 	}
-}
-
-func (o *observer) expiry(at time.Time) string {
-	if left := at.Sub(o.View.Now); left > 0 {
-		return "expires in " + span(left)
-	}
-	return "has expired"
 }
 
 // maxSkew is how far a clock may be from the leader's. The delay of a heartbeat counts as a clock

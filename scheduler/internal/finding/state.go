@@ -21,6 +21,7 @@ type State struct {
 	Members      []Member // the schedulers that vote; empty before the first probe
 	Links        []Link   // broken ones, as processes have reported them
 	Keyspaces    []Keyspace
+	Expiring     []Expiring // as gateways and users have shown them, in no order
 	Drains       []Drain
 	Pauses       []string         // as transfer.Pauses returns them
 	SafePoint    *SafePoint       // nil unless it lags, as Lags decides

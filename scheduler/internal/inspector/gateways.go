@@ -28,6 +28,7 @@ type gatewayReports struct {
 }
 
 type gatewayReport struct {
+	security   gatewaySecurity
 	received   time.Time
 	broken     []finding.Link
 	etcd       map[string]string

@@ -50,6 +50,11 @@ type Options struct {
 
 	TimestampsAhead func() time.Duration // of the clock
 
+	// ExpiringUsers returns when the certificates of users expire, if that is soon. FollowUsers
+	// keeps that current until its context ends. Both may be nil.
+	ExpiringUsers func(now time.Time) map[string]time.Time
+	FollowUsers   func(context.Context)
+
 	Self    uint64 // this member's id
 	Vitals  func(now time.Time) extpb.Vitals
 	Members func() []member.Info
@@ -88,6 +93,9 @@ func (in *Inspector) Run(ctx context.Context) {
 	defer probes.Wait()
 	probes.Go(func() { in.followMembers(ctx) })
 	probes.Go(func() { in.recordEtcdPorts(ctx) })
+	if in.o.FollowUsers != nil {
+		probes.Go(func() { in.o.FollowUsers(ctx) })
+	}
 	var due time.Time
 	var seen []storeMark
 	var seenLinks []finding.Link
@@ -144,6 +152,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 		TimestampsAhead: in.o.TimestampsAhead(),
 	}
 	in.addKeyspaces(s)
+	in.addCertificates(s)
 	s.Pauses, _ = transfer.Pauses(v, set)
 	if members := in.members.Load(); members != nil {
 		s.Members = *members

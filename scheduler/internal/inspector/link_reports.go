@@ -65,7 +65,7 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 	if from.Kind == admin.SubjectGateway {
 		in.gateways.put(from.ID, gatewayReport{
 			received: in.o.Env.Now(), broken: links, etcd: r.Etcd, etcdFormat: r.EtcdFormat,
-			clusterPorts: r.ClusterPorts, portOffset: int(r.EtcdPortOffset),
+			clusterPorts: r.ClusterPorts, portOffset: int(r.EtcdPortOffset), security: securityOf(r),
 		})
 	}
 	return nil

@@ -26,7 +26,7 @@ func Command(con *command.Console) *cobra.Command {
 		Short: "Manage permissions, and revoke certificates",
 		Long: `Manage the permissions of users on keyspaces, and revoke certificates.
 
-A user is the name that flotilla cert add has given a client's certificate, or else the
+A user is the name that flotilla cert add has given a client or an administrator, or else the
 certificate's common name. These commands need an administrator. See
 docs/run/security.md#give-a-program-access.`,
 		Args: command.Subcommand,

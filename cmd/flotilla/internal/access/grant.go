@@ -7,21 +7,23 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
-	"github.com/flotillakv/flotilla/security"
 )
 
-// selection is the right or the certificate that a command line names.
+// selection is the right, the certificate or the user that a command line names.
 type selection struct {
 	grant        accessadmin.Grant
 	file, serial string
+	holder       string // of the certificate in the file
+	user         string // with all its certificates
 }
 
 // single is a flag that may be given once. If the last value won, a command that names two
@@ -44,6 +46,7 @@ func (s *selection) addFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&s.grant.Outside, "outside", false, "select the keys outside all keyspaces")
 	c.Flags().Var((*single)(&s.file), "certificate", "PEM file of the certificate")
 	c.Flags().Var((*single)(&s.serial), "serial", "serial number of the certificate, in hexadecimal")
+	c.Flags().Var((*single)(&s.user), "user", "name of a person or an application, to select all its certificates")
 }
 
 // request returns the request for the selection. usage is the error for one that is incomplete or
@@ -51,48 +54,33 @@ func (s *selection) addFlags(c *cobra.Command) {
 func (s *selection) request(usage string) (req accessadmin.Request, err error) {
 	onCluster := s.grant.Right == accessadmin.Hold || s.grant.Right == accessadmin.Backup
 	objects := 0
-	for _, given := range []bool{s.grant.Keyspace != "", s.grant.Outside, onCluster, s.file != "", s.serial != ""} {
+	for _, given := range []bool{s.grant.Keyspace != "", s.grant.Outside, onCluster, s.file != "", s.serial != "", s.user != ""} {
 		if given {
 			objects++
 		}
 	}
-	switch certificate := s.file != "" || s.serial != ""; {
+	switch certificate := s.file != "" || s.serial != "" || s.user != ""; {
 	case objects != 1 || certificate == (s.grant.User != ""):
 		return req, command.Usage(errors.New(usage))
-	case !utf8.ValidString(s.grant.User): // JSON would change it
-		return req, command.Usage(fmt.Errorf("the name %q is not UTF-8 text", s.grant.User))
+	case !utf8.ValidString(s.grant.User + s.user): // JSON would change it
+		return req, command.Usage(fmt.Errorf("the name %q is not UTF-8 text", s.grant.User+s.user))
+	case s.user != "":
+		return accessadmin.Request{Users: []accessadmin.RevokedUser{{User: s.user, Until: time.Now()}}}, nil
 	case !certificate:
 		return accessadmin.Request{Grants: []accessadmin.Grant{s.grant}}, nil
 	case s.file != "":
-		s.serial, err = serialIn(s.file)
-	}
-	return accessadmin.Request{Serials: []string{s.serial}}, err
-}
-
-// serialIn returns the serial number of the one certificate in a file that is not an authority's.
-func serialIn(file string) (string, error) {
-	all, err := security.ReadCertificates(file)
-	if err != nil {
-		return "", command.Usage(err)
-	}
-	var serials []string
-	for _, c := range all {
-		if !c.IsCA {
-			serials = append(serials, c.SerialNumber.Text(16))
+		c, err := certificateIn(s.file)
+		if err != nil {
+			return req, err
 		}
+		s.serial, s.holder = c.SerialNumber.Text(16), certinfo.Of(c).Holder
 	}
-	switch len(serials) {
-	case 0:
-		return "", command.Usage(fmt.Errorf("%s holds the certificate of an authority: give the holder's cert.pem", command.AsTyped(file)))
-	case 1:
-		return serials[0], nil
-	}
-	return "", command.Usage(fmt.Errorf("%s holds %d certificates: choose one with --serial", command.AsTyped(file), len(serials)))
+	return accessadmin.Request{Serials: []string{s.serial}}, nil
 }
 
 func (g *commands) grant() *cobra.Command {
 	const usage = "give a user and read or write with --keyspace or --outside, or a user and hold or backup, " +
-		"or only --certificate or --serial"
+		"or only --user, --certificate or --serial"
 	var s selection
 	c := &cobra.Command{
 		Use:   "grant [USER PERMISSION]",
@@ -105,7 +93,8 @@ those keys. The permission hold allows GC barriers and service safe points.
 The permission backup allows flotilla backup create, follow and release. Its user can read all keys
 and grants, also those of later keyspaces, but cannot write or restore.
 
-With --certificate or --serial and no arguments, undo the revocation of a certificate.`,
+With --certificate or --serial and no arguments, undo the revocation of a certificate. With --user,
+undo that of a user: all certificates that it has ever had work again, until they expire.`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -116,6 +105,9 @@ With --certificate or --serial and no arguments, undo the revocation of a certif
 			req, err := s.request(usage)
 			if err != nil {
 				return err
+			}
+			if s.user != "" {
+				return g.change((*accessadmin.Client).Grant, req, "the certificates of user %s are admitted again", command.AsTyped(s.user))
 			}
 			if s.serial != "" {
 				return g.change((*accessadmin.Client).Grant, req, "certificate %s is admitted again", s.serial)
@@ -147,23 +139,33 @@ func (g *commands) grantTyped(c *accessadmin.Client, ctx context.Context, req ac
 }
 
 func (g *commands) revoke() *cobra.Command {
-	const usage = "give a user with one of --keyspace, --outside, --hold and --backup, or only --certificate or --serial"
+	const usage = "give a user with one of --keyspace, --outside, --hold and --backup, or only --user, --certificate or --serial"
 	var s selection
-	var hold, backup, force bool
+	var hold, backup, force, yes bool
+	var except string
 	c := &cobra.Command{
 		Use:   "revoke [USER]",
-		Short: "Take a permission from a user, or revoke a certificate",
+		Short: "Revoke a permission, a user or a certificate",
 		Long: `Take a user's permission on a keyspace or on the keys outside all keyspaces, or its permission hold
 or backup.
 
-With --certificate or --serial and no user, revoke one certificate. Every port then rejects it,
-even while permissions are off. flotilla access show lists the serial numbers of recent clients.`,
+With --user, revoke all certificates of a person or an application, and their later renewals. The
+grants stay, and apply to a folder that flotilla cert add creates afterwards. This needs feature
+level 7. The command exits with 4 if a store or a scheduler has not confirmed the revocation.
+
+With --certificate or --serial, revoke only one certificate. flotilla access show lists the recent
+ones. Every port rejects a revoked certificate, even while permissions are off.`,
+		Example: `  flotilla access revoke reports --keyspace shop
+  flotilla access revoke --user alice
+  flotilla access revoke --certificate prod/10.0.0.3/store/cert.pem`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				s.grant.User = args[0]
 			}
 			switch {
+			case c.Flags().Changed("except") && (s.user == "" || except == ""):
+				return command.Usage(errors.New("--except needs a file, and --user"))
 			case hold && backup:
 				return command.Usage(errors.New(usage))
 			case hold:
@@ -176,13 +178,12 @@ even while permissions are off. flotilla access show lists the serial numbers of
 			if err != nil {
 				return err
 			}
+			req.Force = force
+			if s.user != "" {
+				return g.revokeUser(req, except, yes)
+			}
 			if s.serial != "" {
-				req.Force = force
-				revoke := (*accessadmin.Client).Revoke
-				if s.file == "" {
-					revoke = g.revokeTyped
-				}
-				return g.change(revoke, req, "certificate %s is revoked", s.serial)
+				return g.revokeCertificate(req, s.holder)
 			}
 			if backup {
 				return g.change((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", s.grant.User)
@@ -193,32 +194,27 @@ even while permissions are off. flotilla access show lists the serial numbers of
 	s.addFlags(c)
 	c.Flags().BoolVar(&hold, "hold", false, "select the permission hold")
 	c.Flags().BoolVar(&backup, "backup", false, "select the permission backup")
-	c.Flags().BoolVar(&force, "force", false, "revoke the certificate even if that cuts off stores or schedulers")
+	c.Flags().BoolVar(&force, "force", false, "revoke even if that cuts off servers or the backup job")
+	c.Flags().Var((*single)(&except), "except", "with --user: PEM file of a new certificate that stays valid")
+	c.Flags().BoolVar(&yes, "yes", false, "with --user: skip the confirmation")
 	return c
-}
-
-// revokeTyped revokes a serial number, and warns if it may be mistyped. That cannot be an error,
-// because the cluster does not know which certificates exist.
-func (g *commands) revokeTyped(c *accessadmin.Client, ctx context.Context, req accessadmin.Request) (*accessadmin.Access, json.RawMessage, error) {
-	a, raw, err := c.Revoke(ctx, req)
-	if err != nil {
-		return nil, nil, err
-	}
-
-	// The scheduler has validated the number, which may be in a notation of openssl.
-	digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(req.Serials[0])))
-	if !slices.ContainsFunc(a.Seen, func(seen accessadmin.SeenCertificate) bool { return seen.Serial == strings.TrimLeft(digits, "0") }) {
-		g.con.Notef("no recent client of the schedulers has this serial number; if it is mistyped, the certificate that you mean still works")
-	}
-	return a, raw, nil
 }
 
 type changeMethod func(*accessadmin.Client, context.Context, accessadmin.Request) (*accessadmin.Access, json.RawMessage, error)
 
 // change sends a request, and prints a line about its success.
 func (g *commands) change(do changeMethod, req accessadmin.Request, format string, args ...any) error {
+	_, err := g.changeAndShow(do, req, format, args...)
+	return err
+}
+
+// changeAndShow is like change, and also returns the rights afterwards.
+func (g *commands) changeAndShow(do changeMethod, req accessadmin.Request, format string, args ...any) (*accessadmin.Access, error) {
+	var after *accessadmin.Access
 	err := g.run(func(c *accessadmin.Client, ctx context.Context) (*accessadmin.Access, json.RawMessage, error) {
-		return do(c, ctx, req)
+		a, raw, err := do(c, ctx, req)
+		after = a
+		return a, raw, err
 	}, func(a *accessadmin.Access) {
 		g.con.Printf(format+"\n", args...)
 		if !a.Enabled && len(req.Grants) > 0 {
@@ -226,10 +222,10 @@ func (g *commands) change(do changeMethod, req accessadmin.Request, format strin
 		}
 	})
 	if refused := new(admin.Error); errors.As(err, &refused) && refused.StatusCode == http.StatusBadRequest {
-		return command.Usage(errors.New(refused.Message))
+		return nil, command.Usage(errors.New(refused.Message))
 	}
 	if command.ExitCode(err) == command.ExitNotFound {
-		return command.Advise(err, "flotilla access show, or flotilla keyspace list")
+		return nil, command.Advise(err, "flotilla access show, or flotilla keyspace list")
 	}
-	return err
+	return after, err
 }

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
@@ -19,7 +21,8 @@ func (g *commands) show() *cobra.Command {
 			return g.run((*accessadmin.Client).Show, func(a *accessadmin.Access) {
 				g.printState(a)
 				g.printTable(grantRows(a), "user", "right", "on")
-				g.printTable(certificateRows(a), "user", "serial number", "last seen", "remark")
+				g.printTable(certificateRows(a), "user", "serial number", "last seen", "expires", "remark")
+				g.printTable(revokedUserRows(a), "revoked user", "since", "except")
 			})
 		},
 	}
@@ -64,19 +67,37 @@ func object(grant accessadmin.Grant) string {
 
 func certificateRows(a *accessadmin.Access) (rows []table.Row) {
 	listed := make(map[string]bool)
-	for _, c := range a.Seen {
+	for _, c := range knownCertificates(a) {
 		remark := ""
-		if slices.Contains(a.Revoked, c.Serial) {
+		switch {
+		case c.Revoked:
 			remark = "revoked"
-		} else if slices.Contains(a.LockedOut, c.User) {
+		case c.Administrator:
+			remark = "administrator"
+		case slices.Contains(a.LockedOut, c.User):
 			remark = "no grant on keys"
 		}
+
+		expires := "-"
+		if !c.Expires.IsZero() {
+			expires = c.Expires.Format(time.DateOnly)
+		}
 		listed[c.Serial] = true
-		rows = append(rows, table.Row{command.AsTyped(c.User), c.Serial, command.WallTime(c.Time), remark})
+		rows = append(rows, table.Row{command.AsTyped(c.User), c.Serial, command.WallTime(c.LastSeen), expires, remark})
 	}
 	for _, serial := range a.Revoked {
 		if !listed[serial] {
-			rows = append(rows, table.Row{"-", serial, "-", "revoked"})
+			rows = append(rows, table.Row{"-", serial, "-", "-", "revoked"})
+		}
+	}
+	return rows
+}
+
+// revokedUserRows leaves out the precautions, of which every application has one.
+func revokedUserRows(a *accessadmin.Access) (rows []table.Row) {
+	for _, r := range a.RevokedUsers {
+		if !r.Precaution {
+			rows = append(rows, table.Row{command.AsTyped(r.User), command.WallTime(r.Until), cmp.Or(r.ExceptSerial, "-")})
 		}
 	}
 	return rows

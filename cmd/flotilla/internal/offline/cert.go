@@ -3,6 +3,8 @@ package offline
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -32,7 +34,10 @@ func Cert(con *command.Console) *cobra.Command {
 		Long: `Create, renew and show the TLS certificates of a test cluster or a small production cluster.
 
 The commands keep a certificate authority (CA) and its certificates in one directory. They work
-on files only, and do not connect to a cluster. See docs/run/security.md.`,
+on files only, and do not connect to a cluster. See docs/run/security.md.
+
+Without --dir, they use the directory certs. If that does not exist, they use the directory of
+flotilla init that contains the folder in FLOTILLA_CLIENT_DIR.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -142,18 +147,24 @@ func completeClientDir(con *command.Console, f *certFlags, name string) error {
 }
 
 func certRenew(con *command.Console, f *certFlags) *cobra.Command {
-	return f.withDays(&cobra.Command{
+	c := f.withDays(&cobra.Command{
 		Use:   "renew [NAME...]",
 		Short: "Renew certificates",
 		Long: `Replace the named certificates and their private keys. Without a name, renew all certificates.
-Each certificate keeps its role and its hosts.`,
+Each certificate keeps its role and its hosts. The earlier certificates stay valid until they
+expire, and a revoked user stays revoked.`,
+		Example: `  flotilla cert renew --dir prod
+  flotilla cert renew 10.0.0.1/gateway --add-hosts kv.example.com --dir prod`,
 		RunE: f.run(func(d authority.Dir, names []string) (err error) {
+			if len(names) == 0 && f.hosts != "" {
+				return command.Usage(errors.New("--add-hosts needs the names of servers' certificates, such as 10.0.0.1/gateway"))
+			}
 			if len(names) == 0 {
 				if names, err = d.Names(); err != nil {
 					return err
 				}
 			}
-			if err := d.Renew(names, f.life()); err != nil {
+			if err := d.RenewWithHosts(names, command.SplitList(f.hosts), f.life()); err != nil {
 				return err
 			}
 			if err := printIssued(con, f, d, names...); err != nil {
@@ -163,6 +174,8 @@ Each certificate keeps its role and its hosts.`,
 			return nil
 		}),
 	})
+	c.Flags().StringVar(&f.hosts, "add-hosts", "", "comma-separated host names and IP addresses to add to the named certificates")
+	return c
 }
 
 func certShow(con *command.Console, f *certFlags) *cobra.Command {
@@ -196,9 +209,24 @@ func (f *certFlags) withHosts(c *cobra.Command) *cobra.Command {
 
 func (f *certFlags) life() time.Duration { return time.Duration(f.days) * day }
 
+// findDir replaces a missing default directory by the one around the client folder. A finding can
+// then print a command that works, although the cluster does not know that directory.
+func (f *certFlags) findDir() {
+	folder := os.Getenv(clientdir.Variable)
+	if _, err := os.Stat(f.dir); folder == "" || !errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	if parent := filepath.Join(folder, ".."); authority.Dir(parent).HasHosts() {
+		f.dir = parent
+	}
+}
+
 // run checks the flags, calls do, and gives its error an exit code.
 func (f *certFlags) run(do func(authority.Dir, []string) error) func(*cobra.Command, []string) error {
-	return func(_ *cobra.Command, args []string) error {
+	return func(c *cobra.Command, args []string) error {
+		if !c.Flags().Changed("dir") && c.Name() != "init" {
+			f.findDir()
+		}
 		if most := int(authority.MaxLife / day); f.days < 1 || f.days > most {
 			return command.Usage(fmt.Errorf("--days %d is not between 1 and %d", f.days, most))
 		}

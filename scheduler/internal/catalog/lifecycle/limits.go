@@ -31,7 +31,8 @@ func CheckSize(before, after *keyspace.Catalog, size int) error {
 	if size <= fullBytes {
 		return nil
 	}
-	revokes := len(after.Access.Revoked) > len(before.Access.Revoked)
+	revokes := len(after.Access.Revoked) > len(before.Access.Revoked) ||
+		len(after.Access.RevokedUsers) > len(before.Access.RevokedUsers)
 	if size > keyspace.MaxBytes || revokes && size > revokingBytes || optionalBytes(after) > optionalBytes(before) {
 		return refusedf("the catalog of keyspaces and rights is full (%d KiB): drop keyspaces, or remove grants or configuration", size>>10)
 	}

@@ -1,0 +1,127 @@
+package access
+
+import (
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/authority"
+)
+
+// certificateIn returns the one certificate in a file that is not an authority's.
+func certificateIn(file string) (*x509.Certificate, error) {
+	all, err := security.ReadCertificates(file)
+	if err != nil {
+		return nil, command.Usage(err)
+	}
+
+	all = slices.DeleteFunc(all, func(c *x509.Certificate) bool { return c.IsCA })
+	switch len(all) {
+	case 0:
+		return nil, command.Usage(fmt.Errorf("%s holds the certificate of an authority: give the holder's cert.pem", command.AsTyped(file)))
+	case 1:
+		return all[0], nil
+	}
+	return nil, command.Usage(fmt.Errorf("%s holds %d certificates: choose one with --serial", command.AsTyped(file), len(all)))
+}
+
+// knownCertificates returns the recent certificates. Schedulers of earlier releases report only
+// those of clients, in Seen.
+func knownCertificates(a *accessadmin.Access) []accessadmin.Certificate {
+	all := slices.Clone(a.Certificates)
+	for _, seen := range a.Seen {
+		if !slices.ContainsFunc(a.Certificates, func(c accessadmin.Certificate) bool { return c.Serial == seen.Serial }) {
+			revoked := slices.Contains(a.Revoked, seen.Serial)
+			all = append(all, accessadmin.Certificate{User: seen.User, Serial: seen.Serial, LastSeen: seen.Time, Revoked: revoked})
+		}
+	}
+	return all
+}
+
+// revokeCertificate revokes a serial number, and names the holder's other certificates. holder is
+// empty for a typed number. An unknown one cannot be an error, because the cluster does not know
+// which certificates exist.
+func (g *commands) revokeCertificate(req accessadmin.Request, holder string) error {
+	a, err := g.changeAndShow((*accessadmin.Client).Revoke, req, "certificate %s is revoked", req.Serials[0])
+	if err != nil {
+		return err
+	}
+
+	known := knownCertificates(a)
+	if holder == "" {
+		// The scheduler has validated the number, which may be in a notation of openssl.
+		digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(req.Serials[0])))
+		i := slices.IndexFunc(known, func(c accessadmin.Certificate) bool { return c.Serial == strings.TrimLeft(digits, "0") })
+		if i < 0 {
+			g.con.Notef("no recent client of the schedulers has this serial number; if it is mistyped, the certificate that you mean still works")
+			return nil
+		}
+		holder = known[i].User
+	}
+	if authority.Role(holder).Serves() {
+		return nil
+	}
+
+	var others []string
+	for _, c := range known {
+		if c.User == holder && !c.Revoked {
+			others = append(others, c.Serial)
+		}
+	}
+	g.note(fmt.Sprintf("user %s has recently used other certificates, which are not revoked", command.AsTyped(holder)), others)
+	g.con.Notef("to revoke all certificates of this user, also those from before a renewal: flotilla access revoke --user %s",
+		command.ShellQuote(holder))
+	return nil
+}
+
+// revokeUser revokes the one user of a request. except is the file of a certificate to spare, or "".
+func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) (err error) {
+	user, spared := req.Users[0].User, ""
+	if except != "" {
+		if req.Users[0], err = allExcept(user, except); err != nil {
+			return err
+		}
+		spared = ", except " + req.Users[0].ExceptSerial
+	}
+
+	name := command.AsTyped(user)
+	if !yes && !g.con.Confirm(fmt.Sprintf("Revoke all certificates of user %s%s?", name, spared)) {
+		return command.NotMet("nothing was changed")
+	}
+	a, err := g.changeAndShow((*accessadmin.Client).Revoke, req, "all certificates of user %s are revoked%s", name, spared)
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case except != "":
+	case slices.ContainsFunc(a.Grants, func(grant accessadmin.Grant) bool { return grant.User == user }):
+		g.con.Notef("the grants of %s stay, and apply to the next folder of that name; flotilla access show lists them", name)
+	case !slices.ContainsFunc(a.Certificates, func(c accessadmin.Certificate) bool { return c.User == user }):
+		g.con.Notef("no user named %s has a grant or has connected recently; if the name is mistyped, the user that you mean still has access", name)
+	}
+	g.note("these processes cannot check revoked users, and are rejected until you upgrade them", a.Older)
+
+	if len(a.Unconfirmed) > 0 {
+		return command.NotMet("the revocation is stored, but not confirmed everywhere: " +
+			"stop those processes, or wait until flotilla access show no longer names them")
+	}
+	return nil
+}
+
+func allExcept(user, file string) (accessadmin.RevokedUser, error) {
+	c, err := certificateIn(file)
+	if err != nil {
+		return accessadmin.RevokedUser{}, err
+	}
+
+	r, err := accessadmin.AllExcept(c)
+	if err == nil && r.User != user {
+		err = command.Usage(fmt.Errorf("%s belongs to user %q, not to %q", command.AsTyped(file), r.User, user))
+	}
+	return r, err
+}
