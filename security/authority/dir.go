@@ -191,7 +191,7 @@ func (d Dir) Retire() error {
 	if len(a.trusted) == 1 {
 		return refuse("%s has no old authority: rotate first", d)
 	}
-	names, err := d.Names()
+	names, err := d.NamesInUse()
 	if err != nil {
 		return err
 	}

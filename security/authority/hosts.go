@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -50,4 +51,14 @@ func (d Dir) withoutHost(name string) string {
 func mayExist(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// NamesInUse is like Names, without the hosts that flotilla init has marked as gone. Their
+// certificates may be revoked, and a renewal would give them valid ones.
+func (d Dir) NamesInUse() ([]string, error) {
+	names, err := d.Names()
+	return slices.DeleteFunc(names, func(name string) bool {
+		host, _, inHost := strings.Cut(name, "/")
+		return inHost && mayExist(d.join(host+"/replaced"))
+	}), err
 }

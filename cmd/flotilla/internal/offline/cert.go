@@ -150,9 +150,9 @@ func certRenew(con *command.Console, f *certFlags) *cobra.Command {
 	c := f.withDays(&cobra.Command{
 		Use:   "renew [NAME...]",
 		Short: "Renew certificates",
-		Long: `Replace the named certificates and their private keys. Without a name, renew all certificates.
-Each certificate keeps its role and its hosts. The earlier certificates stay valid until they
-expire, and a revoked user stays revoked.`,
+		Long: `Replace the named certificates and their private keys. Without a name, renew all certificates
+but those of removed hosts. Each keeps its role and its hosts. The earlier certificates stay valid
+until they expire, and a revoked user stays revoked.`,
 		Example: `  flotilla cert renew --dir prod
   flotilla cert renew 10.0.0.1/gateway --add-hosts kv.example.com --dir prod`,
 		RunE: f.run(func(d authority.Dir, names []string) (err error) {
@@ -160,7 +160,7 @@ expire, and a revoked user stays revoked.`,
 				return command.Usage(errors.New("--add-hosts needs the names of servers' certificates, such as 10.0.0.1/gateway"))
 			}
 			if len(names) == 0 {
-				if names, err = d.Names(); err != nil {
+				if names, err = d.NamesInUse(); err != nil {
 					return err
 				}
 			}
