@@ -246,11 +246,13 @@ func TestARevokedCertificateStaysRevoked(t *testing.T) {
 	s, other, dir := newSite(t, true), newSite(t, true), t.TempDir()
 	revoke := func(s *site, serial string) {
 		s.must(accessadmin.New(s.api()).Revoke(t.Context(), accessadmin.Request{Serials: []string{serial}}))
+		s.must(accessadmin.New(s.api()).RevokeUser(t.Context(), "user-"+serial))
 	}
 	requireRevoked := func(o RestoreOptions, want ...string) *site {
 		to := newSite(t, true)
 		to.mustRestore(dir, o)
 		require.Equal(t, want, to.catalog().Access.Revoked)
+		require.Equal(t, s.catalog().Access.RevokedUsers[:len(want)], to.catalog().Access.RevokedUsers)
 		return to
 	}
 

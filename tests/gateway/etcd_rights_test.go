@@ -110,7 +110,16 @@ func TestEtcdRights(t *testing.T) {
 	assert.ErrorIs(t, auditor.getFromMemory("a"), denied)
 	admin.awaitCount("lock", 1)
 
+	// The gateway names an administrator to the stores, which is not the user admin.
+	c.AddCertificate("alice", authority.Admin)
+	c.access = accessadmin.New(c.As("alice").Admin())
+	c.change(t, c.access.Revoke, byUser("admin"))
+	assert.ErrorIs(t, errorOnly(adminWatch.Recv()), denied)
+	alice := as("alice")
+	require.NoError(t, alice.put("a", 1))
+	aliceWatch := alice.watch("a")
+
 	c.change(t, c.access.Revoke, c.BySerial("gateway"))
-	expectStatus(t, errorOnly(adminWatch.Recv()), codes.Unavailable, "is revoked")
-	expectStatus(t, admin.getFromMemory("a"), codes.Unavailable, "is revoked")
+	expectStatus(t, errorOnly(aliceWatch.Recv()), codes.Unavailable, "is revoked")
+	expectStatus(t, alice.getFromMemory("a"), codes.Unavailable, "is revoked")
 }

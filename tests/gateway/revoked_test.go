@@ -1,9 +1,13 @@
 package gateway
 
 import (
+	"crypto/x509/pkix"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -11,14 +15,68 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/security/authority"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
 
-// The routes in this test reach no keys, so each server must reject the certificate by itself.
+func byUser(name string) accessadmin.Request {
+	return accessadmin.Request{Users: []accessadmin.RevokedUser{{User: name}}}
+}
+
 func (c *securedCluster) noPortServesARevokedCertificate(t *testing.T) {
-	const why = "is revoked"
 	c.issue("monitor", "client", "monitor")
-	user := c.As("monitor")
+	c.noPortServes(t, c.As("monitor"), c.BySerial("monitor"))
+}
+
+func (c *securedCluster) noPortServesARevokedUser(t *testing.T) {
+	c.issue("laptop", "admin", "alice")
+	c.noPortServes(t, c.As("laptop"), byUser("alice"))
+}
+
+func (c *securedCluster) onlyTheNextHolderOfANameIsServed(t *testing.T) {
+	const why = `is revoked, with the others of user "bob"`
+	renewAndExpect := func(want string) {
+		require.NoError(t, c.Certs.Renew([]string{"bob"}, rig.CertificateLife))
+		c.user(t, c.gateway, "bob", "orders").expect(want, want)
+	}
+
+	c.AddCertificate("bob", authority.Admin)
+	denied := c.user(t, c.gateway, "bob", "orders").openWatches()
+	c.change(t, c.access.Revoke, byUser("bob"))
+	denied("is revoked")
+	renewAndExpect("is revoked")
+
+	require.NoError(t, os.Rename(filepath.Join(string(c.Certs), "bob"), filepath.Join(string(c.Certs), "former")))
+	c.AddCertificate("bob", authority.Admin)
+	renewAndExpect("")
+	_, _, err := accessadmin.New(c.As("former").Admin()).Show(c.ctx)
+	require.ErrorContains(t, err, why)
+}
+
+func (c *securedCluster) expiringCertificatesAreFindings(t *testing.T) {
+	c.Issue("aged-gateway", pkix.Name{CommonName: "gateway"}, time.Hour)
+	c.Issue("aged", pkix.Name{CommonName: "client", OrganizationalUnit: []string{"aged"}}, time.Hour)
+	addr := c.startGateway(t, "aged-gateway")
+	c.user(t, addr, "aged", "orders").expect("may not read", "may not")
+
+	api := c.As("admin").Admin()
+	wait.Passes(t, func(t *assert.CollectT) {
+		list, _, err := api.Findings(c.ctx)
+		require.NoError(t, err)
+		var subjects []string
+		for _, f := range list.Findings {
+			if f.Code == "certificate-expiring" {
+				subjects = append(subjects, f.Subject.Kind+" "+f.Subject.ID)
+			}
+		}
+		require.ElementsMatch(t, []string{"gateway " + addr, "user aged"}, subjects)
+	})
+}
+
+// The routes in this test reach no keys, so each server must reject the certificate by itself.
+func (c *securedCluster) noPortServes(t *testing.T, user rig.User, revocation accessadmin.Request) {
+	const why = "is revoked"
 
 	calls := map[string]func() error{}
 	for _, addr := range []string{c.gateway, c.Addr(rig.StorePort, 0), c.Addr(rig.SchedulerPort, 0)} {
@@ -53,7 +111,7 @@ func (c *securedCluster) noPortServesARevokedCertificate(t *testing.T) {
 		require.Equal(t, http.StatusForbidden, resp.StatusCode, url)
 		require.Contains(t, string(body), why, url)
 	}
-	c.change(t, c.access.Revoke, c.BySerial("monitor"))
+	c.change(t, c.access.Revoke, revocation)
 	wait.Passes(t, func(t *assert.CollectT) { expectRejection(t, "https://"+c.gateway+"/v1/scan?keyspace=missing") })
 
 	for name, call := range calls {

@@ -33,6 +33,9 @@ func TestRightsThroughAGateway(t *testing.T) {
 	t.Run("revoked right", c.aRevokedRightEndsWatches)
 	t.Run("revoked caller", c.aRevokedCallerLearnsNothing)
 	t.Run("revoked monitor", c.noPortServesARevokedCertificate)
+	t.Run("revoked user", c.noPortServesARevokedUser)
+	t.Run("next holder", c.onlyTheNextHolderOfANameIsServed)
+	t.Run("expiry", c.expiringCertificatesAreFindings)
 	t.Run("revoked gateway", c.aRevokedGatewayServesNobody)
 	t.Run("quota", c.aQuotaLimitsTheCaller)
 }
@@ -72,7 +75,7 @@ func (c *securedCluster) theSchedulerKnowsTheUsersOfAGateway(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, a.LockedOut, "visitor")
 		require.Contains(t, string(text), visitor)
-		require.NotContains(t, string(text), admin)
+		require.NotContains(t, fmt.Sprint(a.Seen), admin)
 		require.NotContains(t, a.LockedOut, "invented", "only a gateway may name callers")
 	})
 }

@@ -25,6 +25,9 @@ func TestAccessOfARevokedAdministratorToAReplacementScheduler(t *testing.T) {
 	present, former := c.As("admin").Admin(), c.As("former").Admin()
 	_, _, err := accessadmin.New(present).Revoke(ctx, c.BySerial("former"))
 	require.NoError(t, err)
+	c.AddCertificate("alice", authority.Admin)
+	_, _, err = accessadmin.New(present).RevokeUser(ctx, "alice")
+	require.NoError(t, err)
 	rig.WaitEnforced(t, accessadmin.New(present))
 
 	configure := func(api *admin.Client) error {
@@ -65,4 +68,5 @@ func TestAccessOfARevokedAdministratorToAReplacementScheduler(t *testing.T) {
 	c.StartStore(2)
 	wait.NoError(t, "the scheduler accepts changes", func() error { return configure(present) })
 	require.ErrorContains(t, configure(former), "is revoked")
+	require.ErrorContains(t, configure(c.As("alice").Admin()), "is revoked")
 }

@@ -6,6 +6,10 @@ var Forwarding = []Mutant{
 		"case !gateway:", "case false:"},
 	{"forward-gateway-unchecked", "a revoked gateway keeps serving", "internal/caller/forward.go",
 		"who.Via = sender.serial", "_ = sender.serial"},
+	{"forward-creation-dropped", "a store takes the next holder of a name for the revoked one", "internal/certinfo/certinfo.go",
+		`number(fields.Get("created"))`, "0"},
+	{"forward-revoked-users-withheld", "a gateway does not learn of revoked users", "scheduler/internal/access/gateways.go",
+		"whole.Access.RevokedUsers", "nil"},
 	{"forward-gateways-rights", "a store applies the gateway's rights instead of the caller's", "kv/internal/gate/caller.go",
 		"who, _ := caller.Original(ctx, g.o.TLS)", "who := caller.Of(ctx, g.o.TLS)"},
 }
