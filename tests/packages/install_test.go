@@ -33,6 +33,7 @@ func requireUpgraded(t *testing.T, root string) {
 	require.Contains(t, read(t, root+storeConfig), edited)
 	require.Equal(t, "rows", read(t, root+dataFile))
 	require.Regexp(t, `^(daemon-reload\n)+$`, read(t, root+"/systemctl.log"), "no service may be started or stopped")
+	require.Contains(t, read(t, root+"/etc/needrestart/conf.d/flotilla.conf"), "override_rc")
 }
 
 func requireRemoved(t *testing.T, root string) {
@@ -126,11 +127,11 @@ func TestPackagedUnits(t *testing.T) {
 	root := t.TempDir()
 	run(t, "dpkg-deb", "--extract", hostPackage(t, "deb"), root)
 	write(t, root+"/usr/lib/systemd/system/sysinit.target", "[Unit]\n")
-	run(t, "cp", "--parents", "--dereference", "/bin/chown", root)
+	run(t, "cp", "--parents", "--dereference", "/bin/chown", "/bin/sh", root)
 	for _, name := range units(t) {
 		unit := root + "/usr/lib/systemd/system/" + name
 		require.Empty(t, run(t, "systemd-analyze", "verify", "--man=no", "--root", root, unit))
-		if strings.HasSuffix(name, ".timer") {
+		if strings.HasSuffix(name, ".timer") || name == "flotilla-restart.service" { // these have no sandbox
 			continue
 		}
 

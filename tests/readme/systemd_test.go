@@ -19,6 +19,7 @@ import (
 
 const (
 	schedulerUnit = "flotilla-scheduler.service"
+	restartUnit   = "flotilla-restart.service"
 	storeUnit     = "flotilla-store.service"
 )
 
@@ -31,6 +32,7 @@ type systemd struct {
 
 	mu        sync.Mutex
 	services  map[serviceID]*service
+	enabled   map[serviceID]bool
 	lastStore *service
 }
 
@@ -50,6 +52,7 @@ func startSystemd(t *testing.T, root string, s site) *systemd {
 	sockets, err := os.MkdirTemp("", "systemd")
 	check(t, err)
 	d := &systemd{ctx: t.Context(), root: root, site: s, sockets: sockets, services: map[serviceID]*service{}}
+	d.enabled = map[serviceID]bool{}
 
 	server := rpc.NewServer()
 	check(t, server.RegisterName("systemd", d))
@@ -79,43 +82,12 @@ func startSystemd(t *testing.T, root string, s site) *systemd {
 
 // Control carries out a call of systemctl. The first argument is the machine.
 func (d *systemd) Control(args []string, out *string) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-
-	words := withoutFlags(args)
-	verbs := []string{"start", "stop", "restart", "enable", "disable", "is-active", "daemon-reload"}
-	if len(words) < 2 || !slices.Contains(verbs, words[1]) {
-		return fmt.Errorf("the test knows only %v", verbs)
-	}
-	verb, now := words[1], slices.Contains(args, "--now")
-
-	var started []*service
-	for _, name := range words[2:] {
-		id := serviceID{number(words[0]), fullName(name)}
-		unit, err := readUnit(d.root, d.site, id.machine, id.unit)
-		if err != nil {
-			return err
-		}
-
-		if verb == "is-active" {
-			if !d.services[id].running() || !closed(d.services[id].ready) {
-				return fmt.Errorf("%s is not active", name)
-			}
-			*out += "active\n"
-		}
-		if verb == "stop" || verb == "restart" || verb == "disable" && now {
-			if err := d.services[id].stop(); err != nil {
-				return err
-			}
-		}
-		if verb == "start" || verb == "restart" || verb == "enable" && now {
-			started = append(started, d.start(id, unit))
-		}
+	started, err := d.change(args, out)
+	if err != nil || slices.Contains(args, "--no-block") {
+		return err
 	}
 
-	if slices.Contains(args, "--no-block") {
-		return nil
-	}
+	// The lock is free during the wait, because a unit may call systemctl itself.
 	ctx, cancel := context.WithTimeout(d.ctx, patience)
 	defer cancel()
 	for _, s := range started {
@@ -124,6 +96,51 @@ func (d *systemd) Control(args []string, out *string) error {
 		}
 	}
 	return nil
+}
+
+// change is Control without the wait. It returns the services that it has started.
+func (d *systemd) change(args []string, out *string) ([]*service, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	words := withoutFlags(args)
+	verbs := []string{"start", "stop", "restart", "enable", "disable", "is-active", "is-enabled", "daemon-reload"}
+	if len(words) < 2 || !slices.Contains(verbs, words[1]) {
+		return nil, fmt.Errorf("the test knows only %v", verbs)
+	}
+	verb, now := words[1], slices.Contains(args, "--now")
+
+	var started []*service
+	for _, name := range words[2:] {
+		id := serviceID{number(words[0]), fullName(name)}
+		unit, err := readUnit(d.root, d.site, id.machine, id.unit)
+		if err != nil {
+			return nil, err
+		}
+
+		if verb == "enable" || verb == "disable" {
+			d.enabled[id] = verb == "enable"
+		}
+		if verb == "is-enabled" && !d.enabled[id] {
+			return nil, fmt.Errorf("%s is not enabled", name)
+		}
+		if verb == "is-active" {
+			if !d.services[id].running() || !closed(d.services[id].ready) {
+				return nil, fmt.Errorf("%s is not active", name)
+			}
+			*out += "active\n"
+		}
+		if verb == "stop" || verb == "restart" || verb == "disable" && now {
+			if err := d.services[id].stop(); err != nil {
+				return nil, err
+			}
+		}
+		if verb == "start" || verb == "restart" || verb == "enable" && now {
+			started = append(started, d.start(id, unit))
+		}
+	}
+
+	return started, nil
 }
 
 // start starts a unit in the background, unless it is running.
@@ -234,6 +251,9 @@ func (d *systemd) find(machine, role string) map[string]*service {
 
 	found := map[string]*service{}
 	for id, s := range d.services {
+		if id.unit == restartUnit {
+			continue
+		}
 		if id.machine == number(machine) && (role == "host" || id.unit == fullName("flotilla-"+role)) {
 			found[id.unit] = s
 		}

@@ -13,6 +13,8 @@ const (
 	configDir = "/etc/flotilla"
 	docDir    = "/usr/share/doc/flotilla"
 	zshDir    = "/usr/share/zsh/site-functions"
+
+	needrestartDir = "/etc/needrestart/conf.d"
 )
 
 // file is one packaged file.
@@ -52,6 +54,7 @@ func (b builder) contents(p platform) ([]file, error) {
 	if p.os == "linux" {
 		groups = append(groups,
 			group{"deploy/config", "*.toml", "config", configDir},
+			group{"deploy/needrestart", "*.conf", "needrestart", needrestartDir},
 			group{"deploy/systemd", "flotilla-*", "systemd", "/usr/lib/systemd/system"})
 	}
 

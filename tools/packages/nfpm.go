@@ -55,7 +55,7 @@ func installedFiles(format string, list []file) files.Contents {
 		switch {
 		case dir == "":
 			continue
-		case dir == configDir:
+		case dir == configDir, dir == needrestartDir:
 			kind = files.TypeConfigNoReplace
 		case format == "deb" && dir == zshDir:
 			dir = "/usr/share/zsh/vendor-completions"
