@@ -2,8 +2,10 @@ package server_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -242,4 +244,33 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	remove(t, c, "s0")
 	awaitMembers(t, b, "s1", "s2")
 	stopAll(b, c)
+}
+
+func TestJoinWhileAnotherMemberIsRemoved(t *testing.T) {
+	testlength.SkipIfShort(t)
+	t.Parallel()
+	cs := several(t, 2)
+	first := start(t, cs[0])
+	awaitMembers(t, first, "s0")
+
+	// The first response names a member that has left by the time it arrives.
+	api := apiOf(t, first)
+	var outdated sync.Once
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var req admin.JoinRequest
+		assert.NoError(t, json.NewDecoder(r.Body).Decode(&req))
+		joined, err := api.Join(r.Context(), req)
+		if err != nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		outdated.Do(func() { joined.InitialCluster += ",gone=http://" + first.Addr() })
+		assert.NoError(t, json.NewEncoder(w).Encode(joined))
+	}))
+	defer relay.Close()
+
+	cs[1].Join = relay.URL
+	second := start(t, cs[1])
+	awaitMembers(t, first, "s0", "s1")
+	stopAll(first, second)
 }

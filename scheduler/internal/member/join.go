@@ -22,6 +22,9 @@ const (
 	retryPause  = 200 * time.Millisecond
 	remindEvery = 4 * time.Second // a member that waits warns after each
 
+	// triesPerList is how often a joining member starts etcd with one list of members.
+	triesPerList = 13
+
 	// changeTimeout limits one change of the members or of the leader.
 	changeTimeout = 10 * time.Second
 )
@@ -45,31 +48,44 @@ func (m *Member) joinThrough(urls []string, port *waitingPort) error {
 	if err := m.dir.Write(joiningFile, nil); err != nil {
 		return err
 	}
-	var joined *admin.Joined
-	err := m.Retry("this member cannot join yet", func(ctx context.Context) (err error) {
-		joined, err = m.askToJoin(ctx, urls)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if joined.Format > formatVersion {
-		return notMember("the cluster's data has format %d, and this release knows formats up to %d: run the newer release", joined.Format, formatVersion)
-	}
-	if err := m.dir.RaiseFormat(joined.Format); err != nil { // before any of that data arrives
-		return err
-	}
-	port.Close()
+
 	c := m.config
-	c.InitialCluster, c.InitialClusterState = joined.InitialCluster, "existing"
-	for tries := 25; ; tries-- { // etcd asks any member, which may not know of the learner yet
-		if err = m.openEtcd(&c); err == nil || tries == 0 || m.env.Sleep(m.ctx, retryPause) != nil {
+	c.InitialClusterState = "existing"
+	for try := 0; ; try++ {
+		// etcd compares the list with that of any member, which may not know of the learner yet. If a
+		// member was removed meanwhile, as when this one replaces it, only a new list can match.
+		var err error
+		if try%triesPerList == 0 {
+			if c.InitialCluster, err = m.becomeLearner(urls); err != nil {
+				return err
+			}
+			port.Close()
+		}
+
+		if err = m.openEtcd(&c); err == nil || try == 2*triesPerList-1 || m.env.Sleep(m.ctx, retryPause) != nil {
 			return markUnreachable(err)
 		}
 		if err := os.RemoveAll(m.dir.etcd()); err != nil {
 			return err
 		}
 	}
+}
+
+// becomeLearner returns all members, in the form of initial-cluster.
+func (m *Member) becomeLearner(urls []string) (string, error) {
+	var joined *admin.Joined
+	err := m.Retry("this member cannot join yet", func(ctx context.Context) (err error) {
+		joined, err = m.askToJoin(ctx, urls)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+
+	if joined.Format > formatVersion {
+		return "", notMember("the cluster's data has format %d, and this release knows formats up to %d: run the newer release", joined.Format, formatVersion)
+	}
+	return joined.InitialCluster, m.dir.RaiseFormat(joined.Format) // before any of that data arrives
 }
 
 // markUnreachable gives the code "unavailable" to etcd's errors about other members that are down
