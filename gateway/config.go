@@ -84,6 +84,7 @@ func DefaultConfig() Config {
 // Options returns the options that a valid configuration stands for.
 func (c *Config) Options() Options {
 	return Options{
+		Host: c.Server.OnlyOnHost,
 		Addr: c.Server.Addr, AdvertiseAddr: c.Server.AdvertiseAddr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
 		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
 		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,

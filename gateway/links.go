@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
@@ -13,11 +14,13 @@ import (
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security"
 )
 
 const (
@@ -35,6 +38,8 @@ type links struct {
 	scheduler *scheduler.Client
 	web       *http.Client // for the scheduler's HTTP API
 	scheme    string
+	tls       *security.TLS
+	host      string            // Options.Host
 	conns     *storeconn.Pool   // its own, so that a check never waits behind a large response
 	addrs     map[uint64]string // of the stores; nil until the scheduler has listed them
 }
@@ -51,6 +56,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	var unreachable atomic.Pointer[[]uint64]
 	unreachable.Store(new([]uint64))
 	host, _ := os.Hostname() // without one, the address serves
+	host = cmp.Or(s.links.host, host)
 	leader, _ := s.scheduler.LeaderAddr(ctx)
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
 	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdupgrade.Format
@@ -62,6 +68,7 @@ func (s *Server) followCluster(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		s.failIfRevoked(r.schedulerErr)
 		s.setReadiness(state.observe(r))
 		unreachable.Store(new(state.unreachable()))
 
@@ -74,6 +81,14 @@ func (s *Server) followCluster(ctx context.Context) {
 			return
 		case <-time.After(interval - time.Since(r.began)):
 		}
+	}
+}
+
+// failIfRevoked asks the program to end a gateway whose certificate is revoked. Clients move to
+// another gateway when a port closes, but not when their requests are denied.
+func (s *Server) failIfRevoked(schedulerErr error) {
+	if err := caller.OwnRevocation(schedulerErr, s.links.tls); err != nil {
+		s.fail(err)
 	}
 }
 

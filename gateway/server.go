@@ -47,6 +47,9 @@ type Options struct {
 	Stall          time.Duration  // how long a client may take for 256 KiB of a message; 0 means 30s
 	MaxConnections int
 
+	// Host replaces the machine's own name in reports, if Addr is on all interfaces.
+	Host string
+
 	Etcd          []EtcdEndpoint // further ports, which serve etcd's API
 	AdvertiseAddr string         // described in PortConfig
 
@@ -118,7 +121,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 func (s *Server) accept(ctx context.Context, port *portmux.Mux) {
 	if err := port.Run(); ctx.Err() == nil {
-		s.failed <- fmt.Errorf("accept connections: %w", err)
+		s.fail(fmt.Errorf("accept connections: %w", err))
 	}
 }
 
@@ -147,6 +150,7 @@ func (s *Server) connect(o *Options) error {
 	s.service = core.New(core.Options{Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout})
 
 	s.links = links{scheduler: s.scheduler, web: web, scheme: "http", conns: storeconn.New(storeconn.Options{Dial: o.Client.DialOptions})}
+	s.links.tls, s.links.host = o.TLS, o.Host
 	if o.TLS.Enabled() {
 		s.links.scheme = "https"
 	}
@@ -163,7 +167,14 @@ func watchCertificate(ctx context.Context, o Options) {
 // Addr returns the address of the port.
 func (s *Server) Addr() string { return s.port.Addr().String() }
 
-// Done receives an error if a port fails.
+func (s *Server) fail(err error) {
+	select {
+	case s.failed <- err:
+	default: // an earlier error is waiting
+	}
+}
+
+// Done receives an error if a port fails, or the cluster has revoked the gateway's certificate.
 func (s *Server) Done() <-chan error { return s.failed }
 
 // Shutdown closes the ports, ends the watches and lets other requests finish. When ctx ends, it closes

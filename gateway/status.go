@@ -102,6 +102,7 @@ func (s *Server) askScheduler(ctx context.Context) string {
 	defer cancel()
 	switch exists, err := s.scheduler.IsBootstrapped(ctx); {
 	case err != nil:
+		s.failIfRevoked(err)
 		return err.Error()
 	case !exists:
 		return "the cluster waits for its first stores"

@@ -13,7 +13,14 @@ type Verdict struct {
 
 	// Warning says what could not be checked.
 	Warning string `json:"warning,omitempty"`
+
+	// Together confirms that the check has left out the other stores that the request has named.
+	// Earlier releases ignore them.
+	Together bool `json:"together,omitempty"`
 }
+
+// StopsToo is the problem of a voter that stops together with the checked one.
+const StopsToo = "stops too"
 
 // OlderReleasePause is the time between two surveys of stores that cannot test their links. With
 // the default time-outs, a replica that has lost its leader campaigns by then, even if it was

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -111,6 +112,12 @@ func (n *Node) registerLate(self *metapb.Store) bool {
 			return false
 		case mustNotRun(err):
 			n.fail(err)
+			return false
+		}
+
+		// A store whose host was removed is rejected before the scheduler looks at its id.
+		if revoked := caller.OwnRevocation(err, &n.config.Security); revoked != nil {
+			n.fail(revoked)
 			return false
 		}
 		n.log.Warn("store registration failed, retrying", "err", err)

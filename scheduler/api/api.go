@@ -50,6 +50,9 @@ type Options struct {
 	Backups  func(context.Context) (*admin.Backups, error)
 	Gateways func() *admin.Gateways
 
+	// ForgetGateway drops the last report of a gateway. It may be nil.
+	ForgetGateway func(address string)
+
 	// Topology returns nil when this member does not lead, and may be nil. After the call, Health
 	// shows no state from before the revision atLeast.
 	Topology func(atLeast uint64) *topology.Feed

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"strconv"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
@@ -27,6 +28,16 @@ func (h *handler) canStopStore(w http.ResponseWriter, r *http.Request) {
 			return nil, errNotLeading
 		}
 		query := &storequery.StopQuery{Store: id, Cluster: c, Pool: pool, Health: h.Health, Steps: coord.RemainingSteps}
+		for _, text := range r.URL.Query()["with"] {
+			other, err := strconv.ParseUint(text, 10, 64)
+			if err != nil {
+				return nil, badRequest("with=%.40q is not the id of a store", text)
+			}
+			if _, err := c.Store(other); err != nil {
+				return nil, err
+			}
+			query.With = append(query.With, other)
+		}
 		return h.stopChecks.Run(r.Context(), query)
 	})
 }

@@ -28,3 +28,11 @@ func (h *handler) gateways(w http.ResponseWriter, _ *http.Request) {
 	}
 	reply(w, http.StatusOK, list)
 }
+
+// forgetGateway responds with the remaining gateways.
+func (h *handler) forgetGateway(w http.ResponseWriter, r *http.Request) {
+	if h.ForgetGateway != nil {
+		h.ForgetGateway(r.PathValue("address"))
+	}
+	h.gateways(w, r)
+}

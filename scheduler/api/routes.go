@@ -50,6 +50,8 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/backups", h.backups)
 	// Lists the gateways that have reported to the leader within ten minutes, and what they cannot reach.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gateways", h.gateways)
+	// Drops a gateway from that list, until it reports again. `flotilla host remove` sends this request.
+	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gateways/{address}", h.forgetGateway)
 	// Returns up to `?limit=` events of the audit log: the newest, those before the id `?before=`, or
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
 	// `?certificate=` and `?since=` select events.
@@ -146,7 +148,7 @@ func (h *handler) addStoreRoutes(mux *http.ServeMux) {
 	// Returns one store.
 	mux.HandleFunc("GET /pd/api/v1/store/{id}", byCaller(h.store))
 	// Asks the stores whether every region would keep a majority without this one. Returns `can_stop`,
-	// and otherwise the `reason`.
+	// and otherwise the `reason`. Each `?with=` names another store that stops too, and does not count.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/can-stop/{id}", h.canStopStore)
 	// Starts to remove a store. Its replicas move to other stores, and then it is removed permanently.
 	mux.HandleFunc("DELETE /pd/api/v1/store/{id}", byCaller(h.removeStore))

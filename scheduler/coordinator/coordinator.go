@@ -192,6 +192,9 @@ func (c *Coordinator) tick(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		c.o.Logger.Warn("store not removed, trying again", "err", err)
 	}
+	if err := c.tidyRemoved(ctx); err != nil && ctx.Err() == nil {
+		c.o.Logger.Warn("cannot drop the records of a removed store, trying again", "err", err)
+	}
 	if c.unsure.Load() {
 		_ = c.reload(ctx) // the next tick tries again
 	}

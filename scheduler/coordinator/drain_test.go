@@ -5,10 +5,13 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
+	"github.com/flotillakv/flotilla/scheduler/settings"
 )
 
 // An empty region moves at once, which says nothing about a large one.
@@ -35,4 +38,21 @@ func TestADrainHasNoEstimateUntilEnoughHasMoved(t *testing.T) {
 
 	move(1)
 	require.InDelta(t, 10, f.c.Drain(f.model.View(), 3).Remaining.Seconds(), 1)
+}
+
+func TestRemovedStoresLeaveNothingBehind(t *testing.T) {
+	f := newFleet(t, 6, true)
+	for _, id := range []uint64{4, 6} {
+		require.NoError(t, f.c.Change(t.Context(), func(c *settings.Changes) error { return c.Add(settings.EvictLeader, id) }))
+	}
+
+	require.NoError(t, f.model.Destroy(t.Context(), []uint64{4}))
+	f.pass(time.Second)
+	require.Equal(t, []uint64{6}, f.c.Settings().Schedulers[settings.EvictLeader].Stores)
+	require.Len(t, f.model.Stores(), 6, "PD's clients wait for the tombstone")
+
+	require.NoError(t, f.model.SetLabels(t.Context(), 5, []*metapb.StoreLabel{{Key: hosts.RemovedLabel, Value: "true"}}, false))
+	require.NoError(t, f.model.Destroy(t.Context(), []uint64{5}))
+	f.pass(time.Second)
+	require.Nil(t, f.model.View().Store(5))
 }

@@ -49,3 +49,9 @@ func (s *Server) gateways() *admin.Gateways {
 	}
 	return nil
 }
+
+func (s *Server) forgetGateway(address string) {
+	if in := s.inspector(); in != nil {
+		in.ForgetGateway(address)
+	}
+}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"net/http"
 	"os/exec"
 	"slices"
 	"strings"
@@ -47,6 +48,15 @@ func TestStoreCanStop(t *testing.T) {
 	c.expect(2, "neither an id nor an address", "store can-stop one")
 	c.expect(3, "store 99", "store can-stop 99 --wait")
 	c.expect(4, "fewer than 3 schedulers", "member can-stop scheduler --wait")
+	c.expect(4, "fewer than 3 schedulers", "host can-stop 127.0.0.1 --wait")
+
+	// Each store can stop alone, but two on one host cannot.
+	stores, _, err := c.Admin().Stores(t.Context())
+	check(t, err)
+	route := fmt.Sprintf("/pd/api/v1/flotilla/can-stop/%d?with=%d", stores.Stores[0].Store.ID, stores.Stores[1].Store.ID)
+	verdict, err := c.Admin().Do(t.Context(), http.MethodGet, route, nil, nil)
+	check(t, err)
+	require.Regexp(t, `(?s)no majority.*stops too.*"together"`, string(verdict))
 
 	// The region does not notice a cut between its followers.
 	leader := -1

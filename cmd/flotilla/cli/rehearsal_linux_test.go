@@ -80,6 +80,14 @@ func TestRehearsal(t *testing.T) {
 	r.startPrinted(r.run("flotilla init prod --backup backups", 0, "existing cluster"))
 	r.run("flotilla app add shop", 0, "shop may read and write keyspace shop")
 
+	// The manual's test and make production also restart and remove hosts.
+	r.until("flotilla host list | grep -cE ': up +up '", "3")
+	r.run("flotilla host can-stop --wait "+network+".2", 0, "host "+network+".2 can stop")
+	r.run("flotilla host can-stop --wait "+network+".9", 3, "flotilla host list")
+	r.run("flotilla host remove --yes "+network+".9", 3, "not found")
+	r.run("flotilla host remove --yes "+network+".2:20160", 2, "without a port")
+	r.run("flotilla host remove "+network+".2", 2, "nothing was changed")
+
 	// The application's folder works wherever it is, and only in its keyspace.
 	r.run("mv prod/shop moved", 0, "")
 	shop, err := client.DialDir(t.Context(), filepath.Join(r.dir, "moved"), client.Options{})

@@ -61,7 +61,7 @@ To see a cluster at work, run flotilla demo --txn. The manual begins at docs/REA
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
 		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), admin.Slow(con), plans.Command(con), admin.Transfers(con),
-		admin.Member(con), admin.Region(con), admin.Operator(con),
+		admin.Host(con), admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
 	root.AddCommand(offline.FsckWorker(con), manCommand(b.Version))

@@ -17,7 +17,7 @@ const (
 	// gatewaySilentAfter is longer than three of a gateway's pauses between its reports.
 	gatewaySilentAfter = 15 * time.Second
 
-	// gatewayForgottenAfter lets a retired gateway leave the list, as no command removes one.
+	// gatewayForgottenAfter lets a gateway leave the list that was only switched off.
 	gatewayForgottenAfter = 10 * time.Minute
 )
 
@@ -60,6 +60,15 @@ func (in *Inspector) Gateways() *admin.Gateways {
 		list.Gateways = append(list.Gateways, shown)
 	}
 	return list
+}
+
+// ForgetGateway drops all that a gateway has reported.
+func (in *Inspector) ForgetGateway(address string) {
+	in.reported.put(in.o.Env.Now(), admin.Subject{Kind: admin.SubjectGateway, ID: address}, nil)
+
+	in.gateways.mu.Lock()
+	defer in.gateways.mu.Unlock()
+	delete(in.gateways.byAddress, address)
 }
 
 func (g *gatewayReports) put(address string, report gatewayReport) {

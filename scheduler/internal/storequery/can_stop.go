@@ -30,6 +30,7 @@ const (
 // StopQuery asks whether a store can stop. Package canstop describes the steps.
 type StopQuery struct {
 	Store   uint64
+	With    []uint64 // other stores that stop at the same time
 	Cluster *cluster.Cluster
 	Pool    *storecall.Pool
 	Health  func() *health.Report             // nil once this member does not lead
@@ -71,6 +72,7 @@ func (s *StopChecks) Run(ctx context.Context, q *StopQuery) (canstop.Verdict, er
 		}
 
 		if v := check.Verdict(); v.CanStop || v.Permanent || time.Now().After(deadline) {
+			v.Together = len(q.With) > 0
 			return v, ctx.Err()
 		}
 	}
@@ -132,6 +134,10 @@ func (q *StopQuery) readRegions(check *canstop.StoreCheck) (unknown string) {
 	}
 
 	problems, links := storeProblems(report, q.Store), replica.LinksOf(v.Now, v.Stores)
+	for _, id := range q.With {
+		problems[id] = canstop.StopsToo
+	}
+
 	check.Replicas, check.Separate, check.Regions = v.Replicas, links.Separate, nil
 	for r := range v.Regions() {
 		region := canstop.Region{Meta: r.Meta}

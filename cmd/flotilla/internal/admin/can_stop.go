@@ -27,7 +27,7 @@ const canStopHelp = `
 
 The exit code is 0 if it can stop, and 4 if not, also when --wait runs out of time. Unless you set
 --timeout, the limit is one minute, or ten with --wait. The check reserves nothing, so check and
-stop one process at a time. See docs/run/upgrade.md.`
+stop one at a time. See docs/run/hosts.md.`
 
 // stopCheck checks once whether a process can stop. api is a client of the leading scheduler.
 type stopCheck func(ctx context.Context, s *scheduler.Client, api *admin.Client, process string) (canstop.Verdict, error)
@@ -84,9 +84,15 @@ func canStopCommand(con *command.Console, f *clusterFlags, kind string, check st
 
 // mayChange reports whether a check has failed for a reason that can pass.
 func mayChange(v canstop.Verdict, err error) bool {
-	switch command.ExitCode(err) {
-	case command.ExitOK:
+	if err == nil {
 		return !v.CanStop && !v.Permanent
+	}
+	return isPassing(err)
+}
+
+// isPassing reports whether a request may succeed later, as after an election.
+func isPassing(err error) bool {
+	switch command.ExitCode(err) {
 	case command.ExitTimeout:
 		return true
 	case command.ExitDenied:

@@ -1,5 +1,5 @@
-// Package admin implements the commands that show and change a running cluster: status, member,
-// region, operator, balance, explain, config, gc, recover, events, slow, transfers, and the
+// Package admin implements the commands that show and change a running cluster: status, host,
+// member, region, operator, balance, explain, config, gc, recover, events, slow, transfers, and the
 // subcommands of store.
 //
 // Most of them send one request to the HTTP API of the leading scheduler. In this package the name

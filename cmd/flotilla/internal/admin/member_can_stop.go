@@ -38,6 +38,11 @@ others at its client URL. They count if they have caught up with the leader and 
 
 // checkMember runs in the command and not on the leader, which may be of an earlier release.
 func (f *clusterFlags) checkMember(ctx context.Context, _ *scheduler.Client, api *admin.Client, name string) (canstop.Verdict, error) {
+	return f.checkMemberWith(ctx, api, name, nil)
+}
+
+// checkMemberWith checks one of several members that stop together.
+func (f *clusterFlags) checkMemberWith(ctx context.Context, api *admin.Client, name string, together []uint64) (canstop.Verdict, error) {
 	list, _, err := api.Members(ctx)
 	if err != nil {
 		return canstop.Verdict{}, err
@@ -54,7 +59,8 @@ func (f *clusterFlags) checkMember(ctx context.Context, _ *scheduler.Client, api
 	for i, m := range members {
 		voter := &voters[i]
 		voter.ID, voter.Name = m.MemberID, m.Name
-		if m.MemberID == id {
+		if m.MemberID == id || slices.Contains(together, m.MemberID) {
+			voter.Problem = canstop.StopsToo
 			continue
 		}
 		surveys.Go(func() {

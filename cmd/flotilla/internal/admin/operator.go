@@ -25,7 +25,7 @@ func Operator(con *command.Console) *cobra.Command {
 
 As in PD, an operator is a list of steps with which the scheduler changes one region, for
 example to move a replica. A region has at most one running operator. See
-docs/run/scale.md#move-a-region-by-hand.`,
+docs/run/regions.md#move-a-region-by-hand.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

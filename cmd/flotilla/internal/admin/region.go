@@ -24,7 +24,7 @@ func Region(con *command.Console) *cobra.Command {
 
 Each change runs as an operator, which is a list of steps for the region's stores. A command
 waits until its operator ends. With --no-wait, it returns as soon as the operator has started.
-See docs/run/scale.md#regions.`,
+See docs/run/regions.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

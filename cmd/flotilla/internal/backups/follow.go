@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/caller"
 )
 
 const minInterval = 100 * time.Millisecond
@@ -59,11 +61,20 @@ func followUntilStopped(con *command.Console, s *source, url string, interval ti
 		})
 	}
 
-	var ended error
+	var ended, revoked error
 	err := s.copy(con, func(ctx context.Context, cluster backup.Cluster, o backup.ChainOptions) error {
 		ended = backup.Follow(ctx, cluster, url, backup.FollowOptions{ChainOptions: o, Interval: interval, Added: report})
+		revoked = caller.OwnRevocation(ended, cluster.TLS)
 		return ended
 	})
+	if revoked != nil {
+		return revoked
+	}
+
+	// The unit stays down after ExitDenied, but any other denial can end without a change here.
+	if command.ExitCode(err) == command.ExitDenied && os.Getenv("NOTIFY_SOCKET") != "" {
+		return command.Temporary(err)
+	}
 	if last.Hold == "" || !errors.As(err, new(*command.Signaled)) {
 		return err
 	}

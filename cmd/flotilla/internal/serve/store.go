@@ -1,12 +1,14 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
@@ -41,9 +43,10 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 			go paceCollector(pacing, cfg.InForce().Storage.MemoryLimit)
 
 			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
-				return node.Start(ctx, node.Options{
+				n, err := node.Start(ctx, node.Options{
 					Config: cfg, Logger: log.Logger, LogLevel: log.level, GitHash: b.Commit, Release: b.Release, NewRaft: b.NewRaft,
 				})
+				return n, cmp.Or(caller.OwnRevocation(err, &cfg.Security), err)
 			}))
 		},
 	}

@@ -3,6 +3,7 @@ package setup
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -14,22 +15,23 @@ import (
 func (ch *change) print(con *command.Console) {
 	ch.printFolders(con)
 
-	if old := ch.retired; old.Name != "" {
-		con.Printf("\nKeep %s switched off. Half a minute after its loss, remove it from the cluster:\n", old.Name)
-		if old.Scheduler {
-			con.Printf("  flotilla member remove %s\n", old.Name)
-		}
-		con.Printf("  flotilla store remove %s:20160\n", old.Name)
-	}
-
 	if ch.hosts[0].isLoopback() {
 		ch.printRehearsal(con)
 	} else {
 		ch.printStart(con)
 	}
 
-	con.Printf("\nThen check the cluster:\n")
+	old := ch.retired.Name
+	mustRemove := old != "" && !slices.ContainsFunc(ch.removed, named(old))
+	if mustRemove {
+		con.Printf("\nThen remove %s, and check the cluster. If that host runs, leave it on until then:\n", old)
+	} else {
+		con.Printf("\nThen check the cluster:\n")
+	}
 	con.Printf("  export %s=%s\n", clientdir.Variable, command.ShellQuote(filepath.Join(ch.abs, adminFolder)))
+	if mustRemove {
+		con.Printf("  flotilla host remove %s\n", old)
+	}
 	con.Printf("  flotilla status\n")
 	if ch.isNew {
 		con.Printf("\nWhen it is healthy, flotilla app add NAME adds an application.\n")
