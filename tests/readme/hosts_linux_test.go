@@ -54,7 +54,7 @@ func TestProductionHostsLeaveNothingBehind(t *testing.T) {
 	// The first run is interrupted while the replicas cannot move.
 	w.run("flotilla transfers limit --at-once 0")
 	w.deploy("host4.test", "host4.test")
-	w.await("! flotilla host remove host1.test --yes --timeout 5s", "...repeat the command to continue...")
+	w.await("! flotilla host remove host1.test --yes --timeout 5s", "...repeat the command to continue")
 	w.run("flotilla transfers limit --reset")
 	w.run("flotilla host remove host1.test --yes | grep 'The 4 certificates'")
 	w.awaitNoServices("host1.test")

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -27,6 +28,8 @@ const (
 
 	removalAttemptTimeout = time.Minute
 	drainReportEvery      = 10 * time.Second
+
+	repeatRemoval = "repeat the command to continue"
 )
 
 // errAdvancing asks for another attempt at a phase that has met no obstacle.
@@ -79,11 +82,14 @@ func (r *hostRemoval) repeat(ctx context.Context, s *scheduler.Client, phase rem
 		}
 	}
 
+	if errors.Is(ctx.Err(), context.Canceled) {
+		r.con.Notef("host %s is not removed yet: %s", r.name, repeatRemoval)
+		return ctx.Err()
+	}
 	if obstacle != nil {
 		return command.Advise(command.NotMet("host "+r.name+" cannot be removed: "+obstacle.reason), obstacle.advice)
 	}
-	r.con.Notef("host %s is not completely removed: repeat the command to continue", r.name)
-	return ctx.Err()
+	return command.Advise(command.OutOfTime("the removal of host "+r.name+" has not finished in time"), repeatRemoval)
 }
 
 func (r *hostRemoval) say(line string) {
@@ -104,6 +110,10 @@ func (r *hostRemoval) advance(ctx context.Context, api *admin.Client) error {
 		return &removalObstacle{step.Reason, step.Advice}
 	case hosts.RemoveStore:
 		_, _, err := api.RemoveStore(ctx, step.ID)
+		if err != nil && strings.Contains(err.Error(), "until it has been silent") { // its advice is for store remove
+			reason := fmt.Sprintf("store %d has not been silent for long enough to count as lost", step.ID)
+			return &removalObstacle{reason, "switch the host off, or add a host first"}
+		}
 		return r.afterStep(err, fmt.Sprintf("store %d is leaving", step.ID))
 	case hosts.RemoveScheduler:
 		_, err := api.RemoveMemberByID(ctx, step.ID)
@@ -116,8 +126,7 @@ func (r *hostRemoval) advance(ctx context.Context, api *admin.Client) error {
 	return nil
 }
 
-// afterStep treats a rejection as an obstacle. The scheduler has the last word on each step, and
-// takes a store for lost only after a longer silence.
+// afterStep treats a rejection as an obstacle, because the cluster may have changed since it was read.
 func (r *hostRemoval) afterStep(err error, done string) error {
 	if rejected, ok := errors.AsType[*admin.Error](err); ok && rejected.StatusCode != http.StatusForbidden {
 		return &removalObstacle{rejected.Message, "flotilla status, and then this command again"}
@@ -161,7 +170,9 @@ func (r *hostRemoval) leaveStoresToScheduler(ctx context.Context, api *admin.Cli
 func (r *hostRemoval) awaitStores(ctx context.Context, _ *admin.Client) error {
 	var addresses []string
 	for _, s := range r.state.Host.Stores {
-		addresses = append(addresses, s.StatusAddress)
+		if s.State == hosts.Removed && s.StatusAddress != "" {
+			addresses = append(addresses, s.StatusAddress)
+		}
 	}
 	return r.awaitExit(ctx, addresses, serverPatience)
 }
