@@ -193,10 +193,11 @@ func TestSettingsAreAppliedOnRequest(t *testing.T) {
 	t.Parallel()
 	from, to, dir := newSite(t, false), newSite(t, false, testcluster.Stores(3)), t.TempDir()
 	settings := map[string]json.RawMessage{"replication.location-labels": []byte(`["zone"]`), "schedule.max-store-down-time": []byte(`"1h0m0s"`)}
+	settings["gc.life-time"], settings["gc.rows-per-sec"] = []byte(`"168h0m0s"`), []byte("10000000")
 	require.NoError(t, from.conn.ApplySettings(t.Context(), settings))
 	from.write(row("k", "v"))
 	stored := from.create(dir, CreateOptions{}).Settings
-	require.Len(t, stored, 2)
+	require.Len(t, stored, len(settings))
 	for _, apply := range []bool{false, true} {
 		restored, err := to.restore(dir, RestoreOptions{ApplySettings: apply, ToPrefix: []byte(map[bool]string{false: "a", true: "b"}[apply])})
 		require.NoError(t, err)

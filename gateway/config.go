@@ -42,8 +42,8 @@ type PortConfig struct {
 	// picks a free port.
 	Addr string `toml:"addr"`
 	// AdvertiseAddr is the host:port at which other gateways reach this one, to forward writes of etcd's
-	// API. The default is addr. If that is on all interfaces, the host is only-on-host, the machine's only
-	// IP address, or its name.
+	// API. Prometheus is given it too. The default is addr. If that is on all interfaces, the host is
+	// only-on-host, the machine's only IP address, or its name.
 	AdvertiseAddr string `toml:"advertise-addr"`
 	// Insecure allows the gateway to listen without TLS on an address that other machines can reach.
 	Insecure bool `toml:"insecure"`
@@ -84,7 +84,7 @@ func DefaultConfig() Config {
 // Options returns the options that a valid configuration stands for.
 func (c *Config) Options() Options {
 	return Options{
-		Host: c.Server.OnlyOnHost,
+		Host: c.Server.OnlyOnHost, config: c.report(),
 		Addr: c.Server.Addr, AdvertiseAddr: c.Server.AdvertiseAddr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
 		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
 		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,

@@ -50,6 +50,8 @@ type Options struct {
 	// Host replaces the machine's own name in reports, if Addr is on all interfaces.
 	Host string
 
+	config []byte // the result of Config.report
+
 	Etcd          []EtcdEndpoint // further ports, which serve etcd's API
 	AdvertiseAddr string         // described in PortConfig
 
@@ -69,6 +71,9 @@ type Server struct {
 	etcdPorts []etcdapi.Endpoint // those of Options.Etcd
 
 	clusterPorts *clusterPorts
+
+	advertised string // the result of peerAddr
+	config     []byte // as in Options
 
 	checks atomic.Pointer[[]probe.Check] // the conditions of readiness
 	failed chan error
@@ -95,6 +100,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		s.closePorts()
 		return nil, err
 	}
+	s.advertised, s.config = s.peerAddr(o), o.config
 	s.rpc = grpcapi.New(s.service, grpcapi.Options{Logger: s.log, Observe: m.observer("grpc"), Idle: idleTimeout, Stall: o.Stall})
 	s.web = &http.Server{
 		Handler:           s.withStatus(httpapi.New(s.service, httpapi.Options{Observe: m.observer("http"), ClientTimeout: o.Stall}), m.registry),

@@ -37,8 +37,7 @@ const suspectPause = time.Minute
 
 // consistencyOptions connect a consistencyChecker to its store.
 type consistencyOptions struct {
-	cycle  time.Duration // Config.ConsistencyCheckCycle
-	pacer  *env.Pacer    // of hashing
+	pacer  *env.Pacer // of hashing
 	router *router
 	damage func() []engine.Range // Options.DamagedRanges
 	send   func([]*raft_serverpb.RaftMessage)
@@ -58,6 +57,7 @@ type consistencyOptions struct {
 type consistencyChecker struct {
 	consistencyOptions
 	hashes *loop.Worker[apply.Hashing]
+	cycle  atomic.Int64 // a time.Duration, as in Config.ConsistencyCheckCycle
 
 	began   time.Duration // start of the last periodic check; owned by the ticker
 	polled  time.Duration // when damage was last called; owned by the ticker
@@ -78,14 +78,23 @@ type suspicion struct {
 	epoch  region.Epoch
 }
 
-func newConsistencyChecker(o consistencyOptions) *consistencyChecker {
+func newConsistencyChecker(o consistencyOptions, cycle time.Duration) *consistencyChecker {
 	c := &consistencyChecker{consistencyOptions: o}
+	c.cycle.Store(int64(cycle))
 	c.hashes = loop.NewDiscardingWorker(queuedHashes, c.hash, func(h apply.Hashing) { h.View.Close() })
 	return c
 }
 
 // CheckConsistency requests a check, out of turn, of a region that this store leads.
 func (s *Store) CheckConsistency(id uint64) { s.consistency.want(id) }
+
+// PaceConsistencyChecks replaces Config.ConsistencyCheckCycle and Config.ConsistencyCheckBytes.
+func (s *Store) PaceConsistencyChecks(cycle time.Duration, bytesPerSecond int64) {
+	s.consistency.cycle.Store(int64(cycle))
+	if !s.options.Manual { // such a store never waits
+		s.consistency.pacer.SetRate(bytesPerSecond)
+	}
+}
 
 // tick starts the checks that are due. Only the ticker calls it.
 func (c *consistencyChecker) tick() {
@@ -98,7 +107,8 @@ func (c *consistencyChecker) tick() {
 	if id := c.nextWanted(); id != 0 {
 		c.router.send(id, peer.CheckConsistency{})
 	}
-	if c.cycle == 0 || c.leaders == 0 || now-c.began < c.cycle/time.Duration(c.leaders) {
+	cycle := time.Duration(c.cycle.Load())
+	if cycle == 0 || c.leaders == 0 || now-c.began < cycle/time.Duration(c.leaders) {
 		return
 	}
 	if m := c.router.find(c.current.Load()); m != nil && m.published.View().Role == raft.Leader && now-c.began < checkTimeout {
@@ -139,7 +149,7 @@ func (c *consistencyChecker) onChecked(result peer.Checked) {
 	at := c.now()
 	switch result.Verdict {
 	case peer.CheckUndone, peer.NoMajority:
-		at -= c.cycle / 2 // it is repeated sooner
+		at -= time.Duration(c.cycle.Load()) / 2 // it is repeated sooner
 	case peer.HoldsTheSame, peer.HoldsAnother:
 	}
 	if m := c.router.find(result.Region); m != nil {

@@ -26,7 +26,7 @@ func (s *Store) assemble() {
 	s.throttle = s.newThrottle()
 	s.engine = s.newEngineWatch()
 	s.logWriter = s.newLogWriter()
-	s.consistency = newConsistencyChecker(s.consistencyOptions())
+	s.consistency = newConsistencyChecker(s.consistencyOptions(), s.config.ConsistencyCheckCycle.Std())
 	s.splitter = s.newSplitter()
 	s.reporter = &reporter{reporterOptions: s.reporterOptions()}
 	s.arrivals.arrivalsOptions = s.arrivalsOptions()
@@ -91,7 +91,7 @@ func (s *Store) newLogWriter() *logwriter.Writer[afterSync] {
 
 func (s *Store) consistencyOptions() consistencyOptions {
 	return consistencyOptions{
-		cycle: s.config.ConsistencyCheckCycle.Std(), pacer: s.newPacer(int64(s.config.ConsistencyCheckBytes)),
+		pacer:  s.newPacer(int64(s.config.ConsistencyCheckBytes)),
 		router: &s.router, send: s.sendAll, origin: s.origin, now: s.now, damage: s.options.DamagedRanges,
 		logger: s.logger, verdicts: s.metrics.checked[:], finished: &s.counters.checks,
 	}

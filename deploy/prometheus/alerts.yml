@@ -297,6 +297,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#settings-unconfirmed
 
+      - alert: FlotillaSettingsDiffer
+        expr: max by (job, code) (flotilla_scheduler_findings{code="settings-differ"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Servers differ in a setting that should be the same on all.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#settings-differ
+
       - alert: FlotillaDrainStalled
         expr: max by (job, code) (flotilla_scheduler_findings{code="drain-stalled"}) > 0
         for: 10m

@@ -551,6 +551,17 @@ func (f *StoreStatsFields) HasTransferLimits() bool { return has(f, fieldStoreSt
 // AddTransferLimits appends a value of the field.
 func (f *StoreStatsFields) AddTransferLimits(v []byte) { addBytes(f, fieldStoreStatsTransferLimits, v) }
 
+const fieldStoreStatsConfig = 51410
+
+// Config returns the field "optional bytes StoreStats.config = 51410".
+func (f *StoreStatsFields) Config() []byte { return getBytes(f, fieldStoreStatsConfig) }
+
+// HasConfig reports whether the field is present.
+func (f *StoreStatsFields) HasConfig() bool { return has(f, fieldStoreStatsConfig) }
+
+// AddConfig appends a value of the field.
+func (f *StoreStatsFields) AddConfig(v []byte) { addBytes(f, fieldStoreStatsConfig, v) }
+
 const fieldStoreStatsClock = 50340
 
 // Clock returns the field "optional uint64 StoreStats.clock = 50340".
@@ -1104,6 +1115,23 @@ func (f *GetMembersResponseFields) HasZone() bool { return has(f, fieldGetMember
 
 // AddZone appends a value of the field.
 func (f *GetMembersResponseFields) AddZone(v string) { addString(f, fieldGetMembersResponseZone, v) }
+
+const fieldGetMembersResponseAppliesStoredKeys = 51411
+
+// AppliesStoredKeys returns the field "optional bool GetMembersResponse.applies_stored_keys = 51411".
+func (f *GetMembersResponseFields) AppliesStoredKeys() bool {
+	return getBool(f, fieldGetMembersResponseAppliesStoredKeys)
+}
+
+// HasAppliesStoredKeys reports whether the field is present.
+func (f *GetMembersResponseFields) HasAppliesStoredKeys() bool {
+	return has(f, fieldGetMembersResponseAppliesStoredKeys)
+}
+
+// AddAppliesStoredKeys appends a value of the field.
+func (f *GetMembersResponseFields) AddAppliesStoredKeys(v bool) {
+	addBool(f, fieldGetMembersResponseAppliesStoredKeys, v)
+}
 
 const fieldGetMembersResponseClock = 50340
 

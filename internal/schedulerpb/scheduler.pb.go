@@ -34,6 +34,10 @@ type ReportLinksRequest struct {
 	// The Unix seconds at which a gateway's certificate and its authority's expire, if that is soon.
 	CertificateExpiry int64 `protobuf:"varint,31,opt,name=certificate_expiry,json=certificateExpiry,proto3" json:"certificate_expiry,omitempty"`
 	AuthorityExpiry   int64 `protobuf:"varint,32,opt,name=authority_expiry,json=authorityExpiry,proto3" json:"authority_expiry,omitempty"`
+	// The host:port at which other machines reach a gateway's metrics, and the keys that should be
+	// the same on all gateways: clusterconfig.Values, in JSON. Earlier releases send neither.
+	MetricsAddr string `protobuf:"bytes,18,opt,name=metrics_addr,json=metricsAddr,proto3" json:"metrics_addr,omitempty"`
+	Config      []byte `protobuf:"bytes,19,opt,name=config,proto3" json:"config,omitempty"`
 	// What the sender cannot reach: stores, and the ports of members, all by id.
 	Stores      []uint64 `protobuf:"varint,5,rep,packed,name=stores,proto3" json:"stores,omitempty"`
 	ClientPorts []uint64 `protobuf:"varint,6,rep,packed,name=client_ports,json=clientPorts,proto3" json:"client_ports,omitempty"`
@@ -127,6 +131,20 @@ func (x *ReportLinksRequest) GetAuthorityExpiry() int64 {
 		return x.AuthorityExpiry
 	}
 	return 0
+}
+
+func (x *ReportLinksRequest) GetMetricsAddr() string {
+	if x != nil {
+		return x.MetricsAddr
+	}
+	return ""
+}
+
+func (x *ReportLinksRequest) GetConfig() []byte {
+	if x != nil {
+		return x.Config
+	}
+	return nil
 }
 
 func (x *ReportLinksRequest) GetStores() []uint64 {
@@ -494,7 +512,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xbc\x05\n" +
+	"pdpb.proto\"\xf7\x05\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -504,7 +522,9 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\ffrom_gateway\x18\x04 \x01(\tR\vfromGateway\x12\x14\n" +
 	"\x05level\x18\x1e \x01(\x04R\x05level\x12-\n" +
 	"\x12certificate_expiry\x18\x1f \x01(\x03R\x11certificateExpiry\x12)\n" +
-	"\x10authority_expiry\x18  \x01(\x03R\x0fauthorityExpiry\x12\x16\n" +
+	"\x10authority_expiry\x18  \x01(\x03R\x0fauthorityExpiry\x12!\n" +
+	"\fmetrics_addr\x18\x12 \x01(\tR\vmetricsAddr\x12\x16\n" +
+	"\x06config\x18\x13 \x01(\fR\x06config\x12\x16\n" +
 	"\x06stores\x18\x05 \x03(\x04R\x06stores\x12!\n" +
 	"\fclient_ports\x18\x06 \x03(\x04R\vclientPorts\x12\x1d\n" +
 	"\n" +

@@ -84,6 +84,7 @@ type StorageConfig struct {
 	CacheSize quantity.Size `toml:"cache-size"`
 	// ReserveSpace is the disk space that the store keeps free. With less free space it rejects
 	// writes and still serves reads. 0 disables the check, so that a full disk stops the store.
+	// On pebble, the command raises the default to an eighth of the disk, up to 1 GiB.
 	ReserveSpace quantity.Size `toml:"reserve-space"`
 	// ScrubBytes limits the bytes per second at which a store on Badger verifies its tables in the
 	// background. A higher rate finds damage sooner. 0 means 8 MiB.

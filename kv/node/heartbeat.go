@@ -33,6 +33,7 @@ type reporter struct {
 	started   time.Time
 	logger    *slog.Logger
 	settings  *keptSettings
+	config    []byte // the result of Config.report
 	transfers *transferAgent
 	uptime    *uptime.Tracker // may be nil
 	inContact func() bool
@@ -106,6 +107,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 
 	fields := extpb.StoreStats(stats)
 	fields.SetPosition(r.reportedPosition())
+	fields.AddConfig(r.config)
 	fields.AddSettingsStamp(r.settings.Stamp())
 	transferwire.AddOwnLimits(stats, r.transfers.OwnLimits())
 	fields.AddVitals(r.vitals())
@@ -157,13 +159,14 @@ func withoutTraffic(s pdpb.StoreStats) *pdpb.StoreStats {
 	s.Interval = &pdpb.TimeInterval{StartTimestamp: s.Interval.GetEndTimestamp(), EndTimestamp: s.Interval.GetEndTimestamp()}
 
 	fields := extpb.StoreStats(&s)
-	facts, position := fields.Facts(), fields.Position()
+	facts, position, config := fields.Facts(), fields.Position(), fields.Config()
 	facts.Interval = 0
 	own, limited := transferwire.OwnLimits(&s)
 
 	*fields = nil
 	fields.AddFacts(facts)
 	fields.AddPosition(position)
+	fields.AddConfig(config)
 	if limited {
 		transferwire.AddOwnLimits(&s, own)
 	}

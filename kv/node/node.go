@@ -273,6 +273,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	reports.inContact = n.client.InContact
 	reports.uptime = n.uptime
+	reports.config = n.config.report()
 	reports.settings = openKeptSettings(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers
 	reports.transfers.Follow(reports.settings.Current())
@@ -324,6 +325,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		return err
 	}
 	reports.store.Store(n.store)
+	reports.settings.Follow(func(c extpb.SettingsCopy) { n.settings.follow(c, n.store) })
 	reports.stream.OnReconnect(func() {
 		reports.transfers.Pause()
 		n.store.ReportStore() // a scheduler that does not know this store says so

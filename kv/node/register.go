@@ -73,7 +73,7 @@ func (n *Node) register(ctx context.Context, self *metapb.Store) error {
 	if err != nil {
 		return err
 	}
-	extpb.Store(self).SetStaged(n.config.Server.Staged && n.dir.isEmpty()) // a replacement of a lost scheduler believes it
+	extpb.Store(self).SetStaged(n.settings.inForce().Server.Staged && n.dir.isEmpty()) // a replacement of a lost scheduler believes it
 	bound, err := n.dir.timestamp()
 	if err != nil {
 		n.log.Warn("the newest timestamp is not known, a recovered scheduler may repeat some", "err", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/logging"
 )
@@ -30,10 +31,11 @@ var changeable = []string{
 const logLevel = "log.level"
 
 // settings holds the configuration in force: that of the start, with later changes. Changes are
-// not persisted.
+// not persisted, and the values that the cluster has stored override them.
 type settings struct {
 	mu        sync.Mutex
 	config    Config
+	stored    clusterconfig.Values
 	transfers *transferAgent // nil until the snapshots are open
 	level     *slog.LevelVar // of the log; nil: not known
 	slow      slowlog.Log
@@ -42,7 +44,7 @@ type settings struct {
 func (s *settings) inForce() Config {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.config
+	c := s.config.with(s.stored)
 	if s.level != nil {
 		c.Log.Level = logging.LevelName(s.level.Level())
 	}
@@ -57,6 +59,10 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if !slices.Contains(changeable, key) || key == logLevel && s.level == nil {
 			bad.Add(key, "cannot be changed while the store runs; changeable keys: %s", strings.Join(changeable, ", "))
+			continue
+		}
+		if s.stored[key] != nil {
+			bad.Add(key, "is stored for the whole cluster: use flotilla config set, or flotilla config reset first")
 			continue
 		}
 		// A JSON number or string is valid TOML, with the same meaning as in the file.
@@ -84,7 +90,7 @@ func (s *settings) change(values map[string]json.RawMessage) error {
 	if _, set := values[logLevel]; set {
 		_ = s.level.UnmarshalText([]byte(changed.Log.Level)) // validated above
 	}
-	s.slow.SetThreshold(time.Duration(changed.Server.SlowThreshold))
+	s.slow.SetThreshold(time.Duration(changed.with(s.stored).Server.SlowThreshold))
 	s.config = changed
 	return nil
 }

@@ -16,9 +16,10 @@ import (
 
 // keptSettings keeps a store's copy of the scheduler's settings in a file.
 //
-// The copy serves a scheduler that replaces a lost one, and holds the limits of transfers. A newer
-// revision replaces an older one, and is written in the background. It does not interpret the
-// settings. The store works without them, so no failure here ends the store.
+// The copy serves a scheduler that replaces a lost one, and holds the limits of transfers and
+// the stored keys. A newer revision replaces an older one, and is written in the background. It
+// does not interpret the settings. The store works without them, so no failure here ends the
+// store.
 //
 // It is safe for concurrent use.
 type keptSettings struct {
@@ -28,7 +29,8 @@ type keptSettings struct {
 
 	mu      sync.Mutex
 	newest  extpb.SettingsCopy
-	written extpb.SettingsStamp // of the file
+	written extpb.SettingsStamp      // of the file
+	apply   func(extpb.SettingsCopy) // may be nil
 }
 
 // settingsDir is the store's data directory.
@@ -65,6 +67,15 @@ func (k *keptSettings) Current() extpb.SettingsCopy {
 	return k.newest
 }
 
+// Follow calls apply with the newest copy, and then with each later one in order. apply must not
+// block.
+func (k *keptSettings) Follow(apply func(extpb.SettingsCopy)) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.apply = apply
+	apply(k.newest)
+}
+
 // Receive takes the copy from a response, and reports whether there was one. It does not wait for
 // the disk.
 func (k *keptSettings) Receive(c extpb.SettingsCopy) bool {
@@ -75,6 +86,9 @@ func (k *keptSettings) Receive(c extpb.SettingsCopy) bool {
 	defer k.mu.Unlock()
 	if c.Revision >= k.newest.Revision { // the stream and a heartbeat may overtake each other
 		k.newest = c
+		if k.apply != nil {
+			k.apply(c)
+		}
 	}
 	select {
 	case k.wake <- struct{}{}:

@@ -16,6 +16,9 @@ type Setting struct {
 	// where it comes from: "default", "file", "flag", "environment variable", or "program" if one embeds
 	// the scheduler. Place is the file and line, or the name of the flag or variable. Earlier releases
 	// report none of the three.
+	//
+	// Source is "store" if Configured comes from a store's configuration, and "scheduler" if another
+	// scheduler asks for a longer history than the leader.
 	Configured any    `json:"configured,omitempty"`
 	Source     string `json:"source,omitempty"`
 	Place      string `json:"place,omitempty"`

@@ -74,6 +74,12 @@ type Options struct {
 	// Slow returns nil when this member does not lead, and may be nil.
 	Slow func() *storequery.Slow
 
+	// OtherSettings lists the keys that can be stored and are not the coordinator's. A Source is
+	// empty unless the value comes from another server. MetricsAddrs returns the servers' addresses
+	// by role. Both return nil when this member does not lead, and may be nil.
+	OtherSettings func() []admin.Setting
+	MetricsAddrs  func() map[string][]string
+
 	// Places says where keys of the member's configuration were set, as in server.Options.
 	Places map[string]string
 }

@@ -62,6 +62,8 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// Lists up to 200 locks for which transactions wait, with their holders and their first waiters, but
 	// without their keys.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/lock-waits", h.lockWaits)
+	// Lists where the schedulers, stores and gateways serve their metrics, for Prometheus's `http_sd_configs`.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/targets", h.scrapeTargets)
 	// Returns the version of PD with which the scheduler is compatible.
 	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
 	// Responds with status 200 while the process runs.
@@ -364,7 +366,7 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 // addKeyRoutes adds the routes for browsing keys.
 func (h *handler) addKeyRoutes(mux *http.ServeMux) {
 	// Lists up to `?limit=` keys, at most 200, from the hexadecimal `?from=` and before `?to=`. If more
-	// may follow, `next` says where. It needs `console.browse-keys` on the member that is asked.
+	// may follow, `next` says where. It needs the setting `console.browse-keys`.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
 	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
@@ -71,8 +72,28 @@ func (h *handler) listSettings(w http.ResponseWriter, _ *http.Request) {
 			s.Source, s.Place = source(h.Places[key], reflect.DeepEqual(configured[key], byDefault[key]))
 			list = append(list, s)
 		}
-		return list, nil
+
+		others, err := h.otherSettings()
+		return append(list, others...), err
 	})
+}
+
+func (h *handler) otherSettings() ([]admin.Setting, error) {
+	if h.OtherSettings == nil {
+		return nil, nil
+	}
+	list := h.OtherSettings()
+	if list == nil { // a backup must not take a part of the settings for all
+		return nil, errNotLeading
+	}
+
+	for i := range list {
+		s := &list[i]
+		if key := clusterconfig.Find(s.Key); key != nil && s.Source == "" {
+			s.Source, s.Place = source(h.Places[s.Key], reflect.DeepEqual(s.Configured, key.Default))
+		}
+	}
+	return list, nil
 }
 
 // source splits the place where a key was set into its kind and its name.

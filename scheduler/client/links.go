@@ -16,6 +16,11 @@ type LinkSource struct {
 	Store   uint64 // the store's id
 	Gateway string // the gateway's host:port, which must differ from that of other gateways
 
+	// MetricsAddr is the host:port at which other machines reach a gateway's metrics. Config is a
+	// JSON object with the keys of its configuration that should be the same on all gateways.
+	MetricsAddr string
+	Config      []byte
+
 	// Etcd has the host:port at which a gateway serves etcd's API, by the name of the keyspace.
 	Etcd map[string]string
 
@@ -84,6 +89,7 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 func (c *Client) sendLinks(ctx context.Context, from LinkSource, r *schedulerpb.ReportLinksRequest) {
 	l, err := c.tracker.leader(ctx)
 	if err == nil {
+		r.MetricsAddr, r.Config = from.MetricsAddr, from.Config
 		r.ClusterId, r.FromStore, r.FromGateway = c.ClusterID(), from.Store, from.Gateway
 		r.Etcd, r.EtcdFormat = from.Etcd, from.EtcdFormat
 		_, err = schedulerpb.NewSchedulerClient(l.conn).ReportLinks(ctx, r)

@@ -29,6 +29,10 @@ type Settings struct {
 type Options struct {
 	Settings
 
+	// CurrentSettings, if not nil, replaces Settings by values that can change. It must not block,
+	// and Open does not call it.
+	CurrentSettings func() Settings
+
 	// KV is guarded by the term's leader key. The Collector calls only Get, Range and Commit.
 	KV storage.KV
 
@@ -118,7 +122,12 @@ var errUnconfirmed = safepoint.Refuse(safepoint.Conflict,
 	"the safe point does not advance until the settings of the recovered scheduler are confirmed: see flotilla status")
 
 // Settings returns the settings of the cluster.
-func (c *Collector) Settings() Settings { return c.o.Settings }
+func (c *Collector) Settings() Settings {
+	if c.o.CurrentSettings != nil {
+		return c.o.CurrentSettings()
+	}
+	return c.o.Settings
+}
 
 // Points returns the safe points. It does not block.
 func (c *Collector) Points() safepoint.Points { return c.current().Points }
@@ -207,7 +216,7 @@ type Status struct {
 
 // Status returns the present state.
 func (c *Collector) Status(ctx context.Context) (Status, error) {
-	s := Status{Settings: c.o.Settings, State: c.current().State, Progress: c.Progress(), Transactional: c.o.Transactional()}
+	s := Status{Settings: c.Settings(), State: c.current().State, Progress: c.Progress(), Transactional: c.o.Transactional()}
 	var err error
 	if s.Now, err = c.o.Timestamp(ctx); err != nil {
 		return Status{}, err

@@ -121,7 +121,7 @@ func (c *Collector) goalsOf(ctx context.Context, keyspaces []Keyspace) (goals []
 				unread = fmt.Errorf("read the compacted revision of keyspace %s: %w", k.Name, err)
 			}
 		}
-		if wanted > ago(c.o.Life) {
+		if wanted > ago(c.Settings().Life) {
 			goals = append(goals, safepoint.KeyspacePoint{ID: k.ID, HexPrefix: hex.EncodeToString([]byte(k.Prefix)), Wanted: wanted})
 		}
 	}

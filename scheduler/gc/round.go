@@ -21,7 +21,7 @@ func (c *Collector) round(ctx context.Context, full bool) error {
 	if err != nil {
 		return err
 	}
-	r := safepoint.NewRound(now, c.o.Life)
+	r := safepoint.NewRound(now, c.Settings().Life)
 	if !full {
 		return c.endLocks(ctx, r, false, func(s *safepoint.State, spared uint64) { s.Spare(r, spared) })
 	}

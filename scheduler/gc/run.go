@@ -101,7 +101,7 @@ func (c *Collector) Run(ctx context.Context) {
 			r.err = err
 			r.done.Wake()
 		}
-		_ = c.o.Env.Sleep(asleep, min(tick, c.o.Interval)) // an error means that it was woken
+		_ = c.o.Env.Sleep(asleep, min(tick, c.Settings().Interval)) // an error means that it was woken
 		wake()
 	}
 }
@@ -113,9 +113,9 @@ func (c *Collector) step(ctx context.Context, s *schedule, requested bool) error
 		return nil
 	}
 	// Distances are absolute, so that a clock that steps back does not stop the rounds.
-	now, points := c.o.Env.Now(), c.Points()
-	s.owed = s.owed || requested || c.o.Enabled && now.Sub(s.last).Abs() >= c.o.Interval
-	s.keyspacesOwed = s.keyspacesOwed || s.owed || c.o.Enabled && now.Sub(s.keyspacesLast).Abs() >= c.keyspaceInterval()
+	now, points, set := c.o.Env.Now(), c.Points(), c.Settings()
+	s.owed = s.owed || requested || set.Enabled && now.Sub(s.last).Abs() >= set.Interval
+	s.keyspacesOwed = s.keyspacesOwed || s.owed || set.Enabled && now.Sub(s.keyspacesLast).Abs() >= c.keyspaceInterval()
 	failing := c.Progress().Failures > 0
 	rested := now.Sub(s.tried).Abs() >= s.pause
 	switch {
@@ -132,7 +132,7 @@ func (c *Collector) step(ctx context.Context, s *schedule, requested bool) error
 	}
 	c.ended(err)
 	s.tried, s.gc = c.o.Env.Now(), points.GC
-	s.pause = backoff.Double(s.pause, tick, min(maxPause, c.o.Interval))
+	s.pause = backoff.Double(s.pause, tick, min(maxPause, set.Interval))
 	if err == nil && !c.Points().AwaitsLocks() {
 		s.pause = 0
 	}

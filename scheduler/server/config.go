@@ -118,7 +118,7 @@ type NewClusterConfig struct {
 
 // ConsoleConfig configures the web console.
 type ConsoleConfig struct {
-	// BrowseKeys lets administrators read keys and values through this member's console and HTTP API.
+	// BrowseKeys lets administrators read keys and values through the console and the HTTP API.
 	BrowseKeys bool `toml:"browse-keys"`
 }
 
@@ -129,7 +129,8 @@ type GCConfig struct {
 	Enable bool `toml:"enable"`
 
 	// LifeTime is how long a version stays readable after it was overwritten or deleted. It limits
-	// how long a transaction can read, unless a barrier holds the GC safe point back.
+	// how long a transaction can read, unless a barrier holds the GC safe point back. If the
+	// schedulers differ and no value is stored, the longest applies.
 	LifeTime quantity.Duration `toml:"life-time"`
 
 	// RunInterval is the time between two rounds of garbage collection.

@@ -12,7 +12,7 @@ import (
 
 func (s *Server) newInspector(t *term) *inspector.Inspector {
 	return inspector.New(inspector.Options{
-		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, GCSettings: s.gcSettings(), Backups: t.backups.Show, Health: t.health.report,
+		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, Inventory: t.inventory, Backups: t.backups.Show, Health: t.health.report,
 		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
 		ExpiringUsers: s.access.Expiring, FollowUsers: s.newAccessService().FollowMembers,
 		TimestampsAhead: t.oracle.Ahead,

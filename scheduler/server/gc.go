@@ -24,8 +24,9 @@ func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collec
 	ender := &locks.Ender{Cluster: t.cluster, Timestamp: t.timestamp, Credentials: s.dialing, DialOptions: s.host.dialOptions(), Logger: s.log}
 	s.locks.Store(ender)
 	return gc.Open(ctx, gc.Options{
-		Settings: s.gcSettings(),
-		KV:       kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
+		CurrentSettings: func() gc.Settings { return s.gcSettings(t) },
+
+		KV: kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
 		Keyspaces: s.gcKeyspaces, Uncompacted: uncompacted(ender), CheckLife: checkLife(ender),
 		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
 		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
@@ -96,7 +97,7 @@ func uncompacted(ender *locks.Ender) func(context.Context, uint32) (uint64, erro
 
 func (s *Server) gcService() *gcservice.Service {
 	return &gcservice.Service{
-		Life: s.gcSettings().Life, Index: s.knownCatalog, Header: s.header, Outcome: s.outcome, CallError: callError,
+		Index: s.knownCatalog, Header: s.header, Outcome: s.outcome, CallError: callError,
 		CallerHost: s.access.CallerHost,
 		MovedEarly: s.recordEarlyMove,
 		Term: func(h *pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error) {
@@ -120,11 +121,6 @@ func (s *Server) recordEarlyMove(ctx context.Context, text string) {
 	if (last == nil || now.Sub(*last) >= time.Hour) && t.earlyMove.CompareAndSwap(last, &now) {
 		t.events.Record(ctx, "gc", text)
 	}
-}
-
-func (s *Server) gcSettings() gc.Settings {
-	c := s.config.GC
-	return gc.Settings{Enabled: c.Enable, Life: time.Duration(c.LifeTime), Interval: time.Duration(c.RunInterval)}
 }
 
 func (h Host) dialOptions() []grpc.DialOption {

@@ -70,7 +70,7 @@ func (s *Server) follow(key string, note func(*storage.Item) (final bool, err er
 		if err == nil || s.ctx.Err() != nil {
 			return
 		}
-		s.log.Warn("the cluster's kind or level is not known, trying again", "path", key, "err", err)
+		s.log.Warn("the cluster's kind, level or settings are not known, trying again", "path", key, "err", err)
 		_ = s.env.Sleep(s.ctx, time.Second)
 	}
 }

@@ -22,6 +22,7 @@ func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (
 	if err == nil {
 		extpb.GetMembersResponse(list).AddVitals(s.vitals(s.env.Now()))
 		extpb.GetMembersResponse(list).AddForwardsOwnService(true)
+		extpb.GetMembersResponse(list).AddAppliesStoredKeys(true)
 	}
 	return list, err
 }
@@ -110,6 +111,7 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 	if err := t.takeover.Receive(ctx, req.Store); err != nil {
 		return nil, callError(err)
 	}
+	t.applyStaged(req.Store)
 	err = t.cluster.PutStore(ctx, req.Store)
 	if err == nil {
 		s.log.Info("store registered", "store", req.Store.Id, "address", req.Store.Address, "version", req.Store.Version)

@@ -36,7 +36,10 @@ func (s *Server) run() error {
 		if id, err = s.joinCluster(); err != nil {
 			return err
 		}
-		return s.member.TakeSeat(ctx)
+		if err := s.member.TakeSeat(ctx); err != nil {
+			return err
+		}
+		return s.readSettings(ctx)
 	})
 	if err != nil {
 		return err
@@ -59,6 +62,8 @@ func (s *Server) run() error {
 	s.log.Info("scheduler joined its cluster", "cluster", id, "clients", s.clientURL)
 	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
 	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
+	s.task(func() { s.follow(storage.SettingsPath, s.noteSettings) })
+	s.task(s.recordSelf)
 	s.task(func() { s.followed.Run(s.ctx, s.member.KV()) })
 	if !s.config.single() {
 		s.task(s.reportOwnLinks)

@@ -107,7 +107,8 @@ type Server struct {
 	auditor   *auditor
 	access    *access.Port
 	expiry    extpb.Certificates
-	keys      *keybrowser.Browser // nil if it is turned off
+	keys      *keybrowser.Browser
+	browsing  atomic.Bool // console.browse-keys; false until the stored settings are known
 
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
@@ -195,8 +196,9 @@ func (s *Server) start(ctx context.Context) error {
 	if s.peers, err = s.newPeers(); err != nil {
 		return err
 	}
-	if s.config.Console.BrowseKeys {
-		s.keys = &keybrowser.Browser{Endpoints: []string{s.clientURL, s.Addr()}, Security: &s.config.Security, DialOptions: s.host.dialOptions()}
+	s.keys = &keybrowser.Browser{
+		Endpoints: []string{s.clientURL, s.Addr()}, Security: &s.config.Security, DialOptions: s.host.dialOptions(),
+		Enabled: s.browsing.Load,
 	}
 	s.newMember()
 	s.grpc = s.newGRPC()

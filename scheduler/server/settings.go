@@ -6,13 +6,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/logging"
-	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
@@ -23,7 +22,10 @@ func (s *Server) configPage() map[string]any {
 	if t := s.term.Load(); t != nil {
 		set := t.coordinator.Settings()
 		config.Replication, config.Schedule = set.Replication, set.Schedule
+		gc := t.gc.Settings()
+		config.GC = GCConfig{Enable: gc.Enabled, LifeTime: quantity.Duration(gc.Life), RunInterval: quantity.Duration(gc.Interval)}
 	}
+	config.Console.BrowseKeys = s.browsing.Load()
 	if s.level != nil {
 		config.Log.Level = logging.LevelName(s.level.Level())
 	}
@@ -55,7 +57,7 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 		if t == nil {
 			return errors.New("not leader")
 		}
-		set := func(c *settings.Changes) error { return s.setValues(ctx, c, stored) }
+		set := func(c *settings.Changes) error { return s.setValues(ctx, t, c, stored) }
 		if err := t.coordinator.Change(ctx, set); err != nil {
 			return err
 		}
@@ -73,9 +75,13 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 }
 
 // setValues is Changes.Set with the checks that depend on other keys and on other members.
-func (s *Server) setValues(ctx context.Context, c *settings.Changes, values map[string]json.RawMessage) error {
+func (s *Server) setValues(ctx context.Context, t *term, c *settings.Changes, values map[string]json.RawMessage) error {
 	before := s.config.scheduling().With(*c).Replication
+	stored := maps.Clone(c.Values)
 	if err := c.Set(values); err != nil {
+		return err
+	}
+	if err := s.checkReleases(ctx, t, stored, c.Values); err != nil {
 		return err
 	}
 	return s.checkZoneChange(ctx, before, s.config.scheduling().With(*c).Replication)
@@ -88,12 +94,4 @@ func (s *Server) confirmSettings(ctx context.Context) error {
 		return errNotLeader
 	}
 	return t.takeover.Confirm(ctx)
-}
-
-// gcLife returns how long this member keeps old versions.
-func (c *Config) gcLife() time.Duration {
-	if !c.GC.Enable {
-		return safepoint.Forever
-	}
-	return time.Duration(c.GC.LifeTime)
 }

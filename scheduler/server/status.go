@@ -47,7 +47,7 @@ func (s *Server) serveStatus() (err error) {
 func (s *Server) newWeb(demo demohook.Stores) *http.Server {
 	api, page := s.statusHandler(), console.New(console.Options{
 		Member: s.config.Name, Release: s.release, Addr: member.Authority(s.clientURL), Security: &s.config.Security,
-		Browse: s.keys != nil, Demo: demo,
+		Browse: s.browsing.Load, Demo: demo,
 	})
 	return &http.Server{
 		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
@@ -98,6 +98,8 @@ func (s *Server) statusHandler() http.Handler {
 		Events:  s.readEvents,
 		Version: Version,
 		Places:  s.places,
+
+		OtherSettings: s.listStoredKeys, MetricsAddrs: s.metricsAddrs,
 
 		Catalog: s.keeper, CatalogIndex: s.catalogIndex,
 

@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
+	"github.com/flotillakv/flotilla/scheduler/internal/inventory"
 	"github.com/flotillakv/flotilla/scheduler/internal/outages"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
@@ -42,6 +43,7 @@ type term struct {
 	gc          *gc.Collector
 	health      *healthCache
 	inspector   *inspector.Inspector
+	inventory   *inventory.Inventory
 	takeover    *takeover.Takeover
 	copies      *takeover.Distributor
 	catalog     *catalog.Keeper
@@ -79,6 +81,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.topology.Run(ctx) })
 	loops.Go(func() { t.inspector.Run(ctx) })
 	loops.Go(func() { t.figures.Run(ctx) })
+	loops.Go(func() { t.inventory.Run(ctx) })
 	loops.Go(t.catalog.Run)
 	loops.Go(observe)
 	loops.Go(func() { probeStores(ctx, t.cluster, s.streams, s.storeDialOptions(), s.env, s.log) })
@@ -130,6 +133,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.gc, err = s.openGC(ctx, t, kv); err != nil {
 		return nil, err
 	}
+	if t.inventory, err = s.openInventory(ctx, t); err != nil {
+		return nil, err
+	}
 	if t.catalog, err = s.openCatalog(ctx, t, termKV{kv, ctx}); err != nil {
 		return nil, err
 	}
@@ -137,7 +143,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	copying := takeover.Options{
-		KV: termKV{kv, ctx}, Cluster: model, Coordinator: t.coordinator, GC: t.gc, Config: s.config.scheduling(), GCLife: s.config.gcLife(),
+		KV: termKV{kv, ctx}, Cluster: model, Coordinator: t.coordinator, GC: t.gc, Config: s.config.scheduling(), GCLife: t.gcLife,
 		Send: s.streams.send, Clock: s.host.Clock, Env: s.env, Logger: s.log,
 	}
 	if t.takeover, err = takeover.Open(ctx, copying); err != nil {

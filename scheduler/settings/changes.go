@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/quantity"
 )
@@ -31,7 +32,7 @@ func Names() []string {
 // Changes are the settings that administrators have made while the cluster ran. The JSON form is
 // stored. A method that fails may leave a part of its change behind.
 type Changes struct {
-	Values      map[string]json.RawMessage `json:"values,omitempty"`       // by key of Config
+	Values      map[string]json.RawMessage `json:"values,omitempty"`       // by section.key
 	Schedulers  map[string]Scheduler       `json:"schedulers,omitempty"`   // by name
 	StoreLimits map[uint64]StoreLimit      `json:"store_limits,omitempty"` // by store, or AllStores
 
@@ -74,11 +75,19 @@ func Decode(data []byte) (*Changes, error) {
 	return c, json.Unmarshal(data, c)
 }
 
-// Set overrides keys of Config. The value null returns a key to the configuration.
+// Set overrides keys of Config, and the other keys that flotilla config show lists. The value null
+// returns a key to the configuration.
 func (c *Changes) Set(values map[string]json.RawMessage) error {
 	bad := complaint.List{Of: "scheduler"}
 	tried := Default()
 	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if other := clusterconfig.Find(name); other != nil {
+			if err := c.setOther(other, values[name]); err != nil {
+				return err
+			}
+			continue
+		}
+
 		key, field := tried.find(name)
 		switch raw := values[name]; {
 		case field == nil:
@@ -98,6 +107,21 @@ func (c *Changes) Set(values map[string]json.RawMessage) error {
 	if tried.Check(&bad); bad.Len() > 0 {
 		return &Invalid{bad.Err().Error()}
 	}
+	return nil
+}
+
+// setOther sets a key that is not part of Config. Earlier releases keep its value, and ignore it.
+func (c *Changes) setOther(key *clusterconfig.Key, raw json.RawMessage) error {
+	if string(raw) == "null" {
+		delete(c.Values, key.Name)
+		return nil
+	}
+
+	value, err := key.Normalize(raw)
+	if err != nil {
+		return invalid("%s config: %s: %.100s is %v", key.Role, key.Name, raw, err)
+	}
+	c.Values[key.Name] = value
 	return nil
 }
 

@@ -58,6 +58,12 @@ const (
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 
+	// SchedulerPrefix begins the paths of the members' records of their configurations.
+	SchedulerPrefix = root + "scheduler/"
+
+	// GatewaysPath holds the addresses of the gateways.
+	GatewaysPath = root + "gateways"
+
 	// PlanPath holds the staged changes and the last committed plan.
 	PlanPath = root + "plan"
 
@@ -108,6 +114,9 @@ func KeptPath(store uint64) string { return fmt.Sprintf("%skept/%020d", root, st
 
 // EventPath returns the key of an event of the audit log.
 func EventPath(id uint64) string { return fmt.Sprintf("%s%020d", EventPrefix, id) }
+
+// SchedulerPath returns the key of a member's record of its configuration.
+func SchedulerPath(member uint64) string { return fmt.Sprintf("%s%020d", SchedulerPrefix, member) }
 
 // PriorityPath returns the key of a member's priority in elections.
 func PriorityPath(member uint64) string { return fmt.Sprintf("%spriority/%020d", root, member) }

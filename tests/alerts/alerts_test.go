@@ -34,6 +34,7 @@ var stories = []struct {
 	{"a region is hot", aRegionIsHot},
 	{"a machine is faulty", aMachineIsFaulty},
 	{"the scheduler is lost", theSchedulerIsLost},
+	{"files differ", filesDiffer},
 	{"garbage stays", garbageStays},
 	{"nobody collects garbage", nobodyCollectsGarbage},
 	{"upkeep is neglected", upkeepIsNeglected},

@@ -43,11 +43,7 @@ func startWithGateways(t *testing.T, o process.ClusterOptions, gateways int) *cl
 		require.NoError(t, err)
 	}
 
-	var targets []string
-	for _, r := range c.Roles() {
-		targets = append(targets, r.Status)
-	}
-	c.prometheus = startPrometheus(t, targets, c.TLS)
+	c.prometheus = startPrometheusWith(t, discovery(c.Endpoints(), c.TLS), len(c.Roles()), c.TLS)
 	return c
 }
 

@@ -1,6 +1,8 @@
 // Package alerts checks the files in deploy/ with a real Prometheus that scrapes real clusters: every
 // panel of the dashboard has data, and every alert is silent in health and fires in its fault.
 //
+// Prometheus discovers the targets of a cluster of processes, as the manual advises.
+//
 // The rules keep their expressions. Only their waiting times are shortened, from minutes to a second.
 //
 // Most clusters are processes, which a test kills, cuts off, configures badly or overloads. Four

@@ -72,7 +72,7 @@ const prometheusConfig = `global: {scrape_interval: %[1]v, evaluation_interval: 
 rule_files: [alerts.yml]
 scrape_configs:
   - job_name: flotilla
-    static_configs: [{targets: ["%[2]s"]}]
+    %[2]s
 `
 
 var waitingTime = regexp.MustCompile(`(?m)^( +(?:keep_firing_)?for): \d+m$`)
@@ -82,17 +82,26 @@ const noBackup = "FlotillaNoBackup"
 
 // startPrometheus scrapes some status ports. tls may be nil.
 func startPrometheus(t *testing.T, targets []string, tls *security.TLS) *prometheus {
+	return startPrometheusWith(t, `static_configs: [{targets: ["`+strings.Join(targets, `", "`)+`"]}]`, len(targets), tls)
+}
+
+func tlsConfig(tls *security.TLS) string {
+	return fmt.Sprintf("{ca_file: %q, cert_file: %q, key_file: %q}", tls.CAPath, tls.CertPath, tls.KeyPath)
+}
+
+// startPrometheusWith scrapes the targets that source, a key of the job, provides.
+func startPrometheusWith(t *testing.T, source string, targets int, tls *security.TLS) *prometheus {
 	dir := t.TempDir()
-	config := fmt.Sprintf(prometheusConfig, scrapeEvery, strings.Join(targets, `", "`))
+	config := fmt.Sprintf(prometheusConfig, scrapeEvery, source)
 	if tls != nil {
-		config += fmt.Sprintf("    scheme: https\n    tls_config: {ca_file: %q, cert_file: %q, key_file: %q}\n", tls.CAPath, tls.CertPath, tls.KeyPath)
+		config += fmt.Sprintf("    scheme: https\n    tls_config: %s\n", tlsConfig(tls))
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), []byte(waitingTime.ReplaceAllString(read(t, rulesFile), "$1: 1s")), 0o644))
 
 	offset, err := process.FreeOffset(1)
 	require.NoError(t, err)
-	p := &prometheus{t: t, address: process.Loopback(process.StatusPort + offset), targets: len(targets)}
+	p := &prometheus{t: t, address: process.Loopback(process.StatusPort + offset), targets: targets}
 	server, err := process.Start(process.Command{Name: "prometheus", Dir: dir, Path: "prometheus", Args: []string{
 		"--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address,
 	}})

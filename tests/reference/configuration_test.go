@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/scheduler/settings"
@@ -130,6 +131,9 @@ func (p *page) keys(t *testing.T, role string, keys []key, changeable []string) 
 			if slices.Contains(changeable, k.name) {
 				meaning += " **Changeable at run time.**"
 			}
+			if role == clusterconfig.Store && clusterconfig.Find(k.name) != nil {
+				meaning += " **Also a [cluster setting](#cluster-settings).**"
+			}
 			for _, f := range flags {
 				if strings.Contains(f.usage, "("+k.name+")") {
 					ways = code(f.name) + ", " + ways
@@ -150,7 +154,7 @@ func TestConfiguration(t *testing.T) {
 	isSetting := maps.Collect(ofCluster.Keys())
 	var scheduler, cluster []key
 	for _, k := range keysIn(server.DefaultConfig()) {
-		if isSetting[k.name] != nil {
+		if isSetting[k.name] != nil || clusterconfig.Find(k.name) != nil {
 			cluster = append(cluster, k)
 		} else {
 			scheduler = append(scheduler, k)
@@ -192,7 +196,7 @@ These are the keys of ´flotilla store´. ´flotilla store --print-config´ show
 machine. ´FLOTILLA_SCHEDULER´ also sets ´pd.endpoints´.
 
 [´POST /config´](http.md#store) changes the keys that are marked as changeable at run time, until the store restarts. To change any
-other key, restart the store.
+other key that is not a cluster setting, restart the store.
 `
 
 const schedulerKeysIntroduction = `
@@ -209,7 +213,8 @@ stores check the caller's role and permissions.
 `
 
 const settingsIntroduction = `
-These keys of the scheduler can be changed while the cluster runs, with [´flotilla config set´](commands.md#flotilla-config-set).
-Such a change is stored for all schedulers, and overrides their files, variables and flags until ´flotilla config reset´.
+These keys of the scheduler, and the marked keys of [a store](#store), can be changed while the cluster runs,
+with [´flotilla config set´](commands.md#flotilla-config-set).
+Such a change is stored for all servers, and overrides their files, variables and flags until ´flotilla config reset´.
 ´flotilla config show´ prints the current values.
 `

@@ -25,7 +25,7 @@ type Options struct {
 	Release  string
 	Addr     string // the host:port at which clients reach the member
 	Security *security.TLS
-	Browse   bool            // the key browser is on
+	Browse   func() bool     // reports whether the key browser is on; may be nil
 	Demo     demohook.Stores // nil outside flotilla demo
 }
 
@@ -68,7 +68,8 @@ func New(o Options) http.Handler {
 
 func (o Options) serveInfo(w http.ResponseWriter, r *http.Request) {
 	isAdmin := o.Security.HTTPAllowed(r, security.Admin)
-	i := info{Member: o.Member, Release: o.Release, Admin: isAdmin, Browse: o.Browse && isAdmin, Demo: o.Demo != nil}
+	i := info{Member: o.Member, Release: o.Release, Admin: isAdmin, Demo: o.Demo != nil}
+	i.Browse = isAdmin && o.Browse != nil && o.Browse()
 	if o.Addr != defaultScheduler {
 		i.Flags = "--scheduler " + o.Addr
 	}

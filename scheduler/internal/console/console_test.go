@@ -82,7 +82,7 @@ func TestEveryResponseRestrictsThePage(t *testing.T) {
 }
 
 func TestInfoDescribesTheMemberAndTheCaller(t *testing.T) {
-	o := Options{Member: "s1", Release: "v1", Addr: defaultScheduler, Browse: true}
+	o := Options{Member: "s1", Release: "v1", Addr: defaultScheduler, Browse: func() bool { return true }}
 	require.JSONEq(t, `{"member": "s1", "release": "v1", "flags": "", "admin": true, "browse": true, "demo": false}`,
 		ask(o, "GET", "/console/info").Body.String())
 	o.Addr, o.Security = "10.0.0.1:2379", &security.TLS{CAPath: "ca.pem"} // and the caller has no certificate

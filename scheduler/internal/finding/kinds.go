@@ -71,6 +71,9 @@ var (
 
 	timestampsAhead = newKind("timestamps-ahead", admin.SeverityWarning, 0, 0)
 
+	settingsDiffer   = newKind("settings-differ", admin.SeverityWarning, 0, 0)
+	settingTemporary = newKind("setting-temporary", admin.SeverityInfo, 0, 0)
+
 	leaderZoneUnknown = newKind("leader-zone-unknown", admin.SeverityWarning, 0, 0)
 	isolationUnmet    = newKind("isolation-unmet", admin.SeverityWarning, 0, 0)
 
@@ -90,9 +93,10 @@ var (
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
-	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, drainStalled, paused, gcFailing,
+	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, settingsDiffer,
+	drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, keyspaceNearlyFull,
 	etcdPortUnopened, etcdUnserved,
-	noReports, diskLow, noBackup,
+	noReports, diskLow, noBackup, settingTemporary,
 }

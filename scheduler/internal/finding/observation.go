@@ -58,6 +58,8 @@ func observe(s *State, fewest map[uint64]int, moves map[string]move) []observati
 	o.timestamps()
 	o.hotRegions()
 	o.settings()
+	o.differingConfigs()
+	o.temporarySettings()
 	o.garbage()
 	o.chains()
 	o.backups()

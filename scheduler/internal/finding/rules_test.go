@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -63,6 +64,24 @@ var faults = []struct {
 		}
 	}},
 	{"a store and a scheduler are unsecured", func(w *world) { w.state.Unsecured, w.state.Members[1].Vitals.Unsecured = []uint64{2}, true }},
+	{"files differ, and one difference is overridden", func(w *world) {
+		add := func(role, values string, servers ...string) {
+			for _, server := range servers {
+				w.state.Configs = append(w.state.Configs, Config{Role: role, Server: server, Values: clusterconfig.Decode([]byte(values))})
+			}
+		}
+		add("scheduler", `{"gc.life-time":"168h0m0s","replication.max-replicas":3}`, "a", "b")
+		add("scheduler", `{"gc.life-time":"3h0m0s","replication.max-replicas":5}`, "c")
+		add("store", `{"gc.rows-per-sec":1,"split.qps-threshold":0}`, "a:1", "b:1", "c:1", "d:1", "e:1")
+		add("store", `{"gc.rows-per-sec":2,"split.qps-threshold":9}`, "f:1")
+		add("store", "", "older:1")
+		w.state.Stored = clusterconfig.Values{"gc.rows-per-sec": []byte("3")}
+		w.state.History = clusterconfig.Values{"gc.life-time": []byte(`"168h0m0s"`)}
+	}},
+	{"temporary settings remain", func(w *world) {
+		w.state.Stored = clusterconfig.Decode([]byte(`{"server.staged":true,"raftstore.consistency-check-cycle":"10m0s"}`))
+		w.state.Configs = []Config{{Role: "scheduler", Server: "a", MovedMembers: true}}
+	}},
 	{"a scheduler is down", func(w *world) { w.state.Members[2].Up = false }},
 	{"links are broken, and one is reported twice", func(w *world) {
 		scheduler := theScheduler(w.state.Members[0].Name)

@@ -3,6 +3,7 @@ package finding
 import (
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -28,6 +29,10 @@ type State struct {
 	Holds        []safepoint.Hold // some may have expired
 	Survives     []admin.Survival // failures of stores
 	Unsecured    []uint64         // the stores that cannot enforce rights, while those are on
+
+	Configs []Config
+	Stored  clusterconfig.Values // by flotilla config set
+	History clusterconfig.Values // the longest that a scheduler's configuration asks for
 
 	TimestampsAhead time.Duration // of the leader's clock
 

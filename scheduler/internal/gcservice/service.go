@@ -3,7 +3,6 @@ package gcservice
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
@@ -18,7 +17,6 @@ import (
 type Service struct {
 	pdpb.UnimplementedPDServer
 
-	Life  time.Duration          // gc.life-time
 	Index func() *keyspace.Index // nil while the catalog is unknown
 
 	CallerHost func(context.Context) string // from which a call came
@@ -26,7 +24,8 @@ type Service struct {
 	// Term checks a request's header, and fails unless this member leads.
 	Term func(*pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error)
 
-	// MovedEarly receives the text of an event when a client has moved the safe point past Life.
+	// MovedEarly receives the text of an event when a client has moved the safe point past
+	// gc.life-time.
 	MovedEarly func(ctx context.Context, text string)
 
 	Header    func() *pdpb.ResponseHeader
@@ -49,7 +48,7 @@ func (s *Service) change(ctx context.Context, h *pdpb.RequestHeader, step func(r
 func (s *Service) changeWith(ctx context.Context, c *gc.Collector, step func(request) error) error {
 	var event string
 	_, err := c.Change(ctx, func(state *safepoint.State, now uint64) error {
-		r := request{state: state, now: now, life: s.Life, index: s.Index(), who: caller.From(ctx), host: s.CallerHost(ctx)}
+		r := request{state: state, now: now, life: c.Settings().Life, index: s.Index(), who: caller.From(ctx), host: s.CallerHost(ctx)}
 		old := state.Txn
 		err := step(r)
 		event = r.earlyMove(old)

@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
+	"github.com/flotillakv/flotilla/scheduler/internal/inventory"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/plan"
 	"github.com/flotillakv/flotilla/scheduler/internal/replica"
@@ -43,7 +44,7 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	Catalog     *catalog.Keeper // may be nil
 	GC          *gc.Collector
-	GCSettings  gc.Settings
+	Inventory   *inventory.Inventory // may be nil
 	Backups     func(now time.Time) health.Backups
 	Health      func(*settings.Settings) *health.Report
 	Unsecured   func() []uint64 // as in finding.State
@@ -153,6 +154,9 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	}
 	in.addKeyspaces(s)
 	in.addCertificates(s)
+	if servers := in.o.Inventory; servers != nil {
+		s.Configs, s.Stored, s.History = servers.Configs(), set.Values, servers.History().Values()
+	}
 	s.Pauses, _ = transfer.Pauses(v, set)
 	if members := in.members.Load(); members != nil {
 		s.Members = *members
@@ -206,8 +210,9 @@ func (in *Inspector) safePoint(ctx context.Context) *finding.SafePoint {
 	if at == 0 || in.o.Cluster.Kind() != kind.Transactional {
 		return nil
 	}
-	point := &finding.SafePoint{At: safepoint.Time(at), Manual: !in.o.GCSettings.Enabled, Interval: in.o.GCSettings.Interval}
-	if !finding.Lags(in.o.Env.Now(), point.At, in.o.GCSettings.Life, in.o.GCSettings.Interval) {
+	set := in.o.GC.Settings()
+	point := &finding.SafePoint{At: safepoint.Time(at), Manual: !set.Enabled, Interval: set.Interval}
+	if !finding.Lags(in.o.Env.Now(), point.At, set.Life, set.Interval) {
 		return nil
 	}
 	ctx, cancel := env.WithTimeout(ctx, in.o.Env, tick)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -61,6 +62,7 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 	add(r.ClientPorts, in.findScheduler, false)
 	add(r.PeerPorts, in.findScheduler, true)
 
+	in.noteInInventory(r)
 	in.reported.put(in.o.Env.Now(), from, links)
 	if from.Kind == admin.SubjectGateway {
 		in.gateways.put(from.ID, gatewayReport{
@@ -69,6 +71,18 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 		})
 	}
 	return nil
+}
+
+func (in *Inspector) noteInInventory(r *schedulerpb.ReportLinksRequest) {
+	if in.o.Inventory == nil || r.FromGateway == "" {
+		return
+	}
+
+	addr := r.MetricsAddr
+	if !gatewayAddress.MatchString(addr) { // an earlier release sends none
+		addr = r.FromGateway
+	}
+	in.o.Inventory.NoteGateway(r.FromGateway, addr, clusterconfig.Decode(r.Config))
 }
 
 func (in *Inspector) senderOf(r *schedulerpb.ReportLinksRequest) (admin.Subject, error) {

@@ -41,6 +41,7 @@ type Browser struct {
 	Endpoints   []string // of this member
 	Security    *security.TLS
 	DialOptions []grpc.DialOption // for the stores
+	Enabled     func() bool       // nil means always
 
 	requests atomic.Int32
 }
@@ -48,8 +49,8 @@ type Browser struct {
 // Admit returns an error unless the sender of a request may browse keys.
 func (b *Browser) Admit(r *http.Request) error {
 	switch {
-	case b == nil:
-		return errcode.New(errcode.FailedPrecondition, "the key browser is turned off: start this scheduler with the configuration key console.browse-keys = true")
+	case b == nil, b.Enabled != nil && !b.Enabled():
+		return errcode.New(errcode.FailedPrecondition, "the key browser is turned off: run flotilla config set console.browse-keys=true")
 	case !b.Security.HTTPAllowed(r, security.Admin):
 		return errcode.New(errcode.PermissionDenied, "only administrators may browse keys")
 	case r.Header.Get(forwardedHeader) != "": // by an earlier release, which has not checked the caller

@@ -129,7 +129,7 @@ func check(v *cluster.View, c admin.PlanChange) error {
 		case id == Admitted(c) && s.Leaving():
 			return Reject("store %d is being removed: first run flotilla store keep %[1]d", id)
 		case id == Admitted(c) && !s.Staged():
-			return Reject("store %d is admitted already: only a new store that was started with --staged waits for a plan", id)
+			return Reject("store %d is admitted already: only a new store that was started with --staged or the setting server.staged waits for a plan", id)
 		case id == Drained(c) && s.Staged():
 			return Reject("store %d is staged and holds nothing: to remove it, run flotilla store remove %[1]d", id)
 		}

@@ -49,7 +49,7 @@ func readDecisions(ctx context.Context, kv storage.KV, o *Options) (d decisions,
 	if d.Changes, err = settings.Decode(stored); err != nil {
 		return d, err
 	}
-	d.Replicas, d.GCLife = o.Config.With(*d.Changes).Replication.MaxReplicas, o.GCLife
+	d.Replicas, d.GCLife = o.Config.With(*d.Changes).Replication.MaxReplicas, o.GCLife(d.Changes)
 	if err := storage.Scan(ctx, kv, storage.GCHoldPrefix, func(it storage.Item) error {
 		d.Holds = append(d.Holds, safepoint.Hold{})
 		return json.Unmarshal(it.Value, &d.Holds[len(d.Holds)-1])

@@ -55,7 +55,10 @@ type Options struct {
 	GC          *gc.Collector
 
 	Config settings.Config // of this member
-	GCLife time.Duration   // of this member; safepoint.Forever if no round runs by the clock
+
+	// GCLife returns how long versions stay with the given changes in force, or safepoint.Forever if
+	// no round runs by the clock.
+	GCLife func(*settings.Changes) time.Duration
 
 	// Send sends a response to the store of its target peer. It must not block.
 	Send func(*pdpb.RegionHeartbeatResponse)
@@ -190,7 +193,8 @@ func (o *Takeover) advance(ctx context.Context) error {
 		if err := o.adopt(ctx); err != nil {
 			return err
 		}
-		why = keepsLess(o.Coordinator.Settings(), o.GCLife, o.record.Copy)
+		set := o.Coordinator.Settings()
+		why = keepsLess(set, o.GCLife(&set.Changes), o.record.Copy)
 	}
 	if why == "" {
 		return o.finish(ctx)
@@ -262,9 +266,9 @@ func keepsLess(set *settings.Settings, gcLife time.Duration, lost *decisions) st
 	case replicas < lost.Replicas && set.Values["replication.max-replicas"] == nil:
 		return fmt.Sprintf("the lost scheduler kept %d replicas, and this one is configured for %d: run flotilla config set max-replicas=%[1]d"+remedy, lost.Replicas, replicas)
 	case gcLife < lost.GCLife && lost.GCLife == safepoint.Forever:
-		return "the lost scheduler did not collect garbage by itself, and this one does: restart it with gc.enable=false" + remedy
+		return "the lost scheduler did not collect garbage by itself, and this one does: run flotilla config set gc.enable=false" + remedy
 	case gcLife < lost.GCLife:
-		return fmt.Sprintf("the lost scheduler kept old versions for %v, and this one is configured for %v: restart it with gc.life-time=%[1]v"+remedy, lost.GCLife, gcLife)
+		return fmt.Sprintf("the lost scheduler kept old versions for %v, and this one is configured for %v: run flotilla config set gc.life-time=%[1]v"+remedy, lost.GCLife, gcLife)
 	}
 	return ""
 }

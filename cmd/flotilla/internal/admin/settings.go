@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,10 +22,10 @@ func Config(con *command.Console) *cobra.Command {
 	f, yes := &clusterFlags{}, false
 	c := &cobra.Command{
 		Use:   "config",
-		Short: "Show and change scheduling settings at run time",
-		Long: `Show and change the keys of the replication and schedule sections while the scheduler runs.
+		Short: "Show and change the settings of the cluster",
+		Long: `Show and change the settings of the whole cluster, without a restart.
 
-A change is stored for all members of the scheduler cluster. It overrides their configuration
+A change is stored in the cluster, also for servers that join later. It overrides their configuration
 files, environment variables and flags until you reset it. See docs/run/settings.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -48,11 +49,14 @@ files, environment variables and flags until you reset it. See docs/run/settings
 				if err := confirmFewerReplicas(con, f, values); err != nil {
 					return err
 				}
+				if err := confirmShorterHistory(con, f, values); err != nil {
+					return err
+				}
 			}
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				if len(values) > 0 {
 					if _, err := api.ChangeSettings(ctx, values); err != nil {
-						return asUsage(err)
+						return cmp.Or(explainOlderScheduler(ctx, api, values), asUsage(err))
 					}
 				}
 				names := func(key string) bool {
@@ -85,18 +89,21 @@ files, environment variables and flags until you reset it. See docs/run/settings
 		Long: `Change one or more settings. If any value is invalid, nothing is changed.
 
 Separate the elements of a list with commas, as in location-labels=zone,host.`,
+		Example: `  flotilla config set gc.life-time=7d
+  flotilla config set console.browse-keys=true`,
 		Args: cobra.MinimumNArgs(1),
 	}, parseSetting)
 	reset := sub(&cobra.Command{
-		Use:   "reset KEY...",
-		Short: "Reset settings to their configured values",
-		Long: `Undo flotilla config set for the given keys. Each scheduler then uses the value from its own
+		Use:     "reset KEY...",
+		Aliases: []string{"unset"},
+		Short:   "Reset settings to their configured values",
+		Long: `Undo flotilla config set for the given keys. Each server then uses the value from its own
 configuration again.`,
 		Args: cobra.MinimumNArgs(1),
 	},
 		func(key string) (string, any, error) { return key, nil, nil })
 	for _, change := range []*cobra.Command{set, reset} {
-		change.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation if replicas would be deleted")
+		change.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation if replicas or old versions would be deleted")
 	}
 	c.AddCommand(show, set, reset, confirmSettings(con, f))
 	return c
@@ -130,6 +137,10 @@ func origin(s admin.Setting) string {
 	switch s.Source {
 	case "default":
 		return s.Source
+	case "store":
+		return "a store's configuration"
+	case "scheduler":
+		return "another scheduler"
 	case "file", "flag", "environment variable":
 		return s.Source + " " + s.Place
 	}

@@ -25,7 +25,7 @@ func Command(con *command.Console) *cobra.Command {
 		Long: `Stage changes of the stores, read what they would do, and then commit them together.
 
 Nothing moves until the commit, and changes that are committed together move each replica once.
-Start a new store with --staged, so that it waits for its plan. See
+A new store waits for its plan after flotilla config set server.staged=true, or with --staged. See
 docs/run/scale.md#change-the-stores-with-a-plan.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },

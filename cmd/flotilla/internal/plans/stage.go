@@ -17,7 +17,7 @@ func (p *commands) staging() []*cobra.Command {
 	return []*cobra.Command{
 		p.stage(&cobra.Command{
 			Use: "join STORE", Short: "Stage the admission of a new store", Args: cobra.ExactArgs(1),
-			Long: `Stage the admission of a store that was started with --staged. The plan gives it its share of
+			Long: `Stage the admission of a store that waits for a plan. The plan gives it its share of
 the replicas.`,
 		}, oneStore),
 		p.stage(&cobra.Command{
@@ -27,7 +27,7 @@ permanently. A store that is up must keep running until then.`,
 		}, oneStore),
 		p.stage(&cobra.Command{
 			Use: "replace OLD NEW", Short: "Stage the replacement of a store by a new one", Args: cobra.ExactArgs(2),
-			Long: `Stage the replacement of a store by one that was started with --staged. The plan moves the replicas
+			Long: `Stage the replacement of a store by one that waits for a plan. The plan moves the replicas
 of the old store to the new one, as far as its labels and its disk allow. The old store may be down.`,
 		}, func(c *admin.PlanChange, args []string) error {
 			ids, err := command.ParseIDs(args)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
@@ -121,6 +122,11 @@ func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, er
 	}
 	places, err := layers.Apply(target)
 	r.places = places
+	if store, is := target.(*node.Config); is {
+		if _, set := places["storage.reserve-space"]; !set {
+			raiseReserve(&store.Storage, vfs.Default.GetDiskUsage)
+		}
+	}
 	var wrong config.Errors
 	errors.As(err, &wrong)
 	if places != nil {

@@ -1,0 +1,162 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/gc"
+	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
+	"github.com/flotillakv/flotilla/scheduler/settings"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+// This file puts the keys of package clusterconfig in force.
+
+func (t *term) storedValues() clusterconfig.Values { return t.coordinator.Settings().Values }
+
+// gcSettings returns the settings of garbage collection that are in force.
+func (s *Server) gcSettings(t *term) gc.Settings {
+	stored := t.storedValues()
+	history := t.inventory.History().With(stored)
+	return gc.Settings{
+		Enabled: !history.Manual, Life: history.Life.Std(),
+		Interval: clusterconfig.GCRunInterval.In(stored, s.config.GC.RunInterval).Std(),
+	}
+}
+
+// gcLife implements takeover.Options.GCLife.
+func (t *term) gcLife(c *settings.Changes) time.Duration {
+	history := t.inventory.History().With(c.Values)
+	if history.Manual {
+		return safepoint.Forever
+	}
+	return history.Life.Std()
+}
+
+// readSettings calls noteSettings before the member serves, also if nothing is stored.
+func (s *Server) readSettings(ctx context.Context) error {
+	item, err := s.member.KV().Get(ctx, storage.SettingsPath)
+	if err == nil {
+		_, err = s.noteSettings(item)
+	}
+	return err
+}
+
+// noteSettings follows console.browse-keys, which every member applies itself.
+func (s *Server) noteSettings(item *storage.Item) (final bool, err error) {
+	changes := new(settings.Changes)
+	if item != nil {
+		changes, err = settings.Decode(item.Value)
+	}
+
+	// The leader reports damaged settings.
+	s.browsing.Store(err == nil && clusterconfig.BrowseKeys.In(changes.Values, s.config.Console.BrowseKeys))
+	return false, nil
+}
+
+// applyStaged applies a stored server.staged to a registration, because a new store has no copy of
+// the settings yet. The first stores are needed for the first region, and a store that is new only
+// to a recovered scheduler may hold replicas.
+func (t *term) applyStaged(store *metapb.Store) {
+	if store == nil || !t.cluster.Bootstrapped() || t.takeover.Unconfirmed() != "" {
+		return
+	}
+	if known, _ := t.cluster.Store(store.Id); known == nil || known.Staged() {
+		fields := extpb.Store(store)
+		fields.SetStaged(clusterconfig.Staged.In(t.storedValues(), fields.Staged()))
+	}
+}
+
+// checkReleases rejects a value that a running server of an earlier release would ignore. A reset
+// is always allowed.
+func (s *Server) checkReleases(ctx context.Context, t *term, before, after clusterconfig.Values) error {
+	olderScheduler := sync.OnceValue(func() string { return s.memberWithoutStoredKeys(ctx) })
+	for _, key := range clusterconfig.Keys {
+		if after[key.Name] == nil || bytes.Equal(after[key.Name], before[key.Name]) {
+			continue
+		}
+
+		role, older := clusterconfig.Scheduler, olderScheduler()
+		if older == "" && key.Role == clusterconfig.Store {
+			role, older = clusterconfig.Store, t.inventory.OlderStore()
+		}
+		if older != "" {
+			return &settings.Invalid{Why: fmt.Sprintf(
+				"%s %s runs an earlier release, which would ignore a stored %s: upgrade it first", role, older, key.Name)}
+		}
+	}
+	return nil
+}
+
+// memberWithoutStoredKeys returns the name of a member that would ignore them, or "". As in
+// olderMember, one that is down holds nothing back.
+func (s *Server) memberWithoutStoredKeys(ctx context.Context) (name string) {
+	var first sync.Once
+	var probes sync.WaitGroup
+	for _, x := range s.member.List() {
+		if x.ID == s.member.ID() || len(x.ClientURLs) == 0 {
+			continue
+		}
+		probes.Go(func() {
+			list := s.membersKnownTo(ctx, x.ClientURLs[0])
+			if list.GetLeader() != nil && !extpb.GetMembersResponse(list).AppliesStoredKeys() {
+				first.Do(func() { name = x.Name })
+			}
+		})
+	}
+	probes.Wait()
+	return name
+}
+
+// listStoredKeys implements api.Options.OtherSettings.
+func (s *Server) listStoredKeys() (list []admin.Setting) {
+	t := s.term.Load()
+	if t == nil {
+		return nil
+	}
+
+	own, stored := s.ownRecord().Config, t.storedValues()
+	configured := t.storesConfig()
+	maps.Copy(configured, own)
+	maps.Copy(configured, t.inventory.History().Values())
+
+	for _, key := range clusterconfig.Keys {
+		value := configured[key.Name]
+		shown := admin.Setting{Key: key.Name, Value: value, Configured: value}
+		switch {
+		case key.Role == clusterconfig.Store && !bytes.Equal(value, key.Default):
+			shown.Source = "store"
+		case key.Role == clusterconfig.Scheduler && !bytes.Equal(value, own[key.Name]):
+			shown.Source = "scheduler"
+		}
+
+		if value, err := key.Normalize(stored[key.Name]); err == nil {
+			shown.Value, shown.Changed = value, true
+		}
+		list = append(list, shown)
+	}
+	return list
+}
+
+// storesConfig returns the default of each key, unless a store has another value.
+func (t *term) storesConfig() clusterconfig.Values {
+	values, configs := make(clusterconfig.Values), t.inventory.Configs()
+	for _, key := range clusterconfig.Keys {
+		values[key.Name] = key.Default
+		for _, c := range configs {
+			if value := c.Values[key.Name]; c.Role == clusterconfig.Store && value != nil && !bytes.Equal(value, key.Default) {
+				values[key.Name] = value
+			}
+		}
+	}
+	return values
+}

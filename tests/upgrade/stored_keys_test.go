@@ -1,0 +1,30 @@
+package upgrade_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+)
+
+func TestTheLastReleaseKeepsStoredKeys(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := startShortHistory(t, 1)
+	c.run("config", "set", "gc.life-time=7d")
+
+	replace(t, c.Cluster, c.Scheduler, latest.binary(t))
+	c.run("config", "set", "max-store-down-time=1h") // it rewrites the settings
+	out, err := c.Run(c.ctx, "config", "set", "gc.life-time=8d")
+	require.Contains(t, fmt.Sprintf("%s %v", out, err), "earlier release")
+
+	replace(t, c.Cluster, c.Scheduler, current(t))
+	wait.Passes(t, func(t *assert.CollectT) {
+		gc, _, err := c.Admin().GC(c.ctx)
+		require.NoError(t, err)
+		require.Equal(t, "168h0m0s", gc.LifeTime)
+	})
+}
