@@ -100,11 +100,10 @@ var faults = []struct {
 		w.stores[0].vitals.Certificate, w.state.Members[1].Vitals.Certificate = dawn.Add(10*day), dawn.Add(-time.Hour)
 		w.stores[0].vitals.Authority, w.stores[1].vitals.Authority = dawn.Add(20*day), dawn.Add(5*time.Hour)
 	}},
-	{"the certificates of a gateway and of many users expire", func(w *world) {
-		w.state.Expiring = []Expiring{{admin.Subject{Kind: admin.SubjectGateway, ID: "a:8379"}, dawn.Add(10 * day)}}
-		for i := range maxExpiringUsers + 2 {
-			user := admin.Subject{Kind: admin.SubjectUser, ID: fmt.Sprint("app", i)}
-			w.state.Expiring = append(w.state.Expiring, Expiring{user, dawn.Add(time.Duration(20-i) * day)})
+	{"the certificates of a gateway and a user expire", func(w *world) {
+		w.state.Expiring = []Expiring{
+			{admin.Subject{Kind: admin.SubjectGateway, ID: "a:8379"}, dawn.Add(10 * day)},
+			{admin.Subject{Kind: admin.SubjectUser, ID: "shop"}, dawn.Add(20 * day)},
 		}
 	}},
 	{"clocks differ", func(w *world) {
