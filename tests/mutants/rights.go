@@ -3,7 +3,7 @@ package mutants
 // Rights are the mutants of the rights on the scheduler, and of revoked certificates.
 var Rights = []Mutant{
 	{"rights-call-unnamed", "a forwarded call has the rights of the follower", "scheduler/internal/access/forward.go",
-		`who.Serial != ""`, `who.Serial == "none"`},
+		`who.Serial != "" {`, `who.Serial == "none" {`},
 	{"rights-request-unnamed", "a forwarded HTTP request has the rights of the follower", "scheduler/server/forward_http.go",
 		"access.ForwardRequest(p.Out)", "access.ForwardRequest(p.In)"},
 	{"rights-claim-believed", "a user may say that it acts for an administrator", "scheduler/internal/access/forward.go",
