@@ -3,7 +3,8 @@
 //
 // The package internal/core carries out the requests with kv/client. The packages internal/httpapi
 // and internal/grpcapi translate between it and the two protocols. The package internal/etcdapi
-// serves etcd's API, on a further port for each keyspace.
+// serves etcd's API, on a further port for each keyspace. Such a port comes from the configuration, or
+// from the cluster (etcd_ports.go).
 //
 // A connection that begins with the preface of HTTP/2 is gRPC, and any other is HTTP/1.1. With TLS the
 // server prefers HTTP/1.1, so only clients that offer nothing else, as gRPC's do, get HTTP/2.

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/pelletier/go-toml/v2"
@@ -28,7 +29,7 @@ const settingsFile = "client.toml"
 // Settings is the content of client.toml.
 type Settings struct {
 	Schedulers []string `toml:"schedulers" comment:"One running scheduler is enough to find the cluster."`
-	Gateways   []string `toml:"gateways" comment:"Programs that use HTTP or plain gRPC can call any of these."`
+	Gateways   []string `toml:"gateways" comment:"Programs that use a gateway can call any of these."`
 	Keyspace   string   `toml:"keyspace,omitempty"`
 }
 
@@ -58,6 +59,17 @@ func Write(dir string, s Settings) error {
 		return err
 	}
 	return atomicfile.Write(filepath.Join(dir, settingsFile), text, 0o644)
+}
+
+// Remove deletes a folder. If that has further files, it leaves them there and returns an error.
+func Remove(dir string) error {
+	files := TLS(dir)
+	for _, path := range []string{files.KeyPath, files.CAPath, files.CertPath, filepath.Join(dir, settingsFile), dir} {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // TLS returns the paths of the certificate in a folder.

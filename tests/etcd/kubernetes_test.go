@@ -215,8 +215,8 @@ func (s *site) switchGateways(to string) {
 	for _, g := range s.Gateways {
 		require.NoError(s.t, g.Stop(wait.Deadline))
 	}
-	require.NoError(s.t, s.ReassignEtcdPort(s.app.App, to))
-	for _, g := range s.Gateways {
+	for i, g := range s.Gateways {
+		g.Args = append(g.Args, "--etcd", to+"="+strings.TrimPrefix(s.app.Endpoints[i], "https://"))
 		require.NoError(s.t, g.Restart())
 	}
 	require.NoError(s.t, s.WaitEtcd(s.ctx, s.app.App))

@@ -95,6 +95,24 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	}
 }
 
+func TestARestoreWithSettingsTurnsPermissionsOn(t *testing.T) {
+	s, dir, o := startAccessStory(t), t.TempDir(), backup.Options{StateDir: t.TempDir()}
+	cluster := backup.Cluster{Endpoints: s.Endpoints(), TLS: new(s.Certs.Config("admin"))}
+	_, _, err := keyspaceadmin.New(s.api).Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders"})
+	require.NoError(t, err)
+	_, err = backup.Create(s.ctx, cluster, dir, backup.CreateOptions{Options: o})
+	require.NoError(t, err)
+	s.confirmed(s.access.Disable(s.ctx))
+
+	for _, apply := range []bool{false, true} {
+		_, err = backup.Restore(s.ctx, cluster, dir, backup.RestoreOptions{Options: o, ApplySettings: apply})
+		require.NoError(t, err)
+		access, _, err := s.access.Show(s.ctx)
+		require.NoError(t, err)
+		require.Equal(t, apply, access.Enabled)
+	}
+}
+
 func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 	s, plain, dir := startAccessStory(t), testcluster.Start(t, testcluster.Stores(1)), t.TempDir()
 	require.NoError(t, s.Stores[0].Kill(s.ctx))

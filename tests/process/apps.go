@@ -3,11 +3,10 @@ package process
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"regexp"
 	"time"
 
 	"github.com/flotillakv/flotilla/security"
@@ -22,66 +21,38 @@ type App struct {
 	Endpoints   []string    // the URLs of etcd's API, in the order of the hosts
 }
 
-// AddApp runs `flotilla app add`. With the flag --etcd, the gateways serve the application's
-// Endpoints after their next start.
-func (p *Production) AddApp(ctx context.Context, name string, flags ...string) (_ *App, err error) {
-	if _, err := p.Run(ctx, append([]string{"app", "add", name}, flags...)...); err != nil {
+// AddApp runs `flotilla app add`, and restarts the gateways if an earlier release asks for that.
+func (p *Production) AddApp(ctx context.Context, name string, flags ...string) (*App, error) {
+	out, err := p.Run(ctx, append([]string{"app", "add", name, "-o", "json"}, flags...)...)
+	if err != nil {
 		return nil, err
 	}
 
-	app := &App{Name: name, Dir: p.Path(name), Certificate: p.Certificate(name)}
+	var added struct {
+		Endpoints []string `json:"etcd_endpoints"`
+		Restart   []string `json:"restart_gateways"`
+	}
+	if err := json.Unmarshal(out, &added); err != nil {
+		return nil, fmt.Errorf("%w: %s", err, out)
+	}
+
+	app := &App{Name: name, Dir: p.Path(name), Certificate: p.Certificate(name), Endpoints: added.Endpoints}
 	if app.TLS, err = app.Certificate.HTTPClientConfig(); err != nil {
 		return nil, err
 	}
-
-	for _, host := range p.Hosts {
-		config, err := os.ReadFile(p.Path(host, "gateway.toml"))
-		if err != nil {
-			return nil, err
-		}
-		if match := app.listenLine().FindSubmatch(config); match != nil {
-			app.Endpoints = append(app.Endpoints, "https://"+string(match[1]))
-		}
+	if len(added.Restart) > 0 {
+		return app, p.RestartGateways(ctx)
 	}
 	return app, nil
 }
 
-// listenLine matches the line of a gateway.toml that has the application's address.
-func (a *App) listenLine() *regexp.Regexp {
-	return regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(a.Name) + ` = "(.*)"\n`)
-}
-
-// AddEtcdApp adds an application of etcd's API, restarts the gateways and waits until they serve it.
+// AddEtcdApp adds an application of etcd's API, and waits until the gateways serve it.
 func (p *Production) AddEtcdApp(ctx context.Context, name string) (*App, error) {
 	app, err := p.AddApp(ctx, name, "--etcd")
 	if err != nil {
 		return nil, err
 	}
-	if err := p.RestartGateways(ctx); err != nil {
-		return nil, err
-	}
 	return app, p.WaitEtcd(ctx, app)
-}
-
-// ReassignEtcdPort edits the gateways' files, so that after their next start an application's
-// Endpoints serve another keyspace. Without a keyspace, it frees the port.
-func (p *Production) ReassignEtcdPort(app *App, keyspace string) error {
-	var line []byte
-	if keyspace != "" {
-		line = []byte(keyspace + " = \"$1\"\n")
-	}
-
-	for _, host := range p.Hosts {
-		file := p.Path(host, "gateway.toml")
-		config, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(file, app.listenLine().ReplaceAll(config, line), 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // RestartGateways stops each gateway in order and starts it again. It waits until all are ready.

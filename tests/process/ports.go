@@ -67,13 +67,13 @@ func FreeOffset(stores int) (int, error) {
 // offsetAt returns the offset for a multiple of offsetStep.
 func offsetAt(step int) int {
 	if SchedulerPort+step >= GatewayPort {
-		return step + 2 // the first two ports belong to the gateway of a lower offset
+		return step + 3 // the first three ports belong to the gateway of a lower offset
 	}
 	return step
 }
 
 func portsOf(offset, stores int) []int {
-	ports := []int{GatewayPort + offset, etcdPort + offset}
+	ports := []int{GatewayPort + offset, etcdPort + offset, etcdPort + offset + 1}
 	for i := range maxMembers * memberPorts {
 		ports = append(ports, SchedulerPort+offset+i)
 	}

@@ -116,14 +116,40 @@ func TestRehearsal(t *testing.T) {
 	r.run("! flotilla kv put order open --client-dir prod/reports", 0, "permission denied")
 	r.run("flotilla cert add monitor --role client --dir prod; flotilla status --client-dir prod/monitor", 0, "3 stores up")
 
-	// The manual's test also restarts the gateways for such an application.
+	// The gateways open the port of an application without a restart.
 	r.run("flotilla app add kube --etcd --keyspace shop", 4, "is not for etcd's API")
-	r.run("flotilla app add kube --etcd", 0, "(?s)flotilla gateway --config.*--endpoints https://"+network+".1:8380,.* get greeting")
+	r.run("flotilla app add kube --etcd", 0, "(?s)--endpoints https://"+network+".1:8380,.* get greeting")
 	r.run("flotilla app add audit --keyspace kube --read-only -o json", 0, `\.3:8380"\]}`)
 	r.run("flotilla kv put a b --client-dir prod/kube", 4, "Try: etcdctl")
+	r.run("grep -c :8380 prod/kube/client.toml; ! grep :8379 prod/kube/client.toml", 0, "1")
+	r.until("flotilla app show kube", fmt.Sprintf("https://%s.1:8380,https://%[1]s.2:8380,https://%[1]s.3:8380", network))
+	r.run("flotilla app list --client-dir prod/reports | wc -l", 0, "^2\n$")
+	r.replaceAndRemoveApps()
 
 	r.until("flotilla backup list backups", " complete")
 	r.until("cat prod/*/backup.log", "a second replica has the same")
+}
+
+// replaceAndRemoveApps continues TestRehearsal.
+func (r rehearsal) replaceAndRemoveApps() {
+	// A further folder changes no permission, and leaves the earlier ones valid.
+	r.run("flotilla app add shop --keyspace kube", 4, "user shop exists")
+	r.run("mv prod/reports copy; flotilla app add reports --keyspace shop", 0, "reports may read keyspace")
+	r.run("rm -r prod/audit; sed -i s/:8380/:8379/g prod/kube/client.toml; flotilla app folders", 0,
+		"audit may read keyspace kube at .*:8380\n.*kube may .*:8380\n.*shop may read and write keyspace shop\n$")
+	r.run("for dir in moved copy prod/shop; do flotilla kv get order --client-dir $dir; done", 0, "paid")
+
+	r.run("flotilla app remove shop --drop-keyspace --yes", 4, `"reports" also uses`)
+	r.run("flotilla app remove backup --yes", 2, "the cluster itself")
+	r.run("flotilla app remove monitor --yes", 3, "not found")
+	r.run("flotilla app remove reports --yes; ! test -e prod/reports", 0, "shop keeps its data")
+	r.until("flotilla kv get order --client-dir copy", "is revoked")
+	r.run("flotilla kv get order --client-dir moved", 0, "paid")
+
+	// The keys of a name that is used again are closed to its earlier certificates.
+	r.run("mv prod/monitor earlier; flotilla app add monitor --keyspace shop", 0, "may read and write")
+	r.until("flotilla kv get order --client-dir prod/monitor", "paid")
+	r.run("! flotilla kv get order --client-dir earlier --keyspace shop", 0, "is revoked")
 }
 
 func TestFolderOnTheWrongHost(t *testing.T) {

@@ -7,4 +7,4 @@ const EtcdPortHint = "etcd's API is on another port of the gateway, usually 8380
 
 var errEtcdKeyspace = errcode.New(errcode.FailedPrecondition,
 	"this keyspace is for etcd's API, and this API cannot read or write its keys: "+
-		"use an etcd client with the address in the gateway's etcd.listen")
+		"use an etcd client with an endpoint from flotilla app list, or from the gateway's etcd.listen")

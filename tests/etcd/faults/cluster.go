@@ -68,7 +68,7 @@ type Keyspace struct {
 	Rows    *client.Client // reads the stores directly
 }
 
-// Open adds an application, and restarts the gateways with the flags.
+// Open restarts the gateways with the flags, and adds an application.
 func (c *Cluster) Open(name string, gatewayFlags ...string) (_ *Keyspace, err error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Deadline)
 	defer cancel()
@@ -77,6 +77,9 @@ func (c *Cluster) Open(name string, gatewayFlags ...string) (_ *Keyspace, err er
 		g.Args = slices.Concat(g.Args[:len(g.Args)-len(c.gatewayFlags)], gatewayFlags)
 	}
 	c.gatewayFlags = gatewayFlags
+	if err := c.RestartGateways(ctx); err != nil {
+		return nil, err
+	}
 
 	k := &Keyspace{Cluster: c}
 	if k.App, err = c.AddEtcdApp(ctx, name); err != nil {
@@ -88,10 +91,11 @@ func (c *Cluster) Open(name string, gatewayFlags ...string) (_ *Keyspace, err er
 	return k, nil
 }
 
-// Close frees the keyspace's port for the next Open.
+// Close removes the application, so that the gateways close its port.
 func (k *Keyspace) Close() error {
 	k.Rows.Close()
-	return k.Cluster.ReassignEtcdPort(k.App, "")
+	_, err := k.Cluster.Run(k.Cluster.t.Context(), "app", "remove", k.Name, "--yes")
+	return err
 }
 
 // StartKeyspace starts a cluster with one keyspace, for the length of a test.

@@ -2,10 +2,6 @@ package command
 
 import "fmt"
 
-// EtcdPort is the port that commands choose for a cluster's first keyspace of etcd's API. The
-// scheduler has etcd's usual port.
-const EtcdPort = 8380
-
 // AllowingEtcd returns a copy of the flags whose clients may enter a keyspace of etcd's API.
 // Connect otherwise rejects such a keyspace, so a new command cannot damage one by default.
 func (f *Cluster) AllowingEtcd() *Cluster {

@@ -120,6 +120,6 @@ func (p *commands) createEtcd(req keyspaceadmin.CreateRequest) error {
 		} else {
 			p.printCreated(k)
 		}
-		p.con.Printf("To serve it, run flotilla gateway --etcd %s=HOST:PORT.\n", k.Name)
+		p.con.Printf("To serve it, run flotilla gateway --etcd %s=HOST:PORT, or flotilla app add NAME --keyspace %[1]s.\n", k.Name)
 	})
 }

@@ -1,11 +1,13 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -14,20 +16,31 @@ import (
 // etcdKeyspace is the keyspace of demo --etcd and dev --etcd.
 const etcdKeyspace = "etcd"
 
-func ensureEtcdKeyspace(ctx context.Context, cluster *embedded.Cluster) error {
+// ensureEtcdKeyspace returns the port for the keyspace. An application may have the usual one.
+func ensureEtcdKeyspace(ctx context.Context, cluster *embedded.Cluster) (port int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 
 	local := command.Cluster{Scheduler: cluster.Endpoint(), Timeout: readyTimeout}
-	err := local.WithAPIAt(cluster.Endpoint(), func(api *admin.Client) error {
-		return createEtcdKeyspace(ctx, keyspaceadmin.New(api))
+	err = local.WithAPIAt(cluster.Endpoint(), func(api *admin.Client) error {
+		if err := createEtcdKeyspace(ctx, keyspaceadmin.New(api)); err != nil {
+			return err
+		}
+		k, _, err := keyspaceadmin.New(api).Show(ctx, keyspace.DefaultName)
+		if err != nil {
+			return err
+		}
+
+		ports, err := keyspace.ParseEtcdPorts(k.Config)
+		port = cmp.Or(ports.Of(etcdKeyspace).Number, ports.Next())
+		return err
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
 
 	// An old data directory would repeat the advice to upgrade at every start.
-	return keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace, func(string, ...any) {})
+	return port, keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace, func(string, ...any) {})
 }
 
 // createEtcdKeyspace does nothing if an earlier run has created the keyspace.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/gateway"
 )
@@ -26,14 +25,17 @@ type localCluster struct {
 // addGateway starts a gateway on its usual ports, or else on any. The cluster must be running, so
 // that it already holds its own ports.
 func addGateway(ctx context.Context, cluster *embedded.Cluster, o embedded.Options, etcd bool) (localCluster, error) {
+	var etcdPort int
 	if etcd {
-		if err := ensureEtcdKeyspace(ctx, cluster); err != nil {
+		var err error
+		if etcdPort, err = ensureEtcdKeyspace(ctx, cluster); err != nil {
 			return localCluster{}, err
 		}
 	}
 
 	config := gateway.DefaultConfig()
 	config.PD.Endpoints, config.Gateway.MemoryLimit = cluster.Endpoints(), gatewayMemory
+	config.Etcd.PortOffset = o.PortOffset
 	start := func(port, etcdPort int) (*gateway.Server, error) {
 		options := config.Options()
 		options.Addr, options.Logger = fmt.Sprintf("127.0.0.1:%d", port), o.Logger
@@ -43,7 +45,7 @@ func addGateway(ctx context.Context, cluster *embedded.Cluster, o embedded.Optio
 		return gateway.Start(ctx, options)
 	}
 
-	s, err := start(gateway.DefaultPort+o.PortOffset, command.EtcdPort+o.PortOffset)
+	s, err := start(gateway.DefaultPort+o.PortOffset, etcdPort+o.PortOffset)
 	if err != nil {
 		s, err = start(0, 0)
 	}

@@ -22,8 +22,8 @@ func Gateway(con *command.Console) *cobra.Command {
 port serves HTTP, gRPC, health checks and metrics. A gateway keeps no data, so you can run
 several behind a load balancer.
 
-With --etcd, it also serves etcd's API on a further port for each keyspace that you name.
-Create such a keyspace with flotilla keyspace create NAME --etcd.
+It also serves etcd's API, on the port of each keyspace of flotilla app add --etcd. With --etcd,
+you choose the address for a keyspace yourself.
 
 A flag overrides an environment variable, and a variable overrides the configuration file.
 

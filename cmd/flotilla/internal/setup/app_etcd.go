@@ -1,54 +1,101 @@
 package setup
 
 import (
-	"fmt"
+	"cmp"
+	"context"
+	"slices"
 	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/clientdir"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// serveEtcd adds the application's keyspace to the gateways that lack it, and prints the result.
-func (a *appAdd) serveEtcd(c cluster, app appJSON) error {
-	chosen := c.etcdPortFor(app.Keyspace)
-	for _, h := range c.hosts {
-		port, served := c.etcdPortsOf(h)[app.Keyspace]
-		if !served {
-			port = chosen
-			app.RestartHosts = append(app.RestartHosts, h.Name)
-			if err := c.addEtcdPort(h, app.Keyspace, port); err != nil {
-				a.con.Notef("%v", err) // the application exists by now, so the user needs the result
-			}
-		}
-		app.EtcdEndpoints = append(app.EtcdEndpoints, fmt.Sprintf("https://%s:%d", h.Name, port))
-	}
+const (
+	// gatewayWait is longer than a gateway needs to report to a new leader of the schedulers.
+	gatewayWait  = 6 * time.Second
+	gatewayPause = 100 * time.Millisecond
+)
 
-	return a.con.PrintResult(&a.Format, app, func() {
-		a.con.Printf("User %s may %s keyspace %s through etcd's API.\n", app.User, a.may(), app.Keyspace)
-		a.printRestart(c, app.RestartHosts, chosen)
-		a.con.Printf(`
-Give the application the folder %[1]s and these endpoints, and try it:
-  etcdctl --endpoints %[2]s \
-    --cacert %[1]s/ca.pem --cert %[1]s/cert.pem --key %[1]s/key.pem get greeting
-`, c.argument(app.User), strings.Join(app.EtcdEndpoints, ","))
-	})
+// preparePort keeps a new keyspace from inheriting a port, at which the clients of an earlier one may
+// still call. It also finds an older scheduler before the keyspace exists.
+func (a *appAdd) preparePort(ctx context.Context, api *admin.Client) error {
+	if !a.etcd || a.existing != "" {
+		return nil
+	}
+	_, _, err := api.PrepareEtcdPort(ctx, a.dir.portRequest(a.result.Keyspace, int(a.port)))
+	return err
 }
 
-func (a *appAdd) printRestart(c cluster, hosts []string, port int) {
-	if len(hosts) == 0 {
+// openPort gives a keyspace of etcd's API its port, and writes the endpoints into the folder.
+func (a *appAdd) openPort(ctx context.Context, api *admin.Client) error {
+	if !a.etcd {
+		return nil
+	}
+	opened, _, err := api.OpenEtcdPort(ctx, a.dir.portRequest(a.result.Keyspace, int(a.port)))
+	if err != nil || !a.hasFolder() {
+		return err
+	}
+
+	settings := a.dir.etcdSettings(opened.Keyspace, opened.Port)
+	a.result.EtcdEndpoints = settings.Gateways
+	return clientdir.Write(a.result.ClientDir, settings)
+}
+
+// awaitGateways waits until the running gateways have tried to open the port. It only warns, because
+// the application exists by now, and the user needs the result.
+func (a *appAdd) awaitGateways(ctx context.Context, api *admin.Client) {
+	if !a.etcd {
 		return
 	}
 
-	a.con.Printf("\nThe keyspace has port %d in each gateway.toml. ", port)
-	if c.hosts[0].isLoopback() {
-		a.con.Printf("Stop the gateways, which jobs -l lists, and start them again:\n")
-		for _, name := range hosts {
-			a.con.Printf("  flotilla gateway --config %[1]s.toml 2>>%[1]s.log &\n", c.argument(name, "gateway"))
+	app := awaitPort(ctx, api, a.result.User, a.result.Keyspace)
+	for _, u := range app.Unopened {
+		a.con.Notef("gateway %s has not opened the port: %s", u.Gateway, whyUnopened(u))
+	}
+	if len(app.Endpoints) == 0 {
+		a.con.Notef("no gateway serves the keyspace yet; flotilla app show %s lists those that do", a.result.User)
+	}
+	if !a.hasFolder() {
+		a.result.EtcdEndpoints = app.Endpoints
+	}
+}
+
+// awaitPort returns the last state of an application that the scheduler has shown.
+func awaitPort(ctx context.Context, api *admin.Client, name, keyspace string) (app admin.App) {
+	ctx, cancel := context.WithTimeout(ctx, gatewayWait)
+	defer cancel()
+
+	for {
+		all, _ := appsNamed(ctx, api, name) // the next round asks again
+		if i := slices.IndexFunc(all, func(app admin.App) bool { return app.Keyspace == keyspace }); i >= 0 {
+			app = all[i]
 		}
-		return
-	}
 
-	a.con.Printf(`Open it to the application, and restart the gateways:
-  for host in %s; do
-    scp %s/$host/gateway.toml root@$host:/etc/flotilla/
-    ssh root@$host systemctl restart flotilla-gateway
-  done
-`, strings.Join(hosts, " "), c.argument())
+		pending := slices.ContainsFunc(app.Unopened, func(u admin.UnopenedPort) bool { return u.Error == "" })
+		if !pending && len(app.Endpoints)+len(app.Unopened) > 0 {
+			return app
+		}
+		select {
+		case <-ctx.Done():
+			return app
+		case <-time.After(gatewayPause):
+		}
+	}
+}
+
+func whyUnopened(u admin.UnopenedPort) string {
+	return cmp.Or(u.Error, "it has not tried yet, or needs an upgrade")
+}
+
+func (a *appAdd) printEtcd() {
+	switch endpoints := strings.Join(a.result.EtcdEndpoints, ","); {
+	case a.hasFolder():
+		a.con.Printf(`Give the application the folder %[1]s, let it reach these endpoints, and try it:
+  etcdctl --endpoints %[2]s \
+    --cacert %[1]s/ca.pem --cert %[1]s/cert.pem --key %[1]s/key.pem get greeting
+`, a.dir.argument(a.result.User), endpoints)
+	case endpoints != "":
+		a.con.Printf("Try it:\n  etcdctl --endpoints %s get greeting\n", endpoints)
+	}
 }

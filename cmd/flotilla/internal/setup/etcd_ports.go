@@ -1,26 +1,23 @@
 package setup
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/atomicfile"
+	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/textfile"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// The files gateway.toml are the only record of the ports of etcd's API. Users edit them too, so
-// they are extended, and never generated again.
-
-var listenHeader = regexp.MustCompile(`(?m)^\[etcd\.listen\].*\n`)
+// The cluster hands out the ports of etcd's API. Users and earlier releases have also written ports
+// into the files gateway.toml, which stay as they are.
 
 // parseEtcdPorts returns the port of each keyspace in a gateway.toml. It returns none for a
 // malformed file, which the gateway explains better.
@@ -57,42 +54,27 @@ func (c cluster) etcdPorts() map[string]int {
 	return all
 }
 
-// etcdPortFor returns the keyspace's port, or else one above those of all other keyspaces.
-func (c cluster) etcdPortFor(keyspace string) int {
-	next := command.EtcdPort
+// portRequest names the ports in the files, because a gateway that is down cannot report them.
+func (c cluster) portRequest(keyspace string, port int) admin.EtcdPortRequest {
+	req := admin.EtcdPortRequest{Keyspace: keyspace, Port: port}
 	for _, h := range c.hosts {
-		for name, port := range c.etcdPortsOf(h) {
-			if name == keyspace {
-				return port
+		ports := c.etcdPortsOf(h)
+		for _, name := range slices.Sorted(maps.Keys(ports)) {
+			if p := (admin.EtcdPort{Keyspace: name, Port: ports[name]}); p.Port != 0 && !slices.Contains(req.Configured, p) {
+				req.Configured = append(req.Configured, p)
 			}
-			next = max(next, port+1)
 		}
 	}
-	return next
+	return req
 }
 
-// addEtcdPort extends a host's gateway.toml. Its error says how to do that by hand.
-func (c cluster) addEtcdPort(h host, keyspace string, port int) error {
-	path, line := c.path(h.Name, gatewayFile), fmt.Sprintf(`%s = "%s:%d"`, keyspace, h.listen(), port)
-
-	file, err := os.ReadFile(path)
-	file = withListener(file, line)
-	if err == nil && parseEtcdPorts(file)[keyspace] != port {
-		err = errors.New("it is malformed, or sets that key in another form")
+// etcdSettings returns the client.toml of an application of etcd's API. A port in a host's file takes
+// precedence over the cluster's, as it does in the gateway.
+func (c cluster) etcdSettings(keyspace string, port int) clientdir.Settings {
+	s := c.clientSettings(keyspace)
+	for i, url := range s.Gateways {
+		name, _ := splitAddress(url)
+		s.Gateways[i] = fmt.Sprintf("https://%s:%d", name, cmp.Or(c.etcdPortsOf(host{Name: name})[keyspace], port))
 	}
-	if err == nil {
-		err = atomicfile.Write(path, file, 0o644)
-	}
-
-	if err != nil {
-		return fmt.Errorf("add %s to etcd.listen in %s yourself: %w", line, path, err)
-	}
-	return nil
-}
-
-func withListener(file []byte, line string) []byte {
-	if header := listenHeader.FindIndex(file); header != nil {
-		return slices.Insert(file, header[1], []byte(line+"\n")...)
-	}
-	return fmt.Appendf(file, "\n[etcd.listen]\n%s\n", line)
+	return s
 }

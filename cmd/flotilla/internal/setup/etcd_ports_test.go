@@ -7,23 +7,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEtcdPortsKeepEditsAndReachNewHosts(t *testing.T) {
+func TestEtcdPortsInFilesStayAndReachNewHosts(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustInit(t, "prod", "--hosts", "a,b,c")
 	c, err := readCluster("prod")
 	require.NoError(t, err)
 
-	const edited, inline = "[log]\nlevel = 'warn' # mine", "[etcd]\nlisten = { old = '0.0.0.0:9000' }\n"
-	require.NoError(t, os.WriteFile("prod/a/gateway.toml", []byte(edited), 0o644))
-	for _, name := range []string{"kube", "patroni"} {
-		require.NoError(t, c.addEtcdPort(c.hosts[0], name, c.etcdPortFor(name)))
-	}
-	require.Equal(t, 8380, c.etcdPortFor("kube"))
-	require.Contains(t, allFiles(t)["prod/a/gateway.toml"], edited)
-
-	require.NoError(t, os.WriteFile("prod/b/gateway.toml", []byte(inline), 0o644))
-	require.ErrorContains(t, c.addEtcdPort(c.hosts[1], "kube", 8380), `add kube = "0.0.0.0:8380" to etcd.listen`)
-	require.Equal(t, inline, allFiles(t)["prod/b/gateway.toml"])
+	const released = "[etcd.listen]\nkube = \"0.0.0.0:8380\"\npatroni = \"0.0.0.0:8381\"\n"
+	require.NoError(t, os.WriteFile("prod/a/gateway.toml", []byte(released), 0o644))
+	require.NoError(t, os.WriteFile("prod/b/gateway.toml", []byte("[etcd]\nlisten = { old = '0.0.0.0:9000' }\n"), 0o644))
+	require.Len(t, c.portRequest("new", 0).Configured, 3)
+	require.Equal(t, []string{"https://a:9001", "https://b:9000", "https://c:9001"}, c.etcdSettings("old", 9001).Gateways)
 
 	mustInit(t, "prod", "--hosts", "10.0.0.4", "--replace", "c")
 	require.Contains(t, allFiles(t)["prod/10.0.0.4/gateway.toml"], `key.pem"
