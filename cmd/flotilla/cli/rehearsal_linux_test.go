@@ -146,6 +146,9 @@ func (r rehearsal) replaceAndRemoveApps() {
 	r.until("flotilla kv get order --client-dir copy", "is revoked")
 	r.run("flotilla kv get order --client-dir moved", 0, "paid")
 
+	r.run("flotilla cert add alice --role admin --dir prod; mv prod/alice .; flotilla status --client-dir alice", 0, "stores up")
+	r.run("flotilla app add alice", 4, "an administrator has the name")
+
 	// The keys of a name that is used again are closed to its earlier certificates.
 	r.run("mv prod/monitor earlier; flotilla app add monitor --keyspace shop", 0, "may read and write")
 	r.until("flotilla kv get order --client-dir prod/monitor", "paid")

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -89,7 +90,7 @@ func (a *appCommand) folderOf(name string) string {
 	if s, err := clientdir.Read(folder); err != nil || s.Keyspace == "" {
 		return ""
 	}
-	if c, err := authority.Dir(a.directory()).Certificate(name); err != nil || c.Subject.CommonName != name {
+	if c, err := authority.Dir(a.directory()).Certificate(name); err != nil || certinfo.Of(c).Holder != name {
 		return ""
 	}
 	return folder

@@ -211,12 +211,15 @@ func (a *appAdd) claimName(ctx context.Context, api *accessadmin.Client, list *k
 		a.con.Notef("user %s stays read-only; flotilla access grant changes that", user)
 	}
 
+	isAdministrator := func(c accessadmin.Certificate) bool { return c.User == user && c.Administrator && !c.Revoked }
 	switch {
 	case !a.hasFolder():
 		return nil
 	case isRevoked(access, user):
 	case held != "":
 		return nil
+	case slices.ContainsFunc(access.Certificates, isAdministrator):
+		return notMet("an administrator has the name %s, and would be revoked: choose another", user)
 	case hasOthers: // a revocation would stop an application that may be running
 		return notMet("user %s exists, and has other keys: choose another name, give it a further keyspace with "+
 			"flotilla access grant, or revoke its certificates with flotilla app remove", user)
