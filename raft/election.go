@@ -66,8 +66,11 @@ func (n *Node) standSoon() {
 }
 
 // mayCampaign reports whether this node can stand for election at all.
-func (n *Node) mayCampaign() bool {
-	return n.role != Leader && n.tracker.Voters.Contains(n.id) &&
+func (n *Node) mayCampaign() bool { return n.tracker.Voters.Contains(n.id) && n.readyToCampaign() }
+
+// readyToCampaign is mayCampaign for a node that needs no vote of its own.
+func (n *Node) readyToCampaign() bool {
+	return n.role != Leader &&
 		n.log.snapshot == nil && n.log.failed == nil && n.term < maxNumber && n.knowsConfiguration()
 }
 

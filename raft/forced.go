@@ -22,6 +22,9 @@ import (
 //     and no reads: only changes that end the votes of lost members.
 //  4. When the last of them has no vote, the group is an ordinary one, with a quorum.
 //
+// If no voter is left, a learner can be forced. It is a quorum by itself, and the change that ends
+// the votes of the lost members also gives it one.
+//
 // The forced state is not durable. A crash or an election ends it, and it is begun again:
 // the changes that were committed until then stay.
 //
@@ -63,21 +66,33 @@ func (n *Node) forceLead(lost []uint64) error {
 		return ErrHasQuorum
 	case n.refusesVotes():
 		return ErrLeaderAlive
-	case slices.Contains(lost, n.id), !voters.Incoming.Contains(n.id):
+	case slices.Contains(lost, n.id), !voters.Incoming.Contains(n.id) && !n.mayReplaceVoters(lost):
 		return &CannotLead{Peer: n.id, Why: "it is not a voter in the latest configuration"}
-	case !n.mayCampaign():
+	case !n.readyToCampaign():
 		return &CannotLead{Peer: n.id, Why: "it must first apply a membership change or a snapshot"}
 	}
 	n.becomeCandidate()
-	n.tracker.Force(slices.Clone(lost))
+	n.tracker.ForceWith(n.id, slices.Clone(lost))
 	n.requestVotes(eraftpb.MessageType_MsgRequestVote, n.term, 0)
 	return nil
 }
 
+// mayReplaceVoters reports whether this node is a member, and all incoming voters are lost.
+func (n *Node) mayReplaceVoters(lost []uint64) bool {
+	member := n.tracker.Voters.Contains(n.id) || slices.Contains(n.tracker.Learners, n.id)
+	return member && len(n.tracker.Voters.Without(lost).Incoming) == 0
+}
+
+// replacesVoters reports whether this node is forced, and has yet to give itself a vote.
+func (n *Node) replacesVoters() bool { return n.forced() && n.mayReplaceVoters(n.tracker.Lost()) }
+
 // mayForce reports whether a change may be proposed by this leader: by a forced one, only
-// if it ends the votes of lost members.
+// if it ends the votes of lost members, or gives the leader its own.
 func (n *Node) mayForce(cc *eraftpb.ConfChangeV2) bool {
 	return !n.forced() || !slices.ContainsFunc(cc.GetChanges(), func(c *eraftpb.ConfChangeSingle) bool {
-		return c.GetChangeType() == eraftpb.ConfChangeType_AddNode || !slices.Contains(n.tracker.Lost(), c.GetNodeId())
+		if c.GetChangeType() == eraftpb.ConfChangeType_AddNode {
+			return c.GetNodeId() != n.id || !n.replacesVoters()
+		}
+		return !slices.Contains(n.tracker.Lost(), c.GetNodeId())
 	})
 }

@@ -56,6 +56,9 @@ func (n *Node) proposeConfChange(cc *eraftpb.ConfChangeV2) (index, term uint64, 
 
 // admit returns an error if the group could not work with the next configuration.
 func (n *Node) admit(next *tracker.Config) error {
+	if n.replacesVoters() && n.tracker.Joint() {
+		return nil // it can take a vote only after it has left the joint configuration
+	}
 	if !next.Voters.Contains(n.id) {
 		return ErrLeaderLeaves // jointly it may: another voter takes over before the end
 	}
@@ -114,7 +117,7 @@ func (n *Node) applyConfChange(cc *eraftpb.ConfChangeV2) (eraftpb.ConfState, err
 
 func (n *Node) switchTo(next tracker.Config) {
 	n.tracker.Switch(next, n.log.lastIndex()+1, n.clock)
-	votes := n.tracker.Voters.Contains(n.id)
+	votes := n.tracker.Voters.Contains(n.id) || n.replacesVoters()
 	switch {
 	case n.role == Leader:
 		n.onLeaderSwitched(votes)
@@ -156,7 +159,7 @@ func (n *Node) maybeLeaveJoint() {
 		!n.committedInTerm() || n.leading.pendingConf > n.log.applied {
 		return
 	}
-	if !n.tracker.Voters.Incoming.Contains(n.id) && !n.leading.offered {
+	if !n.tracker.Voters.Incoming.Contains(n.id) && !n.leading.offered && !n.forced() {
 		n.leading.offered = true
 		_ = n.transferLeader(n.successor()) // cannot be rejected: it stays a voter and is not this one
 		return

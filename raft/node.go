@@ -50,6 +50,8 @@ func (n *Node) Campaign() {
 // ensure that these members never return.
 //
 // The error is ErrHasQuorum, ErrLeaderAlive or CannotLead.
+//
+// A learner can lead if all voters are lost. Its first change must then give it a vote.
 func (n *Node) ForceLead(lost []uint64) error { return n.forceLead(lost) }
 
 // Propose appends an entry and returns its place. The node keeps data and

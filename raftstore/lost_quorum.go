@@ -144,6 +144,11 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	if len(changes.Changes) == 0 || region.Joint(now) {
 		return // done, or its leader is about to end the change under way
 	}
+	if self := region.PeerOn(now, s.options.StoreID); self.GetRole() == metapb.PeerRole_Learner { // no voter is left
+		changes.Changes = append(changes.Changes, &raft_cmdpb.ChangePeerRequest{
+			ChangeType: eraftpb.ConfChangeType_AddNode, Peer: &metapb.Peer{Id: self.Id, StoreId: self.StoreId},
+		})
+	}
 	reply := s.logStep(d.RegionId, "demote lost voters")
 	s.SubmitAdmin(region.Ref{Region: d.RegionId, Epoch: region.EpochOf(now)},
 		&raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_ChangePeerV2, ChangePeerV2: changes},

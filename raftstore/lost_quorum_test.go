@@ -64,6 +64,29 @@ func TestARegionRecoversFromTheLossOfItsMajority(t *testing.T) {
 	require.Equal(t, answer{given: true}, *c)
 }
 
+func TestARegionRecoversFromItsLearners(t *testing.T) {
+	m := newManual(t, 5).withSnapshots().bootOn(3)
+	first, fourth, fifth := m.nodes[0], m.nodes[3], m.nodes[4]
+	m.change(first, addLearner, 44, 4)
+	m.change(first, addLearner, 55, 5)
+	m.write(first, "k", "before")
+	m.tick(10)
+
+	m.cut[1], m.cut[2], m.cut[3] = true, true, true
+	m.tick(40)
+	m.force(fourth, 1, 1, 2, 3)
+	require.True(t, fourth.reportOf(1).IsForceLeader)
+	fourth.store.Recover(&pdpb.RecoveryPlan{Demotes: []*pdpb.DemoteFailedVoters{{RegionId: 1}}})
+	m.tick(10)
+	require.False(t, fourth.reportOf(1).IsForceLeader)
+	require.Equal(t, metapb.PeerRole_Voter, region.PeerOn(fourth.region(), 4).Role)
+
+	m.write(fourth, "k2", "after")
+	m.tick(10)
+	require.Equal(t, "before", engineGet(t, fourth.engine, "k"))
+	require.Equal(t, "after", engineGet(t, fifth.engine, "k2"))
+}
+
 // Store 3 missed the split, and takes no replica from a candidate because it was once restored. It
 // gets one from the forced leader only as a learner, even if the demotion names only store 1.
 func TestARegionRecoversWithoutAReplicaThatIsMissing(t *testing.T) {

@@ -85,7 +85,7 @@ func (t *Tracker) Switch(c Config, next, tick uint64) {
 		t.follow(next, tick)
 	}
 	if t.forced != nil {
-		t.Force(t.forced.lost)
+		t.ForceWith(t.forced.leader, t.forced.lost)
 	}
 }
 
@@ -109,16 +109,30 @@ func (t *Tracker) follow(next, tick uint64) {
 // forced holds the voters of a group that has lost its quorum permanently.
 type forced struct {
 	lost     []uint64     // members that will never answer
+	leader   uint64       // decides alone if no voter is left; may be 0
 	deciders quorum.Joint // the other voters
 }
 
 // Force lets no quorum wait for the lost members any more, as long as one of them is a
 // voter. With an empty list every voter counts again.
-func (t *Tracker) Force(lost []uint64) {
+func (t *Tracker) Force(lost []uint64) { t.ForceWith(0, lost) }
+
+// ForceWith is like Force. While all incoming voters are lost, the member leader takes their place
+// in quorums, although it has no vote.
+func (t *Tracker) ForceWith(leader uint64, lost []uint64) {
 	t.forced = nil
-	if slices.ContainsFunc(lost, t.Voters.Contains) {
-		t.forced = &forced{lost: lost, deciders: t.Voters.Without(lost)}
+	if !slices.ContainsFunc(lost, t.Voters.Contains) {
+		return
 	}
+
+	deciders := t.Voters.Without(lost)
+	if len(deciders.Incoming) == 0 && leader != 0 {
+		if t.Get(leader) == nil { // it has committed its own removal
+			return
+		}
+		deciders.Incoming = []uint64{leader}
+	}
+	t.forced = &forced{lost: lost, leader: leader, deciders: deciders}
 }
 
 // Lost returns the members that no quorum waits for; nil unless the group is forced.

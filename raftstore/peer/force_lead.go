@@ -16,7 +16,8 @@ import (
 //     best log, and repeats it until it takes effect.
 //  2. The peer leads (View.Forced). It rejects all requests except membership changes
 //     with region.Recovering.
-//  3. The scheduler has the lost voters demoted, by an ordinary membership change.
+//  3. The scheduler has the lost voters demoted, by an ordinary membership change. A learner
+//     that leads because no voter is left becomes a voter in the same change.
 //  4. When that is applied the peer is an ordinary leader and reports the region; the
 //     lost replicas are removed and replaced as learners always are.
 //

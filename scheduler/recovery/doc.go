@@ -19,6 +19,7 @@
 //
 // A round's commands follow from its reports. A region without a leader gets a forced one, the
 // replica with the best log. A forced leader demotes the voters that it was told to lead without.
+// If only learners are left, the best of them leads, and makes itself a voter.
 // A range without replicas gets an empty region. So lost messages, restarts and a new scheduler
 // only cost more rounds. The checker restores the number of replicas afterwards.
 //

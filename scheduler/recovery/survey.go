@@ -29,7 +29,7 @@ type Survey struct {
 // Region describes a region that has lost its majority.
 type Region struct {
 	Meta   *metapb.Region // as the chosen replica has it
-	Leader *metapb.Peer   // the future leader: the remaining voter with the best log
+	Leader *metapb.Peer   // the future leader: the voter with the best log, or else such a learner
 	Forced bool           // it is already the forced leader
 
 	Term, Last, Commit uint64 // the leader's term, last index and commit index
@@ -186,13 +186,17 @@ func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, mar
 	}
 	i := slices.IndexFunc(left, func(r *replica) bool {
 		role := r.self().GetRole()
-		return r.self() != nil && (role == metapb.PeerRole_Voter || role == metapb.PeerRole_IncomingVoter)
+		return r.self() != nil && (r.isForced() || role == metapb.PeerRole_Voter || role == metapb.PeerRole_IncomingVoter)
 	})
-	if i < 0 {
-		stuck("only replicas without a vote are left, on stores %v", storesOf(left))
+	best := left[max(i, 0)]
+	if best.self() == nil {
+		stuck("its most complete replica, on store %d, was removed from it", best.store)
 		return
 	}
-	best := left[i]
+	if i < 0 {
+		// A learner leads only without any voter. Another replica may have a vote and not know it yet.
+		lost = append(lost, storesOf(left[1:])...)
+	}
 	switch state := best.report.RegionState; {
 	case best.isOld():
 		lost = slices.DeleteFunc(lost, func(store uint64) bool { return store == best.store })
