@@ -45,8 +45,37 @@ func (s *Store) NoteRecovery(at client.Timestamp) {
 // awaitsRestart reports whether a recovery may have made a history repeat revisions. That includes
 // a later history from Create, which takes a keyspace that has lost all its rows for a new one.
 func (s *Store) awaitsRestart(h history) bool {
-	at := client.Timestamp(s.recoveredAt.Load())
-	return at != 0 && (h.id < at || h.firstEvent == 0)
+	return h.endedBy(client.Timestamp(s.recoveredAt.Load()))
+}
+
+func (h history) endedBy(recovery client.Timestamp) bool {
+	return recovery != 0 && (h.id < recovery || h.firstEvent == 0)
+}
+
+// AwaitsRebuild reports whether gateways do not serve a keyspace since a recovery at a time.
+func AwaitsRebuild(ctx context.Context, kv *client.Client, recovery client.Timestamp) (bool, error) {
+	tx, err := kv.Begin(ctx)
+	if err != nil {
+		return false, err
+	}
+	value, _, err := tx.Get(ctx, rowKey(etcdrow.History))
+	if err != nil {
+		return false, err
+	}
+
+	h, err := decodeHistory(value)
+	if err != nil || h.endedBy(recovery) { // a history that cannot be read may have been lost
+		return true, nil
+	}
+
+	switch err := h.checkServable(ctx, kv); {
+	case errors.Is(err, errCopied): // as after an interrupted rebuild
+		return true, nil
+	case errors.Is(err, errImporting):
+		return false, nil
+	default:
+		return false, err
+	}
 }
 
 // checkRecoveries asks the scheduler, because NoteRecovery may come a moment after the recovered

@@ -167,7 +167,7 @@ func (d *dataDir) examineNew() error {
 			if len(inside) > 0 {
 				return d.Damagedf("the file %s is missing, but %s holds data", identFile, name)
 			}
-		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile, uptime.File:
+		case regionsFile, addressesFile, timestampFile, positionFile, settingsFile, catalogFile, lostFile, uptime.File:
 			return d.Damagedf("the file %s is missing, but %s is there", identFile, name)
 		default:
 			return d.Foreignf("it holds %s", name)

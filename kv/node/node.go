@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
@@ -89,6 +90,7 @@ type Node struct {
 
 	dir         *dataDir
 	addresses   *addressBook
+	fence       survivor.Fence
 	watched     watchedAddresses
 	listener    net.Listener
 	scheduler   Scheduler
@@ -186,6 +188,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	if n.addresses, err = openAddressBook(n.dir.Dir); err != nil {
 		n.base.Warn("saved store addresses are unreadable, waiting for the scheduler", "err", err)
 	}
+	n.openFence()
 	n.config.Security.WarnOfPlaintext(n.base, n.config.Server.Addr, n.config.Server.StatusAddr)
 	n.tasks.Go(func() { n.config.Security.Watch(n.ctx, n.config.certificateUse(), n.base) })
 	n.base.Info("store starts", "addr", n.Addr(), "status", n.StatusAddr(), "scheduler", n.config.PD.Endpoints)
@@ -262,6 +265,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		ClusterID:   n.ident.cluster,
 		Incarnation: n.incarnation(),
 		Resolve:     n.resolve,
+		OnLost:      func() { n.fail(&Removed{Store: n.ident.store}) },
 		Unreachable: func(store uint64) { n.store.ReportUnreachable(store) },
 		DialOptions: append(n.storeDialOptions(), grpc.WithChainStreamInterceptor(n.level.Announce)),
 		QueueBytes:  min(n.memory.messages, 64*mib),
@@ -372,6 +376,7 @@ func (n *Node) serve() error {
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,
+		LostStore:   n.fence.Lost,
 		Snapshots:   n.store,
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,

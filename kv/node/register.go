@@ -30,6 +30,7 @@ const (
 // that can serve without the scheduler gives up after schedulerTimeout.
 func (n *Node) askScheduler(ctx context.Context) (answered bool, err error) {
 	o := client.Options{Logger: n.base, TLS: &n.config.Security, DialOptions: append(n.host.dialOptions(), n.grace.DialOption())}
+	o.DialOptions = append(o.DialOptions, n.fence.DialOption())
 	if n.dir.ident != nil {
 		o.ClusterID = n.dir.ident.cluster
 	}

@@ -155,6 +155,9 @@ type Options struct {
 	Env       env.Env // nil: the real one
 	Logger    *slog.Logger
 	Metrics   prometheus.Registerer
+
+	// LostStore, if set, reports whether a store was declared lost. Its Raft messages are rejected.
+	LostStore func(store uint64) bool
 }
 
 // Server implements tikvpb.Tikv. Methods that it does not offer answer Unimplemented.
@@ -214,6 +217,7 @@ func New(o Options) *Server {
 	if o.Raft != nil {
 		s.receiver = transport.NewReceiver(transport.ReceiverOptions{
 			StoreID: o.StoreID, ClusterID: o.ClusterID, Incarnation: o.Incarnation, Handler: o.Raft, Snapshots: o.Snapshots, Logger: o.Logger, Metrics: o.Metrics,
+			Lost: o.LostStore,
 		})
 	}
 	return s

@@ -48,6 +48,9 @@ func (l *link) run() {
 		if ctx.Err() != nil {
 			return
 		}
+		if o.OnLost != nil && errors.Is(err, errDeclaredLost) {
+			o.OnLost()
+		}
 		if !reported {
 			o.Logger.Warn("raft stream ended, connecting again", "store", o.StoreID, "to", l.store, "err", err)
 		}

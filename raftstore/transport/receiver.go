@@ -35,6 +35,9 @@ type ReceiverOptions struct {
 	Snapshots          SnapshotHandler // nil rejects snapshots
 	Logger             *slog.Logger
 	Metrics            prometheus.Registerer
+
+	// Lost, if set, reports whether a recovery has declared a store lost. It must not block.
+	Lost func(store uint64) bool
 }
 
 // Receiver serves the streams of other stores.
@@ -117,6 +120,9 @@ func (r *Receiver) admit(ctx context.Context) (_ context.Context, h header, leav
 		r.metrics.refused.Inc()
 		return nil, h, nil, err
 	}
+	if err := r.checkLost(h.from); err != nil {
+		return nil, h, nil, err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	if err := r.enter(h, &cancel); err != nil {
 		cancel(nil)
@@ -146,6 +152,9 @@ func (r *Receiver) pump(ctx context.Context, from uint64, receive func() (*tikvp
 	}
 	for {
 		frame, err := receive()
+		if err == nil {
+			err = r.checkLost(from) // the stream may be older than the recovery
+		}
 		if err == nil {
 			err = raftframe.Read(frame, from, r.o.StoreID, general, compact)
 		}

@@ -25,6 +25,9 @@ type Options struct {
 	// Unreachable is called when messages to a store were lost. It must not block.
 	Unreachable func(store uint64)
 
+	// OnLost, if set, is called when another store says that a recovery has declared this one lost.
+	OnLost func()
+
 	// DialOptions hold at least the transport credentials.
 	DialOptions []grpc.DialOption
 

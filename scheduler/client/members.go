@@ -19,6 +19,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/security"
@@ -47,6 +48,7 @@ type members struct {
 	o     Options
 	creds credentials.TransportCredentials
 	given []string // by the user; always tried as well
+	fence survivor.Fence
 
 	mu        sync.Mutex
 	clusterID uint64
@@ -248,6 +250,7 @@ func (m *members) dial(r route) (*member, error) {
 func (m *members) dialOptions(creds credentials.TransportCredentials, more ...grpc.DialOption) []grpc.DialOption {
 	return slices.Concat([]grpc.DialOption{
 		grpc.WithTransportCredentials(creds),
+		m.fence.DialOption(),
 		grpc.WithDefaultCallOptions(codec.CallOption(), grpc.MaxCallRecvMsgSize(1<<30), grpc.MaxCallSendMsgSize(64<<20)),
 	}, more, m.o.DialOptions)
 }

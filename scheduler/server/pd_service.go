@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/gcservice"
 )
 
@@ -16,8 +17,12 @@ type pdService struct {
 	*Server
 }
 
-func (s *pdService) GetMembers(_ context.Context, req *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
+func (s *pdService) GetMembers(ctx context.Context, req *pdpb.GetMembersRequest) (*pdpb.GetMembersResponse, error) {
 	s.logForeignStore(req.GetHeader().GetClusterId())
+	if err := s.exchangeNotices(ctx); err != nil {
+		return nil, err
+	}
+
 	list, err := s.members()
 	if err == nil {
 		extpb.GetMembersResponse(list).AddVitals(s.vitals(s.env.Now()))
@@ -126,7 +131,7 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 // passTimestamps raises timestamps above the bound that a store has from a lost scheduler. The
 // bound of a registered store came from this scheduler.
 func (t *term) passTimestamps(ctx context.Context, s *metapb.Store) error {
-	if s == nil || t.cluster.Registered(s.Id) {
+	if s == nil || t.cluster.Registered(s.Id) && !t.takeover.AwaitsRegistration(s.Id) {
 		return nil
 	}
 	return t.oracle.Pass(ctx, extpb.Store(s).Timestamp())
@@ -171,6 +176,11 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 	replicas := received.Replicas()
 	if err := s.skipUsedID(t, replicas.HighestID); err != nil { // before splits see this heartbeat
 		return nil, callError(err)
+	}
+
+	if id := req.Stats.GetStoreId(); t.takeover.AwaitsRegistration(id) {
+		header, err := s.refusal(&cluster.StoreNotFound{Store: id}) // the store then registers
+		return &pdpb.StoreHeartbeatResponse{Header: header}, err
 	}
 
 	store, err := t.cluster.StoreHeartbeat(req.Stats)

@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
+	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/election"
@@ -110,6 +111,9 @@ type Server struct {
 	keys      *keybrowser.Browser
 	browsing  atomic.Bool // console.browse-keys; false until the stored settings are known
 
+	recovery *survivor.Request               // that this start carries out, or nil
+	notice   atomic.Pointer[survivor.Notice] // nil until the member has joined
+
 	foreignCluster atomic.Uint64 // the cluster id that logForeignStore logged last
 
 	ready sync.Once
@@ -134,7 +138,15 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
+
+	recovery := survivor.From(ctx)
+	if recovery != nil {
+		c := &o.Config
+		c.RecoverClusterID, c.Join, c.InitialCluster, c.InitialClusterState = recovery.Cluster, "", "", "new"
+	}
+
 	s := newServer(o)
+	s.recovery = recovery
 	if err := s.start(ctx); err != nil {
 		_ = s.Close(ctx) // the first error is returned
 		return nil, err

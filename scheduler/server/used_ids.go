@@ -12,7 +12,7 @@ import (
 )
 
 // A scheduler whose directory is an older copy has forgotten ids that it allocated. It notices that
-// when a store reports one, and continues from the time, as after a recovery (see recoveredPast).
+// when a store reports one, and continues from the time, as after a recovery (see recoveredCounters).
 // That also skips the ids that no store has reported yet.
 //
 // A new peer must differ from the peers of its region, whose report precedes every operator. A new

@@ -55,6 +55,9 @@ const (
 	// RecoveriesPath holds the times at which keyspaces of etcd's API may have lost writes.
 	RecoveriesPath = root + "recoveries"
 
+	// LostPath holds the members without which the schedulers were recovered.
+	LostPath = root + "lost"
+
 	// SettingsPath holds the settings that administrators have changed while the cluster ran.
 	SettingsPath = root + "settings"
 

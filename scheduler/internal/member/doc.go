@@ -10,6 +10,7 @@
 // running cluster (join.go), or asks the others of initial-cluster (founders.go) whether it must
 // create their cluster or join it (founding.go). A member with a new peer URL has it recorded before
 // it serves (move.go). A member that cannot be in its cluster ends with [*Excluded].
+// One that has lost all others can continue alone (survivor.go).
 //
 // The data directory belongs to one process (datadir.go). An interrupted first start is undone at
 // the next one (first_start.go).

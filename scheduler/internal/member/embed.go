@@ -60,6 +60,7 @@ func (m *Member) startEtcd(c *Config) (e *localEtcd, err error) {
 		return nil, err
 	}
 	cfg.UnsafeNoFsync = m.options.NoSync
+	cfg.ForceNewCluster = m.options.Recovery != nil && dir.hasData()
 	peers, err := takePeerPort(c, cfg, log)
 	if err != nil {
 		return nil, err

@@ -47,7 +47,7 @@ func (m *Member) openWaitingPort() (*waitingPort, error) {
 		return nil, err
 	}
 	p := &waitingPort{called: env.NewEvent(m.env), intent: m.intent(), founders: m.config.InitialCluster}
-	p.Port = probe.NewPort(l, m.config.guardPeerPort(p))
+	p.Port = probe.NewPort(l, m.config.guardPeerPort(m.withSurvivorRoute(nil, p)))
 	m.options.Go(func() { _ = p.Serve() }) // etcd reports a port that does not work
 	return p, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -30,6 +31,9 @@ type Options struct {
 
 	// Guard, if set, wraps the handler of the peer port.
 	Guard func(http.Handler) http.Handler
+
+	// Recovery, if set, makes this member the only one of its cluster.
+	Recovery *survivor.Request
 
 	// Go runs a task in the background. The caller waits for all tasks before it calls Close.
 	Go func(task func())
@@ -71,6 +75,12 @@ func New(ctx context.Context, o Options) *Member {
 // does so in the background.
 func (m *Member) Start() error {
 	if err := m.dir.removeUnusedEtcd(); err != nil {
+		return err
+	}
+	if removed, _ := m.dir.Has(removedFile); removed {
+		return m.removed()
+	}
+	if err := m.beginRecovery(); err != nil {
 		return err
 	}
 	if err := m.openPeerClient(); err != nil {
@@ -145,8 +155,9 @@ func (m *Member) watchEtcd() error {
 	case err := <-e.Err():
 		return errors.Wrap(err, "etcd failed")
 	case <-e.Server.StopNotify(): // it has no other reason to stop by itself
+		err := m.MarkRemoved()
 		_ = m.env.Sleep(m.ctx, time.Second) // the response to the removal may pass through this member
-		return m.removed()
+		return err
 	case <-m.ctx.Done():
 		return nil
 	}

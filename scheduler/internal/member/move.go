@@ -196,10 +196,10 @@ func (m mover) setPeerURL(ctx context.Context, x *membership.Member, url string)
 	return nil
 }
 
-// routes adds whoRoute and moveRoute to etcd's handler of the peer port.
+// routes adds whoRoute, moveRoute and survivor.Route to etcd's handler of the peer port.
 func (m mover) routes(etcd http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", etcd)
+	mux.Handle("/", m.withSurvivorRoute(m.local, etcd))
 	mux.HandleFunc("GET "+whoRoute, func(w http.ResponseWriter, _ *http.Request) { replyJSON(w, http.StatusOK, m.self()) })
 	mux.HandleFunc("POST "+moveRoute, func(w http.ResponseWriter, r *http.Request) {
 		var asking whereabouts

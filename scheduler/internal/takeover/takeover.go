@@ -45,6 +45,7 @@ type record struct {
 	Revision uint64     `json:"revision,omitempty"`
 	Copy     *decisions `json:"copy,omitempty"` // the newest that a store has offered
 	Adopted  bool       `json:"adopted,omitempty"`
+	Survival *survival  `json:"survival,omitempty"` // nil if the database is new
 }
 
 // Options connects the package to one term.
@@ -78,6 +79,7 @@ type Takeover struct {
 	record  record
 	covered time.Time // since when the regions have covered all keys
 	asks    bool      // only an administrator can confirm the settings
+	heard   []uint64  // the stores that have registered again with a surviving member
 }
 
 // Open loads the record, and restricts the term if there is one.
@@ -128,7 +130,7 @@ func (o *Takeover) Receive(ctx context.Context, s *metapb.Store) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.Unconfirmed() != "" && !o.record.Adopted && offered.Revision > o.record.Revision {
-		next := record{Revision: offered.Revision}
+		next := record{Revision: offered.Revision, Survival: o.record.Survival}
 		if err := json.Unmarshal(offered.Body, &next.Copy); err != nil || next.Copy == nil || next.Copy.Changes == nil || next.Revision > maxRevision {
 			o.Logger.Warn("a store's copy of the settings is not valid, and is ignored", "store", s.Id, "err", err)
 		} else if err := o.write(ctx, next); err != nil {
@@ -139,6 +141,12 @@ func (o *Takeover) Receive(ctx context.Context, s *metapb.Store) error {
 	if o.record.Copy != nil && s.StartTimestamp != 0 && !o.Cluster.Registered(s.Id) {
 		if had := o.record.Copy.Labels[s.Id]; had.Started == s.StartTimestamp {
 			s.Labels = had.Labels
+		}
+	}
+	if known, err := o.Cluster.Store(s.Id); err == nil && o.unheard(known) {
+		o.heard = append(o.heard, s.Id)
+		if known.Meta.StartTimestamp == s.StartTimestamp {
+			s.Labels = known.Meta.Labels
 		}
 	}
 	return nil
@@ -189,6 +197,9 @@ func (o *Takeover) advance(ctx context.Context) error {
 		return nil
 	}
 	why := noCopy
+	if o.record.Survival != nil {
+		why = "" // its own settings are the newest
+	}
 	if o.record.Copy != nil {
 		if err := o.adopt(ctx); err != nil {
 			return err
@@ -218,7 +229,7 @@ func (o *Takeover) awaits() string {
 		}
 		o.covered = o.Clock.Now()
 	}
-	missing := slices.ContainsFunc(o.Cluster.Stores(), func(s *cluster.Store) bool { return !s.Registered() && !s.Removed() })
+	missing := slices.ContainsFunc(o.Cluster.Stores(), func(s *cluster.Store) bool { return !s.Registered() && !s.Removed() || o.unheard(s) })
 	if missing && o.Clock.Now().Sub(o.covered).Abs() < cluster.DisconnectedAfter {
 		return awaitsStores
 	}
@@ -242,7 +253,15 @@ func (o *Takeover) adopt(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+	outdated, err := o.ownAreOutdated(ctx)
+	if err != nil {
+		return err
+	}
 	if err := o.Coordinator.Change(ctx, func(c *settings.Changes) error {
+		if outdated {
+			none, _ := settings.Decode(nil) // cannot fail
+			*c = *none
+		}
 		c.Restore(lost.Changes)
 		return nil
 	}); err != nil {

@@ -22,16 +22,16 @@ func Recover(con *command.Console) (*cobra.Command, *command.Format) {
 	f := &clusterFlags{}
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Recover regions that have lost their quorum",
-		Long: `Restore service after regions have lost a majority of their replicas. PD calls this unsafe
+		Short: "Recover from lost hosts, schedulers or stores",
+		Long: `Restore service after the regions or the schedulers have lost their majority. PD calls this unsafe
 recovery, because recent writes may be lost.
 
-Read docs/repair/lost-store.md#recover-from-a-lost-majority first.`,
+Read docs/repair/lost-store.md first.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
-	c.AddCommand(recoverQuorum(con, f), recoverShow(con, f), recoverDiscard(con, f))
+	c.AddCommand(recoverHosts(con, f), recoverSchedulers(con, f), recoverQuorum(con, f), recoverShow(con, f), recoverDiscard(con, f))
 	return c, &f.Format
 }
 
@@ -216,6 +216,9 @@ func printRecovery(w io.Writer, keys command.RegionKeys, r *admin.Recovery) {
 		t.Render()
 	}
 	for _, p := range r.Plan.Regions {
+		if p.Leader.IsLearner {
+			fmt.Fprintf(w, "region %d: only learners are left, which may lag far behind; the one on store %d becomes a voter\n", p.ID, p.Leader.StoreID)
+		}
 		if p.Ahead != 0 {
 			fmt.Fprintf(w, "region %d: the learner on store %d has log entries that the region will lose; if they were committed, the store keeps its replica until you decide (flotilla recover discard --store %d)\n",
 				p.ID, p.Ahead, p.Ahead)

@@ -46,6 +46,11 @@ type Cluster struct {
 // defaultTimeout is the time-out of the commands that do not wait for long operations.
 const defaultTimeout = 10 * time.Second
 
+// ClusterAt returns the connection of a command that does not take it from flags.
+func ClusterAt(scheduler string, tls security.TLS) *Cluster {
+	return &Cluster{Scheduler: scheduler, Timeout: defaultTimeout, tls: tls}
+}
+
 // WaitLong raises the time-out unless the user has set one. Reaching the scheduler keeps the default.
 func (f *Cluster) WaitLong(c *cobra.Command, timeout time.Duration) {
 	if !c.Flags().Changed("timeout") {

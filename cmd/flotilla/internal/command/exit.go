@@ -72,10 +72,17 @@ func Advice(err error) string {
 			return "ask an administrator to check your rights with flotilla access show"
 		}
 	case *scheduler.Unavailable:
-		return fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another, as does --client-dir or FLOTILLA_CLIENT_DIR", strings.Join(source.Endpoints, ","))
+		advice := fmt.Sprintf("is a scheduler running at %s? --scheduler or FLOTILLA_SCHEDULER names another, as does --client-dir or FLOTILLA_CLIENT_DIR", strings.Join(source.Endpoints, ","))
+		if len(source.Endpoints) >= 3 {
+			advice += "; " + ifHostsAreLost
+		}
+		return advice
 	}
 	return adviceByCode[entry.Code]
 }
+
+// ifHostsAreLost ends the advice for a cluster without a leading scheduler.
+const ifHostsAreLost = "if two of three hosts are lost for good, run flotilla recover hosts on the third"
 
 // adviceFor is [Advice], improved by what is known about the cause and the command.
 func adviceFor(err error, command string) string {
@@ -89,7 +96,7 @@ func adviceFor(err error, command string) string {
 		return "flotilla status to see the full stores; then free space on their disks, delete data, or add a store"
 	case known && errcode.SaysNoLeader(err.Error()):
 		return "start the scheduler's members that are down: one answers, but a leader needs a majority of them, " +
-			"and a new cluster may need all"
+			"and a new cluster may need all; " + ifHostsAreLost
 	case errors.As(err, &better):
 		return better.try
 	case errors.Is(err, client.ErrPermissionDenied):

@@ -2,11 +2,13 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -38,13 +40,33 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 			if err != nil {
 				return err
 			}
-			return log.logExit(runRole(schedulerDrain, log.reopen, func(ctx context.Context) (role, error) {
-				return server.Start(ctx, server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, Release: b.Release, Places: flags.places})
-			}))
+			o := server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, Release: b.Release, Places: flags.places}
+			return log.logExit(runScheduler(o, log.reopen))
 		},
 	}
 	flags.add(c, schedulerKeys)
 	return c
+}
+
+// runScheduler is like runRole, and starts the scheduler again when a recovery asks for that.
+func runScheduler(o server.Options, reopen func()) error {
+	var recovery *survivor.Request
+	for {
+		var running *server.Server
+		err := runRole(schedulerDrain, reopen, func(ctx context.Context) (_ role, err error) {
+			running, err = server.Start(survivor.With(ctx, recovery), o)
+			return running, err
+		})
+		restart, asked := errors.AsType[*survivor.Restart](err)
+		if !asked {
+			return err
+		}
+
+		limited, cancel := context.WithTimeout(context.Background(), schedulerDrain)
+		_ = running.Close(limited) // it releases the ports and the directory even if calls were cut off
+		cancel()
+		recovery = &restart.Request
+	}
 }
 
 // schedulerKeys gives the key and the usage of each flag.
