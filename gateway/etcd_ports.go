@@ -86,7 +86,7 @@ func (p *clusterPorts) follow(server *etcdapi.Server, c *keyspace.Catalog) {
 			failures[name] = strings.ToValidUTF8(text[:min(len(text), linkcheck.MaxErrorBytes)], "")
 		}
 	}
-	p.publish(failures)
+	p.publish(failures, server.StoppedKeyspaces())
 }
 
 // add opens one port. REQUIRES: p.mu.
@@ -115,7 +115,7 @@ func (p *clusterPorts) add(server *etcdapi.Server, name string, number int) erro
 }
 
 // publish logs new failures, and replaces the state if it has changed. REQUIRES: p.mu.
-func (p *clusterPorts) publish(failures map[string]string) {
+func (p *clusterPorts) publish(failures map[string]string, stopped []string) {
 	last := p.state.Load()
 	for name, text := range failures {
 		if text != last.ClusterPorts[name] {
@@ -123,11 +123,11 @@ func (p *clusterPorts) publish(failures map[string]string) {
 		}
 	}
 
-	next := &scheduler.EtcdState{Addrs: maps.Clone(p.configured), ClusterPorts: failures, PortOffset: last.PortOffset}
+	next := &scheduler.EtcdState{Addrs: maps.Clone(p.configured), ClusterPorts: failures, PortOffset: last.PortOffset, Stopped: stopped}
 	for name, port := range p.open {
 		next.Addrs[name], next.ClusterPorts[name] = port.Advertised, ""
 	}
-	if !maps.Equal(next.Addrs, last.Addrs) || !maps.Equal(next.ClusterPorts, last.ClusterPorts) {
+	if !maps.Equal(next.Addrs, last.Addrs) || !maps.Equal(next.ClusterPorts, last.ClusterPorts) || !slices.Equal(stopped, last.Stopped) {
 		p.state.Store(next)
 	}
 }

@@ -52,6 +52,12 @@ func (h history) endedBy(recovery client.Timestamp) bool {
 	return recovery != 0 && (h.id < recovery || h.firstEvent == 0)
 }
 
+// Stopped reports whether the Store serves nothing until its keyspace is restored or rebuilt.
+func (s *Store) Stopped() bool {
+	err := s.Head().Err
+	return errors.Is(err, errWentBack) || errors.Is(err, errCopied) || errors.Is(err, errDamaged)
+}
+
 // AwaitsRebuild reports whether gateways do not serve a keyspace since a recovery at a time.
 func AwaitsRebuild(ctx context.Context, kv *client.Client, recovery client.Timestamp) (bool, error) {
 	tx, err := kv.Begin(ctx)

@@ -50,8 +50,10 @@ type ReportLinksRequest struct {
 	// cannot be opened. The gateway adds the offset to each of these ports.
 	ClusterPorts   map[string]string `protobuf:"bytes,20,rep,name=cluster_ports,json=clusterPorts,proto3" json:"cluster_ports,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	EtcdPortOffset int32             `protobuf:"varint,21,opt,name=etcd_port_offset,json=etcdPortOffset,proto3" json:"etcd_port_offset,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The keyspaces that a gateway does not serve until they are restored or rebuilt.
+	StoppedKeyspaces []string `protobuf:"bytes,50,rep,name=stopped_keyspaces,json=stoppedKeyspaces,proto3" json:"stopped_keyspaces,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ReportLinksRequest) Reset() {
@@ -194,6 +196,13 @@ func (x *ReportLinksRequest) GetEtcdPortOffset() int32 {
 		return x.EtcdPortOffset
 	}
 	return 0
+}
+
+func (x *ReportLinksRequest) GetStoppedKeyspaces() []string {
+	if x != nil {
+		return x.StoppedKeyspaces
+	}
+	return nil
 }
 
 type ReportLinksResponse struct {
@@ -512,7 +521,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xf7\x05\n" +
+	"pdpb.proto\"\xa4\x06\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -533,7 +542,8 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\vetcd_format\x18\t \x01(\x04R\n" +
 	"etcdFormat\x12S\n" +
 	"\rcluster_ports\x18\x14 \x03(\v2..flotilla.ReportLinksRequest.ClusterPortsEntryR\fclusterPorts\x12(\n" +
-	"\x10etcd_port_offset\x18\x15 \x01(\x05R\x0eetcdPortOffset\x1a7\n" +
+	"\x10etcd_port_offset\x18\x15 \x01(\x05R\x0eetcdPortOffset\x12+\n" +
+	"\x11stopped_keyspaces\x182 \x03(\tR\x10stoppedKeyspaces\x1a7\n" +
 	"\tEtcdEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +

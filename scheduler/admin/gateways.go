@@ -30,6 +30,9 @@ type Gateway struct {
 	ClusterPorts   map[string]string `json:"cluster_ports,omitempty"`
 	EtcdPortOffset int               `json:"etcd_port_offset,omitempty"`
 
+	// StoppedKeyspaces are those that it does not serve until they are restored or rebuilt.
+	StoppedKeyspaces []string `json:"stopped_keyspaces,omitempty"`
+
 	// EtcdFormat is the newest format of such keyspaces that it reads, or 0 for release 0.4.0.
 	EtcdFormat uint64 `json:"etcd_format,omitempty"`
 }

@@ -45,6 +45,8 @@ type EtcdState struct {
 	// or says why the port cannot be opened.
 	ClusterPorts map[string]string
 	PortOffset   int // added to each of those ports
+
+	Stopped []string // the keyspaces that must be restored or rebuilt
 }
 
 // ReportLinks checks the links of a store or a gateway to all schedulers, and tells the leader
@@ -63,6 +65,7 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 		if from.EtcdState != nil {
 			sent = from.EtcdState()
 			from.Etcd, r.ClusterPorts, r.EtcdPortOffset = sent.Addrs, sent.ClusterPorts, int32(sent.PortOffset)
+			r.StoppedKeyspaces = sent.Stopped
 		}
 		if from.Gateway != "" { // a store says all this in its registration and its heartbeats
 			own, authority := expiresSoon(c.o.Env.Now())

@@ -152,6 +152,7 @@ func TestOneHostSurvivesAndGetsTwoNewOnes(t *testing.T) {
 	h.expect(6, "run the command again", "recover", "hosts", folder, "--yes", "--timeout", "10s")
 	h.expect(4, folder+" --rebuild-etcd", "recover", "hosts", folder, "--yes")
 	h.expect(0, "paid", "kv", "get", "order/1", "--client-dir", h.Path("shop"))
+	h.await("admin", "flotilla keyspace restart-history kube", "status")
 	h.expect(0, `"rebuilt_etcd_keyspaces":["kube"]`, "recover", "hosts", folder, "--rebuild-etcd", "-o", "json")
 	h.expect(0, "0 regions recovered", "recover", "hosts", folder)
 
@@ -181,6 +182,8 @@ func TestOneHostSurvivesAndGetsTwoNewOnes(t *testing.T) {
 	h.await("admin", "survives the loss of 1 store or 1 scheduler", "status", "--check")
 	h.await("shop", "paid", "kv", "get", "order/1")
 
+	out, _ = h.run("status", "--client-dir", h.Path("admin"))
+	require.NotContains(t, out, "restart-history")
 	out, _ = h.run("store", "list", "--client-dir", h.Path("admin"))
 	require.Regexp(t, `(?m)^ *\d{13} `, out, "new ids must skip those that only the lost schedulers knew")
 }

@@ -160,6 +160,16 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 	return &binding{bindingKey: key, store: store, retire: func() { time.AfterFunc(retireDelay, end) }}, nil
 }
 
+// StoppedKeyspaces returns the keyspaces that are not served until they are restored or rebuilt.
+func (s *Server) StoppedKeyspaces() (names []string) {
+	for _, e := range s.endpoints() {
+		if b := e.view.Load().binding; b != nil && b.store.Stopped() {
+			names = append(names, e.Keyspace)
+		}
+	}
+	return names
+}
+
 // cacheShare returns the bytes that each endpoint may cache. REQUIRES: there is an endpoint.
 func (s *Server) cacheShare() int { return s.o.CacheBytes / len(s.endpoints()) }
 

@@ -8,6 +8,7 @@ type EtcdKeyspace struct {
 	Port     int      // on which all gateways should listen, or 0
 	Addrs    []string // at which running gateways serve it
 	Unopened []admin.UnopenedPort
+	Stopped  bool // until it is restored or rebuilt
 }
 
 // etcdKeyspaces observes the ports that gateways lack, and the keyspaces that none of them serves.
@@ -18,6 +19,10 @@ func (o *observer) etcdKeyspaces() {
 		}
 
 		switch subject := (admin.Subject{Kind: admin.SubjectKeyspace, ID: k.Name}); {
+		case k.Stopped:
+			o.add(etcdUnserved, subject, "flotilla keyspace restart-history "+k.Name,
+				"gateways have stopped serving keyspace %s, which is damaged or may have lost writes; "+
+					"unless a restore is in progress, restore or rebuild it", k.Name)
 		case len(k.Addrs) > 0:
 		case k.Port != 0:
 			o.add(etcdUnserved, subject, "flotilla app list",

@@ -35,6 +35,7 @@ type gatewayReport struct {
 	etcdFormat uint64
 
 	clusterPorts map[string]string
+	stopped      []string
 	portOffset   int
 }
 
@@ -54,6 +55,7 @@ func (in *Inspector) Gateways() *admin.Gateways {
 		shown := admin.Gateway{Address: address, AgeSeconds: age.Seconds(), Silent: age > gatewaySilentAfter}
 		shown.Etcd, shown.EtcdFormat = report.etcd, report.etcdFormat
 		shown.ClusterPorts, shown.EtcdPortOffset = report.clusterPorts, report.portOffset
+		shown.StoppedKeyspaces = report.stopped
 		for _, l := range report.broken {
 			shown.Unreachable = append(shown.Unreachable, l.To)
 		}
