@@ -31,7 +31,7 @@ var Etcd = []Mutant{
 	{"loss-unnoticed", "a round continues a journal that has gone back", "internal/etcdstore/round.go",
 		"if !confirmed && (", "if false && !confirmed && ("},
 	{"recovery-ignored", "a history continues after a recovery", "internal/etcdstore/loss.go",
-		"h.id < at || ", ""},
+		"h.id < recovery || ", ""},
 	{"revokes-unbound", "a revocation deletes a key that has no lease", "internal/etcdstore/revoke.go",
 		"kv.Lease == id", "kv != nil"},
 	{"rebuild-revives", "a rebuild brings back a key whose deletion is folded", "internal/etcdstore/survey_journal.go",

@@ -223,7 +223,10 @@ func (h *survivingHost) checkSilent(ctx context.Context, addrs []string, advice 
 
 // dialEach returns the error of a connection to each address.
 func dialEach(ctx context.Context, addrs []string) []error {
-	dialer := net.Dialer{Timeout: lostServerTimeout, Resolver: network.Resolver()}
+	ctx, cancel := context.WithTimeout(ctx, lostServerTimeout)
+	defer cancel()
+
+	dialer := network.HTTPClient(nil).Transport.(*http.Transport) // it connects as the servers do
 	errs := make([]error, len(addrs))
 
 	var dials sync.WaitGroup
