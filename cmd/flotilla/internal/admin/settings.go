@@ -25,7 +25,7 @@ func Config(con *command.Console) *cobra.Command {
 		Short: "Show and change the settings of the cluster",
 		Long: `Show and change the settings of the whole cluster, without a restart.
 
-A change is stored in the cluster, also for servers that join later. It overrides their configuration
+A change is stored in the cluster, also for later servers. It overrides their configuration
 files, environment variables and flags until you reset it. See docs/run/settings.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
