@@ -238,7 +238,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	full := r.backup
 	if r.at == r.backup.Timestamp {
 		r.layers = 0
-	} else if err := r.addLayers(ctx, changes); err != nil {
+	} else if err := r.addLayers(ctx, changes, r.checkEarly); err != nil {
 		return err
 	}
 	if err := r.selectKeys(); err != nil {

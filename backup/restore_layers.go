@@ -18,8 +18,11 @@ import (
 // sortBytes is the memory in which a restore sorts changes.
 var sortBytes = 32 << 20
 
+// selector returns the areas whose changes are needed. It runs once r.backup has the catalog of r.at.
+type selector func(ctx context.Context, full *reader, last *layer.Manifest) (area.List, error)
+
 // addLayers replaces r.backup with the backup that Create would have made at r.at.
-func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) error {
+func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder, selectAreas selector) error {
 	full, chain := r.backup, r.backup.chain(r.backup.manifest, r.backup.identities)
 	path, err := chain.PathTo(ctx, r.at, r.layers)
 	if err != nil {
@@ -37,7 +40,7 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder) e
 	}
 	r.backup.Features = path.Last.Features
 
-	selected, err := r.checkEarly(ctx, full, path.Last)
+	selected, err := selectAreas(ctx, full, path.Last)
 	if err != nil {
 		return err
 	}

@@ -78,5 +78,6 @@
 // [Create], [BeginImport] and [Restart] each begin a history, in which revisions only grow. A
 // restored keyspace has lost the revisions that followed its backup, and clients may have seen them.
 // So a Store does not serve rows that were copied until Restart has skipped those revisions. The same
-// holds for a keyspace that has lost writes (loss.go). [Rebuild] also repairs its rows.
+// holds for a keyspace that has lost writes (loss.go). [Rebuild] also repairs its rows, and an
+// [Undo] replaces its keys with earlier ones.
 package etcdstore

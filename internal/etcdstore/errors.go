@@ -36,6 +36,8 @@ var (
 		"the keyspace is not set up for etcd's API: wait for its restore, or run flotilla keyspace create --etcd"}
 	errImporting error = &failure{codes.Unavailable,
 		"an import into the keyspace has not finished: wait for it, or run it again"}
+	errUndoing error = &failure{codes.Unavailable,
+		"flotilla undo has not finished in the keyspace: wait for it, run it again, or run it with --abandon"}
 	errCopied error = &failure{codes.Unavailable, "the keyspace was restored or copied, or has lost writes, " +
 		"so its revisions could repeat: unless a restore is in progress, run flotilla keyspace restart-history"}
 	errWentBack error = &failure{codes.Unavailable, "the keyspace may have lost writes, so its revisions could repeat: " +
@@ -49,8 +51,11 @@ var (
 	errInUse error = &failure{codes.FailedPrecondition, "the keyspace has revisions or leases of its own: " +
 		"import into a new keyspace, or first delete this one and its keys with flotilla keyspace drop NAME --now"}
 	errOtherHistory error = &failure{codes.FailedPrecondition,
-		"another import or a restore has replaced the history of the keyspace: run one at a time"}
-	errClocksDiffer error = &failure{codes.FailedPrecondition, "this machine's clock and the scheduler's timestamps " +
+		"another import, restore or undo has replaced the history of the keyspace: run one at a time"}
+	errPreviewCompacted error = &failure{codes.FailedPrecondition,
+		"the revisions since the preview are compacted, so it is unknown which keys clients have written"}
+	errTooManyWrites error = &failure{codes.FailedPrecondition, "clients have written too many keys since the preview"}
+	errClocksDiffer  error = &failure{codes.FailedPrecondition, "this machine's clock and the scheduler's timestamps " +
 		"differ by over a minute, so revisions could repeat: correct the clock, or restore into another cluster"}
 	errClockBehind error = &failure{codes.FailedPrecondition,
 		"the clocks are behind the keyspace's last write, so revisions could repeat: correct the clocks"}

@@ -13,7 +13,7 @@ const (
 	emptyRevision  = 1 // of a keyspace that has never had a key
 	neverCompacted = -1
 
-	// unfinished is the firstEvent of a history whose import has not finished.
+	// unfinished is the firstEvent of a history whose import or undo has not finished.
 	unfinished = -1
 
 	maxClockDifference = time.Minute
@@ -29,15 +29,42 @@ type history struct {
 	// origin is a time in Unix microseconds. No copy of the keyspace has ever had a revision above the
 	// number of microseconds since then, because no journal takes a million revisions in a second.
 	origin int64
+
+	// These are zero unless an Undo has begun the history.
+	undo       int64            // its id
+	lastServed client.Timestamp // the snapshot of the keyspace from before the Undo
 }
 
-func (h history) encode() []byte { return rowValue(nil, int64(h.id), h.firstEvent, h.origin) }
+func (h history) encode() []byte {
+	if h.undo != 0 {
+		return rowValue(nil, int64(h.id), h.firstEvent, h.origin, h.undo, int64(h.lastServed))
+	}
+	return rowValue(nil, int64(h.id), h.firstEvent, h.origin)
+}
 
 func decodeHistory(value []byte) (h history, err error) {
-	var id int64
-	_, err = parseRowValue(value, &id, &h.firstEvent, &h.origin)
-	h.id = client.Timestamp(id)
+	var id, lastServed int64
+	rest, err := parseRowValue(value, &id, &h.firstEvent, &h.origin)
+	if len(rest) > 0 {
+		_, err = parseNumbers(rest, []*int64{&h.undo, &lastServed})
+	}
+	h.id, h.lastServed = client.Timestamp(id), client.Timestamp(lastServed)
 	return h, err
+}
+
+func (h history) isUndoing() bool { return h.firstEvent == unfinished && h.undo != 0 }
+
+// unfinishedError says what an unfinished history is waiting for.
+func (h history) unfinishedError() error {
+	if h.isUndoing() {
+		return errUndoing
+	}
+	return errImporting
+}
+
+// revisionSince returns the first revision of a history that tx begins with an earlier origin.
+func revisionSince(tx *client.Tx, origin int64) int64 {
+	return max(time.Now().UnixMicro(), tx.StartTS().Time().UnixMicro()) - origin
 }
 
 // originOf returns the origin of a history that begins now at a revision. An early origin is safe.
@@ -45,10 +72,10 @@ func originOf(tx *client.Tx, revision int64) int64 {
 	return min(time.Now().UnixMicro(), tx.StartTS().Time().UnixMicro()) - revision
 }
 
-// checkServable returns an error if the history's import has not finished, or its rows are a copy.
+// checkServable returns an error if the history is unfinished, or its rows are a copy.
 func (h history) checkServable(ctx context.Context, kv *client.Client) error {
 	if h.firstEvent == unfinished {
-		return errImporting
+		return h.unfinishedError()
 	}
 
 	// Each rejected write of the row may have left the record of a rollback.
@@ -174,13 +201,13 @@ func Restart(ctx context.Context, kv *client.Client) (revision int64, err error)
 
 	err = updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
 		origin := st.base.history.origin
-		revision = max(time.Now().UnixMicro(), tx.StartTS().Time().UnixMicro()) - origin
+		revision = revisionSince(tx, origin)
 
 		switch {
 		case st.revision == 0:
 			return errNoHistory
 		case st.base.history.firstEvent == unfinished:
-			return errImporting
+			return st.base.history.unfinishedError()
 		case revision <= st.revision+1:
 			return errClockBehind
 		}

@@ -32,6 +32,9 @@ type Import struct {
 func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
 	i := &Import{kv: kv, began: time.Now(), leases: make(map[int64]bool), newest: emptyRevision}
 	err := updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
+		if st.base.history.isUndoing() {
+			return errUndoing
+		}
 		if st.revision != 0 && st.base.history.firstEvent != unfinished {
 			if err := checkUnused(ctx, kv, st); err != nil {
 				return err

@@ -77,7 +77,7 @@ func AwaitsRebuild(ctx context.Context, kv *client.Client, recovery client.Times
 	switch err := h.checkServable(ctx, kv); {
 	case errors.Is(err, errCopied): // as after an interrupted rebuild
 		return true, nil
-	case errors.Is(err, errImporting):
+	case errors.Is(err, errImporting), errors.Is(err, errUndoing):
 		return false, nil
 	default:
 		return false, err

@@ -73,9 +73,9 @@ func IsUsed(err error) bool { return errors.Is(err, errInUse) || errors.Is(err, 
 // IsRoot reports whether a key is that of the row without which Restart fails. A copy writes it last.
 func IsRoot(key []byte) bool { return len(key) == 1 && key[0] == etcdrow.History }
 
-// IsIncomplete reports whether Restart has failed because the creation, the import or the restore
-// of the keyspace has not finished.
+// IsIncomplete reports whether Restart has failed because the creation, the import, the restore
+// or an undo of the keyspace has not finished.
 func IsIncomplete(err error) bool {
-	return errors.Is(err, errNoHistory) || errors.Is(err, errImporting) ||
+	return errors.Is(err, errNoHistory) || errors.Is(err, errImporting) || errors.Is(err, errUndoing) ||
 		errors.Is(err, errRestoring) || errors.Is(err, errForeignKeys)
 }

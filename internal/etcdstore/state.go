@@ -30,16 +30,23 @@ func readCheckpoint(ctx context.Context, tx *client.Tx) (checkpoint, error) {
 	if err != nil {
 		return c, err
 	}
-	if values[0] == nil {
-		return c, errNoHistory
+
+	c.storedTerm = decodeTerm(values[2])
+	err = c.decode(values[0], values[1])
+	return c, err
+}
+
+// decode takes the values of the rows of the history and of the folded position.
+func (c *checkpoint) decode(root, fold []byte) (err error) {
+	if root == nil {
+		return errNoHistory
 	}
 
-	if c.history, err = decodeHistory(values[0]); err != nil {
-		return c, err
+	if c.history, err = decodeHistory(root); err != nil {
+		return err
 	}
-	c.storedTerm = decodeTerm(values[2])
-	_, err = parseMarkedValue(values[1], &c.upgraded, &c.folded.revision, &c.folded.index, &c.compacted)
-	return c, err
+	_, err = parseMarkedValue(fold, &c.upgraded, &c.folded.revision, &c.folded.index, &c.compacted)
+	return err
 }
 
 // putFolded records that the rows contain all entries up to and including e.
@@ -67,14 +74,18 @@ type state struct {
 	pending   *entry // the entry of a batch, which is not in entries yet
 }
 
-// loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
-func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, error) {
-	st := &state{
+// newState returns the state at the folded position.
+func newState(base checkpoint) *state {
+	return &state{
 		position: base.folded, compacted: base.compacted, upgraded: base.upgraded, storedTerm: base.storedTerm,
 		base: base, cache: newRowCache(base),
 		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
 	}
+}
 
+// loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
+func loadState(ctx context.Context, tx *client.Tx, base checkpoint) (*state, error) {
+	st := newState(base)
 	journal := journalReader{tx: tx}
 	for e, err := range journal.entries(ctx, base.folded) {
 		if err != nil {

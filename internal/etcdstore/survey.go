@@ -84,7 +84,7 @@ func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
 	case root == nil && IsPlaceholder(rowKey(etcdrow.Fold), fold):
 		return errRestoring
 	case err == nil && h.firstEvent == unfinished:
-		return errImporting
+		return h.unfinishedError()
 	case err == nil:
 		s.history = h
 	case o.Force, o.Recovered && root == nil:

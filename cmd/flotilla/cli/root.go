@@ -59,7 +59,7 @@ To see a cluster at work, run flotilla demo --txn. The manual begins at docs/REA
 	addGroup(root, "setup", "Set up a production cluster:", setup.Init(con), setup.App(con))
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
-		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con),
+		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con), backups.Undo(con),
 		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), admin.Slow(con), plans.Command(con), admin.Transfers(con),
 		admin.Host(con), admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,

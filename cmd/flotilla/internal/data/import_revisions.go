@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -36,14 +38,15 @@ type etcdMove struct {
 	progress *command.Progress
 
 	copiedLeases map[int64]bool
-	lastRevision int64 // the revision after which the keyspace continues
+	keysOfLeases map[int64]int // counts the copied keys; 0 stands for no lease
+	lastRevision int64         // the revision after which the keyspace continues
 	result       movedJSON
 }
 
 func (im *importer) moveEtcd(ctx context.Context, source *etcdsource.Reader) error {
 	defer command.LimitMemory(0)()
 
-	m := &etcdMove{importer: im, source: source, copiedLeases: make(map[int64]bool)}
+	m := &etcdMove{importer: im, source: source, copiedLeases: make(map[int64]bool), keysOfLeases: make(map[int64]int)}
 	m.result.Revision = source.Revision
 	if err := m.run(ctx); err != nil {
 		return err
@@ -165,6 +168,7 @@ func (m *etcdMove) copyKeys(ctx context.Context) error {
 		}
 
 		m.result.Rows++
+		m.keysOfLeases[kv.Lease]++
 		read += uint64(bytes)
 		m.progress.Set("reading etcd", m.result.Rows, read, 0)
 	}
@@ -182,8 +186,7 @@ func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
 	return m.target.AddKey(ctx, kv)
 }
 
-// checkSource sets m.lastRevision. It only warns of changes, because expiring leases change even an etcd
-// without clients.
+// checkSource sets m.lastRevision. Without --strict, it only warns of changes.
 func (m *etcdMove) checkSource(ctx context.Context) error {
 	present, err := m.source.PresentRevision(ctx)
 	if err != nil {
@@ -192,13 +195,51 @@ func (m *etcdMove) checkSource(ctx context.Context) error {
 
 	m.lastRevision = present
 	m.result.Changed = present != m.source.Revision
-	if m.result.Changed && !m.dryRun {
-		m.lastRevision += revisionGap
+	if !m.result.Changed || m.dryRun {
+		return nil
+	}
+
+	if !m.strict {
 		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
-			"unless only leases have expired, stop etcd's clients and import again, "+
+			"unless only leases have expired, stop etcd's clients and import again with --strict, "+
 			"into a new keyspace or after flotilla keyspace drop %s --now",
 			m.source.Revision, present, m.Keyspace)
-		m.progress.Notef("the keyspace continues after revision %d, so that watchers read all keys again", m.lastRevision)
+	} else if err := m.requireOnlyExpiry(ctx, present); err != nil {
+		return err
+	}
+
+	m.lastRevision += revisionGap
+	m.progress.Notef("the keyspace continues after revision %d, so that watchers read all keys again", m.lastRevision)
+	return nil
+}
+
+var errEtcdWritten = command.Advise(command.NotMet("a client has changed etcd's keys during the import"),
+	"stop all of etcd's clients, and run the same command again")
+
+// requireOnlyExpiry fails unless etcd has the copied keys at a later revision, apart from those whose
+// leases have ended. That happens even in an etcd without clients.
+func (m *etcdMove) requireOnlyExpiry(ctx context.Context, revision int64) error {
+	later, deleted := m.source.At(revision), maps.Clone(m.keysOfLeases)
+	for {
+		kv, err := later.NextExact(ctx)
+		if err == io.EOF {
+			break
+		} else if err != nil {
+			return err
+		}
+
+		if kv.ModRevision > m.source.Revision {
+			return errEtcdWritten
+		}
+		deleted[kv.Lease]--
+	}
+
+	alive, err := m.source.Leases(ctx)
+	if err != nil {
+		return err
+	}
+	if deleted[0] > 0 || slices.ContainsFunc(alive, func(id int64) bool { return deleted[id] > 0 }) {
+		return errEtcdWritten
 	}
 	return nil
 }

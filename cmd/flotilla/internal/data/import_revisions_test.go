@@ -125,4 +125,15 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	upgraded, err := etcdstore.IsUpgraded(ctx, w.cluster.Keyspace("late"))
 	require.NoError(t, err)
 	require.True(t, upgraded, "the cluster is new")
+
+	// With --strict, a client's change fails the import, which can then be repeated without a drop.
+	const strict = "import --keep-revisions --strict --keyspace strict --from-etcd "
+	must(etcd.Put(ctx, "released", "", clientv3.WithLease(2)))
+	must(etcd.Put(ctx, "expires", "", clientv3.WithLease(3)))
+	for _, op := range []clientv3.Op{clientv3.OpPut("/app/1", ""), clientv3.OpDelete("/app/2"), clientv3.OpDelete("released")} {
+		changing = changingEtcd(t, server, func() { must(etcd.Do(ctx, op)) })
+		require.Contains(t, w.run(command.ExitPrecondition, strict+changing), "a client has changed etcd's keys")
+	}
+	changing = changingEtcd(t, server, func() { must(etcd.Revoke(ctx, 3)) })
+	require.Contains(t, w.run(0, strict+changing), "imported 50 keys")
 }

@@ -28,6 +28,7 @@ type importer struct {
 	etcd          etcdsource.Options
 	prefix        string
 	keepRevisions bool
+	strict        bool
 
 	dryRun, restart bool
 	stateDir        string
@@ -63,7 +64,7 @@ revisions and leases. Such an import starts over after an interruption. See docs
   flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run
   gzip -dc all.jsonl.gz | flotilla kv import -
   flotilla kv import --from-etcd 10.0.0.9:2379 --prefix /app/
-  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --keyspace kube`,
+  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --strict --keyspace kube`,
 	}
 	im := &importer{kvFlags: f, con: con, command: c}
 	im.addFlags(c.Flags())
@@ -99,6 +100,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.etcd.Endpoint, "from-etcd", "", "copy from the etcd member at host:port or https://host:port")
 	flags.StringVar(&im.prefix, "prefix", "", "copy only etcd's keys with this prefix")
 	flags.BoolVar(&im.keepRevisions, "keep-revisions", false, "keep revisions and leases, in a keyspace of etcd's API")
+	flags.BoolVar(&im.strict, "strict", false, "with --keep-revisions, fail if a client changes etcd's keys during the import")
 	flags.StringVar(&im.etcd.CAPath, "etcd-ca-path", "", "path of etcd's CA certificate in PEM format")
 	flags.StringVar(&im.etcd.CertPath, "etcd-cert-path", "", "path of the client certificate for etcd in PEM format")
 	flags.StringVar(&im.etcd.KeyPath, "etcd-key-path", "", "path of that certificate's private key in PEM format")
@@ -118,6 +120,8 @@ func (im *importer) checkArgs(args []string) (err error) {
 		return errors.New("give either FILE or --from-etcd; --prefix selects etcd's keys")
 	case !etcd && len(args) != 1:
 		return errors.New("give one FILE, - for standard input, or --from-etcd")
+	case im.strict && !im.keepRevisions:
+		return errors.New("--strict is only for --keep-revisions")
 	case im.keepRevisions && !etcd:
 		return errors.New("--keep-revisions is only for --from-etcd")
 	case im.keepRevisions && im.table.NoExpiry:

@@ -18,6 +18,11 @@ func (r *Reader) NextExact(ctx context.Context) (*mvccpb.KeyValue, error) {
 	return kv, nil
 }
 
+// At returns a reader of the same keys at another revision, for NextExact. It shares r's connection.
+func (r *Reader) At(revision int64) *Reader {
+	return &Reader{Revision: revision, conn: r.conn, cursor: newCursor(r.prefix), pageKeys: mostPageKeys}
+}
+
 // Leases returns the ids of all leases that exist now.
 func (r *Reader) Leases(ctx context.Context) (ids []int64, _ error) {
 	leases := etcdserverpb.NewLeaseClient(r.conn.ClientConn)

@@ -26,6 +26,7 @@ type Reader struct {
 	NoExpiry  bool // leases are ignored; set it before the first key is read
 
 	conn     *connection
+	prefix   []byte
 	first    []byte // a key that the user may read
 	cursor   cursor
 	pageKeys int64
@@ -40,7 +41,7 @@ func Open(ctx context.Context, o Options, prefix []byte) (*Reader, error) {
 		return nil, command.Usage(err)
 	}
 	r := &Reader{conn: conn, cursor: newCursor(prefix), pageKeys: mostPageKeys, leases: leases{conn: conn, ends: make(map[int64]int64)}}
-	r.first = r.cursor.from
+	r.prefix, r.first = prefix, r.cursor.from
 
 	first, err := r.fetch(ctx, 1)
 	if err != nil {

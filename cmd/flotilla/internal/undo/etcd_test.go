@@ -1,0 +1,117 @@
+package undo
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/flotillakv/flotilla/internal/etcdrow"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+)
+
+func TestLeasesReturnWithTheirKeys(t *testing.T) {
+	r := start(t, true)
+	must(etcdstore.Upgrade(r.ctx, r.KV))
+	lease := func(id int64, key string) {
+		must(r.store.LeaseGrant(r.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 6000}))
+		must(r.store.Put(r.ctx, &pb.PutRequest{Key: []byte(key), Lease: id}))
+	}
+	revoke := func(id int64) { must(r.store.LeaseRevoke(r.ctx, &pb.LeaseRevokeRequest{ID: id})) }
+
+	lease(1, "revoked")
+	lease(2, "moved")
+	lease(3, "revoked late")
+	r.mark()
+	revoke(1)
+	lease(4, "moved")
+	r.set(absent, "revoked late")
+
+	kept := must(r.undo(attempt{afterPreview: func() {
+		revoke(3)
+		lease(5, "late")
+	}}))
+	require.Equal(t, []string{"revoked late"}, kept)
+	require.Equal(t, map[string]string{"revoked": "", "moved": "", "late": ""}, must(r.read()))
+	r.requireIntact()
+
+	revoke(1)
+	revoke(4)
+	revoke(5)
+	require.Equal(t, map[string]string{"moved": ""}, must(r.read()))
+
+	watched := r.store.Head().Revision
+	r.o.NoExpiry = true
+	must(r.undo(attempt{}))
+	revoke(2)
+	require.Len(t, must(r.read()), 3)
+	r.requireIntact()
+
+	_, _, err := r.store.Events(r.ctx, watched+1)
+	require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
+}
+
+func TestUnfinishedUndoIsNeverServed(t *testing.T) {
+	r := start(t, true)
+	r.mark()
+	r.set("new", "a", "b", "c", "d", "e", "f", "g")
+	want := must(r.read())
+	require.Error(t, errorOf(r.undo(attempt{stopAt: 6})))
+
+	for _, err := range []error{
+		errorOf(r.read()), errorOf(etcdstore.Restart(r.ctx, r.KV)), errorOf(etcdstore.BeginImport(r.ctx, r.KV)),
+		errorOf(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{Force: true})),
+	} {
+		require.ErrorContains(t, err, "flotilla undo has not finished")
+	}
+
+	// Another machine can neither select the half state, nor does it need the first one's directory.
+	first := r.o
+	r.o.StateDir = t.TempDir()
+	r.mark()
+	require.ErrorContains(t, errorOf(r.undo(attempt{})), "incomplete or damaged at that time")
+	r.o = Options{Options: r.o.Options, Abandon: true}
+	must(r.undo(attempt{}))
+
+	r.o = first
+	require.ErrorContains(t, errorOf(r.undo(attempt{})), "the undo cannot continue")
+	require.Equal(t, want, must(r.read()))
+	r.requireIntact()
+}
+
+func TestFinishedUndoIsNotRepeated(t *testing.T) {
+	r := start(t, true)
+	r.mark()
+	r.set("wrong", "a")
+
+	// The process dies before it has cleared its journal.
+	j := must(Open(r.ctx, r.Cluster, r.o))
+	must(j.Preview(r.ctx, func(Action, []byte) {}))
+	require.NoError(t, j.record(r.ctx))
+	must(j.applyEtcd(r.ctx, nil))
+	j.Close(r.ctx)
+
+	r.set("later", "a")
+	must(r.undo(attempt{}))
+	require.Equal(t, map[string]string{"a": "later"}, must(r.read()))
+}
+
+func TestCompactionAfterThePreviewChangesNothing(t *testing.T) {
+	r := start(t, true)
+	r.mark()
+	r.set("wrong", "a")
+
+	_, err := r.undo(attempt{afterPreview: func() {
+		r.set("later", "a", "b", "c")
+		compacted := r.store.Head().Revision
+		must(r.store.Compact(r.ctx, &pb.CompactionRequest{Revision: compacted}))
+
+		end := binary.BigEndian.AppendUint64([]byte{etcdrow.Journal}, uint64(compacted-1))
+		wait.Until(t, "the entries are trimmed", func() bool { return must(r.IsEmpty(r.ctx, end[:1], end)) })
+	}})
+	require.ErrorContains(t, err, "the revisions since the preview are compacted")
+	require.Equal(t, "later", must(r.read())["a"])
+}

@@ -1,0 +1,113 @@
+package undo
+
+import (
+	"testing"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+func TestOnlyPutsAndDeletionsKeepAKey(t *testing.T) {
+	r := start(t, false)
+	r.set("old", "deleted", "locked", "same")
+	r.mark()
+	r.set(absent, "deleted")
+	r.set("wrong", "locked", "same")
+
+	kept := must(r.undo(attempt{afterPreview: func() {
+		r.set(absent, "deleted")
+		r.set("wrong", "same")
+		require.NoError(t, r.KV.Update(r.ctx, func(tx *client.Tx) error {
+			return errorOf(tx.BatchGetForUpdate(r.ctx, [][]byte{[]byte("locked"), []byte("same")}))
+		}))
+	}}))
+	require.Equal(t, []string{"deleted", "same"}, kept)
+	require.Equal(t, map[string]string{"locked": "old", "same": "wrong"}, must(r.read()))
+}
+
+func TestDeadlinesReturn(t *testing.T) {
+	r := start(t, false)
+	rows := func() (all []bulk.Row) {
+		for row, err := range r.Rows(r.ctx, 0, nil, nil) {
+			all = append(all, must(row, err))
+		}
+		return all
+	}
+
+	url := t.TempDir()
+	r.backUp(url)
+	must(r.KV.Txn().PutTTL(r.ctx, []byte("long"), []byte("v"), time.Hour))
+	want := rows()
+	committed := must(r.KV.Txn().PutTTL(r.ctx, []byte("short"), []byte("v"), time.Millisecond))
+	r.markAt(committed)
+	wait.Until(t, "the key has expired", func() bool { return len(rows()) == 1 })
+	r.backUp(url)
+
+	for _, r.o.URL = range []string{"", url} {
+		r.set("v", "long")
+		must(r.undo(attempt{}))
+		require.Equal(t, want, rows())
+	}
+
+	r.o.NoExpiry = true
+	must(r.undo(attempt{}))
+	require.Equal(t, []bulk.Row{{Key: []byte("long"), Value: []byte("v")}, {Key: []byte("short"), Value: []byte("v")}}, rows())
+}
+
+func TestInterruptedUndoHoldsItsMoment(t *testing.T) {
+	r := start(t, false, testcluster.GCLifeTime(10*time.Minute))
+	r.set("old", "a", "b")
+	r.mark()
+	r.set(absent, "a", "b")
+	require.Error(t, errorOf(r.undo(attempt{stopAt: 1})))
+
+	r.servers.Advance(time.Hour)
+	require.LessOrEqual(t, r.servers.RunGC(), r.o.At.At(0))
+
+	r.o.Missing = true
+	require.ErrorContains(t, errorOf(r.undo(attempt{})), "another undo of these keys has not finished")
+	r.o.Missing = false
+	must(r.undo(attempt{}))
+	require.Len(t, must(r.read()), 2)
+
+	require.Greater(t, r.servers.RunGC(), r.o.At.At(0))
+	require.Equal(t, backupAdvice, command.Advice(errorOf(r.undo(attempt{}))))
+}
+
+func TestRangeDeletionEndsAnUndo(t *testing.T) {
+	r := start(t, false)
+	r.set("old", "a", "b")
+	r.mark()
+	r.set("wrong", "a", "b")
+
+	j := must(Open(r.ctx, r.Cluster, r.o))
+	defer j.Close(r.ctx)
+	must(j.Preview(r.ctx, func(Action, []byte) {}))
+
+	store := must(r.Scheduler.GetAllStores(r.ctx))[0]
+	conn := must(grpc.NewClient(store.Address, grpc.WithTransportCredentials(insecure.NewCredentials())))
+	defer conn.Close()
+	prefix := string(must(r.KV.Keyspace(r.ctx)).TxnPrefix)
+	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix + "a"), EndKey: []byte(prefix + "c")}
+
+	// The deletion comes when both snapshots have been read.
+	j.o.Progress = func(p backup.Progress) {
+		if p.Keys == 2 {
+			require.Empty(t, must(tikvpb.NewTikvClient(conn).UnsafeDestroyRange(r.ctx, request)).Error)
+		}
+	}
+	require.ErrorAs(t, errorOf(j.Apply(r.ctx, nil)), new(*bulk.Deleted))
+	require.Empty(t, must(r.read()))
+	require.False(t, j.Unfinished())
+}

@@ -1,0 +1,169 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+const (
+	backupAdvice = "--from-backup with the URL of a backup, or a later --at"
+	rawAdvice    = "flotilla restore into an empty keyspace or prefix; see docs/run/restore.md#fetch-some-keys"
+)
+
+var errRaw = command.NotMet("raw keys have no versions, so an undo could not tell which of them clients write meanwhile")
+
+// checkTarget sets j.keyspace, and rejects the keys that cannot be put back.
+func (j *Job) checkTarget(ctx context.Context) error {
+	own, err := j.cluster.KV.Keyspace(ctx)
+	if err != nil {
+		return err
+	}
+	if j.catalog, err = j.cluster.Scheduler.Catalog(ctx); err != nil {
+		return err
+	}
+	if own.Name != "" {
+		k := j.catalog.WithID(own.ID)
+		if k == nil {
+			return command.NotFound("keyspace " + own.Name)
+		}
+		j.keyspace = *k
+	}
+
+	switch is, _, err := command.KindOf(ctx, j.cluster.Scheduler); {
+	case err != nil:
+		return err
+	case is == kind.Raw || own.Kind == kind.Raw:
+		return command.Advise(errRaw, rawAdvice)
+	case is != kind.Transactional:
+		return command.Advise(command.NotMet("the cluster has never had a key"), "flotilla restore")
+	case j.keyspace.DropAt != 0:
+		return command.Advise(command.NotMet("keyspace "+own.Name+" is dropped"), "flotilla keyspace enable, which undoes the drop")
+	case j.Etcd():
+		return j.checkEtcd(ctx)
+	case own.V2 && own.Kind == "" && !j.o.Txn && !j.o.Abandon:
+		return j.checkNoRawKeys(ctx)
+	}
+	return nil
+}
+
+func (j *Job) checkNoRawKeys(ctx context.Context) error {
+	from, to := client.PrefixRange(j.o.Prefix)
+	switch raw, err := j.cluster.KV.Scan(ctx, client.Scan{From: from, To: to, Limit: 1, KeyOnly: true}); {
+	case err != nil:
+		return err
+	case len(raw) > 0:
+		return command.Advise(errRaw, "--txn for only the transactional keys, or "+rawAdvice)
+	}
+
+	j.notef("only transactional keys go back; if keyspace %s had raw keys, they need flotilla restore", j.keyspace.Name)
+	return nil
+}
+
+// prepare chooses the two snapshots, and opens them.
+func (j *Job) prepare(ctx context.Context) error {
+	if err := j.choosePlan(ctx); err != nil {
+		return err
+	}
+	if err := j.takeHold(ctx); err != nil {
+		return err
+	}
+
+	// This follows the hold, which keeps the safe points from passing the time afterwards.
+	if err := bulk.Retry(ctx, func() error { return j.checkHistory(ctx) }); err != nil {
+		return err
+	}
+
+	earlier := j.rowsAt(j.At)
+	if j.o.URL != "" {
+		if err := j.openBackup(ctx); err != nil {
+			return err
+		}
+		earlier = j.backup.Entries
+	}
+	if j.Etcd() {
+		return j.openEtcd(ctx, earlier)
+	}
+
+	from, to := client.PrefixRange(j.o.Prefix)
+	j.earlier = func(ctx context.Context) entries { return earlier(ctx, from, to) }
+	j.previewed = func(ctx context.Context) entries { return j.rowsAt(j.Previewed)(ctx, from, to) }
+	return nil
+}
+
+// checkHistory rejects a time of which the cluster would show too few keys, or soon none.
+func (j *Job) checkHistory(ctx context.Context) error {
+	switch k := &j.keyspace; {
+	case k.V2() && j.oldest().Time().Unix() < k.CreatedAt:
+		return command.Advise(command.NotMet("keyspace "+k.Name+" was created after that time"), backupAdvice)
+	case uint64(j.oldest()) < k.RecoveredAt:
+		return fmt.Errorf("keyspace %s may have lost versions in a recovery: %w", k.Name, client.ErrTooOld)
+	}
+
+	_, points, err := j.cluster.Scheduler.CollectPoints(ctx)
+	if err != nil {
+		return err
+	}
+	for _, k := range j.catalog.Keyspaces {
+		if uint64(j.oldest()) < points[k.ID] && j.reads(&k) {
+			return fmt.Errorf("keyspace %s has a shorter history than the cluster: %w", k.Name, client.ErrTooOld)
+		}
+	}
+	return nil
+}
+
+func (j *Job) reads(k *keyspace.Keyspace) bool {
+	if j.keyspace.Name != "" {
+		return k.ID == j.keyspace.ID
+	}
+	return !k.V2() && keyspace.PrefixRange(k.Prefix).Overlaps(keyspace.PrefixRange(j.o.Prefix))
+}
+
+func (j *Job) openBackup(ctx context.Context) (err error) {
+	o := backup.SnapshotOptions{
+		Options: j.o.Options, ID: j.Backup, AtTimestamp: uint64(j.At), Identities: j.o.Identities,
+		Keyspace: j.keyspace.Name, Prefix: j.o.Prefix,
+	}
+	o.StateDir = j.journal.Dir()
+	if !j.isRecorded() {
+		timestamp, wall := j.o.At.Absolute(time.Now())
+		o.ID, o.AtTimestamp, o.At = j.o.BackupID, uint64(timestamp), wall
+	}
+
+	if j.backup, err = backup.OpenSnapshot(ctx, j.o.URL, o); err != nil {
+		return err
+	}
+	j.Backup, j.At = j.backup.Backup.ID, client.Timestamp(j.backup.Timestamp)
+
+	if j.backup.Etcd != j.Etcd() {
+		return command.Advise(command.NotMet("only one of the backup's keyspace and the cluster's is for etcd's API"),
+			"flotilla restore into another keyspace")
+	}
+	if id := j.backup.Backup.ClusterID; id != j.cluster.Scheduler.ClusterID() {
+		j.notef("warning: backup %s is of another cluster, %d", j.Backup, id)
+	}
+	return nil
+}
+
+// rowsAt reads a snapshot of the cluster. It fails where a range was deleted since.
+func (j *Job) rowsAt(at client.Timestamp) etcdstore.Rows {
+	return func(ctx context.Context, from, to []byte) entries {
+		guarded := scantrace.With(ctx, &scantrace.Trace{Page: j.guard.Page})
+		return func(yield func(client.Entry, error) bool) {
+			for row, err := range j.cluster.Rows(guarded, at, from, to) {
+				if !yield(client.Entry{Key: row.Key, Value: row.Value, Deadline: row.Expiry()}, err) {
+					return
+				}
+			}
+		}
+	}
+}
