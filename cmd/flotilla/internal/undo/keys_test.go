@@ -82,11 +82,12 @@ func TestInterruptedUndoHoldsItsMoment(t *testing.T) {
 	require.Len(t, must(r.read()), 2)
 
 	require.Greater(t, r.servers.RunGC(), r.o.At.At(0))
-	require.Equal(t, backupAdvice, command.Advice(errorOf(r.undo(attempt{}))))
+	require.Contains(t, command.Describe(errorOf(r.undo(attempt{})), "undo"), backupAdvice)
 }
 
 func TestRangeDeletionEndsAnUndo(t *testing.T) {
 	r := start(t, false)
+	r.KV = r.servers.PrefixKeyspace("prefixed", []byte("p/"))
 	r.set("old", "a", "b")
 	r.mark()
 	r.set("wrong", "a", "b")
@@ -96,15 +97,15 @@ func TestRangeDeletionEndsAnUndo(t *testing.T) {
 	must(j.Preview(r.ctx, func(Action, []byte) {}))
 
 	store := must(r.Scheduler.GetAllStores(r.ctx))[0]
-	conn := must(grpc.NewClient(store.Address, grpc.WithTransportCredentials(insecure.NewCredentials())))
+	conn := must(grpc.NewClient(store.Address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))
 	defer conn.Close()
-	prefix := string(must(r.KV.Keyspace(r.ctx)).TxnPrefix)
-	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte(prefix + "a"), EndKey: []byte(prefix + "c")}
+	request := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte("p/a"), EndKey: []byte("p/c")}
 
 	// The deletion comes when both snapshots have been read.
 	j.o.Progress = func(p backup.Progress) {
 		if p.Keys == 2 {
 			require.Empty(t, must(tikvpb.NewTikvClient(conn).UnsafeDestroyRange(r.ctx, request)).Error)
+			require.Empty(t, must(r.read()))
 		}
 	}
 	require.ErrorAs(t, errorOf(j.Apply(r.ctx, nil)), new(*bulk.Deleted))
