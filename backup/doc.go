@@ -3,6 +3,7 @@
 // [Create] adds a backup to a URL, which is a directory's path or s3://bucket/prefix. [List],
 // [Verify] and [Prune] look after the backups there, and need no cluster. [Restore] loads one into an
 // empty range of a cluster of any size and engine. All of them use the public protocol.
+// [OpenSnapshot] reads the keys of a keyspace or a prefix without restoring them.
 //
 // # Keyspaces
 //

@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/undo"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -56,8 +57,7 @@ See docs/run/restore.md.`,
 				return err
 			}
 
-			// An administrator can then also work in a keyspace that is disabled or full.
-			err := u.AllowingEtcd().WithClients(u.Timeout, client.Options{AllKeyspaces: u.Keyspace != ""}, u.connected)
+			err := u.AllowingEtcd().WithClients(u.Timeout, u.clientOptions(), u.connected)
 			if errors.Is(err, client.ErrKeyspaceNotFound) {
 				return command.Advise(err, "flotilla keyspace list; flotilla restore brings a deleted keyspace back")
 			}
@@ -119,6 +119,14 @@ func (u *undoCommand) checkFlags(c *cobra.Command) error {
 		return errors.New("give the moment with --at, such as --at 10m")
 	}
 	return nil
+}
+
+// clientOptions makes stores reject the keys that they would otherwise hide, and lets an administrator
+// into a keyspace that is disabled or full. A plain prefix must never reach the keyspaces of API V2.
+func (u *undoCommand) clientOptions() client.Options {
+	keys := keyspace.PrefixRange(u.options.Prefix)
+	reserved := keys.Overlaps(keyspace.Txn.Reserved()) || keys.Overlaps(keyspace.Raw.Reserved())
+	return client.Options{AllKeyspaces: u.Keyspace != "" || !reserved}
 }
 
 func (u *undoCommand) connected(ctx context.Context, s *scheduler.Client, kv *client.Client) error {

@@ -13,7 +13,7 @@ import (
 )
 
 // parallelHistories is the number of keys whose versions are requested at once.
-const parallelHistories = 16
+const parallelHistories = 32
 
 // writeKeys writes a batch. It divides the batch after a conflict, and finally waits for the lock of
 // a single key, so that busy clients cannot starve it.
