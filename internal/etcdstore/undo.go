@@ -176,6 +176,9 @@ func (u *Undo) foldAll(ctx context.Context) (err error) {
 // update locks the history, so that nothing commits after Finish, or after another Undo has taken over.
 func (u *Undo) update(ctx context.Context, write func(*client.Tx, *state) error) error {
 	return updateHistory(ctx, u.Client, func(tx *client.Tx, st *state) error {
+		if !st.base.history.isUndoing() {
+			return errOtherHistory
+		}
 		if err := expectHistory(ctx, tx.GetForUpdate, u.history.id); err != nil {
 			return err
 		}
