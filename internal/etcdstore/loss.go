@@ -52,10 +52,11 @@ func (h history) endedBy(recovery client.Timestamp) bool {
 	return recovery != 0 && (h.id < recovery || h.firstEvent == 0)
 }
 
-// Stopped reports whether the Store serves nothing until its keyspace is restored or rebuilt.
+// Stopped reports whether the Store serves nothing until its keyspace is restored or rebuilt, or
+// an Undo has finished.
 func (s *Store) Stopped() bool {
 	err := s.Head().Err
-	return errors.Is(err, errWentBack) || errors.Is(err, errCopied) || errors.Is(err, errDamaged)
+	return errors.Is(err, errWentBack) || errors.Is(err, errCopied) || errors.Is(err, errDamaged) || errors.Is(err, errUndoing)
 }
 
 // AwaitsRebuild reports whether gateways do not serve a keyspace since a recovery at a time.

@@ -22,7 +22,7 @@ func (o *observer) etcdKeyspaces() {
 		case k.Stopped:
 			o.add(etcdUnserved, subject, "flotilla keyspace restart-history "+k.Name,
 				"gateways have stopped serving keyspace %s, which is damaged or may have lost writes; "+
-					"unless a restore is in progress, restore or rebuild it", k.Name)
+					"unless a restore or an undo is unfinished, restore or rebuild it", k.Name)
 		case len(k.Addrs) > 0:
 		case k.Port != 0:
 			o.add(etcdUnserved, subject, "flotilla app list",
