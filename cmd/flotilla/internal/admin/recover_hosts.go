@@ -73,7 +73,7 @@ func recoverSchedulers(con *command.Console, f *clusterFlags) *cobra.Command {
 		Short: "Continue with this host's scheduler alone",
 		Long: `Give the cluster a leader again after most or all schedulers have lost their directories, while the
 stores are intact. Stop the other schedulers, and run the command as root on a host whose scheduler
-and store are running. It reads the host's own folder, which is ` + hostFolder + ` unless you name another.
+and store are running. It reads the host's own folder, by default ` + hostFolder + `.
 
 If this scheduler's directory is empty too, it rebuilds its state from the stores. The other
 schedulers can then join it with empty directories.
