@@ -1,7 +1,7 @@
 package upgrade_test
 
 import (
-	"fmt"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -18,8 +18,10 @@ func TestTheLastReleaseKeepsStoredKeys(t *testing.T) {
 
 	replace(t, c.Cluster, c.Scheduler, latest.binary(t))
 	c.run("config", "set", "max-store-down-time=1h") // it rewrites the settings
-	out, err := c.Run(c.ctx, "config", "set", "gc.life-time=8d")
-	require.Contains(t, fmt.Sprintf("%s %v", out, err), "earlier release")
+	args := append([]string{"config", "set", "gc.life-time=8d"}, c.Flags()...)
+	out, err := exec.CommandContext(c.ctx, current(t), args...).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "earlier release")
 
 	replace(t, c.Cluster, c.Scheduler, current(t))
 	wait.Passes(t, func(t *assert.CollectT) {
