@@ -363,6 +363,23 @@ func (f *GetClusterConfigRequestFields) AddBackupDetails(v []byte) {
 	addBytes(f, fieldGetClusterConfigRequestBackupDetails, v)
 }
 
+const fieldGetClusterConfigRequestBackupCheck = 51470
+
+// BackupCheck returns the field "optional bytes GetClusterConfigRequest.backup_check = 51470".
+func (f *GetClusterConfigRequestFields) BackupCheck() []byte {
+	return getBytes(f, fieldGetClusterConfigRequestBackupCheck)
+}
+
+// HasBackupCheck reports whether the field is present.
+func (f *GetClusterConfigRequestFields) HasBackupCheck() bool {
+	return has(f, fieldGetClusterConfigRequestBackupCheck)
+}
+
+// AddBackupCheck appends a value of the field.
+func (f *GetClusterConfigRequestFields) AddBackupCheck(v []byte) {
+	addBytes(f, fieldGetClusterConfigRequestBackupCheck, v)
+}
+
 const fieldGetClusterConfigRequestStoreID = 50400
 
 // StoreID returns the field "optional uint64 GetClusterConfigRequest.store_id = 50400".
@@ -1521,6 +1538,28 @@ func (f *KvPairFields) HasDeadline() bool { return has(f, fieldKvPairDeadline) }
 
 // AddDeadline appends a value of the field.
 func (f *KvPairFields) AddDeadline(v uint64) { addUint64(f, fieldKvPairDeadline, v) }
+
+// MvccWriteFields are the encoded fields of the schema's message MvccWrite.
+type MvccWriteFields []byte
+
+// MvccWrite returns a view of the fields that extend m. The view of nil can only be read.
+func MvccWrite(m *kvrpcpb.MvccWrite) *MvccWriteFields {
+	if m == nil {
+		return nil
+	}
+	return (*MvccWriteFields)(&m.XXX_unrecognized)
+}
+
+const fieldMvccWriteDeadline = 50800
+
+// Deadline returns the field "optional uint64 MvccWrite.deadline = 50800".
+func (f *MvccWriteFields) Deadline() uint64 { return getUint64(f, fieldMvccWriteDeadline) }
+
+// HasDeadline reports whether the field is present.
+func (f *MvccWriteFields) HasDeadline() bool { return has(f, fieldMvccWriteDeadline) }
+
+// AddDeadline appends a value of the field.
+func (f *MvccWriteFields) AddDeadline(v uint64) { addUint64(f, fieldMvccWriteDeadline, v) }
 
 // PessimisticLockKeyResultFields are the encoded fields of the schema's message PessimisticLockKeyResult.
 type PessimisticLockKeyResultFields []byte

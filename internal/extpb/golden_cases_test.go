@@ -169,6 +169,9 @@ var goldenCases = []goldenCase{
 	viewCase("backup details",
 		func(f *extpb.GetClusterConfigRequestFields, n uint64) { f.AddBackupDetails([]byte(text(n))) },
 		func(f *extpb.GetClusterConfigRequestFields) any { return string(f.BackupDetails()) }),
+	viewCase("backup check",
+		func(f *extpb.GetClusterConfigRequestFields, n uint64) { f.AddBackupCheck([]byte(text(n))) },
+		func(f *extpb.GetClusterConfigRequestFields) any { return string(f.BackupCheck()) }),
 	viewCase("catalog report",
 		func(f *extpb.GetClusterConfigRequestFields, n uint64) {
 			r := keyspace.Report{

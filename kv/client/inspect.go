@@ -55,6 +55,9 @@ type Record struct {
 	Start  Timestamp
 	Commit Timestamp // 0 for a rollback
 	Value  []byte    // nil unless Effect is EffectPut
+
+	// Deadline is zero if the value does not expire. Stores of earlier releases do not report it.
+	Deadline time.Time
 }
 
 // History holds what a store keeps for a key of a transactional cluster.
@@ -113,6 +116,9 @@ func historyOf(in *scope.Keys, key []byte, info *kvrpcpb.MvccInfo) (h History) {
 			if r.Value = long[w.StartTs]; r.Value == nil {
 				r.Value = present(w.ShortValue)
 			}
+		}
+		if deadline := extpb.MvccWrite(w).Deadline(); deadline != 0 {
+			r.Deadline = time.UnixMilli(int64(deadline))
 		}
 		h.Records = append(h.Records, r)
 	}

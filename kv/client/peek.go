@@ -17,13 +17,23 @@ const recordBytes = 32
 // is meant for tools that show data: it neither waits for locks nor resolves them, so it may show
 // only a part of a transaction. Programs use [Tx.Range]. An error ends the sequence.
 func (c *Client) Peek(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
-	return func(yield func(Pair, error) bool) {
+	return peek(ctx, c, s, (*Tx).Range)
+}
+
+// PeekEntries is like [Client.Peek], and also returns the deadlines.
+func (c *Client) PeekEntries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
+	return peek(ctx, c, s, (*Tx).Entries)
+}
+
+func peek[T any](ctx context.Context, c *Client, s Scan, read func(*Tx, context.Context, Scan) iter.Seq2[T, error]) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
 		if err := c.View(ctx, func(tx *Tx) error {
 			tx.ignoresLocks = true
-			tx.Range(ctx, s)(yield)
+			read(tx, ctx, s)(yield)
 			return nil
 		}); err != nil {
-			yield(Pair{}, err)
+			var none T
+			yield(none, err)
 		}
 	}
 }

@@ -90,6 +90,9 @@ func MvccInfo(h txn.History) *kvrpcpb.MvccInfo {
 	}
 	for _, v := range h.Versions {
 		w := &kvrpcpb.MvccWrite{Type: opOf(v.Kind), StartTs: v.Start, CommitTs: v.Commit}
+		if v.Deadline != 0 {
+			extpb.MvccWrite(w).AddDeadline(v.Deadline)
+		}
 		if len(v.Value) <= mvcc.ValueInline {
 			w.ShortValue = v.Value
 		} else {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
@@ -32,6 +33,8 @@ type keyRecord struct {
 	Commit uint64        `json:"commit_ts,string,omitempty"`
 	Start  uint64        `json:"start_ts,string"`
 	Value  *string       `json:"value,omitempty"`
+
+	Expires string `json:"expires,omitempty"` // the deadline of the value
 }
 
 func txnKey(con *command.Console, f *kvFlags) *cobra.Command {
@@ -40,7 +43,7 @@ func txnKey(con *command.Console, f *kvFlags) *cobra.Command {
 		Use:   "key KEY",
 		Short: "Show the lock and the versions of a key",
 		Long: `Show the lock, the versions and the rollback records of a key, newest first. The command changes
-nothing.
+nothing. If a version has a deadline, the column EXPIRES shows it.
 
 The START column identifies the transaction. You can pass a value of the COMMIT or TIME column
 to flotilla kv get --at. The table shortens long values, and -o json prints them in full. If the
@@ -109,6 +112,9 @@ func (f *kvFlags) readHistory(ctx context.Context, con *command.Console, c *clie
 		if r.Effect == client.EffectPut {
 			record.Value = new(command.Printable(r.Value))
 		}
+		if !r.Deadline.IsZero() {
+			record.Expires = command.WallTime(r.Deadline)
+		}
 		h.Records = append(h.Records, record)
 	}
 	return h, nil
@@ -125,7 +131,12 @@ func printHistory(con *command.Console, h *keyHistory) {
 	if len(h.Records) == 0 {
 		return
 	}
-	t := command.NewTable(con.Out, "time", "commit", "start", "effect", "value")
+
+	head := []any{"time", "commit", "start", "effect", "value"}
+	if slices.ContainsFunc(h.Records, func(r keyRecord) bool { return r.Expires != "" }) {
+		head = append(head, "expires")
+	}
+	t := command.NewTable(con.Out, head...)
 	for _, r := range h.Records {
 		commit, value := "-", ""
 		if r.Commit != 0 {
@@ -134,7 +145,7 @@ func printHistory(con *command.Console, h *keyHistory) {
 		if r.Value != nil {
 			value = command.Abridged(con.Readable(*r.Value))
 		}
-		t.AppendRow(table.Row{r.Time, commit, fmt.Sprint(r.Start), r.Effect, value})
+		t.AppendRow(table.Row{r.Time, commit, fmt.Sprint(r.Start), r.Effect, value, cmp.Or(r.Expires, "-")}[:len(head)])
 	}
 	t.Render()
 }
