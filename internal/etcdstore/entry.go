@@ -8,6 +8,7 @@ import (
 	"github.com/klauspost/compress/s2"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -84,46 +85,13 @@ func decodeEntry(from position, encoded []byte) (*entry, error) {
 	}
 	e.history, e.start = client.Timestamp(history), client.Timestamp(start)
 
-	if size, err := s2.DecodedLen(compressed); err != nil || size > maxEntryBytes || e.to.revision < from.revision {
-		return nil, errDamaged
-	}
-	body, err := s2.Decode(nil, compressed)
-	if err != nil {
-		return nil, errDamaged
-	}
-
-	for len(body) > 0 {
-		c := new(change)
-		if body, err = c.decode(body); err != nil {
-			return nil, err
-		}
+	valid := e.to.revision >= from.revision && etcdrow.ParseChanges(compressed, maxEntryBytes, func(parsed etcdrow.Change) {
+		c := &change{revision: parsed.Revision, row: parsed.Row, value: parsed.Value, previous: parsed.Previous}
 		e.changes = append(e.changes, c)
 		e.size += c.size()
+	})
+	if !valid {
+		return nil, errDamaged
 	}
 	return e, nil
-}
-
-func (c *change) decode(body []byte) (rest []byte, _ error) {
-	revision, n := binary.Uvarint(body)
-	if n <= 0 {
-		return nil, errDamaged
-	}
-	c.revision, body = int64(revision), body[n:]
-
-	for _, field := range []*[]byte{&c.row, &c.value, &c.previous} {
-		length, n := binary.Uvarint(body)
-		if n <= 0 || length > uint64(len(body)-n) {
-			return nil, errDamaged
-		}
-
-		body = body[n:]
-		if length > 0 {
-			*field, body = body[:length:length], body[length:]
-		}
-	}
-
-	if c.row == nil {
-		return nil, errDamaged
-	}
-	return body, nil
 }

@@ -31,15 +31,21 @@ type ListedKey struct {
 	Value  Bytes `json:"value"`
 	Size   int   `json:"size"` // of the whole value
 	Locked bool  `json:"locked,omitempty"`
+
+	Deadline time.Time `json:"deadline,omitzero"` // when the value expires
+	Etcd     *EtcdKey  `json:"etcd,omitempty"`
 }
 
 // KeyDetail is what the cluster holds for one key.
 type KeyDetail struct {
 	Key        Bytes  `json:"key"`
 	Region     uint64 `json:"region,string"`
-	Value      *Bytes `json:"value,omitempty"` // its beginning; nil if the key has no value
-	Size       int    `json:"size"`            // of the whole value
-	TTLSeconds int64  `json:"ttl_seconds,omitempty"`
+	Value      *Bytes `json:"value,omitempty"`       // its beginning; nil if the key has no value
+	Size       int    `json:"size"`                  // of the whole value
+	TTLSeconds int64  `json:"ttl_seconds,omitempty"` // only of a raw key
+
+	Deadline time.Time `json:"deadline,omitzero"` // when the value expires
+	Etcd     *EtcdKey  `json:"etcd,omitempty"`
 
 	Lock         *KeyLock     `json:"lock,omitempty"`
 	Versions     []KeyVersion `json:"versions"`      // the newest first; a raw key has none
@@ -63,6 +69,43 @@ type KeyVersion struct {
 	Time   time.Time `json:"time"`             // of the commit, or of the start for a rollback
 	Value  *Bytes    `json:"value,omitempty"`  // its beginning; nil unless Kind is put
 	Size   int       `json:"size"`             // of the whole value
+
+	Deadline time.Time `json:"deadline,omitzero"` // when the value expires
+}
+
+// EtcdKey is what etcd's API knows of a key besides its value.
+type EtcdKey struct {
+	CreateRevision int64  `json:"create_revision,string"`
+	ModRevision    int64  `json:"mod_revision,string"`
+	Version        int64  `json:"version,string"`
+	Lease          string `json:"lease,omitempty"` // hexadecimal, as etcdctl shows it
+}
+
+// EtcdKeyspace describes a keyspace of etcd's API at one revision.
+type EtcdKeyspace struct {
+	Revision  int64 `json:"revision,string"`           // 0 until it is set up, imported or restored
+	Compacted int64 `json:"compacted_revision,string"` // 0 until its first compaction
+
+	Keys   Count `json:"keys"`
+	Leases Count `json:"leases"`
+
+	// Page has some leases in the order of their ids, and Next is the id that follows them.
+	Page []EtcdLease `json:"page"`
+	Next string      `json:"next,omitempty"`
+}
+
+// EtcdLease is a lease. Only a gateway knows how much of its time is left.
+type EtcdLease struct {
+	ID         string `json:"id"`          // as in EtcdKey
+	TTLSeconds int64  `json:"ttl_seconds"` // as granted
+	Keys       Count  `json:"keys"`
+	Revoked    bool   `json:"revoked,omitempty"` // its keys are being deleted
+}
+
+// Count is a number of keys or leases.
+type Count struct {
+	Count int  `json:"count"`
+	More  bool `json:"more,omitempty"` // the counting has stopped early
 }
 
 // Keys lists up to limit keys, beginning at from. It needs an administrator's certificate, and a

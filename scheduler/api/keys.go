@@ -33,9 +33,20 @@ func listKeys(b *keybrowser.Browser, r *http.Request, from []byte) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	return b.ListRange(r.Context(), from, to[0], limit)
+	return b.ListRange(r.Context(), viewOf(r), from, to[0], limit)
 }
 
 func keyDetail(b *keybrowser.Browser, r *http.Request, key []byte) (any, error) {
-	return b.Detail(r.Context(), key)
+	return b.DetailIn(r.Context(), viewOf(r), key)
+}
+
+func etcdKeyspace(b *keybrowser.Browser, r *http.Request, _ []byte) (any, error) {
+	return b.Etcd(r.Context(), r.URL.Query().Get("keyspace"), r.URL.Query().Get("lease"))
+}
+
+func viewOf(r *http.Request) keybrowser.View {
+	if r.URL.Query().Get("decode") == "etcd" {
+		return keybrowser.Decoded
+	}
+	return keybrowser.Stored
 }

@@ -46,7 +46,8 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/health", h.clusterHealth)
 	// Lists what is wrong, the worst first and each with the next command, and the failures that the cluster survives.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/findings", h.findings)
-	// Lists the backups that jobs have reported, the newest first, with the times that each can restore.
+	// Lists the backups that jobs have reported, the newest first, with the times that each can restore,
+	// and the last results of `flotilla backup check`.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/backups", h.backups)
 	// Lists the gateways that have reported to the leader within ten minutes, and what they cannot reach.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gateways", h.gateways)
@@ -370,6 +371,9 @@ func (h *handler) addKeyRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
 	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))
+	// Returns the revision of the `?keyspace=` of etcd's API, its numbers of keys and leases, and ten leases from the id
+	// `?lease=` on. It needs the same. With `?decode=etcd`, the two routes above show etcd's keys in place of their rows.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/etcd", h.withKeys("", etcdKeyspace))
 }
 
 // addFigureRoutes adds the routes for the load and its history.

@@ -30,7 +30,7 @@ const (
 )
 
 // ownRoutes are the routes of PD's API that every member answers itself.
-var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log", "flotilla/keys", "flotilla/keys/detail", "flotilla/access/member", "flotilla/members/survey"}
+var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log", "flotilla/keys", "flotilla/keys/detail", "flotilla/keys/etcd", "flotilla/access/member", "flotilla/members/survey"}
 
 // forwarding passes the requests for PD's API to the leader, and all others to local. The leader
 // sees this member's certificate, so the port must have checked the caller's (security.TLS.Guard).

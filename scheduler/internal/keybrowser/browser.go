@@ -64,12 +64,12 @@ type reader struct {
 	scheduler *scheduler.Client
 	kv        *client.Client
 	kind      kind.Kind
-	reserved  bool // the cluster has the ranges of API V2
+	catalog   *keyspace.Catalog
 }
 
 // transactional reports whether the region of a key holds transactional keys.
 func (r reader) transactional(key []byte) bool {
-	return r.kind == kind.Transactional && !(r.reserved && keyspace.Raw.Reserved().Contains(key))
+	return r.kind == kind.Transactional && !(r.catalog.Reservation == keyspace.Reserved && keyspace.Raw.Reserved().Contains(key))
 }
 
 // read calls do with new clients. It keeps no connection or cache between requests, which come at
@@ -104,7 +104,7 @@ func (b *Browser) read(ctx context.Context, do func(context.Context, reader) err
 	dial := append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, b.DialOptions...)
 	kv := client.New(client.Scheduler(s), client.Options{ClusterID: s.ClusterID(), NoWatch: true, AllKeyspaces: true, DialOptions: dial})
 	defer kv.Close()
-	return do(ctx, reader{s, kv, kind.Kind(extpb.Cluster(cluster).Kind()), catalog.Reservation == keyspace.Reserved})
+	return do(ctx, reader{s, kv, kind.Kind(extpb.Cluster(cluster).Kind()), catalog})
 }
 
 var errNoRegion = errcode.New(errcode.Unavailable, "the scheduler knows no region for this key yet: check the stores with flotilla status")

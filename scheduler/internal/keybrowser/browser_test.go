@@ -240,9 +240,10 @@ func TestANewClusterStaysUndecidedAndThenShowsRawKeys(t *testing.T) {
 	r.cluster.SplitRaw([]byte("b"), []byte("c"))
 	keys = r.all(1)
 	require.Equal(t, []admin.ListedKey{
-		{Key: []byte("a"), Value: []byte("expires"), Size: 7},
+		{Key: []byte("a"), Value: []byte("expires"), Size: 7, Deadline: keys[0].Deadline},
 		{Key: []byte(longest), Value: make([]byte, admin.MaxListedValue), Size: 5000},
 	}, keys)
+	require.WithinDuration(t, time.Now().Add(time.Hour), keys[0].Deadline, 10*time.Minute)
 	require.InDelta(t, 3000, r.detail("a").TTLSeconds, 601)
 	d := r.detail(longest)
 	require.Len(t, *d.Value, admin.MaxShownValue)
@@ -281,7 +282,23 @@ func TestKeyspacesAreShown(t *testing.T) {
 	r.Endpoints, r.kv = []string{c.Endpoint()}, c.Keyspace("app")
 	r.commit("k", []byte("t"))
 	require.NoError(t, r.kv.PutTTL(t.Context(), []byte("k"), []byte("r"), time.Hour))
-	require.Equal(t, []admin.ListedKey{{Key: []byte(raw), Value: []byte("r"), Size: 1}, {Key: []byte(transactional), Value: []byte("t"), Size: 1}}, r.all(1))
+	listed := r.all(1)
+	require.Equal(t, []admin.ListedKey{
+		{Key: []byte(raw), Value: []byte("r"), Size: 1, Deadline: listed[0].Deadline},
+		{Key: []byte(transactional), Value: []byte("t"), Size: 1},
+	}, listed)
 	require.Positive(t, r.detail(raw).TTLSeconds)
 	require.Len(t, r.detail(transactional).Versions, 1)
+}
+
+func TestDeadlinesAreShown(t *testing.T) {
+	r, deadline := newRig(t), time.Now().Add(time.Hour).Truncate(time.Second).UTC()
+	require.NoError(t, r.kv.Update(t.Context(), func(tx *client.Tx) error { return tx.PutUntil([]byte("k"), []byte("v"), deadline) }))
+	require.Equal(t, deadline, r.all(10)[0].Deadline)
+	require.Equal(t, deadline, r.detail("k").Deadline)
+
+	r.commit("k", []byte("permanent"))
+	require.Zero(t, r.all(10)[0].Deadline)
+	require.Zero(t, r.detail("k").Deadline)
+	require.Equal(t, deadline, r.detail("k").Versions[1].Deadline)
 }

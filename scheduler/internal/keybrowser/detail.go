@@ -13,11 +13,19 @@ import (
 
 // Detail returns what the cluster holds for a key, which need not exist.
 func (b *Browser) Detail(ctx context.Context, key []byte) (*admin.KeyDetail, error) {
+	return b.DetailIn(ctx, Stored, key)
+}
+
+// DetailIn is like Detail, for a key of a view.
+func (b *Browser) DetailIn(ctx context.Context, view View, key []byte) (*admin.KeyDetail, error) {
 	if len(key) == 0 || len(key) > maxKeyBytes {
 		return nil, invalid("key has %d bytes, and must have 1 to %d", len(key), maxKeyBytes)
 	}
 	d := &admin.KeyDetail{Key: key, Versions: []admin.KeyVersion{}}
 	return d, b.read(ctx, func(ctx context.Context, r reader) (err error) {
+		if prefix := r.etcdPrefix(view, key); prefix != nil {
+			return r.addEtcdDetail(ctx, prefix, d)
+		}
 		if d.Region, _, err = r.locate(ctx, key); err != nil || r.kind == kind.Undecided {
 			return err
 		}
@@ -29,7 +37,7 @@ func (b *Browser) Detail(ctx context.Context, key []byte) (*admin.KeyDetail, err
 				return err
 			}
 			setValue(d, pair.Value)
-			d.TTLSeconds = int64(pair.TTL / time.Second)
+			d.TTLSeconds, d.Deadline = int64(pair.TTL/time.Second), deadlineAfter(pair.TTL)
 		}
 		return nil
 	})
@@ -53,12 +61,14 @@ func (r reader) addHistory(ctx context.Context, d *admin.KeyDetail) error {
 	switch {
 	case newest >= 0 && h.Records[newest].Effect == client.EffectPut:
 		setValue(d, h.Records[newest].Value)
+		d.Deadline = h.Records[newest].Deadline.UTC()
 	case newest < 0 && more: // the value is older than all these rollbacks
-		for pair, err := range r.kv.Peek(ctx, only(d.Key)) {
+		for pair, err := range r.kv.PeekEntries(ctx, only(d.Key)) {
 			if err != nil {
 				return err
 			}
 			setValue(d, pair.Value)
+			d.Deadline = pair.Deadline.UTC()
 		}
 	}
 	return nil
@@ -67,7 +77,7 @@ func (r reader) addHistory(ctx context.Context, d *admin.KeyDetail) error {
 func versionOf(r client.Record) admin.KeyVersion {
 	v := admin.KeyVersion{Kind: string(r.Effect), Start: uint64(r.Start), Commit: uint64(r.Commit), Time: max(r.Commit, r.Start).Time(), Size: len(r.Value)}
 	if r.Effect == client.EffectPut {
-		v.Value = new(beginning(r.Value, admin.MaxListedValue))
+		v.Value, v.Deadline = new(beginning(r.Value, admin.MaxListedValue)), r.Deadline.UTC()
 	}
 	return v
 }
@@ -78,3 +88,11 @@ func setValue(d *admin.KeyDetail, value []byte) {
 
 // only returns a scan of one key.
 func only(key []byte) client.Scan { return client.Scan{From: key, To: base.NextKey(key), Limit: 1} }
+
+// deadlineAfter returns the deadline of a raw key, of which a store reports only the time left.
+func deadlineAfter(ttl time.Duration) time.Time {
+	if ttl <= 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(ttl).Truncate(time.Second).UTC()
+}

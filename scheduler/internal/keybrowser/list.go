@@ -23,11 +23,11 @@ const (
 
 // List returns up to limit keys, beginning at from.
 func (b *Browser) List(ctx context.Context, from []byte, limit int) (*admin.Keys, error) {
-	return b.ListRange(ctx, from, nil, limit)
+	return b.ListRange(ctx, Stored, from, nil, limit)
 }
 
 // ListRange is like List, and ends before the key to, unless that is empty.
-func (b *Browser) ListRange(ctx context.Context, from, to []byte, limit int) (*admin.Keys, error) {
+func (b *Browser) ListRange(ctx context.Context, view View, from, to []byte, limit int) (*admin.Keys, error) {
 	switch {
 	case len(to) > 0 && bytes.Compare(from, to) >= 0:
 		return nil, invalid("from must be less than to")
@@ -36,7 +36,7 @@ func (b *Browser) ListRange(ctx context.Context, from, to []byte, limit int) (*a
 	case len(from) > maxKeyBytes+1: // the page after the longest key begins one byte later
 		return nil, invalid("from has %d bytes, and a key has at most %d", len(from), maxKeyBytes)
 	}
-	p := page{keys: []admin.ListedKey{}, next: from, to: to, limit: limit}
+	p := page{view: view, keys: []admin.ListedKey{}, next: from, to: to, limit: limit}
 	err := b.read(ctx, func(ctx context.Context, r reader) error {
 		if r.kind == kind.Undecided { // nothing was ever written
 			p.next = nil
@@ -56,6 +56,7 @@ func (b *Browser) ListRange(ctx context.Context, from, to []byte, limit int) (*a
 
 // page is a list of keys that is being read.
 type page struct {
+	view  View
 	keys  []admin.ListedKey
 	next  []byte // the first key that was not read
 	to    []byte // the end of the range, or empty
@@ -74,6 +75,10 @@ func (p *page) atEnd() bool {
 // advances p.next.
 func (p *page) addRegion(ctx context.Context, r reader) error {
 	from := p.next
+	if prefix := r.etcdPrefix(p.view, from); prefix != nil {
+		return p.addEtcd(ctx, r, prefix)
+	}
+
 	_, end, err := r.locate(ctx, from)
 	if err != nil {
 		return err
@@ -87,10 +92,7 @@ func (p *page) addRegion(ctx context.Context, r reader) error {
 		if err != nil {
 			return err
 		}
-		key := bytes.Clone(pair.Key)
-		p.keys = append(p.keys, admin.ListedKey{Key: key, Value: beginning(pair.Value, admin.MaxListedValue), Size: len(pair.Value)})
-		if p.bytes += len(pair.Value); p.full() {
-			p.next = base.NextKey(key)
+		if !p.add(admin.ListedKey{Key: bytes.Clone(pair.Key), Deadline: pair.Deadline.UTC()}, pair.Value) {
 			break
 		}
 	}
@@ -98,6 +100,17 @@ func (p *page) addRegion(ctx context.Context, r reader) error {
 		return nil
 	}
 	return p.addLocks(r.kv.Locks(ctx, from, p.next, math.MaxUint64))
+}
+
+// add adds a key with its value. If that fills the page, the next one begins after the key.
+func (p *page) add(k admin.ListedKey, value []byte) (more bool) {
+	k.Value, k.Size = beginning(value, admin.MaxListedValue), len(value)
+	p.keys = append(p.keys, k)
+	p.bytes += len(value)
+	if p.full() {
+		p.next = base.NextKey(k.Key)
+	}
+	return !p.full()
 }
 
 // addLocks marks the locked keys, and inserts those that have no value yet. That may push the last
@@ -122,13 +135,13 @@ func (p *page) addLocks(locks iter.Seq2[client.Lock, error]) error {
 }
 
 // pairs returns the pairs of a scan, a few megabytes at a time.
-func (r reader) pairs(ctx context.Context, s client.Scan) iter.Seq2[client.Pair, error] {
+func (r reader) pairs(ctx context.Context, s client.Scan) iter.Seq2[client.Entry, error] {
 	if r.transactional(s.From) {
-		return r.kv.Peek(ctx, s)
+		return r.kv.PeekEntries(ctx, s)
 	}
-	return func(yield func(client.Pair, error) bool) {
+	return func(yield func(client.Entry, error) bool) {
 		for pair, err := range r.kv.RangeTTL(ctx, s) {
-			if !yield(pair.Pair, err) {
+			if !yield(client.Entry{Key: pair.Key, Value: pair.Value, Deadline: deadlineAfter(pair.TTL)}, err) {
 				return
 			}
 		}
