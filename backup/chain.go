@@ -30,6 +30,8 @@ type chainJob struct {
 	started  bool   // it has found or begun a chain
 
 	suspect *suspectChain // the last error of that kind
+
+	successorAt client.Timestamp // the time of the next full backup, or 0 for the present
 }
 
 func openChainJob(ctx context.Context, cluster Cluster, url string, o ChainOptions) (*chainJob, error) {
@@ -51,6 +53,7 @@ func openChainJob(ctx context.Context, cluster Cluster, url string, o ChainOptio
 
 // continued returns the chain to continue, or nil if a new one must begin.
 func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
+	j.successorAt = 0
 	catalog, err := j.ReadCatalog(ctx)
 	if err == nil {
 		err = j.checkCatalog(ctx, catalog)
@@ -92,12 +95,36 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 		return nil, nil
 	case e.State != Complete:
 		return j.abandon(full, fmt.Sprint("is unusable: ", e.Err))
-	case full.RecipientsHash != seal.HashOfRecipients(j.Recipients):
-		return j.abandon(full, "has other recipients")
 	case j.Keyspace != "" && catalog.Named(j.Keyspace).ID != full.KeyspaceID:
 		return j.abandon(full, "is that of an earlier keyspace with this name")
+	case full.RecipientsHash != seal.HashOfRecipients(j.Recipients):
+		return nil, j.succeed(ctx, j.writer(full, e.survey, catalog), catalog)
 	}
 	return j.takeOver(ctx, j.writer(full, e.survey, catalog))
+}
+
+// succeed lets the next chain begin where one with other recipients ends, so that no time lies between
+// them. The job cannot extend the old chain instead: it does not know those keys, and they may have
+// been replaced because others have them.
+func (j *chainJob) succeed(ctx context.Context, old *chainWriter, catalog *keyspace.Catalog) error {
+	j.notef("beginning a new chain with a full backup, because chain %s has other recipients", old.full.ID)
+	_, err := old.checkHolds(ctx)
+
+	// A full backup has the present keyspaces, which must be those of its time.
+	otherKeyspaces := area.DroppedAfter(catalog, old.watching, old.end().Time()) ||
+		j.whole() && !slices.Equal(old.layers.Last.KeyspaceIDs, layer.KeyspaceIDs(catalog))
+
+	switch {
+	case errors.As(err, new(*brokenChain)):
+		j.notef("the times between the two chains cannot be restored, because %v", err)
+	case err != nil:
+		return err
+	case otherKeyspaces:
+		j.notef("the times between the two chains cannot be restored, because a keyspace was created or dropped meanwhile")
+	default:
+		j.successorAt = old.end() + 1 // an equal time would not show which chain is the newer
+	}
+	return nil
 }
 
 // scrubber returns a scrubber of a chain, which begins at the file that has last failed a check.
@@ -240,7 +267,7 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 		break
 	}
 	run := *j.creation
-	run.watcher = &first
+	run.watcher, run.startAt = &first, j.successorAt
 	m, err := run.create(ctx)
 	if err != nil {
 		return nil, err
@@ -250,7 +277,7 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 	if err := c.moveHold(ctx); err != nil {
 		return nil, err
 	}
-	j.options.NewChain, j.started = false, true
+	j.options.NewChain, j.started, j.successorAt = false, true, 0
 	_ = c.updateRawKeys(ctx) // only for its remark: the first layer looks again
 	return c, j.journal.Reset()
 }

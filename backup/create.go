@@ -105,6 +105,9 @@ type creation struct {
 	areas      area.List  // of the plan's catalog
 	pieces     [][]piece  // of each span
 
+	// startAt is the time that a new backup tries first, or 0 for the present. See chainJob.succeed.
+	startAt client.Timestamp
+
 	// These ids are set by checkDestination.
 	predecessor string // by which it has recognized the URL
 	vanished    string // whose loss the user knows of
@@ -175,7 +178,7 @@ func (c *creation) create(ctx context.Context) (*manifest, error) {
 		return nil, err
 	}
 	if m.DeletedAt == 0 { // otherwise it needs a layer before it can be restored
-		c.report(ctx, m.Info, c.Timestamp, nil, false)
+		c.report(ctx, m.Info, &layer.Manifest{UpTo: uint64(c.Timestamp)}, false)
 	}
 	c.rememberBackup(m.ID)
 	return m, nil
@@ -199,7 +202,7 @@ func (c *creation) runAttempts(ctx context.Context, earlier []record) (*manifest
 		}
 
 		c.notef("starting the backup again, because %v", err)
-		earlier, c.pieces = nil, nil
+		earlier, c.pieces, c.startAt = nil, nil, 0
 	}
 }
 
@@ -297,7 +300,7 @@ func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
 	c.Random = fmt.Sprintf("%08x", rand.Uint32())
 	if !c.Transactional {
 		c.Timestamp, err = c.Now(ctx)
-	} else if c.hold, err = c.HoldAt(ctx, c.holdName(), 0, c.HoldFor); err == nil {
+	} else if c.hold, err = c.holdStart(ctx); err == nil {
 		c.Timestamp = c.hold.At
 	}
 	if err != nil {

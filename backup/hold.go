@@ -47,14 +47,21 @@ func releaseChains(ctx context.Context, c *remote.Connection, b bucket.Bucket, i
 		if mayStillRun || !selected(id, m, err) {
 			continue
 		}
-		for _, name := range holdNames(id) {
-			if _, err := c.Scheduler.UpdateServiceSafePoint(ctx, name, 0, 0); err != nil {
-				return released, err
-			}
+		if err := releaseChain(ctx, c, id); err != nil {
+			return released, err
 		}
 		released = append(released, id)
 	}
 	return released, nil
+}
+
+func releaseChain(ctx context.Context, c *remote.Connection, id string) error {
+	for _, name := range holdNames(id) {
+		if _, err := c.Scheduler.UpdateServiceSafePoint(ctx, name, 0, 0); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ReleaseOptions configure Release.
@@ -65,8 +72,12 @@ type ReleaseOptions struct {
 
 // Release ends the holds that a cluster has for the chains at a URL, and returns the ids of those
 // that had one. The chains stay restorable, and the next run begins a new one. So does a job that
-// is running.
+// is running. With an ID, the URL may be empty.
 func Release(ctx context.Context, cluster Cluster, url string, o ReleaseOptions) (ids []string, err error) {
+	if url == "" && o.ID != "" {
+		return releaseByID(ctx, cluster, o.ID)
+	}
+
 	b, err := bucket.Open(ctx, url)
 	if err == nil {
 		ids, err = listIDs(ctx, b)
@@ -87,4 +98,25 @@ func Release(ctx context.Context, cluster Cluster, url string, o ReleaseOptions)
 	}
 	defer c.Close()
 	return releaseChains(ctx, c, b, ids, func(string, *manifest, error) bool { return true })
+}
+
+// releaseByID reads no files, because those of a retired job may be out of reach.
+func releaseByID(ctx context.Context, cluster Cluster, id string) ([]string, error) {
+	if !idForm.MatchString(id) {
+		return nil, problem.Invalid("flotilla gc show", "the id of a chain looks like 20260131T020000.123Z-9f3c2a1b")
+	}
+	c, err := cluster.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+
+	held, err := c.Holds(ctx)
+	if err != nil || heldEnd(held, id) == 0 {
+		return nil, err
+	}
+	if err := releaseChain(ctx, c, id); err != nil {
+		return nil, err
+	}
+	return []string{id}, nil
 }

@@ -74,8 +74,9 @@ func CreateIncremental(ctx context.Context, cluster Cluster, url string, o Chain
 	case old != nil:
 		old.noteDue()
 	}
+	beginsInThePast := j.successorAt != 0
 	c, err := j.begin(ctx)
-	if err == nil && c.full.DeletedAt != 0 {
+	if err == nil && (beginsInThePast || c.full.DeletedAt != 0) {
 		err = c.addLayer(ctx)
 	}
 	if err != nil {

@@ -38,6 +38,10 @@ type Entry struct {
 	Layers     int
 	LayerBytes uint64 // of their files
 
+	// Changes counts the changes in the layers. It is nil without layers, and if an earlier release
+	// has written some of them. Keys and Bytes are those of the full backup.
+	Changes *uint64
+
 	// Restorable lists the times at which all transactional keys can be restored, in order. In a chain
 	// that lacks a file, they end before it.
 	Restorable []Period
@@ -185,6 +189,9 @@ func (e *Entry) describe(ctx context.Context, d folder, m *manifest, found conte
 		return err
 	}
 	e.Info, e.Layers, e.LayerBytes = m.Info, e.survey.Layers, e.survey.Bytes
+	if last := e.survey.Last; last != nil {
+		e.Changes = last.ChainChanges
+	}
 	if err := d.requireFiles(found, m.files()); err != nil || m.Kind == kind.Raw {
 		return err
 	}

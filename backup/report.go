@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"time"
 
+	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -20,10 +21,13 @@ const (
 	reportListTimeout = 5 * time.Second
 )
 
-// report tells the scheduler that a backup can restore the keys of some time.
-func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, gaps layer.Gaps, lacksKeys bool) {
+// report tells the scheduler that a backup can restore the keys at the end of a layer.
+func (c *creation) report(ctx context.Context, i Info, last *layer.Manifest, lacksKeys bool) {
+	at := client.Timestamp(last.UpTo)
 	report := scheduler.BackupReport{ID: i.ID, Time: at.Time().UTC(), Partial: lacksKeys || !c.whole(), Keys: i.Keys, Bytes: i.Bytes}
-	if err := c.Scheduler.ReportBackupDetails(ctx, report, c.details(ctx, i, at, gaps)); err != nil && ctx.Err() == nil {
+	details := c.details(ctx, i, at, last.Gaps)
+	details.Changes = last.ChainChanges
+	if err := c.Scheduler.ReportBackupDetails(ctx, report, details); err != nil && ctx.Err() == nil {
 		c.notef("the backup is complete, but the scheduler has not recorded it: %v", err)
 	}
 }
@@ -31,7 +35,7 @@ func (c *creation) report(ctx context.Context, i Info, at client.Timestamp, gaps
 // details returns the times that a backup can restore, and the backups that are still beside it.
 // Prune needs no cluster, so only this tells the scheduler what was removed.
 func (c *creation) details(ctx context.Context, i Info, end client.Timestamp, gaps layer.Gaps) scheduler.BackupDetails {
-	url := sha256.Sum256([]byte(c.bucket.String())) // the scheduler need not know where the files are
+	url := sha256.Sum256([]byte(c.bucket.String()))
 	d := scheduler.BackupDetails{Destination: hex.EncodeToString(url[:8]), Keyspace: i.Keyspace}
 	if i.Kind != kind.Raw {
 		for from, to := range gaps.Around(i.Timestamp, uint64(end)) {
@@ -62,6 +66,15 @@ func (c *creation) withdraw(ctx context.Context, id string) {
 // reportLayer reports the end of a layer, unless it lies in a gap.
 func (c *chainWriter) reportLayer(ctx context.Context, m *layer.Manifest, lacksRawKeys bool) {
 	if !m.Gaps.Contains(m.UpTo) {
-		c.report(ctx, c.full.Info, client.Timestamp(m.UpTo), m.Gaps, lacksRawKeys)
+		c.report(ctx, c.full.Info, m, lacksRawKeys)
 	}
+}
+
+// Location returns the form of a URL that messages show. It has no secrets, and a path is absolute.
+func Location(ctx context.Context, url string) (string, error) {
+	b, err := bucket.Open(ctx, url)
+	if err != nil {
+		return "", err
+	}
+	return b.String(), nil
 }

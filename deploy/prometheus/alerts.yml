@@ -527,6 +527,39 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keyspace-nearly-full
 
+      - alert: FlotillaBackupCheckFailed
+        expr: max by (job, code) (flotilla_scheduler_findings{code="backup-check-failed"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The nightly check of the backups has failed.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#backup-check-failed
+
+      - alert: FlotillaBackupCheckOverdue
+        expr: max by (job, code) (flotilla_scheduler_findings{code="backup-check-overdue"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backups have not been checked for two nights.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#backup-check-overdue
+
+      - alert: FlotillaDiskFilling
+        expr: max by (job, code) (flotilla_scheduler_findings{code="disk-filling"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A store's disk is filling, and the store will reject writes when it is full.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#disk-filling
+
       - alert: FlotillaBackupStalled
         expr: max by (job, code) (flotilla_scheduler_findings{code="backup-stalled"}) > 0
         for: 10m

@@ -46,4 +46,14 @@ type BackupDetails struct {
 	Keyspace    string         `json:"keyspace,omitempty"`
 	Present     []string       `json:"present,omitempty"`
 	Restorable  [][2]time.Time `json:"restorable,omitempty"`
+	Changes     *uint64        `json:"changes,omitempty"`
+}
+
+// BackupCheck is the result of a check of backups. The type of this name in scheduler/client
+// describes the fields. Its request has no id of a backup, so an earlier scheduler rejects it.
+type BackupCheck struct {
+	Location string `json:"location"`
+	Host     string `json:"host"`
+	Fault    string `json:"fault,omitempty"`
+	Forget   bool   `json:"forget,omitempty"`
 }

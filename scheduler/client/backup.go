@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -36,6 +37,9 @@ type BackupDetails struct {
 
 	// Restorable has the first and the last time of each period that can be restored, in order.
 	Restorable [][2]time.Time
+
+	// Changes counts the changes in all layers of a chain. It is nil if they are unknown.
+	Changes *uint64
 }
 
 // ReportBackup tells the scheduler about a backup, so that its status and metrics show the age of
@@ -68,6 +72,32 @@ func (c *Client) WithdrawBackup(ctx context.Context, id string, partial bool) er
 	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, extpb.BackupWithdrawal(id, partial))
 	if status.Code(err) == codes.InvalidArgument {
 		return errors.New("the scheduler's release cannot withdraw the report of a backup; upgrade it")
+	}
+	return err
+}
+
+// BackupCheck is the result of a check of the backups at one URL. Every user of the cluster can
+// read it.
+type BackupCheck struct {
+	Location string // the URL without secrets; empty if it could not be opened
+	Host     string // on which the check has run
+	Fault    string // empty if the check has passed
+	Forget   bool   // the backups are no longer checked, so the scheduler deletes their result
+}
+
+// ReportBackupCheck replaces the result that the scheduler has for a location. The error matches
+// [errors.ErrUnsupported] if the scheduler's release keeps no such results.
+func (c *Client) ReportBackupCheck(ctx context.Context, check BackupCheck) error {
+	encoded, err := json.Marshal(extpb.BackupCheck(check))
+	if err != nil {
+		return err
+	}
+
+	var args extpb.GetClusterConfigRequestFields
+	args.AddBackupCheck(encoded)
+	_, err = c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, args)
+	if status.Code(err) == codes.InvalidArgument {
+		return fmt.Errorf("%w: the scheduler's release does not record checks of backups; upgrade it", errors.ErrUnsupported)
 	}
 	return err
 }

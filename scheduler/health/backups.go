@@ -16,4 +16,8 @@ type Backup struct {
 	Keys  uint64    `json:"keys"`
 	Bytes uint64    `json:"bytes"`
 	Age   string    `json:"age,omitempty"` // by the scheduler's clock, such as "3h2m5s"; empty if Time is in the future
+
+	// Keys and Bytes are those of the full backup, and Changes counts the changes in the layers after
+	// it. It is nil without layers, and if an earlier release has written some of them.
+	Changes *uint64 `json:"changes,omitempty"`
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
@@ -14,12 +15,16 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
-// ReportBackup records a backup that has succeeded. Its time is compared with a new timestamp,
-// because timestamps may be ahead of this member's clock.
+// ReportBackup records a backup that has succeeded, or the result of a check. A backup's time is
+// compared with a new timestamp, because timestamps may be ahead of this member's clock.
 func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	t, err := s.leading(req.Header)
 	if err != nil {
 		return nil, err
+	}
+
+	if args := extpb.GetClusterConfigRequest(req); args.HasBackupCheck() {
+		return s.backupResponse(t.checks.add(ctx, args.BackupCheck(), s.env.Now()))
 	}
 
 	report := extpb.GetClusterConfigRequest(req).BackupReport()
@@ -38,13 +43,20 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 				"upgrade the program, and create a new full backup")
 	}
 
+	var details extpb.BackupDetails
+	_ = json.Unmarshal(extpb.GetClusterConfigRequest(req).BackupDetails(), &details) // the list rejects invalid ones
+
 	now, err := t.timestamp(ctx)
 	if err == nil {
-		err = t.backups.Add(ctx, report, safepoint.Time(now), s.env.Now())
+		err = t.backups.Add(ctx, report, details.Changes, safepoint.Time(now), s.env.Now())
 	}
 	if err == nil && t.mayListBackups() {
 		err = t.backups.list(report.Partial).add(ctx, report, extpb.GetClusterConfigRequest(req).BackupDetails())
 	}
+	return s.backupResponse(err)
+}
+
+func (s schedulerService) backupResponse(err error) (*pdpb.GetClusterConfigResponse, error) {
 	if errors.Is(err, errInvalidBackupReport) {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -75,5 +87,5 @@ func (s *Server) listBackups(ctx context.Context) (*admin.Backups, error) {
 		return nil, err
 	}
 	partial, err := t.backups.list(true).show(ctx, last.Partial)
-	return &admin.Backups{Whole: whole, Partial: partial}, err
+	return &admin.Backups{Whole: whole, Partial: partial, Checks: t.checks.show()}, err
 }

@@ -60,7 +60,7 @@ func (l backupList) add(ctx context.Context, report extpb.BackupReport, details 
 	omitted := max(0, len(d.Restorable)-maxListedPeriods)
 	added := listedBackup{Destination: d.Destination, Backup: admin.Backup{
 		ID: report.ID, Time: report.Time, Keyspace: d.Keyspace, Keys: report.Keys, Bytes: report.Bytes,
-		Restorable: d.Restorable[omitted:], OmittedPeriods: omitted,
+		Restorable: d.Restorable[omitted:], OmittedPeriods: omitted, Changes: d.Changes,
 	}}
 
 	return l.change(ctx, func(old []listedBackup) []listedBackup {

@@ -15,8 +15,8 @@ func (s *Server) newInspector(t *term) *inspector.Inspector {
 		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, Inventory: t.inventory, Backups: t.backups.Show, Health: t.health.report,
 		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
 		ExpiringUsers: s.access.Expiring, FollowUsers: s.newAccessService().FollowMembers,
-		TimestampsAhead: t.oracle.Ahead,
-		Unsecured:       func() []uint64 { return access.UnsecuredStores(t.catalog) },
+		TimestampsAhead: t.oracle.Ahead, BackupChecks: t.checks.show,
+		Unsecured: func() []uint64 { return access.UnsecuredStores(t.catalog) },
 	})
 }
 

@@ -84,7 +84,7 @@ func (r *lastBackups) remember(path string, b storedBackup) {
 // Add stores a report, given the time of a new timestamp and that of the scheduler's clock. A report
 // that is older than the stored one changes nothing and is no error, because jobs may finish in any
 // order.
-func (r *lastBackups) Add(ctx context.Context, report extpb.BackupReport, now, clock time.Time) error {
+func (r *lastBackups) Add(ctx context.Context, report extpb.BackupReport, changes *uint64, now, clock time.Time) error {
 	switch {
 	case !validBackupID.MatchString(report.ID):
 		return fmt.Errorf("%w: its id must have 1 to 128 visible ASCII characters", errInvalidBackupReport)
@@ -102,7 +102,8 @@ func (r *lastBackups) Add(ctx context.Context, report extpb.BackupReport, now, c
 		report.Time = clock.Add(report.Time.Sub(now)).Truncate(time.Millisecond)
 	}
 
-	return r.store(ctx, backupPath(report), health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes}, clock)
+	b := health.Backup{ID: report.ID, Time: report.Time.UTC(), Keys: report.Keys, Bytes: report.Bytes, Changes: changes}
+	return r.store(ctx, backupPath(report), b, clock)
 }
 
 // Withdraw forgets a backup, unless another has been reported since.

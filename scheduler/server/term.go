@@ -49,6 +49,7 @@ type term struct {
 	catalog     *catalog.Keeper
 	recoveries  *catalog.Recoveries
 	backups     *lastBackups
+	checks      *backupChecks
 	topology    *topology.Feed
 	events      *events.Log
 	stores      *storecall.Pool
@@ -150,6 +151,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		return nil, err
 	}
 	if t.backups, err = loadLastBackups(ctx, termKV{kv, ctx}, s.log); err != nil {
+		return nil, err
+	}
+	if t.checks, err = loadBackupChecks(ctx, termKV{kv, ctx}); err != nil {
 		return nil, err
 	}
 	t.copies = takeover.NewDistributor(kv, copying)

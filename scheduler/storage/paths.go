@@ -81,6 +81,9 @@ const (
 	BackupListPath        = root + "backup/whole_list"
 	PartialBackupListPath = root + "backup/partial_list"
 
+	// BackupChecksPath holds the last result of flotilla backup check for each location.
+	BackupChecksPath = root + "backup/checks"
+
 	// EventPrefix begins the paths of the events of the audit log, and NewestEventPath holds the id
 	// of the newest.
 	EventPrefix     = root + "event/"

@@ -85,6 +85,7 @@ func TestProductionPage(t *testing.T) {
 	}
 	w.await("flotilla member list --client-dir prod/admin", "10.0.0.4 https://10.0.0.4:2379 up...")
 	w.await("ssh root@10.0.0.1 journalctl -o cat -u flotilla-backup-check", "...is intact...")
+	w.await("flotilla status --client-dir prod/admin", "the last check of /mnt/backups passed at...")
 }
 
 func TestProductionFolderOnWrongHost(t *testing.T) {

@@ -67,6 +67,10 @@ type Manifest struct {
 	Gaps       Gaps   `json:"gaps,omitempty"`
 	Features
 
+	// ChainChanges is the sum of Changes from layer 1 on. It is nil in the full backup, and from the
+	// first layer that an earlier release has written.
+	ChainChanges *uint64 `json:"chain_changes,omitempty"`
+
 	Hash string `json:"-"` // of the manifest's file
 }
 

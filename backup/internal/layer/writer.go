@@ -147,6 +147,12 @@ func (w *Writer) commit(ctx context.Context, upTo uint64, catalog *keyspace.Cata
 			counted[f.Name], m.ChainFiles, m.ChainBytes = true, m.ChainFiles+1, m.ChainBytes+uint64(f.Size)
 		}
 	}
+	if w.Last.Number == 0 {
+		m.ChainChanges = new(m.Changes)
+	} else if earlier := w.Last.ChainChanges; earlier != nil {
+		m.ChainChanges = new(*earlier + m.Changes)
+	}
+
 	text := m.encode()
 	if err := w.folder.Create(ctx, Name(m.Number), text); err != nil {
 		w.inDoubt = true

@@ -29,7 +29,9 @@ func (p *Port) checkCall(who keyspace.Caller, method string, req any) error {
 		return p.checkScatter(x, who, append([]uint64{req.RegionId, req.Region.GetId()}, req.RegionsId...))
 	case *pdpb.GetClusterConfigRequest:
 		if method == schedulerpb.Scheduler_ReportBackup_FullMethodName {
-			return checkBackup(x, who, extpb.GetClusterConfigRequest(req).BackupPartial())
+			// The result of a check can replace that of any job, so it needs the right to all keys.
+			args := extpb.GetClusterConfigRequest(req)
+			return checkBackup(x, who, args.BackupPartial() && !args.HasBackupCheck())
 		}
 	}
 	return nil

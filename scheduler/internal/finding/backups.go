@@ -1,6 +1,8 @@
 package finding
 
 import (
+	"cmp"
+	"regexp"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
@@ -10,6 +12,9 @@ import (
 const (
 	// maxBackupAge leaves a nightly backup two hours to finish.
 	maxBackupAge = 26 * time.Hour
+
+	// maxCheckAge lets a nightly check miss one night, or take much longer than the last.
+	maxCheckAge = 50 * time.Hour
 
 	// maxFollowLag outlasts elections, and a restart of the command.
 	maxFollowLag = 5 * extpb.MaxFollowInterval
@@ -30,6 +35,32 @@ func (o *observer) backups() {
 	case o.View.Now.Sub(b.Time) > maxBackupAge:
 		o.add(backupOld, theCluster, create, "the last backup of all keys is %s old, so check the job that creates them", span(o.View.Now.Sub(b.Time)))
 	}
+}
+
+// backupChecks observes the results of flotilla backup check. A check that hangs, or cannot start,
+// reports nothing, and so is noticed by the age of the last result.
+func (o *observer) backupChecks() {
+	for i, c := range o.BackupChecks {
+		location, age := cmp.Or(c.Location, "its URL"), max(0, o.View.Now.Sub(c.Time))
+		switch {
+		case c.Fault != "":
+			o.add(checkFailed, theCluster, "flotilla backup verify URL",
+				"the check of the backups at %.200s failed on %.64s %s ago: %s", location, c.Host, span(age), c.Fault).detail = c.Location
+		case i == 0 && age > maxCheckAge: // the other locations may be former ones of the same job
+			o.add(checkOverdue, theCluster, "flotilla backup check URL",
+				"the backups at %.200s were last checked %s ago, so look at the nightly check on %.64s", location, span(age), c.Host)
+		}
+	}
+}
+
+// plainID matches the ids that are safe in a command. Any user with a hold chooses its name.
+var plainID = regexp.MustCompile(`^[0-9A-Za-z.-]{1,64}$`)
+
+func releaseCommand(chain string) string {
+	if !plainID.MatchString(chain) {
+		chain = "ID"
+	}
+	return "flotilla backup release --id " + chain
 }
 
 // keepsChain reports whether a hold keeps the last time of a chain of backups.
@@ -59,8 +90,9 @@ func (o *observer) chains() {
 		}
 		if now.Sub(moved) > limit {
 			o.add(backupStalled, theCluster, command,
-				"backup %s lacks the changes of the last %s, so check its job on %s; its hold keeps old versions for another %s, and then a full backup is needed",
-				chain, span(now.Sub(end)), h.From, span(expires.Sub(now))).detail = h.Name
+				"backup %s lacks the changes of the last %s, so check its job on %s; its hold keeps old versions for another %s, and then a full backup is needed; "+
+					"run %s if you have retired the job",
+				chain, span(now.Sub(end)), h.From, span(expires.Sub(now)), releaseCommand(chain)).detail = h.Name
 		}
 	}
 }

@@ -69,6 +69,10 @@ var (
 	backupStalled = newKind("backup-stalled", admin.SeverityWarning, 0, 0)
 	backupOld     = newKind("backup-old", admin.SeverityWarning, 0, 0)
 
+	checkFailed  = newKind("backup-check-failed", admin.SeverityWarning, 0, 0)
+	checkOverdue = newKind("backup-check-overdue", admin.SeverityWarning, 0, 0)
+	diskFilling  = newKind("disk-filling", admin.SeverityWarning, twoHeartbeats, calm)
+
 	timestampsAhead = newKind("timestamps-ahead", admin.SeverityWarning, 0, 0)
 
 	settingsDiffer   = newKind("settings-differ", admin.SeverityWarning, 0, 0)
@@ -96,7 +100,7 @@ var Kinds = []*Kind{
 	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, settingsDiffer,
 	drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
-	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, keyspaceNearlyFull,
+	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, checkFailed, checkOverdue, diskFilling, keyspaceNearlyFull,
 	etcdPortUnopened, etcdUnserved,
 	noReports, diskLow, noBackup, settingTemporary,
 }

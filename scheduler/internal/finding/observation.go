@@ -40,13 +40,14 @@ type observation struct {
 // observer applies the rules to one state.
 type observer struct {
 	*State
-	fewest map[uint64]int  // as in Tracker
-	moves  map[string]move // as in Tracker
+	fewest map[uint64]int       // as in Tracker
+	moves  map[string]move      // as in Tracker
+	disks  map[uint64]diskTrend // as in Tracker
 	seen   []observation
 }
 
-func observe(s *State, fewest map[uint64]int, moves map[string]move) []observation {
-	o := &observer{State: s, fewest: fewest, moves: moves}
+func observe(s *State, t *Tracker) []observation {
+	o := &observer{State: s, fewest: t.fewest, moves: t.moves, disks: t.disks}
 	o.regions()
 	o.stores()
 	o.drains()
@@ -63,6 +64,7 @@ func observe(s *State, fewest map[uint64]int, moves map[string]move) []observati
 	o.garbage()
 	o.chains()
 	o.backups()
+	o.backupChecks()
 	o.catalog()
 	o.keyspaces()
 	o.etcdKeyspaces()

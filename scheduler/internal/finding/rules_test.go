@@ -180,6 +180,18 @@ var faults = []struct {
 		w.blockSafePoint(w.holdChain(false, day, 0))
 		w.state.Holds[0].Expires = safepoint.Never
 	}},
+	{"a check of the backups has failed", func(w *world) {
+		w.state.BackupChecks = []admin.BackupCheck{
+			{Location: "/mnt/other", Host: "b", Time: dawn},
+			{Location: "/mnt/backups", Host: "a", Time: dawn.Add(-3 * time.Hour), Fault: "the backups are missing or cannot be read"},
+			{Location: "/mnt/former", Host: "a", Time: dawn.Add(-30 * day)},
+		}
+	}},
+	{"the checks of the backups have stopped", func(w *world) {
+		w.state.BackupChecks = []admin.BackupCheck{{Location: "/mnt/backups", Host: "a", Time: dawn.Add(-maxCheckAge)}}
+	}},
+	{"a disk is nearly full", func(w *world) { w.stores[0].stats.Available = 4 << 30 }},
+	{"the name of a stalled chain is a command", func(w *world) { w.holdChain(true, time.Hour, day).Name += ";reboot" }},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }
 

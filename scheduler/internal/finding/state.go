@@ -18,6 +18,7 @@ type State struct {
 	Bootstrapped bool
 	Health       *health.Report
 	Backups      health.Backups
+	BackupChecks []admin.BackupCheck // the newest first
 	Loads        *load.Loads
 	Members      []Member // the schedulers that vote; empty before the first probe
 	Links        []Link   // broken ones, as processes have reported them

@@ -70,6 +70,8 @@ func (o *observer) disk(judged *health.Store, s *cluster.Store) {
 	id, stats := judged.ID, s.Stats
 	if judged.DiskFull {
 		o.add(diskFull, theStore(id), showStore(id), "store %d rejects writes because its disk is full, so enlarge the disk, add a store or delete data", id)
+	} else {
+		o.filling(s)
 	}
 	switch {
 	case judged.Busy:

@@ -18,6 +18,8 @@ type Tracker struct {
 	entries []entry         // in the order of the list
 	fewest  map[uint64]int  // the fewest replicas that each store has had during its drain
 	moves   map[string]move // the last move of each hold, by its key
+
+	disks map[uint64]diskTrend // by store
 }
 
 // An entry is an observation with its history.
@@ -31,7 +33,8 @@ type entry struct {
 func (t *Tracker) Update(s *State) *admin.Findings {
 	t.followDrains(s.Drains)
 	t.followHolds(s)
-	t.merge(s.View.Now, observe(s, t.fewest, t.moves))
+	t.followDisks(s.View)
+	t.merge(s.View.Now, observe(s, t))
 	list := &admin.Findings{
 		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
 		Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},

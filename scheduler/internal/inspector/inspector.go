@@ -56,6 +56,8 @@ type Options struct {
 	ExpiringUsers func(now time.Time) map[string]time.Time
 	FollowUsers   func(context.Context)
 
+	BackupChecks func() []admin.BackupCheck // may be nil
+
 	Self    uint64 // this member's id
 	Vitals  func(now time.Time) extpb.Vitals
 	Members func() []member.Info
@@ -156,6 +158,9 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	in.addCertificates(s)
 	if servers := in.o.Inventory; servers != nil {
 		s.Configs, s.Stored, s.History = servers.Configs(), set.Values, servers.History().Values()
+	}
+	if in.o.BackupChecks != nil {
+		s.BackupChecks = in.o.BackupChecks()
 	}
 	s.Pauses, _ = transfer.Pauses(v, set)
 	if members := in.members.Load(); members != nil {

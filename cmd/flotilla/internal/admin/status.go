@@ -55,6 +55,11 @@ type clusterStatus struct {
 	Warnings  []string         `json:"warnings"` // they do not affect Healthy
 	Backups   health.Backups   `json:"backups,omitzero"`
 
+	// A scheduler of an earlier release has neither of these.
+	Checks []admin.BackupCheck `json:"backup_checks,omitzero"`
+
+	Unknown []string `json:"unknown,omitempty"` // which of these could not be fetched, and why
+
 	// As in admin.Findings. A scheduler of an earlier release has none.
 	Survives []admin.Survival `json:"survives,omitzero"`
 	Findings []admin.Finding  `json:"findings,omitzero"`
@@ -197,6 +202,7 @@ func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*cluste
 	members, err := f.FetchMembers(ctx, s)
 	status.addMembers(members)
 	status.addMemberLinks()
+	f.addReports(ctx, s, status)
 	return status, err
 }
 
@@ -283,6 +289,10 @@ func (s *clusterStatus) print(w io.Writer) error {
 	}
 	fmt.Fprintln(w, ".")
 	printBackups(w, s.Backups)
+	s.printChecks(w)
+	for _, text := range s.Unknown {
+		fmt.Fprintln(w, text)
+	}
 	if s.list != nil {
 		printSurvives(w, s.Survives)
 		printFindings(w, s.list)

@@ -37,3 +37,14 @@ func TestStatusShowsTheLastBackups(t *testing.T) {
 	require.NotEqual(t, withoutAges(status(whole, nil), nil), withoutAges(status(partial, nil), nil))
 	require.Equal(t, "72h0m0s", whole.Age)
 }
+
+func TestTheKeysOfAChainAreThoseOfItsStart(t *testing.T) {
+	b := &health.Backup{ID: "19700101T000100.000Z-6ad8f45c", Time: time.Unix(60, 0), Age: "1s"}
+	require.Regexp(t, "0 keys, 0B$", describeBackup(b))
+
+	b.Time = b.Time.Add(time.Hour)
+	require.Regexp(t, "0 keys, 0B at its start, and all changes since$", describeBackup(b), "from an earlier release")
+
+	b.Changes = new(uint64(100))
+	require.Regexp(t, "0 keys, 0B at its start, and 100 changes since$", describeBackup(b))
+}

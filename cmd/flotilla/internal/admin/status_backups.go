@@ -1,10 +1,15 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
+	"time"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
@@ -22,13 +27,42 @@ func printBackups(w io.Writer, b health.Backups) {
 }
 
 func describeBackup(b *health.Backup) string {
-	keys := "keys"
-	if b.Keys == 1 {
-		keys = "key"
-	}
 	age := "is " + b.Age + " old"
 	if b.Age == "" {
 		age = "has a time in the future"
 	}
-	return fmt.Sprintf("%s: %s, %d %s, %s", age, b.ID, b.Keys, keys, quantity.Size(b.Bytes).Rounded())
+	text := fmt.Sprintf("%s: %s, %s, %s", age, b.ID, command.Count(int(b.Keys), "key"), quantity.Size(b.Bytes).Rounded())
+
+	switch {
+	case b.Changes != nil:
+		text += " at its start, and " + command.Count(int(*b.Changes), "change") + " since"
+	case hasLayers(b):
+		text += " at its start, and all changes since"
+	}
+	return text
+}
+
+// hasLayers reports whether a backup's data is newer than its full backup, whose time is in the id.
+// Jobs and schedulers of earlier releases give no other sign of that.
+func hasLayers(b *health.Backup) bool {
+	stamp, _, _ := strings.Cut(b.ID, "-")
+	began, err := time.Parse("20060102T150405.000Z", stamp)
+	return err == nil && b.Time.After(began)
+}
+
+// printChecks prints the results of flotilla backup check, if the scheduler's release keeps them.
+func (s *clusterStatus) printChecks(w io.Writer) {
+	if s.Checks != nil && len(s.Checks) == 0 && s.Backups.Whole != nil {
+		fmt.Fprintln(w, "no check of the backups has been reported yet.")
+	}
+	for _, c := range s.Checks {
+		fmt.Fprintf(w, "the last check of %s %s at %s.\n", cmp.Or(c.Location, "the backups"), outcomeOf(c), command.WallTime(c.Time))
+	}
+}
+
+func outcomeOf(c admin.BackupCheck) string {
+	if c.Fault != "" {
+		return "failed"
+	}
+	return "passed"
 }

@@ -33,7 +33,7 @@ come from the environment, as for AWS's own tools. See docs/run/backup.md.`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(create(con), follow(con), list(con), verify(con), prune(con), release(con), keygen(con))
+	c.AddCommand(create(con), follow(con), list(con), verify(con), prune(con), check(con), release(con), keygen(con))
 	return c
 }
 

@@ -20,6 +20,7 @@ type entryJSON struct {
 
 	Layers     int             `json:"layers,omitempty"`
 	LayerBytes uint64          `json:"layer_bytes,omitempty"`
+	Changes    *uint64         `json:"changes,omitempty"`
 	Restorable []backup.Period `json:"restorable,omitempty"`
 }
 
@@ -27,6 +28,7 @@ func entriesJSON(entries []backup.Entry) []entryJSON {
 	all := make([]entryJSON, len(entries))
 	for i, e := range entries {
 		all[i] = entryJSON{infoJSON: jsonOf(e.Info), State: e.State, Layers: e.Layers, LayerBytes: e.LayerBytes, Restorable: e.Restorable}
+		all[i].Changes = e.Changes
 		if e.Err != nil {
 			all[i].Error = e.Err.Error()
 		}
@@ -42,7 +44,8 @@ func list(con *command.Console) *cobra.Command {
 		Long: `List the backups at URL, the oldest first. A backup is complete if its manifest is intact, and all
 its files have their sizes. Only flotilla backup verify reads those files.
 
-For each chain, a second table shows the times that flotilla restore --at can restore.`,
+For each chain, a second table shows the times that flotilla restore --at can restore. KEYS are
+those of its full backup, and CHANGES counts the puts and deletions in its layers.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return command.Interruptible(func(ctx context.Context) error {
@@ -90,15 +93,18 @@ func printEntries(con *command.Console, entries []backup.Entry) {
 
 // printChains prints a row for each period that a chain can restore.
 func printChains(con *command.Console, entries []backup.Entry) {
-	t := command.NewTable(con.Out, "chain", "layers", "restorable from", "to")
+	t := command.NewTable(con.Out, "chain", "layers", "restorable from", "to", "changes")
 	for _, e := range entries {
 		if !e.Chain {
 			continue
 		}
-		first := table.Row{e.ID, e.Layers}
+		first, changes := table.Row{e.ID, e.Layers}, "-"
+		if e.Changes != nil {
+			changes = fmt.Sprint(*e.Changes)
+		}
 		for _, p := range e.Restorable {
-			t.AppendRow(append(first, command.WallTime(p.From), command.WallTime(p.To)))
-			first = table.Row{"", ""}
+			t.AppendRow(append(first, command.WallTime(p.From), command.WallTime(p.To), changes))
+			first, changes = table.Row{"", ""}, ""
 		}
 	}
 	if t.Length() > 0 {

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +12,7 @@ import (
 
 // noteHold tells the user about the hold that outlasts the command.
 func noteHold(con *command.Console, a backup.Added) {
-	con.Notef("a hold keeps old versions on the stores until the next layer, at most until %s; if none will follow, run flotilla backup release URL --id %s",
+	con.Notef("a hold keeps old versions on the stores until the next layer, at most until %s; if none will follow, run flotilla backup release --id %s",
 		command.WallTime(a.HoldExpires), a.Backup.ID)
 }
 
@@ -19,21 +20,29 @@ func release(con *command.Console) *cobra.Command {
 	var f command.Flags
 	var o backup.ReleaseOptions
 	c := &cobra.Command{
-		Use:   "release URL",
+		Use:   "release [URL]",
 		Short: "End the holds of incremental and continuous backups",
 		Long: `Release the holds of this cluster's chains at URL, so that garbage collection can delete the old
 versions. The chains stay restorable. Stop their jobs first, because each run takes a hold again.
 
-If the files are gone, give --id. flotilla gc show has the id in the name of the hold.`,
-		Args: cobra.ExactArgs(1),
+With --id, the command needs no URL. flotilla status names the id of a chain that has stalled, and
+flotilla gc show has it in the name of the hold.`,
+		Args: cobra.MaximumNArgs(1),
 	}
 	f.Add(c)
 	f.RemoveTimeLimit(c)
 	c.Flags().StringVar(&o.ID, "id", "", "release only the hold of this chain")
 	c.RunE = func(_ *cobra.Command, args []string) error {
+		var url string
+		if len(args) > 0 {
+			url = args[0]
+		} else if o.ID == "" {
+			return command.Usage(errors.New("give the URL of the backups, or --id"))
+		}
+
 		var ids []string
 		if err := f.WithTarget(func(ctx context.Context, t command.Target) (err error) {
-			ids, err = backup.Release(ctx, clusterAt(t), args[0], o)
+			ids, err = backup.Release(ctx, clusterAt(t), url, o)
 			return err
 		}); err != nil {
 			return err

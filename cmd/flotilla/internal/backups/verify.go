@@ -19,13 +19,44 @@ type verifiedJSON struct {
 	Gaps    []gap    `json:"gaps,omitempty"`
 }
 
+// verification holds the flags that verify and check share.
+type verification struct {
+	job
+	options backup.VerifyOptions
+	files   []string
+}
+
+func (v *verification) addFlags(c *cobra.Command) {
+	v.add(c, "files")
+	c.Flags().StringVar(&v.options.ID, "id", "", "check only this backup; latest is the newest")
+	addIdentityFlag(c, &v.files)
+}
+
+// verify returns the results that it has, also after an error.
+func (v *verification) verify(ctx context.Context, con *command.Console, f *command.Format, url string) (_ []verifiedJSON, err error) {
+	if v.options.Identities, err = readKeys("--identity", v.files); err != nil {
+		return nil, err
+	}
+	var results []backup.Verified
+	err = v.run(con, f, func(shared backup.Options) (err error) {
+		v.options.Options = shared
+		results, err = backup.Verify(ctx, url, v.options)
+		return err
+	})
+
+	all, covered := make([]verifiedJSON, len(results)), coverage{}
+	for i, r := range results {
+		all[i] = verifiedJSON{jsonOf(r.Info), r.Decoded, []string{}, r.Layers, covered.add(r.Info, r.Restorable)}
+		for _, fault := range r.Faults {
+			all[i].Faults = append(all[i].Faults, fault.Error())
+		}
+	}
+	return all, err
+}
+
 func verify(con *command.Console) *cobra.Command {
-	var (
-		f     command.Format
-		j     job
-		o     backup.VerifyOptions
-		files []string
-	)
+	var f command.Format
+	var v verification
 	c := &cobra.Command{
 		Use:   "verify URL",
 		Short: "Check that backups are intact",
@@ -38,30 +69,15 @@ it needs --identity.`,
 		Args: cobra.ExactArgs(1),
 	}
 	f.Add(c)
-	j.add(c, "files")
-	c.Flags().StringVar(&o.ID, "id", "", "check only this backup; latest is the newest")
-	addIdentityFlag(c, &files)
-	c.RunE = func(_ *cobra.Command, args []string) (err error) {
-		if o.Identities, err = readKeys("--identity", files); err != nil {
+	v.addFlags(c)
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		var all []verifiedJSON
+		err := command.Interruptible(func(ctx context.Context) (err error) {
+			all, err = v.verify(ctx, con, &f, args[0])
 			return err
-		}
-		var results []backup.Verified
-		err = command.Interruptible(func(ctx context.Context) error {
-			return j.run(con, &f, func(shared backup.Options) (err error) {
-				o.Options = shared
-				results, err = backup.Verify(ctx, args[0], o)
-				return err
-			})
 		})
-		if len(results) == 0 {
+		if len(all) == 0 {
 			return err
-		}
-		all, covered := make([]verifiedJSON, len(results)), coverage{}
-		for i, r := range results {
-			all[i] = verifiedJSON{jsonOf(r.Info), r.Decoded, []string{}, r.Layers, covered.add(r.Info, r.Restorable)}
-			for _, fault := range r.Faults {
-				all[i].Faults = append(all[i].Faults, fault.Error())
-			}
 		}
 		return cmp.Or(err, con.PrintResult(&f, all, func() { printVerified(con, all) }))
 	}
@@ -76,6 +92,8 @@ func printVerified(con *command.Console, results []verifiedJSON) {
 			for _, fault := range r.Faults {
 				con.Printf("  %s\n", fault)
 			}
+		case r.Decoded && r.Layers > 0:
+			con.Printf("%s is intact: %s at its start\n", withLayers(r.ID, r.Layers), contents(r.Info))
 		case r.Decoded:
 			con.Printf("%s is intact: %s\n", withLayers(r.ID, r.Layers), contents(r.Info))
 		default:

@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+func TestOtherRecipientsLeaveNoGap(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	s.Keyspace("shop")
+	s.write(row("k/a", "first"))
+	s.increment(dir, ChainOptions{}, 0)
+
+	for _, job := range []func(ChainOptions){
+		func(o ChainOptions) { s.increment(dir, o, 1) },
+		func(o ChainOptions) {
+			f := s.follow(dir, o)
+			f.reach(s.now())
+			f.stop()
+		},
+	} {
+		old := lastEntry(t, dir)
+		s.write(row("k/a", "between"))
+		between := s.now()
+		s.write(row("k/a", "last"))
+
+		identities, recipients := newKey(t)
+		job(ChainOptions{CreateOptions: CreateOptions{Recipients: recipients}})
+		require.Equal(t, old.end()+1, lastEntry(t, dir).Timestamp)
+		s.requireRestores(dir, "k/", RestoreOptions{Identities: identities, AtTimestamp: between}, row("k/a", "between"))
+	}
+
+	s.Keyspace("later")
+	s.requireOnlyHold(s.increment(dir, ChainOptions{}, 0))
+	s.requireNote("a keyspace was created or dropped meanwhile")
+}
+
+func TestAChainCountsItsChanges(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	s.write(row("a", "1"))
+	s.increment(dir, ChainOptions{}, 0)
+	require.Nil(t, lastEntry(t, dir).Changes)
+
+	s.write(row("b", "1"), row("c", "1"))
+	s.increment(dir, ChainOptions{}, 1)
+	s.remove("a")
+	s.increment(dir, ChainOptions{}, 2)
+	require.Equal(t, new(uint64(3)), lastEntry(t, dir).Changes)
+}
+
+func TestARestoredClusterReportsThatItHasNoBackup(t *testing.T) {
+	t.Parallel()
+	from, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	from.write(row("a", "1"))
+	from.create(dir, CreateOptions{})
+	to.mustRestore(dir, RestoreOptions{})
+
+	to.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		_, findings, err := api.Findings(ctx)
+		require.Contains(t, string(findings), `"no-backup"`)
+		return err
+	})
+}

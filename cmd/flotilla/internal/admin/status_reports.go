@@ -1,0 +1,38 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// reportsTimeout is how long the details can delay the health.
+const reportsTimeout = 3 * time.Second
+
+// addReports adds the details that have routes of their own. Their failure is no error, because a
+// cluster in trouble needs its status most.
+func (f *statusFlags) addReports(ctx context.Context, s *scheduler.Client, status *clusterStatus) {
+	ctx, cancel := context.WithTimeout(ctx, reportsTimeout)
+	defer cancel()
+	fetch := func(what string, get func(*admin.Client) error) {
+		addr, err := s.LeaderAddr(ctx)
+		if err == nil {
+			err = f.WithAPIAt(addr, get)
+		}
+		if err != nil && !errors.As(err, new(*admin.NoRoute)) {
+			status.Unknown = append(status.Unknown, fmt.Sprintf("%s are unknown: %v", what, err))
+		}
+	}
+
+	fetch("the checks of the backups", func(api *admin.Client) error {
+		backups, _, err := api.Backups(ctx)
+		if err == nil {
+			status.Checks = backups.Checks
+		}
+		return err
+	})
+}
