@@ -3,7 +3,7 @@
 import { own, pd, type Request } from "./api/client";
 import type { Body } from "./api/json";
 import type { Figures, Id, PlanChange, PlanPreview, PlanWork, Region, Store } from "./api/types";
-import type { Area } from "./areas";
+import { type Area, storedPrefix } from "./areas";
 import { argument, readKey, storedKey } from "./text/keys";
 import { bytes, count } from "./text/numbers";
 import { hidden } from "./text/words";
@@ -157,7 +157,7 @@ export const split = ({ id }: Region, kind: Figures["kind"], area?: Area): Actio
   },
   prepare(typed) {
     const within = readKey(typed);
-    const key = within && (area?.prefix ?? "") + within;
+    const key = within && storedPrefix(area) + within;
     if (key && kind === "undecided") {
       throw new Error("before the first write, the kind of the keys is unknown: use flotilla region split with --kind");
     }

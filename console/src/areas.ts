@@ -10,6 +10,8 @@ export interface Area {
   end: Hex;
   /** The keyspace has the other kind of keys. */
   unused?: boolean;
+  /** The name of the keyspace, if the area holds the rows of etcd's API. */
+  etcd?: string;
 }
 
 export interface Areas {
@@ -30,7 +32,21 @@ function prefixEnd(prefix: Hex): Hex {
   return last ? bytes.join("") + (Number.parseInt(last, 16) + 1).toString(16).padStart(2, "0") : "";
 }
 
-export function areasOf(k: Pick<Keyspace, "id" | "name" | "prefix" | "kind">): Area[] {
+export const isEtcd = (k: Pick<Keyspace, "config">): boolean => k.config?.api === "etcd";
+
+/** The first byte of the rows that hold etcd's keys. Leases come before them, and the journal after. */
+const etcdKeyRow = "05";
+
+/** Returns what precedes an application's key where it is stored. */
+export const storedPrefix = (area?: Area): Hex => (area?.prefix ?? "") + (area?.etcd ? etcdKeyRow : "");
+
+/** Returns a stored key in the form that the key browser lists. */
+export function listedKey(stored: Hex, areas: Areas): Hex {
+  const area = areaOf(stored, areas);
+  return area?.etcd ? area.prefix + stored.slice(storedPrefix(area).length) : stored;
+}
+
+export function areasOf(k: Pick<Keyspace, "id" | "name" | "prefix" | "kind" | "config">): Area[] {
   const prefix = k.prefix?.toLowerCase();
   if (prefix) return [{ name: k.name, prefix, end: prefixEnd(prefix) }];
 
@@ -38,7 +54,13 @@ export function areasOf(k: Pick<Keyspace, "id" | "name" | "prefix" | "kind">): A
   return modes.map(({ byte, kind, word }) => {
     const unused = k.kind !== undefined && k.kind !== kind;
     const name = k.kind === kind ? k.name : `${k.name} (${unused ? "unused" : word})`;
-    return { name, prefix: byte + id(0), end: byte + id(1), unused };
+    return {
+      name,
+      prefix: byte + id(0),
+      end: byte + id(1),
+      unused,
+      ...(isEtcd(k) && kind === "transactional" && { etcd: k.name }),
+    };
   });
 }
 
@@ -58,7 +80,10 @@ export function describeBound(bound: Hex, side: "start" | "end", areas: Areas): 
   // One keyspace often ends where the next begins. The region's own is named.
   const ended = areas.all.find((a) => a.end === key);
   if (ended && side === "end") return `end of ${ended.name}`;
-  if (areaOf(key, areas)) return undefined;
+  const area = areaOf(key, areas);
+  if (area?.etcd && key !== area.prefix && !key.startsWith(storedPrefix(area)))
+    return `${key < storedPrefix(area) ? "leases" : "journal"} of ${area.name}`;
+  if (area) return undefined;
   if (ended) return `after ${ended.name}`;
 
   const mode = areas.reserved && modes.find((m) => key.startsWith(m.byte));

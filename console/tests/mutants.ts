@@ -49,6 +49,13 @@ const mutants = [
     suite: "operations",
     test: "one keyspace can be chosen",
   },
+  {
+    file: "views/key-browser.tsx",
+    from: "keys?decode=etcd&",
+    to: "keys?",
+    suite: "upkeep",
+    test: "shows its keys, revision and leases",
+  },
   { file: "api/json.ts", from: "idField.test(name)", to: "false", suite: "pure", test: "ids keep all their 64 bits" },
   {
     file: "series.ts",

@@ -148,7 +148,7 @@ export interface Explanation {
 }
 
 export interface Keys {
-  keys: { key: Hex; value: Hex; size: number; locked?: boolean }[];
+  keys: { key: Hex; value: Hex; size: number; locked?: boolean; deadline?: Time; etcd?: EtcdKey }[];
   next?: Hex;
 }
 
@@ -157,10 +157,41 @@ export interface KeyDetail {
   region: Id;
   value?: Hex;
   size: number;
-  ttl_seconds?: number;
+  deadline?: Time;
+  etcd?: EtcdKey;
   lock?: { kind: string; start_ts: string; time: Time; primary: Hex; ttl_ms: number };
-  versions: { kind: string; start_ts: string; commit_ts: string; time: Time; value?: Hex; size: number }[];
+  versions: {
+    kind: string;
+    start_ts: string;
+    commit_ts: string;
+    time: Time;
+    value?: Hex;
+    size: number;
+    deadline?: Time;
+  }[];
   more_versions: boolean;
+}
+
+export interface EtcdKey {
+  create_revision: string;
+  mod_revision: string;
+  version: string;
+  lease?: string;
+}
+
+export interface Count {
+  count: number;
+  /** The counting has stopped early. */
+  more?: boolean;
+}
+
+export interface EtcdKeyspace {
+  revision: string;
+  compacted_revision: string;
+  keys: Count;
+  leases: Count;
+  page: { id: string; ttl_seconds: number; keys: Count; revoked?: boolean }[];
+  next?: string;
 }
 
 export interface PlanChange {
@@ -289,6 +320,7 @@ export interface Keyspace {
   kind?: "transactional" | "raw";
   state: "CREATING" | "ENABLED" | "DISABLED" | "ARCHIVED";
   drop_at?: string;
+  config?: { api?: string };
   /** 0 means no limit. */
   quota: { bytes: number; requests: number };
   full: boolean;
@@ -316,12 +348,31 @@ export interface Backup {
   bytes: number;
   keyspace?: string;
   restorable?: [Time, Time][];
+  changes?: number;
   omitted_periods?: number;
 }
 
 export interface BackupList {
   whole: Backup[];
   partial: Backup[];
+  checks?: BackupCheck[];
+}
+
+export interface BackupCheck {
+  location: string;
+  host: string;
+  time: Time;
+  fault?: string;
+}
+
+export interface App {
+  name: string;
+  keyspace: string;
+  permission: string;
+  keyspace_state: string;
+  etcd: boolean;
+  endpoints: string[];
+  unopened?: { gateway: string; error?: string }[];
 }
 
 export interface Gateway {

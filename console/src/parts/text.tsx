@@ -1,7 +1,7 @@
 // Text that comes from users. It cannot reorder its neighbors or widen the page.
 
 import type { Hex, Id } from "../api/types";
-import { areaOf, describeBound } from "../areas";
+import { areaOf, describeBound, listedKey } from "../areas";
 import { useAreas, useEncodedKeys } from "../cluster";
 import { regionAddress } from "../route";
 import { show, userKey } from "../text/keys";
@@ -47,13 +47,14 @@ export function Key({ hex, cut }: { hex: Hex; cut?: boolean }) {
 /** Shows the bound of a region as the application's key. */
 export function Bound({ stored, cut, open }: { stored: Hex; cut?: boolean; open: "start" | "end" }) {
   const key = userKey(stored, useEncodedKeys(), cut);
-  const words = describeBound(key, open, useAreas());
+  const areas = useAreas();
+  const words = describeBound(key, open, areas);
   return words ? (
     <span class="muted">
       <Name text={words} />
     </span>
   ) : (
-    <Key hex={key} cut={cut} />
+    <Key hex={listedKey(key, areas)} cut={cut} />
   );
 }
 

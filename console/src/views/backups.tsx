@@ -2,14 +2,16 @@
 
 import { own } from "../api/client";
 import { usePoll } from "../api/poll";
-import type { Backup, BackupList, Time } from "../api/types";
+import type { Backup, BackupCheck, BackupList, Time } from "../api/types";
 import { useCluster } from "../cluster";
 import { Command } from "../parts/command";
 import { Card, Empty, Loaded } from "../parts/layout";
+import { Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Name } from "../parts/text";
 import { manualAddress } from "../route";
 import { bytes, count, duration, integer, secondsOf, unknown } from "../text/numbers";
+import { sentence } from "../text/words";
 import { FindingList } from "./findings";
 
 export function Backups() {
@@ -41,6 +43,7 @@ export function Backups() {
           <Command line="flotilla backup list URL" />
         </div>
       </Card>
+      {answer.data?.checks && <Checks checks={answer.data.checks} />}
       {partial.length > 0 && (
         <Card title="Partial backups" about="of a keyspace or a prefix, or without the changes of raw keys">
           <Table label="Partial backups" columns={columns} rows={partial} rowKey={(b) => b.id} />
@@ -71,7 +74,48 @@ const columns: Column<Backup>[] = [
   { name: "Newest data", cell: (b) => <Age of={b.time} /> },
   { name: "Keys at start", kind: "number", cell: (b) => integer(b.keys) },
   { name: "Size at start", kind: "number", cell: (b) => bytes(b.bytes) },
+  { name: "Changes since", kind: "number", cell: (b) => (b.changes === undefined ? unknown : integer(b.changes)) },
 ];
+
+const checkColumns: Column<BackupCheck>[] = [
+  {
+    name: "Backups",
+    kind: "wide",
+    cell: (c) => (
+      <>
+        <strong>
+          <Name text={c.location || "a URL that cannot be opened"} />
+        </strong>
+        <span class="facts">
+          <Name text={`checked on ${c.host}`} />
+        </span>
+      </>
+    ),
+  },
+  {
+    name: "Result",
+    kind: "wide",
+    cell: (c) => (
+      <>
+        <Status tone={c.fault ? "warning" : "good"}>{c.fault ? "Failed" : "Passed"}</Status>
+        {c.fault && <span class="facts">{sentence(c.fault)}</span>}
+      </>
+    ),
+  },
+  { name: "Checked", cell: (c) => <Age of={c.time} /> },
+];
+
+function Checks({ checks }: { checks: BackupCheck[] }) {
+  return (
+    <Card title="Nightly check">
+      {checks.length > 0 ? (
+        <Table label="Nightly check" columns={checkColumns} rows={checks} rowKey={(c) => c.location} />
+      ) : (
+        <Empty>No check of the backups has been reported yet.</Empty>
+      )}
+    </Card>
+  );
+}
 
 function Periods({ of: { restorable, omitted_periods: omitted, time } }: { of: Backup }) {
   if (!restorable)

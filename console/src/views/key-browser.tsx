@@ -3,22 +3,30 @@
 import { useState } from "preact/hooks";
 import { asFailure, own } from "../api/client";
 import { useOnce } from "../api/poll";
-import type { Hex, KeyDetail, Keys } from "../api/types";
+import type { Hex, KeyDetail, Keys, Time } from "../api/types";
 import { type Area, areaOf } from "../areas";
 import { useAreas, useCluster } from "../cluster";
 import { Card, Empty, Loaded, Message } from "../parts/layout";
+import { Pager } from "../parts/pager";
 import { Revealed } from "../parts/revealed";
 import { type Column, Table } from "../parts/table";
 import { Bytes, Key, Name, RegionLink } from "../parts/text";
 import { readKey, show } from "../text/keys";
-import { bytes, duration, moment } from "../text/numbers";
+import { bytes, duration, moment, secondsOf } from "../text/numbers";
+import { Etcd } from "./etcd";
 
 const pageSize = 10;
 
 export function KeyBrowser({ area }: { area?: Area }) {
   const { info } = useCluster();
   if (!info) return null;
-  if (info.browse) return <Browser prefix={area?.prefix ?? ""} end={area?.end ?? ""} />;
+  if (info.browse)
+    return (
+      <>
+        <Browser prefix={area?.prefix ?? ""} end={area?.end ?? ""} />
+        {area?.etcd && <Etcd keyspace={area.etcd} />}
+      </>
+    );
   return (
     <Card title="Keys and values">
       <Empty>
@@ -35,7 +43,7 @@ function Browser({ prefix, end }: { prefix: Hex; end: Hex }) {
   const [pages, setPages] = useState<Hex[]>([prefix]); // the first key of each page up to the present one
   const [chosen, setChosen] = useState<Hex>();
   const [reads, setReads] = useState(0);
-  const page = useOnce<Keys>(own(`keys?limit=${pageSize}&from=${pages.at(-1)}&to=${end}`), reads);
+  const page = useOnce<Keys>(own(`keys?decode=etcd&limit=${pageSize}&from=${pages.at(-1)}&to=${end}`), reads);
   const next = page.data?.next;
 
   const list = (event: Event) => {
@@ -61,11 +69,24 @@ function Browser({ prefix, end }: { prefix: Hex; end: Hex }) {
     {
       name: "Value",
       kind: "wide",
-      cell: ({ value, size, locked }) => (
-        <span class="inline">
-          {locked && <span class="tag warning">locked</span>}
-          <Bytes hex={value} cut={2 * size > value.length} />
-        </span>
+      cell: ({ value, size, locked, deadline, etcd }) => (
+        <>
+          <span class="inline">
+            {locked && <span class="tag warning">locked</span>}
+            <Bytes hex={value} cut={2 * size > value.length} />
+          </span>
+          {deadline && (
+            <span class="facts">
+              expires <Deadline at={deadline} />
+            </span>
+          )}
+          {etcd && (
+            <span class="facts">
+              <span>revision {etcd.mod_revision}</span>
+              {etcd.lease && <span>lease {etcd.lease}</span>}
+            </span>
+          )}
+        </>
       ),
     },
     { name: "Size", kind: "number", cell: ({ size }) => bytes(size) },
@@ -82,7 +103,6 @@ function Browser({ prefix, end }: { prefix: Hex; end: Hex }) {
       <button type="submit">List</button>
     </form>
   );
-  // The buttons are not disabled while a page loads, because they would lose the focus.
   return (
     <div class="columns reversed">
       <Card title="Keys and values" tools={search}>
@@ -97,18 +117,7 @@ function Browser({ prefix, end }: { prefix: Hex; end: Hex }) {
           }
         </Loaded>
         <div class="card-foot">
-          <span class="tools">
-            <button
-              type="button"
-              aria-disabled={pages.length < 2}
-              onClick={() => pages.length > 1 && setPages(pages.slice(0, -1))}
-            >
-              Previous
-            </button>
-            <button type="button" aria-disabled={!next} onClick={() => next && setPages([...pages, next])}>
-              Next
-            </button>
-          </span>
+          <Pager pages={pages} next={next} onChange={setPages} />
         </div>
       </Card>
       {chosen ? (
@@ -139,16 +148,23 @@ const versionColumns: Column<KeyDetail["versions"][number]>[] = [
   {
     name: "Value",
     kind: "wide",
-    cell: ({ kind, value = "", size }) =>
-      kind === "put" ? <Bytes hex={value} cut={2 * size > value.length} /> : <span class="tag">{kind}</span>,
+    cell: ({ kind, value = "", size, deadline }) =>
+      kind === "put" ? (
+        <>
+          <Bytes hex={value} cut={2 * size > value.length} />
+          {deadline && <span class="facts">deadline {moment(deadline)}</span>}
+        </>
+      ) : (
+        <span class="tag">{kind}</span>
+      ),
   },
 ];
 
 function ChosenKey({ hex, reads }: { hex: Hex; reads: number }) {
   const area = areaOf(hex, useAreas());
   return (
-    <Loaded answer={useOnce<KeyDetail>(own(`keys/detail?key=${hex}`), reads)}>
-      {({ key, region, value, size, ttl_seconds: ttl, lock, versions, more_versions: more }) => (
+    <Loaded answer={useOnce<KeyDetail>(own(`keys/detail?decode=etcd&key=${hex}`), reads)}>
+      {({ key, region, value, size, deadline, etcd, lock, versions, more_versions: more }) => (
         <>
           <dl class="properties single">
             {area && <dt>Keyspace</dt>}
@@ -172,8 +188,24 @@ function ChosenKey({ hex, reads }: { hex: Hex; reads: number }) {
             <dd>
               <RegionLink id={region} />
             </dd>
-            {ttl ? <dt>Expires</dt> : null}
-            {ttl ? <dd>in {duration(ttl)}</dd> : null}
+            {deadline && <dt>Expires</dt>}
+            {deadline && (
+              <dd>
+                <Deadline at={deadline} />
+              </dd>
+            )}
+            {etcd && (
+              <>
+                <dt>Created</dt>
+                <dd>at revision {etcd.create_revision}</dd>
+                <dt>Modified</dt>
+                <dd>at revision {etcd.mod_revision}</dd>
+                <dt>Version</dt>
+                <dd>{etcd.version}</dd>
+                <dt>Lease</dt>
+                <dd>{etcd.lease ?? "none"}</dd>
+              </>
+            )}
             {lock && <dt>Lock</dt>}
             {lock && (
               <dd>
@@ -190,6 +222,14 @@ function ChosenKey({ hex, reads }: { hex: Hex; reads: number }) {
       )}
     </Loaded>
   );
+}
+
+/** Shows a deadline, and the time until then by the scheduler's clock. */
+function Deadline({ at }: { at: Time }) {
+  const { figures, outdatedBy } = useCluster();
+  if (!figures) return <>at {moment(at)}</>;
+  const left = secondsOf(at) - secondsOf(figures.now) - outdatedBy;
+  return <>{left > 0 ? `in ${duration(left)}, at ${moment(at)}` : `at ${moment(at)}, which has passed`}</>;
 }
 
 /** Shows a long key or value in a box that scrolls, and from which it can be copied. */

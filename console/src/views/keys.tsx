@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { asFailure, call, own, pd } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Heat, Hex, Id, KeyspaceList, Region } from "../api/types";
-import { type Area, areasIn } from "../areas";
+import { type Area, areasIn, storedPrefix } from "../areas";
 import { AreasContext, useAreas, useEncodedKeys } from "../cluster";
 import { busiest, type Zoom } from "../heat";
 import { Bar, Card, Choice, Empty, Loaded, Message, periods } from "../parts/layout";
@@ -112,7 +112,7 @@ function KeysOf({ area, route }: { area?: Area; route: Route }) {
       <div class="columns">
         <Card title="Busiest ranges" about="on average">
           <Loaded answer={{ data: heat.data }}>{(data) => <Busiest heat={data} format={format} />}</Loaded>
-          <FindRegion prefix={area?.prefix ?? ""} />
+          <FindRegion prefix={storedPrefix(area)} />
         </Card>
         {region ? (
           <RegionCard key={region} id={region} />

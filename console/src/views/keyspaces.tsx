@@ -3,7 +3,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { own } from "../api/client";
 import type { Keyspace, KeyspaceList } from "../api/types";
-import { areasOf } from "../areas";
+import { areasOf, isEtcd } from "../areas";
 import { Command } from "../parts/command";
 import { useHoldablePoll } from "../parts/hold";
 import { Bar, Card, Choice, Empty, Loaded, Message } from "../parts/layout";
@@ -12,6 +12,7 @@ import { type Column, Table } from "../parts/table";
 import { Bytes, Name } from "../parts/text";
 import { keysAddress, type Route } from "../route";
 import { bytes, count, integer, moment, rate } from "../text/numbers";
+import { Apps } from "./apps";
 
 const requests = (k: Keyspace): number => k.usage.reads_per_second + k.usage.writes_per_second;
 
@@ -36,7 +37,12 @@ const pageSize = 50;
 
 export function Keyspaces({ route }: { route: Route }) {
   const name = route.query.get("name") ?? "";
-  return <Searchable key={name} name={name} />;
+  return (
+    <>
+      <Searchable key={name} name={name} />
+      <Apps />
+    </>
+  );
 }
 
 function Searchable({ name }: { name: string }) {
@@ -154,7 +160,7 @@ function Identity({ of: k }: { of: Keyspace }) {
       </strong>
       <span class="facts">
         <span>id {k.id}</span>
-        {k.prefix ? <Bytes hex={k.prefix} /> : <span>API V2</span>}
+        {k.prefix ? <Bytes hex={k.prefix} /> : <span>{isEtcd(k) ? "etcd's API" : "API V2"}</span>}
         {k.kind && <span>{k.kind}</span>}
         {k.state === "DISABLED" && k.drop_at && <span>to be deleted at {moment(k.drop_at)}</span>}
       </span>
