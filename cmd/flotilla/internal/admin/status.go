@@ -57,6 +57,7 @@ type clusterStatus struct {
 
 	// A scheduler of an earlier release has neither of these.
 	Checks []admin.BackupCheck `json:"backup_checks,omitzero"`
+	Apps   []admin.App         `json:"apps,omitzero"`
 
 	Unknown []string `json:"unknown,omitempty"` // which of these could not be fetched, and why
 
@@ -117,8 +118,8 @@ func Status(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the health of the cluster",
-		Long: `Show whether the cluster is healthy, and list its stores, its findings and the regions that need
-attention. Each finding says what is wrong and what to run next.
+		Long: `Show whether the cluster is healthy, and list its stores, backups, applications, findings and the
+regions that need attention. Each finding says what is wrong and what to run next.
 
 With --watch, the command redraws the status on a terminal. If the output is JSON, or goes to a
 file or a pipe, it prints the status only when it changes. With both --watch and --check, it
@@ -295,6 +296,7 @@ func (s *clusterStatus) print(w io.Writer) error {
 	}
 	if s.list != nil {
 		printSurvives(w, s.Survives)
+		printApps(w, s.Apps)
 		printFindings(w, s.list)
 	} else {
 		s.printWarnings(w)

@@ -35,4 +35,11 @@ func (f *statusFlags) addReports(ctx context.Context, s *scheduler.Client, statu
 		}
 		return err
 	})
+	fetch("the applications", func(api *admin.Client) error {
+		apps, _, err := api.Apps(ctx)
+		if err == nil {
+			status.Apps = apps.Apps
+		}
+		return err
+	})
 }
