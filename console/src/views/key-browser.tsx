@@ -30,8 +30,8 @@ export function KeyBrowser({ area }: { area?: Area }) {
   return (
     <Card title="Keys and values">
       <Empty>
-        The key browser shows your data, so it is only for administrators, and is off until the scheduler starts with{" "}
-        <code>--set console.browse-keys=true</code>.
+        The key browser shows your data, so it is only for administrators, and is off until you run{" "}
+        <code>flotilla config set console.browse-keys=true</code>.
       </Empty>
     </Card>
   );
