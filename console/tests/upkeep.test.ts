@@ -75,7 +75,7 @@ test("a chain shows its changes, and a failed check stays until one passes", asy
   await tab.audit();
 
   writeFileSync(file, intact);
-  await check();
+  await cluster.paste((await finding("backup-check-failed").locator("code").innerText()).replace("URL", "backups"));
   await row("Nightly check", "Passed").waitFor();
   await finding("backup-check-failed").waitFor({ state: "detached" });
 });

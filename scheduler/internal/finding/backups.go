@@ -44,7 +44,7 @@ func (o *observer) backupChecks() {
 		location, age := cmp.Or(c.Location, "its URL"), max(0, o.View.Now.Sub(c.Time))
 		switch {
 		case c.Fault != "":
-			o.add(checkFailed, theCluster, "flotilla backup verify URL",
+			o.add(checkFailed, theCluster, "flotilla backup check URL",
 				"the check of the backups at %.200s failed on %.64s %s ago: %s", location, c.Host, span(age), c.Fault).detail = c.Location
 		case i == 0 && age > maxCheckAge: // the other locations may be former ones of the same job
 			o.add(checkOverdue, theCluster, "flotilla backup check URL",
