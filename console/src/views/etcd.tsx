@@ -51,7 +51,10 @@ export function Etcd({ keyspace }: { keyspace: string }) {
 function Contents({ of: { revision, compacted_revision: compacted, keys, leases, page } }: { of: EtcdKeyspace }) {
   if (revision === "0")
     return (
-      <Message tone="warning" text="the keyspace is incomplete: its creation, import or restore has not finished" />
+      <Message
+        tone="warning"
+        text="the keyspace is incomplete: its creation, import, restore or undo has not finished"
+      />
     );
   return (
     <>

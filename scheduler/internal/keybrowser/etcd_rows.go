@@ -64,7 +64,7 @@ func (e *etcdRows) load(ctx context.Context) error {
 	if _, valid := etcdrow.Parse(values[0], &id, &firstEvent); !valid {
 		return errUnreadable
 	}
-	if firstEvent < 0 { // an import has not finished
+	if firstEvent < 0 { // an import or an undo has not finished
 		return nil
 	}
 	if _, valid := etcdrow.Parse(values[1], &e.revision, &index, &e.compacted); !valid {
