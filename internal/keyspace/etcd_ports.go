@@ -99,7 +99,7 @@ func (c *Catalog) SetEtcdPorts(ports EtcdPorts) {
 	config := make(map[string]string)
 	maps.Copy(config, k.Config)
 	maps.DeleteFunc(config, func(key, _ string) bool { return strings.HasPrefix(key, ConfigPortPrefix) })
-	for number, p := range ports {
+	for number, p := range ports { //deterministic: fills a map
 		config[ConfigPortPrefix+strconv.Itoa(number)] = strings.TrimSpace(string(p.State) + " " + p.Keyspace)
 	}
 	k.Config = config
@@ -108,7 +108,7 @@ func (c *Catalog) SetEtcdPorts(ports EtcdPorts) {
 // OpenEtcdPorts returns the ports on which every gateway should listen, by the name of the keyspace.
 func (c *Catalog) OpenEtcdPorts() map[string]int {
 	open := make(map[string]int)
-	for _, p := range c.EtcdPorts() {
+	for _, p := range c.EtcdPorts() { //deterministic: fills a map
 		if p.State != PortOpen {
 			continue
 		}
@@ -136,7 +136,7 @@ func (c *Catalog) HasDroppedEtcd(name string) bool {
 
 // Of returns the port of a keyspace, or the zero value.
 func (ports EtcdPorts) Of(name string) EtcdPort {
-	for _, p := range ports {
+	for _, p := range ports { //deterministic: at most one matches
 		if p.Keyspace == name && p.State != PortRetired {
 			return p
 		}
@@ -161,7 +161,7 @@ func (ports EtcdPorts) Retire(number int) {
 // because an application may have had that port before the cluster recorded any.
 func (ports EtcdPorts) Next(avoid ...int) int {
 	next := FirstEtcdPort
-	for number := range ports {
+	for number := range ports { //deterministic: a maximum
 		if number <= lastEtcdPort {
 			next = max(next, number+1)
 		}
@@ -178,7 +178,7 @@ func (ports EtcdPorts) Next(avoid ...int) int {
 
 // Merge adds the ports of another catalog, and changes none that is recorded already.
 func (ports EtcdPorts) Merge(other EtcdPorts) {
-	for number, p := range other {
+	for number, p := range other { //deterministic: no two share a number or a keyspace
 		switch {
 		case ports[number].Number != 0:
 		case ports.Of(p.Keyspace).Number != 0:
