@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
@@ -70,7 +68,7 @@ func (c *Client) ReportBackupDetails(ctx context.Context, r BackupReport, d Back
 // if another backup was reported since. A scheduler of release 0.3.0 rejects it.
 func (c *Client) WithdrawBackup(ctx context.Context, id string, partial bool) error {
 	_, err := c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, extpb.BackupWithdrawal(id, partial))
-	if status.Code(err) == codes.InvalidArgument {
+	if mistakenForReport(err) {
 		return errors.New("the scheduler's release cannot withdraw the report of a backup; upgrade it")
 	}
 	return err
@@ -94,10 +92,18 @@ func (c *Client) ReportBackupCheck(ctx context.Context, check BackupCheck) error
 	}
 
 	var args extpb.GetClusterConfigRequestFields
+	args.AddLevel(feature.Newest) // otherwise an earlier scheduler asks for an upgrade of this program
 	args.AddBackupCheck(encoded)
 	_, err = c.agree(ctx, schedulerpb.SchedulerClient.ReportBackup, args)
-	if status.Code(err) == codes.InvalidArgument {
+	if mistakenForReport(err) {
 		return fmt.Errorf("%w: the scheduler's release does not record checks of backups; upgrade it", errors.ErrUnsupported)
 	}
 	return err
+}
+
+// mistakenForReport reports whether a scheduler of an earlier release has taken a request for the
+// report of a backup. Only the text shows that, because Refused has no code of gRPC.
+func mistakenForReport(err error) bool {
+	refused, is := errors.AsType[*Refused](err)
+	return is && strings.HasPrefix(refused.Why, "invalid report of a backup")
 }
