@@ -14,6 +14,7 @@ type change struct {
 	cluster        // as it is afterwards
 	isNew   bool   // the run creates the cluster
 	added   []host // the new hosts
+	renamed []host // the existing ones that get the name of --dns-name
 	retired host   // the one that --replace names
 
 	backupHost string // gets the backup job
@@ -50,6 +51,10 @@ func decide(c cluster, o options) (*change, error) {
 		err = ch.extend(o)
 	}
 	if err != nil {
+		return nil, err
+	}
+
+	if err := ch.setDNSName(o.dnsName); err != nil {
 		return nil, err
 	}
 

@@ -40,6 +40,7 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 	flags.Var(&o.zones, "zones", "the zone of each host, in the order of --hosts")
 	flags.StringVar(&o.backup, "backup", "", "back up continuously to this `URL`: s3://bucket/prefix or a mounted directory")
 	flags.Var(&o.backupKeys, "backup-key", "encrypt the backups for this public `key`, in place of earlier ones; may be repeated")
+	flags.StringVar(&o.dnsName, "dns-name", "", "a `name` that you keep pointing to the hosts with a scheduler")
 	flags.StringVar(&o.engine, "engine", "", "storage engine: pebble or badger (default pebble, or that of the other hosts)")
 	flags.StringVar(&o.replace, "replace", "", "the `host` whose zone, scheduler and backup the new one takes over")
 	format.Add(c)
@@ -60,7 +61,7 @@ func initialize(con *command.Console, format *command.Format, dir string, o opti
 	}
 
 	ch.updated, err = ch.updateAddresses()
-	switch onlyAddresses := len(ch.changed()) == 0 && len(o.backupKeys) == 0; {
+	switch onlyAddresses := len(ch.changed()) == 0 && len(o.backupKeys) == 0 && o.dnsName == ""; {
 	case onlyAddresses && err != nil:
 		return err
 	case onlyAddresses && len(ch.updated) == 0:
@@ -95,7 +96,7 @@ func checkInitArguments(c *cobra.Command, args []string) error {
 	}
 
 	// A script's unset variable would otherwise create a cluster without zones or without a backup.
-	for _, name := range []string{"hosts", "zones", "backup", "backup-key", "engine", "replace"} {
+	for _, name := range []string{"hosts", "zones", "backup", "backup-key", "dns-name", "engine", "replace"} {
 		if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}

@@ -125,7 +125,9 @@ func (ch *change) printUpdates(con *command.Console) {
 	}
 
 	rehearsal := ch.hosts[0].isLoopback()
-	if len(hosts) > 0 && !rehearsal {
+	if len(ch.renamed) > 0 && !rehearsal {
+		con.Printf("\nThe folders of %s have new certificates. Copy them now.\n", joinNames(ch.renamed, ", "))
+	} else if len(hosts) > 0 && !rehearsal {
 		con.Printf("\nThe folders of %s have new addresses. Copy them before you replace another host.\n",
 			strings.Join(hosts, ", "))
 	}

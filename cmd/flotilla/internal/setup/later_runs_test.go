@@ -159,3 +159,17 @@ func TestBackupKeysReplaceEarlierOnes(t *testing.T) {
 	require.Contains(t, mustInit(t, "prod", "--backup-key", second), "ssh root@a systemctl restart flotilla-backup")
 	require.Contains(t, allFiles(t)["prod/a/backup.env"], `--must-exist --recipient `+second+`"`)
 }
+
+func TestDNSNameReachesOldAndNewHosts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	require.Contains(t, mustInit(t, "prod", "--dns-name", "KV.example.com"), "a, b, c have new certificates")
+	mustInit(t, "prod", "--hosts", "d", "--replace", "a")
+
+	for _, name := range []string{"b/scheduler", "b/gateway", "d/scheduler", "d/gateway"} {
+		certificate, err := authority.Dir("prod").Certificate(name)
+		require.NoError(t, err)
+		require.NoError(t, certificate.VerifyHostname("kv.example.com"), name)
+	}
+	require.Equal(t, "[b:2379 c:2379 kv.example.com:2379 d:2379]", valuesIn(t, "prod/admin/client.toml")["schedulers"])
+}

@@ -27,6 +27,7 @@ type options struct {
 	hosts, zones list
 	backup       string
 	backupKeys   list
+	dnsName      string
 	engine       string
 	replace      string
 }

@@ -43,6 +43,12 @@ func (w *writer) writeAll() error {
 		return err
 	}
 
+	for _, h := range w.renamed {
+		if err := w.addDNSName(h); err != nil {
+			return err
+		}
+	}
+
 	// The list of services comes last, so that nobody starts an incomplete folder.
 	for _, h := range w.changed() {
 		if err := w.writeTemplate(h, servicesFile); err != nil {
