@@ -59,7 +59,7 @@ function Kind({ findings, now }: { findings: Finding[]; now: number }) {
 }
 
 function Subject({ of: { kind, id } }: { of: Finding["subject"] }) {
-  if (!id) return null;
+  if (!id || kind === "user") return null;
   return (
     <a href={kind === "region" ? regionAddress(id) : kind === "keyspace" ? keyspaceAddress(id) : "#/stores"}>
       <Name text={`${kind} ${id}`} />
