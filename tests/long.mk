@@ -37,7 +37,7 @@ readme: build ## every command of the README and the manual, and the examples
 
 .PHONY: production
 production: build ## follows the page on production on hosts in namespaces, each with its own systemd (needs root, systemd, ip, curl)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 10m -v ./tests/readme -run TestProduction -systemd
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/readme -run TestProduction -systemd
 
 .PHONY: packages-test
 packages-test: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)

@@ -20,7 +20,8 @@ func TestTheCommandsOfFindingsParse(t *testing.T) {
 		}
 		c, rest, err := allCommands()[0].Find(strings.Fields(args))
 		require.NoError(t, err, line)
-		require.False(t, c.HasSubCommands(), line)
+		isServer := c.Flags().Lookup("print-config") != nil // flotilla store is also a group
+		require.True(t, isServer || !c.HasSubCommands(), line)
 		require.NoError(t, c.ParseFlags(rest), line)
 		require.NoError(t, c.ValidateArgs(c.Flags().Args()), line)
 		require.NoError(t, c.ValidateRequiredFlags(), line)
