@@ -155,7 +155,10 @@ func (m *Member) watchEtcd() error {
 	case err := <-e.Err():
 		return errors.Wrap(err, "etcd failed")
 	case <-e.Server.StopNotify(): // it has no other reason to stop by itself
-		err := m.MarkRemoved()
+		err := m.removed()
+		if m.peerConfirmsRemoval(e.id(), m.List()) {
+			err = m.MarkRemoved()
+		}
 		_ = m.env.Sleep(m.ctx, time.Second) // the response to the removal may pass through this member
 		return err
 	case <-m.ctx.Done():
