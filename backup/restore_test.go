@@ -267,7 +267,7 @@ func TestARevokedCertificateStaysRevoked(t *testing.T) {
 
 	identities, recipients := newKey(t)
 	revoke(s, "b2")
-	s.increment(dir, ChainOptions{CreateOptions: CreateOptions{Recipients: recipients}}, 0)
+	s.increment(dir, ChainOptions{CreateOptions: CreateOptions{Recipients: recipients}}, 1)
 	s.create(dir, CreateOptions{Prefix: []byte("a")})
 	revoke(other, "c3")
 	other.create(dir, CreateOptions{})
