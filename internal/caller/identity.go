@@ -44,6 +44,9 @@ func (id Identity) Among(roles *keyspace.Roles) (keyspace.Caller, error) {
 	return id.caller(&security.TLS{AdminCN: roles.Admins, PeerCN: roles.Servers}), nil
 }
 
+// Serial returns the certificate's serial number, in the form of keyspace.Caller.
+func (id Identity) Serial() string { return id.serial }
+
 // CheckIn returns a *keyspace.Refusal if a gateway's copy of the catalog revokes the certificate.
 func (id Identity) CheckIn(c *keyspace.Catalog) error {
 	var lists security.TLS
@@ -71,7 +74,7 @@ func (id Identity) caller(t *security.TLS) keyspace.Caller {
 
 	who := keyspace.Caller{User: id.user, Serial: id.serial, Privileged: id.in(t.AdminCN) || id.in(t.PeerCN) || id.in(t.SchedulerCN)}
 	if !IsServer(t, id.commonName) { // servers share their names, so only a serial number revokes one
-		who.Certificate = id.certificate
+		who.Certificate = keyspace.Certificate(id.certificate)
 	}
 	return who
 }

@@ -3,8 +3,6 @@ package keyspace
 import (
 	"maps"
 	"slices"
-
-	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
 // Right is what a user may do with keys.
@@ -53,7 +51,17 @@ type Caller struct {
 	Privileged bool   // an administrator, a store or a scheduler, who has every right
 	Via        string // the serial number of the gateway that has forwarded the request, if any
 
-	Certificate certinfo.Info
+	Certificate Certificate
+}
+
+// Certificate has the fields of certinfo.Info, which describes them. It is a type of its own, because
+// released signatures lead to this package, and would keep that one from ever moving.
+type Certificate struct {
+	Holder   string `json:"holder,omitempty"`
+	Created  int64  `json:"created,omitempty"`
+	WarnFrom int64  `json:"warn_from,omitempty"`
+	Expires  int64  `json:"expires,omitempty"`
+	Missing  bool   `json:"missing,omitempty"`
 }
 
 // Revokes reports whether the caller's certificate is revoked, or that of its gateway.

@@ -376,7 +376,7 @@ func (n *Node) serve() error {
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,
-		LostStore:   n.fence.Lost,
+		LostStore:   &n.fence,
 		Snapshots:   n.store,
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,

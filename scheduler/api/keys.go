@@ -33,7 +33,7 @@ func listKeys(b *keybrowser.Browser, r *http.Request, from []byte) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	return b.ListRange(r.Context(), viewOf(r), from, to[0], limit)
+	return b.ListRangeIn(r.Context(), viewOf(r), from, to[0], limit)
 }
 
 func keyDetail(b *keybrowser.Browser, r *http.Request, key []byte) (any, error) {

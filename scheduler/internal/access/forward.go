@@ -57,7 +57,7 @@ func ForwardRequest(out *http.Request) {
 
 func encode(who keyspace.Caller) string {
 	fields := url.Values{"user": {who.User}, "serial": {who.Serial}, "privileged": {strconv.FormatBool(who.Privileged)}}
-	return who.Certificate.AddTo(fields).Encode()
+	return certinfo.Info(who.Certificate).AddTo(fields).Encode()
 }
 
 // original returns the caller for whom direct acts. It believes only those who have every right
@@ -71,7 +71,7 @@ func (p *Port) original(direct keyspace.Caller, headers []string) keyspace.Calle
 
 	// An earlier member does not describe the certificate. That must not cut off the stores.
 	if info := certinfo.From(named); who.Serial != "" && !(info.Missing && caller.IsServer(p.Guard.TLS, who.User)) {
-		who.Certificate = info
+		who.Certificate = keyspace.Certificate(info)
 	}
 	return who
 }

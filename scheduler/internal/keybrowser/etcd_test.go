@@ -51,7 +51,7 @@ func (r rig) requireKeysOf(store *etcdstore.Store, prefix []byte) {
 		want = append(want, fmt.Sprint(slices.Concat(prefix, kv.Key), len(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version))
 	}
 	for from, first := []byte(nil), true; first || len(from) > 0; first = false {
-		page := must(r.ListRange(ctx, keybrowser.Decoded, from, nil, 3))
+		page := must(r.ListRangeIn(ctx, keybrowser.Decoded, from, nil, 3))
 		for _, k := range page.Keys {
 			got = append(got, fmt.Sprint([]byte(k.Key), k.Size, k.Etcd.CreateRevision, k.Etcd.ModRevision, k.Etcd.Version))
 		}
@@ -84,7 +84,7 @@ func TestEtcdKeysIncludeTheJournal(t *testing.T) {
 	in := func(key string) []byte { return slices.Concat(prefix, []byte(key)) }
 	require.EqualValues(t, "new", *must(r.DetailIn(ctx, keybrowser.Decoded, in("g"))).Value)
 	require.Nil(t, must(r.DetailIn(ctx, keybrowser.Decoded, in("b"))).Value)
-	require.Len(t, must(r.ListRange(ctx, keybrowser.Decoded, in("g"), in("h"), 10)).Keys, 2)
+	require.Len(t, must(r.ListRangeIn(ctx, keybrowser.Decoded, in("g"), in("h"), 10)).Keys, 2)
 }
 
 func TestEtcdLeasesComeInPages(t *testing.T) {

@@ -23,11 +23,16 @@ const (
 
 // List returns up to limit keys, beginning at from.
 func (b *Browser) List(ctx context.Context, from []byte, limit int) (*admin.Keys, error) {
-	return b.ListRange(ctx, Stored, from, nil, limit)
+	return b.ListRange(ctx, from, nil, limit)
 }
 
 // ListRange is like List, and ends before the key to, unless that is empty.
-func (b *Browser) ListRange(ctx context.Context, view View, from, to []byte, limit int) (*admin.Keys, error) {
+func (b *Browser) ListRange(ctx context.Context, from, to []byte, limit int) (*admin.Keys, error) {
+	return b.ListRangeIn(ctx, Stored, from, to, limit)
+}
+
+// ListRangeIn is like ListRange, for the keys of a view.
+func (b *Browser) ListRangeIn(ctx context.Context, view View, from, to []byte, limit int) (*admin.Keys, error) {
 	switch {
 	case len(to) > 0 && bytes.Compare(from, to) >= 0:
 		return nil, invalid("from must be less than to")
