@@ -37,7 +37,8 @@ var (
 	errImporting error = &failure{codes.Unavailable,
 		"an import into the keyspace has not finished: wait for it, or run it again"}
 	errUndoing error = &failure{codes.Unavailable,
-		"flotilla undo has not finished in the keyspace: wait for it, run it again, or run it with --abandon"}
+		"flotilla undo has not finished in the keyspace: wait for it, run it again, or run it with --abandon; " +
+			"if that fails too, run flotilla keyspace restart-history --force"}
 	errCopied error = &failure{codes.Unavailable, "the keyspace was restored or copied, or has lost writes, " +
 		"so its revisions could repeat: unless a restore is in progress, run flotilla keyspace restart-history"}
 	errWentBack error = &failure{codes.Unavailable, "the keyspace may have lost writes, so its revisions could repeat: " +

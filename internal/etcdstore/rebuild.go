@@ -16,7 +16,7 @@ type RebuildOptions struct {
 	// is taken for an unfinished restore.
 	Recovered bool
 
-	Force  bool // replaces a history that is missing or unreadable
+	Force  bool // replaces a history that is missing or unreadable, or that of an unfinished Undo
 	DryRun bool
 }
 
@@ -91,17 +91,20 @@ func (s *survey) repair(ctx context.Context, kv *client.Client) error {
 	})
 }
 
-// requireSuspended suspends a history that gateways still serve. It then returns
+// requireSuspended suspends a history that gateways or an Undo still use. It then returns
 // client.ErrConflict, because they may have written since the survey.
 func (s *survey) requireSuspended(ctx context.Context, kv *client.Client) error {
-	switch err := s.history.checkServable(ctx, kv); {
+	h := s.history
+	switch err := h.checkServable(ctx, kv); {
 	case errors.Is(err, errCopied):
 		return nil
+	case errors.Is(err, errUndoing):
+		h = history{id: h.id, firstEvent: s.end.revision, origin: h.origin}
 	case err != nil:
 		return err
 	}
 
-	if err := suspend(ctx, kv, s.tx, s.history); err != nil {
+	if err := suspend(ctx, kv, s.tx, h); err != nil {
 		return err
 	}
 	return client.ErrConflict

@@ -83,6 +83,8 @@ func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
 	switch h, err := decodeHistory(root); {
 	case root == nil && IsPlaceholder(rowKey(etcdrow.Fold), fold):
 		return errRestoring
+	case err == nil && h.isUndoing() && o.Force:
+		s.history, s.Damaged = h, true
 	case err == nil && h.firstEvent == unfinished:
 		return h.unfinishedError()
 	case err == nil:

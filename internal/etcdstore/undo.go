@@ -14,8 +14,8 @@ import (
 // Undo replaces the keys of a keyspace with earlier ones. Its caller compares the keys, and then
 // takes three steps. It may repeat each after an error, and all of them in another process.
 //
-//  1. Suspend begins an unfinished history, which no release serves or restarts. Its entry conflicts
-//     with the next one of any gateway, so the journal then has all writes since the preview.
+//  1. Suspend begins an unfinished history, which no release serves. Its entry conflicts with the next
+//     one of any gateway, so the journal then has all writes since the preview.
 //  2. Write changes the rows directly. A key, its lease and their indexes change together, so another
 //     Undo can take over at any point.
 //  3. Finish begins a history above all revisions of both snapshots.
@@ -44,10 +44,10 @@ func CheckUndoable(ctx context.Context, kv *client.Client, recoveredAt client.Ti
 	switch c, err := readCheckpoint(ctx, tx); {
 	case err != nil:
 		return 0, err
-	case c.history.isUndoing():
-		return c.history.lastServed, nil
 	case c.history.endedBy(recoveredAt):
 		return 0, errWentBack
+	case c.history.isUndoing():
+		return c.history.lastServed, nil
 	default:
 		return 0, c.history.checkServable(ctx, kv)
 	}
@@ -146,7 +146,8 @@ func (u *Undo) suspendIn(ctx context.Context, tx *client.Tx, st *state) error {
 		return err
 	}
 
-	_, err := beginHistory(tx, st, u.history, st.revision, st.compacted)
+	// A key that returns must not be newer than the journal, or it would count as damage.
+	_, err := beginHistory(tx, st, u.history, max(st.revision, u.Earlier.state.revision), st.compacted)
 	return err
 }
 

@@ -89,9 +89,7 @@ func (u *undoCommand) showPreview(j *undo.Job, s undo.Summary) {
 
 	u.linef("%s to restore, %d to overwrite, %d to delete, %d unchanged",
 		command.Count(s.Restore, "key"), s.Overwrite, s.Delete, s.Unchanged)
-	if s.Expired > 0 {
-		u.linef("left out because they have expired: %s; --no-expiry brings them back", command.Count(s.Expired, "key"))
-	}
+	u.printExpired(s.Expired)
 
 	switch {
 	case s.Total() == 0:
@@ -99,6 +97,12 @@ func (u *undoCommand) showPreview(j *undo.Job, s undo.Summary) {
 		u.linef("gateways reject the keyspace's requests until the undo has finished, and all its watches end")
 	default:
 		u.linef("an undo is not one transaction: clients can see a part of it")
+	}
+}
+
+func (u *undoCommand) printExpired(keys int) {
+	if keys > 0 {
+		u.linef("left out because they have expired: %s; --no-expiry brings them back", command.Count(keys, "key"))
 	}
 }
 
@@ -114,6 +118,7 @@ func (u *undoCommand) printOutcome() {
 	default:
 		u.linef("restored %s, overwrote %d, deleted %d, and kept %d that changed after the preview",
 			command.Count(done.Restore, "key"), done.Overwrite, done.Delete, done.Kept)
+		u.printExpired(done.Expired)
 		if done.Revision != 0 {
 			u.linef("the history of keyspace %s starts again at revision %d", u.Keyspace, done.Revision)
 		}

@@ -43,7 +43,7 @@ The command asks first. In a script it needs --yes. See docs/build/etcd.md.`,
 	})
 
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "report the damage, and change nothing")
-	c.Flags().BoolVar(&o.Force, "force", false, "also rebuild a keyspace that has lost its history; never during a restore")
+	c.Flags().BoolVar(&o.Force, "force", false, "also rebuild a keyspace that has lost its history, or whose undo cannot finish; never during a restore")
 	return c
 }
 

@@ -3,11 +3,13 @@ package undo
 import (
 	"encoding/binary"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
@@ -63,7 +65,7 @@ func TestUnfinishedUndoIsNeverServed(t *testing.T) {
 
 	for _, err := range []error{
 		errorOf(r.read()), errorOf(etcdstore.Restart(r.ctx, r.KV)), errorOf(etcdstore.BeginImport(r.ctx, r.KV)),
-		errorOf(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{Force: true})),
+		errorOf(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{Recovered: true})),
 	} {
 		require.ErrorContains(t, err, "flotilla undo has not finished")
 	}
@@ -80,6 +82,45 @@ func TestUnfinishedUndoIsNeverServed(t *testing.T) {
 	r.o = first
 	require.ErrorContains(t, errorOf(r.undo(attempt{})), "the undo cannot continue")
 	require.Equal(t, want, must(r.read()))
+	r.requireIntact()
+}
+
+func TestForceEndsAnUndoThatCannotBeAbandoned(t *testing.T) {
+	r := start(t, true)
+	r.set("old", "kept")
+	r.mark()
+	r.set("new", "a", "b", "c", "d", "e", "f", "g")
+	require.Error(t, errorOf(r.undo(attempt{stopAt: 6})))
+	first := r.o
+
+	must(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{Force: true, DryRun: true}))
+	require.ErrorContains(t, errorOf(r.read()), "flotilla undo has not finished")
+
+	_, _, err := etcdstore.Rebuild(r.ctx, r.KV, etcdstore.RebuildOptions{Force: true})
+	require.NoError(t, err)
+	require.ErrorContains(t, errorOf(r.undo(attempt{})), "the undo cannot continue")
+	require.Subset(t, must(r.read()), map[string]string{"kept": "old", "g": "new"})
+	r.requireIntact()
+
+	// The command names that way out once the keys from before the undo are collected.
+	require.Error(t, errorOf(r.undo(attempt{stopAt: 1})))
+	r.servers.Advance(writingHold + time.Hour)
+	r.servers.RunGC()
+	r.o = Options{Options: first.Options, Abandon: true}
+	require.Contains(t, command.Describe(errorOf(r.undo(attempt{})), "undo"), "restart-history app --force")
+}
+
+func TestBackupMayHaveHigherRevisions(t *testing.T) {
+	lost, url := start(t, true), t.TempDir()
+	lost.set("old", "a", "b", "c", "d", "e", "f", "g")
+	lost.backUp(url)
+
+	r := newRig(t, true)
+	r.set("new", "z")
+	r.o.URL = url
+	require.Error(t, errorOf(r.undo(attempt{stopAt: 6})))
+	must(r.undo(attempt{}))
+	require.Equal(t, must(lost.read()), must(r.read()))
 	r.requireIntact()
 }
 

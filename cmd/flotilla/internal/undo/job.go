@@ -150,7 +150,8 @@ func (j *Job) compare(ctx context.Context, step string, present entries, visit f
 // Result describes a finished undo, including its interrupted runs.
 type Result struct {
 	Counts
-	Kept     int   `json:"kept"` // keys that have changed since the preview
+	Expired  int   `json:"expired,omitempty"` // earlier keys whose deadlines have passed since the preview
+	Kept     int   `json:"kept"`              // keys that have changed since the preview
 	Revision int64 `json:"etcd_revision,omitempty"`
 }
 
@@ -177,6 +178,20 @@ type change struct {
 	kept   bool // the writer has left the key as it is
 }
 
+func (r *Result) count(c change) {
+	switch {
+	case c.kept:
+		r.Kept++
+	case c.Value != nil || c.action == Delete:
+		r.add(c.action)
+	case c.action == Overwrite:
+		r.Expired++
+		r.Delete++
+	default:
+		r.Expired++
+	}
+}
+
 // writeAll passes the changes to write in batches.
 func (j *Job) writeAll(ctx context.Context, write func(context.Context, []change) error, keep func([]byte)) (r Result, _ error) {
 	var batch []change
@@ -190,11 +205,9 @@ func (j *Job) writeAll(ctx context.Context, write func(context.Context, []change
 		}
 
 		for _, c := range batch {
+			r.count(c)
 			if c.kept {
-				r.Kept++
 				keep(c.Key)
-			} else {
-				r.add(c.action)
 			}
 		}
 		batch, size = nil, 0
@@ -227,6 +240,9 @@ func (j *Job) explain(ctx context.Context, err error) error {
 		return j.giveUp(ctx, err)
 	case j.isRecorded():
 		j.notef("the undo has not finished; the same command continues it, and --abandon gives it up")
+	case gone && j.o.Abandon:
+		return command.Advise(err, "an undo with --from-backup in place of --abandon, or flotilla keyspace restart-history "+
+			j.keyspace.Name+" --force, which serves the keys that are left")
 	case gone && j.o.URL == "":
 		return command.Advise(err, backupAdvice)
 	case gone:

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/testkit/s3test"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -63,6 +65,45 @@ func TestDeadlinesReturn(t *testing.T) {
 	r.o.NoExpiry = true
 	must(r.undo(attempt{}))
 	require.Equal(t, []bulk.Row{{Key: []byte("long"), Value: []byte("v")}, {Key: []byte("short"), Value: []byte("v")}}, rows())
+}
+
+func TestKeyThatExpiresAfterThePreviewIsNotCountedAsRestored(t *testing.T) {
+	r := start(t, false)
+	r.markAt(must(r.KV.Txn().PutTTL(r.ctx, []byte("short"), []byte("v"), time.Second)))
+	r.set("wrong", "short")
+	deadline := time.Now().Add(time.Second)
+
+	j := must(Open(r.ctx, r.Cluster, r.o))
+	defer j.Close(r.ctx)
+	must(j.Preview(r.ctx, func(Action, []byte) {}))
+	wait.Until(t, "the earlier deadline has passed", func() bool { return expiryTime(must(r.Now(r.ctx))).After(deadline) })
+
+	require.Equal(t, Counts{Delete: 1}, must(j.Apply(r.ctx, nil)).Counts)
+	require.Empty(t, must(r.read()))
+}
+
+func TestKeysReturnFromAnEncryptedChainOnS3(t *testing.T) {
+	s3 := s3test.Start(t)
+	for _, variable := range s3.Env() {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	identity, recipient, err := backup.NewKey()
+	require.NoError(t, err)
+
+	r := newRig(t, false)
+	for _, key := range []string{"in the full backup", "in a layer"} {
+		r.set("old", key)
+		r.backUp(s3.URL, recipient)
+	}
+	want := must(r.read())
+	r.set(absent, "in the full backup", "in a layer")
+
+	r.o.URL = s3.URL
+	require.ErrorContains(t, errorOf(r.undo(attempt{})), "encrypted")
+	r.o.Identities = []string{identity}
+	must(r.undo(attempt{}))
+	require.Equal(t, want, must(r.read()))
 }
 
 func TestInterruptedUndoHoldsItsMoment(t *testing.T) {

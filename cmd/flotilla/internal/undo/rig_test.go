@@ -41,6 +41,10 @@ func errorOf[T any](_ T, err error) error { return err }
 
 func start(t *testing.T, etcd bool, options ...testcluster.Option) *rig {
 	t.Parallel()
+	return newRig(t, etcd, options...)
+}
+
+func newRig(t *testing.T, etcd bool, options ...testcluster.Option) *rig {
 	r := &rig{t: t, ctx: t.Context(), servers: testcluster.Start(t, append(options, testcluster.Stores(1))...)}
 	r.o.Options = backup.Options{StateDir: t.TempDir(), Progress: func(backup.Progress) {}, Notify: func(string) {}}
 	r.Scheduler = must(scheduler.New(r.ctx, []string{r.servers.Endpoint()}, scheduler.Options{}))
@@ -104,9 +108,9 @@ func (r *rig) mark() { r.markAt(must(r.Now(r.ctx))) }
 func (r *rig) markAt(at client.Timestamp) { require.NoError(r.t, r.o.At.Set(fmt.Sprint(uint64(at)))) }
 
 // backUp begins or extends a chain.
-func (r *rig) backUp(url string) {
+func (r *rig) backUp(url string, recipients ...string) {
 	var o backup.ChainOptions
-	o.StateDir = r.o.StateDir
+	o.StateDir, o.Recipients = r.o.StateDir, recipients
 	must(backup.CreateIncremental(r.ctx, backup.Cluster{Endpoints: []string{r.servers.Endpoint()}}, url, o))
 }
 

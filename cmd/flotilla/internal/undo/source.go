@@ -102,7 +102,10 @@ func (j *Job) prepare(ctx context.Context) error {
 
 // checkHistory rejects a time of which the cluster would show too few keys, or soon none.
 func (j *Job) checkHistory(ctx context.Context) error {
+	created := int64(j.cluster.Scheduler.ClusterID() >> 32) // as in PD, the id begins with Unix seconds
 	switch k := &j.keyspace; {
+	case j.oldest().Time().Unix() < created && created <= j.Previewed.Time().Unix():
+		return command.Advise(command.NotMet("the cluster was created after that time"), backupAdvice)
 	case k.V2() && j.oldest().Time().Unix() < k.CreatedAt:
 		return command.Advise(command.NotMet("keyspace "+k.Name+" was created after that time"), backupAdvice)
 	case uint64(j.oldest()) < k.RecoveredAt:
@@ -150,6 +153,10 @@ func (j *Job) openBackup(ctx context.Context) (err error) {
 	}
 	if id := j.backup.Backup.ClusterID; id != j.cluster.Scheduler.ClusterID() {
 		j.notef("warning: backup %s is of another cluster, %d", j.Backup, id)
+	}
+	if recovery := client.Timestamp(j.keyspace.RecoveredAt); recovery != 0 && recovery < j.At && !j.o.At.Given() {
+		j.notef("the backup's latest moment follows the recovery at %s: the writes that were lost then need an earlier --at",
+			command.WallTime(recovery.Time()))
 	}
 	return nil
 }
