@@ -37,8 +37,9 @@ type chainWriter struct {
 	layers    *layer.Writer
 	leftovers []string // files of interrupted runs
 
-	notedRaw []uint32 // the keyspaces whose raw keys the user knows of
-	revision uint64   // of the last catalog that has passed checkCatalog
+	notedRaw     []uint32 // the keyspaces whose raw keys the user knows of
+	revision     uint64   // of the last catalog that has passed checkCatalog
+	settingsRead time.Time
 
 	lastChange client.Timestamp // the latest time of a change that was added
 	recorded   client.Timestamp // the holds show that the job has read this far
@@ -122,8 +123,26 @@ func (c *chainWriter) confirm(ctx context.Context, mark client.Timestamp) (bound
 	if err := c.recordRead(ctx, max(mark, c.lastChange)); err != nil || mark <= c.end() {
 		return boundary{}, err
 	}
+	if err := c.readSettings(ctx); err != nil {
+		return boundary{}, err
+	}
 	stored, err := c.catalogAt(ctx, mark, now)
 	return boundary{mark, stored}, err
+}
+
+// settingsEvery spares the scheduler a request for each mark.
+const settingsEvery = 5 * time.Second
+
+// readSettings updates the settings for the next layers, because a chain can be a week old.
+func (c *chainWriter) readSettings(ctx context.Context) error {
+	if time.Since(c.settingsRead) < settingsEvery {
+		return nil
+	}
+	stored, err := c.StoredSettings(ctx)
+	if err == nil {
+		c.layers.Settings, c.settingsRead = stored, time.Now()
+	}
+	return err
 }
 
 // currentCatalog returns the catalog, or an error if the chain's keyspace is gone.

@@ -113,6 +113,9 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 	if err == nil {
 		err = r.cluster.RestoreRights(ctx, &r.backup.Catalog)
 	}
+	if err == nil {
+		err = r.noteSpared(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("the keys are restored, but not all quotas, states and rights; the same command continues: %w", err)
 	}

@@ -39,6 +39,9 @@ func (r *restoration) addLayers(ctx context.Context, changes *overlay.Builder, s
 		return full.Damaged(path.Last.Catalog.Name, "is malformed")
 	}
 	r.backup.Features = path.Last.Features
+	if path.Last.Settings != nil {
+		r.backup.Settings = path.Last.Settings
+	}
 
 	selected, err := selectAreas(ctx, full, path.Last)
 	if err != nil {

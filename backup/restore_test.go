@@ -208,6 +208,20 @@ func TestSettingsAreAppliedOnRequest(t *testing.T) {
 	}
 }
 
+func TestAChainHasTheSettingsOfTheRestoredTime(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	s.write(row("k", "v"))
+	s.increment(dir, ChainOptions{}, 0)
+	before := s.increment(dir, ChainOptions{}, 1)
+
+	settings := map[string]json.RawMessage{"gc.life-time": []byte(`"168h0m0s"`)}
+	require.NoError(t, s.conn.ApplySettings(t.Context(), settings))
+	s.increment(dir, ChainOptions{}, 2)
+	require.Equal(t, settings, s.mustRestore(dir, RestoreOptions{ToPrefix: []byte("a")}).Backup.Settings)
+	require.Empty(t, s.mustRestore(dir, RestoreOptions{ToPrefix: []byte("b"), AtTimestamp: before.Timestamp}).Backup.Settings)
+}
+
 func TestAContinuedRestoreLoadsKeysThatExpireSoon(t *testing.T) {
 	t.Parallel()
 	s, dir, rows := newSite(t, false), t.TempDir(), sample("k/", 2)
@@ -273,4 +287,29 @@ func TestARevokedCertificateStaysRevoked(t *testing.T) {
 	other.create(dir, CreateOptions{})
 	requireRevoked(RestoreOptions{ID: plain.ID, Identities: identities}, "a1", "b2")
 	requireRevoked(RestoreOptions{ID: plain.ID}, "a1").requireNote("may be admitted again")
+}
+
+func TestTheNewHolderOfANameDoesNotGetItsEarlierGrants(t *testing.T) {
+	t.Parallel()
+	s, to, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	access := accessadmin.New(s.api())
+	reading := func(name string) accessadmin.Request {
+		return accessadmin.Request{Grants: []accessadmin.Grant{{User: "reports", Right: accessadmin.Read, Keyspace: name}}}
+	}
+
+	s.write(row("a", "1"))
+	for _, name := range []string{"payroll", "public"} {
+		s.add(name, "")
+		s.must(access.Grant(t.Context(), reading(name)))
+	}
+	before := s.create(dir, CreateOptions{})
+
+	s.must(access.Revoke(t.Context(), accessadmin.Request{Grants: []accessadmin.Grant{{User: "reports", Keyspace: "payroll"}}}))
+	s.must(access.Revoke(t.Context(), accessadmin.Request{Users: []accessadmin.RevokedUser{{User: "reports", ExceptSerial: "b2"}}}))
+	s.create(dir, CreateOptions{})
+
+	to.mustRestore(dir, RestoreOptions{ID: before.ID})
+	require.Empty(t, to.catalog().Named("payroll").Grants)
+	require.Contains(t, to.catalog().Named("public").Grants, "reports")
+	to.requireNote("has a new holder")
 }

@@ -57,6 +57,9 @@ type Manifest struct {
 	// The sorted ids of the keyspaces in which the job has found raw keys, which layers lack.
 	RawKeyspaces []uint32 `json:"raw_keyspace_ids,omitempty"`
 
+	// Settings are those that the cluster had stored. They are nil in the layers of earlier releases.
+	Settings map[string]json.RawMessage `json:"settings,omitzero"`
+
 	// Dropped has the keyspaces that were deleted during this layer. Earlier releases neither write
 	// nor read it, and take UpTo for the time of each.
 	Dropped []Drop `json:"dropped,omitempty"`
@@ -143,7 +146,7 @@ func (m *Manifest) DropGap(id uint32) Gap {
 }
 
 func (m *Manifest) encode() []byte {
-	body, _ := json.Marshal(m) // it has only numbers and strings
+	body, _ := json.Marshal(m) // it has only numbers, strings and valid JSON
 	body = append(body, '\n')
 	return append(fmt.Appendf(nil, manifestHead+"\n", m.format(), seal.Hash(body)), body...)
 }

@@ -30,6 +30,7 @@ type Writer struct {
 	// These go into the next manifests.
 	HoldSeconds  float64
 	RawKeyspaces []uint32
+	Settings     map[string]json.RawMessage
 
 	folder    Folder
 	follower  string
@@ -126,6 +127,7 @@ func (w *Writer) Commit(ctx context.Context, upTo uint64, catalog *keyspace.Cata
 
 func (w *Writer) commit(ctx context.Context, upTo uint64, catalog *keyspace.Catalog) error {
 	w.next.UpTo, w.next.HoldSeconds, w.next.RawKeyspaces = upTo, w.HoldSeconds, w.RawKeyspaces
+	w.next.Settings = w.Settings
 	if err := w.endFile(ctx); err != nil {
 		return err
 	}
