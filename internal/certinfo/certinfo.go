@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// AuthorityPrefix begins the name of each authority that Flotilla creates.
+const AuthorityPrefix = "Flotilla authority "
+
 const (
 	// markPrefix begins the subject's attribute serialNumber, which other authorities use too.
 	markPrefix = "flotilla-"

@@ -87,7 +87,7 @@ func (d Dir) create(name string) (*Authority, error) {
 // newAuthority makes one with a name of its own, by which TLS tells it from its predecessor.
 func newAuthority() (*Authority, error) {
 	now := time.Now()
-	return New("Flotilla authority "+rand.Text()[:8], now.Add(-clocksDiffer), now.Add(MaxLife))
+	return New(certinfo.AuthorityPrefix+rand.Text()[:8], now.Add(-clocksDiffer), now.Add(MaxLife))
 }
 
 // Add issues a certificate under a new name.
@@ -139,6 +139,9 @@ func (d Dir) RenewWithHosts(names, hosts []string, life time.Duration) error {
 		}
 	}
 	for i, name := range names {
+		if err := d.keepEarlier(name); err != nil {
+			return err
+		}
 		if err := d.issue(a, name, requests[i], nil, life); err != nil {
 			return err
 		}

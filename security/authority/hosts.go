@@ -1,12 +1,15 @@
 package authority
 
 import (
+	"crypto/x509"
 	"errors"
 	"io/fs"
 	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flotillakv/flotilla/security"
 )
 
 // adminsKey is the authority's file in a directory with folders for hosts.
@@ -45,6 +48,40 @@ func (d Dir) withoutHost(name string) string {
 		return rest
 	}
 	return name
+}
+
+// earlierFile has the certificates that renewals have replaced in a host's folder. The host may still
+// use one, so its removal must revoke them too.
+const earlierFile = "earlier.pem"
+
+// AllCertificates returns the named certificate. In a host's folder, it is followed by the unexpired
+// ones that renewals have replaced.
+func (d Dir) AllCertificates(name string) ([]*x509.Certificate, error) {
+	present, err := d.Certificate(name)
+	if err != nil {
+		return nil, err
+	}
+
+	var earlier []*x509.Certificate
+	if file := d.join(name + "/" + earlierFile); mayExist(file) {
+		if earlier, err = security.ReadCertificates(file); err != nil {
+			return nil, err
+		}
+	}
+	earlier = slices.DeleteFunc(earlier, func(c *x509.Certificate) bool { return c.Equal(present) || time.Now().After(c.NotAfter) })
+	return slices.Insert(earlier, 0, present), nil
+}
+
+// keepEarlier precedes a renewal. Users need no such file, because they are revoked by name.
+func (d Dir) keepEarlier(name string) error {
+	if d.withoutHost(name) == name {
+		return nil
+	}
+	all, err := d.AllCertificates(name)
+	if err != nil {
+		return err
+	}
+	return write(d.join(name+"/"+earlierFile), nil, all...)
 }
 
 // mayExist is also true of a file that cannot be examined, so that reading it reports the cause.

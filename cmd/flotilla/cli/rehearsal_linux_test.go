@@ -148,6 +148,11 @@ func (r rehearsal) replaceAndRemoveApps() {
 
 	r.run("flotilla cert add alice --role admin --dir prod; mv prod/alice .; flotilla status --client-dir alice", 0, "stores up")
 	r.run("flotilla app add alice", 4, "an administrator has the name")
+	r.run("flotilla access grant offsite backup && flotilla app add offsite", 4, "user offsite exists")
+
+	// A user whose key was replaced is no longer revoked.
+	r.run("flotilla access revoke --user alice --yes; rm -r alice; flotilla cert add alice --role admin --dir prod; mv prod/alice .", 0, "revoked")
+	r.run("flotilla status --client-dir alice && flotilla app add alice", 4, "an administrator has the name")
 
 	// The keys of a name that is used again are closed to its earlier certificates.
 	r.run("mv prod/monitor earlier; flotilla app add monitor --keyspace shop", 0, "may read and write")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/certinfo"
@@ -55,6 +56,11 @@ func AllExcept(certificate *x509.Certificate) (RevokedUser, error) {
 	}
 
 	info := certinfo.Of(certificate)
+	if info.Created == 0 && strings.HasPrefix(certificate.Issuer.CommonName, certinfo.AuthorityPrefix) {
+		return RevokedUser{}, errcode.New(errcode.FailedPrecondition, "an earlier release has created the certificate's folder, "+
+			"so its next renewal would be revoked: create a new folder with flotilla cert add")
+	}
+
 	r := RevokedUser{User: info.Holder, Until: time.Now(), ExceptSerial: certificate.SerialNumber.Text(16)}
 	if info.Created != 0 {
 		r.ExceptCreated = time.Unix(0, info.Created)

@@ -113,6 +113,16 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 	return nil
 }
 
+func (g *commands) admitUser(req accessadmin.Request, user string) error {
+	name := command.AsTyped(user)
+	g.con.Notef("this undoes every revocation of the name, also for stolen keys and earlier holders; " +
+		"a new folder from flotilla cert add needs no such step")
+	if !g.con.Confirm("Admit all certificates of user " + name + "?") {
+		return command.NotMet("nothing was changed")
+	}
+	return g.change((*accessadmin.Client).Grant, req, "the certificates of user %s are admitted again", name)
+}
+
 func allExcept(user, file string) (accessadmin.RevokedUser, error) {
 	c, err := certificateIn(file)
 	if err != nil {

@@ -107,7 +107,7 @@ undo that of a user: all certificates that it has ever had work again, until the
 				return err
 			}
 			if s.user != "" {
-				return g.change((*accessadmin.Client).Grant, req, "the certificates of user %s are admitted again", command.AsTyped(s.user))
+				return g.admitUser(req, s.user)
 			}
 			if s.serial != "" {
 				return g.change((*accessadmin.Client).Grant, req, "certificate %s is admitted again", s.serial)

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -13,9 +14,9 @@ import (
 
 // addressList describes a key that lists the servers of one role.
 type addressList struct {
-	key          key
-	role         authority.Role
-	scheme, port string
+	key    key
+	role   authority.Role
+	scheme string
 }
 
 const (
@@ -24,8 +25,8 @@ const (
 )
 
 var (
-	endpoints   = addressList{key{"pd", "endpoints"}, authority.Scheduler, "", "2379"}
-	joinList    = addressList{key{"", "join"}, authority.Scheduler, "https://", "2379"}
+	endpoints   = addressList{key{"pd", "endpoints"}, authority.Scheduler, ""}
+	joinList    = addressList{key{"", "join"}, authority.Scheduler, "https://"}
 	foundersKey = key{"", "initial-cluster"}
 
 	addressLists = map[string][]addressList{
@@ -33,11 +34,25 @@ var (
 		"store.toml":  {endpoints},
 		gatewayFile:   {endpoints},
 		clientFile: {
-			{key{"", "schedulers"}, authority.Scheduler, "", "2379"},
-			{key{"", "gateways"}, authority.Gateway, "https://", "8379"},
+			{key{"", "schedulers"}, authority.Scheduler, ""},
+			{key{"", "gateways"}, authority.Gateway, "https://"},
 		},
 	}
 )
+
+// readPort replaces the default port of a role with that of most hosts, which a new host inherits.
+func (c cluster) readPort(role authority.Role, listen, advertise key) {
+	var ports []string
+	for _, h := range c.hosts {
+		values, _ := readValues(c.path(h.Name, string(role)+".toml")) // updateAddresses reports a damaged file
+		if addrs := append(entriesOf(values[advertise]), entriesOf(values[listen])...); len(addrs) > 0 {
+			_, port := splitAddress(addrs[0])
+			ports = append(ports, port)
+		}
+	}
+	port, _ := majority(ports, len(ports))
+	c.ports[role] = cmp.Or(port, c.ports[role])
+}
 
 // addressUpdate makes all folders of a directory name the hosts that it has now.
 type addressUpdate struct {
@@ -132,20 +147,26 @@ func (u *addressUpdate) joinInstead(text []byte) ([]byte, error) {
 
 // current returns a list without the servers that have left, and with those that it lacks.
 func (u *addressUpdate) current(list addressList, before []string) (after []string) {
-	port, namesHosts := list.port, false
+	var ports []string // an application of etcd's API has its own
 	for _, entry := range before {
 		if name, own := splitAddress(entry); own != "" && u.has(name, hostFile) {
-			port, namesHosts = own, true // an application of etcd's API has its own port
+			ports = append(ports, own)
 		}
+	}
+	port := u.ports[list.role]
+	if usual, found := majority(ports, len(ports)); found {
+		port = usual
+	} else if len(ports) > 0 {
+		port = ports[0]
 	}
 
 	var listed []string
 	for _, entry := range before {
-		if name, own := splitAddress(entry); own != port || u.serves(name, list.role) {
+		if name, own := splitAddress(entry); own != port && !u.has(name, replacedFile) || u.serves(name, list.role) {
 			after, listed = append(after, entry), append(listed, name)
 		}
 	}
-	if !namesHosts && len(before) > 0 && len(after) == len(before) {
+	if len(ports) == 0 && len(before) > 0 && len(after) == len(before) {
 		return after // the user has chosen a load balancer
 	}
 
@@ -163,7 +184,7 @@ func (u *addressUpdate) serves(name string, role authority.Role) bool {
 	if u.has(name, hostFile) {
 		return slices.Contains(u.namesOf(role), name) || !u.has(name, replacedFile) && u.has(name, string(role))
 	}
-	return slices.ContainsFunc(u.certificates, func(c *x509.Certificate) bool {
+	return name != u.formerName && slices.ContainsFunc(u.certificates, func(c *x509.Certificate) bool {
 		return c.Subject.CommonName == string(role) && c.VerifyHostname(name) == nil
 	})
 }

@@ -132,6 +132,9 @@ func noSuchApp(name string) error {
 
 // isRevoked reports whether all certificates of a user were revoked, without a successor.
 func isRevoked(access *accessadmin.Access, user string) bool {
+	if slices.ContainsFunc(access.Certificates, func(c accessadmin.Certificate) bool { return c.User == user && !c.Revoked }) {
+		return false // flotilla cert add has replaced its key
+	}
 	return slices.ContainsFunc(access.RevokedUsers, func(r accessadmin.RevokedUser) bool {
 		return r.User == user && r.ExceptSerial == ""
 	})

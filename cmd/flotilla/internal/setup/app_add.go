@@ -201,7 +201,7 @@ func (a *appAdd) claimName(ctx context.Context, api *accessadmin.Client, list *k
 		case g.User != user || isDropped(findKeyspace(list, g.Keyspace)):
 		case g.Keyspace == a.result.Keyspace:
 			held = g.Right
-		case g.Keyspace != "" || g.Outside:
+		case g.Right != accessadmin.Hold: // that alone reads no key
 			hasOthers = true
 		}
 	}

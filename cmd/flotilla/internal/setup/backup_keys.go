@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,6 +38,9 @@ func (ch *change) withBackupKeys(text []byte) ([]byte, error) {
 
 	start, end := lines[0][2], lines[0][3]
 	flags := recipientFlag.ReplaceAll(text[start:end], nil)
+	if bytes.Contains(flags, []byte("--recipient")) {
+		return nil, notMet("the backup would keep its earlier keys: take --recipient and --recipients-file out of %s first", backupFile)
+	}
 	for _, k := range ch.backupKeys {
 		flags = append(flags, " --recipient "+k...)
 	}

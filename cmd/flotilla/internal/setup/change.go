@@ -96,6 +96,10 @@ func (ch *change) create(o options) error {
 func (ch *change) extend(o options) error {
 	for i := range ch.added {
 		h := &ch.added[i]
+		if ch.has(h.Name, replacedFile) {
+			return notMet("%s belongs to a host that has left the cluster: to use its address again, "+
+				"run flotilla init %s if it had the backup job, and move that folder away", ch.path(h.Name), ch.argument())
+		}
 		if ch.has(h.Name) {
 			return notMet("%s exists, and is not overwritten: name only new hosts, or a new directory for a new cluster; "+
 				"a reinstalled machine uses its old folder again", ch.path(h.Name))

@@ -64,7 +64,10 @@ type cluster struct {
 	abs   string
 	hosts []host // without those that were replaced; none if the directory is new
 
-	removed []host // those that have left without a successor
+	removed []host                    // those that have left without a successor
+	ports   map[authority.Role]string // at which clients reach the schedulers and the gateways
+
+	formerName string // the DNS name that this run replaces; certificates keep it for the copies of folders
 }
 
 // readCluster reads a directory of flotilla init, which may also be empty or missing.
@@ -74,7 +77,7 @@ func readCluster(dir string) (cluster, error) {
 		return cluster{}, err
 	}
 
-	c := cluster{dir: dir, abs: abs}
+	c := cluster{dir: dir, abs: abs, ports: map[authority.Role]string{authority.Scheduler: "2379", authority.Gateway: "8379"}}
 	entries, err := os.ReadDir(dir)
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -106,6 +109,8 @@ func readCluster(dir string) (cluster, error) {
 		return c, notMet("%s has no folder of a host with a scheduler: copy /etc/flotilla of each host back to %s",
 			dir, c.path("HOST"))
 	}
+	c.readPort(authority.Scheduler, key{"", "client-urls"}, key{"", "advertise-client-urls"})
+	c.readPort(authority.Gateway, key{"server", "addr"}, key{"server", "advertise-addr"})
 	return c, nil
 }
 
@@ -148,10 +153,10 @@ func (c cluster) schedulers() (names []string) {
 func (c cluster) clientSettings(keyspace string) clientdir.Settings {
 	s := clientdir.Settings{Keyspace: keyspace}
 	for _, name := range c.namesOf(authority.Gateway) {
-		s.Gateways = append(s.Gateways, "https://"+name+":8379")
+		s.Gateways = append(s.Gateways, "https://"+name+":"+c.ports[authority.Gateway])
 	}
 	for _, name := range c.namesOf(authority.Scheduler) {
-		s.Schedulers = append(s.Schedulers, name+":2379")
+		s.Schedulers = append(s.Schedulers, name+":"+c.ports[authority.Scheduler])
 	}
 	return s
 }

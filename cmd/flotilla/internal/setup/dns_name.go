@@ -25,7 +25,7 @@ func (ch *change) setDNSName(name string) error {
 	}
 	for i := range ch.hosts {
 		if h := &ch.hosts[i]; h.DNSName != name {
-			h.DNSName = name
+			ch.formerName, h.DNSName = h.DNSName, name
 			ch.renamed = append(ch.renamed, *h)
 		}
 	}

@@ -19,20 +19,26 @@ import (
 // The cluster hands out the ports of etcd's API. Users and earlier releases have also written ports
 // into the files gateway.toml, which stay as they are.
 
-// parseEtcdPorts returns the port of each keyspace in a gateway.toml. It returns none for a
+// etcdAddrsOf returns the address of each keyspace in a host's gateway.toml. It returns none for a
 // malformed file, which the gateway explains better.
-func parseEtcdPorts(file []byte) map[string]int {
+func (c cluster) etcdAddrsOf(h host) map[string]string {
 	var config struct {
 		Etcd struct{ Listen map[string]string }
 	}
+	file, _ := os.ReadFile(c.path(h.Name, gatewayFile)) // a new host has none yet
 	text, _, err := textfile.Decode(file)
 	if err != nil || toml.Unmarshal(text, &config) != nil {
 		return nil
 	}
+	return config.Etcd.Listen
+}
 
+func (c cluster) etcdPortsOf(h host) map[string]int { return portsIn(c.etcdAddrsOf(h)) }
+
+func portsIn(addrs map[string]string) map[string]int {
 	ports := make(map[string]int)
-	for name, addr := range config.Etcd.Listen {
-		_, digits, _ := net.SplitHostPort(addr) // empty after an error
+	for name, addr := range addrs {
+		_, digits := splitAddress(addr)
 		if port, err := strconv.Atoi(digits); err == nil {
 			ports[name] = port
 		}
@@ -40,9 +46,15 @@ func parseEtcdPorts(file []byte) map[string]int {
 	return ports
 }
 
-func (c cluster) etcdPortsOf(h host) map[string]int {
-	file, _ := os.ReadFile(c.path(h.Name, gatewayFile)) // a new host has none yet
-	return parseEtcdPorts(file)
+// sharedEtcdPortsOf omits the ports that only the host itself can reach, because a restore would
+// open them to other machines.
+func (c cluster) sharedEtcdPortsOf(h host) map[string]int {
+	addrs := c.etcdAddrsOf(h)
+	maps.DeleteFunc(addrs, func(_, addr string) bool {
+		name, _ := splitAddress(addr)
+		return !h.isLoopback() && (name == "localhost" || net.ParseIP(name).IsLoopback())
+	})
+	return portsIn(addrs)
 }
 
 // etcdPorts returns the port of each keyspace that any host serves.
@@ -58,7 +70,7 @@ func (c cluster) etcdPorts() map[string]int {
 func (c cluster) portRequest(keyspace string, port int) admin.EtcdPortRequest {
 	req := admin.EtcdPortRequest{Keyspace: keyspace, Port: port}
 	for _, h := range c.hosts {
-		ports := c.etcdPortsOf(h)
+		ports := c.sharedEtcdPortsOf(h)
 		for _, name := range slices.Sorted(maps.Keys(ports)) {
 			if p := (admin.EtcdPort{Keyspace: name, Port: ports[name]}); p.Port != 0 && !slices.Contains(req.Configured, p) {
 				req.Configured = append(req.Configured, p)

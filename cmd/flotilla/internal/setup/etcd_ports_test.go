@@ -28,3 +28,14 @@ old = "10.0.0.4:9000"
 patroni = "10.0.0.4:8381"
 `)
 }
+
+func TestAPortOnLoopbackDoesNotBecomeTheClusters(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	c, err := readCluster("prod")
+	require.NoError(t, err)
+
+	const private = "[etcd.listen]\nkube = '127.0.0.1:2479'\nvault = 'localhost:2579'\n"
+	require.NoError(t, os.WriteFile("prod/a/gateway.toml", []byte(private), 0o644))
+	require.Empty(t, c.portRequest("new", 0).Configured)
+}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -33,11 +32,13 @@ func ReadHostFolder(clientDir, name string) (*HostFolder, error) {
 		if !c.has(name, holder) {
 			continue
 		}
-		chain, err := security.ReadCertificates(c.path(name, holder, "cert.pem"))
+		all, err := c.authority().AllCertificates(name + "/" + holder)
 		if err != nil {
 			return nil, command.Usage(err)
 		}
-		folder.Serials = append(folder.Serials, chain[0].SerialNumber.Text(16))
+		for _, certificate := range all {
+			folder.Serials = append(folder.Serials, certificate.SerialNumber.Text(16))
+		}
 	}
 	return folder, nil
 }

@@ -43,6 +43,10 @@ func (ch *change) configuration(h host, role authority.Role) (document, error) {
 
 	files, edited := 0, make(map[key][]string)
 	for _, model := range ch.models {
+		if model.Name != ch.retired.Name && slices.Contains(ch.removed, model) {
+			continue // nobody has edited its files since it left
+		}
+
 		edits, err := ch.editsOf(model, file, h.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
@@ -142,6 +143,62 @@ func TestNewHostsTakeOverFromRemovedOnes(t *testing.T) {
 	}, c.hosts)
 }
 
+func TestHostsThatLeftEarlierPassNothingOn(t *testing.T) {
+	t.Chdir(t.TempDir())
+	retire := func(hosts ...string) {
+		_, err := Retire("prod", hosts...)
+		require.NoError(t, err)
+	}
+	mustInit(t, "prod", "--hosts", "a,b,c,x,y", "--backup", "/mnt/backups")
+	retire("a", "x", "y")
+	output, _ := runInit("prod", "--hosts", "a")
+	require.Contains(t, output, "has left the cluster")
+
+	mustInit(t, "prod", "--hosts", "d")
+	edit(t, "prod/d/backup.env", "/mnt/backups", "/mnt/later")
+	for _, h := range []string{"b", "c", "d"} {
+		edit(t, "prod/"+h+"/store.toml", "[storage]", "[storage]\nmemory-limit = '700MiB'")
+	}
+	retire("d")
+
+	mustInit(t, "prod", "--hosts", "e", "--replace", "d")
+	assert.Contains(t, allFiles(t)["prod/e/backup.env"], "/mnt/later")
+	assert.Equal(t, "700MiB", valuesIn(t, "prod/e/store.toml")["storage.memory-limit"])
+}
+
+func TestChangedPortsReachTheListsOfAddresses(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	for path, text := range allFiles(t) {
+		if strings.HasSuffix(path, ".toml") {
+			require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(text, ":2379", ":12379")), 0o644))
+		}
+	}
+	edit(t, "prod/admin/client.toml", "c:8379", "c:9379")
+
+	mustInit(t, "prod", "--hosts", "d", "--replace", "a")
+	for _, h := range []string{"b", "d"} {
+		assert.Equal(t, "https://b:12379,https://c:12379,https://d:12379", valuesIn(t, "prod/"+h+"/scheduler.toml")["join"])
+		assert.Equal(t, "[b:12379 c:12379 d:12379]", valuesIn(t, "prod/"+h+"/store.toml")["pd.endpoints"])
+	}
+	assert.Equal(t, "[https://b:8379 https://c:9379 https://d:8379]", valuesIn(t, "prod/admin/client.toml")["gateways"])
+}
+
+func TestARemovedHostLosesItsCertificatesFromBeforeARenewal(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	first, err := ReadHostFolder("prod/admin", "a")
+	require.NoError(t, err)
+	for range 2 {
+		require.NoError(t, authority.Dir("prod").Renew([]string{"a/store", "b/store", "admin"}, certificateLife))
+	}
+
+	renewed, err := ReadHostFolder("prod/admin", "a")
+	require.NoError(t, err)
+	require.Subset(t, renewed.Serials, first.Serials)
+	require.Len(t, renewed.Serials, len(first.Serials)+2)
+}
+
 func TestBackupKeysReplaceEarlierOnes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	_, first, err := backup.NewKey()
@@ -158,6 +215,10 @@ func TestBackupKeysReplaceEarlierOnes(t *testing.T) {
 	saveOnWindows(t, "prod/a/backup.env")
 	require.Contains(t, mustInit(t, "prod", "--backup-key", second), "ssh root@a systemctl restart flotilla-backup")
 	require.Contains(t, allFiles(t)["prod/a/backup.env"], `--must-exist --recipient `+second+`"`)
+
+	edit(t, "prod/a/backup.env", "--must-exist --recipient "+second, "--must-exist --recipients-file /etc/keys")
+	output, _ = runInit("prod", "--backup-key", first)
+	require.Contains(t, output, "would keep its earlier keys")
 }
 
 func TestDNSNameReachesOldAndNewHosts(t *testing.T) {
@@ -172,4 +233,7 @@ func TestDNSNameReachesOldAndNewHosts(t *testing.T) {
 		require.NoError(t, certificate.VerifyHostname("kv.example.com"), name)
 	}
 	require.Equal(t, "[b:2379 c:2379 kv.example.com:2379 d:2379]", valuesIn(t, "prod/admin/client.toml")["schedulers"])
+
+	mustInit(t, "prod", "--dns-name", "db.example.com")
+	require.Equal(t, "[b:2379 c:2379 d:2379 db.example.com:2379]", valuesIn(t, "prod/admin/client.toml")["schedulers"])
 }

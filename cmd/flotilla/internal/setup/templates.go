@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"text/template"
+
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 //go:embed templates
@@ -21,6 +23,7 @@ type values struct {
 	Listen     string   // the address to listen on
 	Schedulers []string // their hosts
 	Endpoints  []string // their client ports
+	JoinPort   string
 
 	EtcdPorts map[string]int // by keyspace
 
@@ -30,7 +33,7 @@ type values struct {
 func (ch *change) valuesFor(h host) values {
 	v := values{
 		host: h, IsNew: ch.isNew, Listen: h.listen(), EtcdPorts: ch.etcdPorts(),
-		Schedulers: ch.schedulers(), Endpoints: ch.clientSettings("").Schedulers,
+		Schedulers: ch.schedulers(), Endpoints: ch.clientSettings("").Schedulers, JoinPort: ch.ports[authority.Scheduler],
 		configDir: "/etc/flotilla", dataDir: "/var/lib/flotilla",
 	}
 

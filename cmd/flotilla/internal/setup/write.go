@@ -56,10 +56,17 @@ func (w *writer) writeAll() error {
 		}
 	}
 
-	if w.retired.Name == "" {
+	if w.retired.Name != "" {
+		if err := w.markReplaced(w.retired.Name, "by "+w.added[0].Name); err != nil {
+			return err
+		}
+	}
+
+	// The next move must not take this file, which may by then lack the encryption key.
+	if w.backupFrom == "" || w.backupFrom == w.retired.Name {
 		return nil
 	}
-	return w.markReplaced(w.retired.Name, "by "+w.added[0].Name)
+	return os.Rename(w.path(w.backupFrom, backupFile), w.path(w.backupFrom, backupFile+".moved"))
 }
 
 func (w *writer) writeAdmin() error {
