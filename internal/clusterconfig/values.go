@@ -92,6 +92,9 @@ func Text(raw json.RawMessage) string {
 	return text
 }
 
+// EndpointsKey lists the schedulers in the files of stores and gateways. They report it, but it may differ.
+const EndpointsKey = "pd.endpoints"
+
 // RoleKeys are the keys that decide the role of a certificate on stores and schedulers.
 var RoleKeys = []string{
 	"security.cert-allowed-cn", "security.cert-peer-cn", "security.cert-admin-cn",

@@ -11,7 +11,7 @@ import (
 // comparedKeys begin the keys that should be the same on all stores, because a region would
 // otherwise behave differently with each leader. Keys that depend on the machine are not among them.
 var comparedKeys = slices.Concat(clusterconfig.RoleKeys, []string{
-	"coprocessor.", "split.", "gc.rows-per-sec", "server.slow-request-threshold",
+	"coprocessor.", "split.", "gc.rows-per-sec", "server.slow-request-threshold", clusterconfig.EndpointsKey,
 	"raftstore.consistency-check-", "raftstore.raft-entry-max-size", "raftstore.hibernate-after",
 	"raftstore.raft-base-tick-interval", "raftstore.raft-heartbeat-ticks", "raftstore.raft-store-max-leader-lease",
 	"raftstore.raft-min-election-timeout-ticks", "raftstore.raft-max-election-timeout-ticks",

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -51,12 +52,22 @@ func (s *Server) recordSelf() {
 func (s *Server) openInventory(ctx context.Context, t *term) (*inventory.Inventory, error) {
 	o := inventory.Options{
 		KV: t.kv, SelfID: s.member.ID(), Self: s.ownRecord(), Members: s.member.List, Stores: t.cluster.Stores,
-		Stored: t.storedValues, Env: s.env, Logger: s.log,
-	}
-	if p := t.gc.Points(); p.Txn != 0 {
-		o.LastLife = min(safepoint.Time(p.LastRound).Sub(safepoint.Time(p.Txn)).Round(time.Second), MaxGCLifeTime)
+		Stored: t.storedValues, LastLife: lastLife(t.gc.Points(), s.env.Now()), Env: s.env, Logger: s.log,
 	}
 	return inventory.Open(ctx, o)
+}
+
+// lastLife returns how much history the previous leader kept.
+func lastLife(p safepoint.Points, now time.Time) time.Duration {
+	if p.LastRound == 0 {
+		return 0
+	}
+
+	end := safepoint.Time(p.LastRound)
+	if now.Sub(end) > 24*time.Hour { // its file may have had gc.enable = false
+		end = now
+	}
+	return min(end.Sub(safepoint.Time(cmp.Or(p.Txn, p.LastRound))).Round(time.Second), MaxGCLifeTime)
 }
 
 // metricsAddrs returns nil if this member does not lead.

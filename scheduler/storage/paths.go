@@ -64,6 +64,9 @@ const (
 	// SchedulerPrefix begins the paths of the members' records of their configurations.
 	SchedulerPrefix = root + "scheduler/"
 
+	// EndpointsPath holds the client addresses of the present and former members.
+	EndpointsPath = root + "endpoints"
+
 	// GatewaysPath holds the addresses of the gateways.
 	GatewaysPath = root + "gateways"
 

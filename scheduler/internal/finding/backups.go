@@ -3,9 +3,11 @@ package finding
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 
@@ -42,11 +44,13 @@ func (o *observer) backups() {
 func (o *observer) backupChecks() {
 	for i, c := range o.BackupChecks {
 		location, age := cmp.Or(c.Location, "its URL"), max(0, o.View.Now.Sub(c.Time))
+		// A job that has a new URL no longer checks the former one.
+		superseded := slices.ContainsFunc(o.BackupChecks[:i], func(newer admin.BackupCheck) bool { return newer.Host == c.Host })
 		switch {
 		case c.Fault != "":
 			o.add(checkFailed, theCluster, "flotilla backup check URL",
 				"the check of the backups at %.200s failed on %.64s %s ago: %s", location, c.Host, span(age), c.Fault).detail = c.Location
-		case i == 0 && age > maxCheckAge: // the other locations may be former ones of the same job
+		case age > maxCheckAge && !superseded:
 			o.add(checkOverdue, theCluster, "flotilla backup check URL",
 				"the backups at %.200s were last checked %s ago, so look at the nightly check on %.64s", location, span(age), c.Host)
 		}

@@ -19,7 +19,8 @@ type Config struct {
 	Server string // its name or address
 	Values clusterconfig.Values
 
-	MovedMembers bool // a scheduler has that key
+	MovedMembers      bool     // a scheduler has that key
+	OutdatedEndpoints []string // the former schedulers in its list, if too few others are left
 }
 
 // differingConfigs observes the keys in which servers of one role differ, unless a stored value
@@ -31,6 +32,7 @@ func (o *observer) differingConfigs() {
 		for _, c := range configs {
 			maps.Copy(keys, c.Values)
 		}
+		delete(keys, clusterconfig.EndpointsKey)
 
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			if values := describeValues(configs, key); len(values) > 1 && o.Stored[key] == nil {
@@ -39,6 +41,19 @@ func (o *observer) differingConfigs() {
 					role, key, strings.Join(values, ", but "), advice)
 				found.detail = role + " " + key
 			}
+		}
+	}
+}
+
+// outdatedEndpoints observes the servers that could not start after the loss of one scheduler.
+func (o *observer) outdatedEndpoints() {
+	for _, c := range o.Configs {
+		if len(c.OutdatedEndpoints) > 0 {
+			found := o.add(settingsDiffer, theCluster, "flotilla host list",
+				"%s %s was started with the former schedulers %s in %s, and with at most one present one: "+
+					"copy its host's folder again, and restart it",
+				c.Role, c.Server, strings.Join(c.OutdatedEndpoints, " and "), clusterconfig.EndpointsKey)
+			found.detail = c.Role + " " + c.Server
 		}
 	}
 }

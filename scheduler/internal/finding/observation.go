@@ -60,6 +60,7 @@ func observe(s *State, t *Tracker) []observation {
 	o.hotRegions()
 	o.settings()
 	o.differingConfigs()
+	o.outdatedEndpoints()
 	o.temporarySettings()
 	o.garbage()
 	o.chains()

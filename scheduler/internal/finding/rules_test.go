@@ -78,6 +78,15 @@ var faults = []struct {
 		w.state.Stored = clusterconfig.Values{"gc.rows-per-sec": []byte("3")}
 		w.state.History = clusterconfig.Values{"gc.life-time": []byte(`"168h0m0s"`)}
 	}},
+	{"a file names former schedulers", func(w *world) {
+		list := func(addr string) clusterconfig.Values {
+			return clusterconfig.Values{"pd.endpoints": clusterconfig.Encode([]string{addr})}
+		}
+		w.state.Configs = []Config{
+			{Role: "store", Server: "a:1", Values: list("c:2379"), OutdatedEndpoints: []string{"c:2379"}},
+			{Role: "store", Server: "b:1", Values: list("d:2379")},
+		}
+	}},
 	{"temporary settings remain", func(w *world) {
 		w.state.Stored = clusterconfig.Decode([]byte(`{"server.staged":true,"raftstore.consistency-check-cycle":"10m0s"}`))
 		w.state.Configs = []Config{{Role: "scheduler", Server: "a", MovedMembers: true}}
@@ -188,7 +197,10 @@ var faults = []struct {
 		}
 	}},
 	{"the checks of the backups have stopped", func(w *world) {
-		w.state.BackupChecks = []admin.BackupCheck{{Location: "/mnt/backups", Host: "a", Time: dawn.Add(-maxCheckAge)}}
+		w.state.BackupChecks = []admin.BackupCheck{
+			{Location: "/mnt/other", Host: "b", Time: dawn},
+			{Location: "/mnt/backups", Host: "a", Time: dawn.Add(-maxCheckAge)},
+		}
 	}},
 	{"a disk is nearly full", func(w *world) { w.stores[0].stats.Available = 4 << 30 }},
 	{"the name of a stalled chain is a command", func(w *world) { w.holdChain(true, time.Hour, day).Name += ";reboot" }},

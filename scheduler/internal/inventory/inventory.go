@@ -45,6 +45,7 @@ type Inventory struct {
 	mu         sync.Mutex
 	schedulers schedulers
 	gateways   map[string]gateway // by the name under which they report
+	endpoints  []string           // of the present and former members; replaced as a whole
 }
 
 // Open loads the records.
@@ -53,7 +54,7 @@ func Open(ctx context.Context, o Options) (*Inventory, error) {
 	if err := in.loadSchedulers(ctx); err != nil {
 		return nil, err
 	}
-	return in, in.loadGateways(ctx)
+	return in, errors.Join(in.loadGateways(ctx), in.loadEndpoints(ctx))
 }
 
 // Run keeps the records up to date until ctx ends.
@@ -72,7 +73,7 @@ func (in *Inventory) refresh(ctx context.Context) error {
 	if err := in.loadSchedulers(ctx); err != nil {
 		return err
 	}
-	return errors.Join(in.forgetSchedulers(ctx), in.saveGateways(ctx))
+	return errors.Join(in.forgetSchedulers(ctx), in.saveGateways(ctx), in.saveEndpoints(ctx))
 }
 
 // Configs returns the configurations of the schedulers, and of the running stores and gateways.
@@ -101,6 +102,11 @@ func (in *Inventory) Configs() (all []finding.Config) {
 		if g := gateways[name]; !g.silent(now) {
 			all = append(all, finding.Config{Role: clusterconfig.Gateway, Server: g.Addr, Values: g.config})
 		}
+	}
+
+	known, present := in.knownEndpoints(), in.presentEndpoints()
+	for i := range all {
+		all[i].OutdatedEndpoints = outdatedEndpoints(all[i].Values, known, present)
 	}
 
 	slices.SortStableFunc(all, func(a, b finding.Config) int { return cmp.Compare(a.Server, b.Server) })

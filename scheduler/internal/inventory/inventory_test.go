@@ -96,6 +96,35 @@ func TestTheHistoryStaysWhileAMemberIsNotUpgraded(t *testing.T) {
 	require.Equal(t, short, w.History())
 }
 
+func TestAMemberThatIsRemovedBeforeItsUpgradeKeepsTheHistory(t *testing.T) {
+	w := newWorld(t)
+	w.newTerm(long.Life.Std())
+	w.members = w.members[:1]
+	w.pass(0)
+	w.newTerm(0)
+	require.Equal(t, long, w.History())
+}
+
+func TestAFileIsOutdatedWhenOnlyOneOfItsSchedulersIsLeft(t *testing.T) {
+	w := newWorld(t)
+	outdated := func(members string, listed ...string) []string {
+		w.members = nil
+		for _, name := range members {
+			w.members = append(w.members, member.Info{ID: uint64(name), ClientURLs: []string{"https://" + string(name) + ":1"}})
+		}
+		w.newTerm(0)
+		w.pass(0)
+		w.NoteGateway("g", "g:8379", clusterconfig.Values{clusterconfig.EndpointsKey: clusterconfig.Encode(listed)})
+		return w.Configs()[0].OutdatedEndpoints
+	}
+
+	require.Empty(t, outdated("abc", "a:1"))
+	require.Empty(t, outdated("abd", "a:1", "b:1", "c:1"))
+	require.Equal(t, []string{"b:1", "c:1"}, outdated("ade", "a:1", "b:1", "c:1"))
+	require.Empty(t, outdated("ade", "a:1", "b:1", "c:1", "kv.example.com:1"))
+	require.Empty(t, outdated("a", "a:1", "b:1", "c:1"), "there is no other to name")
+}
+
 func TestASilentGatewayStaysUntilItsHostLeavesOrADayPasses(t *testing.T) {
 	w := newWorld(t)
 	store := &metapb.Store{Id: 1, Address: "h1:20160", StatusAddress: "h1:20180"}

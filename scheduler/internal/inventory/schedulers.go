@@ -43,9 +43,10 @@ type recordedScheduler struct {
 
 // schedulers is replaced as a whole, and never changed.
 type schedulers struct {
-	recorded []recordedScheduler
-	present  History // the longest of those that were not removed
-	all      History
+	recorded   []recordedScheduler
+	unrecorded []member.Info
+	present    History // the longest of those that were not removed
+	all        History
 }
 
 func (in *Inventory) currentSchedulers() schedulers {
@@ -85,13 +86,34 @@ func (in *Inventory) loadSchedulers(ctx context.Context) error {
 	for _, m := range members {
 		recorded := slices.ContainsFunc(next.recorded, func(s recordedScheduler) bool { return s.id == m.ID })
 		if !recorded && !m.Learner && len(m.ClientURLs) > 0 {
-			next.all = next.all.longest(History{Life: quantity.Duration(in.o.LastLife)})
+			next.all = next.all.longest(in.assumedHistory())
+			next.unrecorded = append(next.unrecorded, m)
 		}
+	}
+	if err := in.recordRemoved(ctx, &next, members); err != nil {
+		return err
 	}
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.schedulers = next
+	return nil
+}
+
+func (in *Inventory) assumedHistory() History { return History{Life: quantity.Duration(in.o.LastLife)} }
+
+// recordRemoved keeps the history of the members that were removed before their upgrade.
+func (in *Inventory) recordRemoved(ctx context.Context, next *schedulers, members []member.Info) error {
+	for _, old := range in.currentSchedulers().unrecorded {
+		if slices.ContainsFunc(members, func(m member.Info) bool { return m.ID == old.ID }) {
+			continue
+		}
+		s := Scheduler{Name: old.Name, Config: in.assumedHistory().Values()}
+		if err := s.Record(ctx, in.o.KV, old.ID); err != nil {
+			return err
+		}
+		next.all = next.all.longest(in.assumedHistory())
+	}
 	return nil
 }
 
