@@ -27,6 +27,8 @@ type Store struct {
 	ID      uint64 `json:"id"`
 	Addr    string `json:"addr"`
 	Removed bool   `json:"removed"`
+
+	LastHeartbeat time.Time `json:"last_heartbeat,omitzero"` // is saved only every five minutes while the store runs
 }
 
 // Request tells a scheduler to continue a cluster alone.

@@ -132,7 +132,7 @@ func (h Host) dialOptions() []grpc.DialOption {
 
 // timestamp returns a new timestamp.
 func (t *term) timestamp(ctx context.Context) (uint64, error) {
-	if t.cluster.AwaitsStores() {
+	if t.awaitsTimestampBound() {
 		return 0, errNoStore
 	}
 	ts, err := t.oracle.Get(ctx, 1)

@@ -27,6 +27,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -141,6 +142,28 @@ func TestRecoveredClusterGoesOn(t *testing.T) {
 	c.RecoverClusterID++
 	_, err = server.Start(t.Context(), server.Options{Config: c})
 	require.ErrorContains(t, err, "give an empty one")
+}
+
+func TestASurvivorGivesNoTimestampBeforeItHasHeardAStore(t *testing.T) {
+	c := config(t.TempDir())
+	before := newRig(t, c)
+	id := before.bootstrap(t).Peers[0].StoreId
+	ahead := draw(t, before, 1) + uint64(time.Hour.Milliseconds())<<18 // only the lost members knew of it
+	stop(t, before.Server)
+
+	ctx := survivor.With(t.Context(), &survivor.Request{Cluster: before.ClusterID(), Lost: []string{"b", "c"}})
+	s, err := server.Start(ctx, server.Options{Config: c, Host: server.Host{NoSync: true, Dial: dialNoStore}})
+	require.NoError(t, err)
+	defer stop(t, s)
+	r := rigOf(t, s)
+	_, err = tryDraw(t, r, 1)
+	require.ErrorContains(t, err, "before the first store has registered")
+
+	_, err = r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: &metapb.Store{
+		Id: id, Address: fmt.Sprint(inventedStore, 20000+id), XXX_unrecognized: kind.AppendTimestamp(nil, ahead),
+	}})
+	require.NoError(t, err)
+	require.Greater(t, draw(t, r, 1), ahead)
 }
 
 // A number that was rounded on its way is no cluster's, and the stores refuse that scheduler: it

@@ -12,7 +12,7 @@ func (s *pdService) GetMinTS(ctx context.Context, req *pdpb.GetMinTSRequest) (*p
 	if err != nil {
 		return nil, err
 	}
-	if t.cluster.AwaitsStores() {
+	if t.awaitsTimestampBound() {
 		return nil, errNoStore
 	}
 	ts, err := t.oracle.Get(ctx, 1)

@@ -128,6 +128,11 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 	return &pdpb.PutStoreResponse{Header: header}, nil
 }
 
+// awaitsTimestampBound reports whether only the stores know which timestamps a lost scheduler gave.
+func (t *term) awaitsTimestampBound() bool {
+	return t.cluster.AwaitsStores() || t.takeover.AwaitsFirstStore()
+}
+
 // passTimestamps raises timestamps above the bound that a store has from a lost scheduler. The
 // bound of a registered store came from this scheduler.
 func (t *term) passTimestamps(ctx context.Context, s *metapb.Store) error {

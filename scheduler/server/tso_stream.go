@@ -33,7 +33,7 @@ func (s *pdService) Tso(stream pdpb.PD_TsoServer) error {
 		}
 		oracle = t.oracle
 
-		if t.cluster.AwaitsStores() { // stores know which timestamps the lost scheduler gave
+		if t.awaitsTimestampBound() {
 			return errNoStore
 		}
 		ts, err := t.oracle.Get(stream.Context(), req.Count)

@@ -181,6 +181,7 @@ func TestOneHostSurvivesAndGetsTwoNewOnes(t *testing.T) {
 	}
 	h.await("admin", "survives the loss of 1 store or 1 scheduler", "status", "--check")
 	h.await("shop", "paid", "kv", "get", "order/1")
+	h.await("admin", "store "+h.Stores[0].Address+" was started with the former schedulers", "status")
 
 	out, _ = h.run("status", "--client-dir", h.Path("admin"))
 	require.NotContains(t, out, "restart-history")
@@ -224,6 +225,24 @@ func TestOneStoreSurvivesAndKeepsTheLostHostsOut(t *testing.T) {
 		require.NoError(t, h.Stores[i].Restart())
 	}
 	h.await("admin", "survives the loss of 1 store or 1 scheduler", "status", "--check")
+}
+
+func TestLostHostsStayOutAfterTheirCertificatesAreRevoked(t *testing.T) {
+	h := startThreeHosts(t)
+	require.NoError(t, h.WaitCaughtUp(h.ctx))
+	h.awaitFile("replicas", "store", "SETTINGS")
+	h.kill(h.Members[0].Role, h.Members[1].Role, h.Members[2].Role, h.Stores[1], h.Stores[2], h.Gateways[1].Role, h.Gateways[2].Role)
+	require.NoError(t, h.Members[0].Restart())
+	h.expect(0, "serves again", "recover", "hosts", h.Path(h.Hosts[0]), "--yes")
+
+	for _, host := range h.Hosts[1:] {
+		h.expect(0, "3 certificates", "host", "remove", host, "--yes", "--client-dir", h.Path("admin"))
+	}
+	h.expectKeptOut(h.Members[1].Role, h.Members[2].Role)
+	h.await("shop", "paid", "kv", "get", "order/1")
+
+	h.kill(h.Members[0].Role, h.Stores[0])
+	h.expectKeptOut(h.Members[1].Role, h.Members[2].Role)
 }
 
 // expectNoSecondCluster starts both lost schedulers, and waits until they are no majority.

@@ -131,7 +131,11 @@ func (e *localEtcd) localStores(ctx context.Context) (stores []survivor.Store, e
 		if err := s.Unmarshal(item.Value); err != nil {
 			return nil, &storage.Corrupt{Key: string(item.Key), What: err.Error()}
 		}
-		stores = append(stores, survivor.Store{ID: s.Id, Addr: s.Address, Removed: s.State == metapb.StoreState_Tombstone})
+		store := survivor.Store{ID: s.Id, Addr: s.Address, Removed: s.State == metapb.StoreState_Tombstone}
+		if s.LastHeartbeat != 0 {
+			store.LastHeartbeat = time.Unix(0, s.LastHeartbeat).UTC()
+		}
+		stores = append(stores, store)
 	}
 	return stores, nil
 }

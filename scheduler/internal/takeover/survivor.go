@@ -59,6 +59,9 @@ func newestEventTime(ctx context.Context, kv storage.KV) (millis uint64, err err
 	return millis, err
 }
 
+// AwaitsFirstStore reports whether no store has registered again yet. It does not block.
+func (o *Takeover) AwaitsFirstStore() bool { return o.heardNone.Load() && o.Unconfirmed() != "" }
+
 // AwaitsRegistration reports whether a store must register again, although the database lists it.
 func (o *Takeover) AwaitsRegistration(store uint64) bool {
 	if o.Unconfirmed() == "" {

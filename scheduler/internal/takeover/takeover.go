@@ -73,7 +73,8 @@ type Options struct {
 type Takeover struct {
 	Options
 
-	why atomic.Pointer[string] // the settings are not confirmed; nil once they are
+	why       atomic.Pointer[string] // the settings are not confirmed; nil once they are
+	heardNone atomic.Bool            // a surviving member has no store in heard
 
 	mu      sync.Mutex // held during writes
 	record  record
@@ -92,6 +93,7 @@ func Open(ctx context.Context, options Options) (*Takeover, error) {
 	if err := json.Unmarshal(item.Value, &o.record); err != nil {
 		return nil, &storage.Corrupt{Key: item.Key, What: err.Error()}
 	}
+	o.heardNone.Store(o.record.Survival != nil)
 	o.restrict(awaitsRegions)
 	return o, nil
 }
@@ -145,6 +147,7 @@ func (o *Takeover) Receive(ctx context.Context, s *metapb.Store) error {
 	}
 	if known, err := o.Cluster.Store(s.Id); err == nil && o.unheard(known) {
 		o.heard = append(o.heard, s.Id)
+		o.heardNone.Store(false)
 		if known.Meta.StartTimestamp == s.StartTimestamp {
 			s.Labels = known.Meta.Labels
 		}

@@ -14,6 +14,9 @@ import (
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
+// undoAfterRebuild names a time, because the backup job goes on to copy the damaged state.
+const undoAfterRebuild = "flotilla undo --keyspace NAME --from-backup URL --at TIME-BEFORE-THE-LOSS"
+
 // noteEtcdKeyspaces warns that a recovery can move keyspaces of etcd's API back in time.
 func noteEtcdKeyspaces(ctx context.Context, con *command.Console, api *admin.Client) {
 	list, _, err := keyspaceadmin.New(api).List(ctx)
@@ -35,14 +38,15 @@ func noteEtcdKeyspaces(ctx context.Context, con *command.Console, api *admin.Cli
 }
 
 // recoverEtcdKeyspaces finds the keyspaces that a recovery has stopped, and rebuilds them if the user
-// wants that. --yes is not enough: a restore is often better, and Kubernetes acts at once on keys
-// that are missing.
+// wants that. --yes is not enough: Kubernetes acts at once on keys that are missing, so its
+// operator may want to stop it first.
 func (r *hostRecovery) recoverEtcdKeyspaces() error {
 	if err := r.step(r.findStoppedKeyspaces); err != nil || len(r.result.Stopped) == 0 {
 		return err
 	}
 
-	question := fmt.Sprintf("These keyspaces of etcd's API may have lost writes: %s. Restore them if you have a recent backup.\n"+
+	question := fmt.Sprintf("These keyspaces of etcd's API may have lost writes: %s.\n"+
+		"With a recent backup, keep their clients stopped until "+undoAfterRebuild+" has followed the rebuild.\n"+
 		"Rebuild them now from the keys that are left?", strings.Join(r.result.Stopped, ", "))
 	if !r.rebuildEtcd && (r.yes || !r.con.CanAsk() || !r.con.Confirm(question)) {
 		return nil
@@ -118,6 +122,6 @@ func (r *hostRecovery) stoppedEtcdError() error {
 	}
 	return command.Advise(
 		command.NotMet("these keyspaces of etcd's API are not served, because they may have lost writes: "+strings.Join(r.result.Stopped, ", ")),
-		"restore them from a backup, or before you add hosts, run flotilla recover hosts "+
-			command.ShellQuote(r.host.folder)+" --rebuild-etcd")
+		"before you add hosts, run flotilla recover hosts "+command.ShellQuote(r.host.folder)+" --rebuild-etcd; "+
+			"with a recent backup, stop their clients first, and then run "+undoAfterRebuild)
 }

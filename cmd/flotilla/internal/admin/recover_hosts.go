@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 const (
@@ -28,8 +29,9 @@ type hostRecovery struct {
 
 	yes, rebuildEtcd bool
 
-	host   *survivingHost
-	result hostRecoveryJSON
+	host     *survivingHost
+	removing []*admin.Store // the stores of the last plan that are not removed yet
+	result   hostRecoveryJSON
 }
 
 // hostRecoveryJSON is the result of both commands.
@@ -220,6 +222,9 @@ func (r *hostRecovery) previewHosts() {
 	r.sayf("\nWrites that only the lost hosts had are lost, even if they were acknowledged.")
 	r.sayf("The last transactions may be lost in part. If this host was down or cut off, so is all that it missed.")
 	r.sayf("Its store has %s: %d known to lack writes, %d quarantined.", command.Count(len(h.store.Regions), "region"), behind, quarantined)
+	if since := h.storeSilentSince(); !since.IsZero() {
+		r.sayf("That store was down or cut off before the others, and may lack ALL WRITES SINCE %s.", since.Format(time.RFC3339))
+	}
 	r.previewScheduler()
 	r.sayf("Watches start again. Keyspaces of etcd's API stop until they are rebuilt or restored.\n")
 }
@@ -230,7 +235,8 @@ func (r *hostRecovery) previewScheduler() {
 	case state.Cluster == 0:
 		r.sayf("Its scheduler has no data. The stores have the keyspaces, permissions and settings, but the audit log is lost.")
 	default:
-		r.sayf("Its scheduler was last updated at about %s. Keyspaces, permissions and settings are kept.", state.LastWrite.Format(time.RFC3339))
+		r.sayf("Its scheduler was last updated at about %s.", state.LastWrite.Format(time.RFC3339))
+		r.sayf("Later changes of keyspaces, permissions, revocations and settings are kept only if a remaining store has them.")
 	}
 }
 
@@ -245,4 +251,5 @@ func (r *hostRecovery) printHosts() {
 	for _, host := range lost {
 		r.con.Printf("  flotilla init DIR --hosts NEW --replace %s\n", command.ShellQuote(host))
 	}
+	r.con.Printf("Run the commands that it prints, including the removal, which ends the host's gateway and backup job.\n")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -119,10 +120,14 @@ func (r *hostRecovery) plan(ctx context.Context) (*admin.Recovery, error) {
 	}
 
 	req := admin.RecoveryRequest{PlanOnly: true}
+	r.removing = nil
 	for _, s := range list.Stores {
 		confirmed := slices.ContainsFunc(r.host.lostStores, func(lost survivor.Store) bool { return lost.ID == s.Store.ID })
-		if confirmed || s.Store.Address == "" || s.Store.State == int32(metapb.StoreState_Tombstone) {
+		switch {
+		case s.Store.State == int32(metapb.StoreState_Tombstone):
 			req.Stores = append(req.Stores, s.Store.ID)
+		case confirmed || s.Store.Address == "":
+			req.Stores, r.removing = append(req.Stores, s.Store.ID), append(r.removing, s)
 		}
 	}
 	req.OldCopies = len(req.Stores) == 0
@@ -135,8 +140,8 @@ func (r *hostRecovery) plan(ctx context.Context) (*admin.Recovery, error) {
 // execute runs a plan, unless it loses more than the user has accepted.
 func (r *hostRecovery) execute(ctx context.Context, planned *admin.Recovery) error {
 	h, plan := r.host, planned.Plan
-	if losesMoreThanLastWrites(plan) {
-		return r.handOver(planned)
+	if loss := r.unacceptedLoss(plan); loss != "" {
+		return r.handOver(planned, loss)
 	}
 	if err := h.checkHostsSilent(ctx); err != nil {
 		return command.Advise(err, "keep its store running, which loses no data; its scheduler needs an empty directory now")
@@ -151,13 +156,27 @@ func (r *hostRecovery) execute(ctx context.Context, planned *admin.Recovery) err
 	return nil
 }
 
-func losesMoreThanLastWrites(plan admin.Plan) bool {
+// unacceptedLoss says how a plan goes beyond the question that the user has answered, or returns "".
+func (r *hostRecovery) unacceptedLoss(plan admin.Plan) string {
 	fromOldCopy := func(p admin.PlannedRegion) bool { return slices.Contains(p.Old, p.Leader.StoreID) }
-	return len(plan.Gone) > 0 || slices.ContainsFunc(plan.Regions, fromOldCopy)
+	quarantined := func(s admin.StuckRegion) bool {
+		return slices.ContainsFunc(r.host.store.Regions, func(own raftstore.RegionStatus) bool { return own.ID == s.ID && own.Quarantined != "" })
+	}
+	unknown := slices.ContainsFunc(r.removing, func(s *admin.Store) bool { return s.Store.Address == "" })
+
+	switch {
+	case len(plan.Gone) > 0 || slices.ContainsFunc(plan.Regions, fromOldCopy):
+		return "loses more than the last writes"
+	case len(r.removing) > 0 && slices.ContainsFunc(plan.Stuck, quarantined):
+		return "removes the only intact replicas of a region"
+	case unknown && len(r.removing) > max(len(r.host.lostHosts()), 2): // a second run no longer knows the hosts
+		return fmt.Sprintf("removes %d stores, which is more than the lost hosts had: start all others first", len(r.removing))
+	}
+	return ""
 }
 
 // handOver shows a plan, and returns an error with the command that executes it.
-func (r *hostRecovery) handOver(planned *admin.Recovery) error {
+func (r *hostRecovery) handOver(planned *admin.Recovery, loss string) error {
 	return r.host.cluster.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
 		kind, _, err := command.KindOf(ctx, s)
 		if err != nil {
@@ -165,7 +184,7 @@ func (r *hostRecovery) handOver(planned *admin.Recovery) error {
 		}
 
 		printRecovery(r.con.Err, command.RegionKeysOf(kind), planned)
-		return command.Advise(command.NotMet("the regions were not changed, because the plan loses more than the last writes"),
+		return command.Advise(command.NotMet("the regions were not changed, because the plan "+loss),
 			fmt.Sprintf("to accept that, run flotilla recover quorum --plan %s %s and then this command again",
 				planned.Plan.ID, r.host.cluster.Arguments()))
 	})

@@ -28,6 +28,7 @@ import (
 const (
 	ownServersTimeout = 10 * time.Second // for the responses of the host's own servers
 	lostServerTimeout = 3 * time.Second  // a server that accepts no connection for this long is silent
+	savedHeartbeatAge = 6 * time.Minute  // the database has a later heartbeat of each running store
 )
 
 // survivingHost is the host on which a recovery runs. All calls use its scheduler's certificate,
@@ -140,6 +141,16 @@ func (h *survivingHost) hasUnknownStores() bool {
 		return !slices.ContainsFunc(h.state.Stores, func(s survivor.Store) bool { return s.ID == m.Store })
 	}
 	return slices.ContainsFunc(h.store.Regions, func(r raftstore.RegionStatus) bool { return slices.ContainsFunc(r.Members, unknown) })
+}
+
+// storeSilentSince returns the store's last heartbeat if the cluster ran long after it, or else zero.
+func (h *survivingHost) storeSilentSince() time.Time {
+	for _, s := range h.state.Stores {
+		if s.ID == h.store.StoreID && h.state.LastWrite.Sub(s.LastHeartbeat) > savedHeartbeatAge {
+			return s.LastHeartbeat
+		}
+	}
+	return time.Time{}
 }
 
 // findLostStores takes the stores for lost that are silent, or on the host of another scheduler.
