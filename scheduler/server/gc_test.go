@@ -84,6 +84,16 @@ func publishedSafePoint(t *testing.T, conn *grpc.ClientConn) uint64 {
 	return n
 }
 
+// That needs a timestamp before the term has opened.
+func TestANewLeaderAdoptsASafePointThatAClientHasWritten(t *testing.T) {
+	c := config(t.TempDir())
+	r := newGCRig(t, c)
+	r.bootstrap(t)
+	require.NoError(t, second(server.Database(r.Server).Put(t.Context(), storage.SafePointPath, "42")))
+	stop(t, r.Server)
+	require.EqualValues(t, 42, newGCRig(t, c).state().TxnSafePoint)
+}
+
 // Five calls and the etcd key move one transaction safe point, and each stops at a hold.
 func TestTheSafePointIsOneDatum(t *testing.T) {
 	c := config(t.TempDir())

@@ -130,7 +130,7 @@ func (s *pdService) PutStore(ctx context.Context, req *pdpb.PutStoreRequest) (*p
 
 // awaitsTimestampBound reports whether only the stores know which timestamps a lost scheduler gave.
 func (t *term) awaitsTimestampBound() bool {
-	return t.cluster.AwaitsStores() || t.takeover.AwaitsFirstStore()
+	return t.cluster.AwaitsStores() || t.takeover != nil && t.takeover.AwaitsFirstStore() // nil while the term opens
 }
 
 // passTimestamps raises timestamps above the bound that a store has from a lost scheduler. The
