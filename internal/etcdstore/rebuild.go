@@ -12,9 +12,9 @@ import (
 
 // RebuildOptions configure Rebuild and Repair.
 type RebuildOptions struct {
-	// Recovered says that a recovery has affected the keyspace. Otherwise a keyspace without a history
-	// is taken for an unfinished restore.
-	Recovered bool
+	// RecoveredAt is the keyspace's field in the catalog. Without a recovery, a keyspace that has no
+	// history is taken for an unfinished restore. An Undo from before the recovery cannot finish.
+	RecoveredAt client.Timestamp
 
 	Force  bool // replaces a history that is missing or unreadable, or that of an unfinished Undo
 	DryRun bool

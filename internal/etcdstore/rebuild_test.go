@@ -92,7 +92,7 @@ func TestRebuildAfterALostRegion(t *testing.T) {
 		want := s.contents()
 
 		r.lose(rowKey(lost[0]), rowKey(lost[1]))
-		repairs := r.rebuild(RebuildOptions{Recovered: true})
+		repairs := r.rebuild(RebuildOptions{RecoveredAt: 1})
 		require.True(t, repairs.Damaged, lost)
 		require.Equal(t, lost[0] == etcdrow.Journal, repairs.JournalLost, lost)
 		require.Equal(t, want, s.contents(), lost)
@@ -167,7 +167,7 @@ func TestRebuildLeavesLoadsAlone(t *testing.T) {
 	require.ErrorIs(t, attempt(RebuildOptions{}), errNoHistory)
 
 	r.putRows([]client.Pair{{Key: rowKey(etcdrow.History), Value: []byte{etcdrow.FirstVersion + 1}}})
-	require.ErrorIs(t, attempt(RebuildOptions{Recovered: true}), errHistoryUnreadable)
+	require.ErrorIs(t, attempt(RebuildOptions{RecoveredAt: 1}), errHistoryUnreadable)
 	require.NoError(t, attempt(RebuildOptions{Force: true}))
 
 	r = r.emptyKeyspace("imported")

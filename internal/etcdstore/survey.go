@@ -83,13 +83,13 @@ func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
 	switch h, err := decodeHistory(root); {
 	case root == nil && IsPlaceholder(rowKey(etcdrow.Fold), fold):
 		return errRestoring
-	case err == nil && h.isUndoing() && o.Force:
+	case err == nil && h.isUndoing() && (o.Force || h.endedBy(o.RecoveredAt)):
 		s.history, s.Damaged = h, true
 	case err == nil && h.firstEvent == unfinished:
 		return h.unfinishedError()
 	case err == nil:
 		s.history = h
-	case o.Force, o.Recovered && root == nil:
+	case o.Force, o.RecoveredAt != 0 && root == nil:
 		s.HistoryLost = true
 	case root == nil:
 		return errHistoryMissing

@@ -69,6 +69,7 @@ func (r *hostRecovery) findStoppedKeyspaces(ctx context.Context) error {
 			return err
 		}
 
+		r.recoveredAt = make(map[string]client.Timestamp)
 		for _, k := range catalog.Keyspaces {
 			if k.RecoveredAt == 0 || k.State != keyspace.Enabled {
 				continue
@@ -77,6 +78,7 @@ func (r *hostRecovery) findStoppedKeyspaces(ctx context.Context) error {
 				stopped, err := etcdstore.AwaitsRebuild(ctx, c, client.Timestamp(k.RecoveredAt))
 				if stopped {
 					r.result.Stopped = append(r.result.Stopped, k.Name)
+					r.recoveredAt[k.Name] = client.Timestamp(k.RecoveredAt)
 				}
 				return err
 			})
@@ -91,7 +93,7 @@ func (r *hostRecovery) findStoppedKeyspaces(ctx context.Context) error {
 func (r *hostRecovery) rebuildKeyspace(ctx context.Context, name string) error {
 	r.sayf("rebuilding keyspace %s", name)
 	return r.inKeyspace(ctx, name, func(_ *scheduler.Client, c *client.Client) error {
-		revision, repairs, err := etcdstore.Rebuild(ctx, c, etcdstore.RebuildOptions{Recovered: true})
+		revision, repairs, err := etcdstore.Rebuild(ctx, c, etcdstore.RebuildOptions{RecoveredAt: r.recoveredAt[name]})
 		for _, line := range repairs.Summary() {
 			r.sayf("%s", line)
 		}

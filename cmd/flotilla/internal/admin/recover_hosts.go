@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -29,9 +30,10 @@ type hostRecovery struct {
 
 	yes, rebuildEtcd bool
 
-	host     *survivingHost
-	removing []*admin.Store // the stores of the last plan that are not removed yet
-	result   hostRecoveryJSON
+	host        *survivingHost
+	removing    []*admin.Store              // the stores of the last plan that are not removed yet
+	recoveredAt map[string]client.Timestamp // of each stopped keyspace
+	result      hostRecoveryJSON
 }
 
 // hostRecoveryJSON is the result of both commands.

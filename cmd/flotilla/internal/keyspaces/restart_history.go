@@ -71,8 +71,9 @@ func (p *commands) restart(name string, o etcdstore.RebuildOptions) error {
 		if err != nil {
 			return err
 		}
-		k := catalog.Named(name)
-		o.Recovered = k != nil && k.RecoveredAt != 0
+		if k := catalog.Named(name); k != nil {
+			o.RecoveredAt = client.Timestamp(k.RecoveredAt)
+		}
 
 		revision, repairs, err := etcdstore.Rebuild(ctx, c, o)
 		if entry, _ := errcode.Of(err); entry.Code == errcode.PermissionDenied {
@@ -121,7 +122,7 @@ func (p *commands) printRestart(r restartJSON, summary []string, o etcdstore.Reb
 	p.printEach("dropped row", r.DroppedRows)
 	p.printEach("key of a lost lease", r.Orphans)
 
-	if r.Damaged || o.Recovered || o.DryRun {
+	if r.Damaged || o.RecoveredAt != 0 || o.DryRun {
 		p.con.Printf("keyspace %s has %s; only a backup can show whether others were lost\n",
 			r.Name, command.Count(r.Keys, "key"))
 	}

@@ -65,7 +65,7 @@ func TestUnfinishedUndoIsNeverServed(t *testing.T) {
 
 	for _, err := range []error{
 		errorOf(r.read()), errorOf(etcdstore.Restart(r.ctx, r.KV)), errorOf(etcdstore.BeginImport(r.ctx, r.KV)),
-		errorOf(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{Recovered: true})),
+		errorOf(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{RecoveredAt: 1})),
 	} {
 		require.ErrorContains(t, err, "flotilla undo has not finished")
 	}
@@ -108,6 +108,9 @@ func TestForceEndsAnUndoThatCannotBeAbandoned(t *testing.T) {
 	r.servers.RunGC()
 	r.o = Options{Options: first.Options, Abandon: true}
 	require.Contains(t, command.Describe(errorOf(r.undo(attempt{})), "undo"), "restart-history app --force")
+
+	// After a recovery, no force is needed.
+	must(etcdstore.Repair(r.ctx, r.KV, etcdstore.RebuildOptions{RecoveredAt: must(r.Now(r.ctx))}))
 }
 
 func TestBackupMayHaveHigherRevisions(t *testing.T) {
