@@ -69,37 +69,41 @@ func (r *restoration) addRevocationsOf(ctx context.Context, d folder, e Entry) e
 		if !user.Precaution {
 			r.notef("backup %s shows that user %q was revoked after the restored time", e.ID, user.User)
 		}
-		if user.ExceptSerial != "" && limitGrants(&r.backup.Catalog, catalog, user.User) {
-			r.notef("the name %q has a new holder, who does not get the grants that it had lost; see flotilla access show", user.User)
+		if user.ExceptSerial == "" {
+			continue
+		}
+		for _, grant := range limitGrants(&r.backup.Catalog, catalog, user.User) {
+			r.notef("user %q has a new holder or key, and does not get back what it had lost by then: %s", user.User, grant)
 		}
 	}
 	return err
 }
 
-// limitGrants takes from a user what it lacks in a later catalog, and reports whether there was any.
-func limitGrants(c, later *keyspace.Catalog, user string) (limited bool) {
-	limit := func(grants, allowed keyspace.Grants) {
+// limitGrants takes from a user the grants that it lacks in a later catalog, and describes them.
+func limitGrants(c, later *keyspace.Catalog, user string) (taken []string) {
+	limit := func(keys string, grants, allowed keyspace.Grants) {
 		switch {
 		case grants[user] != "" && allowed[user] == "":
+			taken = append(taken, string(grants[user])+" on "+keys)
 			delete(grants, user)
-			limited = true
 		case grants[user] == keyspace.Write && allowed[user] == keyspace.Read:
-			grants[user], limited = keyspace.Read, true
+			taken = append(taken, "write on "+keys)
+			grants[user] = keyspace.Read
 		}
 	}
-	limit(c.Access.Outside, later.Access.Outside)
+	limit("the keys outside keyspaces", c.Access.Outside, later.Access.Outside)
 	for _, k := range c.Keyspaces {
-		limit(k.Grants, cmp.Or(later.WithID(k.ID), new(keyspace.Keyspace)).Grants)
+		limit("keyspace "+k.Name, k.Grants, cmp.Or(later.WithID(k.ID), new(keyspace.Keyspace)).Grants)
 	}
 
-	limitList := func(users *[]string, allowed []string) {
+	limitList := func(permission string, users *[]string, allowed []string) {
 		if i := slices.Index(*users, user); i >= 0 && !slices.Contains(allowed, user) {
-			*users, limited = slices.Delete(*users, i, i+1), true
+			*users, taken = slices.Delete(*users, i, i+1), append(taken, permission)
 		}
 	}
-	limitList(&c.Access.Hold, later.Access.Hold)
-	limitList(&c.Access.Backup, later.Access.Backup)
-	return limited
+	limitList("hold", &c.Access.Hold, later.Access.Hold)
+	limitList("backup", &c.Access.Backup, later.Access.Backup)
+	return taken
 }
 
 // noteSpared warns if the scheduler has exempted the restoring administrator from a revocation.

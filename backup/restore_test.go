@@ -311,5 +311,5 @@ func TestTheNewHolderOfANameDoesNotGetItsEarlierGrants(t *testing.T) {
 	to.mustRestore(dir, RestoreOptions{ID: before.ID})
 	require.Empty(t, to.catalog().Named("payroll").Grants)
 	require.Contains(t, to.catalog().Named("public").Grants, "reports")
-	to.requireNote("has a new holder")
+	to.requireNote("read on keyspace payroll")
 }
