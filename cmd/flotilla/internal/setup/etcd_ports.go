@@ -33,11 +33,9 @@ func (c cluster) etcdAddrsOf(h host) map[string]string {
 	return config.Etcd.Listen
 }
 
-func (c cluster) etcdPortsOf(h host) map[string]int { return portsIn(c.etcdAddrsOf(h)) }
-
-func portsIn(addrs map[string]string) map[string]int {
+func (c cluster) etcdPortsOf(h host) map[string]int {
 	ports := make(map[string]int)
-	for name, addr := range addrs {
+	for name, addr := range c.etcdAddrsOf(h) {
 		_, digits := splitAddress(addr)
 		if port, err := strconv.Atoi(digits); err == nil {
 			ports[name] = port
@@ -46,15 +44,10 @@ func portsIn(addrs map[string]string) map[string]int {
 	return ports
 }
 
-// sharedEtcdPortsOf omits the ports that only the host itself can reach, because a restore would
-// open them to other machines.
-func (c cluster) sharedEtcdPortsOf(h host) map[string]int {
-	addrs := c.etcdAddrsOf(h)
-	maps.DeleteFunc(addrs, func(_, addr string) bool {
-		name, _ := splitAddress(addr)
-		return !h.isLoopback() && (name == "localhost" || net.ParseIP(name).IsLoopback())
-	})
-	return portsIn(addrs)
+// isPrivate reports whether only the host itself can reach an address.
+func (h host) isPrivate(addr string) bool {
+	name, _ := splitAddress(addr)
+	return !h.isLoopback() && (name == "localhost" || net.ParseIP(name).IsLoopback())
 }
 
 // etcdPorts returns the port of each keyspace that any host serves.
@@ -70,9 +63,13 @@ func (c cluster) etcdPorts() map[string]int {
 func (c cluster) portRequest(keyspace string, port int) admin.EtcdPortRequest {
 	req := admin.EtcdPortRequest{Keyspace: keyspace, Port: port}
 	for _, h := range c.hosts {
-		ports := c.sharedEtcdPortsOf(h)
+		addrs, ports := c.etcdAddrsOf(h), c.etcdPortsOf(h)
 		for _, name := range slices.Sorted(maps.Keys(ports)) {
-			if p := (admin.EtcdPort{Keyspace: name, Port: ports[name]}); p.Port != 0 && !slices.Contains(req.Configured, p) {
+			p := admin.EtcdPort{Keyspace: name, Port: ports[name]}
+			if h.isPrivate(addrs[name]) {
+				p.Keyspace = "" // the port is only taken, or a restore would open it to other machines
+			}
+			if p.Port != 0 && !slices.Contains(req.Configured, p) {
 				req.Configured = append(req.Configured, p)
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 func TestEtcdPortsInFilesStayAndReachNewHosts(t *testing.T) {
@@ -37,5 +39,5 @@ func TestAPortOnLoopbackDoesNotBecomeTheClusters(t *testing.T) {
 
 	const private = "[etcd.listen]\nkube = '127.0.0.1:2479'\nvault = 'localhost:2579'\n"
 	require.NoError(t, os.WriteFile("prod/a/gateway.toml", []byte(private), 0o644))
-	require.Empty(t, c.portRequest("new", 0).Configured)
+	require.Equal(t, []admin.EtcdPort{{Port: 2479}, {Port: 2579}}, c.portRequest("new", 0).Configured)
 }

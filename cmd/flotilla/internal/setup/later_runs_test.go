@@ -143,6 +143,17 @@ func TestNewHostsTakeOverFromRemovedOnes(t *testing.T) {
 	}, c.hosts)
 }
 
+func TestAReplacementCanBeCalledOff(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	mustInit(t, "prod", "--hosts", "d", "--replace", "c")
+	require.NoError(t, os.Remove("prod/c/replaced"))
+
+	_, err := Retire("prod", "d")
+	require.NoError(t, err)
+	require.Equal(t, "[a:2379 b:2379 c:2379]", valuesIn(t, "prod/admin/client.toml")["schedulers"])
+}
+
 func TestHostsThatLeftEarlierPassNothingOn(t *testing.T) {
 	t.Chdir(t.TempDir())
 	retire := func(hosts ...string) {
