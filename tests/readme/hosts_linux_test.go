@@ -68,6 +68,11 @@ func TestProductionHostsLeaveNothingBehind(t *testing.T) {
 	w.deploy("host5.test", "host5.test")
 	w.run("power-on 10.0.0.2")
 	w.awaitNoServices("host2.test")
+
+	// The last of the first hosts has not received the new addresses.
+	w.await("flotilla status | grep 'store host3.test:20160 was started with the former schedulers'")
+	w.deploy("host3.test", "host3.test")
+	w.run("flotilla host can-stop host3.test --wait && ssh root@host3.test systemctl start flotilla-restart")
 	w.requireNoTrace("host2.test")
 	w.awaitServices("host4.test")
 }

@@ -52,7 +52,8 @@ func (o *observer) backupChecks() {
 				"the check of the backups at %.200s failed on %.64s %s ago: %s", location, c.Host, span(age), c.Fault).detail = c.Location
 		case age > maxCheckAge && !superseded:
 			o.add(checkOverdue, theCluster, "flotilla backup check URL",
-				"the backups at %.200s were last checked %s ago, so look at the nightly check on %.64s", location, span(age), c.Host)
+				"the backups at %.200s were last checked %s ago, so look at the nightly check on %.64s, or add --forget if there is none",
+				location, span(age), c.Host)
 		}
 	}
 }
