@@ -82,6 +82,7 @@ var histories = []struct {
 	}},
 	{"a gateway that is not ready is one alert", "5m", "NoGatewayReady", samples{
 		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always0, "up" + gateway1: always1,
+		"flotilla_scheduler_leader" + scheduler1: always1,
 	}},
 	{"gateways cannot reach each other", "10m", "EtcdGatewaysDisconnected", samples{etcdContested: always1}},
 	{"a link between gateways is back", "5m", "", samples{etcdContested: "0 1 1 0x10"}},

@@ -72,6 +72,7 @@ func TestProductionHostsLeaveNothingBehind(t *testing.T) {
 	// The last of the first hosts has not received the new addresses.
 	w.await("flotilla status | grep 'store host3.test:20160 was started with the former schedulers'")
 	w.deploy("host3.test", "host3.test")
+	w.await("flotilla status", "the cluster survives the loss of 1 store or 1 scheduler.")
 	w.run("flotilla host can-stop host3.test --wait && ssh root@host3.test systemctl start flotilla-restart")
 	w.requireNoTrace("host2.test")
 	w.awaitServices("host4.test")
