@@ -63,9 +63,19 @@ func extraReplica() *knob {
 }
 
 func eviction(store uint64) *knob {
-	return setting(fmt.Sprintf("the eviction of store %d", store), false, func(s *settings.Settings) bool { return s.Evicts(store) },
+	k := setting(fmt.Sprintf("the eviction of store %d", store), false, func(s *settings.Settings) bool { return s.Evicts(store) },
 		func(c *settings.Changes) error { return c.Add(settings.EvictLeader, store) },
 		func(c *settings.Changes) error { return c.Remove(settings.EvictLeader, 0) })
+
+	// The scheduler itself ends the eviction of a removed store, so both states are right then.
+	evicts := k.get
+	k.get = func(t *members.Term) bool {
+		if s, err := t.Cluster.Store(store); err == nil && s.Removed() {
+			return k.acknowledged
+		}
+		return evicts(t)
+	}
+	return k
 }
 
 func pause(scheduler string) *knob {
