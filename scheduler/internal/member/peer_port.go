@@ -86,7 +86,7 @@ func (p *peerPort) serve(e *embed.Etcd, extend, guard func(http.Handler) http.Ha
 	}
 	p.server.Handler = p.guard(extend(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)))
 	if guard != nil {
-		p.server.Handler = exceptMemberList(guard, p.server.Handler)
+		p.server.Handler = withGoneRoute(e.Server.Cluster().Members, guard(p.server.Handler))
 	}
 	go func() {
 		if err := p.server.Serve(p.listener); !errors.Is(err, http.ErrServerClosed) {
@@ -94,19 +94,6 @@ func (p *peerPort) serve(e *embed.Etcd, extend, guard func(http.Handler) http.Ha
 		}
 	}()
 	return nil
-}
-
-// exceptMemberList lets a scheduler with a revoked certificate read the list of members, and nothing
-// else. Without that list it would not record its removal, and two lost hosts could form a cluster.
-func exceptMemberList(guard func(http.Handler) http.Handler, next http.Handler) http.Handler {
-	guarded := guard(next)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet && r.RequestURI == "/members" {
-			next.ServeHTTP(w, r)
-		} else {
-			guarded.ServeHTTP(w, r)
-		}
-	})
 }
 
 // secure makes etcd dial with the port's TLS, if it has any.

@@ -12,7 +12,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -196,31 +195,4 @@ func (m *Member) FinishRecovery() error {
 		return err
 	}
 	return m.dir.Remove(recoveringFile)
-}
-
-// peerConfirmsRemoval reports whether another member lists the cluster without this one. etcd takes
-// every 403 for a removal, also that of a revoked certificate, which the operator can replace.
-func (m *Member) peerConfirmsRemoval(self uint64, known []Info) bool {
-	isSelf := func(x membership.Member) bool { return uint64(x.ID) == self }
-	for _, other := range known {
-		if other.ID == self || len(other.PeerURLs) == 0 {
-			continue
-		}
-		if listed, _ := m.membersAt(other.PeerURLs[0], m.intent()); len(listed) > 0 && !slices.ContainsFunc(listed, isSelf) {
-			return true
-		}
-	}
-	return false
-}
-
-// MarkRemoved prevents all later starts, and returns the error that ends the member. Two removed
-// members could otherwise form a cluster whenever the others are out of their reach.
-func (m *Member) MarkRemoved() error {
-	if m.dir.joining() { // it has no vote, and its next start joins again
-		return m.removed()
-	}
-	if err := m.dir.Write(removedFile, nil); err != nil {
-		m.log.Warn("the removal of this member could not be recorded", "err", err)
-	}
-	return m.removed()
 }
