@@ -87,7 +87,7 @@ func read(source fs.FS) (files, error) {
 			return nil
 		}
 		embedded := path.Dir(name) == "scheduler/internal/console/dist" || path.Dir(name) == "cmd/flotilla/internal/setup/templates" ||
-			name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml"
+			name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml" || name == "internal/release/releases.txt"
 		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
 			return nil
 		}

@@ -69,6 +69,24 @@ func TestTheModuleIsWholeAndHoldsNoSolution(t *testing.T) {
 	}
 }
 
+func TestTheModuleHasEveryEmbeddedFile(t *testing.T) {
+	module := fstest.MapFS{}
+	for name, data := range derived(t, root, "") {
+		module[name] = &fstest.MapFile{Data: data}
+	}
+
+	embeds := regexp.MustCompile(`(?m)^\s*//go:embed (.+)`)
+	for name, file := range module {
+		for _, m := range embeds.FindAllSubmatch(file.Data, -1) {
+			for pattern := range strings.FieldsSeq(string(m[1])) {
+				found, err := module.Glob(path.Join(path.Dir(name), strings.TrimPrefix(pattern, "all:")))
+				require.NoError(t, err)
+				assert.NotEmpty(t, found, "%s embeds %s, which the function read leaves out", name, pattern)
+			}
+		}
+	}
+}
+
 func TestStrayFilesStayOut(t *testing.T) {
 	in, err := read(fstest.MapFS{"class/ada/lab5/a.go": {}, "notes.md": {}, "raft/.a.go": {}, "raft/a.go": {Data: []byte("\ufeffa\r\n")}})
 	require.NoError(t, err)
