@@ -124,7 +124,7 @@ func (a *appFolders) write(app admin.App) error {
 
 	result := appJSON{Grant: accessadmin.Grant{User: app.Name, Right: app.Permission, Keyspace: app.Keyspace}, ClientDir: folder}
 	isOwnPort := func(url string) bool { return strings.HasSuffix(url, ":8379") }
-	needsPort := app.Etcd && settings.Keyspace == app.Keyspace && slices.ContainsFunc(settings.Gateways, isOwnPort)
+	needsPort := app.Etcd && settings.Keyspace == app.Keyspace && (isNew || slices.ContainsFunc(settings.Gateways, isOwnPort))
 	if needsPort {
 		settings.Gateways = a.dir.etcdSettings(app.Keyspace, app.Port).Gateways
 		result.EtcdEndpoints = settings.Gateways

@@ -41,3 +41,17 @@ func TestAPortOnLoopbackDoesNotBecomeTheClusters(t *testing.T) {
 	require.NoError(t, os.WriteFile("prod/a/gateway.toml", []byte(private), 0o644))
 	require.Equal(t, []admin.EtcdPort{{Port: 2479}, {Port: 2579}}, c.portRequest("new", 0).Configured)
 }
+
+func TestAFolderGetsItsEtcdPortWhenGatewaysHaveAnotherOwnPort(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "prod", "--hosts", "a,b,c")
+	for _, h := range []string{"a", "b", "c"} {
+		require.NoError(t, os.WriteFile("prod/"+h+"/gateway.toml", []byte("server.addr = '0.0.0.0:443'\n"), 0o644))
+	}
+	c, err := readCluster("prod")
+	require.NoError(t, err)
+
+	folders := appFolders{dir: c}
+	require.NoError(t, folders.write(admin.App{Name: "kube", Keyspace: "kube", Etcd: true, Port: 8380}))
+	require.Equal(t, "[https://a:8380 https://b:8380 https://c:8380]", valuesIn(t, "prod/kube/client.toml")["gateways"])
+}
