@@ -53,7 +53,7 @@ func (o *observer) backupChecks() {
 		case age > maxCheckAge && !superseded:
 			o.add(checkOverdue, theCluster, "flotilla backup check URL",
 				"the backups at %.200s were last checked %s ago, so look at the nightly check on %.64s, or add --forget if there is none",
-				location, span(age), c.Host)
+				location, span(age), c.Host).detail = c.Location
 		}
 	}
 }

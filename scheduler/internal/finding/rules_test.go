@@ -200,6 +200,7 @@ var faults = []struct {
 		w.state.BackupChecks = []admin.BackupCheck{
 			{Location: "/mnt/other", Host: "b", Time: dawn},
 			{Location: "/mnt/backups", Host: "a", Time: dawn.Add(-maxCheckAge)},
+			{Location: "/mnt/offsite", Host: "c", Time: dawn.Add(-3 * day)},
 		}
 	}},
 	{"a disk is nearly full", func(w *world) { w.stores[0].stats.Available = 4 << 30 }},
