@@ -5,11 +5,9 @@ import (
 	"math"
 	"runtime"
 	"strings"
-	"sync"
-
-	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/machine"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/quantity"
@@ -93,21 +91,8 @@ func (c *Config) engine() string {
 // get a quarter of its memory, or of that of the cgroup.
 func DefaultMemoryLimit(c *Config, stores int) quantity.Size {
 	_, least := divide(0, c.engine(), c)
-	return quantity.Size(max(machineMemory()/4/int64(stores), least+mib-1) / mib * mib)
+	return quantity.Size(max(machine.Memory()/4/int64(stores), least+mib-1) / mib * mib)
 }
-
-// machineMemory returns the memory of the machine, or of the cgroup if that is less; 0 if
-// neither is known.
-var machineMemory = sync.OnceValue(func() int64 {
-	memory, err := memlimit.FromSystem()
-	if err != nil {
-		memory = 0
-	}
-	if limit, err := memlimit.FromCgroup(); err == nil && (memory == 0 || limit < memory) {
-		memory = limit
-	}
-	return int64(memory)
-})
 
 // InForce returns the configuration with all derived sizes filled in.
 func (c Config) InForce() Config {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/machine"
 	"github.com/flotillakv/flotilla/quantity"
 )
 
@@ -112,8 +113,8 @@ func TestDefaultMemoryLimit(t *testing.T) {
 	c := DefaultConfig()
 	c.Storage.Engine = Pebble
 	all, each := DefaultMemoryLimit(&c, 1), DefaultMemoryLimit(&c, 3)
-	require.EqualValues(t, max(machineMemory()/4/mib*mib, 280*mib), all)
-	require.EqualValues(t, max(machineMemory()/12/mib*mib, 280*mib), each)
+	require.EqualValues(t, max(machine.Memory()/4/mib*mib, 280*mib), all)
+	require.EqualValues(t, max(machine.Memory()/12/mib*mib, 280*mib), each)
 	require.EqualValues(t, 280*mib, DefaultMemoryLimit(&c, 1<<20))
 }
 
