@@ -516,6 +516,28 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#etcd-keyspace-unserved
 
+      - alert: FlotillaResponseTooLarge
+        expr: max by (job, code) (flotilla_scheduler_findings{code="response-too-large"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: An application asks for more keys than fit into one response.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#response-too-large
+
+      - alert: FlotillaApplicationLimited
+        expr: max by (job, code) (flotilla_scheduler_findings{code="application-limited"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: An application has reached its share of a gateway.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#application-limited
+
       - alert: FlotillaKeyspaceNearlyFull
         expr: max by (job, code) (flotilla_scheduler_findings{code="keyspace-nearly-full"}) > 0
         for: 10m

@@ -52,8 +52,10 @@ type ReportLinksRequest struct {
 	EtcdPortOffset int32             `protobuf:"varint,21,opt,name=etcd_port_offset,json=etcdPortOffset,proto3" json:"etcd_port_offset,omitempty"`
 	// The keyspaces that a gateway does not serve until they are restored or rebuilt.
 	StoppedKeyspaces []string `protobuf:"bytes,50,rep,name=stopped_keyspaces,json=stoppedKeyspaces,proto3" json:"stopped_keyspaces,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The limits of a gateway that applications have reached lately.
+	ReachedLimits []*ReachedLimit `protobuf:"bytes,60,rep,name=reached_limits,json=reachedLimits,proto3" json:"reached_limits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportLinksRequest) Reset() {
@@ -205,6 +207,65 @@ func (x *ReportLinksRequest) GetStoppedKeyspaces() []string {
 	return nil
 }
 
+func (x *ReportLinksRequest) GetReachedLimits() []*ReachedLimit {
+	if x != nil {
+		return x.ReachedLimits
+	}
+	return nil
+}
+
+type ReachedLimit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Application   string                 `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"` // empty for the clients of a gateway's own port without TLS
+	Limit         string                 `protobuf:"bytes,2,opt,name=limit,proto3" json:"limit,omitempty"`             // one of the names in package linkcheck
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReachedLimit) Reset() {
+	*x = ReachedLimit{}
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReachedLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReachedLimit) ProtoMessage() {}
+
+func (x *ReachedLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReachedLimit.ProtoReflect.Descriptor instead.
+func (*ReachedLimit) Descriptor() ([]byte, []int) {
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ReachedLimit) GetApplication() string {
+	if x != nil {
+		return x.Application
+	}
+	return ""
+}
+
+func (x *ReachedLimit) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
 type ReportLinksResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -213,7 +274,7 @@ type ReportLinksResponse struct {
 
 func (x *ReportLinksResponse) Reset() {
 	*x = ReportLinksResponse{}
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[1]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -225,7 +286,7 @@ func (x *ReportLinksResponse) String() string {
 func (*ReportLinksResponse) ProtoMessage() {}
 
 func (x *ReportLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[1]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -238,7 +299,7 @@ func (x *ReportLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportLinksResponse.ProtoReflect.Descriptor instead.
 func (*ReportLinksResponse) Descriptor() ([]byte, []int) {
-	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{1}
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{2}
 }
 
 type SyncOutagesRequest struct {
@@ -254,7 +315,7 @@ type SyncOutagesRequest struct {
 
 func (x *SyncOutagesRequest) Reset() {
 	*x = SyncOutagesRequest{}
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[2]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +327,7 @@ func (x *SyncOutagesRequest) String() string {
 func (*SyncOutagesRequest) ProtoMessage() {}
 
 func (x *SyncOutagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[2]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +340,7 @@ func (x *SyncOutagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncOutagesRequest.ProtoReflect.Descriptor instead.
 func (*SyncOutagesRequest) Descriptor() ([]byte, []int) {
-	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{2}
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SyncOutagesRequest) GetClusterId() uint64 {
@@ -314,7 +375,7 @@ type StoreRun struct {
 
 func (x *StoreRun) Reset() {
 	*x = StoreRun{}
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[3]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -326,7 +387,7 @@ func (x *StoreRun) String() string {
 func (*StoreRun) ProtoMessage() {}
 
 func (x *StoreRun) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[3]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -339,7 +400,7 @@ func (x *StoreRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreRun.ProtoReflect.Descriptor instead.
 func (*StoreRun) Descriptor() ([]byte, []int) {
-	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{3}
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StoreRun) GetSince() uint64 {
@@ -367,7 +428,7 @@ type SyncOutagesResponse struct {
 
 func (x *SyncOutagesResponse) Reset() {
 	*x = SyncOutagesResponse{}
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[4]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -379,7 +440,7 @@ func (x *SyncOutagesResponse) String() string {
 func (*SyncOutagesResponse) ProtoMessage() {}
 
 func (x *SyncOutagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[4]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -392,7 +453,7 @@ func (x *SyncOutagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncOutagesResponse.ProtoReflect.Descriptor instead.
 func (*SyncOutagesResponse) Descriptor() ([]byte, []int) {
-	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{4}
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SyncOutagesResponse) GetOutages() *Outages {
@@ -419,7 +480,7 @@ type Outages struct {
 
 func (x *Outages) Reset() {
 	*x = Outages{}
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[5]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -431,7 +492,7 @@ func (x *Outages) String() string {
 func (*Outages) ProtoMessage() {}
 
 func (x *Outages) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[5]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -444,7 +505,7 @@ func (x *Outages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outages.ProtoReflect.Descriptor instead.
 func (*Outages) Descriptor() ([]byte, []int) {
-	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{5}
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Outages) GetList() []*Outage {
@@ -467,7 +528,7 @@ type Outage struct {
 
 func (x *Outage) Reset() {
 	*x = Outage{}
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[6]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -479,7 +540,7 @@ func (x *Outage) String() string {
 func (*Outage) ProtoMessage() {}
 
 func (x *Outage) ProtoReflect() protoreflect.Message {
-	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[6]
+	mi := &file_internal_schedulerpb_scheduler_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -492,7 +553,7 @@ func (x *Outage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outage.ProtoReflect.Descriptor instead.
 func (*Outage) Descriptor() ([]byte, []int) {
-	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{6}
+	return file_internal_schedulerpb_scheduler_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Outage) GetAfter() uint64 {
@@ -521,7 +582,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xa4\x06\n" +
+	"pdpb.proto\"\xe3\x06\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -543,13 +604,17 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"etcdFormat\x12S\n" +
 	"\rcluster_ports\x18\x14 \x03(\v2..flotilla.ReportLinksRequest.ClusterPortsEntryR\fclusterPorts\x12(\n" +
 	"\x10etcd_port_offset\x18\x15 \x01(\x05R\x0eetcdPortOffset\x12+\n" +
-	"\x11stopped_keyspaces\x182 \x03(\tR\x10stoppedKeyspaces\x1a7\n" +
+	"\x11stopped_keyspaces\x182 \x03(\tR\x10stoppedKeyspaces\x12=\n" +
+	"\x0ereached_limits\x18< \x03(\v2\x16.flotilla.ReachedLimitR\rreachedLimits\x1a7\n" +
 	"\tEtcdEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +
 	"\x11ClusterPortsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"F\n" +
+	"\fReachedLimit\x12 \n" +
+	"\vapplication\x18\x01 \x01(\tR\vapplication\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\tR\x05limit\"\x15\n" +
 	"\x13ReportLinksResponse\"\x88\x01\n" +
 	"\x12SyncOutagesRequest\x12\x1d\n" +
 	"\n" +
@@ -594,49 +659,51 @@ func file_internal_schedulerpb_scheduler_proto_rawDescGZIP() []byte {
 	return file_internal_schedulerpb_scheduler_proto_rawDescData
 }
 
-var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_internal_schedulerpb_scheduler_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_internal_schedulerpb_scheduler_proto_goTypes = []any{
 	(*ReportLinksRequest)(nil),            // 0: flotilla.ReportLinksRequest
-	(*ReportLinksResponse)(nil),           // 1: flotilla.ReportLinksResponse
-	(*SyncOutagesRequest)(nil),            // 2: flotilla.SyncOutagesRequest
-	(*StoreRun)(nil),                      // 3: flotilla.StoreRun
-	(*SyncOutagesResponse)(nil),           // 4: flotilla.SyncOutagesResponse
-	(*Outages)(nil),                       // 5: flotilla.Outages
-	(*Outage)(nil),                        // 6: flotilla.Outage
-	nil,                                   // 7: flotilla.ReportLinksRequest.EtcdEntry
-	nil,                                   // 8: flotilla.ReportLinksRequest.ClusterPortsEntry
-	(*pdpb.GetClusterConfigRequest)(nil),  // 9: pdpb.GetClusterConfigRequest
-	(*pdpb.GetClusterConfigResponse)(nil), // 10: pdpb.GetClusterConfigResponse
+	(*ReachedLimit)(nil),                  // 1: flotilla.ReachedLimit
+	(*ReportLinksResponse)(nil),           // 2: flotilla.ReportLinksResponse
+	(*SyncOutagesRequest)(nil),            // 3: flotilla.SyncOutagesRequest
+	(*StoreRun)(nil),                      // 4: flotilla.StoreRun
+	(*SyncOutagesResponse)(nil),           // 5: flotilla.SyncOutagesResponse
+	(*Outages)(nil),                       // 6: flotilla.Outages
+	(*Outage)(nil),                        // 7: flotilla.Outage
+	nil,                                   // 8: flotilla.ReportLinksRequest.EtcdEntry
+	nil,                                   // 9: flotilla.ReportLinksRequest.ClusterPortsEntry
+	(*pdpb.GetClusterConfigRequest)(nil),  // 10: pdpb.GetClusterConfigRequest
+	(*pdpb.GetClusterConfigResponse)(nil), // 11: pdpb.GetClusterConfigResponse
 }
 var file_internal_schedulerpb_scheduler_proto_depIdxs = []int32{
-	7,  // 0: flotilla.ReportLinksRequest.etcd:type_name -> flotilla.ReportLinksRequest.EtcdEntry
-	8,  // 1: flotilla.ReportLinksRequest.cluster_ports:type_name -> flotilla.ReportLinksRequest.ClusterPortsEntry
-	3,  // 2: flotilla.SyncOutagesRequest.previous:type_name -> flotilla.StoreRun
-	5,  // 3: flotilla.SyncOutagesResponse.outages:type_name -> flotilla.Outages
-	6,  // 4: flotilla.Outages.list:type_name -> flotilla.Outage
-	9,  // 5: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
-	9,  // 6: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
-	9,  // 7: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
-	9,  // 8: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
-	9,  // 9: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
-	9,  // 10: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
-	9,  // 11: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
-	0,  // 12: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
-	2,  // 13: flotilla.Scheduler.SyncOutages:input_type -> flotilla.SyncOutagesRequest
-	10, // 14: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
-	10, // 15: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
-	10, // 16: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
-	10, // 17: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
-	10, // 18: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
-	10, // 19: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
-	10, // 20: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
-	1,  // 21: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
-	4,  // 22: flotilla.Scheduler.SyncOutages:output_type -> flotilla.SyncOutagesResponse
-	14, // [14:23] is the sub-list for method output_type
-	5,  // [5:14] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	8,  // 0: flotilla.ReportLinksRequest.etcd:type_name -> flotilla.ReportLinksRequest.EtcdEntry
+	9,  // 1: flotilla.ReportLinksRequest.cluster_ports:type_name -> flotilla.ReportLinksRequest.ClusterPortsEntry
+	1,  // 2: flotilla.ReportLinksRequest.reached_limits:type_name -> flotilla.ReachedLimit
+	4,  // 3: flotilla.SyncOutagesRequest.previous:type_name -> flotilla.StoreRun
+	6,  // 4: flotilla.SyncOutagesResponse.outages:type_name -> flotilla.Outages
+	7,  // 5: flotilla.Outages.list:type_name -> flotilla.Outage
+	10, // 6: flotilla.Scheduler.DecideKind:input_type -> pdpb.GetClusterConfigRequest
+	10, // 7: flotilla.Scheduler.RaiseLevel:input_type -> pdpb.GetClusterConfigRequest
+	10, // 8: flotilla.Scheduler.EnableFeeds:input_type -> pdpb.GetClusterConfigRequest
+	10, // 9: flotilla.Scheduler.ReportBackup:input_type -> pdpb.GetClusterConfigRequest
+	10, // 10: flotilla.Scheduler.SyncCatalog:input_type -> pdpb.GetClusterConfigRequest
+	10, // 11: flotilla.Scheduler.GetCatalog:input_type -> pdpb.GetClusterConfigRequest
+	10, // 12: flotilla.Scheduler.EnsureDefaultKeyspace:input_type -> pdpb.GetClusterConfigRequest
+	0,  // 13: flotilla.Scheduler.ReportLinks:input_type -> flotilla.ReportLinksRequest
+	3,  // 14: flotilla.Scheduler.SyncOutages:input_type -> flotilla.SyncOutagesRequest
+	11, // 15: flotilla.Scheduler.DecideKind:output_type -> pdpb.GetClusterConfigResponse
+	11, // 16: flotilla.Scheduler.RaiseLevel:output_type -> pdpb.GetClusterConfigResponse
+	11, // 17: flotilla.Scheduler.EnableFeeds:output_type -> pdpb.GetClusterConfigResponse
+	11, // 18: flotilla.Scheduler.ReportBackup:output_type -> pdpb.GetClusterConfigResponse
+	11, // 19: flotilla.Scheduler.SyncCatalog:output_type -> pdpb.GetClusterConfigResponse
+	11, // 20: flotilla.Scheduler.GetCatalog:output_type -> pdpb.GetClusterConfigResponse
+	11, // 21: flotilla.Scheduler.EnsureDefaultKeyspace:output_type -> pdpb.GetClusterConfigResponse
+	2,  // 22: flotilla.Scheduler.ReportLinks:output_type -> flotilla.ReportLinksResponse
+	5,  // 23: flotilla.Scheduler.SyncOutages:output_type -> flotilla.SyncOutagesResponse
+	15, // [15:24] is the sub-list for method output_type
+	6,  // [6:15] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_internal_schedulerpb_scheduler_proto_init() }
@@ -650,7 +717,7 @@ func file_internal_schedulerpb_scheduler_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_internal_schedulerpb_scheduler_proto_rawDesc), len(file_internal_schedulerpb_scheduler_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

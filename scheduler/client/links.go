@@ -35,6 +35,16 @@ type LinkSource struct {
 	// called about once a second and must not block. A store that responds again must leave the
 	// result within three seconds, or its restart is shown as a broken link.
 	UnreachableStores func() []uint64
+
+	// ReachedLimits, if set, returns the limits of a gateway that applications have reached lately. It
+	// must not block.
+	ReachedLimits func() []ReachedLimit
+}
+
+// ReachedLimit says that a gateway has rejected or ended something of an application.
+type ReachedLimit struct {
+	Application string
+	Limit       string // as in the metric flotilla_gateway_limited_total
 }
 
 // EtcdState describes a gateway's ports of etcd's API.
@@ -66,6 +76,11 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 			sent = from.EtcdState()
 			from.Etcd, r.ClusterPorts, r.EtcdPortOffset = sent.Addrs, sent.ClusterPorts, int32(sent.PortOffset)
 			r.StoppedKeyspaces = sent.Stopped
+		}
+		if from.ReachedLimits != nil {
+			for _, l := range from.ReachedLimits() {
+				r.ReachedLimits = append(r.ReachedLimits, &schedulerpb.ReachedLimit{Application: l.Application, Limit: l.Limit})
+			}
 		}
 		if from.Gateway != "" { // a store says all this in its registration and its heartbeats
 			own, authority := expiresSoon(c.o.Env.Now())

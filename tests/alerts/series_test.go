@@ -51,6 +51,8 @@ var histories = []struct {
 	{"a new leader knows of no quarantine", "55m", "ReplicaQuarantined", samples{hasFindings: "0 1 1 0x100", quarantines: "0 1x100"}},
 	{"a quarantine is one alert", "30m", "ReplicaQuarantined", samples{hasFindings: "0 1x100", quarantines: "0 1x100"}},
 	{"a quarantine is long ago", "70m", "", samples{quarantines: "0 1x100"}},
+	{"a page does not fit a gateway", "15m", "ResponseTooLarge", samples{`flotilla_scheduler_findings{job="flotilla",code="response-too-large"}`: always1}},
+	{"an application leaks connections", "15m", "ApplicationLimited", samples{`flotilla_scheduler_findings{job="flotilla",code="application-limited"}`: always1}},
 	{"a gateway has not opened a port of etcd's API", "15m", "EtcdPortUnopened", samples{`flotilla_scheduler_findings{job="flotilla",code="etcd-port-unopened"}`: always1}},
 	{"no gateway serves a keyspace of etcd's API", "15m", "EtcdKeyspaceUnserved", samples{`flotilla_scheduler_findings{job="flotilla",code="etcd-keyspace-unserved"}`: always1}},
 	{"a keyspace grows", "15m", "KeyspaceNearlyFull", samples{`flotilla_scheduler_findings{job="flotilla",code="keyspace-nearly-full"}`: always1}},

@@ -88,6 +88,9 @@ var (
 	etcdPortUnopened = newKind("etcd-port-unopened", admin.SeverityWarning, twoHeartbeats, 0)
 	etcdUnserved     = newKind("etcd-keyspace-unserved", admin.SeverityWarning, twoHeartbeats, 0)
 
+	applicationLimited = newKind("application-limited", admin.SeverityWarning, 0, 0)
+	responseTooLarge   = newKind("response-too-large", admin.SeverityWarning, 0, 0)
+
 	noReports = newKind("waiting-for-reports", admin.SeverityInfo, 0, 0)
 	diskLow   = newKind("disk-low", admin.SeverityInfo, 0, calm)
 	noBackup  = newKind("no-backup", admin.SeverityInfo, 0, 0)
@@ -101,6 +104,6 @@ var Kinds = []*Kind{
 	drainStalled, paused, gcFailing,
 	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, checkFailed, checkOverdue, diskFilling, keyspaceNearlyFull,
-	etcdPortUnopened, etcdUnserved,
+	etcdPortUnopened, etcdUnserved, responseTooLarge, applicationLimited,
 	noReports, diskLow, noBackup, settingTemporary,
 }

@@ -69,6 +69,7 @@ func observe(s *State, t *Tracker) []observation {
 	o.catalog()
 	o.keyspaces()
 	o.etcdKeyspaces()
+	o.reachedLimits()
 	return o.seen
 }
 

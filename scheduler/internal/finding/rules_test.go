@@ -169,6 +169,12 @@ var faults = []struct {
 			{Name: "kube", Port: 8380, Addrs: []string{"a:8380"}, Unopened: lacking}, {Name: "stopped", Port: 8381}, {Name: "imported"},
 		}
 	}},
+	{"applications reach the limits of gateways", func(w *world) {
+		w.state.ReachedLimits = []ReachedLimit{
+			{"a:8379", "kube", "response-size"}, {"a:8379", "shop", "connections"}, {"a:8379", "shop", "memory"},
+			{"b:8379", "shop", "connections"}, {"b:8379", "", "watches"}, {"b:8379", "shop", "of a later release"},
+		}
+	}},
 	{"keyspaces approach their quotas", func(w *world) {
 		w.state.Keyspaces = []Keyspace{
 			{"below", 9<<30 - 1, 10 << 30, false}, {"near", 9 << 30, 10 << 30, false}, {"above", 11 << 30, 10 << 30, true}, {"vast", 1 << 62, 1<<64 - 1, false},

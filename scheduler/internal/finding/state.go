@@ -38,6 +38,7 @@ type State struct {
 	TimestampsAhead time.Duration // of the leader's clock
 
 	EtcdKeyspaces []EtcdKeyspace
+	ReachedLimits []ReachedLimit // in the order of their gateways
 
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
 	CatalogLost    bool // no running store knows them either

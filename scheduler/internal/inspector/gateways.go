@@ -37,6 +37,7 @@ type gatewayReport struct {
 	clusterPorts map[string]string
 	stopped      []string
 	portOffset   int
+	reached      []finding.ReachedLimit
 }
 
 // Gateways returns the gateways that have reported recently, sorted by address.

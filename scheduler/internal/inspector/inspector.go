@@ -167,6 +167,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 		s.Members = *members
 	}
 	s.Links = append(s.Links, in.reported.links(v.Now)...)
+	s.ReachedLimits = in.reachedLimits()
 	return in.tracker.Update(s)
 }
 

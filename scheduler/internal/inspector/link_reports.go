@@ -68,7 +68,7 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 		in.gateways.put(from.ID, gatewayReport{
 			received: in.o.Env.Now(), broken: links, etcd: r.Etcd, etcdFormat: r.EtcdFormat,
 			clusterPorts: r.ClusterPorts, portOffset: int(r.EtcdPortOffset), security: securityOf(r),
-			stopped: stoppedKeyspaces(r),
+			stopped: stoppedKeyspaces(r), reached: reachedLimitsOf(r),
 		})
 	}
 	return nil
