@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/machine"
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/quantity"
@@ -17,11 +18,6 @@ import (
 
 // DefaultPort is the port of a gateway unless it is configured.
 const DefaultPort = 8379
-
-const (
-	defaultConnections = 4096
-	leastMemory        = quantity.Size(256 << 20)
-)
 
 // Config holds the settings of the command gateway. A key that a store has too has the same name.
 type Config struct {
@@ -53,14 +49,15 @@ type PortConfig struct {
 
 // LimitsConfig holds the limits of a gateway.
 type LimitsConfig struct {
-	// MemoryLimit is the memory limit of the whole gateway. Requests and responses in progress may
-	// take a quarter of it, and further requests wait.
+	// MemoryLimit is the memory limit of the whole gateway. The default is a quarter of the memory of
+	// the machine or cgroup, but at least 1 GiB or, if that is less, three quarters. Large requests may
+	// take an eighth of the limit, and large responses a quarter.
 	MemoryLimit quantity.Size `toml:"memory-limit"`
 	// RequestTimeout is how long the gateway works on a request, including its retries. It does not
 	// apply to watches.
 	RequestTimeout quantity.Duration `toml:"request-timeout"`
-	// MaxConnections is the number of client connections that may be open. The gateway closes further
-	// ones at once.
+	// MaxConnections is the number of connections that the applications share. 0 means one for each
+	// 256 KiB of gateway.memory-limit and at least 4,096, as far as the limit for open files allows.
 	MaxConnections int `toml:"max-connections"`
 }
 
@@ -74,7 +71,7 @@ type PDConfig struct {
 func DefaultConfig() Config {
 	return Config{
 		Server:  PortConfig{Addr: "127.0.0.1:" + strconv.Itoa(DefaultPort), DrainTimeout: quantity.Duration(25 * time.Second)},
-		Gateway: LimitsConfig{MemoryLimit: 1 << 30, RequestTimeout: quantity.Duration(20 * time.Second), MaxConnections: defaultConnections},
+		Gateway: LimitsConfig{MemoryLimit: defaultMemoryLimit(machine.Memory()), RequestTimeout: quantity.Duration(20 * time.Second)},
 		Etcd:    EtcdConfig{ProgressInterval: quantity.Duration(10 * time.Minute)},
 		PD:      PDConfig{Endpoints: []string{"127.0.0.1:2379"}},
 		Log:     logging.DefaultConfig(),
@@ -86,7 +83,7 @@ func (c *Config) Options() Options {
 	return Options{
 		Host: c.Server.OnlyOnHost, config: c.report(),
 		Addr: c.Server.Addr, AdvertiseAddr: c.Server.AdvertiseAddr, Schedulers: c.PD.Endpoints, TLS: &c.Security,
-		Memory:  int64(c.Gateway.MemoryLimit / 4), // the rest is for copies, connections and garbage
+		Memory:  int64(c.Gateway.MemoryLimit / 8 * 3), // the rest is for copies, connections and garbage
 		Timeout: time.Duration(c.Gateway.RequestTimeout), MaxConnections: c.Gateway.MaxConnections,
 		Etcd: c.etcdEndpoints(), ClusterPorts: c.clusterPorts(),
 	}
@@ -103,7 +100,7 @@ func (c *Config) Validate() error {
 	bad.When(c.Server.DrainTimeout < 0, "server.graceful-shutdown-timeout", "%v is negative", time.Duration(c.Server.DrainTimeout))
 	bad.When(c.Gateway.MemoryLimit < leastMemory, "gateway.memory-limit", "%v is less than %v", c.Gateway.MemoryLimit, leastMemory)
 	bad.When(c.Gateway.RequestTimeout <= 0, "gateway.request-timeout", "%v is not positive", time.Duration(c.Gateway.RequestTimeout))
-	bad.When(c.Gateway.MaxConnections <= 0, "gateway.max-connections", "%d is not positive", c.Gateway.MaxConnections)
+	bad.When(c.Gateway.MaxConnections < 0, "gateway.max-connections", "%d is negative", c.Gateway.MaxConnections)
 	bad.When(len(c.PD.Endpoints) == 0, "pd.endpoints", "must name at least one scheduler")
 	for _, e := range c.PD.Endpoints {
 		bad.When(scheduler.CheckEndpoint(e) != nil, "pd.endpoints", "%q is not host:port", e)

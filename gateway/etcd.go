@@ -43,7 +43,7 @@ func (s *Server) EtcdAddr(keyspace string) string {
 	return s.clusterPorts.addr(keyspace)
 }
 
-func (s *Server) listenEtcd(o Options, m *metrics) error {
+func (s *Server) listenEtcd(o Options) error {
 	if len(o.Etcd) > maxEtcdEndpoints {
 		return fmt.Errorf("etcd.listen: a gateway serves at most %d keyspaces", maxEtcdEndpoints)
 	}
@@ -58,7 +58,7 @@ func (s *Server) listenEtcd(o Options, m *metrics) error {
 			return fmt.Errorf("etcd.listen: %q is not host:port", e.Addr)
 		}
 
-		port, err := listen(o, m, "etcd.listen", e.Addr)
+		port, err := listen(o, "etcd.listen", e.Addr)
 		if err != nil {
 			return err
 		}
@@ -133,12 +133,12 @@ func onlyIP(interfaces []net.Addr) string {
 }
 
 func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
-	s.clusterPorts = newClusterPorts(o, m, s.advertisedEtcd())
+	s.clusterPorts = newClusterPorts(o, s.advertisedEtcd())
 	s.etcd = etcdapi.Start(etcdapi.Options{
 		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
 		Scheduler: s.scheduler, Admin: s.links.admin, PeerAddr: s.peerAddr(o), Follow: s.clusterPorts.follow,
 		Client: o.Client, TLS: o.TLS, Logger: s.log, Registry: m.registry, Idle: idleTimeout, Stall: o.Stall,
-		CacheBytes: s.service.ResponseMemory() / 2, // a sixteenth of gateway.memory-limit
+		CacheBytes: int(o.Memory / 6), // a sixteenth of gateway.memory-limit
 	})
 
 	for _, e := range s.etcdPorts {

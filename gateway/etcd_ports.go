@@ -32,7 +32,6 @@ type ClusterPortOptions struct {
 // have a port in the gateway's own configuration.
 type clusterPorts struct {
 	o          Options
-	metrics    *metrics
 	configured map[string]string // the advertised addresses of those keyspaces
 	state      atomic.Pointer[scheduler.EtcdState]
 
@@ -48,8 +47,8 @@ type clusterPort struct {
 	failed    atomic.Bool
 }
 
-func newClusterPorts(o Options, m *metrics, configured map[string]string) *clusterPorts {
-	p := &clusterPorts{o: o, metrics: m, configured: configured, open: make(map[string]*clusterPort)}
+func newClusterPorts(o Options, configured map[string]string) *clusterPorts {
+	p := &clusterPorts{o: o, configured: configured, open: make(map[string]*clusterPort)}
 	p.state.Store(&scheduler.EtcdState{Addrs: configured, PortOffset: o.ClusterPorts.Offset})
 	return p
 }
@@ -101,7 +100,7 @@ func (p *clusterPorts) add(server *etcdapi.Server, name string, number int) erro
 		Keyspace: name, Addr: net.JoinHostPort(host, strconv.Itoa(number+o.Offset)),
 		Host: o.Host, ClientURLs: o.ClientURLs[name], ProgressInterval: o.ProgressInterval,
 	}
-	mux, err := listen(p.o, p.metrics, "listen", e.Addr)
+	mux, err := listen(p.o, "listen", e.Addr)
 	if err != nil {
 		return err
 	}

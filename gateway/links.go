@@ -61,6 +61,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
 	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdupgrade.Format
 	source.MetricsAddr, source.Config = s.advertised, s.config
+	source.ReachedLimits = s.reached.recent
 	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
 
 	var state reach

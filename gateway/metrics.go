@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,11 +11,11 @@ import (
 )
 
 type metrics struct {
-	registry    *prometheus.Registry
-	requests    *prometheus.CounterVec
-	durations   *prometheus.HistogramVec
-	refused     prometheus.Counter
-	connections atomic.Int64
+	registry  *prometheus.Registry
+	requests  *prometheus.CounterVec
+	durations *prometheus.HistogramVec
+	refused   prometheus.Counter
+	limited   *prometheus.CounterVec
 }
 
 func newMetrics(o Options) *metrics {
@@ -37,10 +36,17 @@ func newMetrics(o Options) *metrics {
 	m.refused = registered.NewCounter(prometheus.CounterOpts{
 		Name: "flotilla_gateway_refused_connections_total", Help: "Connections that were closed because of gateway.max-connections.",
 	})
-	registered.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "flotilla_gateway_connections", Help: "Open connections of clients.",
-	}, func() float64 { return float64(m.connections.Load()) })
+	m.limited = registered.NewCounterVec(prometheus.CounterOpts{
+		Name: "flotilla_gateway_limited_total", Help: "Calls and connections that were rejected or ended because their application had reached a limit. " +
+			"The limit is connections, requests, streams, watches, memory or response-size.",
+	}, []string{"application", "limit"})
 	return m
+}
+
+func (m *metrics) addConnections(count func() int64) {
+	promauto.With(m.registry).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "flotilla_gateway_connections", Help: "Open connections of clients.",
+	}, func() float64 { return float64(count()) })
 }
 
 // addReadiness publishes the result of /readyz.

@@ -45,12 +45,13 @@ type Options struct {
 	Memory         int64          // bytes of requests and responses in progress
 	Timeout        time.Duration  // for a request, including its retries
 	Stall          time.Duration  // how long a client may take for 256 KiB of a message; 0 means 30s
-	MaxConnections int
+	MaxConnections int            // 0 derives it from Memory and the limit for open files
 
 	// Host replaces the machine's own name in reports, if Addr is on all interfaces.
 	Host string
 
-	config []byte // the result of Config.report
+	config      []byte            // the result of Config.report
+	connections *core.Connections // set by Start
 
 	Etcd          []EtcdEndpoint // further ports, which serve etcd's API
 	AdvertiseAddr string         // described in PortConfig
@@ -64,6 +65,7 @@ type Server struct {
 	scheduler *scheduler.Client
 	service   *core.Service
 	links     links
+	reached   *reachedLimits
 	port      *portmux.Mux
 	web       *http.Server
 	rpc       *grpcapi.Server
@@ -87,12 +89,17 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	o.TLS = cmp.Or(o.TLS, new(security.TLS))
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Stall = cmp.Or(o.Stall, 30*time.Second)
+	o.Memory = cmp.Or(o.Memory, core.DefaultMemory)
 	s, m := &Server{log: o.Logger, failed: make(chan error, 1+len(o.Etcd))}, newMetrics(o)
+	s.reached = &reachedLimits{log: s.log, counter: m.limited}
+	o.connections = core.NewConnections(core.ConnectionOptions{Limit: connectionLimit(o), Reached: s.reached.note, Rejected: m.refused.Inc})
+	m.addConnections(o.connections.Count)
+
 	var err error
-	if s.port, err = listen(o, m, "server.addr", o.Addr); err != nil {
+	if s.port, err = listen(o, "server.addr", o.Addr); err != nil {
 		return nil, err
 	}
-	if err := s.listenEtcd(o, m); err != nil {
+	if err := s.listenEtcd(o); err != nil {
 		s.closePorts()
 		return nil, err
 	}
@@ -112,15 +119,16 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	s.checks.Store(&[]probe.Check{{Name: "cluster", What: "no scheduler has responded yet"}})
 	m.addReadiness(s.readiness)
 	o.TLS.WarnOfPlaintext(s.log, o.Addr)
-	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled())
+	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled(),
+		"max_connections", connectionLimit(o))
 
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	s.serveEtcd(ctx, o, m)
 	s.tasks.Go(func() { s.followCluster(ctx) })
 	s.tasks.Go(func() { s.reportCallers(ctx) })
 	s.tasks.Go(func() { watchCertificate(ctx, o) })
-	s.tasks.Go(func() { _ = s.web.Serve(s.port.Web()) }) // fails only with the port
-	s.tasks.Go(func() { _ = s.rpc.Serve(s.port.RPC()) }) // likewise
+	s.tasks.Go(func() { _ = s.web.Serve(o.connections.Identify(s.port.Web(), "", false)) }) // fails only with the port
+	s.tasks.Go(func() { _ = s.rpc.Serve(o.connections.Identify(s.port.RPC(), "", true)) })  // likewise
 	s.tasks.Go(func() { s.accept(ctx, s.port) })
 	return s, nil
 }
@@ -153,7 +161,10 @@ func (s *Server) connect(o *Options) error {
 	}
 	o.Client.Logger = cmp.Or(o.Client.Logger, s.log)
 	o.Client.DialOptions = append(slices.Clip(o.Client.DialOptions), grpc.WithTransportCredentials(credentials))
-	s.service = core.New(core.Options{Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout})
+	s.service = core.New(core.Options{
+		Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout,
+		Connections: o.connections, Reached: s.reached.note,
+	})
 
 	s.links = links{scheduler: s.scheduler, web: web, scheme: "http", conns: storeconn.New(storeconn.Options{Dial: o.Client.DialOptions})}
 	s.links.tls, s.links.host = o.TLS, o.Host

@@ -29,13 +29,21 @@ func (d descriptors) surplus() int {
 	if d.limit == 0 {
 		return 0
 	}
-	room := d.limit - max(d.files, d.limit/4) - d.reserve()
-	over := d.conns - max(room, d.limit/16)
+	over := d.conns - d.room()
 	if over <= 0 {
 		return 0
 	}
 	return max(over, d.conns/100) // at least 1%, because each search sorts them all
 }
+
+// room returns how many connections may stay open.
+func (d descriptors) room() int {
+	return max(d.limit-max(d.files, d.limit/4)-d.reserve(), d.limit/16)
+}
+
+// ConnectionLimit returns how many connections the ports of Listen keep open in a process with few
+// files, or 0 if that cannot be known.
+func ConnectionLimit() int { return descriptors{limit: FileLimit()}.room() }
 
 func (d descriptors) reserve() int { return min(d.limit/4, mostReserved) }
 

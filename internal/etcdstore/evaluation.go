@@ -25,8 +25,8 @@ const (
 type holdKey struct{}
 
 // WithHold returns a context whose calls tell hold how many bytes they have read so far. An error of
-// hold ends the call without effect. hold must not block. One call never runs it concurrently, or
-// after its return.
+// hold ends the call without effect. Only that of a read may block. One call never runs it
+// concurrently, or after its return.
 func WithHold(ctx context.Context, hold func(total int) error) context.Context {
 	return context.WithValue(ctx, holdKey{}, hold)
 }

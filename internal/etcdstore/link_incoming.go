@@ -120,7 +120,7 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 		return
 	}
 
-	admission := l.admit(call)
+	admission := l.admit(sub.store, call)
 	if admission == nil {
 		l.Send(response(&sequencerpb.Result{Outcome: sequencerpb.Outcome_DECLINED}))
 		return
@@ -145,11 +145,11 @@ func (l *incomingLink) startCall(sub *subscriber, call *sequencerpb.Call) {
 }
 
 // admit gives renewals a limit of their own, so that a flood of writes cannot end leases.
-func (l *incomingLink) admit(call *sequencerpb.Call) Admission {
+func (l *incomingLink) admit(s *Store, call *sequencerpb.Call) Admission {
 	if call.Method == sequencerpb.Method_RENEW && len(call.Request) <= unheldBytes && l.calls.Busy() < maxWaitingWrites {
 		return noMemory{}
 	}
-	return l.peers.o.Admit(len(call.Request))
+	return l.peers.o.Admit(s.keyspace, len(call.Request))
 }
 
 // noMemory admits a call that holds none.

@@ -31,7 +31,7 @@ type PeerOptions struct {
 	Dial func(ctx context.Context, addr string) (io.ReadWriteCloser, error)
 
 	// Admit accounts for a forwarded request. It returns nil instead of waiting for memory.
-	Admit func(requestBytes int) Admission
+	Admit func(keyspace string, requestBytes int) Admission
 }
 
 // Admission is the memory of a forwarded call.

@@ -39,7 +39,7 @@ func (s *testStore) skipNextRound() {
 
 type testMemory struct{ full, crowded atomic.Bool }
 
-func (m *testMemory) admit(int) Admission {
+func (m *testMemory) admit(string, int) Admission {
 	if m.crowded.Load() {
 		return nil
 	}

@@ -24,6 +24,7 @@ type Options struct {
 	Client    *client.Client    // works in the keyspace; the caller closes it after the store
 	Scheduler *scheduler.Client // reports recoveries, and names the regions for parallel counts
 	Peers     *Peers            // without them, the Store always writes by itself
+	Keyspace  string            // its name, for PeerOptions.Admit
 	Logger    *slog.Logger
 
 	// LifeTime returns the keyspace's life time, or 0 while that is unknown. The store compacts the
@@ -43,6 +44,7 @@ type Options struct {
 // error it has not.
 type Store struct {
 	id         int64
+	keyspace   string
 	peers      *Peers
 	kv         *client.Client
 	scheduler  *scheduler.Client
@@ -114,7 +116,7 @@ func Open(o Options) *Store {
 
 func newStore(o Options) *Store {
 	s := &Store{
-		id: 1 + rand.Int64N(math.MaxInt64), peers: o.Peers,
+		id: 1 + rand.Int64N(math.MaxInt64), keyspace: o.Keyspace, peers: o.Peers,
 		kv: o.Client, scheduler: o.Scheduler, lifeTime: o.LifeTime,
 		log:      cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),

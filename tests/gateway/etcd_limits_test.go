@@ -111,7 +111,7 @@ func (c etcdCase) sizes(t *testing.T) {
 
 func (c etcdCase) memory(t *testing.T) {
 	const keys = 20
-	_, u := c.start(t, func(o *gateway.Options) { o.Memory = 2 << 20 }) // half is for responses
+	_, u := c.start(t, func(o *gateway.Options) { o.Memory = 3 << 19 }) // 1 MiB is for responses
 	for i := range keys {
 		require.NoError(t, u.put(fmt.Sprint("k", i), 100<<10))
 	}
@@ -165,7 +165,7 @@ func (c etcdCase) memory(t *testing.T) {
 
 func (c etcdCase) slowLists(t *testing.T) {
 	g, u := c.start(t, func(o *gateway.Options) {
-		o.Memory = 8 << 20 // two lists would take all that requests have
+		o.Memory = 12 << 20 // two lists would take all that requests have
 		o.Timeout, o.Stall = wait.Deadline, wait.Deadline
 	})
 	for i := range 3 {
@@ -212,8 +212,8 @@ func (c etcdCase) streamsWithoutARequest(t *testing.T) {
 }
 
 func (c etcdCase) limitOfStreams(t *testing.T) {
-	const limit, step = 8192, 4096
-	g, u := c.start(t)
+	const limit, step = 7710, 3855 // what a lone application gets of 8192
+	g, u := c.start(t, func(o *gateway.Options) { o.MaxConnections = 100 })
 	require.NoError(t, u.put("a", 1))
 
 	ctx, closeAll := context.WithCancel(u.ctx)

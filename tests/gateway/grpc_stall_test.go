@@ -63,7 +63,7 @@ func unreadGet(ctx context.Context, t *testing.T, addr string) *grpc.ClientConn 
 func TestGRPCCountsUnfinishedMessages(t *testing.T) {
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
-	g := startGateway(t, cluster.Endpoint(), func(o *gateway.Options) { o.Memory, o.Stall = 2<<20, time.Hour })
+	g := startGateway(t, cluster.Endpoint(), func(o *gateway.Options) { o.Memory, o.Stall = 3<<19, time.Hour })
 	ctx := rpcContext(t)
 	requireWaits := func(method string, request any) {
 		t.Helper()

@@ -15,12 +15,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	pb "github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/tests/process"
 )
+
+const crowdMemory = 1 << 30
 
 var crowd = flag.Int("crowd", 0, "measure the gateway's memory with so many concurrent clients")
 
@@ -82,7 +83,9 @@ func measureCrowd(t *testing.T, binary, scheduler string, call func(t *testing.T
 	offset, err := process.FreeOffset(0)
 	require.NoError(t, err)
 	addr := process.Loopback(process.GatewayPort + offset)
-	p, err := process.Start(process.Command{Name: "gateway", Dir: t.TempDir(), Path: binary, Args: []string{"gateway", "--addr", addr, "--scheduler", scheduler}})
+	p, err := process.Start(process.Command{Name: "gateway", Dir: t.TempDir(), Path: binary, Args: []string{
+		"gateway", "--addr", addr, "--scheduler", scheduler, "--set", fmt.Sprintf("gateway.memory-limit=%dMiB", crowdMemory>>20),
+	}})
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, p.Kill()) }()
 	wait.Until(t, "the gateway serves", func() bool { return largeRequest("GET", addr, "") == nil })
@@ -105,7 +108,7 @@ func measureCrowd(t *testing.T, binary, scheduler string, call func(t *testing.T
 	t.Logf("%d of %d served, peak resident memory %d MiB", served.Load(), *crowd, peak>>20)
 	assert.Positive(t, served.Load())
 	if !strings.HasSuffix(t.Name(), "watch") { // the limit does not count what a watch has received
-		assert.Less(t, peak, int64(gateway.DefaultConfig().Gateway.MemoryLimit))
+		assert.Less(t, peak, int64(crowdMemory))
 	}
 }
 

@@ -72,18 +72,9 @@ func TestServerWithoutAScheduler(t *testing.T) {
 	assertRPCError(t, beginRPC(rpcContext(t), t, g.conn, "Put", megabytePut), codes.Unavailable, "unavailable", "scheduler")
 }
 
-func TestServerLimitsConnectionsAndHeaders(t *testing.T) {
+func TestServerLimitsHeaders(t *testing.T) {
 	t.Parallel()
-	g := startGateway(t, silentScheduler(t), func(o *gateway.Options) { o.MaxConnections = 1 })
-	const request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"
-	first, responses := sendText(t, g.Addr(), request)
-	require.Equal(t, http.StatusOK, nextStatus(responses))
-	_, responses = sendText(t, g.Addr(), request)
-	require.Zero(t, nextStatus(responses))
-	require.NoError(t, first.Close())
-	g.awaitMetric("flotilla_gateway_connections 1\n")
-
-	_, responses = sendText(t, startGateway(t, silentScheduler(t)).Addr(), "GET /"+strings.Repeat("a", 132<<10))
+	_, responses := sendText(t, startGateway(t, silentScheduler(t)).Addr(), "GET /"+strings.Repeat("a", 132<<10))
 	require.Equal(t, http.StatusRequestHeaderFieldsTooLarge, nextStatus(responses))
 }
 

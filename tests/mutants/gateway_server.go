@@ -3,7 +3,7 @@ package mutants
 // GatewayServer are the mutants of the gateway's server and its gRPC service.
 var GatewayServer = []Mutant{
 	{"gateway-request-uncounted", "a gRPC request is read without memory", "gateway/internal/grpcapi/request.go",
-		"e.from.Who, memoryFor(m, request))", "e.from.Who, 0)"},
+		"Grow(ctx, memoryFor(m, request))", "Grow(ctx, 0)"},
 	{"gateway-response-uncounted", "a call ends while gRPC still holds its response", "gateway/internal/grpcapi/response.go",
 		"for unwritten > 0 {", "for unwritten < 0 {"},
 	{"gateway-stops-at-once", "a shutdown cancels gRPC writes", "gateway/internal/grpcapi/server.go",

@@ -65,6 +65,16 @@ func storeKeys() []key {
 	return keys
 }
 
+// gatewayKeys returns the keys of a gateway, without the default that depends on this machine.
+func gatewayKeys() []key {
+	keys := keysIn(gateway.DefaultConfig())
+	keys[slices.IndexFunc(keys, func(k key) bool { return k.name == "gateway.memory-limit" })].value = derived{}
+	return keys
+}
+
+// derived stands for a default that the key's comment explains.
+type derived struct{}
+
 var zeroUnits = regexp.MustCompile(`(\d[hm])(?:0m)?0s"$`)
 
 // defaultText returns the value as a configuration file has it.
@@ -139,7 +149,11 @@ func (p *page) keys(t *testing.T, role string, keys []key, changeable []string) 
 					ways = code(f.name) + ", " + ways
 				}
 			}
-			rows = append(rows, []string{code(k.name), code(k.defaultText(t)), meaning, ways})
+			value := code(k.defaultText(t))
+			if k.value == (derived{}) {
+				value = "follows the machine"
+			}
+			rows = append(rows, []string{code(k.name), value, meaning, ways})
 		}
 		if section != "" {
 			p.printf("### %s", code(fmt.Sprintf("[%s]", section)))
@@ -173,7 +187,7 @@ func TestConfiguration(t *testing.T) {
 	p.keys(t, "scheduler", cluster, nil)
 	p.printf("## Gateway")
 	p.prose(gatewayKeysIntroduction)
-	p.keys(t, "gateway", keysIn(gateway.DefaultConfig()), nil)
+	p.keys(t, "gateway", gatewayKeys(), nil)
 	assert.Contains(t, p.text.String(), "`--data-dir`, ", "the help of a flag must name its key in parentheses")
 	p.check(t, "configuration.md")
 }

@@ -2,112 +2,105 @@ package core
 
 import (
 	"context"
-	"sync"
+	"errors"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
-	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/gateway/internal/fair"
 )
 
 const (
 	maxCalls          = 8192 // including watches
-	maxParked         = 8192
+	leastParked       = 8192
 	maxWatches        = 1024
 	maxOrderedWatches = 32 // each may buffer 64 MiB to sort the changes
+
+	// maxArriving limits the requests that wait for memory. gRPC holds up to 64 KiB of each.
+	maxArriving = 2048
+
+	// ListBytes is about what a streamed list reads at a time.
+	ListBytes = 2 << 20
 
 	// Only maxCalls limits requests and responses up to smallBytes, so large ones cannot delay them.
 	smallBytes = 8 << 10
 	memoryWait = 5 * time.Second
+
+	// growthWait is how long a read keeps its values while it waits for more memory. Reads of several
+	// applications may be waiting for each other.
+	growthWait = clientGrace + time.Second
+
+	// For so long, a message or a list is not taken from its client for another application. The
+	// times are shorter than those for which that application waits.
+	clientGrace = 2 * time.Second
+	listGrace   = 10 * time.Second
 )
 
-// places limits the number of calls. The holder of a certificate gets at most half of them.
-type places struct {
-	limit int
-	what  string
-
-	mu    sync.Mutex
-	taken int
-	by    map[caller.Identity]int
+// resource is a pool with the words for its errors and findings.
+type resource struct {
+	*fair.Pool
+	what    string
+	limit   string // of package linkcheck
+	reached func(application, limit string)
 }
 
-func newPlaces(limit int, what string) *places {
-	return &places{limit: limit, what: what, by: map[caller.Identity]int{}}
-}
-
-func (p *places) take(who caller.Identity) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case p.taken >= p.limit:
-		return unavailable("the gateway has its limit of %d %s: try again, or add a gateway", p.limit, p.what)
-	case who != caller.Identity{} && p.by[who] >= p.limit/2:
-		return unavailable("this certificate has its limit of %d %s: try again, or add a gateway", p.limit/2, p.what)
-	}
-	p.taken++
-	p.by[who]++
-	return nil
-}
-
-func (p *places) release(who caller.Identity) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.taken--
-	if p.by[who]--; p.by[who] == 0 {
-		delete(p.by, who)
-	}
-}
-
-// memory limits the bytes of all requests, or of all responses.
-type memory struct {
-	free *semaphore.Weighted
-	size int64
-	what string
-}
-
-func newMemory(size int64, what string) *memory {
-	return &memory{free: semaphore.NewWeighted(size), size: size, what: what}
-}
-
-// share is the part of a memory that one call holds. A call that needs more than there is takes all.
+// share is the part of a resource that one call or connection holds.
 type share struct {
-	of   *memory
-	held int64
+	fair.Hold
+	of          *resource
+	application string
 }
 
-func (s *share) missing(total int64) int64 { return min(total, s.of.size) - s.held }
-
-// try raises the share to total if that is possible at once.
-func (s *share) try(total int64) bool {
-	more := s.missing(total)
-	if total <= smallBytes || more <= 0 {
-		return true
-	}
-	if !s.of.free.TryAcquire(more) {
-		return false
-	}
-	s.held += more
-	return true
+func (r *resource) shareFor(application string) share {
+	return share{Hold: r.For(application), of: r, application: application}
 }
 
-// wait raises the share to total.
-func (s *share) wait(ctx context.Context, total int64) error {
-	if s.try(total) {
+func (s *share) noteLimit() { s.of.reached(s.application, s.of.limit) }
+
+// take takes one place.
+func (s *share) take() error {
+	if s.Try(1) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, memoryWait)
-	defer cancel()
-	more := s.missing(total)
-	if s.of.free.Acquire(ctx, more) != nil {
-		return unavailable("the gateway's %d MiB for large %s are in use: try again, with fewer at a time", s.of.size>>20, s.of.what)
-	}
-	s.held += more
-	return nil
+	s.noteLimit()
+	return s.of.exhausted()
 }
 
-func (s *share) release() {
-	if s.held > 0 {
-		s.of.free.Release(s.held)
-		s.held = 0
+func (r *resource) exhausted() error {
+	return unavailable("this application has its share of the gateway's limit of %d %s: "+
+		"try again with fewer at a time, or add a gateway", r.Size(), r.what)
+}
+
+// offer lets the resource end the holder for an application that has less.
+func (s *share) offer(grace time.Duration, end func()) {
+	if s.Amount() == 0 {
+		return
 	}
+
+	of, application := s.of, s.application
+	s.Offer(grace, func() {
+		of.reached(application, of.limit)
+		end()
+	})
+}
+
+// tryBytes raises a share of memory to total if that is possible at once.
+func (s *share) tryBytes(total int64) bool { return total <= smallBytes || s.Try(total) }
+
+// awaitBytes raises a share of memory to total.
+func (s *share) awaitBytes(ctx context.Context, total int64) error {
+	if s.tryBytes(total) {
+		return nil
+	}
+
+	limited, cancel := context.WithTimeout(ctx, memoryWait)
+	defer cancel()
+	err := s.Wait(limited, total)
+	if err == nil {
+		return nil
+	}
+
+	if errors.Is(err, fair.ErrMustRelease) || ctx.Err() == nil {
+		s.noteLimit()
+	}
+	return unavailable("this application's share of the gateway's %d MiB for %s is in use: try again, with fewer at a time",
+		s.of.Size()>>20, s.of.what)
 }

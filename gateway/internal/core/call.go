@@ -14,26 +14,41 @@ import (
 
 // Call is an admitted request. It is not safe for concurrent use.
 type Call struct {
-	service           *Service
-	who               caller.Identity
-	keyspace          string // of a request that names none
-	place             *places
-	requestBytes      int64
+	service     *Service
+	who         caller.Identity
+	application string       // whose shares it uses
+	conn        *connection  // may be nil
+	keyspace    string       // of a request that names none
+	warning     atomic.Value // a string
+
+	place, parked     share
 	request, response share
-	ended             bool
-	warning           atomic.Value // a string
+	requestBytes      int64
+}
+
+func (s *Service) newCall(application string, places *resource) *Call {
+	return &Call{
+		service: s, application: application, place: places.shareFor(application),
+		request: s.requests.shareFor(application), response: s.responses.shareFor(application),
+	}
 }
 
 // Begin admits a request of the given size. It waits up to five seconds for memory. The caller must
-// call End.
+// call End. ctx is that of the transport, and leads to the connection.
 func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes int64) (*Call, error) {
 	if err := s.CheckCertificate(who); err != nil {
 		return nil, err
 	}
-	if err := s.calls.take(who); err != nil {
+	conn := s.connections.of(ctx)
+	if err := conn.claim(who); err != nil {
 		return nil, err
 	}
-	c := &Call{service: s, who: who, place: s.calls, request: share{of: s.requests}, response: share{of: s.responses}}
+
+	c := s.newCall(conn.applicationOf(who), s.calls)
+	c.who, c.conn = who, conn
+	if err := c.place.take(); err != nil {
+		return nil, err
+	}
 	if err := c.Grow(ctx, requestBytes); err != nil {
 		c.End()
 		return nil, err
@@ -42,14 +57,11 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 }
 
 // BeginForwarded admits a request of another gateway, or returns nil if it would have to wait. Such
-// requests have their own limit, so that they cannot keep out this gateway's clients.
-func (s *Service) BeginForwarded(requestBytes int64) *Call {
-	if s.forwarded.take(caller.Identity{}) != nil {
-		return nil
-	}
-
-	c := &Call{service: s, place: s.forwarded, request: share{of: s.requests}, response: share{of: s.responses}}
-	if !c.request.try(requestBytes) {
+// requests have their own limit, so that they cannot keep out this gateway's clients. They do not name
+// their caller, so the keyspace stands for the application.
+func (s *Service) BeginForwarded(keyspace string, requestBytes int64) *Call {
+	c := s.newCall(keyspace, s.forwarded)
+	if !c.place.Try(1) || !c.request.tryBytes(requestBytes) {
 		c.End()
 		return nil
 	}
@@ -59,32 +71,12 @@ func (s *Service) BeginForwarded(requestBytes int64) *Call {
 // SetDefaultKeyspace names the keyspace of a request that names none itself.
 func (c *Call) SetDefaultKeyspace(name string) { c.keyspace = name }
 
-// Grow adds to the size of the request, and waits like Begin.
-func (c *Call) Grow(ctx context.Context, bytes int64) error {
-	c.requestBytes += max(bytes, 0)
-	return c.request.wait(ctx, c.requestBytes)
-}
-
-// Park counts a call that may last for days separately, so that such calls cannot keep out the
-// requests for which they wait.
-func (c *Call) Park() error {
-	if err := c.service.parked.take(c.who); err != nil {
-		return err
-	}
-
-	c.place.release(c.who)
-	c.place = c.service.parked
-	return nil
-}
-
 // End releases the call's memory. Further calls of End do nothing.
 func (c *Call) End() {
-	if !c.ended {
-		c.ended = true
-		c.request.release()
-		c.response.release()
-		c.place.release(c.who)
-	}
+	c.request.Release()
+	c.response.Release()
+	c.place.Release()
+	c.parked.Release()
 }
 
 // scope has the fields by which every request selects its keys.
@@ -180,25 +172,6 @@ func (c *Call) hold(bytes int) error {
 		return noRoom(bytes)
 	}
 	return nil
-}
-
-// TryHold raises the memory for the call's response to a total, if that is possible at once.
-func (c *Call) TryHold(total int) bool { return c.response.try(int64(total)) }
-
-// AwaitHold waits for the memory that TryHold has not found. The call must have dropped its values.
-func (c *Call) AwaitHold(ctx context.Context, total int) error {
-	twice := 2 * c.response.held // so that a long read starts again only a few times
-	c.response.release()
-	return c.response.wait(ctx, max(int64(total), twice))
-}
-
-// ResponseMemory returns the bytes that all responses together may take.
-func (s *Service) ResponseMemory() int { return int(s.responses.size) }
-
-// HoldMessage waits for the memory of one response of a stream.
-func (s *Service) HoldMessage(ctx context.Context, bytes int) (release func(), _ error) {
-	held := share{of: s.responses}
-	return held.release, held.wait(ctx, int64(bytes))
 }
 
 // serve runs a call within the service's timeout. The size of a response is known only after the

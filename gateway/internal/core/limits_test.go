@@ -1,8 +1,6 @@
 package core
 
 import (
-	"crypto/x509"
-	"math/big"
 	"net/http"
 	"slices"
 	"strings"
@@ -44,7 +42,7 @@ func TestLargestKeysAndValuesAreServed(t *testing.T) {
 }
 
 func TestUnsentResponseDelaysOnlyLargeReads(t *testing.T) {
-	r := start(t, Options{Memory: 2 << 20})
+	r := start(t, Options{Memory: 3 << 19})
 	large := &gatewaypb.GetRequest{Key: []byte("large")}
 	must(r, (*Call).Batch, &gatewaypb.BatchRequest{Operations: []*gatewaypb.Operation{putOp("small", nil), putOp("large", make([]byte, 600<<10))}})
 	unsent, err := r.service.Begin(t.Context(), caller.Identity{}, 0)
@@ -54,26 +52,11 @@ func TestUnsentResponseDelaysOnlyLargeReads(t *testing.T) {
 
 	second := make(chan string, 1)
 	go func() { second <- codeOf(do(r, (*Call).Get, large)) }()
-	waits := func() bool { return !r.service.responses.free.TryAcquire(0) }
-	require.Eventually(t, waits, time.Minute, time.Millisecond)
+	require.Eventually(t, r.service.responses.Waiting, time.Minute, time.Millisecond)
 	must(r, (*Call).Get, &gatewaypb.GetRequest{Key: []byte("small")})
 	unsent.End()
 	require.Equal(t, "ok", <-second)
-	require.True(t, r.service.responses.free.TryAcquire(1<<20), "all memory is free again")
-}
-
-func holder(serial int64) caller.Identity {
-	return caller.Identify(&x509.Certificate{SerialNumber: big.NewInt(serial)})
-}
-
-func TestOneCertificateGetsHalfOfThePlaces(t *testing.T) {
-	p, one := newPlaces(2, "watches"), holder(1)
-	require.NoError(t, p.take(one))
-	require.ErrorContains(t, p.take(one), "this certificate has its limit of 1 watches")
-	require.NoError(t, p.take(holder(2)))
-	require.ErrorContains(t, p.take(holder(3)), "the gateway has its limit of 2 watches")
-	p.release(one)
-	require.NoError(t, p.take(one))
+	require.Zero(t, r.service.responses.Used(), "all memory is free again")
 }
 
 func TestOnlyIdleClientsAreClosed(t *testing.T) {

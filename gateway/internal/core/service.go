@@ -5,17 +5,27 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/gateway/internal/fair"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
+
+// DefaultMemory is the default of Options.Memory.
+const DefaultMemory = 384 << 20
 
 // Options configures a Service.
 type Options struct {
 	Scheduler *scheduler.Client // stays open until the service is closed
 	Client    client.Options    // for the stores, including the credentials
-	Memory    int64             // half for requests, and half for responses; the default is 256 MiB
+	Memory    int64             // a third for requests, and the rest for responses; the default is DefaultMemory
 	Timeout   time.Duration     // of one call other than a watch; the default is 20 seconds
+
+	// These are optional. Reached is called whenever a limit rejects or ends something of an
+	// application, with one of the names in package linkcheck. It must not block.
+	Connections *Connections
+	Reached     func(application, limit string)
 }
 
 // Service serves the calls of all transports. It is safe for concurrent use.
@@ -26,8 +36,11 @@ type Service struct {
 	catalog   *Catalog
 	clients   *clients
 
-	calls, forwarded, parked, watches, orderedWatches *places
-	requests, responses                               *memory
+	connections *Connections // may be nil
+	reached     func(application, limit string)
+
+	calls, forwarded, arriving, parked, lists, watches, orderedWatches *resource // of places
+	requests, responses                                                *resource // of bytes
 
 	watching   context.Context
 	endWatches context.CancelFunc
@@ -35,20 +48,14 @@ type Service struct {
 
 // New returns a service. It connects to the stores on first use.
 func New(o Options) *Service {
-	half := cmp.Or(o.Memory, 256<<20) / 2
 	s := &Service{
-		clusterID:      o.Scheduler.ClusterID,
-		timeout:        cmp.Or(o.Timeout, 20*time.Second),
-		cluster:        &cluster{scheduler: o.Scheduler},
-		catalog:        NewCatalog(o.Scheduler.Catalog),
-		calls:          newPlaces(maxCalls, "requests in progress"),
-		forwarded:      newPlaces(maxCalls, "requests of other gateways"),
-		parked:         newPlaces(maxParked, "etcd streams and waiting locks"),
-		watches:        newPlaces(maxWatches, "watches"),
-		orderedWatches: newPlaces(maxOrderedWatches, "watches of whole transactions"),
-		requests:       newMemory(half, "requests"),
-		responses:      newMemory(half, "responses"),
+		clusterID: o.Scheduler.ClusterID,
+		timeout:   cmp.Or(o.Timeout, 20*time.Second),
+		cluster:   &cluster{scheduler: o.Scheduler},
+		catalog:   NewCatalog(o.Scheduler.Catalog),
 	}
+	s.setLimits(o)
+
 	o.Client.AtomicWrites = true
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
 	s.clients = &clients{
@@ -58,6 +65,39 @@ func New(o Options) *Service {
 	s.watching, s.endWatches = context.WithCancel(context.Background())
 	return s
 }
+
+func (s *Service) setLimits(o Options) {
+	s.connections, s.reached = o.Connections, o.Reached
+	if s.reached == nil {
+		s.reached = func(_, _ string) {}
+	}
+	divide := func(size int64, what, limit string) *resource {
+		return &resource{fair.NewPool(size), what, limit, s.reached}
+	}
+
+	third := cmp.Or(o.Memory, DefaultMemory) / 3
+	s.requests = divide(third, "large requests", linkcheck.LimitMemory)
+	s.responses = divide(2*third, "large responses", linkcheck.LimitMemory)
+	s.arriving = divide(maxArriving, "requests that wait for memory", linkcheck.LimitMemory)
+
+	// Lists can last long, so they get only half of the memory for requests.
+	s.lists = divide(max(1, third/2/ListBytes), "streamed lists", linkcheck.LimitMemory)
+
+	// Kubernetes has a watch on each connection, and other clients renew their leases too.
+	parked := int64(leastParked)
+	if o.Connections != nil {
+		parked = max(parked, 2*o.Connections.shares.Size())
+	}
+	s.parked = divide(parked, "etcd streams and waiting locks", linkcheck.LimitStreams)
+
+	s.calls = divide(maxCalls, "requests in progress", linkcheck.LimitRequests)
+	s.forwarded = divide(maxCalls, "requests of other gateways", linkcheck.LimitRequests)
+	s.watches = divide(maxWatches, "watches", linkcheck.LimitWatches)
+	s.orderedWatches = divide(maxOrderedWatches, "watches of whole transactions", linkcheck.LimitWatches)
+}
+
+// Connections returns Options.Connections.
+func (s *Service) Connections() *Connections { return s.connections }
 
 // Timeout returns how long the gateway works on a request.
 func (s *Service) Timeout() time.Duration { return s.timeout }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -20,13 +21,19 @@ func (c *Call) Watch(ctx context.Context, req *gatewaypb.WatchRequest, send func
 	if w.Transactions {
 		limit = s.orderedWatches
 	}
-	if err := limit.take(c.who); err != nil {
+
+	// Only the cause of this context is the watch's error. That of ctx is the transport's.
+	placed, lose := context.WithCancelCause(context.Background())
+	defer lose(nil)
+	if err := c.holdPlace(&c.parked, limit, lose); err != nil {
 		return err
 	}
-	defer limit.release(c.who)
+	defer c.parked.Release()
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.watching, cancel)()
+	defer context.AfterFunc(placed, cancel)()
 
 	err = c.follow(ctx, req, w, send)
 	if errors.Is(err, errNowTransactional) {
@@ -36,7 +43,7 @@ func (c *Call) Watch(ctx context.Context, req *gatewaypb.WatchRequest, send func
 	if s.watching.Err() != nil {
 		return errStopping
 	}
-	return err
+	return cmp.Or(context.Cause(placed), err)
 }
 
 func watchOf(req *gatewaypb.WatchRequest) (w client.Watch, err error) {
@@ -85,13 +92,14 @@ func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(
 		if err != nil {
 			return err
 		}
-		if err := c.response.wait(ctx, int64(len(e.Value))); err != nil {
+		if err := c.response.awaitBytes(ctx, int64(len(e.Value))); err != nil {
 			return err
 		}
+		c.AwaitClient()
 		if err := send(responseOf(e, w.Raw)); err != nil {
 			return err
 		}
-		c.response.release()
+		c.response.Release()
 	}
 	return nil
 }

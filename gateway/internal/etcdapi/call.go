@@ -23,9 +23,10 @@ type call struct {
 	method   *method // nil if it is not known, or not served
 	weight   int     // by which the transport multiplies the memory of a response
 
-	admitted *core.Call
-	binding  *binding
-	lacks    int // the total that hold has not found
+	admitted    *core.Call
+	binding     *binding
+	listing     bool // it has the place of a streamed list
+	wantedBytes int  // the reservation that failed; the call waits for it and retries
 }
 
 type callKey struct{}
@@ -99,8 +100,9 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 		return resp, err // a repeated Lock or Campaign finds its own key, so nothing is in doubt
 	}
 
-	ctx, cancel := context.WithTimeout(etcdstore.WithHold(ctx, c.hold), c.endpoint.server.o.Service.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, c.endpoint.server.o.Service.Timeout())
 	defer cancel()
+	ctx = etcdstore.WithHold(ctx, c.holder(ctx, right))
 
 	// The size of a response is known only after the read. An attempt that finds no memory has no
 	// effect, so the call waits and begins again.
@@ -110,7 +112,7 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 		case err == nil:
 			return resp, nil
 		case errors.Is(err, errNoMemory):
-			if err := c.admitted.AwaitHold(ctx, c.lacks); err != nil {
+			if err := c.admitted.AwaitHold(ctx, c.wantedBytes); err != nil {
 				return nil, err
 			}
 		case right == keyspace.Write:
@@ -121,17 +123,22 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 	}
 }
 
-// hold accounts for the bytes that the call has read so far.
-func (c *call) hold(total int) error {
-	if limit := c.endpoint.server.o.Service.ResponseMemory() / c.weight; total > limit {
-		return responseTooLarge(limit)
-	}
+// holder returns the function that accounts for the bytes that the call has read so far. Only a read
+// waits there, because a write would delay all others of its keyspace.
+func (c *call) holder(ctx context.Context, right keyspace.Right) func(total int) error {
+	return func(total int) error {
+		if limit := c.endpoint.server.o.Service.LargestResponse() / c.weight; total > limit {
+			c.admitted.NoteLargeResponse()
+			return responseTooLarge(limit)
+		}
 
-	if !c.admitted.TryHold(total * c.weight) {
-		c.lacks = total * c.weight
+		total *= c.weight
+		if c.admitted.TryHold(total) || right == keyspace.Read && c.admitted.GrowHold(ctx, total) {
+			return nil
+		}
+		c.wantedBytes = total
 		return errNoMemory
 	}
-	return nil
 }
 
 // serveStream runs a streaming method on the stream that open returns for its context.
@@ -145,13 +152,12 @@ func (c *call) serveStream(ctx context.Context, open func(context.Context) grpc.
 
 // park runs a call that has no timeout. Its context ends when recheck fails.
 func (c *call) park(ctx context.Context, run func(context.Context) error) error {
-	if err := c.admitted.Park(); err != nil {
-		return tooManyStreams(err)
-	}
-
 	e := c.endpoint
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	if err := c.admitted.Park(func(cause error) { cancel(tooManyStreams(cause)) }); err != nil {
+		return tooManyStreams(err)
+	}
 
 	e.mu.Lock()
 	e.parked[c] = cancel

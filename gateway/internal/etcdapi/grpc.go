@@ -84,7 +84,9 @@ func (c *call) serveGRPC(ctx context.Context, rpc grpc.ServerStream) error {
 	if err != nil {
 		return err
 	}
-	return e.send(ctx, rpc, resp.(proto.Message))
+
+	c.admitted.AwaitClient()
+	return e.send(ctx, rpc, resp.(proto.Message), grpcapi.ConnectionOf(ctx).Disconnect)
 }
 
 // receive reads and decodes a unary request.
@@ -127,6 +129,8 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 			return nil, err
 		}
 		stall.Reset(timeFor(m.Left, patience))
+		c.admitted.AwaitClient()
+		defer c.admitted.ResumeWork()
 	}
 
 	content, err := m.Content()
@@ -137,7 +141,7 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 }
 
 // send returns when gRPC holds only a small part of the message.
-func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, m proto.Message) error {
+func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, m proto.Message, stalled func()) error {
 	data, err := proto.Marshal(m)
 	switch {
 	case err != nil:
@@ -145,7 +149,7 @@ func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, m proto.Mess
 	case len(data) <= smallBytes:
 		return rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
-	return grpcapi.SendLarge(ctx, rpc, data, e.server.o.Stall)
+	return grpcapi.SendLarge(ctx, rpc, data, e.server.o.Stall, stalled)
 }
 
 // grpcStream gives a stream the context of its call, and accounts for its responses.
@@ -173,11 +177,20 @@ func (s *grpcStream) RecvMsg(m any) error {
 }
 
 func (s *grpcStream) SendMsg(m any) error {
-	release, err := s.endpoint.holdMessage(s.ctx, m.(proto.Message))
+	c := callOf(s.ctx)
+	held, err := c.holdMessage(s.ctx, m.(proto.Message))
 	if err != nil {
 		return err
 	}
-	defer release()
 
-	return s.endpoint.send(s.ctx, s.ServerStream, m.(proto.Message))
+	// A client may leave a watch unread while it goes on with its other calls. A list also has a place
+	// and memory for which others wait.
+	stalled := grpcapi.ConnectionOf(s.ctx).Disconnect
+	if held != nil {
+		defer held.Release()
+		if !c.listing {
+			stalled = held.MarkStalled
+		}
+	}
+	return s.endpoint.send(s.ctx, s.ServerStream, m.(proto.Message), stalled)
 }

@@ -75,6 +75,7 @@ func (jsonConn) Invoke(ctx context.Context, name string, req, reply any, _ ...gr
 	})
 	if err == nil {
 		shareFields(reply, resp)
+		c.admitted.AwaitClient()
 	}
 	return err
 }

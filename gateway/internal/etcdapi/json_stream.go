@@ -121,11 +121,13 @@ func (s *jsonStream) SendMsg(m any) error {
 		return context.Canceled
 	}
 
-	release, err := s.exchange.call.endpoint.holdMessage(s.ctx, m.(proto.Message))
+	held, err := s.exchange.call.holdMessage(s.ctx, m.(proto.Message))
 	if err != nil {
 		return err
 	}
-	defer release()
+	if held != nil {
+		defer held.Release()
+	}
 
 	line, err := jsonFormat.MarshalAppend([]byte(`{"result":`), m.(proto.Message))
 	if err != nil {

@@ -23,11 +23,6 @@ const (
 	// maxStreamRequest limits a request within a stream, which has two keys at most. It is also how
 	// much a client may send of a unary request that has no memory yet.
 	maxStreamRequest = 64 << 10
-	// maxArriving limits the requests that wait for memory.
-	maxArriving = 2048
-	// rangeStreamBytes is about what a RangeStream reads at a time. It counts as part of the request,
-	// because the stream keeps it while it waits for the memory of a response.
-	rangeStreamBytes = 2 << 20
 	// maxInflation is the highest ratio that gzip can reach.
 	maxInflation = 1032
 
@@ -39,18 +34,7 @@ const (
 )
 
 // grow waits for more memory for the request.
-func (c *call) grow(ctx context.Context, bytes int) error {
-	if bytes > smallBytes {
-		arriving := c.endpoint.server.arriving
-		select {
-		case arriving <- struct{}{}:
-			defer func() { <-arriving }()
-		default:
-			return rpctypes.ErrGRPCRequestTooManyRequests
-		}
-	}
-	return c.admitted.Grow(ctx, int64(bytes))
-}
+func (c *call) grow(ctx context.Context, bytes int) error { return c.admitted.Grow(ctx, int64(bytes)) }
 
 // growElements waits for the memory of a decoded transaction. A usual one needs none, because requests
 // that hold memory while they wait for more could block each other.
@@ -130,38 +114,32 @@ func timeFor(bytes int, perPiece time.Duration) time.Duration {
 	return time.Duration(bytes/pieceBytes+1) * perPiece
 }
 
-// holdMessage waits for the memory to encode a response of a stream, unless the stream has ended.
-func (e *endpoint) holdMessage(ctx context.Context, m proto.Message) (release func(), _ error) {
+// holdMessage waits for the memory to encode and send a response of a stream, unless the stream has
+// ended. The result is nil for a small response.
+func (c *call) holdMessage(ctx context.Context, m proto.Message) (*core.Message, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 
 	size := proto.Size(m)
 	if size <= smallBytes {
-		return func() {}, nil
+		return nil, nil
 	}
-	return e.holdBytes(ctx, size*callOf(ctx).weight)
-}
-
-func (e *endpoint) holdBytes(ctx context.Context, size int) (release func(), _ error) {
-	return e.server.o.Service.HoldMessage(ctx, size)
-}
-
-// maxLists returns how many RangeStreams may run at a time. They can last long, so they get only half
-// of the memory for requests, which is as large as that for responses.
-func maxLists(s *core.Service) int64 { return int64(max(1, s.ResponseMemory()/2/rangeStreamBytes)) }
-
-func (e *endpoint) holdList(ctx context.Context) (release func(), _ error) {
-	lists := e.server.lists
-	waiting, cancel := context.WithTimeout(ctx, e.server.o.Service.Timeout())
-	defer cancel()
-	if lists.Acquire(waiting, 1) != nil {
-		return nil, rpctypes.ErrGRPCRequestTooManyRequests
-	}
-
-	if err := callOf(ctx).grow(ctx, rangeStreamBytes); err != nil {
-		lists.Release(1)
+	held, err := c.admitted.HoldMessage(ctx, size*c.weight)
+	if err != nil {
 		return nil, err
 	}
-	return func() { lists.Release(1) }, nil
+	held.AwaitClient()
+	return held, nil
+}
+
+func (*endpoint) holdBytes(ctx context.Context, size int) (release func(), _ error) {
+	held, err := callOf(ctx).admitted.HoldMessage(ctx, size)
+	return held.Release, err
+}
+
+func (*endpoint) holdList(ctx context.Context) (release func(), _ error) {
+	c := callOf(ctx)
+	c.listing = true
+	return c.admitted.HoldList(ctx)
 }

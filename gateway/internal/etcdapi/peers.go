@@ -22,8 +22,8 @@ const leaveTimeout = 2 * time.Second
 var errNoGateway = errors.New("the certificate is not in the schedulers' security.cert-gateway-cn")
 
 func (s *Server) newPeers() *etcdstore.Peers {
-	admit := func(requestBytes int) etcdstore.Admission {
-		if c := s.o.Service.BeginForwarded(int64(requestBytes)); c != nil {
+	admit := func(keyspace string, requestBytes int) etcdstore.Admission {
+		if c := s.o.Service.BeginForwarded(keyspace, int64(requestBytes)); c != nil {
 			return c
 		}
 		return nil

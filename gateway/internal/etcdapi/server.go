@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -65,8 +64,6 @@ type Server struct {
 	schedulerPoller *schedulerPoller
 	published       atomic.Pointer[keyspace.Catalog] // from which the endpoints last got their views
 	peers           *etcdstore.Peers
-	arriving        chan struct{}       // has an element for each large request that waits for memory
-	lists           *semaphore.Weighted // limits the RangeStreams
 
 	ctx    context.Context // its end stops the schedulerPoller and closes the stores
 	cancel context.CancelFunc
@@ -75,8 +72,7 @@ type Server struct {
 
 // Start serves until Stop. It does not wait for the cluster.
 func Start(o Options) *Server {
-	s := &Server{o: o, metrics: newMetrics(o.Registry), arriving: make(chan struct{}, maxArriving)}
-	s.lists = semaphore.NewWeighted(maxLists(o.Service))
+	s := &Server{o: o, metrics: newMetrics(o.Registry)}
 	s.peers = s.newPeers()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.schedulerPoller = newSchedulerPoller(s)
@@ -105,8 +101,9 @@ func (s *Server) Add(config Endpoint) {
 	s.schedulerPoller.gc.wake()
 	s.schedulerPoller.sizes.wake()
 
-	s.tasks.Go(func() { _ = e.rpc.Serve(e.Port.RPC()) }) // fails only with the port
-	s.tasks.Go(func() { _ = e.web.Serve(e.Port.Web()) }) // likewise
+	all := s.o.Service.Connections()
+	s.tasks.Go(func() { _ = e.rpc.Serve(all.Identify(e.Port.RPC(), e.Keyspace, true)) })  // fails only with the port
+	s.tasks.Go(func() { _ = e.web.Serve(all.Identify(e.Port.Web(), e.Keyspace, false)) }) // likewise
 }
 
 // Remove stops serving a keyspace that was added. Its calls get some seconds to finish.

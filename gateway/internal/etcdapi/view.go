@@ -146,7 +146,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 	}
 
 	store := etcdstore.Open(etcdstore.Options{
-		Client: kv, Scheduler: s.o.Scheduler, LifeTime: e.lifeTime, Logger: e.log,
+		Keyspace: e.Keyspace, Client: kv, Scheduler: s.o.Scheduler, LifeTime: e.lifeTime, Logger: e.log,
 		CacheBytes: s.cacheShare(), Peers: s.peers,
 	})
 	open, end := context.WithCancel(s.ctx)

@@ -7,5 +7,5 @@
 //     counted (request.go). Until then, flow control holds the client.
 //   - A call ends when gRPC has written its response (response.go).
 //   - A client that stalls within a message is disconnected, because gRPC offers no other way to take
-//     a message back (connection.go).
+//     a message back (connection.go). A watcher is disconnected only when its memory is needed.
 package grpcapi

@@ -38,7 +38,7 @@ type exchange struct {
 	*Server
 	rpc  grpc.ServerStream
 	from *Connection
-	call *core.Call // nil until the request has memory
+	call *core.Call // nil until it is admitted
 }
 
 // method returns a method that runs serve, and gives its error a status and a code.
@@ -89,7 +89,9 @@ func unary[T any, Request message[T], Response proto.Message](
 		if err != nil {
 			return err
 		}
-		if e.send(ctx, response) != nil {
+
+		e.call.AwaitClient()
+		if e.send(ctx, response, e.from.Disconnect) != nil {
 			return errUndelivered
 		}
 		return nil

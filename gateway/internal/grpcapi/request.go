@@ -34,7 +34,6 @@ const (
 )
 
 var (
-	errCrowded  = errcode.New(errcode.Unavailable, "too many requests are waiting: try again later")
 	errTooLarge = core.TooLarge("the request is larger than %d MiB: send it in parts", core.MaxRequest>>20)
 	errNotOne   = core.Invalid("a call must send exactly one request")
 )
@@ -45,10 +44,11 @@ func (e *exchange) receive(ctx context.Context, request proto.Message) error {
 	if !ok {
 		return errors.New("this version of gRPC delivers only whole messages: build with the version in Flotilla's go.mod")
 	}
-	if !e.arriving.TryAcquire(1) {
-		return errCrowded
+
+	var err error
+	if e.call, err = e.service.Begin(ctx, e.from.Who, 0); err != nil {
+		return err
 	}
-	defer e.arriving.Release(1)
 	if wire.RecvCompress() != "" { // send cannot follow a compressed copy of the response
 		if err := grpc.SetSendCompressor(ctx, encoding.Identity); err != nil {
 			return err
@@ -61,9 +61,12 @@ func (e *exchange) receive(ctx context.Context, request proto.Message) error {
 		return unreadable(ctx, err)
 	}
 	stall.Stop() // the wait for memory is not the client's fault
-	if e.call, err = e.service.Begin(ctx, e.from.Who, memoryFor(m, request)); err != nil {
+	if err := e.call.Grow(ctx, memoryFor(m, request)); err != nil {
 		return err
 	}
+
+	e.call.AwaitClient()
+	defer e.call.ResumeWork()
 	data, err := readContent(m, func() { stall.Reset(e.o.Stall) })
 	if err != nil {
 		return unreadable(ctx, err)

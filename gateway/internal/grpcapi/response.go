@@ -19,17 +19,17 @@ const dropTime = 200 * time.Millisecond
 // smallEvent is the size up to which the service counts no memory for an event.
 const smallEvent = 8 << 10
 
-// sendEvent lets a small event wait for its reader without a limit, because gRPC takes only 64 KiB of
-// them. A watcher that pauses should not lose the other calls of its connection.
+// sendEvent lets an event wait for its reader until its memory is needed, because a watcher that pauses
+// should not lose the other calls of its connection. gRPC takes only 64 KiB of small events.
 func (e *exchange) sendEvent(ctx context.Context, event *gatewaypb.WatchResponse) error {
 	if len(event.Value) <= smallEvent {
 		return e.rpc.SendMsg(event)
 	}
-	return e.send(ctx, event)
+	return e.send(ctx, event, e.call.MarkStalled)
 }
 
 // send returns when gRPC holds at most a kilobyte of the response.
-func (e *exchange) send(ctx context.Context, response proto.Message) error {
+func (e *exchange) send(ctx context.Context, response proto.Message, stalled func()) error {
 	data, err := proto.Marshal(response)
 	if err != nil {
 		return err
@@ -37,13 +37,13 @@ func (e *exchange) send(ctx context.Context, response proto.Message) error {
 	if mem.IsBelowBufferPoolingThreshold(len(data)) {
 		return e.rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
-	return SendLarge(ctx, e.rpc, data, e.o.Stall)
+	return SendLarge(ctx, e.rpc, data, e.o.Stall, stalled)
 }
 
-// SendLarge sends an encoded message, and returns when gRPC has written it. It disconnects a client
-// that takes longer than patience for a piece. The server must have the codec of package codec.
-func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, patience time.Duration) error {
-	stall := time.AfterFunc(patience, ConnectionOf(ctx).Disconnect)
+// SendLarge sends an encoded message, and returns when gRPC has written it. It calls stalled if the
+// client takes longer than patience for a piece. The server must have the codec of package codec.
+func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, patience time.Duration, stalled func()) error {
+	stall := time.AfterFunc(patience, stalled)
 	defer stall.Stop()
 	pieces, written, unwritten := split(data)
 	if err := rpc.SendMsg(pieces); err != nil {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
@@ -25,8 +24,6 @@ import (
 const (
 	// window is how much a client may send of a request that has no memory yet.
 	window = 64 << 10
-	// maxArriving limits the requests that are not read yet, and so the memory of their windows.
-	maxArriving = 2048
 	// maxStreams limits the calls of one connection. A client queues further ones.
 	maxStreams = 1024
 	// maxSmall limits metadata, and the requests of health and reflection.
@@ -45,17 +42,16 @@ type Options struct {
 
 // Server is the gateway's gRPC server.
 type Server struct {
-	o        Options
-	service  *core.Service
-	grpc     *grpc.Server
-	health   *health.Server
-	arriving *semaphore.Weighted
-	running  atomic.Int64 // calls other than watches
+	o       Options
+	service *core.Service
+	grpc    *grpc.Server
+	health  *health.Server
+	running atomic.Int64 // calls other than watches
 }
 
 // New returns a server whose health is NOT_SERVING until SetReady is called.
 func New(service *core.Service, o Options) *Server {
-	s := &Server{o: o, service: service, health: health.NewServer(), arriving: semaphore.NewWeighted(maxArriving)}
+	s := &Server{o: o, service: service, health: health.NewServer()}
 	s.grpc = grpc.NewServer(
 		Identify(o.Logger),
 		codec.ServerOption(),

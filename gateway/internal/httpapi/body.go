@@ -45,12 +45,15 @@ func (x *exchange) admitBody(kind bodyKind) ([]byte, error) {
 		size = smallBody
 	}
 	body := make([]byte, 0, size+1) // with room to find the end
+	x.call.AwaitClient()
+	defer x.call.ResumeWork()
 	for x.unread {
 		if len(body) == cap(body) {
 			if size == smallBody {
 				if err := x.call.Grow(x.r.Context(), kind.limit*kind.copies); err != nil {
 					return nil, err
 				}
+				x.call.AwaitClient()
 			}
 			size = min(2*size, kind.limit)
 			body = append(make([]byte, 0, size+1), body...)

@@ -65,6 +65,9 @@ func (x *exchange) writeHeader(status int, contentType string) {
 	if x.call != nil && x.call.Warning() != "" {
 		h.Set(core.WarningHeader, x.call.Warning())
 	}
+	if x.call != nil && !x.streaming { // the service does this for each event of a watch
+		x.call.AwaitClient()
+	}
 	x.setWriteDeadline(x.deadline())
 	x.w.WriteHeader(status)
 }

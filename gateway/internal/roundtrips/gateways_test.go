@@ -147,7 +147,7 @@ func (g *gateways) start(h *host) {
 	p.peers = etcdstore.NewPeers(etcdstore.PeerOptions{
 		Addr:  h.addr,
 		Dial:  func(_ context.Context, addr string) (io.ReadWriteCloser, error) { return g.connect(ctx, h, addr) },
-		Admit: func(int) etcdstore.Admission { return unlimited{} },
+		Admit: func(string, int) etcdstore.Admission { return unlimited{} },
 	})
 	p.Store = etcdstore.Open(etcdstore.Options{Client: kv, Peers: p.peers, CacheBytes: 1 << 20})
 	p.kill = func() {
