@@ -145,6 +145,12 @@
 //     and ten deleted keys follow it. A scan returns ten keys. The puts come last, because they also
 //     age the fresh keyspace.
 //   - idle-keyspaces lets all gateways serve 200 keyspaces, with one watch in each keyspace.
+//   - The loads that begin with neighbour have their own cluster, and use one gateway. An ordinary
+//     application sends 100 requests a second: puts and gets of 10 KiB, ranges of 100 keys, and new
+//     connections. A second application, in another process, leaks clients with a watch each, freezes
+//     2,000 watchers of a value of 1 MiB that changes every second, or lists 32 MiB with 64 callers.
+//     In the other turns it is paused, and a process that only computes keeps as many cores busy. In
+//     the loads that end with page, a third application lists 512 values of 1 MiB in one request.
 //   - The loads that begin with distant have their own clusters. Proxies add a round trip of 4 ms
 //     between the servers of different hosts, including the gateways. Clients reach every endpoint
 //     directly. The proxies' CPU counts as the client's. Our traffic within a host passes them too,

@@ -26,6 +26,7 @@ type sizes struct {
 	leases, watches, keyspaces     int
 	queueItems, agedKeys, versions int
 	objects, updates               int
+	leakedClients, pageMiB         int
 }
 
 // etcdRates is the subcommand etcd. It sends the same requests to the production cluster and to etcd.
@@ -52,6 +53,8 @@ func etcdRates(ctx context.Context, args []string) error {
 	flags.IntVar(&c.versions, "versions", 20, "of each live key of the aged loads")
 	flags.IntVar(&c.objects, "objects", 10_000, "that are listed")
 	flags.IntVar(&c.updates, "updates", 8000, "in a run of large-updates, and before the gets at old revisions")
+	flags.IntVar(&c.leakedClients, "leaked-clients", 16_000, "that a neighbour tries to open; one that freezes has an eighth")
+	flags.IntVar(&c.pageMiB, "page", 512, "MiB of the page that is listed beside a neighbour")
 	flags.DurationVar(&c.roundTrip, "round-trip", 4*time.Millisecond, "between hosts, in the distant loads")
 	flags.DurationVar(&c.rest, "rest", 8*time.Second,
 		"without requests, before first-write and idle-keyspaces, and half as long after large writes")
@@ -72,10 +75,11 @@ func etcdRates(ctx context.Context, args []string) error {
 			c.longPairs = c.pairs
 		}
 
-		near := c.measureAll(ctx, 0, filter(chosen, func(s scenario) bool { return !s.distant }))
+		near := c.measureAll(ctx, 0, filter(chosen, func(s scenario) bool { return !s.distant && !s.crowded }))
+		crowded := c.measureAll(ctx, 0, filter(chosen, func(s scenario) bool { return s.crowded }))
 		far := c.measureAll(ctx, c.roundTrip, filter(chosen, func(s scenario) bool { return s.distant }))
 		printOutcomes(os.Stdout, c.plan, c.outcomes)
-		return errors.Join(near, far)
+		return errors.Join(near, crowded, far)
 	})
 }
 

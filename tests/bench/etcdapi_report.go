@@ -123,7 +123,7 @@ func printOutcomes(w io.Writer, p plan, outcomes []outcome) {
 		load, runs := o.row.Op, fmt.Sprint(len(o.row.Ours))
 		for _, f := range o.readings {
 			ours, theirs, ratio, goal := f.cells(o.row)
-			if o.row.Against == withoutBackup || o.row.Against == withoutHistory {
+			if slices.Contains([]string{withoutBackup, withoutHistory, besideComputing}, o.row.Against) {
 				theirs = fmt.Sprintf("(Flotilla %s: %s)", o.row.Against, theirs)
 			}
 			t.AppendRow(table.Row{load, runs, f.name, ours, theirs, ratio, goal})

@@ -10,6 +10,7 @@ type scenario struct {
 
 	oneEndpoint bool
 	distant     bool // the links between hosts are delayed
+	crowded     bool // it has further applications
 	long        bool // it runs once, unless -pairs is given
 }
 
@@ -71,6 +72,12 @@ var scenarios = []scenario{
 	{name: "idle-keyspaces", long: true, run: idleKeyspaces, readings: []reading{
 		special(storeRequests).within(400), special(coreShare),
 	}},
+
+	{name: "neighbour-leaks", crowded: true, oneEndpoint: true, run: besideNeighbour(leaksClients), readings: neighbourReadings},
+	{name: "neighbour-freezes", crowded: true, oneEndpoint: true, run: besideNeighbour(freezesWatchers), readings: neighbourReadings},
+	{name: "neighbour-lists", crowded: true, oneEndpoint: true, run: besideNeighbour(listsAlways), readings: neighbourReadings},
+	{name: "neighbour-freezes-page", crowded: true, oneEndpoint: true, run: largePage(freezesWatchers), readings: pageReadings},
+	{name: "neighbour-lists-page", crowded: true, oneEndpoint: true, run: largePage(listsAlways), readings: pageReadings},
 
 	{name: "distant-puts-16", distant: true, run: requests("put", 16), readings: withCPU(perSecond.atLeast(0.8))},
 	{name: "distant-kubernetes", distant: true, run: onBoth(likeKubernetes), readings: kubernetesReadings(1.3, 1.5)},

@@ -58,6 +58,7 @@ var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"etcd":        etcdRates,
 	"etcd-large":  etcdLarge,
 	"etcd-steady": etcdSteady,
+	"neighbour":   runNeighbour,
 }
 
 func main() {

@@ -26,6 +26,7 @@ type production struct {
 	peers   peerLinks
 
 	natives map[string]*client.Client // by keyspace
+	apps    map[string]*process.App   // further ones of etcd's API
 	filled  map[string]bool           // see [experiment.fillOnce]
 }
 
@@ -33,6 +34,7 @@ type production struct {
 func (p *production) with(ctx context.Context, regions int, use func() error) (err error) {
 	defer func() { err = errors.Join(err, p.close()) }()
 	p.natives, p.filled = map[string]*client.Client{}, map[string]bool{}
+	p.apps = map[string]*process.App{}
 
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()
