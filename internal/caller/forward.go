@@ -36,7 +36,11 @@ func (f forwarding) GetRequestMetadata(context.Context, ...string) (map[string]s
 func (forwarding) RequireTransportSecurity() bool { return true }
 
 func (id Identity) encode() string {
-	return id.certificate.AddTo(url.Values{"cn": {id.commonName}, "user": {id.user}, "serial": {id.serial}}).Encode()
+	fields := url.Values{"cn": {id.commonName}, "user": {id.user}, "serial": {id.serial}}
+	if id.token {
+		fields.Set("token", "1")
+	}
+	return id.certificate.AddTo(fields).Encode()
 }
 
 // decode rejects a serial number in another form than that of encode, which would escape its
@@ -48,6 +52,7 @@ func decode(text string) (_ Identity, ok bool) {
 		return Identity{}, false
 	}
 	id := Identity{commonName: fields.Get("cn"), user: fields.Get("user"), serial: serial.Text(16), certificate: certinfo.From(fields)}
+	id.token = fields.Has("token")
 	return id, id.serial == fields.Get("serial")
 }
 
@@ -75,7 +80,7 @@ func original(sender Identity, named []string, t *security.TLS) (none keyspace.C
 		return none, keyspace.Denied.Errorf("the metadata %s does not name exactly one caller", forwardHeader)
 	case id.IsGateway(t):
 		return none, errGatewayItself
-	case len(t.AllowedCN) > 0 && !id.in(t.AllowedCN) && !id.in(t.SchedulerCN): // as in a handshake
+	case !id.token && len(t.AllowedCN) > 0 && !id.in(t.AllowedCN) && !id.in(t.SchedulerCN): // as in a handshake
 		return none, keyspace.Denied.Errorf("the common name %q is not in the store's security.cert-allowed-cn", id.commonName)
 	}
 	who := id.caller(t)

@@ -10,11 +10,14 @@ import (
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
-// Identity is what a certificate says about its holder. It carries no rights: each server derives
-// them from its own configuration. The zero value has no certificate.
+// Identity is what a certificate or a token says about its holder. It carries no rights: each server
+// derives them from its own configuration. The zero value has neither.
 type Identity struct {
 	commonName, user, serial string
 	certificate              certinfo.Info
+
+	token    bool   // serial is a token's, and certificate is empty
+	keyspace string // the token's default, which only the gateway needs
 }
 
 // Identify returns the identity in a verified certificate, which may be nil.
@@ -47,8 +50,13 @@ func (id Identity) Among(roles *keyspace.Roles) (keyspace.Caller, error) {
 // Serial returns the certificate's serial number, in the form of keyspace.Caller.
 func (id Identity) Serial() string { return id.serial }
 
-// CheckIn returns a *keyspace.Refusal if a gateway's copy of the catalog revokes the certificate.
+// CheckIn returns a *keyspace.Refusal if a gateway's copy of the catalog revokes the certificate, or
+// no longer accepts the token.
 func (id Identity) CheckIn(c *keyspace.Catalog) error {
+	if err := id.CheckExpiry(c); err != nil {
+		return err
+	}
+
 	var lists security.TLS
 	if c.Roles != nil {
 		lists.PeerCN, lists.GatewayCN = c.Roles.Servers, c.Roles.Gateways
@@ -73,10 +81,14 @@ func (id Identity) caller(t *security.TLS) keyspace.Caller {
 	}
 
 	who := keyspace.Caller{User: id.user, Serial: id.serial, Privileged: id.in(t.AdminCN) || id.in(t.PeerCN) || id.in(t.SchedulerCN)}
+	who.Token = id.token
 	if !IsServer(t, id.commonName) { // servers share their names, so only a serial number revokes one
 		who.Certificate = keyspace.Certificate(id.certificate)
 	}
 	return who
 }
 
-func (id Identity) in(commonNames []string) bool { return slices.Contains(commonNames, id.commonName) }
+// in is false for a token, which must have no role even if a list names the common name of clients.
+func (id Identity) in(commonNames []string) bool {
+	return !id.token && slices.Contains(commonNames, id.commonName)
+}

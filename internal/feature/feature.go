@@ -19,6 +19,7 @@ const (
 	ZoneSettings                     // leader-zones and isolation-level, which only the schedulers must know
 	ValueHeads                       // locks and versions that repeat the head of a long value
 	RevokedUsers                     // revocations of all certificates of a user
+	Tokens                           // the catalog's tokens, and callers who have shown one to a gateway
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -37,6 +38,7 @@ var levels = [...]uint64{
 	ZoneSettings:      6,
 	ValueHeads:        6, // the first release of this level writes none, and ignores them
 	RevokedUsers:      7,
+	Tokens:            7,
 }
 
 // Newest is the level of this release, which is the highest in the table.

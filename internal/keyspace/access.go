@@ -27,12 +27,15 @@ type Access struct {
 
 	// RevokedUsers is sorted by user, and likewise always in force. See MarshalJSON.
 	RevokedUsers []RevokedUser `json:"revoked_users,omitempty"`
+
+	TokensEnabled bool    `json:"tokens_enabled,omitempty"` // see AcceptsTokens
+	Tokens        []Token `json:"tokens,omitempty"`         // sorted by serial number
 }
 
 func (a Access) clone() Access {
 	a.Outside = maps.Clone(a.Outside)
 	a.Hold, a.Backup, a.Revoked = slices.Clone(a.Hold), slices.Clone(a.Backup), slices.Clone(a.Revoked)
-	a.RevokedUsers = slices.Clone(a.RevokedUsers)
+	a.RevokedUsers, a.Tokens = slices.Clone(a.RevokedUsers), slices.Clone(a.Tokens)
 	return a
 }
 
@@ -50,6 +53,7 @@ type Caller struct {
 	Serial     string // of its certificate, in lower-case hexadecimal without leading zeros
 	Privileged bool   // an administrator, a store or a scheduler, who has every right
 	Via        string // the serial number of the gateway that has forwarded the request, if any
+	Token      bool   // it has shown a gateway a token, and Serial is that token's
 
 	Certificate Certificate
 }
@@ -64,14 +68,16 @@ type Certificate struct {
 	Missing  bool   `json:"missing,omitempty"`
 }
 
-// Revokes reports whether the caller's certificate is revoked, or that of its gateway.
+// Revokes reports whether the caller's certificate or token is revoked, or its gateway's certificate.
 func (c *Catalog) Revokes(who Caller) bool {
-	return c.revoked(who.Serial) || c.revoked(who.Via) || c.Access.revokesHolder(who) || c.Access.cannotCheck(who)
+	return c.revoked(who.Serial) || c.revoked(who.Via) || c.Access.revokesHolder(who) || c.Access.cannotCheck(who) || c.revokesToken(who)
 }
 
 // CheckCertificates returns a *Refusal that names the revoked certificate, or nil if Revokes is false.
 func (c *Catalog) CheckCertificates(who Caller) error {
 	switch {
+	case c.revokesToken(who):
+		return c.tokenRefusal(who)
 	case c.revoked(who.Serial):
 		return Denied.Errorf("certificate %s is revoked: ask an administrator for a new one", who.Serial)
 	case c.revoked(who.Via):

@@ -47,6 +47,8 @@ func (c *Catalog) Validate() error {
 		return errors.New("a list of users or certificates is not sorted")
 	case !slices.IsSortedFunc(c.Access.RevokedUsers, byUser):
 		return errors.New("the list of revoked users is not sorted")
+	case !slices.IsSortedFunc(c.Access.Tokens, bySerial):
+		return errors.New("the list of tokens is not sorted")
 	}
 	for i := range c.Keyspaces {
 		switch k := &c.Keyspaces[i]; {
