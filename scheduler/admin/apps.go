@@ -73,8 +73,8 @@ func (c *Client) Apps(ctx context.Context) (*Apps, json.RawMessage, error) {
 	return call[Apps](ctx, c, http.MethodGet, "flotilla/apps", nil)
 }
 
-// RemoveApp takes all permissions from a user, and closes the ports that nobody else uses. It does not
-// revoke certificates. It succeeds for a user without permissions, so that it can be repeated.
+// RemoveApp takes all permissions and tokens from a user, and closes the ports that nobody else uses. It
+// does not revoke certificates. It succeeds for a user without permissions, so that it can be repeated.
 func (c *Client) RemoveApp(ctx context.Context, req RemoveAppRequest) (*RemovedApp, json.RawMessage, error) {
 	return call[RemovedApp](ctx, c, http.MethodPost, "flotilla/apps/remove", req)
 }

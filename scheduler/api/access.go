@@ -32,9 +32,14 @@ func (h *handler) turnAccess(do func(*access.Service, context.Context) (any, err
 
 // changeAccess is like withAccess for a route with a body.
 func (h *handler) changeAccess(do func(*access.Service, context.Context, accessadmin.Request) (any, error)) http.HandlerFunc {
+	return accessRoute(h, "a list of grants or serial numbers", do)
+}
+
+// accessRoute is like changeAccess for any body. form describes that body in errors.
+func accessRoute[Request any](h *handler, form string, do func(*access.Service, context.Context, Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var req accessadmin.Request
-		if err := readBody(r, "a list of grants or serial numbers", &req); err != nil {
+		var req Request
+		if err := readBody(r, form, &req); err != nil {
 			fail(w, err)
 			return
 		}

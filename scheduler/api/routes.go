@@ -427,6 +427,17 @@ func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.turnAccess((*access.Service).Enable))
 	// Turns rights off.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/disable", h.turnAccess((*access.Service).Disable))
+	// Lets the gateways accept tokens. Permissions must be on.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/tokens/enable", h.turnAccess((*access.Service).EnableTokens))
+	// Makes the gateways demand certificates again, and keeps the tokens.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/tokens/disable", h.turnAccess((*access.Service).DisableTokens))
+	// Stores a token, as in `{"user": "shop", "serial": "…", "hash": "…"}`. The caller chooses the secret:
+	// `flotilla_`, the serial number of 16 hexadecimal digits, `_` and 64 random digits. `hash` is its
+	// SHA-256. `keyspace` and `life_seconds` are optional. To rotate a token, send `replaces` and
+	// `grace_seconds` instead of the user.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/tokens/add", accessRoute(h, "a token", (*access.Service).AddToken))
+	// Revokes a token, as in `{"serial": "9f2c41d07be35a68"}`.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/access/tokens/revoke", accessRoute(h, "a serial number", (*access.Service).RevokeToken))
 }
 
 // addRecoveryRoutes adds the routes for recovery from a lost majority.

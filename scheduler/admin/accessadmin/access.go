@@ -45,6 +45,11 @@ type Access struct {
 	// Certificates lists those of the clients and administrators that have connected recently.
 	Certificates []Certificate `json:"certificates"`
 
+	// TokensEnabled means that the gateways accept Tokens, as long as Enabled is true too. Tokens is
+	// sorted by user, and is nil if the scheduler's release has none.
+	TokensEnabled bool    `json:"tokens_enabled"`
+	Tokens        []Token `json:"tokens"`
+
 	// Seen lists the certificates of clients that have called a scheduler or a gateway recently.
 	Seen []SeenCertificate `json:"seen"`
 
@@ -64,6 +69,7 @@ type SeenCertificate struct {
 	User   string    `json:"user"`
 	Serial string    `json:"serial"`
 	Time   time.Time `json:"time"`
+	Token  bool      `json:"token,omitempty"` // the client has shown a token instead
 }
 
 // Request names rights and certificates that are granted or revoked together, or not at all.

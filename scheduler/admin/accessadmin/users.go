@@ -68,8 +68,8 @@ func AllExcept(certificate *x509.Certificate) (RevokedUser, error) {
 	return r, nil
 }
 
-// RevokeUser revokes all certificates that a user has so far, and keeps its grants. It can be
-// repeated. It fails and changes nothing while the cluster has a process of an earlier release.
+// RevokeUser revokes all certificates and tokens that a user has so far, and keeps its grants. It
+// can be repeated. It fails and changes nothing while the cluster has a process of an earlier release.
 func (c *Client) RevokeUser(ctx context.Context, user string) (*Access, json.RawMessage, error) {
 	return c.Revoke(ctx, Request{Users: []RevokedUser{{User: user, Until: time.Now()}}})
 }

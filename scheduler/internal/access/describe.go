@@ -28,6 +28,9 @@ func describe(c *keyspace.Catalog, members []member, sightings []sighting, unsec
 		reads[g.User] = reads[g.User] || g.Right != accessadmin.Hold
 	}
 	for _, seen := range a.Seen {
+		if seen.Token && c.Access.Token(seen.Serial) == nil { // it is revoked
+			continue
+		}
 		if !reads[seen.User] && !slices.Contains(gateways, seen.User) && !revoked[seen.Serial] && !slices.Contains(a.Revoked, seen.Serial) {
 			insert(&a.LockedOut, seen.User)
 		}

@@ -26,10 +26,11 @@ func (p *Port) FromGateway(ctx context.Context) bool {
 }
 
 // CatalogForGateway adds what a gateway checks itself to the visible part of a catalog: the revoked
-// certificates, and who may use the keyspaces of etcd's API.
+// certificates, the tokens, and who may use the keyspaces of etcd's API.
 func (p *Port) CatalogForGateway(visible, whole *keyspace.Catalog) *keyspace.Catalog {
 	c, t := *visible, p.Guard.TLS
 	c.Access.Revoked, c.Access.RevokedUsers = whole.Access.Revoked, whole.Access.RevokedUsers
+	c.Access.Tokens = whole.Access.Tokens
 	c.Roles = &keyspace.Roles{Admins: t.AdminCN, Servers: slices.Concat(t.PeerCN, t.SchedulerCN), Gateways: t.GatewayCN}
 
 	c.Keyspaces = slices.Clone(c.Keyspaces)

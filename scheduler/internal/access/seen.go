@@ -69,7 +69,7 @@ func (t *seenTable) list(now time.Time) (list []accessadmin.SeenCertificate) {
 	defer t.mu.Unlock()
 	for who, v := range t.callers {
 		if at := v.seenAt(now); now.Sub(at) < seenFor && v.called && !who.Privileged {
-			list = append(list, accessadmin.SeenCertificate{User: who.User, Serial: who.Serial, Time: at.UTC()})
+			list = append(list, accessadmin.SeenCertificate{User: who.User, Serial: who.Serial, Time: at.UTC(), Token: who.Token})
 		}
 	}
 	return list

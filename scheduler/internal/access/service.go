@@ -70,6 +70,7 @@ func (s *Service) show(ctx context.Context, awaitStores bool) (*accessadmin.Acce
 	unconfirmed := k.Unconfirmed(x.Revision)
 	sightings := s.Port.seen.sightings(s.Port.Env.Now())
 	a := describe(x.Catalog, members, sightings, unsecured(k, unconfirmed), unconfirmed, s.Port.Guard.TLS.GatewayCN)
+	a.TokensEnabled, a.Tokens = x.Access.TokensEnabled, tokensOf(x.Catalog, a.Seen, s.Port.Env.Now())
 	a.Older = s.older(members)
 	return a, err
 }

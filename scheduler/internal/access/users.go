@@ -47,13 +47,23 @@ func (u userRevoker) revoke(c *keyspace.Catalog, given accessadmin.RevokedUser) 
 	if err := u.check(c, r); err != nil {
 		return "", err
 	}
+
+	// A restored revocation spares the tokens that this cluster has given out since.
+	tokens := c.Access.DeleteTokens(func(t keyspace.Token) bool {
+		return t.User == r.User && (!u.restored || t.Created <= time.Unix(0, r.Until).Unix())
+	})
+	what := "certificates"
+	if tokens > 0 {
+		what = "certificates and tokens"
+	}
+
 	switch {
-	case !c.Access.RevokeUser(r):
+	case !c.Access.RevokeUser(r) && tokens == 0:
 		return "", nil
 	case r.ExceptSerial != "":
-		return fmt.Sprintf("all certificates of user %q are revoked, except %s", r.User, r.ExceptSerial), nil
+		return fmt.Sprintf("all %s of user %q are revoked, except %s", what, r.User, r.ExceptSerial), nil
 	}
-	return fmt.Sprintf("all certificates of user %q are revoked", r.User), nil
+	return fmt.Sprintf("all %s of user %q are revoked", what, r.User), nil
 }
 
 func (u userRevoker) check(c *keyspace.Catalog, r keyspace.RevokedUser) error {

@@ -50,6 +50,7 @@ func Remove(c *keyspace.Catalog, req admin.RemoveAppRequest, now time.Time) (*ad
 	delete(c.Access.Outside, req.Name)
 	c.Access.Hold = slices.DeleteFunc(c.Access.Hold, isUser)
 	c.Access.Backup = slices.DeleteFunc(c.Access.Backup, isUser)
+	c.Access.DeleteTokens(func(t keyspace.Token) bool { return isUser(t.User) })
 	return removed, nil
 }
 

@@ -69,6 +69,8 @@ func heldBack(f feature.Feature, who string) error {
 		what = "grants of the permission to back up"
 	case feature.RevokedUsers:
 		what = "revocations of a user's certificates"
+	case feature.Tokens:
+		what = "tokens"
 	}
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(
 		"%s need feature level %d on every store and scheduler: upgrade or remove %s", what, f.Level(), who))

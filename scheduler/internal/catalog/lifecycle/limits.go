@@ -42,7 +42,7 @@ func CheckSize(before, after *keyspace.Catalog, size int) error {
 // optionalBytes measures a catalog without the parts that restrict clients.
 func optionalBytes(c *keyspace.Catalog) int {
 	rest := keyspace.Catalog{Access: keyspace.Access{
-		Enabled: true, Outside: c.Access.Outside, Hold: c.Access.Hold, Backup: c.Access.Backup,
+		Enabled: true, Outside: c.Access.Outside, Hold: c.Access.Hold, Backup: c.Access.Backup, Tokens: c.Access.Tokens,
 	}}
 	for _, k := range c.Keyspaces {
 		rest.Keyspaces = append(rest.Keyspaces, keyspace.Keyspace{Name: k.Name, Prefix: k.Prefix, Quota: k.Quota, Config: k.Config, Grants: k.Grants})
