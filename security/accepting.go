@@ -15,6 +15,13 @@ import (
 // connection makes its handshake on the first read and exposes the result (ConnContext).
 // Rejected clients are logged.
 func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (net.Listener, error) {
+	return t.OpenListener(l, log, nil, protocols...)
+}
+
+// OpenListener is like Listener, but also admits a client without a certificate if open returns
+// true during its handshake. The server must then identify that client in another way. A client
+// whose certificate is invalid is always rejected. A nil function means false.
+func (t *TLS) OpenListener(l net.Listener, log *slog.Logger, open func() bool, protocols ...string) (net.Listener, error) {
 	if !t.Enabled() {
 		return l, nil
 	}
@@ -22,7 +29,24 @@ func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (n
 	if err != nil {
 		return nil, err
 	}
-	return s.listen(l, func(c *tls.Config, _ net.Addr) { c.NextProtos = protocols }), nil
+
+	return s.listen(l, func(c *tls.Config, _ net.Addr) {
+		c.NextProtos = protocols
+		if open != nil && open() {
+			makeCertificateOptional(c)
+		}
+	}), nil
+}
+
+func makeCertificateOptional(c *tls.Config) {
+	checkName := c.VerifyConnection
+	c.ClientAuth = tls.VerifyClientCertIfGiven
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		if len(state.PeerCertificates) == 0 {
+			return nil
+		}
+		return checkName(state)
+	}
 }
 
 // listen wraps l in TLS. adjust changes the configuration for one client.
