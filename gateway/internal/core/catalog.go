@@ -40,10 +40,14 @@ var ErrPermissionsExpired = errors.New("the gateway reaches no scheduler, and ca
 //     catalogPatience, unless there is no TLS and hence no permissions. With or without TLS, they
 //     expire at once when the scheduler rejects the gateway. Only a successful fetch restores them.
 //
+// Tokens follow the rules of revocations and of permissions, and awaitNext has that for a new one.
+//
 // One fetch runs at a time, so an older response never replaces a newer one.
 type Catalog struct {
 	fetch func(context.Context) (*keyspace.Catalog, error)
 	state atomic.Pointer[catalogState]
+
+	awaiting atomic.Int64 // the calls in awaitNext
 }
 
 // catalogState is never changed once it is published.
@@ -97,7 +101,7 @@ func (c *Catalog) keyspace(ctx context.Context, name string) (*keyspace.Keyspace
 		fmt.Sprintf("the cluster has no keyspace %q: see flotilla keyspace list", name))
 }
 
-// checkCertificate returns a *keyspace.Refusal if the caller's certificate is known to be revoked.
+// checkCertificate returns a *keyspace.Refusal if the caller's certificate or token is known to be revoked.
 func (c *Catalog) checkCertificate(who caller.Identity) error {
 	if who == (caller.Identity{}) {
 		return nil

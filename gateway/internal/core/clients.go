@@ -55,7 +55,7 @@ func (cs *clients) acquire(key clientKey) (*pooled, error) {
 			return nil, errStopping
 		}
 		if len(cs.open) >= cs.limit && !cs.evict() {
-			return nil, unavailable("the gateway serves its limit of %d pairs of a certificate and a keyspace: try again, or add a gateway", cs.limit)
+			return nil, unavailable("the gateway serves its limit of %d pairs of a certificate or token and a keyspace: try again, or add a gateway", cs.limit)
 		}
 		o := cs.options
 		o.Keyspace, o.NoWatch = key.keyspace, len(cs.open) >= watchingClients

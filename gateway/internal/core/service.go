@@ -21,6 +21,7 @@ type Options struct {
 	Client    client.Options    // for the stores, including the credentials
 	Memory    int64             // a third for requests, and the rest for responses; the default is DefaultMemory
 	Timeout   time.Duration     // of one call other than a watch; the default is 20 seconds
+	Secured   bool              // the ports have TLS, so every call needs a certificate or a token
 
 	// These are optional. Reached is called whenever a limit rejects or ends something of an
 	// application, with one of the names in package linkcheck. It must not block.
@@ -32,6 +33,7 @@ type Options struct {
 type Service struct {
 	clusterID func() uint64 // 0 until a scheduler has responded, which Call.open ensures
 	timeout   time.Duration
+	secured   bool
 	cluster   *cluster
 	catalog   *Catalog
 	clients   *clients
@@ -51,6 +53,7 @@ func New(o Options) *Service {
 	s := &Service{
 		clusterID: o.Scheduler.ClusterID,
 		timeout:   cmp.Or(o.Timeout, 20*time.Second),
+		secured:   o.Secured,
 		cluster:   &cluster{scheduler: o.Scheduler},
 		catalog:   NewCatalog(o.Scheduler.Catalog),
 	}
@@ -104,10 +107,6 @@ func (s *Service) Timeout() time.Duration { return s.timeout }
 
 // Catalog returns the gateway's copy of the catalog.
 func (s *Service) Catalog() *Catalog { return s.catalog }
-
-// CheckCertificate rejects a revoked certificate. Begin does so too, so it is for the routes that
-// begin no call.
-func (s *Service) CheckCertificate(who caller.Identity) error { return s.catalog.checkCertificate(who) }
 
 // EndWatches ends all present and future watches, for which a shutdown would wait in vain.
 func (s *Service) EndWatches() { s.endWatches() }

@@ -92,6 +92,9 @@ func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(
 		if err != nil {
 			return err
 		}
+		if err := c.checkExpiry(); err != nil {
+			return err
+		}
 		if err := c.response.awaitBytes(ctx, int64(len(e.Value))); err != nil {
 			return err
 		}
