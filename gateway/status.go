@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/security"
@@ -27,6 +29,8 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 		Gatherer: metrics,
 		Ready:    probe.Probe{Checks: s.readiness, Format: func(c probe.Check) string { return c.Name + ": " + c.What }},
 	}))
+	verdicts := security.GuardOrigin(probe.NewMux(probe.Options{Ready: probe.Probe{Checks: s.verdict, Format: func(c probe.Check) string { return c.Name }}}))
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if peerlink.Requested(r) {
 			s.etcd.ServePeer(w, r)
@@ -37,12 +41,16 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 		case "/livez", "/readyz", "/metrics":
 			conn, deadline := http.NewResponseController(w), time.Now().Add(statusTimeout)
 			_, _ = conn.SetReadDeadline(deadline), conn.SetWriteDeadline(deadline) // or the client has gone
-			if err := s.service.CheckCertificate(caller.Identify(security.HTTPCertificate(r))); err != nil {
+
+			switch _, err := httpapi.Identify(s.service, r); {
+			case err == nil:
+				status.ServeHTTP(w, r)
+			case errors.Is(err, core.ErrNoCredential) && r.URL.Path != "/metrics":
+				verdicts.ServeHTTP(w, r)
+			default:
 				w.Header().Set("Connection", "close") // the next connection may have a new certificate
-				caller.Refuse(w, err)
-				return
+				httpapi.Refuse(w, r, err)
 			}
-			status.ServeHTTP(w, r)
 		default:
 			api.ServeHTTP(w, r)
 		}
@@ -50,6 +58,11 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 }
 
 func (s *Server) readiness() []probe.Check { return *s.checks.Load() }
+
+// verdict is the readiness for a caller without a credential. The reasons name servers and keyspaces.
+func (s *Server) verdict() []probe.Check {
+	return []probe.Check{{Name: "ready", OK: firstFailure(s.readiness()) == nil}}
+}
 
 // setReadiness publishes the conditions of readiness over both protocols, and logs a change.
 func (s *Server) setReadiness(checks []probe.Check) {

@@ -57,7 +57,7 @@ func newEndpoint(s *Server, config Endpoint) *endpoint {
 	e.data = registerData(e, e)
 	pb.RegisterClusterServer(e, e.members)
 	pb.RegisterMaintenanceServer(e, maintenance{endpoint: e})
-	pb.RegisterAuthServer(e, noPasswords{endpoint: e})
+	pb.RegisterAuthServer(e, &auth{endpoint: e})
 	healthpb.RegisterHealthServer(e, health{endpoint: e})
 
 	e.rpc, e.web = e.newGRPCServer(), e.newJSONServer()

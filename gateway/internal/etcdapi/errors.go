@@ -63,6 +63,10 @@ func (e *endpoint) translate(ctx context.Context, err error) error {
 		return err
 	case ctx.Err() != nil:
 		return status.FromContextError(ctx.Err()).Err()
+	case errors.Is(err, core.ErrNoCredential):
+		return rpctypes.ErrGRPCUserEmpty // clients log in after these two errors
+	case errors.Is(err, core.ErrBadToken):
+		return rpctypes.ErrGRPCInvalidAuthToken
 	case client.IsOutcomeUnknown(err):
 		e.unknowns.Do(func() { e.log.Warn("an etcd write has an unknown outcome", "err", err) })
 		return errOutcomeUnknown

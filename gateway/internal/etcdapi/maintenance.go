@@ -72,18 +72,3 @@ func (m maintenance) Alarm(ctx context.Context, req *pb.AlarmRequest) (*pb.Alarm
 func (m maintenance) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	return &pb.DefragmentResponse{Header: m.endpoint.currentHeader(ctx)}, nil
 }
-
-// noPasswords is the Auth service of an etcd whose authentication is off. Clients that have a password,
-// such as clientv3 and Patroni, go on without it only after exactly this error.
-type noPasswords struct {
-	pb.UnimplementedAuthServer
-	endpoint *endpoint
-}
-
-func (noPasswords) Authenticate(context.Context, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
-	return nil, rpctypes.ErrGRPCAuthNotEnabled
-}
-
-func (n noPasswords) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
-	return &pb.AuthStatusResponse{Header: n.endpoint.currentHeader(ctx), AuthRevision: 1}, nil
-}

@@ -55,6 +55,10 @@ func (v *view) allows(id caller.Identity, right keyspace.Right) error {
 		return v.err
 	}
 
+	if err := id.CheckExpiry(v.catalog); err != nil {
+		return err
+	}
+
 	var who keyspace.Caller
 	if id != (caller.Identity{}) {
 		var err error

@@ -4,21 +4,52 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/security"
 )
 
 // Connection is what a call knows of its connection. gRPC carries it as the peer's AuthInfo.
 type Connection struct {
-	Who        caller.Identity
-	Disconnect func() // for a client that has stalled
+	Who        caller.Identity // of its certificate, if it has one; Caller identifies a call
+	Disconnect func()          // for a client that has stalled
+
+	strangerCalls atomic.Int32
+}
+
+// maxStrangerCalls limits the calls of one connection that are served without a credential.
+const maxStrangerCalls = 16
+
+// BeginStrangerCall counts a call without a credential, unless the connection has too many.
+func (c *Connection) BeginStrangerCall() (end func(), ok bool) {
+	end = func() { c.strangerCalls.Add(-1) }
+	if c.strangerCalls.Add(1) > maxStrangerCalls {
+		end()
+		return nil, false
+	}
+	return end, true
+}
+
+// Caller returns the caller of a call. Each call has its own token, because a proxy may send those
+// of many clients over one connection. etcd's clients use the metadata "token".
+func Caller(call context.Context, service *core.Service) (caller.Identity, error) {
+	certificate := ConnectionOf(call).Who
+	if !service.NeedsToken(certificate) {
+		return certificate, nil
+	}
+
+	headers := slices.Concat(metadata.ValueFromIncomingContext(call, "authorization"), metadata.ValueFromIncomingContext(call, "token"))
+	return service.Identify(call, certificate, core.Secret(headers...))
 }
 
 // AuthType implements credentials.AuthInfo.
@@ -48,8 +79,10 @@ func (i identifier) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 		i.log.Warn("a client has stalled within a message, closing its connection", "client", conn.RemoteAddr().String())
 		_ = conn.Close() // it may be closed already
 	})}
-	if secure, ok := conn.(security.Secured); ok { // the listener requires a verified certificate
-		c.Who = caller.Identify(secure.ConnectionState().VerifiedChains[0][0])
+	if secure, ok := conn.(security.Secured); ok {
+		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
+			c.Who = caller.Identify(chains[0][0])
+		}
 	}
 	return conn, c, nil
 }

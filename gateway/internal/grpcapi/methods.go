@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -38,6 +39,7 @@ type exchange struct {
 	*Server
 	rpc  grpc.ServerStream
 	from *Connection
+	who  caller.Identity
 	call *core.Call // nil until it is admitted
 }
 
@@ -47,7 +49,10 @@ func (s *Server) method(name string, serve func(context.Context, *exchange) erro
 	return grpc.StreamDesc{StreamName: name, Handler: func(_ any, rpc grpc.ServerStream) error {
 		began, code := time.Now(), "ok"
 		e := &exchange{Server: s, rpc: rpc, from: ConnectionOf(rpc.Context())}
-		err := serve(rpc.Context(), e)
+		var err error
+		if e.who, err = Caller(rpc.Context(), s.service); err == nil {
+			err = serve(rpc.Context(), e)
+		}
 		if e.call != nil {
 			e.call.End()
 		}

@@ -2,26 +2,42 @@ package grpcapi
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"google.golang.org/grpc"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
-// These interceptors keep revoked certificates from health checks and reflection. The methods of
-// flotilla.v1.KV are checked when the service admits them, and add a code to the error.
+// These interceptors keep unknown and revoked callers from health checks and reflection. The methods
+// of flotilla.v1.KV are checked when the service admits them, and add a code to the error.
 
 var kvMethods = "/" + gatewaypb.KV_ServiceDesc.ServiceName + "/"
 
-func (s *Server) checkCaller(ctx context.Context) error {
-	return caller.Status(s.service.CheckCertificate(ConnectionOf(ctx).Who))
+func (s *Server) checkCaller(ctx context.Context) (caller.Identity, error) {
+	who, err := Caller(ctx, s.service)
+	if err != nil {
+		return who, err
+	}
+	return who, s.service.CheckCertificate(who)
 }
 
-func (s *Server) guardUnary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	if err := s.checkCaller(ctx); err != nil {
-		return nil, err
+func statusOf(err error) error {
+	failure := core.Describe(err)
+	return status.Error(failure.GRPC, failure.Message)
+}
+
+// guardUnary lets a caller without a credential check the health, whose response has no reasons.
+func (s *Server) guardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	_, err := s.checkCaller(ctx)
+	isProbe := info.FullMethod == healthpb.Health_Check_FullMethodName && errors.Is(err, core.ErrNoCredential)
+	if err != nil && !isProbe {
+		return nil, statusOf(err)
 	}
 	return next(ctx, req)
 }
@@ -30,21 +46,23 @@ func (s *Server) guardStream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	if strings.HasPrefix(info.FullMethod, kvMethods) {
 		return next(srv, stream)
 	}
-	if err := s.checkCaller(stream.Context()); err != nil {
-		return err
+	who, err := s.checkCaller(stream.Context())
+	if err != nil {
+		return statusOf(err)
 	}
-	return next(srv, guardedStream{stream, s})
+	return next(srv, guardedStream{stream, s.service, who})
 }
 
 // guardedStream checks the caller before each response, because it may be older than a revocation.
 type guardedStream struct {
 	grpc.ServerStream
-	server *Server
+	service *core.Service
+	who     caller.Identity
 }
 
 func (s guardedStream) SendMsg(m any) error {
-	if err := s.server.checkCaller(s.Context()); err != nil {
-		return err
+	if err := s.service.CheckCertificate(s.who); err != nil {
+		return statusOf(err)
 	}
 	return s.ServerStream.SendMsg(m)
 }

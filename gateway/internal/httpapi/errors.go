@@ -43,6 +43,9 @@ func (x *exchange) fail(f core.Failure) {
 	if f.HTTP == http.StatusServiceUnavailable {
 		h.Set("Retry-After", "1")
 	}
+	if f.HTTP == http.StatusUnauthorized {
+		h.Set("WWW-Authenticate", `Bearer realm="flotilla"`)
+	}
 	if x.unread && x.r.ProtoMajor == 1 {
 		h.Set("Connection", "close") // or net/http would wait for the body before it responds
 		defer x.discardBody()

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
-	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // Options configure a handler. All are optional.
@@ -25,6 +23,8 @@ type Options struct {
 	KeepAlive time.Duration
 }
 
+const defaultClientTimeout = 30 * time.Second
+
 type handler struct {
 	Options
 	service *core.Service
@@ -33,7 +33,7 @@ type handler struct {
 // New returns the handler of all routes. It needs requests as they arrived: an http.ServeMux in
 // front of it would clean the keys, and security.GuardOrigin would hide foreign pages from it.
 func New(service *core.Service, opts Options) http.Handler {
-	opts.ClientTimeout = cmp.Or(opts.ClientTimeout, 30*time.Second)
+	opts.ClientTimeout = cmp.Or(opts.ClientTimeout, defaultClientTimeout)
 	opts.KeepAlive = cmp.Or(opts.KeepAlive, 25*time.Second)
 	return &handler{opts, service}
 }
@@ -65,7 +65,7 @@ var routes = []route{
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	x := &exchange{handler: h, w: w, r: r, who: caller.Identify(security.HTTPCertificate(r)), unread: r.ContentLength != 0}
+	x := &exchange{handler: h, w: w, r: r, unread: r.ContentLength != 0}
 	found, code := findRoute(r), "ok"
 	if err := x.run(found); err != nil {
 		failure := describe(err)
@@ -77,12 +77,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (x *exchange) run(found route) error {
+func (x *exchange) run(found route) (err error) {
 	defer x.end()
 	if err := CheckBrowser(x.r); err != nil {
 		return err
 	}
-	if err := x.service.CheckCertificate(x.who); err != nil {
+	if x.who, err = Identify(x.service, x.r); err != nil {
 		return err
 	}
 	if err := checkHeaders(x.r); err != nil {

@@ -1,0 +1,25 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/security"
+)
+
+// Identify returns the caller of a request, unless its certificate or token is rejected.
+func Identify(service *core.Service, r *http.Request) (caller.Identity, error) {
+	secret := core.Secret(r.Header.Get("Authorization"), r.Header.Get("Grpc-Metadata-Token")) // the latter is etcd's
+	who, err := service.Identify(r.Context(), caller.Identify(security.HTTPCertificate(r)), secret)
+	if err != nil {
+		return who, err
+	}
+	return who, service.CheckCertificate(who)
+}
+
+// Refuse responds with an error of Identify, on a route that New does not serve.
+func Refuse(w http.ResponseWriter, r *http.Request, err error) {
+	x := &exchange{handler: &handler{Options: Options{ClientTimeout: defaultClientTimeout}}, w: w, r: r}
+	x.fail(describe(err))
+}
