@@ -53,6 +53,8 @@ type Options struct {
 	config      []byte            // the result of Config.report
 	connections *core.Connections // set by Start
 
+	acceptsTokens func() bool // whether the ports admit a client without a certificate
+
 	Etcd          []EtcdEndpoint // further ports, which serve etcd's API
 	AdvertiseAddr string         // described in PortConfig
 
@@ -95,6 +97,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	o.connections = core.NewConnections(core.ConnectionOptions{Limit: connectionLimit(o), Reached: s.reached.note, Rejected: m.refused.Inc})
 	m.addConnections(o.connections.Count)
 
+	o.acceptsTokens = func() bool { return s.service.AcceptsTokens() } // the service exists before the first handshake
 	var err error
 	if s.port, err = listen(o, "server.addr", o.Addr); err != nil {
 		return nil, err
@@ -162,7 +165,7 @@ func (s *Server) connect(o *Options) error {
 	o.Client.Logger = cmp.Or(o.Client.Logger, s.log)
 	o.Client.DialOptions = append(slices.Clip(o.Client.DialOptions), grpc.WithTransportCredentials(credentials))
 	s.service = core.New(core.Options{
-		Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout,
+		Scheduler: s.scheduler, Client: o.Client, Memory: o.Memory, Timeout: o.Timeout, Secured: o.TLS.Enabled(),
 		Connections: o.connections, Reached: s.reached.note,
 	})
 

@@ -109,7 +109,7 @@ var errRawKeyspace = errcode.New(errcode.WrongDataKind,
 // open returns the target of a request. The caller must release its client.
 func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	t := target{txn: req.GetTxn(), maxKey: MaxKey}
-	key := clientKey{who: c.who, keyspace: cmp.Or(req.GetKeyspace(), c.keyspace)}
+	key := clientKey{who: c.who, keyspace: cmp.Or(req.GetKeyspace(), c.keyspace, c.who.DefaultKeyspace())}
 	if key.keyspace != "" {
 		k, err := c.service.catalog.keyspace(ctx, key.keyspace)
 		if err != nil {

@@ -68,6 +68,9 @@ func (c *call) serveGRPC(ctx context.Context, rpc grpc.ServerStream) error {
 		}
 	}
 
+	if served, err := c.identifyGRPC(ctx, rpc); served || err != nil {
+		return err
+	}
 	if err := c.admit(ctx); err != nil {
 		return err
 	}

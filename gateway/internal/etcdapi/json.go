@@ -79,7 +79,7 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 	if err := httpapi.CheckBrowser(r); err != nil {
 		return status.Errorf(codes.PermissionDenied, "flotilla: %v", err)
 	}
-	if err := e.server.o.Service.CheckCertificate(x.call.who); err != nil {
+	if served, err := x.identify(ctx); served || err != nil {
 		return err
 	}
 	if x.serveProbe(ctx) {

@@ -90,7 +90,7 @@ func notServed(name string) error {
 	advice := "this port serves etcd's keys, watches, leases, locks and elections"
 	switch {
 	case strings.HasPrefix(name, "/etcdserverpb.Auth/"):
-		advice = "callers are known by their certificates, and get permissions with flotilla access grant"
+		advice = "manage users with flotilla app, and their permissions and passwords with flotilla access"
 	case strings.HasPrefix(name, "/etcdserverpb.Cluster/"), name == pb.Maintenance_MoveLeader_FullMethodName:
 		advice = "the members are gateways, which have no leader and can simply be started and stopped"
 	case name == pb.Maintenance_Snapshot_FullMethodName:

@@ -46,7 +46,7 @@ func (e *exchange) receive(ctx context.Context, request proto.Message) error {
 	}
 
 	var err error
-	if e.call, err = e.service.Begin(ctx, e.from.Who, 0); err != nil {
+	if e.call, err = e.service.Begin(ctx, e.who, 0); err != nil {
 		return err
 	}
 	if wire.RecvCompress() != "" { // send cannot follow a compressed copy of the response
