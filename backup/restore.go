@@ -247,6 +247,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	if err := r.checkDeletions(full); err != nil {
 		return err
 	}
+	r.leaveOutTokens()
 	if err := r.addRevocations(ctx, b); err != nil {
 		return err
 	}
