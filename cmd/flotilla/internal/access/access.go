@@ -23,8 +23,8 @@ func Command(con *command.Console) *cobra.Command {
 	g := &commands{con: con}
 	c := &cobra.Command{
 		Use:   "access",
-		Short: "Manage permissions, and revoke certificates",
-		Long: `Manage the permissions of users on keyspaces, and revoke certificates.
+		Short: "Manage permissions and tokens, and revoke certificates",
+		Long: `Manage the permissions of users on keyspaces and their tokens, and revoke certificates.
 
 A user is the name that flotilla cert add has given a client or an administrator, or else the
 certificate's common name. These commands need an administrator. See
@@ -33,7 +33,7 @@ docs/run/security.md#give-a-program-access.`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	g.Add(c)
-	c.AddCommand(g.grant(), g.revoke(), g.show(), g.enable(), g.disable())
+	c.AddCommand(g.grant(), g.revoke(), g.show(), g.enable(), g.disable(), g.token())
 	return c
 }
 

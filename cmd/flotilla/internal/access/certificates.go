@@ -34,7 +34,7 @@ func certificateIn(file string) (*x509.Certificate, error) {
 func knownCertificates(a *accessadmin.Access) []accessadmin.Certificate {
 	all := slices.Clone(a.Certificates)
 	for _, seen := range a.Seen {
-		if !slices.ContainsFunc(a.Certificates, func(c accessadmin.Certificate) bool { return c.Serial == seen.Serial }) {
+		if !seen.Token && !slices.ContainsFunc(a.Certificates, func(c accessadmin.Certificate) bool { return c.Serial == seen.Serial }) {
 			revoked := slices.Contains(a.Revoked, seen.Serial)
 			all = append(all, accessadmin.Certificate{User: seen.User, Serial: seen.Serial, LastSeen: seen.Time, Revoked: revoked})
 		}
@@ -56,6 +56,10 @@ func (g *commands) revokeCertificate(req accessadmin.Request, holder string) err
 		// The scheduler has validated the number, which may be in a notation of openssl.
 		digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(req.Serials[0])))
 		i := slices.IndexFunc(known, func(c accessadmin.Certificate) bool { return c.Serial == strings.TrimLeft(digits, "0") })
+		if slices.ContainsFunc(a.Tokens, func(t accessadmin.Token) bool { return t.Serial == digits }) {
+			g.con.Notef("this serial number is a token's; flotilla access token revoke deletes it for good")
+			return nil
+		}
 		if i < 0 {
 			g.con.Notef("no recent client of the schedulers has this serial number; if it is mistyped, the certificate that you mean still works")
 			return nil
@@ -97,6 +101,9 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 		return err
 	}
 
+	if a.TokensEnabled {
+		g.con.Notef("all tokens of %s are revoked too", name)
+	}
 	switch {
 	case except != "":
 	case slices.ContainsFunc(a.Grants, func(grant accessadmin.Grant) bool { return grant.User == user }):

@@ -52,13 +52,19 @@ func (g *commands) disable() *cobra.Command {
 		Short: "Turn permissions off",
 		Long: `Turn permissions off, so that every user may read and write all keys.
 
-The grants are kept, and revoked certificates stay revoked.`,
+The grants are kept, and revoked certificates stay revoked. Tokens stop working until permissions
+are on again.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if !yes && !g.con.Confirm("Let every user read and write all keys?") {
 				return command.NotMet("nothing was changed")
 			}
-			return g.run((*accessadmin.Client).Disable, g.printState)
+			return g.run((*accessadmin.Client).Disable, func(a *accessadmin.Access) {
+				g.printState(a)
+				if a.TokensEnabled {
+					g.con.Notef("the gateways reject all tokens until you run flotilla access enable")
+				}
+			})
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation")

@@ -94,7 +94,8 @@ The permission backup allows flotilla backup create, follow and release. Its use
 and grants, also those of later keyspaces, but cannot write or restore.
 
 With --certificate or --serial and no arguments, undo the revocation of a certificate. With --user,
-undo that of a user: all certificates that it has ever had work again, until they expire.`,
+undo that of a user: all certificates that it has ever had work again, until they expire.
+Its tokens do not.`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -149,9 +150,10 @@ func (g *commands) revoke() *cobra.Command {
 		Long: `Take a user's permission on a keyspace or on the keys outside all keyspaces, or its permission hold
 or backup.
 
-With --user, revoke all certificates of a person or an application, and their later renewals. The
-grants stay, and apply to a folder that flotilla cert add creates afterwards. This needs feature
-level 7. The command exits with 4 if a store or a scheduler has not confirmed the revocation.
+With --user, revoke all tokens and certificates of a person or an application, and their later
+renewals. The grants stay, and apply to a folder that flotilla cert add creates afterwards. This
+needs feature level 7. The command exits with 4 if a store or a scheduler has not confirmed the
+revocation.
 
 With --certificate or --serial, revoke only one certificate. flotilla access show lists the recent
 ones. Every port rejects a revoked certificate, even while permissions are off.`,

@@ -15,13 +15,14 @@ import (
 func (g *commands) show() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
-		Short: "Show the grants, and the recent and revoked certificates",
+		Short: "Show the grants, the tokens, and the recent and revoked certificates",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return g.run((*accessadmin.Client).Show, func(a *accessadmin.Access) {
 				g.printState(a)
 				g.printTable(grantRows(a), "user", "right", "on")
 				g.printTable(certificateRows(a), "user", "serial number", "last seen", "expires", "remark")
+				g.printTokens(a)
 				g.printTable(revokedUserRows(a), "revoked user", "since", "except")
 			})
 		},

@@ -135,6 +135,9 @@ func isRevoked(access *accessadmin.Access, user string) bool {
 	if slices.ContainsFunc(access.Certificates, func(c accessadmin.Certificate) bool { return c.User == user && !c.Revoked }) {
 		return false // flotilla cert add has replaced its key
 	}
+	if slices.ContainsFunc(access.Tokens, func(t accessadmin.Token) bool { return t.User == user }) {
+		return false // the token is later than the revocation, which would have deleted it
+	}
 	return slices.ContainsFunc(access.RevokedUsers, func(r accessadmin.RevokedUser) bool {
 		return r.User == user && r.ExceptSerial == ""
 	})

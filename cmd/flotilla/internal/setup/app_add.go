@@ -25,6 +25,7 @@ type appAdd struct {
 	existing command.KeyspaceName
 	readOnly bool
 	etcd     bool
+	token    bool
 	port     uint16
 
 	dir    cluster // the zero value for a cluster without TLS, whose applications need no folder
@@ -37,6 +38,9 @@ type appJSON struct {
 	ClientDir string `json:"client_dir,omitempty"`
 
 	EtcdEndpoints []string `json:"etcd_endpoints,omitempty"`
+
+	Token       string `json:"token,omitempty"` // the secret
+	TokenSerial string `json:"token_serial,omitempty"`
 }
 
 func appAddCommand(con *command.Console) *cobra.Command {
@@ -55,10 +59,15 @@ With --keyspace it creates no keyspace, and gives the user an existing one. A us
 keyspace already gets a further folder, and no further permission.
 
 With --etcd, the keyspace is for etcd's clients. It gets a port, which all gateways open without
-a restart. See docs/run/applications.md.`,
+a restart.
+
+With --token, the command also prints a token, for a program that cannot present a certificate. It
+works at the gateways, as a bearer token or as etcd's password, and selects the keyspace. Run
+flotilla access token enable once before. See docs/run/applications.md.`,
 		Example: `  flotilla app add shop --client-dir prod/admin
   flotilla app add reports --keyspace shop --read-only
-  flotilla app add kube --etcd`,
+  flotilla app add kube --etcd
+  flotilla app add patroni --etcd --token`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return a.run(args[0]) },
 	}
@@ -66,6 +75,7 @@ a restart. See docs/run/applications.md.`,
 	c.Flags().Var(&a.existing, "keyspace", "`name` of an existing keyspace to use")
 	c.Flags().BoolVar(&a.readOnly, "read-only", false, "with --keyspace: permit only reading")
 	c.Flags().BoolVar(&a.etcd, "etcd", false, "add an application that uses etcd's API")
+	c.Flags().BoolVar(&a.token, "token", false, "also create a token, which needs no client certificate")
 	c.Flags().Uint16Var(&a.port, "etcd-port", 0, "`port` of etcd's API, instead of the next one from 8380")
 	return c
 }
@@ -73,6 +83,10 @@ a restart. See docs/run/applications.md.`,
 func (a *appAdd) run(name string) error {
 	if err := a.parse(name); err != nil {
 		return err
+	}
+
+	if a.token && !a.usesTLS() {
+		return notMet("tokens need a cluster with TLS: omit --token, since this cluster asks no client for a credential")
 	}
 
 	// The folder comes first, because it is the only step that can be undone at once.
@@ -109,6 +123,10 @@ func (a *appAdd) writeFolder(name string) (err error) {
 	if a.dir, err = a.readCluster(); err != nil {
 		return err
 	}
+	if a.dir.has(name) && a.token {
+		return notMet("%s exists, and is not overwritten: choose another name, or give that application a token with "+
+			"flotilla access token add %s --keyspace %s", a.dir.path(name), name, a.result.Keyspace)
+	}
 	if a.dir.has(name) {
 		return notMet("%s exists, and is not overwritten: choose another name", a.dir.path(name))
 	}
@@ -126,6 +144,9 @@ func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
 		return err
 	}
 	if err := a.checkKeyspace(list); err != nil {
+		return err
+	}
+	if err := a.checkTokens(ctx, accessadmin.New(api)); err != nil {
 		return err
 	}
 	if err := a.preparePort(ctx, api); err != nil {
@@ -147,6 +168,9 @@ func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
 		return err
 	}
 	if err := a.grant(ctx, accessadmin.New(api)); err != nil {
+		return err
+	}
+	if err := a.addToken(ctx, accessadmin.New(api)); err != nil {
 		return err
 	}
 
@@ -277,6 +301,8 @@ func (a *appAdd) print() {
 	r := a.result
 	a.con.Printf("User %s may %s keyspace %s", r.User, may(r.Right), r.Keyspace)
 	switch {
+	case a.token:
+		a.printToken()
 	case a.etcd:
 		a.con.Printf(" through etcd's API.\n")
 		a.printEtcd()

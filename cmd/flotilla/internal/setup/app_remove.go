@@ -35,8 +35,9 @@ func appRemoveCommand(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Revoke an application, and close its port",
-		Long: `Revoke all certificates of an application, take its permissions away, and delete its folder beside
-the administrator's. The gateways close its port of etcd's API, unless another application uses it.
+		Long: `Revoke all certificates and tokens of an application, take its permissions away, and delete its
+folder beside the administrator's. The gateways close its port of etcd's API, unless another
+application uses it.
 
 The data is kept. With --drop-keyspace it is deleted after 24 hours, as by flotilla keyspace drop.
 The command then fails, and changes nothing, if another application uses the keyspace.
@@ -94,7 +95,8 @@ func (a *appRemove) plan(ctx context.Context, api *admin.Client) error {
 
 	// The grant goes with a deleted keyspace, but the folder and its copies stay valid.
 	granted := slices.ContainsFunc(access.Grants, func(g accessadmin.Grant) bool { return g.User == name })
-	if !granted && a.folderOf(name) == "" {
+	hasToken := slices.ContainsFunc(access.Tokens, func(t accessadmin.Token) bool { return t.User == name })
+	if !granted && !hasToken && a.folderOf(name) == "" {
 		return noSuchApp(name)
 	}
 
