@@ -19,31 +19,43 @@ import (
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
-// startEtcd starts a gateway for the keyspace k8s, and returns a function that connects a user to it.
-// The gateway's configuration lists no common names, like that of flotilla init.
-func (c *securedCluster) startEtcd(t *testing.T, certificate string) func(user string) *etcdUser {
+// startEtcdGateway starts a gateway for one keyspace. Its configuration lists no common names, like
+// that of flotilla init.
+func (c *securedCluster) startEtcdGateway(t *testing.T, certificate, keyspace string) *gateway.Server {
 	files := authority.Files(filepath.Join(string(c.Certs), certificate))
 	g, err := gateway.Start(c.ctx, gateway.Options{
 		Addr: "127.0.0.1:0", Schedulers: c.Endpoints(), TLS: &files,
-		Etcd: []gateway.EtcdEndpoint{{Keyspace: "k8s", Addr: "127.0.0.1:0"}},
+		Etcd: []gateway.EtcdEndpoint{{Keyspace: keyspace, Addr: "127.0.0.1:0"}},
 	})
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
+	c.awaitOpen(t, g.Addr())
+	return g
+}
 
-	addr := g.EtcdAddr("k8s")
+// startEtcd starts a gateway for the keyspace k8s, and returns a function that connects a user to it.
+func (c *securedCluster) startEtcd(t *testing.T, certificate string) func(user string) *etcdUser {
+	addr := c.startEtcdGateway(t, certificate, "k8s").EtcdAddr("k8s")
 	return func(user string) *etcdUser {
-		return newEtcdUser(t, c.As(user).Dial(addr), c.As(user).HTTP(), "https://"+addr)
+		who := c.holder(t, user)
+		return newEtcdUser(t, who.Dial(addr), who.HTTP(), "https://"+addr)
 	}
 }
 
-func TestEtcdRights(t *testing.T) {
-	t.Parallel()
+func TestEtcdRights(t *testing.T) { withEachCredential(t, testEtcdRights) }
+
+func testEtcdRights(t *testing.T, c *securedCluster) {
 	denied := rpctypes.ErrGRPCPermissionDenied
 	right := func(user, right string) accessadmin.Request {
 		return accessadmin.Request{Grants: []accessadmin.Grant{{User: user, Right: right, Keyspace: "k8s"}}}
 	}
 
-	c := startSecuredCluster(t)
+	// An open stream is denied. A new call with a revoked token gets the error after which clients log in.
+	revoked, unlisted := denied, codes.FailedPrecondition
+	if c.hasTokens() {
+		revoked, unlisted = rpctypes.ErrGRPCInvalidAuthToken, codes.PermissionDenied
+	}
+
 	createEtcdKeyspace(t, c.As("admin"), "k8s")
 	as := c.startEtcd(t, "gateway")
 	admin, shop, auditor := as("admin"), as("shop"), as("auditor")
@@ -83,7 +95,7 @@ func TestEtcdRights(t *testing.T) {
 
 	// A gateway that the cluster does not list serves nobody.
 	c.issue("unlisted", "unlisted")
-	expectStatus(t, c.startEtcd(t, "unlisted")("shop").put("a", 1), codes.FailedPrecondition, "cert-gateway-cn")
+	expectStatus(t, c.startEtcd(t, "unlisted")("shop").put("a", 1), unlisted, "cert-gateway-cn")
 
 	// The loss of a grant or a certificate ends what is open, and does not disturb other users.
 	adminWatch, shopWatch, auditorWatch := admin.watch("a"), shop.watch("a"), auditor.watch("a")
@@ -95,7 +107,7 @@ func TestEtcdRights(t *testing.T) {
 	lock := shop.waitForLock("lock")
 
 	c.change(t, c.access.Revoke, right("shop", "read"))
-	c.change(t, c.access.Revoke, c.BySerial("auditor"))
+	c.revoke(t, "auditor")
 	assert.ErrorIs(t, <-lock, denied)
 	assert.ErrorIs(t, errorOnly(renewals.Recv()), denied)
 	assert.ErrorIs(t, errorOnly(shopWatch.Recv()), denied)
@@ -107,7 +119,7 @@ func TestEtcdRights(t *testing.T) {
 	require.NoError(t, admin.put("a", 1))
 	assert.NoError(t, errorOnly(adminWatch.Recv()))
 	assert.ErrorIs(t, shop.getFromMemory("a"), denied)
-	assert.ErrorIs(t, auditor.getFromMemory("a"), denied)
+	assert.ErrorIs(t, auditor.getFromMemory("a"), revoked)
 	admin.awaitCount("lock", 1)
 
 	// The gateway names an administrator to the stores, which is not the user admin.

@@ -25,16 +25,24 @@ func byUser(name string) accessadmin.Request {
 }
 
 func (c *securedCluster) noPortServesARevokedCertificate(t *testing.T) {
-	c.issue("monitor", "client", "monitor")
-	c.noPortServes(t, c.As("monitor"), c.BySerial("monitor"))
+	c.addClient(t, "monitor", "monitor")
+	c.noPortServes(t, c.holder(t, "monitor"), func() { c.revoke(t, "monitor") })
 }
 
 func (c *securedCluster) noPortServesARevokedUser(t *testing.T) {
 	c.issue("laptop", "admin", "alice")
-	c.noPortServes(t, c.As("laptop"), byUser("alice"))
+	if c.hasTokens() {
+		c.addClient(t, "laptop", "alice")
+	}
+	c.noPortServes(t, c.holder(t, "laptop"), func() { c.change(t, c.access.Revoke, byUser("alice")) })
 }
 
 func (c *securedCluster) onlyTheNextHolderOfANameIsServed(t *testing.T) {
+	if c.hasTokens() {
+		c.onlyTheNextTokenOfANameIsServed(t)
+		return
+	}
+
 	const why = `is revoked, with the others of user "bob"`
 	renewAndExpect := func(want string) {
 		require.NoError(t, c.Certs.Renew([]string{"bob"}, rig.CertificateLife))
@@ -52,6 +60,20 @@ func (c *securedCluster) onlyTheNextHolderOfANameIsServed(t *testing.T) {
 	renewAndExpect("")
 	_, _, err := accessadmin.New(c.As("former").Admin()).Show(c.ctx)
 	require.ErrorContains(t, err, why)
+}
+
+func (c *securedCluster) onlyTheNextTokenOfANameIsServed(t *testing.T) {
+	c.change(t, c.access.Grant, accessadmin.Request{Grants: []accessadmin.Grant{{User: "bob", Right: "write", Keyspace: "orders"}}})
+	c.addClient(t, "former", "bob")
+	former := c.user(t, c.gateway, "former", "orders")
+	denied := former.openWatches()
+	c.change(t, c.access.Revoke, byUser("bob"))
+	denied("is revoked")
+
+	c.addClient(t, "bob", "bob")
+	c.user(t, c.gateway, "bob", "orders").expect("", "")
+	c.change(t, c.access.Grant, byUser("bob")) // admits only certificates again
+	former.expect("is revoked", "is revoked")
 }
 
 func (c *securedCluster) expiringCertificatesAreFindings(t *testing.T) {
@@ -75,11 +97,17 @@ func (c *securedCluster) expiringCertificatesAreFindings(t *testing.T) {
 }
 
 // The routes in this test reach no keys, so each server must reject the certificate by itself.
-func (c *securedCluster) noPortServes(t *testing.T, user rig.User, revocation accessadmin.Request) {
+func (c *securedCluster) noPortServes(t *testing.T, user connector, revoke func()) {
 	const why = "is revoked"
+	rpcPorts := []string{c.gateway, c.Addr(rig.StorePort, 0), c.Addr(rig.SchedulerPort, 0)}
+	webPorts := []string{c.gateway, c.Addr(rig.StoreStatusPort, 0), c.Addr(rig.SchedulerPort, 0), c.Addr(rig.SchedulerStatusPort, 0)}
+	rejected := http.StatusForbidden
+	if c.hasTokens() { // the other servers never accept one
+		rpcPorts, webPorts, rejected = rpcPorts[:1], webPorts[:1], http.StatusUnauthorized
+	}
 
 	calls := map[string]func() error{}
-	for _, addr := range []string{c.gateway, c.Addr(rig.StorePort, 0), c.Addr(rig.SchedulerPort, 0)} {
+	for _, addr := range rpcPorts {
 		conn := user.Dial(addr)
 		health := healthpb.NewHealthClient(conn)
 		calls["health check at "+addr] = func() error { return errorOnly(health.Check(c.ctx, new(healthpb.HealthCheckRequest))) }
@@ -108,16 +136,16 @@ func (c *securedCluster) noPortServes(t *testing.T, user rig.User, revocation ac
 		defer resp.Body.Close()
 		body, err := io.ReadAll(resp.Body)
 		require.NoError(t, err)
-		require.Equal(t, http.StatusForbidden, resp.StatusCode, url)
+		require.Equal(t, rejected, resp.StatusCode, url)
 		require.Contains(t, string(body), why, url)
 	}
-	c.change(t, c.access.Revoke, revocation)
+	revoke()
 	wait.Passes(t, func(t *assert.CollectT) { expectRejection(t, "https://"+c.gateway+"/v1/scan?keyspace=missing") })
 
 	for name, call := range calls {
 		assert.ErrorContains(t, call(), why, name)
 	}
-	for _, addr := range []string{c.gateway, c.Addr(rig.StoreStatusPort, 0), c.Addr(rig.SchedulerPort, 0), c.Addr(rig.SchedulerStatusPort, 0)} {
+	for _, addr := range webPorts {
 		for _, path := range []string{"/", "/metrics", "/livez", "/readyz", "/debug/pprof/", "/v1/openapi.yaml", "/pd/api/v1/version"} {
 			expectRejection(t, "https://"+addr+path)
 		}

@@ -31,6 +31,8 @@ type securedCluster struct {
 	access       *accessadmin.Client
 	keyspaces    *keyspaceadmin.Client
 	storeMetrics *prometheus.Registry
+
+	tokens map[string]*accessadmin.NewToken // by name, like the certificates; nil while tokens are off
 }
 
 func startSecuredCluster(t *testing.T) *securedCluster {
@@ -71,6 +73,7 @@ func (c *securedCluster) startGateway(t *testing.T, name string, adjust ...func(
 	g, err := gateway.Start(c.ctx, o)
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
+	c.awaitOpen(t, g.Addr())
 	return g.Addr()
 }
 

@@ -18,15 +18,20 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
 
-func TestRightsThroughAGateway(t *testing.T) {
-	t.Parallel()
-	c := startSecuredCluster(t)
+func TestRightsThroughAGateway(t *testing.T) { withEachCredential(t, testRights) }
+
+// putKeys writes the key that certifiedUser needs.
+func (c *securedCluster) putKeys(t *testing.T) {
 	admin := c.user(t, c.gateway, "admin", "")
 	for _, in := range []string{"orders", "posts"} {
 		for _, txn := range []bool{false, true} {
 			require.NoError(t, errorOnly(admin.kv.Put(c.ctx, &gatewaypb.PutRequest{Keyspace: in, Txn: txn, Key: []byte("k")})))
 		}
 	}
+}
+
+func testRights(t *testing.T, c *securedCluster) {
+	c.putKeys(t)
 	t.Run("users", c.concurrentUsersKeepTheirOwnRights)
 	t.Run("recent users", c.theSchedulerKnowsTheUsersOfAGateway)
 	t.Run("unlisted gateway", c.anUnlistedGatewayIsToldWhatToConfigure)
@@ -42,7 +47,7 @@ func TestRightsThroughAGateway(t *testing.T) {
 
 func (c *securedCluster) concurrentUsersKeepTheirOwnRights(t *testing.T) {
 	c.issue("stranger", "stranger")
-	c.issue("namesake", "client", "admin")
+	c.addClient(t, "namesake", "admin")
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, want := range []struct{ name, keyspace, reading, writing string }{
@@ -66,9 +71,9 @@ func (c *securedCluster) theSchedulerKnowsTheUsersOfAGateway(t *testing.T) {
 	_, err := c.As("client").Scheduler().IsBootstrapped(caller.WithRecent(c.ctx, []caller.Identity{invented}))
 	require.NoError(t, err)
 
-	c.issue("visitor", "client", "visitor")
+	c.addClient(t, "visitor", "visitor")
 	c.user(t, c.gateway, "visitor", "orders").expect("may not read", "may not")
-	visitor, admin := c.BySerial("visitor").Serials[0], c.BySerial("admin").Serials[0]
+	visitor, admin := c.bySerial("visitor").Serials[0], c.BySerial("admin").Serials[0]
 
 	wait.Passes(t, func(t *assert.CollectT) {
 		a, text, err := c.access.Show(c.ctx)
@@ -83,7 +88,10 @@ func (c *securedCluster) theSchedulerKnowsTheUsersOfAGateway(t *testing.T) {
 // Retries would end with the code unavailable.
 func (c *securedCluster) anUnlistedGatewayIsToldWhatToConfigure(t *testing.T) {
 	c.issue("unlisted", "unlisted")
-	c.user(t, c.startGateway(t, "unlisted"), "admin", "orders").expect("cert-gateway-cn", "cert-gateway-cn")
+	addr := c.startGateway(t, "unlisted")
+	for _, name := range []string{"admin", "shop"} {
+		c.user(t, addr, name, "orders").expect("cert-gateway-cn", "cert-gateway-cn")
+	}
 }
 
 func (c *securedCluster) aRevokedRightEndsWatches(t *testing.T) {
@@ -95,13 +103,16 @@ func (c *securedCluster) aRevokedRightEndsWatches(t *testing.T) {
 }
 
 func (c *securedCluster) aRevokedCallerLearnsNothing(t *testing.T) {
-	c.issue("lost", "client", "shop")
-	u, lost := c.user(t, c.gateway, "lost", "orders"), c.BySerial("lost")
+	c.addClient(t, "lost", "shop")
+	u, lost := c.user(t, c.gateway, "lost", "orders"), c.bySerial("lost")
 	u.expect("", "")
 	denied, why := u.openWatches(), lost.Serials[0]+" is revoked"
 	c.change(t, c.access.Revoke, lost)
-	u.expect(why, why)
 	denied(why)
+	if c.hasTokens() {
+		why = "is revoked" // a request with a bad token learns nothing about it
+	}
+	u.expect(why, why)
 	c.user(t, c.gateway, "shop", "orders").expect("", "")
 
 	awaitLookUp := func(want string) { // it reaches no store
@@ -119,13 +130,13 @@ func (c *securedCluster) aRevokedCallerLearnsNothing(t *testing.T) {
 func (c *securedCluster) aRevokedGatewayServesNobody(t *testing.T) {
 	c.issue("retired", "gateway")
 	addr, retired := c.startGateway(t, "retired"), c.BySerial("retired")
-	u := c.user(t, addr, "admin", "orders")
+	u := c.user(t, addr, "shop", "orders")
 	u.expect("", "")
 	denied, why := u.openWatches(), retired.Serials[0]+" is revoked"
 	c.change(t, c.access.Revoke, retired)
 	u.expect(why, why)
 	denied(why)
-	assert.ErrorContains(t, errorOnly(c.user(t, addr, "shop", "orders").watch(c.ctx, true)), why, "a new caller")
+	assert.ErrorContains(t, errorOnly(c.user(t, addr, "admin", "orders").watch(c.ctx, true)), why, "a new caller")
 	c.user(t, c.gateway, "admin", "orders").expect("", "")
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
@@ -30,18 +29,22 @@ type certifiedUser struct {
 	web      *http.Client
 	kv       gatewaypb.KVClient
 	keyspace string
+	denial   string // matches the beginning of an error
 }
 
 func (c *securedCluster) user(t *testing.T, gateway, name, keyspace string) *certifiedUser {
-	files := c.Certs.Config(name)
-	web, err := files.HTTPClient(nil)
-	require.NoError(t, err)
-	t.Cleanup(web.CloseIdleConnections)
-	creds, err := files.Credentials(nil)
-	require.NoError(t, err)
+	return c.userWith(t, gateway, c.holder(t, name), keyspace)
+}
+
+func (c *securedCluster) userWith(t *testing.T, gateway string, who connector, keyspace string) *certifiedUser {
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(c.ctx, adminClaim...), wait.Deadline)
 	t.Cleanup(cancel)
-	return &certifiedUser{t, ctx, "https://" + gateway, web, gatewaypb.NewKVClient(dialGateway(t, gateway, grpc.WithTransportCredentials(creds))), keyspace}
+
+	denial := `^(403 .*"permission_denied"|rpc error: code = PermissionDenied)`
+	if b, is := who.(bearer); is && len(b.tls.Certificates) == 0 {
+		denial = `^(40[13] .*"permission_denied"|rpc error: code = (PermissionDenied|Unauthenticated))`
+	}
+	return &certifiedUser{t, ctx, "https://" + gateway, who.HTTP(), gatewaypb.NewKVClient(who.Dial(gateway)), keyspace, denial}
 }
 
 // request returns the body of a successful response.
@@ -139,7 +142,7 @@ func (u *certifiedUser) expect(reading, writing string) {
 				if err := call(); why == "" {
 					assert.NoError(u.t, err, "%s, txn %t", name, txn)
 				} else {
-					assert.Regexp(u.t, `^(403 .*"permission_denied"|rpc error: code = PermissionDenied).*`+why, err, "%s, txn %t", name, txn)
+					assert.Regexp(u.t, u.denial+".*"+why, err, "%s, txn %t", name, txn)
 				}
 			})
 		}
