@@ -3,6 +3,7 @@ package gateway
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -139,11 +140,25 @@ func (c etcdCase) members(t *testing.T) {
 	})
 	first.expectJSON(list, "{}", 200, second.url)
 
-	_, err = aliased.MemberList(first.ctx, new(etcdpb.MemberListRequest))
-	expectStatus(t, err, codes.FailedPrecondition, "etcd.advertise-client-urls")
+	// A balancer may send the call for the status to one gateway, and that for the members to another.
+	other, err := second.Status(first.ctx, new(etcdpb.StatusRequest))
+	require.NoError(t, err)
+	both, err := aliased.MemberList(first.ctx, new(etcdpb.MemberListRequest))
+	require.NoError(t, err)
+	var ids []uint64
+	for _, m := range both.Members {
+		ids = append(ids, m.ID)
+		assert.Equal(t, []string{"http://balancer.test:1"}, m.ClientURLs)
+		assert.Equal(t, []string{"http://" + m.Name}, m.PeerURLs)
+	}
+	assert.ElementsMatch(t, []uint64{alone.Header.MemberId, other.Leader}, ids)
+
+	first.expectJSON(list, "{}", 200, `"clientURLs":["https://proxy.test:443"]`,
+		"X-Forwarded-Host", "proxy.test", "X-Forwarded-Port", "443", "X-Forwarded-Proto", "https")
 
 	_, third := c.start(t, func(o *gateway.Options) { o.Etcd[0].ClientURLs = []string{"http://balancer.test:1"} })
 	third.expectJSON(list, "{}", 200, `"clientURLs":["http://balancer.test:1"]}]`)
+	third.expectJSON(list, "{}", 200, fmt.Sprintf(`"ID":"%d"`, other.Leader))
 }
 
 func (c etcdCase) json(t *testing.T) {

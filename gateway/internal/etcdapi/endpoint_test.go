@@ -154,7 +154,7 @@ func TestOnlyWritesWithoutEffectAreUnavailable(t *testing.T) {
 func TestMembersOutlastAChangeOfSchedulers(t *testing.T) {
 	m, now := offlineEndpoint(t, keyspace.Keyspace{}).members, time.Now()
 	urls := func() (all []string) {
-		list, err := m.listFor("a.test:1")
+		list, err := m.listFor(dialed{host: "a.test", port: "1"})
 		require.NoError(t, err)
 		for _, member := range list {
 			all = append(all, member.ClientURLs...)
@@ -162,7 +162,7 @@ func TestMembersOutlastAChangeOfSchedulers(t *testing.T) {
 		return all
 	}
 
-	_, err := m.listFor("a.test:1")
+	_, err := m.listFor(dialed{host: "a.test", port: "1"})
 	assert.Equal(t, errStarting, err, "the gateway does not know yet whether it is alone")
 
 	m.learn([]admin.Gateway{

@@ -29,6 +29,7 @@ var jsonFormat = &runtime.JSONPb{
 func newJSONRoutes() *runtime.ServeMux {
 	mux := runtime.NewServeMux(
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, jsonFormat),
+		runtime.WithIncomingHeaderMatcher(matchHeader),
 		runtime.WithDisablePathLengthFallback(),
 		runtime.WithErrorHandler(func(
 			_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, err error,

@@ -1,19 +1,15 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
-	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -24,9 +20,10 @@ const memberLife = 5 * time.Minute
 
 // members is etcd's Cluster service. The members are the gateways that serve the keyspace.
 //
-// Clients such as Patroni replace their endpoints with the list. A short list would cost them their
-// failover, and unreachable addresses their connection, while after an error they keep what they have.
-// So the list is only given to a client that is known to reach the gateways at those addresses.
+// Every list has all gateways that the client may reach, because it may look there for the leader that
+// another gateway has named. Their URLs depend on what the client has dialed, since clients such as
+// Vault and Patroni replace their endpoints with the list: a short list would cost them their failover,
+// and a list of unreachable addresses their connection.
 type members struct {
 	pb.UnimplementedClusterServer
 	endpoint *endpoint
@@ -46,27 +43,30 @@ func (m *members) learn(gateways []admin.Gateway, now time.Time) {
 		m.heard = make(map[string]time.Time)
 	}
 
-	own := m.endpoint.Advertised
 	for _, g := range gateways {
-		// An address on the loopback interface is of no use to the clients of other addresses.
 		addr := g.Etcd[m.endpoint.Keyspace]
 		at := now.Add(-time.Duration(g.AgeSeconds * float64(time.Second)))
-		if addr != "" && isLoopback(addr) == isLoopback(own) && at.After(m.heard[addr]) {
+		if addr != "" && at.After(m.heard[addr]) {
 			m.heard[addr] = at
 		}
 	}
 
-	m.heard[own] = now
+	m.heard[m.endpoint.Advertised] = now
 	maps.DeleteFunc(m.heard, func(_ string, at time.Time) bool { return now.Sub(at) > memberLife })
+}
+
+// addrs returns the sorted addresses of the gateways, or nothing if the scheduler has not listed them.
+func (m *members) addrs() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Sorted(maps.Keys(m.heard))
 }
 
 func (m *members) MemberList(ctx context.Context, _ *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	e := m.endpoint
-	if len(e.ClientURLs) == 0 {
-		e.server.schedulerPoller.gateways.refresh(ctx)
-	}
+	e.server.schedulerPoller.gateways.refresh(ctx)
 
-	list, err := m.listFor(dialedAddr(ctx))
+	list, err := m.listFor(dialedBy(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -74,58 +74,47 @@ func (m *members) MemberList(ctx context.Context, _ *pb.MemberListRequest) (*pb.
 }
 
 // listFor returns the members for a client that has dialed an address.
-func (m *members) listFor(dialed string) (list []*pb.Member, _ error) {
-	e := m.endpoint
-	member := func(addr string, urls ...string) *pb.Member {
-		return &pb.Member{ID: hashID(addr), Name: addr, ClientURLs: urls}
-	}
-	scheme := "http://"
-	if e.server.o.TLS.Enabled() {
-		scheme = "https://"
+func (m *members) listFor(d dialed) (list []*pb.Member, _ error) {
+	e, addrs := m.endpoint, m.addrs()
+	if len(addrs) == 0 {
+		if len(e.ClientURLs) == 0 {
+			return nil, errStarting
+		}
+		addrs = []string{e.Advertised}
 	}
 
-	m.mu.Lock()
-	addrs := slices.Sorted(maps.Keys(m.heard))
-	m.mu.Unlock()
-
-	_, _, portErr := net.SplitHostPort(dialed)
-	switch {
-	case len(e.ClientURLs) > 0:
-		return []*pb.Member{member(e.Advertised, e.ClientURLs...)}, nil
-	case len(addrs) == 0:
-		return nil, errStarting
-	case len(addrs) == 1 && portErr == nil:
-		return []*pb.Member{member(e.Advertised, scheme+dialed)}, nil
-	case !slices.ContainsFunc(addrs, func(addr string) bool { return namesAddr(dialed, addr) }):
-		return nil, status.Errorf(codes.FailedPrecondition, "flotilla: this client has dialed %.100q, "+
-			"and may not reach the gateways at %s: dial one of those, or set the gateways' etcd.advertise-client-urls",
-			dialed, strings.Join(addrs, ", "))
+	// An address on the loopback interface is of no use to the clients of other addresses.
+	alike := slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool {
+		return isLoopback(addr) != isLoopback(e.Advertised)
+	})
+	direct := !d.proxied && slices.ContainsFunc(alike, d.names)
+	if len(e.ClientURLs) == 0 && (direct || d.port == "") {
+		addrs = alike
 	}
 
 	for _, addr := range addrs {
-		list = append(list, member(addr, scheme+addr))
+		own := m.scheme() + "://" + addr
+		member := &pb.Member{ID: hashID(addr), Name: addr, PeerURLs: []string{own}, ClientURLs: []string{own}}
+		switch {
+		case len(e.ClientURLs) > 0:
+			member.ClientURLs = e.ClientURLs
+		case d.port == "":
+			// The name may be one that only a proxy knows, such as an upstream of nginx. A guessed
+			// port could lead to another keyspace.
+		case direct && len(addrs) > 1:
+		case addr != e.Advertised && d.mayBeAliasOf(e.Advertised) && isLoopback(addr) == isLoopback(d.addr()):
+			// If the name leads only to this gateway, the client needs the others for its failover.
+		default:
+			member.ClientURLs = []string{cmp.Or(d.scheme, m.scheme()) + "://" + d.addr()}
+		}
+		list = append(list, member)
 	}
 	return list, nil
 }
 
-// dialedAddr returns the authority of a gRPC call, or the host of an HTTP request.
-func dialedAddr(ctx context.Context) string {
-	for _, key := range []string{":authority", "x-forwarded-host"} {
-		if values := metadata.ValueFromIncomingContext(ctx, key); len(values) > 0 {
-			return values[0]
-		}
+func (m *members) scheme() string {
+	if m.endpoint.server.o.TLS.Enabled() {
+		return "https"
 	}
-	return ""
-}
-
-// namesAddr reports whether an authority stands for addr. Some clients leave out the port.
-func namesAddr(authority, addr string) bool {
-	host, port, _ := net.SplitHostPort(addr)
-	return strings.EqualFold(authority, addr) || strings.EqualFold(authority, host) ||
-		isLoopback(authority) && isLoopback(addr) && strings.HasSuffix(authority, ":"+port)
-}
-
-func isLoopback(addr string) bool {
-	host, _, _ := net.SplitHostPort(addr)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
+	return "http"
 }
