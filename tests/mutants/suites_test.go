@@ -476,7 +476,7 @@ var suites = []suite{
 		title:   "the gateway's server",
 		mutants: GatewayServer,
 		rigs: []rig{
-			{name: "stories", pkg: "./tests/gateway", run: "TestGRPCCounts|TestServerLets|QueueForTheLock", args: brief},
+			{name: "stories", pkg: "./tests/gateway", run: "TestGRPCCounts|TestServerLets|QueueForTheLock|ApplicationsShare", args: brief},
 		},
 	},
 	{

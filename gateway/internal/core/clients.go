@@ -27,6 +27,7 @@ type clientKey struct {
 type pooled struct {
 	kv    *client.Client
 	calls int    // in progress
+	place share  // held during these calls
 	used  uint64 // the value of clients.uses at its last use
 
 	rawHalf, txnHalf halfCheck // of a keyspace that has both
@@ -36,7 +37,7 @@ type pooled struct {
 type clients struct {
 	locator client.Locator
 	options client.Options
-	limit   int
+	busy    *resource     // has a place for each client with a call in progress
 	opened  chan struct{} // signals a new client; capacity 1
 
 	mu      sync.Mutex
@@ -49,28 +50,41 @@ type clients struct {
 func (cs *clients) acquire(key clientKey) (*pooled, error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
+	if cs.open == nil {
+		return nil, errStopping
+	}
+
 	p := cs.open[key]
 	if p == nil {
-		if cs.open == nil {
-			return nil, errStopping
-		}
-		if len(cs.open) >= cs.limit && !cs.evict() {
-			return nil, unavailable("the gateway serves its limit of %d pairs of a certificate or token and a keyspace: try again, or add a gateway", cs.limit)
-		}
-		o := cs.options
-		o.Keyspace, o.NoWatch = key.keyspace, len(cs.open) >= watchingClients
-		o.ClusterID = key.cluster
-		if key.who != (caller.Identity{}) {
-			o.DialOptions = append(slices.Clip(o.DialOptions), caller.Forward(key.who))
-		}
-		p = &pooled{kv: client.New(cs.locator, o)}
-		cs.open[key] = p
-		cs.announce()
+		p = &pooled{place: cs.busy.shareFor(key.who.User())}
 	}
+	if err := p.place.take(); err != nil {
+		return nil, err
+	}
+	if p.kv == nil {
+		cs.add(key, p)
+	}
+
 	cs.uses++
 	p.calls++
 	p.used = cs.uses
 	return p, nil
+}
+
+// add opens the client of p. REQUIRES: p has its place, so that not all other clients are busy.
+func (cs *clients) add(key clientKey, p *pooled) {
+	if int64(len(cs.open)) >= cs.busy.Size() {
+		cs.evict()
+	}
+
+	o := cs.options
+	o.Keyspace, o.NoWatch = key.keyspace, len(cs.open) >= watchingClients
+	o.ClusterID = key.cluster
+	if key.who != (caller.Identity{}) {
+		o.DialOptions = append(slices.Clip(o.DialOptions), caller.Forward(key.who))
+	}
+	p.kv, cs.open[key] = client.New(cs.locator, o), p
+	cs.announce()
 }
 
 func (cs *clients) announce() {
@@ -84,10 +98,13 @@ func (cs *clients) release(p *pooled) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	p.calls--
+	if p.calls == 0 {
+		p.place.Release()
+	}
 }
 
-// evict closes the idle client whose last use is the earliest, and reports whether there was one.
-func (cs *clients) evict() bool {
+// evict closes the idle client whose last use is the earliest. REQUIRES: there is one.
+func (cs *clients) evict() {
 	var oldest *pooled
 	var oldestKey clientKey
 	for key, p := range cs.open {
@@ -95,12 +112,8 @@ func (cs *clients) evict() bool {
 			oldest, oldestKey = p, key
 		}
 	}
-	if oldest == nil {
-		return false
-	}
 	delete(cs.open, oldestKey)
 	cs.closing.Go(oldest.kv.Close)
-	return true
 }
 
 func (cs *clients) close() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/gateway/internal/fair"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -62,7 +63,7 @@ func TestUnsentResponseDelaysOnlyLargeReads(t *testing.T) {
 func TestOnlyIdleClientsAreClosed(t *testing.T) {
 	r := start(t, Options{})
 	r.Keyspace("shop")
-	r.service.clients.limit = 1
+	r.service.clients.busy.Pool = fair.NewPool(1)
 	inShop := &gatewaypb.ScanRequest{Keyspace: "shop"}
 	busy, err := r.service.clients.acquire(clientKey{})
 	require.NoError(t, err)

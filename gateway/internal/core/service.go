@@ -57,14 +57,13 @@ func New(o Options) *Service {
 		cluster:   &cluster{scheduler: o.Scheduler},
 		catalog:   NewCatalog(o.Scheduler.Catalog),
 	}
-	s.setLimits(o)
-
 	o.Client.AtomicWrites = true
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
 	s.clients = &clients{
-		locator: client.Scheduler(o.Scheduler), options: o.Client, limit: maxClients,
+		locator: client.Scheduler(o.Scheduler), options: o.Client,
 		opened: make(chan struct{}, 1), open: map[clientKey]*pooled{}, noted: map[caller.Identity]uint64{},
 	}
+	s.setLimits(o)
 	s.watching, s.endWatches = context.WithCancel(context.Background())
 	return s
 }
@@ -95,6 +94,7 @@ func (s *Service) setLimits(o Options) {
 
 	s.calls = divide(maxCalls, "requests in progress", linkcheck.LimitRequests)
 	s.forwarded = divide(maxCalls, "requests of other gateways", linkcheck.LimitRequests)
+	s.clients.busy = divide(maxClients, "pairs of a certificate or token and a keyspace", linkcheck.LimitRequests)
 	s.watches = divide(maxWatches, "watches", linkcheck.LimitWatches)
 	s.orderedWatches = divide(maxOrderedWatches, "watches of whole transactions", linkcheck.LimitWatches)
 }
