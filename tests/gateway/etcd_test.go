@@ -45,6 +45,7 @@ func TestEtcdEndpoints(t *testing.T) {
 		"maintenance":       etcdCase.maintenance,
 		"members":           etcdCase.members,
 		"json":              etcdCase.json,
+		"json-chunks":       etcdCase.jsonChunks,
 		"own-api":           etcdCase.ownAPIIsSeparate,
 		"states":            etcdCase.statesOfTheKeyspace,
 		"shutdown":          etcdCase.shutdown,

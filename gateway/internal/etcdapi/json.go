@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -51,6 +52,11 @@ func (e *endpoint) newJSONServer() *http.Server {
 		ReadHeaderTimeout: portmux.SniffTimeout,
 		IdleTimeout:       e.server.o.Idle,
 	}
+}
+
+// serveWeb serves the connections that are not for gRPC alone, until l closes.
+func (e *endpoint) serveWeb(l net.Listener) error {
+	return e.web.Serve(pacedListener{l, e.server.o.Stall})
 }
 
 // jsonExchange is an HTTP request and its response. Errors of setting a deadline are ignored, because
@@ -149,7 +155,12 @@ func (x *jsonExchange) bufferBody(ctx context.Context, limit int64) error {
 // Write gives up on a client that does not read.
 func (x *jsonExchange) Write(data []byte) (n int, _ error) {
 	x.wrote = true
-	for piece := range slices.Chunk(data, pieceBytes) {
+	size := pieceBytes
+	if x.request.ProtoMajor == 1 {
+		size = max(size, len(data)) // pacedListener has the reason
+	}
+
+	for piece := range slices.Chunk(data, size) {
 		_ = x.conn.SetWriteDeadline(time.Now().Add(x.patience))
 		written, err := x.ResponseWriter.Write(piece)
 		n += written

@@ -103,7 +103,7 @@ func (s *Server) Add(config Endpoint) {
 
 	all := s.o.Service.Connections()
 	s.tasks.Go(func() { _ = e.rpc.Serve(all.Identify(e.Port.RPC(), e.Keyspace, true)) })  // fails only with the port
-	s.tasks.Go(func() { _ = e.web.Serve(all.Identify(e.Port.Web(), e.Keyspace, false)) }) // likewise
+	s.tasks.Go(func() { _ = e.serveWeb(all.Identify(e.Port.Web(), e.Keyspace, false)) }) // likewise
 }
 
 // Remove stops serving a keyspace that was added. Its calls get some seconds to finish.
