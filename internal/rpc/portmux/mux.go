@@ -25,6 +25,7 @@ type Mux struct {
 	inner net.Listener // its connections make their TLS handshake themselves
 	rpc   *subListener
 	web   *subListener
+	gate  *gate // nil unless the Mux comes from NewMixed
 
 	mu        sync.Mutex
 	undecided map[net.Conn]bool // nil once closed
@@ -33,6 +34,14 @@ type Mux struct {
 // New returns a Mux for a port. Connections wait until Run is called.
 func New(inner net.Listener) *Mux {
 	return &Mux{inner: inner, undecided: make(map[net.Conn]bool), rpc: newSubListener(inner.Addr()), web: newSubListener(inner.Addr())}
+}
+
+// NewMixed returns a Mux that can be suspended, and whose HTTP server also speaks HTTP/2 and gRPC.
+// Its listener of gRPC gets only the connections that are expected to carry nothing else.
+func NewMixed(inner net.Listener) *Mux {
+	m := New(inner)
+	m.gate = newGate()
+	return m
 }
 
 // Addr returns the port's address.
@@ -93,6 +102,10 @@ func (m *Mux) route(conn net.Conn) {
 		_ = conn.Close() // its protocol is unknown
 		return
 	}
+	if known.conn.SetDeadline(time.Time{}) != nil {
+		_ = known.conn.Close() // it is broken
+		return
+	}
 	if known.rpc {
 		m.rpc.deliver(known.conn)
 		return
@@ -114,14 +127,19 @@ func (m *Mux) sniff(conn net.Conn) (sniffed, error) {
 	if _, err := io.ReadFull(conn, head); err != nil {
 		return sniffed{}, err
 	}
-	if err := conn.SetDeadline(time.Time{}); err != nil {
-		return sniffed{}, err
+
+	known := sniffed{&rewound{Conn: conn, head: head}, string(head) == preface}
+	if known.rpc && m.gate != nil {
+		var err error
+		if known, err = m.sniffHTTP2(conn, head); err != nil {
+			return sniffed{}, err
+		}
 	}
-	again := &rewound{Conn: conn, head: head}
+
 	if secure, ok := conn.(security.Secured); ok {
-		return sniffed{&secured{again, secure}, string(head) == preface}, nil
+		known.conn = &secured{known.conn, secure}
 	}
-	return sniffed{again, string(head) == preface}, nil
+	return known, nil
 }
 
 // Close closes the port and the connections that are not routed yet.
@@ -186,6 +204,9 @@ func (r *rewound) Read(p []byte) (int, error) {
 	if len(r.head) > 0 {
 		n := copy(p, r.head)
 		r.head = r.head[n:]
+		if len(r.head) == 0 {
+			r.head = nil // the connection may last for weeks
+		}
 		return n, nil
 	}
 	return r.Conn.Read(p)
@@ -193,6 +214,6 @@ func (r *rewound) Read(p []byte) (int, error) {
 
 // secured exposes the TLS state, for authorization.
 type secured struct {
-	*rewound
+	net.Conn
 	security.Secured
 }
