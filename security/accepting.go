@@ -54,6 +54,7 @@ func (s *source) listen(l net.Listener, adjust func(c *tls.Config, client net.Ad
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			hello.Conn.(*offering).protocols = hello.SupportedProtos
 			c := s.tls.server(s.current())
 			adjust(c, hello.Conn.RemoteAddr())
 			return c, nil
@@ -74,7 +75,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &accepted{Conn: tls.Server(raw, l.config), source: l.source}, nil
+	return &accepted{Conn: tls.Server(&offering{Conn: raw}, l.config), source: l.source}, nil
 }
 
 type accepted struct {
