@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -54,11 +53,6 @@ func (e *endpoint) newJSONServer() *http.Server {
 	}
 }
 
-// serveWeb serves the connections that are not for gRPC alone, until l closes.
-func (e *endpoint) serveWeb(l net.Listener) error {
-	return e.web.Serve(pacedListener{l, e.server.o.Stall})
-}
-
 // jsonExchange is an HTTP request and its response. Errors of setting a deadline are ignored, because
 // the next read or write fails too.
 type jsonExchange struct {
@@ -77,9 +71,14 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 	r, e := x.request, x.call.endpoint
 	httpapi.MakeInert(x.Header())
 	x.Header().Set("Content-Type", "application/json")
-	if r.ContentLength != 0 { // until the body is read; the server would otherwise wait for its end
-		x.Header().Set("Connection", "close")
+	if r.ContentLength != 0 {
 		_ = x.conn.SetReadDeadline(time.Now().Add(x.patience))
+
+		// This holds until the body is read, for whose end the server would otherwise wait. HTTP/2 does
+		// not wait, and would take the header as an order to stop the whole connection.
+		if r.ProtoMajor == 1 {
+			x.Header().Set("Connection", "close")
+		}
 	}
 
 	if err := httpapi.CheckBrowser(r); err != nil {

@@ -54,6 +54,7 @@ func (x *jsonExchange) serveStream(ctx context.Context, name string) error {
 		_ = x.conn.SetReadDeadline(time.Now())
 	}
 	s.finish()
+	_ = x.conn.SetWriteDeadline(time.Now().Add(x.patience)) // for the end of the response
 	return err
 }
 
@@ -136,5 +137,8 @@ func (s *jsonStream) SendMsg(m any) error {
 	if _, err := s.exchange.Write(append(line, "}\n"...)); err != nil {
 		return err
 	}
+
+	// In HTTP/2, the deadline would also end a stream that has nothing to write.
+	defer func() { _ = s.exchange.conn.SetWriteDeadline(time.Time{}) }()
 	return s.exchange.conn.Flush()
 }

@@ -47,6 +47,11 @@ type Server struct {
 	grpc    *grpc.Server
 	health  *health.Server
 	running atomic.Int64 // calls other than watches
+
+	// These are for the calls that come through net/http.
+	handlers   map[string]func(grpc.ServerStream) error // by the full names of the methods
+	stopped    context.Context
+	endStreams context.CancelFunc
 }
 
 // New returns a server whose health is NOT_SERVING until SetReady is called.
@@ -68,9 +73,13 @@ func New(service *core.Service, o Options) *Server {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: o.Idle, Time: time.Minute}),
 	)
-	s.grpc.RegisterService(s.describe(), nil)
-	healthpb.RegisterHealthServer(s.grpc, s.health)
-	reflection.Register(s.grpc)
+
+	s.handlers = make(map[string]func(grpc.ServerStream) error)
+	s.stopped, s.endStreams = context.WithCancel(context.Background())
+	both := registrar{s}
+	both.RegisterService(s.describe(), nil)
+	healthpb.RegisterHealthServer(both, s.health)
+	reflection.Register(both)
 	s.SetReady(false)
 	return s
 }
@@ -105,6 +114,7 @@ func (s *Server) Serve(l net.Listener) error { return s.grpc.Serve(l) }
 // Stop tells clients to go elsewhere, and lets their calls finish. When ctx ends, it cancels the rest.
 func (s *Server) Stop(ctx context.Context) {
 	s.health.Shutdown()
+	time.AfterFunc(stopGrace, s.endStreams)
 	Drain(ctx, s.grpc, &s.running)
 }
 

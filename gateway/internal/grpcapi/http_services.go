@@ -1,0 +1,67 @@
+package grpcapi
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// registrar gives each service to gRPC's own server, and to the calls that come through net/http.
+type registrar struct{ *Server }
+
+func (r registrar) GetServiceInfo() map[string]grpc.ServiceInfo { return r.grpc.GetServiceInfo() }
+
+func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
+	r.grpc.RegisterService(desc, service)
+
+	prefix := "/" + desc.ServiceName + "/"
+	for _, m := range desc.Methods {
+		r.handlers[prefix+m.MethodName] = func(stream grpc.ServerStream) error {
+			response, err := m.Handler(service, stream.Context(), stream.RecvMsg, r.guardUnary)
+			if err != nil {
+				return err
+			}
+			return stream.SendMsg(response)
+		}
+	}
+	for _, m := range desc.Streams {
+		info := &grpc.StreamServerInfo{
+			FullMethod: prefix + m.StreamName, IsClientStream: m.ClientStreams, IsServerStream: m.ServerStreams,
+		}
+		r.handlers[info.FullMethod] = func(stream grpc.ServerStream) error {
+			return r.guardStream(service, stream, info, m.Handler)
+		}
+	}
+}
+
+// ServeWeb runs web on l as ServeMixed does, with this server's services.
+func (s *Server) ServeWeb(web *http.Server, l net.Listener) error {
+	return ServeMixed(web, l, MixedOptions{
+		Handler: s.dispatch, Logger: s.o.Logger, Stall: s.o.Stall, MaxStreams: maxStreams, MaxReceive: maxSmall,
+	})
+}
+
+// dispatch serves a call that has come through net/http.
+func (s *Server) dispatch(_ any, stream grpc.ServerStream) error {
+	name, _ := grpc.MethodFromServerStream(stream)
+	handle := s.handlers[name]
+	switch {
+	case handle == nil:
+		return s.guardStream(nil, stream, &grpc.StreamServerInfo{FullMethod: name}, s.rejectUnknown)
+	case strings.HasPrefix(name, kvMethods):
+		return handle(stream)
+	}
+
+	// Only their clients would end the streams of health and reflection, and a shutdown waits for them.
+	keep := context.AfterFunc(s.stopped, stream.(*httpStream).cancel)
+	err := handle(stream)
+	if !keep() && err != nil {
+		return status.Error(codes.Unavailable, "the gateway is stopping: use another")
+	}
+	return err
+}
