@@ -130,8 +130,8 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	s.tasks.Go(func() { s.followCluster(ctx) })
 	s.tasks.Go(func() { s.reportCallers(ctx) })
 	s.tasks.Go(func() { watchCertificate(ctx, o) })
-	s.tasks.Go(func() { _ = s.web.Serve(o.connections.Identify(s.port.Web(), "", false)) }) // fails only with the port
-	s.tasks.Go(func() { _ = s.rpc.Serve(o.connections.Identify(s.port.RPC(), "", true)) })  // likewise
+	s.tasks.Go(func() { _ = s.rpc.ServeWeb(s.web, o.connections.Identify(s.port.Web(), "", false)) }) // fails only with the port
+	s.tasks.Go(func() { _ = s.rpc.Serve(o.connections.Identify(s.port.RPC(), "", true)) })            // likewise
 	s.tasks.Go(func() { s.accept(ctx, s.port) })
 	return s, nil
 }

@@ -66,6 +66,7 @@ func newEtcdUser(t *testing.T, conn *grpc.ClientConn, web *http.Client, url stri
 }
 
 func (g *testGateway) etcd(name string, options ...grpc.DialOption) *etcdUser {
+	options = append(options, g.etcdOptions...)
 	return newEtcdUser(g.t, dialGateway(g.t, g.EtcdAddr(name), options...), g.web, "http://"+g.EtcdAddr(name))
 }
 

@@ -33,6 +33,7 @@ type etcdCase struct {
 	scheduler string
 	admin     rig.User
 	keyspaces *keyspaceadmin.Client
+	proxied   bool // the clients use HTTP/2 for JSON, and their gRPC is served through net/http
 }
 
 func TestEtcdEndpoints(t *testing.T) {
@@ -63,13 +64,16 @@ func TestEtcdEndpoints(t *testing.T) {
 			t.Parallel()
 			admin := rig.Plaintext(t, cluster.Endpoints()...)
 			createEtcdKeyspace(t, admin, name)
-			run(etcdCase{name, cluster.Endpoints()[0], admin, keyspaceadmin.New(admin.Admin())}, t)
+			run(etcdCase{name, cluster.Endpoints()[0], admin, keyspaceadmin.New(admin.Admin()), false}, t)
 		})
 	}
 }
 
 func (c etcdCase) start(t *testing.T, adjust ...func(*gateway.Options)) (*testGateway, *etcdUser) {
 	g := startGateway(t, c.scheduler, append([]func(*gateway.Options){withEtcd(c.name)}, adjust...)...)
+	if c.proxied {
+		g.web, g.etcdOptions = plainHTTP2(t), []grpc.DialOption{asProxy}
+	}
 	return g, g.etcd(c.name)
 }
 

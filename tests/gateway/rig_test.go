@@ -23,6 +23,8 @@ type testGateway struct {
 	web  *http.Client
 	conn *grpc.ClientConn
 	kv   gatewaypb.KVClient
+
+	etcdOptions []grpc.DialOption
 }
 
 // startGateway runs a gateway until the test ends.
@@ -36,7 +38,7 @@ func startGateway(t *testing.T, scheduler string, adjust ...func(*gateway.Option
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	conn := dialGateway(t, s.Addr())
-	return &testGateway{s, t, "http://" + s.Addr(), network.HTTPClient(nil), conn, gatewaypb.NewKVClient(conn)}
+	return &testGateway{s, t, "http://" + s.Addr(), network.HTTPClient(nil), conn, gatewaypb.NewKVClient(conn), nil}
 }
 
 // dialGateway returns a connection that is plaintext unless an option says otherwise.

@@ -74,7 +74,7 @@ func TestServerWithoutAScheduler(t *testing.T) {
 
 func TestServerLimitsHeaders(t *testing.T) {
 	t.Parallel()
-	_, responses := sendText(t, startGateway(t, silentScheduler(t)).Addr(), "GET /"+strings.Repeat("a", 132<<10))
+	_, responses := sendText(t, startGateway(t, silentScheduler(t)).Addr(), "GET /"+strings.Repeat("a", 133<<10))
 	require.Equal(t, http.StatusRequestHeaderFieldsTooLarge, nextStatus(responses))
 }
 
