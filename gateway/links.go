@@ -71,7 +71,9 @@ func (s *Server) followCluster(ctx context.Context) {
 			return
 		}
 		s.failIfRevoked(r.schedulerErr)
-		s.setReadiness(state.observe(r))
+		checks := state.observe(r)
+		s.etcd.SetCutOff(firstFailure(checks) != nil && !r.sharedOutage)
+		s.setReadiness(checks)
 		unreachable.Store(new(state.unreachable()))
 
 		interval := quietInterval
@@ -125,7 +127,8 @@ func (l *links) check(ctx context.Context, raw bool) round {
 	r.ended = time.Now()
 
 	if r.schedulerErr != nil {
-		r.servesRaw = raw && l.storesLackSchedulerToo(ctx, r.silent)
+		r.sharedOutage = l.storesLackSchedulerToo(ctx, r.silent)
+		r.servesRaw = raw && r.sharedOutage
 	} else if len(r.silent) > 0 {
 		r.stores = l.describeStores(ctx)
 	}

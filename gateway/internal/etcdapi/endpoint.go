@@ -31,6 +31,8 @@ type endpoint struct {
 	rpc      *grpc.Server
 	web      *http.Server
 
+	withdrawal *withdrawal
+
 	view      atomic.Pointer[view]
 	usage     atomic.Pointer[usage]
 	clusterID atomic.Uint64
@@ -53,6 +55,7 @@ func newEndpoint(s *Server, config Endpoint) *endpoint {
 	e.view.Store(&view{err: errStarting})
 	e.usage.Store(new(usage))
 	e.members = &members{endpoint: e}
+	e.withdrawal = newWithdrawal()
 
 	e.data = registerData(e, e)
 	pb.RegisterClusterServer(e, e.members)

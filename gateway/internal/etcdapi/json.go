@@ -98,6 +98,10 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 		return noJSONRoute(r)
 	}
 	x.call.method = e.methods[jsonStreams[r.URL.Path]] // a unary route sets it later
+	if err := e.withdrawal.check(ctx); err != nil {
+		x.Header().Set("Connection", "close") // a load balancer may give the next one to another gateway
+		return err
+	}
 	if err := x.call.admit(ctx); err != nil {
 		return err
 	}

@@ -3,6 +3,9 @@ package etcdapi
 import (
 	"net"
 
+	"google.golang.org/grpc"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
 )
 
@@ -14,6 +17,17 @@ const maxMixedStreams = 16384
 func (e *endpoint) serveWeb(l net.Listener) error {
 	stall := e.server.o.Stall
 	return grpcapi.ServeMixed(e.web, pacedListener{l, stall}, grpcapi.MixedOptions{
-		Handler: e.handleGRPC, Logger: e.log, Stall: stall, MaxStreams: maxMixedStreams, MaxReceive: maxStreamRequest,
+		Handler: e.handleMixedGRPC, Logger: e.log, Stall: stall, MaxStreams: maxMixedStreams, MaxReceive: maxStreamRequest,
 	})
+}
+
+// handleMixedGRPC serves a call whose connection stays open during a withdrawal.
+func (e *endpoint) handleMixedGRPC(_ any, rpc grpc.ServerStream) error {
+	name, _ := grpc.MethodFromServerStream(rpc)
+	if name != healthpb.Health_Check_FullMethodName && name != healthpb.Health_Watch_FullMethodName {
+		if err := e.withdrawal.check(rpc.Context()); err != nil {
+			return err
+		}
+	}
+	return e.handleGRPC(nil, rpc)
 }

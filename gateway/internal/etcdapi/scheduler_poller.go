@@ -43,6 +43,7 @@ func (p *schedulerPoller) start() {
 // so hide the failure.
 func (p *schedulerPoller) pollCatalog(context.Context) {
 	defer p.sampleMetrics()
+	defer p.reconsiderWithdrawals()
 
 	c, err := p.o.Catalog.Permissions(p.ctx, p.o.TLS.Enabled())
 	switch {

@@ -48,7 +48,7 @@ type Options struct {
 // Endpoint describes the port of one keyspace.
 type Endpoint struct {
 	Keyspace   string
-	Port       *portmux.Mux // the caller runs and closes it
+	Port       *portmux.Mux // from NewMixed; the caller runs it after Add, and closes it
 	Advertised string       // its host:port in the list of members
 
 	// These are optional, and are described in gateway.EtcdConfig.
@@ -64,6 +64,7 @@ type Server struct {
 	schedulerPoller *schedulerPoller
 	published       atomic.Pointer[keyspace.Catalog] // from which the endpoints last got their views
 	peers           *etcdstore.Peers
+	linked          atomic.Bool // the opposite of SetCutOff's argument
 
 	ctx    context.Context // its end stops the schedulerPoller and closes the stores
 	cancel context.CancelFunc
@@ -101,8 +102,11 @@ func (s *Server) Add(config Endpoint) {
 	s.schedulerPoller.gc.wake()
 	s.schedulerPoller.sizes.wake()
 
+	e.Port.Suspend()
+	s.tasks.Go(func() { e.followWithdrawal(s.ctx) })
+
 	all := s.o.Service.Connections()
-	s.tasks.Go(func() { _ = e.rpc.Serve(all.Identify(e.Port.RPC(), e.Keyspace, true)) })  // fails only with the port
+	s.tasks.Go(func() { _ = e.rpc.Serve(all.Identify(e.Port.RPC(), e.Keyspace, true)) }) // fails only with the port
 	s.tasks.Go(func() { _ = e.serveWeb(all.Identify(e.Port.Web(), e.Keyspace, false)) }) // likewise
 }
 
@@ -149,6 +153,7 @@ func (s *Server) Stop(ctx context.Context) {
 // drain closes the endpoint's connections when their calls have finished, or ctx ends.
 func (e *endpoint) drain(ctx context.Context) {
 	e.stopping.Store(true)
+	e.withdrawal.due.signal()
 	e.recheckParked()
 
 	var draining sync.WaitGroup
