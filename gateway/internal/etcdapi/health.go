@@ -2,7 +2,6 @@ package etcdapi
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -36,18 +35,13 @@ func (e *endpoint) checkHealth(ctx context.Context) error {
 
 // serveProbe serves the routes that need no permission, and reports whether the request was for one.
 func (x *jsonExchange) serveProbe(ctx context.Context) bool {
-	e := x.call.endpoint
 	switch x.request.URL.Path {
 	case "/version":
 		x.respond(http.StatusOK, version.Versions{Server: version.Version, Cluster: clusterVersion, Storage: clusterVersion})
 	case "/health":
 		x.serveHealth(ctx)
-	case "/livez":
-		x.respondToProbe(nil)
-	case "/readyz":
-		x.respondToProbe(e.checkHealth(ctx))
 	default:
-		return false
+		return x.serveChecks(ctx)
 	}
 	return true
 }
@@ -69,17 +63,6 @@ func (x *jsonExchange) serveHealth(ctx context.Context) {
 	x.respond(http.StatusOK, map[string]string{"health": "true", "reason": ""})
 }
 
-func (x *jsonExchange) respondToProbe(err error) {
-	x.Header().Set("Content-Type", "text/plain; charset=utf-8")
-
-	text := "ok"
-	if err != nil {
-		text = status.Convert(err).Message()
-		x.WriteHeader(http.StatusServiceUnavailable)
-	}
-	_, _ = io.WriteString(x, text+"\n") // or the client has gone
-}
-
 // health is gRPC's health service.
 type health struct {
 	healthpb.UnimplementedHealthServer
@@ -91,4 +74,26 @@ func (h health) Check(ctx context.Context, _ *healthpb.HealthCheckRequest) (*hea
 		return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}, nil
 	}
 	return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_SERVING}, nil
+}
+
+// Watch sends the status, and then each change. While the endpoint is well, it reads nothing itself,
+// because the store's own rounds notice a fault.
+func (h health) Watch(r *healthpb.HealthCheckRequest, stream healthpb.Health_WatchServer) error {
+	ctx, sent := stream.Context(), healthpb.HealthCheckResponse_UNKNOWN
+	for {
+		faulty := callOf(ctx).binding.store.Head().Err != nil || h.endpoint.withdrawal.reason.Load() != nil
+		if sent != healthpb.HealthCheckResponse_SERVING || faulty {
+			now, _ := h.Check(ctx, r) // it has no errors
+			if now.Status != sent {
+				if err := stream.Send(now); err != nil {
+					return err
+				}
+				sent = now.Status
+			}
+		}
+
+		if !await(ctx, time.After(leaderCheckInterval)) {
+			return ctx.Err()
+		}
+	}
 }

@@ -90,6 +90,9 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 	if x.serveProbe(ctx) {
 		return nil
 	}
+	if r.URL.Path == "/metrics" {
+		return x.serveMetrics(ctx)
+	}
 
 	if rest, old := strings.CutPrefix(r.URL.Path, "/v3beta/"); old {
 		r.URL.Path = "/v3/" + rest
@@ -200,5 +203,5 @@ func (x *jsonExchange) fail(s *status.Status) {
 
 func noJSONRoute(r *http.Request) error {
 	return status.Errorf(codes.NotFound, "flotilla: there is no route %.16s %.64q: this port serves etcd's v3 API, "+
-		"such as POST /v3/kv/range, without WebSockets; metrics are on the gateway's own port", r.Method, r.URL.Path)
+		"such as POST /v3/kv/range, without WebSockets", r.Method, r.URL.Path)
 }

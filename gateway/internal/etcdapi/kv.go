@@ -38,12 +38,16 @@ func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServe
 	}
 	defer release()
 
-	return store.RangeStream(stream.Context(), r, func(part *pb.RangeResponse) error {
+	send := func(part *pb.RangeResponse) error {
 		if part.Header != nil {
 			s.completeHeader(part.Header)
 		}
 		return stream.Send(&pb.RangeStreamResponse{RangeResponse: part})
-	})
+	}
+	if r.SortTarget != pb.RangeRequest_KEY {
+		return streamSorted(stream.Context(), store, r, send)
+	}
+	return store.RangeStream(stream.Context(), r, send)
 }
 
 func (s kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {

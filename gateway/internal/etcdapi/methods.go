@@ -52,6 +52,7 @@ var rules = map[string]rule{
 	"/etcdserverpb.Auth/AuthStatus":        {"auth_status", keyspace.Read, false},
 	"/etcdserverpb.Auth/Authenticate":      {"authenticate", keyspace.Read, false},
 	"/grpc.health.v1.Health/Check":         {"health", keyspace.Read, false},
+	"/grpc.health.v1.Health/Watch":         {"health_watch", keyspace.Read, true},
 }
 
 // method is a served method of one endpoint. Both transports call its generated handler.

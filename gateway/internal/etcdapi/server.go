@@ -65,6 +65,7 @@ type Server struct {
 	published       atomic.Pointer[keyspace.Catalog] // from which the endpoints last got their views
 	peers           *etcdstore.Peers
 	linked          atomic.Bool // the opposite of SetCutOff's argument
+	gathering       sync.Mutex  // held while the metrics of all keyspaces are in memory
 
 	ctx    context.Context // its end stops the schedulerPoller and closes the stores
 	cancel context.CancelFunc

@@ -1,0 +1,52 @@
+package etcdapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
+	"github.com/flotillakv/flotilla/internal/etcdstore"
+)
+
+var errSeveralMessages = errors.New("the range needs more than one message")
+
+// streamSorted serves a RangeStream that has a sort target, but no order. etcd then sorts each message
+// by itself, in ascending order. A range that fits one message thus has the result of Range.
+func streamSorted(ctx context.Context, store *etcdstore.Store, r *pb.RangeRequest, send func(*pb.RangeResponse) error) error {
+	oneMessage := func(total int) error {
+		if total > core.ListBytes/2 {
+			return errSeveralMessages
+		}
+		return nil
+	}
+	whole, err := store.Range(etcdstore.WithHold(ctx, oneMessage), r)
+	if err == nil {
+		return send(whole)
+	}
+	if !errors.Is(err, errSeveralMessages) {
+		return err
+	}
+
+	return store.RangeStream(ctx, r, func(part *pb.RangeResponse) error {
+		slices.SortStableFunc(part.Kvs, func(a, b *mvccpb.KeyValue) int { return compareBy(r.SortTarget, a, b) })
+		return send(part)
+	})
+}
+
+func compareBy(target pb.RangeRequest_SortTarget, a, b *mvccpb.KeyValue) int {
+	switch target {
+	case pb.RangeRequest_VERSION:
+		return cmp.Compare(a.Version, b.Version)
+	case pb.RangeRequest_CREATE:
+		return cmp.Compare(a.CreateRevision, b.CreateRevision)
+	case pb.RangeRequest_MOD:
+		return cmp.Compare(a.ModRevision, b.ModRevision)
+	}
+	return bytes.Compare(a.Value, b.Value)
+}
