@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/gateway/internal/etcdapi"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
@@ -31,6 +32,13 @@ type EtcdEndpoint struct {
 	// These are described in EtcdConfig.
 	ClientURLs       []string
 	ProgressInterval time.Duration
+	Limits           EtcdLimits
+}
+
+// EtcdLimits are the limits of a request, as described in EtcdConfig. A zero means etcd's default.
+type EtcdLimits struct {
+	MaxTxnOps       int
+	MaxRequestBytes int
 }
 
 // EtcdAddr returns the address that serves etcd's API on a keyspace, or "" if there is none.
@@ -46,6 +54,15 @@ func (s *Server) EtcdAddr(keyspace string) string {
 func (s *Server) listenEtcd(o Options) error {
 	if len(o.Etcd) > maxEtcdEndpoints {
 		return fmt.Errorf("etcd.listen: a gateway serves at most %d keyspaces", maxEtcdEndpoints)
+	}
+
+	bad := complaint.List{Of: "gateway"}
+	o.ClusterPorts.Limits.check(&bad)
+	for _, e := range o.Etcd {
+		e.Limits.check(&bad)
+	}
+	if err := bad.Err(); err != nil {
+		return err
 	}
 
 	for _, e := range o.Etcd {
@@ -72,6 +89,7 @@ func (e EtcdEndpoint) on(port *portmux.Mux) etcdapi.Endpoint {
 	return etcdapi.Endpoint{
 		Keyspace: e.Keyspace, Port: port, Advertised: e.advertised(port.Addr()),
 		ClientURLs: e.ClientURLs, ProgressInterval: e.ProgressInterval,
+		Limits: etcdapi.Limits{TxnOps: e.Limits.MaxTxnOps, RequestBytes: e.Limits.MaxRequestBytes},
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/quantity"
 )
@@ -30,12 +31,41 @@ type EtcdConfig struct {
 	ClientURLs []string `toml:"advertise-client-urls"`
 	// ProgressInterval is how often an idle watch is told the current revision, if it has asked for that.
 	ProgressInterval quantity.Duration `toml:"watch-progress-notify-interval"`
+	// MaxTxnOps is the number of comparisons, and of operations in each branch, that a transaction may have.
+	// It can be up to 100,000.
+	MaxTxnOps int `toml:"max-txn-ops"`
+	// MaxRequestBytes is the size that a write may have. It can be up to 15 MiB, but a single value must
+	// stay 1 KiB below 6 MiB.
+	MaxRequestBytes quantity.Size `toml:"max-request-bytes"`
+}
+
+func defaultEtcdConfig() EtcdConfig {
+	return EtcdConfig{
+		ProgressInterval: quantity.Duration(10 * time.Minute),
+		MaxTxnOps:        clusterconfig.EtcdTxnOps.ByDefault(),
+		MaxRequestBytes:  clusterconfig.EtcdRequestBytes.ByDefault(),
+	}
+}
+
+func (l EtcdLimits) check(bad *complaint.List) {
+	const advice = "choose a value that the journal of a keyspace allows, and divide larger writes"
+
+	ops, bytes := clusterconfig.EtcdTxnOps, clusterconfig.EtcdRequestBytes
+	if err := ops.Check(l.MaxTxnOps); err != nil && l.MaxTxnOps != 0 {
+		bad.Add(ops.Name, "%d is %v: %s", l.MaxTxnOps, err, advice)
+	}
+	if size := quantity.Size(l.MaxRequestBytes); size != 0 {
+		if err := bytes.Check(size); err != nil {
+			bad.Add(bytes.Name, "%v is %v: %s", size, err, advice)
+		}
+	}
 }
 
 func (c *Config) clusterPorts() ClusterPortOptions {
 	o := ClusterPortOptions{
 		Offset: c.Etcd.PortOffset, Host: c.Server.OnlyOnHost,
 		ClientURLs: make(map[string][]string), ProgressInterval: time.Duration(c.Etcd.ProgressInterval),
+		Limits: EtcdLimits{MaxTxnOps: c.Etcd.MaxTxnOps, MaxRequestBytes: int(c.Etcd.MaxRequestBytes)},
 	}
 	for _, entry := range c.Etcd.ClientURLs {
 		name, address, _ := strings.Cut(entry, "=")
@@ -49,7 +79,7 @@ func (c *Config) etcdEndpoints() (endpoints []EtcdEndpoint) {
 	for _, name := range slices.Sorted(maps.Keys(c.Etcd.Listen)) {
 		endpoints = append(endpoints, EtcdEndpoint{
 			Keyspace: name, Addr: c.Etcd.Listen[name], Host: shared.Host,
-			ClientURLs: shared.ClientURLs[name], ProgressInterval: shared.ProgressInterval,
+			ClientURLs: shared.ClientURLs[name], ProgressInterval: shared.ProgressInterval, Limits: shared.Limits,
 		})
 	}
 	return endpoints
@@ -78,6 +108,8 @@ func (c *Config) checkEtcd(bad *complaint.List) {
 			bad.Add("etcd.advertise-client-urls", "%q is not keyspace=URL, such as k8s=https://example.com:8380", entry)
 		}
 	}
+
+	c.clusterPorts().Limits.check(bad)
 
 	interval := time.Duration(c.Etcd.ProgressInterval)
 	bad.When(interval != 0 && interval < leastProgressInterval, "etcd.watch-progress-notify-interval",

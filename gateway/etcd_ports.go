@@ -26,6 +26,7 @@ type ClusterPortOptions struct {
 	Host             string
 	ClientURLs       map[string][]string // by keyspace
 	ProgressInterval time.Duration
+	Limits           EtcdLimits
 }
 
 // clusterPorts opens and closes the ports that the catalog names. It leaves out the keyspaces that
@@ -98,7 +99,7 @@ func (p *clusterPorts) add(server *etcdapi.Server, name string, number int) erro
 	host, _, _ := net.SplitHostPort(p.o.Addr) // the gateway listens there
 	e := EtcdEndpoint{
 		Keyspace: name, Addr: net.JoinHostPort(host, strconv.Itoa(number+o.Offset)),
-		Host: o.Host, ClientURLs: o.ClientURLs[name], ProgressInterval: o.ProgressInterval,
+		Host: o.Host, ClientURLs: o.ClientURLs[name], ProgressInterval: o.ProgressInterval, Limits: o.Limits,
 	}
 	mux, err := listen(p.o, "listen", e.Addr)
 	if err != nil {

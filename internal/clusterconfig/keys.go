@@ -33,12 +33,18 @@ var (
 	SlowThreshold = newKey(Store, "server.slow-request-threshold", 100*quantity.Millisecond, atLeast[quantity.Duration](0))
 	CheckCycle    = newKey(Store, "raftstore.consistency-check-cycle", day, atLeast[quantity.Duration](0))
 	CheckRate     = newKey(Store, "raftstore.consistency-check-max-bytes-per-sec", 16<<20, atLeast[quantity.Size](1))
+
+	// A write can change 32 MiB in the journal of etcd's API. That includes the previous values, and
+	// 160 bytes for each key. So each of these limits stays below half of it.
+	EtcdTxnOps       = newKey(Gateway, "etcd.max-txn-ops", 128, between(1, 100_000))
+	EtcdRequestBytes = newKey(Gateway, "etcd.max-request-bytes", 1536<<10, between[quantity.Size](1<<10, 15<<20))
 )
 
 // Keys lists all keys in the order in which they are shown.
 var Keys = []*Key{
 	GCEnable.Key, GCLifeTime.Key, GCRunInterval.Key, GCRate.Key, BrowseKeys.Key,
 	Staged.Key, SlowThreshold.Key, CheckCycle.Key, CheckRate.Key,
+	EtcdTxnOps.Key, EtcdRequestBytes.Key,
 }
 
 // Key is a key that can be stored.
@@ -92,6 +98,15 @@ func (k TypedKey[T]) In(values Values, otherwise T) T {
 		return otherwise
 	}
 	return value.(T)
+}
+
+// ByDefault returns the value of a key that is set nowhere.
+func (k TypedKey[T]) ByDefault() (value T) { return k.In(Values{k.Name: k.Default}, value) }
+
+// Check returns why a value from a server's own configuration is not allowed, or nil.
+func (k TypedKey[T]) Check(value T) error {
+	_, err := k.Normalize(Encode(value))
+	return err
 }
 
 func parseBool(text string) (bool, error) {

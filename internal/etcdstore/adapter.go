@@ -55,6 +55,9 @@ func (e *evaluation) Put(key, value []byte, lease etcdlease.LeaseID) (revision i
 	if len(key) > MaxKey {
 		check(errLongKey)
 	}
+	if len(value) > maxValue {
+		check(errLargeValue)
+	}
 
 	revision = e.began + 1
 	kv := mvccpb.KeyValue{Value: value, CreateRevision: revision, ModRevision: revision, Version: 1, Lease: int64(lease)}

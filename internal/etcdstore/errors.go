@@ -72,7 +72,9 @@ var (
 	errPanicked error = &failure{codes.Internal, "the request failed with an internal error: " +
 		"unless it is a transaction that changes a key twice, report this as a bug with the gateway's log"}
 
-	errLongKey       error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
+	errLongKey    error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
+	errLargeValue error = &failure{codes.InvalidArgument,
+		fmt.Sprintf("a value can be up to %d bytes: divide it among several keys", maxValue)}
 	errWriteTooLarge error = &failure{codes.InvalidArgument,
 		fmt.Sprintf("a write can read or change up to %d MiB: divide its range", maxWriteBytes>>20)}
 )

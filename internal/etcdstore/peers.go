@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// These limit the messages of a link. A request of etcd has at most 2 MiB.
+	// These limit the messages of a link. A gateway commits a larger request by itself, since it
+	// would delay the renewals behind it. So the sequencer's own limits of requests do not matter.
 	maxRequestMessage  = 4 << 20
 	maxResponseMessage = 2 * maxWriteBytes
 

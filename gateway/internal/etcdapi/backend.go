@@ -23,6 +23,8 @@ type backend interface {
 	holdList(ctx context.Context) (release func(), _ error)
 	holdBytes(ctx context.Context, size int) (release func(), _ error)
 
+	limits() Limits
+
 	// progressInterval is 0 for etcd's default.
 	progressInterval() time.Duration
 }

@@ -13,19 +13,11 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The limits are etcd's defaults. So is the order of the checks, which decides the error of a
-// request that has several faults.
-const (
-	// maxRequestBytes limits a write.
-	maxRequestBytes = 1536 << 10
-	// maxMessageBytes limits every request, and a fragment of a watch's response.
-	maxMessageBytes = 2 << 20
-	// envelopeBytes is what etcd adds to a large write before it checks the size. Counting it here
-	// too means that whatever was put can be copied to an etcd.
-	envelopeBytes = 18
+// The order of the checks is etcd's, because it decides the error of a request that has several faults.
 
-	maxTxnOps = 128
-)
+// envelopeBytes is what etcd adds to a large write before it checks the size. Counting it here too
+// means that whatever was put can be copied to an etcd with the same limit.
+const envelopeBytes = 18
 
 var (
 	errStreamSorted   = status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
@@ -39,8 +31,8 @@ func checkKey(key []byte) error {
 	return nil
 }
 
-func checkWriteSize(r proto.Message) error {
-	if proto.Size(r)+envelopeBytes > maxRequestBytes {
+func (l Limits) checkWriteSize(r proto.Message) error {
+	if proto.Size(r)+envelopeBytes > l.RequestBytes {
 		return rpctypes.ErrGRPCRequestTooLarge
 	}
 	return nil
@@ -83,8 +75,8 @@ func checkPut(r *pb.PutRequest) error {
 	return nil
 }
 
-func checkTxn(r *pb.TxnRequest) error {
-	if err := checkOps(r, maxTxnOps); err != nil {
+func (l Limits) checkTxn(r *pb.TxnRequest) error {
+	if err := checkOps(r, l.TxnOps); err != nil {
 		return err
 	}
 	if txn.IsTxnReadonly(r) {
@@ -93,7 +85,7 @@ func checkTxn(r *pb.TxnRequest) error {
 	if _, ok := txnWrites(r); !ok {
 		return rpctypes.ErrGRPCDuplicateKey
 	}
-	return checkWriteSize(r)
+	return l.checkWriteSize(r)
 }
 
 // checkOps checks each comparison and operation by itself. The longest of a transaction's three

@@ -34,6 +34,7 @@ type endpoint struct {
 	withdrawal *withdrawal
 
 	view      atomic.Pointer[view]
+	inForce   atomic.Pointer[Limits]
 	usage     atomic.Pointer[usage]
 	clusterID atomic.Uint64
 	stopping  atomic.Bool
@@ -54,6 +55,7 @@ func newEndpoint(s *Server, config Endpoint) *endpoint {
 	}
 	e.view.Store(&view{err: errStarting})
 	e.usage.Store(new(usage))
+	e.inForce.Store(new(config.Limits.with(nil)))
 	e.members = &members{endpoint: e}
 	e.withdrawal = newWithdrawal()
 

@@ -20,13 +20,8 @@ import (
 	"github.com/flotillakv/flotilla/security"
 )
 
-const (
-	// maxJSONBytes is enough for the largest request in base64.
-	maxJSONBytes = maxMessageBytes * 3 / 2
-
-	// jsonWeight is how much more memory a message takes than over gRPC, for base64 and its copies.
-	jsonWeight = 3
-)
+// jsonWeight is how much more memory a message takes than over gRPC, for base64 and its copies.
+const jsonWeight = 3
 
 func (e *endpoint) newJSONServer() *http.Server {
 	routes := newJSONRoutes()
@@ -112,7 +107,7 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 		return x.serveStream(ctx, name)
 	}
 
-	if err := x.bufferBody(ctx, maxJSONBytes); err != nil {
+	if err := x.bufferBody(ctx, e.limits().jsonBytes()); err != nil {
 		return err
 	}
 	x.routes.ServeHTTP(x, r)

@@ -51,21 +51,21 @@ func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServe
 }
 
 func (s kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	if err := cmp.Or(checkPut(r), checkWriteSize(r), s.backend.checkSpace()); err != nil {
+	if err := cmp.Or(checkPut(r), s.backend.limits().checkWriteSize(r), s.backend.checkSpace()); err != nil {
 		return nil, err
 	}
 	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).Put)
 }
 
 func (s kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	if err := cmp.Or(checkKey(r.Key), checkWriteSize(r)); err != nil {
+	if err := cmp.Or(checkKey(r.Key), s.backend.limits().checkWriteSize(r)); err != nil {
 		return nil, err
 	}
 	return callStore(ctx, s.dataServices, r, (*etcdstore.Store).DeleteRange)
 }
 
 func (s kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	if err := checkTxn(r); err != nil {
+	if err := s.backend.limits().checkTxn(r); err != nil {
 		return nil, err
 	}
 	if mayPut(r) {

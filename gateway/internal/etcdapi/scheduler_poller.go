@@ -23,13 +23,15 @@ const (
 // schedulerPoller tells the endpoints what the scheduler knows.
 type schedulerPoller struct {
 	*Server
-	catalog, sizes, gateways, gc *poller
+	catalog, sizes, gateways, gc, limits *poller
 
 	lifeTime atomic.Int64
 }
 
 func newSchedulerPoller(s *Server) *schedulerPoller {
-	return &schedulerPoller{Server: s, catalog: newPoller(), sizes: newPoller(), gateways: newPoller(), gc: newPoller()}
+	return &schedulerPoller{
+		Server: s, catalog: newPoller(), sizes: newPoller(), gateways: newPoller(), gc: newPoller(), limits: newPoller(),
+	}
 }
 
 func (p *schedulerPoller) start() {
@@ -37,6 +39,7 @@ func (p *schedulerPoller) start() {
 	p.tasks.Go(func() { p.sizes.run(p.ctx, detailsInterval, p.overHTTP(p.pollSizes)) })
 	p.tasks.Go(func() { p.gateways.run(p.ctx, detailsInterval, p.overHTTP(p.pollGateways)) })
 	p.tasks.Go(func() { p.gc.run(p.ctx, detailsInterval, p.overHTTP(p.pollGC)) })
+	p.tasks.Go(func() { p.limits.run(p.ctx, detailsInterval, p.overHTTP(p.pollLimits)) })
 }
 
 // pollCatalog ignores the poll's deadline, which would pass just before a fetch's own timeout and
@@ -96,7 +99,7 @@ func (p *schedulerPoller) overHTTP(poll func(context.Context, *admin.Client) err
 		}
 
 		if err != nil && !failing && p.ctx.Err() == nil {
-			p.o.Logger.Warn("etcd endpoints cannot renew their sizes, members or gc.life-time", "err", err)
+			p.o.Logger.Warn("etcd endpoints cannot renew their sizes, members, limits or gc.life-time", "err", err)
 		}
 		failing = err != nil
 	}

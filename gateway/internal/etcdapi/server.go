@@ -54,6 +54,7 @@ type Endpoint struct {
 	// These are optional, and are described in gateway.EtcdConfig.
 	ClientURLs       []string
 	ProgressInterval time.Duration
+	Limits           Limits
 }
 
 // Server serves all etcd endpoints of a gateway.

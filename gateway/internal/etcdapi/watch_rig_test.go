@@ -107,6 +107,8 @@ func (watchBackend) header(revision int64) *pb.ResponseHeader {
 	return &pb.ResponseHeader{Revision: revision}
 }
 
+func (watchBackend) limits() Limits { return Limits{}.with(nil) }
+
 func (watchBackend) progressInterval() time.Duration { return time.Hour }
 
 type watchRig struct {

@@ -46,6 +46,10 @@ func (s *Server) reconsiderWithdrawals() {
 func (e *endpoint) followWithdrawal(ctx context.Context) {
 	w := e.withdrawal
 	start := sync.OnceFunc(func() { close(w.started) })
+
+	// Before its first call, the endpoint must know whether the cluster has raised the limits.
+	learnLimits := sync.OnceFunc(func() { e.server.schedulerPoller.limits.refresh(ctx) })
+
 	for await(ctx, w.due) && !e.stopping.Load() {
 		cause := e.causeToWithdraw(ctx)
 		if e.stopping.Load() {
@@ -53,6 +57,7 @@ func (e *endpoint) followWithdrawal(ctx context.Context) {
 		}
 
 		if cause == nil {
+			learnLimits()
 			w.reason.Store(nil)
 			e.Port.Resume()
 			start()
