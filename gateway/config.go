@@ -72,7 +72,7 @@ func DefaultConfig() Config {
 	return Config{
 		Server:  PortConfig{Addr: "127.0.0.1:" + strconv.Itoa(DefaultPort), DrainTimeout: quantity.Duration(25 * time.Second)},
 		Gateway: LimitsConfig{MemoryLimit: defaultMemoryLimit(machine.Memory()), RequestTimeout: quantity.Duration(20 * time.Second)},
-		Etcd:    EtcdConfig{ProgressInterval: quantity.Duration(10 * time.Minute)},
+		Etcd:    defaultEtcdConfig(),
 		PD:      PDConfig{Endpoints: []string{"127.0.0.1:2379"}},
 		Log:     logging.DefaultConfig(),
 	}

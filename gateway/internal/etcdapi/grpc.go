@@ -100,7 +100,7 @@ func (c *call) receive(ctx context.Context, wire arrival.Wire, req proto.Message
 	}
 
 	if _, is := req.(*pb.TxnRequest); is && len(data) > uncountedBytes {
-		if err := c.growElements(ctx, countElements(data, maxElements)); err != nil {
+		if err := c.growElements(ctx, countElements(data, c.endpoint.limits().elements())); err != nil {
 			return err
 		}
 	}
@@ -115,7 +115,8 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 	stall := time.AfterFunc(patience, grpcapi.ConnectionOf(ctx).Disconnect)
 	defer stall.Stop()
 
-	m, err := arrival.Next(wire, maxMessageBytes)
+	limit := c.endpoint.limits().messageBytes()
+	m, err := arrival.Next(wire, limit)
 	if status.Code(err) == codes.ResourceExhausted {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	} else if err != nil {
@@ -124,7 +125,7 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 
 	size, most := int64(m.Left), m.Left
 	if m.Compressed {
-		size, most = -1, min(m.Left*maxInflation, maxMessageBytes)
+		size, most = -1, min(m.Left*maxInflation, limit)
 	}
 	if most > smallBytes {
 		stall.Stop() // the wait for memory is not the client's fault
@@ -140,7 +141,7 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 	if err != nil {
 		return nil, unreadable(err)
 	}
-	return readRequest(content, size, maxMessageBytes)
+	return readRequest(content, size, int64(limit))
 }
 
 // send returns when gRPC holds only a small part of the message.

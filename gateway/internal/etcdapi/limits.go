@@ -42,7 +42,7 @@ func (c *call) growElements(ctx context.Context, n int) error {
 	const usual = 512
 
 	switch {
-	case n > maxElements:
+	case n > c.endpoint.limits().elements():
 		return rpctypes.ErrGRPCTooManyOps
 	case n > usual:
 		return c.grow(ctx, n*elementBytes)
