@@ -60,7 +60,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	leader, _ := s.scheduler.LeaderAddr(ctx)
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
 	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdupgrade.Format
-	source.MetricsAddr, source.Config = s.advertised, s.config
+	source.MetricsAddr, source.Config = s.advertised, s.report()
 	source.ReachedLimits = s.reached.recent
 	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
 

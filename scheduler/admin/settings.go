@@ -17,8 +17,8 @@ type Setting struct {
 	// the scheduler. Place is the file and line, or the name of the flag or variable. Earlier releases
 	// report none of the three.
 	//
-	// Source is "store" if Configured comes from a store's configuration, and "scheduler" if another
-	// scheduler asks for a longer history than the leader.
+	// Source is "store" or "gateway" if Configured comes from such a server's configuration, and
+	// "scheduler" if another scheduler asks for a longer history than the leader.
 	Configured any    `json:"configured,omitempty"`
 	Source     string `json:"source,omitempty"`
 	Place      string `json:"place,omitempty"`

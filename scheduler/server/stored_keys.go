@@ -89,6 +89,9 @@ func (s *Server) checkReleases(ctx context.Context, t *term, before, after clust
 		if older == "" && key.Role == clusterconfig.Store {
 			role, older = clusterconfig.Store, t.inventory.OlderStore()
 		}
+		if older == "" && key.Role == clusterconfig.Gateway {
+			role, older = clusterconfig.Gateway, t.inventory.GatewayWithout(key.Name)
+		}
 		if older != "" {
 			return &settings.Invalid{Why: fmt.Sprintf(
 				"%s %s runs an earlier release, which would ignore a stored %s: upgrade it first", role, older, key.Name)}
@@ -125,7 +128,7 @@ func (s *Server) listStoredKeys() (list []admin.Setting) {
 	}
 
 	own, stored := s.ownRecord().Config, t.storedValues()
-	configured := t.storesConfig()
+	configured := t.othersConfig()
 	maps.Copy(configured, own)
 	maps.Copy(configured, t.inventory.History().Values())
 
@@ -133,8 +136,8 @@ func (s *Server) listStoredKeys() (list []admin.Setting) {
 		value := configured[key.Name]
 		shown := admin.Setting{Key: key.Name, Value: value, Configured: value}
 		switch {
-		case key.Role == clusterconfig.Store && !bytes.Equal(value, key.Default):
-			shown.Source = "store"
+		case key.Role != clusterconfig.Scheduler && !bytes.Equal(value, key.Default):
+			shown.Source = key.Role
 		case key.Role == clusterconfig.Scheduler && !bytes.Equal(value, own[key.Name]):
 			shown.Source = "scheduler"
 		}
@@ -147,13 +150,14 @@ func (s *Server) listStoredKeys() (list []admin.Setting) {
 	return list
 }
 
-// storesConfig returns the default of each key, unless a store has another value.
-func (t *term) storesConfig() clusterconfig.Values {
+// othersConfig returns the default of each key, unless a store or a gateway has another value.
+func (t *term) othersConfig() clusterconfig.Values {
 	values, configs := make(clusterconfig.Values), t.inventory.Configs()
 	for _, key := range clusterconfig.Keys {
 		values[key.Name] = key.Default
 		for _, c := range configs {
-			if value := c.Values[key.Name]; c.Role == clusterconfig.Store && value != nil && !bytes.Equal(value, key.Default) {
+			value := c.Values[key.Name]
+			if c.Role != clusterconfig.Scheduler && value != nil && !bytes.Equal(value, key.Default) {
 				values[key.Name] = value
 			}
 		}

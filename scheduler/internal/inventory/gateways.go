@@ -27,8 +27,9 @@ type gateway struct {
 	Addr        string `json:"addr"`
 	BesideStore bool   `json:"beside_store,omitempty"` // a store has run on the same host
 
-	heard  time.Time // its last report, or the beginning of the term
-	config clusterconfig.Values
+	heard    time.Time // its last report, or the beginning of the term
+	config   clusterconfig.Values
+	reported bool // in this term
 }
 
 func (g gateway) silent(now time.Time) bool { return now.Sub(g.heard) > silentAfter }
@@ -39,9 +40,20 @@ func (in *Inventory) NoteGateway(name, addr string, config clusterconfig.Values)
 	defer in.mu.Unlock()
 
 	if g, known := in.gateways[name]; known || len(in.gateways) < maxGateways {
-		g.Addr, g.heard, g.config = addr, in.o.Env.Now(), config
+		g.Addr, g.heard, g.config, g.reported = addr, in.o.Env.Now(), config, true
 		in.gateways[name] = g
 	}
+}
+
+// GatewayWithout returns the address of a running gateway whose release lacks a key, or "".
+func (in *Inventory) GatewayWithout(key string) string {
+	now := in.o.Env.Now()
+	for _, g := range in.currentGateways() {
+		if g.reported && !g.silent(now) && g.config[key] == nil {
+			return g.Addr
+		}
+	}
+	return ""
 }
 
 func (in *Inventory) currentGateways() map[string]gateway {

@@ -137,8 +137,8 @@ func origin(s admin.Setting) string {
 	switch s.Source {
 	case "default":
 		return s.Source
-	case "store":
-		return "a store's configuration"
+	case "store", "gateway":
+		return "a " + s.Source + "'s configuration"
 	case "scheduler":
 		return "another scheduler"
 	case "file", "flag", "environment variable":
