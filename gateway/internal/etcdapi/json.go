@@ -82,6 +82,9 @@ func (x *jsonExchange) serve(ctx context.Context) error {
 	if served, err := x.identify(ctx); served || err != nil {
 		return err
 	}
+	if !strings.HasPrefix(r.URL.Path, "/v3") {
+		x.dropBody()
+	}
 	if x.serveProbe(ctx) {
 		return nil
 	}
@@ -153,6 +156,14 @@ func (x *jsonExchange) bufferBody(ctx context.Context, limit int64) error {
 	return x.call.growElements(ctx, bytes.Count(body, []byte("{"))) // base64 has no braces
 }
 
+// dropBody frees what HTTP/2 has received of a body that will not be read. No limit counts that
+// memory, and it would last while the client does not read the response.
+func (x *jsonExchange) dropBody() {
+	if x.request.ProtoMajor == 2 {
+		_ = x.request.Body.Close() // it cannot fail
+	}
+}
+
 // Write gives up on a client that does not read.
 func (x *jsonExchange) Write(data []byte) (n int, _ error) {
 	x.wrote = true
@@ -181,6 +192,8 @@ func (x *jsonExchange) respond(code int, body any) {
 
 // fail writes an error with the fields of etcd 3.5 and of later versions, since clients expect either.
 func (x *jsonExchange) fail(s *status.Status) {
+	x.dropBody()
+
 	code := runtime.HTTPStatusFromCode(s.Code())
 	if s.Code() == codes.PermissionDenied {
 		x.Header().Set("Connection", "close") // the next connection may have a new certificate

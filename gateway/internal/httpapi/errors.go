@@ -49,6 +49,8 @@ func (x *exchange) fail(f core.Failure) {
 	if x.unread && x.r.ProtoMajor == 1 {
 		h.Set("Connection", "close") // or net/http would wait for the body before it responds
 		defer x.discardBody()
+	} else if x.unread {
+		_ = x.r.Body.Close() // it frees what HTTP/2 has received, which no limit counts
 	}
 	var body bytes.Buffer
 	_ = encode(&body, members) // a buffer does not fail
