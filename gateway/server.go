@@ -102,6 +102,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if s.port, err = listen(o, "server.addr", o.Addr); err != nil {
 		return nil, err
 	}
+	s.port.SetAdmission(o.connections.Admission(""))
 	if err := s.listenEtcd(o); err != nil {
 		s.closePorts()
 		return nil, err

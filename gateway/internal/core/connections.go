@@ -112,6 +112,28 @@ func (cs *Connections) Identify(l net.Listener, keyspace string, closeSurplus bo
 	return &identifyingListener{l, cs, keyspace, closeSurplus}
 }
 
+// Admission returns a function that does the same for one connection, and reports whether it may stay.
+// A port calls it before it waits for a client's first request, for which a spare place does not last.
+func (cs *Connections) Admission(keyspace string) func(net.Conn) bool {
+	return func(conn net.Conn) bool {
+		c := cs.find(conn.LocalAddr())
+		return c != nil && c.identify(conn, keyspace) == nil
+	}
+}
+
+// identify claims a share for the application that conn's handshake or port shows.
+func (c *connection) identify(conn net.Conn, keyspace string) error {
+	var who caller.Identity
+	if secure, is := conn.(security.Secured); is {
+		c.secure = true
+		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
+			who = caller.Identify(chains[0][0])
+		}
+	}
+	c.keyspace = keyspace
+	return c.claim(who)
+}
+
 type identifyingListener struct {
 	net.Listener
 	all          *Connections
@@ -130,16 +152,7 @@ func (l *identifyingListener) Accept() (net.Conn, error) {
 			continue
 		}
 
-		var who caller.Identity
-		if secure, is := conn.(security.Secured); is {
-			c.secure = true
-			if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
-				who = caller.Identify(chains[0][0])
-			}
-		}
-		c.keyspace = l.keyspace
-
-		if c.claim(who) == nil || !l.closeSurplus {
+		if c.identify(conn, l.keyspace) == nil || !l.closeSurplus {
 			return conn, nil
 		}
 		c.reject()

@@ -108,6 +108,7 @@ func (s *Server) Add(config Endpoint) {
 	s.tasks.Go(func() { e.followWithdrawal(s.ctx) })
 
 	all := s.o.Service.Connections()
+	e.Port.SetAdmission(all.Admission(e.Keyspace))
 	s.tasks.Go(func() { _ = e.rpc.Serve(all.Identify(e.Port.RPC(), e.Keyspace, true)) }) // fails only with the port
 	s.tasks.Go(func() { _ = e.serveWeb(all.Identify(e.Port.Web(), e.Keyspace, false)) }) // likewise
 }

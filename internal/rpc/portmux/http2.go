@@ -24,6 +24,11 @@ func offersHTTP1(conn net.Conn) bool {
 	return is && slices.Contains(secure.OfferedProtocols(), "http/1.1")
 }
 
+// SetAdmission sets a function that sees each connection before the port sends it a preface, and so
+// attracts its calls. One that is not admitted goes to the listener of gRPC without a preface, unless
+// it begins with a plain request. REQUIRES: Run has not been called.
+func (m *Mux) SetAdmission(admit func(net.Conn) bool) { m.admit = admit }
+
 // sniffHTTP2 chooses the listener for a connection of HTTP/2, of which head has been read.
 func (m *Mux) sniffHTTP2(conn net.Conn, head []byte) (sniffed, error) {
 	// gRPC's own clients cannot speak HTTP/1.1. A general client may send anything, at any time.
@@ -32,7 +37,8 @@ func (m *Mux) sniffHTTP2(conn net.Conn, head []byte) (sniffed, error) {
 	}
 
 	o := newOpening(conn, head)
-	if m.gate.tryEnter(conn) != nil {
+	admitted := m.admit == nil || m.admit(conn)
+	if !admitted || m.gate.tryEnter(conn) != nil {
 		// Probes must be served now. Unlike most clients of gRPC, they send their request at once.
 		if rpc, err := o.decide(eagerTime); err != nil || !rpc {
 			return sniffed{o.replay(), false}, err
@@ -42,15 +48,22 @@ func (m *Mux) sniffHTTP2(conn net.Conn, head []byte) (sniffed, error) {
 		}
 	}
 
-	rpc, err := false, o.greet()
-	if err == nil {
-		rpc, err = o.decide(SniffTimeout)
+	rpc, err := true, error(nil)
+	if admitted {
+		rpc, err = o.greetAndDecide()
 	}
 	if err != nil || !rpc {
 		m.gate.leave(conn)
 		return sniffed{o.replay(), false}, err
 	}
 	return sniffed{&gated{o.replay(), func() { m.gate.leave(conn) }}, true}, nil
+}
+
+func (o *opening) greetAndDecide() (rpc bool, _ error) {
+	if err := o.greet(); err != nil {
+		return false, err
+	}
+	return o.decide(SniffTimeout)
 }
 
 // decide reports whether the connection is for gRPC alone. A client that sends no request in time is

@@ -25,7 +25,8 @@ type Mux struct {
 	inner net.Listener // its connections make their TLS handshake themselves
 	rpc   *subListener
 	web   *subListener
-	gate  *gate // nil unless the Mux comes from NewMixed
+	gate  *gate               // nil unless the Mux comes from NewMixed
+	admit func(net.Conn) bool // may be nil
 
 	mu        sync.Mutex
 	undecided map[net.Conn]bool // nil once closed

@@ -102,6 +102,19 @@ func TestASilentClientIsOneOfGRPC(t *testing.T) {
 	})
 }
 
+func TestAClientThatIsNotAdmittedGetsNoPreface(t *testing.T) {
+	m := &Mux{gate: newGate(), rpc: newSubListener(nil)}
+	m.SetAdmission(func(net.Conn) bool { return false })
+
+	for contentType, rpc := range map[string]bool{"application/grpc": true, "application/json": false} {
+		client := sending(http2.ClientPreface + settings + request("content-type", contentType))
+		known, err := m.sniff(client)
+		require.NoError(t, err)
+		assert.Equal(t, rpc, known.rpc)
+		assert.Empty(t, client.received.String())
+	}
+}
+
 func FuzzOpening(f *testing.F) {
 	f.Add(settings + ack + request("content-type", "application/grpc"))
 	f.Add(settings + ping + request(":method", "GET") + ack)
