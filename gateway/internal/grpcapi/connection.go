@@ -24,7 +24,7 @@ type Connection struct {
 	Who        caller.Identity // of its certificate, if it has one; Caller identifies a call
 	Disconnect func()          // for a client that has stalled
 
-	strangerCalls atomic.Int32
+	strangerCalls *atomic.Int32 // shared by the copies that net/http's calls get
 }
 
 // maxStrangerCalls limits the calls of one connection that are served without a credential.
@@ -75,7 +75,7 @@ type identifier struct {
 func (i identifier) Clone() credentials.TransportCredentials { return i }
 
 func (i identifier) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c := &Connection{Disconnect: sync.OnceFunc(func() {
+	c := &Connection{strangerCalls: new(atomic.Int32), Disconnect: sync.OnceFunc(func() {
 		i.log.Warn("a client has stalled within a message, closing its connection", "client", conn.RemoteAddr().String())
 		_ = conn.Close() // it may be closed already
 	})}

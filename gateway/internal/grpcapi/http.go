@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -56,6 +57,8 @@ func ServeMixed(web *http.Server, l net.Listener, o MixedOptions) error {
 type concealed struct {
 	net.Conn
 	state *tls.ConnectionState // nil without TLS
+
+	identify func() (Connection, error) // returns a copy, whose Disconnect the call replaces
 }
 
 type connKey struct{}
@@ -69,6 +72,13 @@ func (l concealing) Accept() (net.Conn, error) {
 	}
 
 	c := &concealed{Conn: conn}
+	c.identify = sync.OnceValues(func() (Connection, error) {
+		_, info, err := identifier{}.ServerHandshake(conn)
+		if err != nil {
+			return Connection{}, err
+		}
+		return *info.(*Connection), nil
+	})
 	if secure, is := conn.(security.Secured); is {
 		c.state = new(secure.ConnectionState())
 	}
@@ -89,7 +99,7 @@ func (h mixedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodPost || !portmux.IsGRPC(r.Header.Get("Content-Type")):
 		h.web.ServeHTTP(w, r)
 	case r.ProtoMajor == 2:
-		serveCall(w, r, conn.Conn, h.o)
+		serveCall(w, r, conn, h.o)
 	default:
 		control, deadline := http.NewResponseController(w), time.Now().Add(h.o.Stall)
 		_, _ = control.SetReadDeadline(deadline), control.SetWriteDeadline(deadline) // or the client has gone

@@ -3,7 +3,6 @@ package grpcapi
 import (
 	"context"
 	"encoding/binary"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -33,7 +32,7 @@ type httpStream struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	o       *MixedOptions
-	conn    net.Conn
+	conn    *concealed
 	request *http.Request
 	wire    *httpWire
 
@@ -49,7 +48,7 @@ type httpStream struct {
 }
 
 // serveCall serves one call of gRPC.
-func serveCall(w http.ResponseWriter, r *http.Request, conn net.Conn, o *MixedOptions) {
+func serveCall(w http.ResponseWriter, r *http.Request, conn *concealed, o *MixedOptions) {
 	s := &httpStream{o: o, conn: conn, request: r, response: w, turn: make(chan struct{}, 1)}
 	s.wire = &httpWire{httpStream: s}
 
@@ -76,16 +75,16 @@ func (s *httpStream) begin() (err error) {
 		return err
 	}
 
-	_, info, err := identifier{log: s.o.Logger}.ServerHandshake(s.conn)
+	from, err := s.conn.identify()
 	if err != nil {
 		return err
 	}
-	info.(*Connection).Disconnect = sync.OnceFunc(func() {
+	from.Disconnect = sync.OnceFunc(func() {
 		s.o.Logger.Warn("a client has stalled within a message, ending its call", "client", s.conn.RemoteAddr().String())
 		s.reset()
 	})
 
-	ctx = peer.NewContext(s.ctx, &peer.Peer{Addr: s.conn.RemoteAddr(), LocalAddr: s.conn.LocalAddr(), AuthInfo: info})
+	ctx = peer.NewContext(s.ctx, &peer.Peer{Addr: s.conn.RemoteAddr(), LocalAddr: s.conn.LocalAddr(), AuthInfo: &from})
 	ctx = metadata.NewIncomingContext(ctx, incomingMetadata(s.request))
 	s.ctx = grpc.NewContextWithServerTransportStream(ctx, s.wire)
 	return nil
