@@ -165,7 +165,7 @@ func (c etcdCase) memory(t *testing.T) {
 
 func (c etcdCase) slowLists(t *testing.T) {
 	g, u := c.start(t, func(o *gateway.Options) {
-		o.Memory = 12 << 20 // two lists would take all that requests have
+		o.Memory = 15 << 19 // two lists do not fit the requests' part, nor one and an election the responses'
 		o.Timeout, o.Stall = wait.Deadline, wait.Deadline
 	})
 	for i := range 3 {
