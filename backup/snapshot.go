@@ -12,9 +12,9 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
-	"github.com/flotillakv/flotilla/backup/internal/overlay"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/overlay"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 

@@ -43,7 +43,7 @@ var fences = []fence{
 var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "internal/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
-	"backup/internal/bucket", "backup/internal/overlay", "internal/atomicfile", "tools/packages",
+	"backup/internal/bucket", "internal/overlay", "internal/atomicfile", "tools/packages",
 	"internal/clientdir", "internal/textfile", // a client's configuration
 }
 
