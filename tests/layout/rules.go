@@ -12,10 +12,11 @@ var fences = []fence{
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{
 		"scheduler/storage", "scheduler/internal/member", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
+		"internal/etcdsnapshot",
 	}},
 	{"go.etcd.io/etcd/api/...", nil, []string{ // messages only
 		"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource",
-		"cmd/flotilla/internal/data", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
+		"cmd/flotilla/internal/data", "internal/etcdsnapshot", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
 	}},
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{
@@ -43,7 +44,7 @@ var fences = []fence{
 var fileAccess = []string{
 	"cmd/...", "tests/...", "embedded", "datadir", "internal/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
-	"backup/internal/bucket", "internal/overlay", "internal/atomicfile", "tools/packages",
+	"backup/internal/bucket", "internal/overlay", "internal/etcdsnapshot", "internal/atomicfile", "tools/packages",
 	"internal/clientdir", "internal/textfile", // a client's configuration
 }
 
@@ -58,7 +59,8 @@ var dialers = []string{
 // uses the accessors of internal/extpb, so that its schema is complete.
 var unknownFieldUsers = []string{
 	"internal/extpb", "tests/...",
-	"internal/raftframe", // a message with any unknown field has no compact form
+	"internal/etcdsnapshot", // in etcd's messages, an unknown field shows damage
+	"internal/raftframe",    // a message with any unknown field has no compact form
 }
 
 // deterministic lists the packages that must do the same for the same input,
