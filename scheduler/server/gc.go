@@ -98,7 +98,7 @@ func uncompacted(ender *locks.Ender) func(context.Context, uint32) (uint64, erro
 func (s *Server) gcService() *gcservice.Service {
 	return &gcservice.Service{
 		Index: s.knownCatalog, Header: s.header, Outcome: s.outcome, CallError: callError,
-		CallerHost: s.access.CallerHost,
+		CallerHost: s.access.CallerHost, FromGateway: s.access.FromGateway,
 		MovedEarly: s.recordEarlyMove,
 		Term: func(h *pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error) {
 			t, err := s.leading(h)

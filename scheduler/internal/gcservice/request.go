@@ -2,8 +2,10 @@ package gcservice
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
@@ -23,6 +25,8 @@ type request struct {
 	index *keyspace.Index // nil if the catalog is unknown
 	who   keyspace.Caller
 	host  string
+
+	gateway bool // the caller is one
 }
 
 // shared reports whether several applications may use the cluster.
@@ -58,7 +62,7 @@ func (r request) checkOwner(h safepoint.Hold) error {
 	switch {
 	case !r.restricted():
 		return nil
-	case !slices.Contains(r.index.Access.Hold, r.who.User) && !r.index.MayBackUp(r.who):
+	case !slices.Contains(r.index.Access.Hold, r.who.User) && !r.index.MayBackUp(r.who) && !r.forSnapshot(h):
 		return keyspace.Denied.Errorf("user %q needs the right hold to hold back garbage collection", r.who.User)
 	case slices.ContainsFunc(r.state.Holds, func(old safepoint.Hold) bool { return old.Key() == h.Key() && old.Owner != r.who.User }):
 		return keyspace.Denied.Errorf("%s %q %s: choose another name", h.Kind, h.Name, keyspace.ForeignHold)
@@ -106,4 +110,10 @@ func (r request) release(kind safepoint.Kind, name string) (*safepoint.Hold, err
 		return nil, err
 	}
 	return r.state.Release(kind, name)
+}
+
+// forSnapshot reports whether a hold is that of a gateway, which reads a keyspace for etcd's
+// Snapshot. A gateway has no permissions of its own, so an administrator could not allow it.
+func (r request) forSnapshot(h safepoint.Hold) bool {
+	return r.gateway && h.Kind == safepoint.Service && strings.HasPrefix(h.Name, etcdrow.SnapshotHoldPrefix)
 }

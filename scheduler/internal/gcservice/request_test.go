@@ -53,3 +53,22 @@ func TestUsersLeaveHoldsToOthers(t *testing.T) {
 	r.who.Privileged = true
 	require.NoError(t, hold(0))
 }
+
+func TestOnlyAGatewayHoldsForASnapshotWithoutThePermission(t *testing.T) {
+	c := &keyspace.Catalog{Access: keyspace.Access{Enabled: true}}
+	r := request{state: new(safepoint.State), now: safepoint.Timestamp(noon), index: keyspace.NewIndex(c)}
+	r.who.User = "gateway"
+	hold := func(name string) error {
+		_, err := r.hold(safepoint.Service, name, r.now, time.Hour)
+		return err
+	}
+
+	require.ErrorContains(t, hold("etcd-snapshot-1"), "needs the right hold")
+	r.gateway = true
+	require.ErrorContains(t, hold("report"), "needs the right hold")
+	require.NoError(t, hold("etcd-snapshot-1"))
+
+	released, err := r.release(safepoint.Service, "etcd-snapshot-1")
+	require.NoError(t, err)
+	require.NotNil(t, released)
+}

@@ -19,7 +19,8 @@ type Service struct {
 
 	Index func() *keyspace.Index // nil while the catalog is unknown
 
-	CallerHost func(context.Context) string // from which a call came
+	CallerHost  func(context.Context) string // from which a call came
+	FromGateway func(context.Context) bool
 
 	// Term checks a request's header, and fails unless this member leads.
 	Term func(*pdpb.RequestHeader) (*cluster.Cluster, *gc.Collector, error)
@@ -49,6 +50,7 @@ func (s *Service) changeWith(ctx context.Context, c *gc.Collector, step func(req
 	var event string
 	_, err := c.Change(ctx, func(state *safepoint.State, now uint64) error {
 		r := request{state: state, now: now, life: c.Settings().Life, index: s.Index(), who: caller.From(ctx), host: s.CallerHost(ctx)}
+		r.gateway = s.FromGateway(ctx)
 		old := state.Txn
 		err := step(r)
 		event = r.earlyMove(old)
