@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -113,7 +115,7 @@ func (s *Snapshot) Keys(ctx context.Context) iter.Seq2[client.Entry, error] {
 	return func(yield func(client.Entry, error) bool) {
 		for row, err := range s.scan(ctx, etcdrow.Key) {
 			if err == nil {
-				err = s.checkKey(row)
+				_, err = s.decodeKey(row)
 				row.Key = row.Key[1:]
 			}
 			if !yield(row, err) || err != nil {
@@ -123,15 +125,16 @@ func (s *Snapshot) Keys(ctx context.Context) iter.Seq2[client.Entry, error] {
 	}
 }
 
-func (s *Snapshot) checkKey(row client.Entry) error {
+// decodeKey also checks that the key fits the journal and the leases.
+func (s *Snapshot) decodeKey(row client.Entry) (*mvccpb.KeyValue, error) {
 	kv, err := decodeKeyValue(row.Key, row.Value)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if kv.ModRevision > s.state.revision || kv.Lease != 0 && !s.leases[kv.Lease].exists() {
-		return errDamaged
+		return nil, errDamaged
 	}
-	return nil
+	return kv, nil
 }
 
 // CheckComplete returns an error for which IsIncomplete is true, if an import or an Undo was writing.
