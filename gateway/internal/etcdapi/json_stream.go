@@ -22,6 +22,8 @@ var jsonStreams = map[string]string{
 	"/v3/watch":            "/etcdserverpb.Watch/Watch",
 	"/v3/lease/keepalive":  "/etcdserverpb.Lease/LeaseKeepAlive",
 	"/v3/election/observe": "/v3electionpb.Election/Observe",
+
+	"/v3/maintenance/snapshot": "/etcdserverpb.Maintenance/Snapshot",
 }
 
 func (x *jsonExchange) serveStream(ctx context.Context, name string) error {

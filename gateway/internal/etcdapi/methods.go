@@ -49,6 +49,7 @@ var rules = map[string]rule{
 	"/etcdserverpb.Maintenance/Status":     {"status", keyspace.Read, false},
 	"/etcdserverpb.Maintenance/Alarm":      {"alarm", keyspace.Read, false},
 	"/etcdserverpb.Maintenance/Defragment": {"defragment", keyspace.Read, false},
+	"/etcdserverpb.Maintenance/Snapshot":   {"snapshot", keyspace.Read, true},
 	"/etcdserverpb.Auth/AuthStatus":        {"auth_status", keyspace.Read, false},
 	"/etcdserverpb.Auth/Authenticate":      {"authenticate", keyspace.Read, false},
 	"/grpc.health.v1.Health/Check":         {"health", keyspace.Read, false},
@@ -94,8 +95,6 @@ func notServed(name string) error {
 		advice = "manage users with flotilla app, and their permissions and passwords with flotilla access"
 	case strings.HasPrefix(name, "/etcdserverpb.Cluster/"), name == pb.Maintenance_MoveLeader_FullMethodName:
 		advice = "the members are gateways, which have no leader and can simply be started and stopped"
-	case name == pb.Maintenance_Snapshot_FullMethodName:
-		advice = "use flotilla backup create, or copy the keys with etcdctl make-mirror"
 	case strings.HasPrefix(name, pb.Maintenance_Hash_FullMethodName):
 		advice = "the members are gateways, which have no copies of the data to compare"
 	}

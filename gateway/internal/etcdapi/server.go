@@ -67,6 +67,7 @@ type Server struct {
 	peers           *etcdstore.Peers
 	linked          atomic.Bool // the opposite of SetCutOff's argument
 	gathering       sync.Mutex  // held while the metrics of all keyspaces are in memory
+	snapshots       *snapshots
 
 	ctx    context.Context // its end stops the schedulerPoller and closes the stores
 	cancel context.CancelFunc
@@ -76,6 +77,7 @@ type Server struct {
 // Start serves until Stop. It does not wait for the cluster.
 func Start(o Options) *Server {
 	s := &Server{o: o, metrics: newMetrics(o.Registry)}
+	s.snapshots = newSnapshots()
 	s.peers = s.newPeers()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.schedulerPoller = newSchedulerPoller(s)
