@@ -106,7 +106,6 @@ func (c etcdCase) maintenance(t *testing.T) {
 	expectStatus(t, errorOnly(etcd.AuthEnable(u.ctx)), codes.Unimplemented, "flotilla access grant")
 	expectStatus(t, errorOnly(etcd.MemberRemove(u.ctx, 1)), codes.Unimplemented, "gateways")
 	expectStatus(t, errorOnly(etcd.HashKV(u.ctx, u.url, 0)), codes.Unimplemented, "no copies")
-	expectStatus(t, errorOnly(etcd.SnapshotWithVersion(u.ctx)), codes.Unimplemented, "flotilla backup")
 
 	g.awaitMetric(`flotilla_gateway_etcd_requests_total{call="put",code="OK",keyspace="maintenance"} 1`)
 	g.awaitMetric(`flotilla_gateway_etcd_requests_total{call="range",code="OutOfRange",keyspace="maintenance"} 1`)
@@ -183,7 +182,7 @@ func (c etcdCase) json(t *testing.T) {
 
 	u.expectJSON("POST /v3/lease/revoke", `{"ID":8}`, 404, `"error":"etcdserver: requested lease not found"`)
 	u.expectJSON("POST /v3/auth/authenticate", `{}`, 400, `"message":"etcdserver: authentication is not enabled"`)
-	u.expectJSON("POST /v3/maintenance/snapshot", `{}`, 501, "flotilla backup")
+	u.expectJSON("POST /v3/maintenance/snapshot", `{}`, 200, `"blob":`)
 	u.expectJSON("POST /v3/kv/put", `{"key":`, 400, `"code":3`)
 	u.expectJSON("POST /v3/watch", `{"create_request":1}`, 400, `"grpc_code":3`)
 	u.expectJSON("POST /v3/watch", "", 400, "empty")
