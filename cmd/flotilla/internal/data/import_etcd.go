@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,15 +16,22 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 )
 
+// etcdRows returns the keys of a running etcd or of a snapshot, in order, and then io.EOF.
+type etcdRows interface {
+	Next(context.Context) (bulk.Row, error)
+}
+
 // etcdRounds reads the rounds of an etcd.
 type etcdRounds struct {
-	*etcdsource.Reader
+	etcdRows
+	revision      int64
 	transactional bool
 	prefixBytes   int // of the keyspace
 	done          checkpoint
 	read          uint64 // bytes
 }
 
+// fromEtcd imports from a running etcd or from a snapshot.
 func (im *importer) fromEtcd() error {
 	if im.keepRevisions && im.Keyspace == "" {
 		return command.Usage(errors.New("--keep-revisions needs --keyspace, with the name of a new keyspace"))
@@ -36,6 +44,10 @@ func (im *importer) fromEtcd() error {
 	im.WaitLong(im.command, command.NoTimeLimit)
 	ctx, cancel := context.WithTimeout(context.Background(), im.Timeout)
 	defer cancel()
+
+	if im.snapshotPath != "" {
+		return im.fromSnapshot(ctx, prefix)
+	}
 	if err := command.Prefix(im.prefix).Check(ctx, im.con, im.etcdHasKeys); err != nil {
 		return err
 	}
@@ -45,17 +57,29 @@ func (im *importer) fromEtcd() error {
 	}
 	defer reader.Close()
 	if im.keepRevisions {
-		return im.moveEtcd(ctx, reader)
+		return im.moveEtcd(ctx, reader, reader.Revision, func(ctx context.Context, m *etcdMove) error {
+			return m.checkSource(ctx, reader)
+		})
 	}
 
 	reader.NoExpiry = im.table.NoExpiry
+	return im.copyEtcd(ctx, reader, &reader.Revision, []any{reader.ClusterID, im.etcd.Endpoint, prefix})
+}
+
+// copyEtcd imports without --keep-revisions. To continue an earlier run of the same identity, it sets
+// the revision that the source reads.
+func (im *importer) copyEtcd(ctx context.Context, source etcdRows, revision *int64, identity []any) error {
 	if im.dryRun {
-		return im.previewEtcd(ctx, &etcdRounds{Reader: reader, transactional: im.txn, prefixBytes: im.previewPrefix()})
+		return im.previewEtcd(ctx, &etcdRounds{
+			etcdRows: source, revision: *revision, transactional: im.txn, prefixBytes: im.previewPrefix(),
+		})
 	}
+
 	var done checkpoint
-	err = im.withBulk(im.command, func(ctx context.Context, cluster bulk.Cluster) error {
-		return im.runJob(ctx, cluster, []any{reader.ClusterID, im.etcd.Endpoint, prefix}, func(j *importJob) (err error) {
-			done, err = j.loadEtcd(ctx, reader)
+	err := im.withBulk(im.command, func(ctx context.Context, cluster bulk.Cluster) error {
+		return im.runJob(ctx, cluster, identity, func(j *importJob) (err error) {
+			*revision = cmp.Or(j.saved.Revision, *revision)
+			done, err = j.loadEtcd(ctx, source, *revision)
 			return err
 		})
 	})
@@ -83,15 +107,15 @@ func (im *importer) etcdHasKeys(ctx context.Context, prefix []byte) (bool, error
 	return err == nil, err
 }
 
-func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (checkpoint, error) {
+func (j *importJob) loadEtcd(ctx context.Context, reader etcdRows, revision int64) (checkpoint, error) {
 	if j.saved.Revision != 0 {
 		if err := j.continueEtcd(ctx, reader); err != nil {
 			return checkpoint{}, err
 		}
-		j.progress.Notef("continuing at etcd's revision %d after %s; --restart would copy the present revision", reader.Revision, command.Count(int(j.saved.Rows), "key"))
+		j.progress.Notef("continuing at etcd's revision %d after %s; --restart would copy the present revision", revision, command.Count(int(j.saved.Rows), "key"))
 	}
-	j.saved.Revision = reader.Revision
-	s := &etcdRounds{Reader: reader, transactional: j.cluster.Transactional, prefixBytes: len(j.keyspace.TxnPrefix), done: j.saved}
+	j.saved.Revision = revision
+	s := &etcdRounds{etcdRows: reader, transactional: j.cluster.Transactional, prefixBytes: len(j.keyspace.TxnPrefix), done: j.saved}
 	last, err := j.load(ctx, 0, func() *round { return s.nextRound(ctx) }, func(*round) error { return nil })
 	if err == nil && last.end == io.EOF {
 		return last.after, nil
@@ -107,8 +131,7 @@ func (j *importJob) loadEtcd(ctx context.Context, reader *etcdsource.Reader) (ch
 
 // continueEtcd reads the revision of the earlier run up to its checkpoint, and checks that the
 // cluster still has those keys.
-func (j *importJob) continueEtcd(ctx context.Context, reader *etcdsource.Reader) error {
-	reader.Revision = j.saved.Revision
+func (j *importJob) continueEtcd(ctx context.Context, reader etcdRows) error {
 	r, written := new(round), newRecheck(j.cluster)
 	for read := new(checkpoint); bytes.Compare(read.LastKey, j.saved.LastKey) < 0; {
 		row, err := reader.Next(ctx)

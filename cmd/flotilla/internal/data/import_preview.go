@@ -109,7 +109,7 @@ func (im *importer) previewFile(s *fileSource) error {
 }
 
 func (im *importer) previewEtcd(ctx context.Context, s *etcdRounds) error {
-	_, err := im.preview(previewJSON{importJSON: importJSON{Revision: s.Revision}}, 0, func() *round { return s.nextRound(ctx) })
+	_, err := im.preview(previewJSON{importJSON: importJSON{Revision: s.revision}}, 0, func() *round { return s.nextRound(ctx) })
 	return err
 }
 

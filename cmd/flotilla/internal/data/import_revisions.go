@@ -30,10 +30,21 @@ type movedJSON struct {
 	Changed bool `json:"etcd_changed"` // etcd has later revisions, which the copy lacks
 }
 
+// moveSource is a running etcd or a snapshot. etcdsource.Reader describes the methods.
+type moveSource interface {
+	NextExact(context.Context) (*mvccpb.KeyValue, error)
+	Leases(context.Context) ([]int64, error)
+	TimeToLive(ctx context.Context, id int64) (granted, remaining int64, _ error)
+}
+
+// A moveEnd follows the copy, and sets the etcdMove's lastRevision.
+type moveEnd func(context.Context, *etcdMove) error
+
 // etcdMove is one run of an import with --keep-revisions.
 type etcdMove struct {
 	*importer
-	source   *etcdsource.Reader
+	source   moveSource
+	end      moveEnd
 	target   *etcdstore.Import // nil for --dry-run
 	progress *command.Progress
 
@@ -43,11 +54,14 @@ type etcdMove struct {
 	result       movedJSON
 }
 
-func (im *importer) moveEtcd(ctx context.Context, source *etcdsource.Reader) error {
+func (im *importer) moveEtcd(ctx context.Context, source moveSource, revision int64, end moveEnd) error {
 	defer command.LimitMemory(0)()
 
-	m := &etcdMove{importer: im, source: source, copiedLeases: make(map[int64]bool), keysOfLeases: make(map[int64]int)}
-	m.result.Revision = source.Revision
+	m := &etcdMove{
+		importer: im, source: source, end: end,
+		copiedLeases: make(map[int64]bool), keysOfLeases: make(map[int64]int),
+	}
+	m.result.Revision = revision
 	if err := m.run(ctx); err != nil {
 		return err
 	}
@@ -58,7 +72,7 @@ func (im *importer) moveEtcd(ctx context.Context, source *etcdsource.Reader) err
 	}
 	return im.con.PrintResult(&im.Format, m.result, func() {
 		im.con.Printf("%s %s and %s as of etcd's revision %d\n",
-			verb, command.Count(int(m.result.Rows), "key"), command.Count(m.result.Leases, "lease"), source.Revision)
+			verb, command.Count(int(m.result.Rows), "key"), command.Count(m.result.Leases, "lease"), revision)
 	})
 }
 
@@ -107,12 +121,12 @@ func (m *etcdMove) write(ctx context.Context, pd *scheduler.Client, c *client.Cl
 func (m *etcdMove) copyAll(ctx context.Context) error {
 	// Leases come first, because they expire while etcd's clients are stopped. They are listed again
 	// after the keys, because a grant takes no revision, so checkSource would not notice one.
-	for _, step := range []func(context.Context) error{m.copyLeases, m.copyKeys, m.copyLeases, m.checkSource} {
+	for _, step := range []func(context.Context) error{m.copyLeases, m.copyKeys, m.copyLeases} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
+	return m.end(ctx, m)
 }
 
 func (m *etcdMove) copyLeases(ctx context.Context) error {
@@ -153,7 +167,7 @@ func (m *etcdMove) copyKeys(ctx context.Context) error {
 		switch {
 		case err == io.EOF:
 			return nil
-		case command.ExitCode(err) == command.ExitPrecondition: // the revision is compacted
+		case command.ExitCode(err) == command.ExitPrecondition && m.snapshotPath == "": // the revision is compacted
 			return command.Advise(err, "stop etcd's clients and its automatic compaction, and import again")
 		case err != nil:
 			return err
@@ -186,15 +200,15 @@ func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
 	return m.target.AddKey(ctx, kv)
 }
 
-// checkSource sets m.lastRevision. Without --strict, it only warns of changes.
-func (m *etcdMove) checkSource(ctx context.Context) error {
-	present, err := m.source.PresentRevision(ctx)
+// checkSource is the moveEnd of a running etcd. Without --strict, it only warns of changes.
+func (m *etcdMove) checkSource(ctx context.Context, source *etcdsource.Reader) error {
+	present, err := source.PresentRevision(ctx)
 	if err != nil {
 		return err
 	}
 
 	m.lastRevision = present
-	m.result.Changed = present != m.source.Revision
+	m.result.Changed = present != source.Revision
 	if !m.result.Changed || m.dryRun {
 		return nil
 	}
@@ -203,14 +217,18 @@ func (m *etcdMove) checkSource(ctx context.Context) error {
 		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
 			"unless only leases have expired, stop etcd's clients and import again with --strict, "+
 			"into a new keyspace or after flotilla keyspace drop %s --now",
-			m.source.Revision, present, m.Keyspace)
-	} else if err := m.requireOnlyExpiry(ctx, present); err != nil {
+			source.Revision, present, m.Keyspace)
+	} else if err := m.requireOnlyExpiry(ctx, source, present); err != nil {
 		return err
 	}
 
+	m.skipRevisions()
+	return nil
+}
+
+func (m *etcdMove) skipRevisions() {
 	m.lastRevision += revisionGap
 	m.progress.Notef("the keyspace continues after revision %d, so that watchers read all keys again", m.lastRevision)
-	return nil
 }
 
 var errEtcdWritten = command.Advise(command.NotMet("a client has changed etcd's keys during the import"),
@@ -218,8 +236,8 @@ var errEtcdWritten = command.Advise(command.NotMet("a client has changed etcd's 
 
 // requireOnlyExpiry fails unless etcd has the copied keys at a later revision, apart from those whose
 // leases have ended. That happens even in an etcd without clients.
-func (m *etcdMove) requireOnlyExpiry(ctx context.Context, revision int64) error {
-	later, deleted := m.source.At(revision), maps.Clone(m.keysOfLeases)
+func (m *etcdMove) requireOnlyExpiry(ctx context.Context, source *etcdsource.Reader, revision int64) error {
+	later, deleted := source.At(revision), maps.Clone(m.keysOfLeases)
 	for {
 		kv, err := later.NextExact(ctx)
 		if err == io.EOF {
@@ -228,13 +246,13 @@ func (m *etcdMove) requireOnlyExpiry(ctx context.Context, revision int64) error 
 			return err
 		}
 
-		if kv.ModRevision > m.source.Revision {
+		if kv.ModRevision > source.Revision {
 			return errEtcdWritten
 		}
 		deleted[kv.Lease]--
 	}
 
-	alive, err := m.source.Leases(ctx)
+	alive, err := source.Leases(ctx)
 	if err != nil {
 		return err
 	}

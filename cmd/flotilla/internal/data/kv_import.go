@@ -25,17 +25,19 @@ type importer struct {
 	skipBad bool
 	badPath string
 
-	etcd          etcdsource.Options
-	prefix        string
-	keepRevisions bool
-	strict        bool
+	etcd           etcdsource.Options
+	snapshotPath   string
+	prefix         string
+	keepRevisions  bool
+	strict         bool
+	clientsStopped bool
 
 	dryRun, restart bool
 	stateDir        string
 	rate            command.RateLimit
 }
 
-// fileFlags are those that make no sense with --from-etcd.
+// fileFlags are those that make no sense with --from-etcd or --from-etcd-snapshot.
 var fileFlags = []string{
 	"key", "value", "value-json", "literal", "format", "encoding", "separator", "columns", "no-quotes",
 	"skip-bad", "bad-file", "ttl",
@@ -43,7 +45,7 @@ var fileFlags = []string{
 
 func kvImport(con *command.Console, f *kvFlags) *cobra.Command {
 	c := &cobra.Command{
-		Use:        "import FILE | import --from-etcd ENDPOINT",
+		Use:        "import FILE | import --from-etcd ENDPOINT | import --from-etcd-snapshot FILE",
 		SuggestFor: []string{"load"},
 		Short:      "Load keys from CSV, JSON lines or etcd",
 		Long: `Write a key for each row of FILE, or of standard input if FILE is -. The format, the encoding,
@@ -58,13 +60,18 @@ An import stops at the first bad row. With --skip-bad it collects such rows in a
 with code 9. After any interruption the same command continues, unless it reads a pipe. See
 docs/build/import-export.md.
 
+--from-etcd reads a running etcd. --from-etcd-snapshot reads a file of etcdctl snapshot save, or the
+db of a stopped member, and checks all of it before the first write.
+
 With --keep-revisions, the command moves an etcd into a new keyspace of etcd's API, with its
-revisions and leases. Such an import starts over after an interruption. See docs/build/etcd.md.`,
+revisions and leases. Such an import starts over after an interruption. See
+docs/build/move-etcd.md.`,
 		Example: `  flotilla kv import pairs.csv
   flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run
   gzip -dc all.jsonl.gz | flotilla kv import -
   flotilla kv import --from-etcd 10.0.0.9:2379 --prefix /app/
-  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --strict --keyspace kube`,
+  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --strict --keyspace kube
+  flotilla kv import --from-etcd-snapshot etcd.db --keep-revisions --keyspace kube`,
 	}
 	im := &importer{kvFlags: f, con: con, command: c}
 	im.addFlags(c.Flags())
@@ -98,9 +105,12 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.badPath, "bad-file", "", "file for --skip-bad (default NAME.bad.csv or NAME.bad.jsonl beside FILE)")
 
 	flags.StringVar(&im.etcd.Endpoint, "from-etcd", "", "copy from the etcd member at host:port or https://host:port")
+	flags.StringVar(&im.snapshotPath, "from-etcd-snapshot", "", "copy from a snapshot file of etcd, or from a stopped member's db")
 	flags.StringVar(&im.prefix, "prefix", "", "copy only etcd's keys with this prefix")
 	flags.BoolVar(&im.keepRevisions, "keep-revisions", false, "keep revisions and leases, in a keyspace of etcd's API")
 	flags.BoolVar(&im.strict, "strict", false, "with --keep-revisions, fail if a client changes etcd's keys during the import")
+	flags.BoolVar(&im.clientsStopped, "clients-stopped", false,
+		"with --keep-revisions, continue at the snapshot's revision, because no client has seen a later one")
 	flags.StringVar(&im.etcd.CAPath, "etcd-ca-path", "", "path of etcd's CA certificate in PEM format")
 	flags.StringVar(&im.etcd.CertPath, "etcd-cert-path", "", "path of the client certificate for etcd in PEM format")
 	flags.StringVar(&im.etcd.KeyPath, "etcd-key-path", "", "path of that certificate's private key in PEM format")
@@ -114,16 +124,29 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 
 func (im *importer) checkArgs(args []string) (err error) {
 	flags := im.command.Flags()
-	etcd := flags.Changed("from-etcd")
+	live, snapshot := flags.Changed("from-etcd"), flags.Changed("from-etcd-snapshot")
+	etcd, source := live || snapshot, "--from-etcd"
+	if snapshot {
+		source = "--from-etcd-snapshot"
+	}
+
 	switch {
+	case live && snapshot:
+		return errors.New("give either --from-etcd or --from-etcd-snapshot")
+	case snapshot && (im.snapshotPath == "" || im.snapshotPath == "-"):
+		return errors.New("--from-etcd-snapshot needs the name of a file, which it reads twice")
 	case etcd && len(args) > 0:
-		return errors.New("give either FILE or --from-etcd; --prefix selects etcd's keys")
+		return fmt.Errorf("give either FILE or %s; --prefix selects etcd's keys", source)
 	case !etcd && len(args) != 1:
-		return errors.New("give one FILE, - for standard input, or --from-etcd")
+		return errors.New("give one FILE, - for standard input, --from-etcd or --from-etcd-snapshot")
+	case im.strict && snapshot:
+		return errors.New("--strict is only for --from-etcd: a snapshot does not show what etcd did after it")
+	case im.clientsStopped && !(snapshot && im.keepRevisions):
+		return errors.New("--clients-stopped is only for --from-etcd-snapshot with --keep-revisions")
 	case im.strict && !im.keepRevisions:
 		return errors.New("--strict is only for --keep-revisions")
 	case im.keepRevisions && !etcd:
-		return errors.New("--keep-revisions is only for --from-etcd")
+		return errors.New("--keep-revisions is only for --from-etcd and --from-etcd-snapshot")
 	case im.keepRevisions && im.table.NoExpiry:
 		return errors.New("--keep-revisions keeps the leases, and cannot be combined with --no-expiry")
 	case im.badPath != "" && !im.skipBad:
@@ -134,10 +157,11 @@ func (im *importer) checkArgs(args []string) (err error) {
 	flags.Visit(func(flag *pflag.Flag) {
 		switch {
 		case etcd && slices.Contains(fileFlags, flag.Name):
-			err = fmt.Errorf("--%s is only for files, not for --from-etcd", flag.Name)
+			err = fmt.Errorf("--%s is only for files, not for %s", flag.Name, source)
 		case !etcd && flag.Name == "prefix":
-			err = errors.New("--prefix is only for --from-etcd; --key 'user:{key}' puts a prefix before the keys of a file")
-		case !etcd && strings.HasPrefix(flag.Name, "etcd-"):
+			err = errors.New("--prefix is only for --from-etcd and --from-etcd-snapshot; " +
+				"--key 'user:{key}' puts a prefix before the keys of a file")
+		case !live && strings.HasPrefix(flag.Name, "etcd-"):
 			err = fmt.Errorf("--%s is only for --from-etcd", flag.Name)
 		}
 	})

@@ -5,4 +5,6 @@
 // messages of etcd's API: etcd's own client would connect through the environment's proxy.
 //
 // For --keep-revisions, [Reader.NextExact] and [Reader.Leases] return keys and leases unchanged.
+//
+// A [Snapshot] has the same methods for the keys of a snapshot file.
 package etcdsource
