@@ -69,11 +69,13 @@ services:
       - --addr=0.0.0.0:8379
       - --set=server.insecure=true
     ports: ["127.0.0.1:8379:8379"]
+    volumes: ["gateway-tmp:/tmp"] # snapshots of etcd's API are prepared here
     healthcheck:
       <<: *check
       test: [CMD, flotilla, ready, gateway]
 
 volumes:
+  gateway-tmp:
   scheduler:
   store-1:
   store-2:

@@ -83,7 +83,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: gateway-tls, mountPath: /etc/flotilla/gateway, readOnly: true}
+            # Snapshots of etcd's API are prepared here.
+            - {name: tmp, mountPath: /tmp}
       # The mode 288 is 0440. Flotilla rejects a key that every user can read.
       volumes:
         - name: gateway-tls
           secret: {secretName: gateway-tls, defaultMode: 288}
+        - {name: tmp, emptyDir: {}}

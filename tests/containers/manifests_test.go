@@ -61,6 +61,7 @@ type podSpec struct {
 			SecretName  string
 			DefaultMode uint32
 		}
+		EmptyDir *struct{}
 	}
 }
 

@@ -46,6 +46,10 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 		volumes[claim.Metadata.Name] = k.claim(claim.Metadata.Name+"-"+p.name, ids.FSGroup)
 	}
 	for _, v := range pod.Volumes {
+		if v.EmptyDir != nil {
+			volumes[v.Name] = k.claim(v.Name+"-"+p.name, ids.FSGroup)
+			continue
+		}
 		volumes[v.Name] = k.mkdir(k.dir, "secrets", p.name, v.Name)
 		k.project(v.Secret.SecretName, volumes[v.Name], os.FileMode(cmp.Or(v.Secret.DefaultMode, 0o644)), ids.FSGroup)
 	}
