@@ -62,8 +62,8 @@ func newControlPlane(s *site) *controlPlane {
 	return k
 }
 
-// startOn starts both programs. The name tells their logs from those of an earlier start.
-func (k *controlPlane) startOn(name string, storageFlags ...string) {
+// startServer starts the API server. The name tells its log from that of an earlier start.
+func (k *controlPlane) startServer(name string, storageFlags ...string) {
 	host, port, err := net.SplitHostPort(k.address)
 	require.NoError(k.t, err)
 
@@ -76,14 +76,15 @@ func (k *controlPlane) startOn(name string, storageFlags ...string) {
 		"--client-ca-file="+k.files.CAPath, "--service-account-issuer=https://"+k.address,
 		"--service-account-key-file="+k.files.CertPath, "--service-account-signing-key-file="+k.files.KeyPath)...)
 	k.await(http.MethodGet, "/readyz", "", http.StatusOK)
+}
 
-	// The controller manager exits if it cannot renew its lease, so the lease must outlast the faults
-	// on a busy machine. Under a new name, it need not wait for that of the last start to expire.
-	k.controllers = k.start("controllers-on-"+name, "kube-controller-manager",
+// startControllers starts the controller manager. It exits if it cannot renew its lease, so the lease
+// must outlast the moves and the faults on a busy machine.
+func (k *controlPlane) startControllers() {
+	k.controllers = k.start("controllers", "kube-controller-manager",
 		"--kubeconfig="+k.path("kubeconfig"), "--secure-port=0",
 		"--controllers=deployment,replicaset,namespace,serviceaccount,garbagecollector",
-		"--leader-elect-resource-name=controllers-on-"+name,
-		"--leader-elect-lease-duration=3m", "--leader-elect-renew-deadline=2m")
+		"--leader-elect-lease-duration=5m", "--leader-elect-renew-deadline=4m")
 }
 
 func (k *controlPlane) send(ctx context.Context, method, path, body string) (*http.Response, error) {

@@ -2,6 +2,7 @@
 // API server and controller manager, etcdctl, and Patroni's module etcd3. Everything listens on
 // loopback. Kubernetes has no nodes, so its pods stay pending. The cluster is that of package
 // faults, whose sequencer is killed, paused and cut off while Kubernetes creates pods.
+// Kubernetes moves there from etcd and back by snapshots, while its controllers keep running.
 //
 // The tests run only through `make etcd-kubernetes`, and take the programs from PATH:
 //

@@ -121,10 +121,44 @@ func TestEtcdctlAdministration(t *testing.T) {
 	first.run("endpoint health --cluster")
 	first.run("defrag")
 
-	for _, command := range []string{"snapshot save snapshot.db", "user list", "member remove 1234"} {
+	for _, command := range []string{"user list", "member remove 1234"} {
 		_, failure := first.try(command)
 		assert.Contains(t, failure, "Unimplemented", command)
 	}
+}
+
+func TestEtcdctlSavesASnapshotThatEtcdRestores(t *testing.T) {
+	s, first, second := startEtcdctl(t)
+	lease := strings.Fields(first.run("lease grant 600"))[1]
+	first.run("put service/web up --lease " + lease)
+	for _, command := range []string{"put fruit red", "put fruit green", "put nut brown", "del nut"} {
+		first.run(command)
+	}
+
+	second.run("snapshot save snapshot.db")
+	wait.Until(t, "the gateway logs the snapshot", func() bool {
+		return strings.Contains(string(s.Gateways[1].Tail(100)), "etcd snapshot sent")
+	})
+	assert.NotContains(t, string(s.Gateways[1].Tail(100)), "cannot hold back garbage collection")
+
+	_, address := s.restoreEtcd(s.path("snapshot.db"))
+	restored := etcdctl{s, address}
+	assert.Equal(t, s.contents(first.endpoint), s.contents("http://"+address))
+	assert.Contains(t, restored.run("put next 1 -w json"), `"revision":8`)
+	assert.Contains(t, restored.run("lease keep-alive --once "+lease), "TTL(600)")
+
+	restored.run("compaction --physical 8")
+	restored.run("lease revoke " + lease)
+	assert.Equal(t, "fruit\ngreen\nnext\n1", restored.run("get --from-key a"))
+
+	// Reading is the permission that a snapshot needs.
+	s.flotilla("access", "revoke", s.app.Name, "--keyspace", s.app.Name)
+	wait.Until(t, "the snapshot is denied", func() bool {
+		_, failure := second.try("snapshot save snapshot.db")
+		return strings.Contains(failure, "permission denied")
+	})
+	s.flotilla("access", "grant", s.app.Name, "read", "--keyspace", s.app.Name)
+	second.run("snapshot save snapshot.db")
 }
 
 func TestEtcdctlLeasesAndWatches(t *testing.T) {

@@ -35,7 +35,7 @@ const (
 )
 
 func TestKubernetes(t *testing.T) {
-	needPrograms(t, "etcd", "kube-apiserver", "kube-controller-manager")
+	needPrograms(t, "etcd", "etcdctl", "kube-apiserver", "kube-controller-manager")
 	k := newControlPlane(startSite(t))
 
 	t.Log("moving from etcd")
@@ -46,11 +46,16 @@ func TestKubernetes(t *testing.T) {
 
 	t.Log("restoring a deleted namespace")
 	k.restoreNamespace()
+
+	t.Log("moving back to etcd")
+	k.moveBackToEtcd()
 }
 
+// moveFromEtcd stops only the API server. The controllers keep their caches and resource versions.
 func (k *controlPlane) moveFromEtcd() {
 	etcd, address := k.startEtcd()
-	k.startOn("etcd", "--etcd-servers=http://"+address)
+	k.startServer("etcd", "--etcd-servers=http://"+address)
+	k.startControllers()
 
 	k.create(namespaces, `{"metadata": {"name": "shop"}}`)
 	k.create(deployments, deployment)
@@ -64,9 +69,10 @@ func (k *controlPlane) moveFromEtcd() {
 	})
 	before := k.objects()
 
-	require.NoError(k.t, k.controllers.Kill())
 	require.NoError(k.t, k.server.Kill())
-	k.flotilla("kv", "import", "--from-etcd", address, "--keep-revisions", "--keyspace", k.app.Name)
+	etcdctl{k.site, address}.run("snapshot save etcd.db")
+	k.flotilla("kv", "import", "--from-etcd-snapshot", k.path("etcd.db"), "--keep-revisions", "--clients-stopped",
+		"--keyspace", k.app.Name)
 	require.NoError(k.t, k.WaitEtcd(k.ctx, k.app.App))
 	for _, endpoint := range k.app.Endpoints {
 		require.Equal(k.t, k.contents("http://"+address), k.contents(endpoint))
@@ -74,9 +80,31 @@ func (k *controlPlane) moveFromEtcd() {
 	require.NoError(k.t, etcd.Kill())
 
 	files := k.app.Certificate
-	k.startOn("flotilla", "--etcd-servers="+strings.Join(k.app.Endpoints, ","),
+	k.startServer("flotilla", "--etcd-servers="+strings.Join(k.app.Endpoints, ","),
 		"--etcd-cafile="+files.CAPath, "--etcd-certfile="+files.CertPath, "--etcd-keyfile="+files.KeyPath)
 	require.Equal(k.t, before, k.objects())
+
+	k.scale(5)
+	k.awaitPods(5)
+}
+
+// moveBackToEtcd also leaves the controllers running.
+func (k *controlPlane) moveBackToEtcd() {
+	before := k.objects()
+	_, version := k.list(pods)
+
+	require.NoError(k.t, k.server.Kill())
+	etcdctl{k.site, k.app.Endpoints[0]}.run("snapshot save flotilla.db")
+	_, address := k.restoreEtcd(k.path("flotilla.db"))
+	require.Equal(k.t, k.contents(k.app.Endpoints[0]), k.contents("http://"+address))
+
+	k.startServer("restored-etcd", "--etcd-servers=http://"+address)
+	require.Equal(k.t, before, k.objects())
+	created := k.create(configMaps, `{"metadata": {"name": "back-on-etcd"}}`)
+	require.Greater(k.t, created.Metadata.ResourceVersion, version, "revisions must not repeat")
+
+	k.scale(20)
+	k.awaitPods(20)
 }
 
 // contents describes all keys of an endpoint, with their revisions and leases.

@@ -91,8 +91,26 @@ func (s *site) freeAddress() string {
 
 // startEtcd starts a real etcd of one member.
 func (s *site) startEtcd() (_ *process.Process, address string) {
-	address, peer := s.freeAddress(), "http://"+s.freeAddress()
-	p := s.start("etcd", "etcd", "--data-dir", s.path("etcd"),
+	return s.startEtcdAt("etcd", "http://"+s.freeAddress())
+}
+
+// restoreEtcd restores a snapshot, and starts a real etcd on the result.
+func (s *site) restoreEtcd(snapshot string) (_ *process.Process, address string) {
+	tool := "etcdutl"
+	if _, err := exec.LookPath(tool); err != nil {
+		tool = "etcdctl" // before etcd 3.5
+	}
+
+	peer := "http://" + s.freeAddress()
+	out, err := exec.CommandContext(s.ctx, tool, "snapshot", "restore", snapshot, "--data-dir", s.path("restored-etcd"),
+		"--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer).CombinedOutput()
+	require.NoError(s.t, err, "%s", out)
+	return s.startEtcdAt("restored-etcd", peer)
+}
+
+func (s *site) startEtcdAt(name, peer string) (_ *process.Process, address string) {
+	address = s.freeAddress()
+	p := s.start(name, "etcd", "--data-dir", s.path(name),
 		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
 
