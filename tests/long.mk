@@ -228,7 +228,7 @@ etcd-robustness: build ## etcd's robustness checks, and leases, while servers ar
 	$(JUDGES) -run 'TestRobustness|TestLeases' $(ETCD_FLAGS)
 
 .PHONY: etcd-kubernetes
-etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives faults of the sequencer and is restored; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 3 minutes; ETCD_FLAGS="-run Etcdctl")
+etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives faults of the sequencer, is restored and moves back; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 3 minutes; ETCD_FLAGS="-run Etcdctl")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)
 
 .PHONY: nginx
@@ -339,7 +339,7 @@ bench-etcd: build ## etcd's API in the production cluster, against etcd: request
 	$(GO) run ./tests/bench etcd -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-etcd-large
-bench-etcd-large: build ## etcd's API with 16 GiB against 1 GiB, and a list of a million keys against 100,000 (Linux, 36 GB of disk; BENCH_FLAGS="-run list")
+bench-etcd-large: build ## etcd's API with 16 GiB against 1 GiB, and a list of a million keys against 100,000 (Linux, 36 GB of disk; BENCH_FLAGS="-run list", or "-snapshot 2GiB" for a snapshot and its import)
 	$(GO) run ./tests/bench etcd-large -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-ycsb

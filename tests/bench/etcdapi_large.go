@@ -40,6 +40,8 @@ type etcdGrowth struct {
 	sizes  [2]quantity.Size
 	listed [2]int
 	page   int64
+
+	snapshot quantity.Size
 }
 
 // etcdLarge is the subcommand etcd-large.
@@ -56,8 +58,13 @@ func etcdLarge(ctx context.Context, args []string) error {
 	flags.IntVar(&g.listed[1], "short-list", 100_000, "keys of the short list")
 	flags.Int64Var(&g.page, "page", 500, "keys of a page")
 	flags.DurationVar(&g.rest, "rest", time.Minute, "the longest wait for a cluster to become idle after its import")
+	flags.TextVar(&g.snapshot, "snapshot", quantity.Size(0), "only save and import a snapshot of this `size`")
 
 	return g.execute(flags, args, func() error {
+		if g.snapshot > 0 {
+			return g.measureSnapshot(ctx)
+		}
+
 		loads, list := g.choose(largeEtcdLoads), g.selected.MatchString("list")
 		keys := [2]int{int(g.sizes[0]) / pairSize(g.valueSize), int(g.sizes[1]) / pairSize(g.valueSize)}
 		fewest := min(keys[0], keys[1], g.listed[0], g.listed[1])
