@@ -165,8 +165,13 @@ func TestNginxKeepsAnEventSourceConnected(t *testing.T) {
 }
 
 func TestNginxPassesTLSThrough(t *testing.T) {
-	needNginx(t)
-	c := startSecuredCluster(t)
+	if *nginxProgram == "" {
+		t.Skip("make nginx runs it")
+	}
+	withEachCredential(t, testNginxPassesTLSThrough)
+}
+
+func testNginxPassesTLSThrough(t *testing.T, c *securedCluster) {
 	n := startNginx(t, "stream", refusingAddr(t), c.gateway)
 
 	shop := c.user(t, n.addr, "shop", "orders")

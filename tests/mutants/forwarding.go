@@ -12,4 +12,8 @@ var Forwarding = []Mutant{
 		"whole.Access.RevokedUsers", "nil"},
 	{"forward-gateways-rights", "a store applies the gateway's rights instead of the caller's", "kv/internal/gate/caller.go",
 		"who, _ := caller.Original(ctx, g.o.TLS)", "who := caller.Of(ctx, g.o.TLS)"},
+	{"forward-token-unmarked", "a store takes a token for a certificate, and serves it after its revocation", "internal/caller/forward.go",
+		`fields.Set("token", "1")`, `fields.Set("other", "1")`},
+	{"forward-token-has-role", "a token is an administrator where clients are", "internal/caller/identity.go",
+		"return !id.token && slices", "return slices"},
 }

@@ -318,6 +318,7 @@ var suites = []suite{
 		title:   "the names that gateways forward",
 		mutants: Forwarding,
 		rigs: []rig{
+			{name: "names", pkg: "./internal/caller"},
 			{name: "stories", pkg: "./tests/gateway", run: "TestRightsThroughAGateway", args: brief},
 		},
 	},

@@ -1,0 +1,22 @@
+package caller
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/security"
+)
+
+func TestATokenHasNoRole(t *testing.T) {
+	token := OfToken(&keyspace.Token{Serial: "f1", User: "admin", Keyspace: "shop"})
+	for _, lists := range []*security.TLS{
+		{AdminCN: []string{"admin", "client"}, GatewayCN: []string{"gateway"}},
+		{AllowedCN: []string{"gateway"}, GatewayCN: []string{"gateway", "client"}},
+	} {
+		who, err := original(identity("gateway", "gateway", "a"), []string{token.encode()}, lists)
+		require.NoError(t, err)
+		require.Equal(t, keyspace.Caller{User: "admin", Serial: "f1", Via: "a", Token: true}, who)
+	}
+}
