@@ -228,8 +228,15 @@ etcd-robustness: build ## etcd's robustness checks, and leases, while servers ar
 	$(JUDGES) -run 'TestRobustness|TestLeases' $(ETCD_FLAGS)
 
 .PHONY: etcd-kubernetes
-etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives faults of the sequencer, is restored and moves back; etcdctl; Patroni (needs the programs of tests/etcd/doc.go; 3 minutes; ETCD_FLAGS="-run Etcdctl")
+etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives faults of the sequencer, is restored and moves back; etcdctl, Patroni and npm's etcd3, also with tokens (needs the programs of tests/etcd/doc.go; 3 minutes; ETCD_FLAGS="-run Etcdctl")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)
+
+.PHONY: examples
+examples: console/node_modules ## lint, type-check and run the examples in Python and TypeScript (needs Node.js, mypy and flake8; 20 seconds)
+	flake8 --max-line-length 120 examples/python
+	mypy --strict --cache-dir /dev/null examples/python
+	cd examples/typescript && ../../console/node_modules/.bin/biome ci --error-on-warnings && ../../console/node_modules/.bin/tsc
+	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestExamples -examples
 
 .PHONY: nginx
 nginx: ## a real nginx runs the files in deploy/nginx in front of gateways (5 seconds)
