@@ -19,18 +19,21 @@ import (
 type etcdctl struct {
 	site     *site
 	endpoint string
+	login    string // USER:PASSWORD, in place of the application's certificate
 }
 
 // startEtcdctl starts a site, and returns an etcdctl for each of two gateways.
 func startEtcdctl(t *testing.T) (s *site, first, second etcdctl) {
 	needPrograms(t, "etcd", "etcdctl")
 	s = startSite(t)
-	return s, etcdctl{s, s.app.Endpoints[0]}, etcdctl{s, s.app.Endpoints[1]}
+	return s, etcdctl{site: s, endpoint: s.app.Endpoints[0]}, etcdctl{site: s, endpoint: s.app.Endpoints[1]}
 }
 
 func (e etcdctl) args(command string) []string {
-	if strings.HasPrefix(e.endpoint, "https://") {
-		files := e.site.app.Certificate
+	files := e.site.app.Certificate
+	if e.login != "" {
+		command = fmt.Sprintf("--cacert=%s --user=%s %s", files.CAPath, e.login, command)
+	} else if strings.HasPrefix(e.endpoint, "https://") {
 		command = fmt.Sprintf("--cacert=%s --cert=%s --key=%s %s", files.CAPath, files.CertPath, files.KeyPath, command)
 	}
 	return strings.Fields("--dial-timeout=1m --command-timeout=1m --endpoints=" + e.endpoint + " " + command)
@@ -102,7 +105,7 @@ func TestEtcdctlPrintsTheSameAsWithEtcd(t *testing.T) {
 		"watch fruit/apple --rev 2",
 		"alarm list",
 	} {
-		want, wantFailure := etcdctl{s, address}.try(command)
+		want, wantFailure := etcdctl{site: s, endpoint: address}.try(command)
 		got, failure := []etcdctl{first, second}[i%2].try(command)
 		assert.Equal(t, want, got, command)
 		assert.Equal(t, wantFailure, failure, command)
@@ -229,7 +232,7 @@ func TestEtcdctlMakeMirrorCopiesTheKeysOut(t *testing.T) {
 	}
 
 	_, address := s.startEtcd()
-	mirror := etcdctl{s, address}
+	mirror := etcdctl{site: s, endpoint: address}
 	second.start("mirror", "make-mirror "+address)
 	mirror.awaitKeys("item/", keys)
 

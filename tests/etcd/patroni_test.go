@@ -12,11 +12,15 @@ import (
 // python is the interpreter for which Debian installs its packages.
 const python = "/usr/bin/python3"
 
-func TestPatroniFailsOver(t *testing.T) {
-	needPrograms(t, "etcd")
+func needPatroni(t *testing.T) {
 	if exec.Command(python, "-c", "import idna, patroni.dcs.etcd3").Run() != nil {
 		t.Skip("UNTESTED: Patroni: install Debian's packages patroni, python3-etcd and python3-idna")
 	}
+}
+
+func TestPatroniFailsOver(t *testing.T) {
+	needPrograms(t, "etcd")
+	needPatroni(t)
 
 	// Patroni watches from the revision of its list, and not from the next one. It does not notice a
 	// canceled watch. So the revision with which a history begins must not count as compacted.

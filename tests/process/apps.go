@@ -19,6 +19,7 @@ type App struct {
 	Certificate *security.TLS
 	TLS         *tls.Config // with that certificate
 	Endpoints   []string    // the URLs of etcd's API, in the order of the hosts
+	Token       string      // the secret, with --token
 }
 
 // AddApp runs `flotilla app add`, and restarts the gateways if an earlier release asks for that.
@@ -31,12 +32,13 @@ func (p *Production) AddApp(ctx context.Context, name string, flags ...string) (
 	var added struct {
 		Endpoints []string `json:"etcd_endpoints"`
 		Restart   []string `json:"restart_gateways"`
+		Token     string   `json:"token"`
 	}
 	if err := json.Unmarshal(out, &added); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, out)
 	}
 
-	app := &App{Name: name, Dir: p.Path(name), Certificate: p.Certificate(name), Endpoints: added.Endpoints}
+	app := &App{Name: name, Dir: p.Path(name), Certificate: p.Certificate(name), Endpoints: added.Endpoints, Token: added.Token}
 	if app.TLS, err = app.Certificate.HTTPClientConfig(); err != nil {
 		return nil, err
 	}

@@ -1,10 +1,12 @@
 """Two members of a Patroni cluster, without PostgreSQL, each begin at one of the given endpoints.
 
-The arguments are a client folder and the two endpoints.
+The arguments are a client folder and the two endpoints. With a user as a further argument, the
+endpoints are proxies, and the variable PASSWORD takes the place of the folder's certificate.
 A member reads from a cache that its watch fills, so it sees the other's writes only as events.
 The script waits without a limit, because the test ends it.
 """
 
+import os
 import sys
 import time
 
@@ -13,10 +15,16 @@ from patroni.dcs.etcd3 import Etcd3
 
 def join(name, endpoint):
     folder = sys.argv[1]
-    return Etcd3({
-        "scope": "db", "name": name, "url": endpoint, "ttl": 20, "loop_wait": 1, "retry_timeout": 10,
-        "cacert": folder + "/ca.pem", "cert": folder + "/cert.pem", "key": folder + "/key.pem",
-    })
+    config = {
+        "scope": "db", "name": name, "ttl": 20, "loop_wait": 1, "retry_timeout": 10,
+        "cacert": folder + "/ca.pem",
+    }
+    if len(sys.argv) > 4:
+        config.update(hosts=endpoint.removeprefix("https://"), protocol="https")  # url would drop the user
+        config.update(username=sys.argv[4], password=os.environ["PASSWORD"], use_proxies=True)
+    else:
+        config.update(url=endpoint, cert=folder + "/cert.pem", key=folder + "/key.pem")
+    return Etcd3(config)
 
 
 def until(member, what, condition):
