@@ -3,7 +3,8 @@ info:
   title: Flotilla gateway
   version: "1"
   description: |
-    Reads and writes the keys of a Flotilla cluster. With TLS, the client's certificate decides its rights.
+    Reads and writes the keys of a Flotilla cluster. With TLS, the client's certificate decides its permissions.
+    A client without one needs a token, if the cluster allows tokens.
 
     In a URL, keys are percent-encoded bytes. Unknown or repeated parameters and fields are rejected.
     Later releases may add fields, events and error codes to the responses.
@@ -12,6 +13,9 @@ info:
     while the keyspace has only transactional ones, or the reverse.
 servers:
   - url: http://127.0.0.1:8379
+security:
+  - {} # a client certificate, or a cluster without TLS
+  - token: []
 paths:
   /v1/kv/{key}:
     parameters:
@@ -260,11 +264,16 @@ paths:
               schema: {type: object}
         default: {$ref: "#/components/responses/Error"}
 components:
+  securitySchemes:
+    token:
+      type: http
+      scheme: bearer
+      description: The secret from flotilla app add --token, or from flotilla access token add. It needs TLS.
   parameters:
     keyspace:
       name: keyspace
       in: query
-      description: The name of the keyspace that holds the keys. The default is the header Flotilla-Keyspace.
+      description: The name of the keyspace that holds the keys. The default is the header Flotilla-Keyspace, and then the token's keyspace.
       schema: {type: string}
     txn:
       name: txn
@@ -416,6 +425,7 @@ components:
         repeated the request, an earlier attempt may have had one.
 
         - 400: invalid_request, rejected
+        - 401: permission_denied, if the token is missing or not valid
         - 403: permission_denied
         - 404: not_found, no_route
         - 405: no_route
