@@ -141,7 +141,7 @@ func (p *page) keys(t *testing.T, role string, keys []key, changeable []string) 
 			if slices.Contains(changeable, k.name) {
 				meaning += " **Changeable at run time.**"
 			}
-			if role == clusterconfig.Store && clusterconfig.Find(k.name) != nil {
+			if role != clusterconfig.Scheduler && clusterconfig.Find(k.name) != nil {
 				meaning += " **Also a [cluster setting](#cluster-settings).**"
 			}
 			for _, f := range flags {
@@ -227,7 +227,7 @@ stores check the caller's role and permissions.
 `
 
 const settingsIntroduction = `
-These keys of the scheduler, and the marked keys of [a store](#store), can be changed while the cluster runs,
+These keys of the scheduler, and the marked keys of [a store](#store) or [a gateway](#gateway), can be changed while the cluster runs,
 with [´flotilla config set´](commands.md#flotilla-config-set).
 Such a change is stored for all servers, and overrides their files, variables and flags until ´flotilla config reset´.
 ´flotilla config show´ prints the current values.
