@@ -42,6 +42,7 @@ func TestApplicationsShareAGateway(t *testing.T) {
 		"flood":       {neighbours.silentConnections, func(o *gateway.Options) { o.MaxConnections = 34 }},
 		"streams":     {neighbours.leakedStreams, func(o *gateway.Options) { o.MaxConnections = 34 }},
 		"slow-lists":  {neighbours.unreadLists, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, time.Hour }},
+		"proxy":       {neighbours.unreadListsOfAProxy, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, time.Hour }},
 		"paused":      {neighbours.pausedWatches, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, 300*time.Millisecond }},
 		"page":        {neighbours.largePage, func(o *gateway.Options) { o.Memory, o.Timeout = 12<<20, wait.Deadline }},
 	} {
@@ -176,6 +177,21 @@ func (n neighbours) unreadLists(t *testing.T) {
 	assert.True(t, greedy.conn.WaitForStateChange(greedy.ctx, connectivity.Ready))
 	n.awaitFinding("application-limited", n.greedy, "gateway.memory-limit")
 	n.assertNeverLimited(n.modest)
+}
+
+func (n neighbours) unreadListsOfAProxy(t *testing.T) {
+	proxy := n.etcd(n.greedy, grpc.WithStaticStreamWindowSize(64<<10), asProxy)
+	modest := n.etcd(n.modest)
+	proxy.fill("k", 10, 256<<10)
+	modest.fill("k", 20, 100<<10)
+
+	watch, list := proxy.watch("a"), proxy.beginList("k")
+	require.NoError(t, errorOnly(list.Header()))
+	require.NoError(t, errorOnly(modest.Range(modest.ctx, prefixRange("k"))))
+	assert.Error(t, list.RecvMsg(new(etcdpb.RangeResponse)))
+
+	require.NoError(t, proxy.put("a", 1))
+	assert.NoError(t, errorOnly(watch.Recv()), "the other calls of the connection go on")
 }
 
 func (n neighbours) pausedWatches(t *testing.T) {

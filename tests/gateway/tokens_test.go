@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,7 @@ func TestTokens(t *testing.T) {
 
 	t.Run("no credential", c.aStrangerReachesOnlyTheProbes)
 	t.Run("no reasons", c.aStrangerLearnsNoReasons)
+	t.Run("few requests", c.aStrangerHasFewRequestsAtATime)
 	t.Run("other ports", c.onlyGatewaysAcceptTokens)
 	t.Run("wrong secret", c.aWrongSecretIsRejected)
 	t.Run("login", c.theSecretIsThePassword)
@@ -95,6 +97,26 @@ func (c tokenCluster) aStrangerReachesOnlyTheProbes(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, healthpb.HealthCheckResponse_SERVING, health.Status)
 	}
+}
+
+func (c tokenCluster) aStrangerHasFewRequestsAtATime(t *testing.T) {
+	const logins = 100
+	transport := &http.Transport{TLSClientConfig: c.bearer(t, "").tls, ForceAttemptHTTP2: true, MaxConnsPerHost: 1}
+	defer transport.CloseIdleConnections()
+
+	results := make(chan error, logins)
+	for range logins {
+		endless, end := io.Pipe()
+		defer end.Close()
+		go func() {
+			resp, err := (&http.Client{Transport: transport}).Post("https://"+c.etcd+"/v3/auth/authenticate", "application/json", endless)
+			if err == nil {
+				_ = resp.Body.Close() // the login has timed out
+			}
+			results <- err
+		}()
+	}
+	assert.ErrorContains(t, <-results, "stream error")
 }
 
 func (c tokenCluster) aStrangerLearnsNoReasons(t *testing.T) {

@@ -17,7 +17,7 @@ type Call struct {
 	service     *Service
 	who         caller.Identity
 	application string       // whose shares it uses
-	conn        *connection  // may be nil
+	interrupt   func()       // ends the call, and takes its message back from the client
 	keyspace    string       // of a request that names none
 	warning     atomic.Value // a string
 
@@ -45,7 +45,7 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 	}
 
 	c := s.newCall(conn.applicationOf(who), s.calls)
-	c.who, c.conn = who, conn
+	c.who, c.interrupt = who, interruptOf(ctx, conn)
 	if err := c.place.take(); err != nil {
 		return nil, err
 	}

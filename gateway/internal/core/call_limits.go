@@ -58,16 +58,31 @@ func (c *Call) HoldList(ctx context.Context) (release func(), _ error) {
 		return nil, err
 	}
 
-	place.offer(listGrace, c.conn.disconnect)
+	place.offer(listGrace, c.interrupt)
 	return place.Release, nil
+}
+
+type interruptKey struct{}
+
+// WithInterrupt returns the context for a request that can be ended without closing its connection.
+// interrupt must not block.
+func WithInterrupt(ctx context.Context, interrupt func()) context.Context {
+	return context.WithValue(ctx, interruptKey{}, interrupt)
+}
+
+func interruptOf(ctx context.Context, conn *connection) func() {
+	if interrupt, has := ctx.Value(interruptKey{}).(func()); has {
+		return interrupt
+	}
+	return conn.disconnect
 }
 
 // AwaitClient says that the call waits for its client to send or receive, until ResumeWork or End. If
 // that takes long, and its application has more than its share of the memory, it may be disconnected.
 func (c *Call) AwaitClient() {
 	if c.request.Amount()+c.response.Amount() > 0 {
-		c.request.offer(clientGrace, c.conn.disconnect)
-		c.response.offer(clientGrace, c.conn.disconnect)
+		c.request.offer(clientGrace, c.interrupt)
+		c.response.offer(clientGrace, c.interrupt)
 	}
 }
 
@@ -111,15 +126,15 @@ func (c *Call) NoteLargeResponse() { c.service.reached(c.application, linkcheck.
 // Message is the memory of one response of a stream, or of one read of a call that waits.
 type Message struct {
 	share
-	conn *connection
+	interrupt func()
 }
 
 // HoldMessage waits for the memory of a Message, which the caller must release. It may be called from
 // any goroutine.
 func (c *Call) HoldMessage(ctx context.Context, bytes int) (*Message, error) {
-	m := &Message{c.service.responses.shareFor(c.application), c.conn}
+	m := &Message{c.service.responses.shareFor(c.application), c.interrupt}
 	return m, m.awaitBytes(ctx, int64(bytes))
 }
 
 // AwaitClient is like that of a Call.
-func (m *Message) AwaitClient() { m.offer(clientGrace, m.conn.disconnect) }
+func (m *Message) AwaitClient() { m.offer(clientGrace, m.interrupt) }

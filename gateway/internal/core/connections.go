@@ -159,6 +159,18 @@ func (l *identifyingListener) Accept() (net.Conn, error) {
 	}
 }
 
+// HasShare reports whether the connection of a call counts toward an application.
+func (cs *Connections) HasShare(ctx context.Context) bool {
+	c := cs.of(ctx)
+	if c == nil {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.share != nil
+}
+
 // of returns the connection of a call, or nil if that is closed or was not counted.
 func (cs *Connections) of(ctx context.Context) *connection {
 	if cs == nil {

@@ -17,7 +17,8 @@ const maxMixedStreams = 16384
 func (e *endpoint) serveWeb(l net.Listener) error {
 	stall := e.server.o.Stall
 	return grpcapi.ServeMixed(e.web, pacedListener{l, stall}, grpcapi.MixedOptions{
-		Handler: e.handleMixedGRPC, Logger: e.log, Stall: stall, MaxStreams: maxMixedStreams, MaxReceive: maxStreamRequest,
+		Handler: e.handleMixedGRPC, Connections: e.server.o.Service.Connections(), Logger: e.log,
+		Stall: stall, MaxStreams: maxMixedStreams, MaxReceive: maxStreamRequest,
 	})
 }
 

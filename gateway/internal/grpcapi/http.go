@@ -7,10 +7,12 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -20,11 +22,12 @@ const frameBytes = 16 << 10
 
 // MixedOptions configure ServeMixed. All are required.
 type MixedOptions struct {
-	Handler    grpc.StreamHandler // serves every call of gRPC; its first argument is nil
-	Logger     *slog.Logger
-	Stall      time.Duration // allowed for each piece of a message
-	MaxStreams int           // requests and calls of one connection
-	MaxReceive int           // bytes of a message that is read with RecvMsg
+	Handler     grpc.StreamHandler // serves every call of gRPC; its first argument is nil
+	Connections *core.Connections
+	Logger      *slog.Logger
+	Stall       time.Duration // allowed for each piece of a message
+	MaxStreams  int           // requests and calls of one connection
+	MaxReceive  int           // bytes of a message that is read with RecvMsg
 }
 
 // ServeMixed runs web on l, and adds HTTP/2 and the calls of gRPC that come over it. web must not have
@@ -59,6 +62,7 @@ type concealed struct {
 	state *tls.ConnectionState // nil without TLS
 
 	identify func() (Connection, error) // returns a copy, whose Disconnect the call replaces
+	requests atomic.Int32               // in progress, over HTTP/2
 }
 
 type connKey struct{}
@@ -95,11 +99,11 @@ func (h mixedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn := r.Context().Value(connKey{}).(*concealed)
 	r.TLS = conn.state
 
-	switch {
-	case r.Method != http.MethodPost || !portmux.IsGRPC(r.Header.Get("Content-Type")):
-		h.web.ServeHTTP(w, r)
+	switch isCall := r.Method == http.MethodPost && portmux.IsGRPC(r.Header.Get("Content-Type")); {
 	case r.ProtoMajor == 2:
-		serveCall(w, r, conn, h.o)
+		h.serveHTTP2(w, r, conn, isCall)
+	case !isCall:
+		h.web.ServeHTTP(w, r)
 	default:
 		control, deadline := http.NewResponseController(w), time.Now().Add(h.o.Stall)
 		_, _ = control.SetReadDeadline(deadline), control.SetWriteDeadline(deadline) // or the client has gone

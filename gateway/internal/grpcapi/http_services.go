@@ -42,7 +42,8 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 // ServeWeb runs web on l as ServeMixed does, with this server's services.
 func (s *Server) ServeWeb(web *http.Server, l net.Listener) error {
 	return ServeMixed(web, l, MixedOptions{
-		Handler: s.dispatch, Logger: s.o.Logger, Stall: s.o.Stall, MaxStreams: maxStreams, MaxReceive: maxSmall,
+		Handler: s.dispatch, Connections: s.service.Connections(), Logger: s.o.Logger,
+		Stall: s.o.Stall, MaxStreams: maxStreams, MaxReceive: maxSmall,
 	})
 }
 
