@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
@@ -37,11 +36,14 @@ type Token struct {
 	Hash string `json:"hash,omitempty"`
 }
 
-// NewSecret returns a random secret, and the serial number and the hash of its token.
-func NewSecret() (secret, serial, hash string) {
+// NewSecret returns a random secret, and the serial number and the hash of its token. read must be
+// Read of crypto/rand, which this deterministic package cannot import.
+func NewSecret(read func([]byte) (int, error)) (secret, serial, hash string) {
 	random := make([]byte, TokenSerialDigits/2+randomBytes)
-	_, _ = rand.Read(random) // it never fails
-	random[0] |= 0x80        // a serial number has no leading zeros
+	if _, err := read(random); err != nil {
+		panic(err) // crypto/rand never fails
+	}
+	random[0] |= 0x80 // a serial number has no leading zeros
 
 	digits := hex.EncodeToString(random)
 	serial = digits[:TokenSerialDigits]

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509/pkix"
 	"encoding/json"
@@ -151,7 +152,7 @@ func (c tokenCluster) onlyGatewaysAcceptTokens(t *testing.T) {
 
 func (c tokenCluster) aWrongSecretIsRejected(t *testing.T) {
 	secret := c.tokens["shop"].Secret
-	unknown, _, _ := keyspace.NewSecret()
+	unknown, _, _ := keyspace.NewSecret(rand.Read)
 	for _, wrong := range []string{secret[:len(secret)-1] + "x", secret[:len(secret)-1], c.tokens["shop"].Serial, unknown} {
 		c.userWith(t, c.gateway, c.bearer(t, wrong), "orders").expect("token is wrong", "token is wrong")
 		assert.ErrorIs(t, c.at(t, c.etcd, c.bearer(t, wrong)).getFromMemory("a"), rpctypes.ErrGRPCInvalidAuthToken)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"crypto/rand"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -33,7 +34,7 @@ func TestANewTokenWorksAtOnce(t *testing.T) {
 		_, err := c.Permissions(t.Context(), true)
 		require.NoError(t, err)
 
-		secret, serial, hash := keyspace.NewSecret()
+		secret, serial, hash := keyspace.NewSecret(rand.Read)
 		stored.Access.AddToken(keyspace.Token{Serial: serial, Hash: hash, User: "shop"})
 		_, err = c.token(t.Context(), secret)
 		require.NoError(t, err)
@@ -42,7 +43,7 @@ func TestANewTokenWorksAtOnce(t *testing.T) {
 
 func TestUnknownTokensCauseOneFetchASecond(t *testing.T) {
 	withCatalog(t, catalogResponse{delay: time.Millisecond}, func(t *testing.T, r *catalogRig) {
-		unknown, _, _ := keyspace.NewSecret()
+		unknown, _, _ := keyspace.NewSecret(rand.Read)
 		began := time.Now()
 		var all sync.WaitGroup
 		for range maxAwaitingTokens {

@@ -2,6 +2,7 @@ package accessadmin
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -87,7 +88,7 @@ func (c *Client) DisableTokens(ctx context.Context) (*Access, json.RawMessage, e
 
 // AddToken creates a token. It fails unless tokens are enabled.
 func (c *Client) AddToken(ctx context.Context, o TokenOptions) (*NewToken, *Access, error) {
-	secret, serial, hash := keyspace.NewSecret()
+	secret, serial, hash := keyspace.NewSecret(rand.Read)
 	a, _, err := c.callTokens(ctx, "/add", AddTokenRequest{o, serial, hash})
 	if err != nil {
 		return nil, nil, err

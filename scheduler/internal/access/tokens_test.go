@@ -1,6 +1,7 @@
 package access
 
 import (
+	"crypto/rand"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ func catalogWithTokens() *keyspace.Catalog {
 }
 
 func tokenRequest(o accessadmin.TokenOptions) accessadmin.AddTokenRequest {
-	_, serial, hash := keyspace.NewSecret()
+	_, serial, hash := keyspace.NewSecret(rand.Read)
 	return accessadmin.AddTokenRequest{TokenOptions: o, Serial: serial, Hash: hash}
 }
 
