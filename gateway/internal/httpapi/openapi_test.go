@@ -78,6 +78,7 @@ func (f *fixture) validate(resp *http.Response, sent string, body []byte) {
 	require.NoError(f, openapi3filter.ValidateResponse(f.Context(), input.SetBodyBytes(body)))
 	if req.Method == "POST" && sent != "" && resp.StatusCode == http.StatusOK {
 		again := &openapi3filter.RequestValidationInput{Request: f.request("POST "+req.URL.RequestURI(), sent, "Content-Type: "+jsonType), Route: route}
+		again.Options = &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc}
 		require.NoError(f, openapi3filter.ValidateRequest(f.Context(), again))
 	}
 }
