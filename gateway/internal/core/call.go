@@ -24,6 +24,9 @@ type Call struct {
 	place, parked     share
 	request, response share
 	requestBytes      int64
+
+	endTurn   func() // nil unless it has a turn
+	turnUntil int    // the total that it may read in that turn
 }
 
 func (s *Service) newCall(application string, places *resource) *Call {
@@ -46,6 +49,7 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 
 	c := s.newCall(conn.applicationOf(who), s.calls)
 	c.who, c.interrupt = who, interruptOf(ctx, conn)
+	s.company.Note(c.application)
 	if err := c.place.take(); err != nil {
 		return nil, err
 	}
@@ -60,6 +64,7 @@ func (s *Service) Begin(ctx context.Context, who caller.Identity, requestBytes i
 // requests have their own limit, so that they cannot keep out this gateway's clients. They do not name
 // their caller, so the keyspace stands for the application.
 func (s *Service) BeginForwarded(keyspace string, requestBytes int64) *Call {
+	s.company.Note(keyspace)
 	c := s.newCall(keyspace, s.forwarded)
 	if !c.place.Try(1) || !c.request.tryBytes(requestBytes) {
 		c.End()
@@ -73,6 +78,7 @@ func (c *Call) SetDefaultKeyspace(name string) { c.keyspace = name }
 
 // End releases the call's memory. Further calls of End do nothing.
 func (c *Call) End() {
+	c.EndTurn()
 	c.request.Release()
 	c.response.Release()
 	c.place.Release()

@@ -71,10 +71,10 @@ func (c *Call) scan(ctx context.Context, t target, req *gatewaypb.ScanRequest,
 	if t.txn {
 		err = t.view(ctx, token.at, func(tx *client.Tx) error {
 			token.at = tx.StartTS()
-			return p.fill(tx.Entries(ctx, s))
+			return p.fill(ctx, tx.Entries(ctx, s))
 		})
 	} else {
-		err = p.fill(rawEntries(ctx, t.kv, s))
+		err = p.fill(ctx, rawEntries(ctx, t.kv, s))
 	}
 
 	resp := &gatewaypb.ScanResponse{Pairs: p.pairs}
@@ -112,7 +112,9 @@ type page struct {
 	next  []byte
 }
 
-func (p *page) fill(pairs iter.Seq2[client.Entry, error]) error {
+func (p *page) fill(ctx context.Context, pairs iter.Seq2[client.Entry, error]) error {
+	defer p.call.EndTurn()
+
 	size := 0
 	for pair, err := range pairs {
 		if err != nil {
@@ -123,6 +125,9 @@ func (p *page) fill(pairs iter.Seq2[client.Entry, error]) error {
 			break
 		}
 		size += len(pair.Key) + len(pair.Value) + pairOverhead
+		if p.call.Pace(ctx, size) != nil {
+			return unavailable("this application has more scans in progress than the gateway can serve in time: try again, with fewer at a time")
+		}
 		if p.call.hold(size) != nil {
 			return noRoom(size + pageBytes)
 		}

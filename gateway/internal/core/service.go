@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"time"
 
 	"github.com/flotillakv/flotilla/gateway/internal/fair"
@@ -44,6 +45,9 @@ type Service struct {
 	calls, forwarded, arriving, parked, lists, watches, orderedWatches *resource // of places
 	requests, responses                                                *resource // of bytes
 
+	company           fair.Company
+	reading, encoding *fair.Turns
+
 	watching   context.Context
 	endWatches context.CancelFunc
 }
@@ -76,6 +80,9 @@ func (s *Service) setLimits(o Options) {
 	divide := func(size int64, what, limit string) *resource {
 		return &resource{fair.NewPool(size), what, limit, s.reached}
 	}
+
+	processors := runtime.GOMAXPROCS(0)
+	s.reading, s.encoding = fair.NewTurns(&s.company, processors), fair.NewTurns(nil, processors)
 
 	third := cmp.Or(o.Memory, DefaultMemory) / 3
 	s.requests = divide(third, "large requests", linkcheck.LimitMemory)

@@ -103,6 +103,7 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 	ctx, cancel := context.WithTimeout(ctx, c.endpoint.server.o.Service.Timeout())
 	defer cancel()
 	ctx = etcdstore.WithHold(ctx, c.holder(ctx, right))
+	defer c.admitted.EndTurn()
 
 	// The size of a response is known only after the read. An attempt that finds no memory has no
 	// effect, so the call waits and begins again.
@@ -130,6 +131,12 @@ func (c *call) holder(ctx context.Context, right keyspace.Right) func(total int)
 		if limit := c.endpoint.server.o.Service.LargestResponse() / c.weight; total > limit {
 			c.admitted.NoteLargeResponse()
 			return responseTooLarge(limit)
+		}
+
+		if right == keyspace.Read {
+			if err := c.admitted.Pace(ctx, total); err != nil {
+				return err
+			}
 		}
 
 		total *= c.weight

@@ -146,14 +146,26 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 
 // send returns when gRPC holds only a small part of the message.
 func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, m proto.Message, stalled func()) error {
-	data, err := proto.Marshal(m)
+	data, err := callOf(ctx).encode(ctx, m)
 	switch {
+	case err != nil && ctx.Err() != nil:
+		return err
 	case err != nil:
 		return status.Errorf(codes.Internal, "flotilla: encode the response: %v", err)
 	case len(data) <= smallBytes:
 		return rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
 	return grpcapi.SendLarge(ctx, rpc, data, e.server.o.Stall, stalled)
+}
+
+// encode waits for a turn if the message is large. A call that is not admitted has only small ones.
+func (c *call) encode(ctx context.Context, m proto.Message) ([]byte, error) {
+	size := proto.Size(m)
+	encode := func() ([]byte, error) { return proto.MarshalOptions{UseCachedSize: true}.Marshal(m) }
+	if size <= smallBytes {
+		return encode()
+	}
+	return c.admitted.Encode(ctx, size, encode)
 }
 
 // grpcStream gives a stream the context of its call, and accounts for its responses.

@@ -132,7 +132,9 @@ func (s *jsonStream) SendMsg(m any) error {
 		defer held.Release()
 	}
 
-	line, err := jsonFormat.MarshalAppend([]byte(`{"result":`), m.(proto.Message))
+	line, err := s.exchange.call.admitted.Encode(s.ctx, proto.Size(m.(proto.Message)), func() ([]byte, error) {
+		return jsonFormat.MarshalAppend([]byte(`{"result":`), m.(proto.Message))
+	})
 	if err != nil {
 		return err
 	}

@@ -38,16 +38,20 @@ func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServe
 	}
 	defer release()
 
+	ctx, admitted := stream.Context(), callOf(stream.Context()).admitted
+	ctx = etcdstore.WithHold(ctx, func(total int) error { return admitted.Pace(stream.Context(), total) })
+
 	send := func(part *pb.RangeResponse) error {
+		admitted.EndTurn()
 		if part.Header != nil {
 			s.completeHeader(part.Header)
 		}
 		return stream.Send(&pb.RangeStreamResponse{RangeResponse: part})
 	}
 	if r.SortTarget != pb.RangeRequest_KEY {
-		return streamSorted(stream.Context(), store, r, send)
+		return streamSorted(ctx, store, r, send)
 	}
-	return store.RangeStream(stream.Context(), r, send)
+	return store.RangeStream(ctx, r, send)
 }
 
 func (s kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {

@@ -10,6 +10,8 @@
 //  3. A holder may offer its part, if it can be ended from outside. The pool revokes such parts of
 //     the application that holds the most, for one that would still hold less.
 //
+// [Turns] divide the processors, which cannot be held in this way.
+//
 // # An example
 //
 // A pool has 170 connections, and application A leaks them.
