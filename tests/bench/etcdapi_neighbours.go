@@ -176,8 +176,8 @@ func (e experiment) measureOrdinary(ctx context.Context, further ...*process.Pro
 				ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 				defer cancel()
 				defer times.addSince(time.Now())
-				if request(ctx) != nil {
-					failed.Add(1)
+				if err := request(ctx); err != nil && failed.Add(1) == 1 {
+					fmt.Fprintln(os.Stderr, "the first failure of the ordinary application:", err)
 				}
 			})
 		}
