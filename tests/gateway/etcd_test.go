@@ -103,7 +103,7 @@ func (c etcdCase) maintenance(t *testing.T) {
 	assert.NoError(t, errorOnly(etcd.Defragment(u.ctx, u.url)))
 	assert.NoError(t, errorOnly(etcd.AuthStatus(u.ctx)))
 	assert.Equal(t, rpctypes.ErrFutureRev, errorOnly(etcd.Get(u.ctx, "a", clientv3.WithRev(9))))
-	expectStatus(t, errorOnly(etcd.AuthEnable(u.ctx)), codes.Unimplemented, "flotilla access grant")
+	expectStatus(t, errorOnly(etcd.AuthEnable(u.ctx)), codes.Unimplemented, "flotilla access")
 	expectStatus(t, errorOnly(etcd.MemberRemove(u.ctx, 1)), codes.Unimplemented, "gateways")
 	expectStatus(t, errorOnly(etcd.HashKV(u.ctx, u.url, 0)), codes.Unimplemented, "no copies")
 
@@ -181,7 +181,7 @@ func (c etcdCase) json(t *testing.T) {
 	u.expectJSON("POST /v3/lock/lock", `{"name":"bA==","lease":7}`, 200, `"key":"bC83"`)
 
 	u.expectJSON("POST /v3/lease/revoke", `{"ID":8}`, 404, `"error":"etcdserver: requested lease not found"`)
-	u.expectJSON("POST /v3/auth/authenticate", `{}`, 400, `"message":"etcdserver: authentication is not enabled"`)
+	u.expectJSON("POST /v3/auth/authenticate", `{}`, 200, `"token":"unused"`)
 	u.expectJSON("POST /v3/maintenance/snapshot", `{}`, 200, `"blob":`)
 	u.expectJSON("POST /v3/kv/put", `{"key":`, 400, `"code":3`)
 	u.expectJSON("POST /v3/watch", `{"create_request":1}`, 400, `"grpc_code":3`)

@@ -25,10 +25,11 @@ import (
 // A fixture is a gateway of a real cluster. It checks every response against the OpenAPI file.
 type fixture struct {
 	*testing.T
-	cluster *testcluster.Cluster
-	service *core.Service
-	server  *httptest.Server
-	seen    map[string]bool // by validate
+	cluster   *testcluster.Cluster
+	service   *core.Service
+	scheduler *scheduler.Client
+	server    *httptest.Server
+	seen      map[string]bool // by validate
 
 	loseResponses *atomic.Bool // of the stores
 }
@@ -61,6 +62,7 @@ func start(t *testing.T) *fixture {
 	// With so little memory, a large call that is not ended blocks the next.
 	f.service = core.New(core.Options{Scheduler: pd, Client: stores, Memory: 2 << 20})
 	t.Cleanup(f.service.Close)
+	f.scheduler = pd
 	return f.with(New(f.service, Options{}))
 }
 

@@ -17,6 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 )
 
 var loadSpec = sync.OnceValues(func() (*openapi3.T, error) {
@@ -106,6 +108,9 @@ func TestOpenAPIDescribesEveryRouteAndStatus(t *testing.T) {
 	f.expect(200, "GET /v1/openapi.yaml", "")
 	f.watch("").close()
 	f.expect(403, "GET /v1/scan", "", "Sec-Fetch-Site: cross-site")
+	secured := core.New(core.Options{Scheduler: f.scheduler, Secured: true})
+	defer secured.Close()
+	f.with(New(secured, Options{})).expect(401, "GET /v1/scan", "")
 	f.expect(405, "GET /v1/txn", "")
 	f.impatientReader().dial("PUT /v1/kv/k", "Content-Length: 1").expect(408)
 	f.expect(409, "POST /v1/txn?keyspace=shop", "{}")

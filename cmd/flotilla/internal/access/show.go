@@ -15,7 +15,7 @@ import (
 func (g *commands) show() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
-		Short: "Show the grants, the tokens, and the recent and revoked certificates",
+		Short: "Show the grants, tokens, and recent and revoked certificates",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return g.run((*accessadmin.Client).Show, func(a *accessadmin.Access) {
