@@ -110,7 +110,7 @@ func (p *etcdPlan) start(ctx context.Context, label string, stores int) (_ *etcd
 		return nil, err
 	}
 
-	g, err := a.cluster.StartEtcdGateway(ctx, etcdKeyspace)
+	g, err := a.cluster.StartEtcdGateway(ctx, etcdKeyspace, "--set", "gateway.memory-limit=1GiB") // whatever the machine
 	if err != nil {
 		return nil, err
 	}

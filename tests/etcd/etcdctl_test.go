@@ -145,7 +145,7 @@ func TestEtcdctlSavesASnapshotThatEtcdRestores(t *testing.T) {
 	assert.NotContains(t, string(s.Gateways[1].Tail(100)), "cannot hold back garbage collection")
 
 	_, address := s.restoreEtcd(s.path("snapshot.db"))
-	restored := etcdctl{s, address}
+	restored := etcdctl{site: s, endpoint: address}
 	assert.Equal(t, s.contents(first.endpoint), s.contents("http://"+address))
 	assert.Contains(t, restored.run("put next 1 -w json"), `"revision":8`)
 	assert.Contains(t, restored.run("lease keep-alive --once "+lease), "TTL(600)")

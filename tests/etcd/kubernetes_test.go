@@ -70,7 +70,7 @@ func (k *controlPlane) moveFromEtcd() {
 	before := k.objects()
 
 	require.NoError(k.t, k.server.Kill())
-	etcdctl{k.site, address}.run("snapshot save etcd.db")
+	etcdctl{site: k.site, endpoint: address}.run("snapshot save etcd.db")
 	k.flotilla("kv", "import", "--from-etcd-snapshot", k.path("etcd.db"), "--keep-revisions", "--clients-stopped",
 		"--keyspace", k.app.Name)
 	require.NoError(k.t, k.WaitEtcd(k.ctx, k.app.App))
@@ -94,7 +94,7 @@ func (k *controlPlane) moveBackToEtcd() {
 	_, version := k.list(pods)
 
 	require.NoError(k.t, k.server.Kill())
-	etcdctl{k.site, k.app.Endpoints[0]}.run("snapshot save flotilla.db")
+	etcdctl{site: k.site, endpoint: k.app.Endpoints[0]}.run("snapshot save flotilla.db")
 	_, address := k.restoreEtcd(k.path("flotilla.db"))
 	require.Equal(k.t, k.contents(k.app.Endpoints[0]), k.contents("http://"+address))
 
