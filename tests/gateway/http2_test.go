@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -15,7 +16,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
@@ -44,9 +44,12 @@ func (c *securedCluster) offering(t *testing.T, user, addr string, protocols ...
 		return newEtcdUser(t, nil, c.As(user).HTTP(), "https://"+addr)
 	}
 
-	h2, err := new(http2.Transport).NewClientConn(conn)
-	require.NoError(t, err)
-	return newEtcdUser(t, nil, &http.Client{Transport: h2}, "https://"+addr)
+	// The transport takes the connection for an unencrypted one, and so makes no handshake of its own.
+	h2 := plainHTTP2(t)
+	h2.Transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+		return struct{ net.Conn }{conn}, nil
+	}
+	return newEtcdUser(t, nil, h2, "http://"+addr)
 }
 
 // callByHand makes a gRPC call with an empty request, and returns the code of its status.
