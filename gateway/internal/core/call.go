@@ -25,8 +25,7 @@ type Call struct {
 	request, response share
 	requestBytes      int64
 
-	endTurn   func() // nil unless it has a turn
-	turnUntil int    // the total that it may read in that turn
+	endTurn func() // nil unless it has a turn
 }
 
 func (s *Service) newCall(application string, places *resource) *Call {

@@ -114,7 +114,6 @@ func (c *Call) GrowHold(ctx context.Context, total int) bool {
 func (c *Call) AwaitHold(ctx context.Context, total int) error {
 	twice := 2 * c.response.Amount() // so that a long read starts again only a few times
 	c.response.Release()
-	c.EndTurn()
 	return c.response.awaitBytes(ctx, max(int64(total), twice))
 }
 

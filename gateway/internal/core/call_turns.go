@@ -2,24 +2,20 @@ package core
 
 import "context"
 
-const (
-	// heavyBytes is the size from which a read or a message takes turns with those of its application.
-	heavyBytes = 256 << 10
+// heavyBytes is the size from which a read or a message takes turns with those of its application.
+const heavyBytes = 256 << 10
 
-	// turnBytes is how much a call reads in one turn, so that shorter lists can pass a long one.
-	turnBytes = 64 << 20
-)
-
-// Pace waits for the call's turn if it has read much. total is what it has read so far. The turn lasts
-// until EndTurn or End.
+// Pace waits for the call's turn if it has read much. total is what it has read so far, for which it
+// must then hold memory again. The turn lasts until EndTurn or End.
 func (c *Call) Pace(ctx context.Context, total int) (err error) {
-	if total <= heavyBytes || c.endTurn != nil && total < c.turnUntil {
+	if total <= heavyBytes || c.endTurn != nil {
 		return nil
 	}
 
-	c.EndTurn()
+	// The calls in the queue could otherwise keep all memory, which cannot be taken back from them,
+	// while the call that has the turn waits for it.
+	c.response.Release()
 	c.endTurn, err = c.service.reading.Take(ctx, c.application)
-	c.turnUntil = total + turnBytes
 	return err
 }
 
