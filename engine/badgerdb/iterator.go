@@ -313,7 +313,7 @@ func (it *iterator) Close() error {
 	it.it.Close()
 	it.snapshot.engine.iterators.leave()
 	if it.opts.Verify {
-		return it.snapshot.engine.verifyRange(it.opts.Lower, it.opts.Upper)
+		return it.snapshot.verify(it.opts.Lower, it.opts.Upper)
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ type snapshot struct {
 	view   *view
 	closed atomic.Bool
 
-	unguarded bool // see deleteRows
+	unguarded  bool          // see deleteRows
+	lastChange *damageChange // before the snapshot was taken
 }
 
 // Snapshot implements engine.Engine.
@@ -24,7 +25,7 @@ func (e *Engine) Snapshot() engine.Snapshot {
 	if e.refused != nil {
 		return engine.Broken(e.refused)
 	}
-	return &snapshot{engine: e, view: e.views.acquire(e, e.last.Load())}
+	return &snapshot{engine: e, view: e.views.acquire(e, e.last.Load()), lastChange: e.suspects.lastChange.Load()}
 }
 
 func (s *snapshot) Close() {

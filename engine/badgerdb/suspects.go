@@ -17,6 +17,31 @@ import (
 type suspects struct {
 	mu   sync.Mutex // held to replace the list
 	list atomic.Pointer[suspectList]
+
+	lastChange atomic.Pointer[damageChange]
+}
+
+// damageChange records that damage was found or has disappeared. A view keeps the last change before
+// it, and so reaches all later ones. Older changes are garbage.
+type damageChange struct {
+	span
+	next atomic.Pointer[damageChange]
+}
+
+// followedIn reports whether a later change overlaps the stored keys in [from, to).
+func (c *damageChange) followedIn(from, to []byte) bool {
+	for c = c.next.Load(); c != nil; c = c.next.Load() {
+		if bytes.Compare(c.last, from) >= 0 && bytes.Compare(c.first, to) < 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// noteChange is called with s.mu held, before the new list is published.
+func (s *suspects) noteChange(d damage) {
+	c := &damageChange{span: d.span}
+	s.lastChange.Swap(c).next.Store(c)
 }
 
 type suspectList struct {
@@ -78,6 +103,7 @@ func (s *suspects) begin(tables []badger.TableInfo) {
 		slices.SortFunc(level, func(a, b *unverifiedTable) int { return bytes.Compare(a.first, b.first) })
 	}
 
+	s.lastChange.Store(new(damageChange))
 	s.update(func(l *suspectList) { l.unverified = levels })
 }
 
@@ -123,13 +149,20 @@ func (s *suspects) addDamage(d damage) (added bool) {
 		added = !slices.ContainsFunc(l.damaged, d.within)
 		if added {
 			l.damaged = append(l.damagedOutside(d), d)
+			s.noteChange(d)
 		}
 	})
 	return added
 }
 
 func (s *suspects) removeDamage(d damage) {
-	s.update(func(l *suspectList) { l.damaged = l.damagedOutside(d) })
+	s.update(func(l *suspectList) {
+		rest := l.damagedOutside(d)
+		if len(rest) < len(l.damaged) {
+			s.noteChange(d)
+		}
+		l.damaged = rest
+	})
 }
 
 func (l *suspectList) damagedOutside(d damage) []damage {

@@ -35,6 +35,19 @@ func (e *Engine) VerifyTables() (err error) {
 	return nil
 }
 
+// verify is verifyRange for the reads of a view. The blocks show only the damage that is still there,
+// but a read may have met damage that has disappeared since: the disk has returned the right bytes
+// again, or the rows have been deleted.
+func (s *snapshot) verify(from, to []byte) error {
+	if err := s.engine.verifyRange(from, to); err != nil {
+		return err
+	}
+	if s.lastChange.followedIn(from, to) {
+		return corrupt(from, "a table was damaged during the read")
+	}
+	return nil
+}
+
 // verifyRange returns *engine.Corrupt if damage may have hidden rows or tombstones from earlier
 // reads of the stored keys in [from, to). The tables that those reads used are either still there,
 // or were the input of a compaction.

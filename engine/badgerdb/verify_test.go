@@ -96,6 +96,42 @@ func TestVerifyReadsOnlyItsRange(t *testing.T) {
 	}
 }
 
+// Damage can disappear between a read and its verification: the disk returns the right bytes again,
+// or the damaged replica is removed. What the read has missed is missing all the same.
+func TestVerifyRemembersDamageThatHasDisappeared(t *testing.T) {
+	for _, disappearance := range []string{"repaired", "repaired and read", "deleted"} {
+		t.Run(disappearance, func(t *testing.T) {
+			dir := t.TempDir()
+			e := open(t, dir, lazy)
+			defer e.(*badgerdb.Engine).Release()
+			fill(t, e, "key", 40, shortValue)
+			id := e.(*badgerdb.Engine).Tables()[0].ID
+			repair := func() { change(t, dir, id, "key00021", len("key0002"), 1) }
+
+			change(t, dir, id, "key00020", len("key0002"), 1)
+			view := e.Snapshot()
+			defer view.Close()
+			require.ErrorAs(t, verify(e, "", ""), new(*engine.Corrupt))
+
+			switch disappearance {
+			case "repaired":
+				repair()
+			case "repaired and read":
+				view = e.Snapshot() // this one begins when the damage is already known
+				defer view.Close()
+				repair()
+				require.Equal(t, 40, len(visible(e)))
+			case "deleted":
+				_, err := e.DeleteRange(engine.Raw, []byte("key00010"), []byte("key00030"))
+				require.NoError(t, err)
+			}
+			require.ErrorAs(t, engine.Verify(view, engine.Raw, nil, nil), new(*engine.Corrupt))
+			require.NoError(t, engine.Verify(view, engine.Raw, nil, []byte("key00010")), "another range")
+			require.NoError(t, verify(e, "", ""), "a new view")
+		})
+	}
+}
+
 // A compaction gives its copies new checksums. So it must not copy damage that hides rows.
 func TestACompactionOfDamageIsNoticed(t *testing.T) {
 	for name, compact := range map[string]func(*testing.T, engine.Engine) error{

@@ -14,6 +14,8 @@ var Engines = []Mutant{
 		"err = engine.Verify(view, r.CF, r.From, r.To)", "_ = view"},
 	{"E2-copied", "a compaction gives a damaged block a new checksum", "engine/badgerdb/inputs.go",
 		"if !present[t.ID] && in.damage == nil {", "if false {"},
+	{"E2-disappeared", "a read is trusted because its damage has disappeared since", "engine/badgerdb/verify.go",
+		"if s.lastChange.followedIn(from, to) {", "if false {"},
 	{"E2-any-value", "damage of a key passes for damage of its value", "engine/badgerdb/table_file.go",
 		"return ^crc32.Update(^own, castagnoli, make([]byte, len(data)-e.end)) == mismatch", "return own != 0"},
 	{"E8-first-use", "tables from before the start are trusted", "engine/badgerdb/open.go",
