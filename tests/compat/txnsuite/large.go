@@ -65,6 +65,10 @@ func (s *suite) commitRows(t *testing.T, r rows) {
 	size, began := txn.Size(), time.Now()
 	outcome, ctx := make(chan error, 1), within(t, 5*time.Minute)
 	go func() { outcome <- txn.Commit(ctx) }()
+
+	// The locks last for 20 seconds, and the client renews only those of the largest transactions. On a
+	// busy machine the commit can take longer, and a reader would then rightly roll it back.
+	reading := within(t, 15*time.Second)
 	pace := time.NewTicker(50 * time.Millisecond)
 	defer pace.Stop()
 	for committing := true; committing; {
@@ -73,7 +77,11 @@ func (s *suite) commitRows(t *testing.T, r rows) {
 			check(t, err)
 			committing = false
 		case <-pace.C:
-			ends, err := getValues(ctx, reader.begin(t), [][]byte{r.key(0), r.key(r.n - 1)})
+			ends, err := getValues(reading, reader.begin(t), [][]byte{r.key(0), r.key(r.n - 1)})
+			if reading.Err() != nil {
+				pace.Stop()
+				continue
+			}
 			if check(t, err); len(ends) == 1 {
 				t.Fatal("a reader saw one end of the transaction without the other")
 			}
