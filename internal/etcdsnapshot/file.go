@@ -30,6 +30,10 @@ type File struct {
 	Leases   map[int64]Lease // by their ids
 	Users    int
 
+	// LostLeases counts the keys whose lease is missing. They never expire in etcd, and Keys returns
+	// them without a lease.
+	LostLeases int
+
 	// Sum is the SHA-256 of the database. Verified is set if the file has it too, as the db of a
 	// member does not.
 	Sum      []byte
@@ -180,5 +184,9 @@ func (f *File) readKey(at location) (*mvccpb.KeyValue, error) {
 	}
 
 	kv := new(mvccpb.KeyValue)
-	return kv, proto.Unmarshal(value, kv)
+	err := proto.Unmarshal(value, kv)
+	if _, found := f.Leases[kv.Lease]; !found {
+		kv.Lease = 0
+	}
+	return kv, err
 }

@@ -118,7 +118,8 @@ func decodeFully(b []byte, m proto.Message) bool {
 	return proto.Unmarshal(b, m) == nil && len(m.ProtoReflect().GetUnknown()) == 0
 }
 
-// checkLeasesOfKeys relies on etcd removing a lease and its keys in one transaction.
+// checkLeasesOfKeys takes a missing lease for damage, unless the checksum shows that etcd had lost it.
+// etcd removes a lease and its keys in one transaction.
 func (f *File) checkLeasesOfKeys(ctx context.Context) error {
 	for row, err := range sortedRows(ctx, f.index, nil) {
 		if err != nil {
@@ -126,7 +127,11 @@ func (f *File) checkLeasesOfKeys(ctx context.Context) error {
 		}
 
 		at := decodeLocation(row.Value)
-		if _, found := f.Leases[at.lease]; at.lease != 0 && !found {
+		switch _, found := f.Leases[at.lease]; {
+		case found || at.lease == 0:
+		case f.Verified:
+			f.LostLeases++
+		default:
 			return damaged("the key at byte %d has lease %x, which is missing", at.offset, uint64(at.lease))
 		}
 	}

@@ -3,6 +3,7 @@ package etcdsnapshot
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"errors"
 	"hash/fnv"
 	"os"
@@ -50,6 +51,17 @@ func TestTheLastRowOfAKeyCounts(t *testing.T) {
 	require.Equal(t, Lease{Granted: 600, Remaining: 300}, f.Leases[9])
 	require.Equal(t, 1, f.Users)
 	require.False(t, f.Verified)
+}
+
+func TestAKeyWhoseLeaseEtcdHasLostIsPermanent(t *testing.T) {
+	kv := &mvccpb.KeyValue{Key: []byte("z"), CreateRevision: 2, ModRevision: 3000, Version: 1, Lease: 5}
+	db := edit(t, withoutChecksum(build(t, someKeys(2, 3))), put(keyBucket, encodeRevision(3000, 0), kv))
+	sum := sha256.Sum256(db)
+
+	f := mustRead(t, append(db, sum[:]...))
+	require.Equal(t, 1, f.LostLeases)
+	kv.Lease = 0
+	requireKeys(t, []*mvccpb.KeyValue{kv}, f, "z")
 }
 
 // pageOf returns the first node of a kind that has several elements.

@@ -65,6 +65,10 @@ func (im *importer) openSnapshot(ctx context.Context) (*etcdsnapshot.File, error
 		im.con.Notef("%s has no checksum, so damage within a key or a value cannot be detected; "+
 			"if it is a member's db, it may also lack the last writes, which are only in that member's log", im.snapshotPath)
 	}
+	if file.LostLeases > 0 {
+		im.con.Notef("the snapshot has %s whose lease etcd has lost; such keys never expire, there or here",
+			command.Count(file.LostLeases, "key"))
+	}
 	if file.Users > 0 {
 		im.con.Notef("the snapshot has %s of etcd, but users and roles are not imported; see flotilla app add",
 			command.Count(file.Users, "user"))
