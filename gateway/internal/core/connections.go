@@ -148,14 +148,13 @@ func (l *identifyingListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := l.all.find(conn.LocalAddr())
-		if c == nil { // it was closed meanwhile
-			continue
+		if c != nil { // or it was closed meanwhile
+			if c.identify(conn, l.keyspace) == nil || !l.closeSurplus {
+				return conn, nil
+			}
+			c.reject()
 		}
-
-		if c.identify(conn, l.keyspace) == nil || !l.closeSurplus {
-			return conn, nil
-		}
-		c.reject()
+		_ = conn.Close() // its layers remember it; TLS cannot block on the closed socket
 	}
 }
 
@@ -169,6 +168,20 @@ func (cs *Connections) HasShare(ctx context.Context) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.share != nil
+}
+
+// Keep says that the connection of a call must not be closed to make room for another. cs may be nil.
+func (cs *Connections) Keep(ctx context.Context) {
+	c := cs.of(ctx)
+	if c == nil {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.share != nil {
+		c.share.Keep()
+	}
 }
 
 // of returns the connection of a call, or nil if that is closed or was not counted.

@@ -39,6 +39,8 @@ func (s *Server) ServePeer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
+	// Without TLS, the link counts toward the clients of this port, but it serves all applications.
+	s.o.Service.Connections().Keep(r.Context())
 	if conn, err := peerlink.Accept(w); err == nil { // otherwise the other gateway has gone
 		s.peers.Serve(s.ctx, &peerConn{conn, s, who})
 	}
