@@ -19,13 +19,17 @@ import (
 // needed most when those are reached.
 func (x *jsonExchange) serveMetrics(ctx context.Context) error {
 	e := x.call.endpoint
+	own := prometheus.Gatherers{prometheus.GathererFunc(e.gatherOwn), e.metricsOfEtcd(e.view.Load())}
 	if e.server.o.TLS.Enabled() {
-		if err := x.call.authorize(ctx, keyspace.Read); err != nil {
+		switch err := x.call.authorize(ctx, keyspace.Read); {
+		case err != nil && e.isClosed():
+			// The permissions are not known now. Alerts need the verdict, which the probes show to anybody.
+			own = prometheus.Gatherers{e.metricsOfEtcd(&view{err: err})}
+		case err != nil:
 			return err
 		}
 	}
 
-	own := prometheus.Gatherers{prometheus.GathererFunc(e.gatherOwn), e.metricsOfEtcd()}
 	promhttp.HandlerFor(own, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(x, x.request)
 	return nil
 }
@@ -53,14 +57,14 @@ func (e *endpoint) gatherOwn() (own []*dto.MetricFamily, _ error) {
 }
 
 // metricsOfEtcd returns those of etcd's own series that have a meaning here, for existing alerts.
-func (e *endpoint) metricsOfEtcd() prometheus.Gatherer {
+func (e *endpoint) metricsOfEtcd(v *view) prometheus.Gatherer {
 	r := prometheus.NewRegistry()
 	set := func(name, help string, labels prometheus.Labels, value float64) {
 		promauto.With(r).NewGauge(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}).Set(value)
 	}
 
 	var serving bool
-	if v := e.view.Load(); v.err == nil {
+	if v.err == nil {
 		head := v.binding.store.Head()
 		serving = head.Err == nil && head.Revision > 0
 

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/etcdsnapshot"
 	"github.com/flotillakv/flotilla/quantity"
 )
@@ -29,7 +28,7 @@ const (
 )
 
 var errSnapshotInProgress = status.Error(codes.ResourceExhausted,
-	"flotilla: this caller is already taking a snapshot of the keyspace from this gateway: wait for it, or end it")
+	"flotilla: this user is already taking a snapshot of the keyspace from this gateway: wait for it, or end it")
 
 // snapshots shares a gateway's memory and disk among its snapshots.
 //
@@ -45,7 +44,7 @@ type snapshots struct {
 // A snapshotTaker has one snapshot at a time, and so one place in the queue and one copy on the disk.
 type snapshotTaker struct {
 	keyspace string
-	who      caller.Identity
+	user     string
 }
 
 func newSnapshots() *snapshots {
@@ -87,7 +86,7 @@ func (s *snapshots) claim(taker snapshotTaker, own chan struct{}) (other chan st
 // Snapshot sends the keyspace as a file that etcd can restore.
 func (m maintenance) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	e, ctx, began := m.endpoint, stream.Context(), time.Now()
-	leave, err := e.server.snapshots.enter(ctx, snapshotTaker{e.Keyspace, callOf(ctx).who})
+	leave, err := e.server.snapshots.enter(ctx, snapshotTaker{e.Keyspace, callOf(ctx).who.User()})
 	if err != nil {
 		return err
 	}
