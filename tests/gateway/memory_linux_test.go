@@ -51,6 +51,9 @@ func TestMemoryUnderACrowd(t *testing.T) {
 		{"grpc-get", func(t *testing.T, addr string) error {
 			return unreadRPC(t, addr, "Get", get).RecvMsg(new(pb.GetResponse))
 		}},
+		{"grpc-scan", func(t *testing.T, addr string) error {
+			return unreadRPC(t, addr, "Scan", new(pb.ScanRequest)).RecvMsg(new(pb.ScanResponse))
+		}},
 		{"http-unread", func(t *testing.T, addr string) error {
 			if _, responses := sendText(t, addr, "GET /v1/kv/k HTTP/1.1\r\nHost: localhost\r\n\r\n"); nextStatus(responses) != http.StatusOK {
 				return io.EOF

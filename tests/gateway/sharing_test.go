@@ -43,7 +43,7 @@ func TestApplicationsShareAGateway(t *testing.T) {
 		"streams":     {neighbours.leakedStreams, func(o *gateway.Options) { o.MaxConnections = 34 }},
 		"slow-lists":  {neighbours.unreadLists, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, time.Hour }},
 		"proxy":       {neighbours.unreadListsOfAProxy, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, time.Hour }},
-		"paused":      {neighbours.pausedWatches, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, 300*time.Millisecond }},
+		"paused":      {neighbours.pausedWatches, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, 2*time.Second }},
 		"page":        {neighbours.largePage, func(o *gateway.Options) { o.Memory, o.Timeout = 12<<20, wait.Deadline }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -127,7 +127,9 @@ func (n neighbours) silentConnections(t *testing.T) {
 func (n neighbours) leakedStreams(t *testing.T) {
 	const lone, wanted = 7710, 600 // together more than the limit of 8192
 	greedy, modest := n.etcd(n.greedy), n.etcd(n.modest)
-	oldest := greedy.watch("a")
+	oldest, frozen := greedy.watch("a"), n.frozen(n.greedy)
+	frozen.watch("b")
+	require.NoError(t, greedy.put("b", 1<<20))
 	open := func(u *etcdUser, name string, more, total int) {
 		for range more {
 			require.NoError(t, errorOnly(u.LeaseKeepAlive(u.ctx)))
@@ -135,9 +137,10 @@ func (n neighbours) leakedStreams(t *testing.T) {
 		n.awaitMetric(fmt.Sprintf("flotilla_gateway_etcd_streams{keyspace=%q} %d\n", name, total))
 	}
 
-	open(greedy, n.greedy, lone-1, lone)
+	open(greedy, n.greedy, lone-2, lone)
 	open(modest, n.modest, wanted, wanted)
 	expectStatus(t, errorOnly(oldest.Recv()), codes.ResourceExhausted, "its share")
+	assert.True(t, frozen.conn.WaitForStateChange(frozen.ctx, connectivity.Ready), "only that frees its unread event")
 	n.assertNeverLimited(n.modest)
 }
 

@@ -50,6 +50,7 @@ func TestTokens(t *testing.T) {
 	t.Run("no credential", c.aStrangerReachesOnlyTheProbes)
 	t.Run("no reasons", c.aStrangerLearnsNoReasons)
 	t.Run("few requests", c.aStrangerHasFewRequestsAtATime)
+	t.Run("stalled", c.aStrangerThatStallsIsDisconnected)
 	t.Run("other ports", c.onlyGatewaysAcceptTokens)
 	t.Run("wrong secret", c.aWrongSecretIsRejected)
 	t.Run("login", c.theSecretIsThePassword)
@@ -133,6 +134,11 @@ func (c tokenCluster) aStrangerLearnsNoReasons(t *testing.T) {
 	}
 	assert.Equal(t, "failed\n", body(addr, "/readyz?verbose", 503))
 	assert.JSONEq(t, `{"health": "false", "reason": ""}`, body(addr, "/health", 503))
+
+	// A caller who is known sees that the port does not serve.
+	c.at(t, addr, c.holder(t, "shop")).expectJSON("GET /metrics", "", 200, "etcd_server_has_leader 0")
+	assert.NotContains(t, body(addr, "/metrics", 400), "etcd_server")
+
 	assert.Equal(t, "ok\n", body(c.etcd, "/readyz?verbose", 200))
 	assert.Equal(t, "[+]ready\nok\n", body(c.gateway, "/readyz?verbose", 200))
 }

@@ -180,7 +180,7 @@ func (c *Call) hold(bytes int) error {
 }
 
 // serve runs a call within the service's timeout. The size of a response is known only after the
-// read. An attempt that finds no memory therefore drops its values, waits, and reads them again.
+// read. An attempt that finds no memory or turn therefore drops its values, waits, and reads them again.
 func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.Context, target) (*R, error)) (*R, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.service.timeout)
 	defer cancel()
@@ -189,16 +189,19 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 		return nil, err
 	}
 	defer c.service.clients.release(t.pooled)
+	defer c.EndTurn()
+
 	for {
 		resp, err := attempt(ctx, t)
-		if err == nil {
+		switch need, lacksRoom := errors.AsType[noRoom](err); {
+		case err == nil:
 			return resp, nil
+		case lacksRoom:
+			err = c.AwaitHold(ctx, int(need))
+		case errors.Is(err, ErrNoTurn):
+			err = c.AwaitTurn(ctx)
 		}
-		need, ok := errors.AsType[noRoom](err)
-		if !ok {
-			return nil, err
-		}
-		if err := c.AwaitHold(ctx, int(need)); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}

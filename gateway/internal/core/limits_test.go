@@ -60,6 +60,27 @@ func TestUnsentResponseDelaysOnlyLargeReads(t *testing.T) {
 	require.Zero(t, r.service.responses.Used(), "all memory is free again")
 }
 
+// A scan that has waited for memory must keep it, or the scans would pass it around for ever.
+func TestMoreScansThanFitAllSucceed(t *testing.T) {
+	const scans = 40
+	r := start(t, Options{Memory: 6 << 20})
+	must(r, (*Call).Put, &gatewaypb.PutRequest{Key: []byte("large"), Value: make([]byte, 600<<10)})
+	others := r.service.responses.shareFor("")
+	require.True(t, others.Try(3<<20))
+	rest := r.service.responses.shareFor("")
+	require.True(t, rest.Try(512<<10))
+
+	results := make(chan string, scans)
+	for range scans {
+		go func() { results <- codeOf(do(r, (*Call).Scan, new(gatewaypb.ScanRequest))) }()
+	}
+	require.Eventually(t, r.service.responses.Waiting, time.Minute, time.Millisecond)
+	others.Release()
+	for range scans {
+		require.Equal(t, "ok", <-results)
+	}
+}
+
 func TestOnlyIdleClientsAreClosed(t *testing.T) {
 	r := start(t, Options{})
 	r.Keyspace("shop")

@@ -71,10 +71,10 @@ func (c *Call) scan(ctx context.Context, t target, req *gatewaypb.ScanRequest,
 	if t.txn {
 		err = t.view(ctx, token.at, func(tx *client.Tx) error {
 			token.at = tx.StartTS()
-			return p.fill(ctx, tx.Entries(ctx, s))
+			return p.fill(tx.Entries(ctx, s))
 		})
 	} else {
-		err = p.fill(ctx, rawEntries(ctx, t.kv, s))
+		err = p.fill(rawEntries(ctx, t.kv, s))
 	}
 
 	resp := &gatewaypb.ScanResponse{Pairs: p.pairs}
@@ -112,9 +112,7 @@ type page struct {
 	next  []byte
 }
 
-func (p *page) fill(ctx context.Context, pairs iter.Seq2[client.Entry, error]) error {
-	defer p.call.EndTurn()
-
+func (p *page) fill(pairs iter.Seq2[client.Entry, error]) error {
 	size := 0
 	for pair, err := range pairs {
 		if err != nil {
@@ -125,8 +123,8 @@ func (p *page) fill(ctx context.Context, pairs iter.Seq2[client.Entry, error]) e
 			break
 		}
 		size += len(pair.Key) + len(pair.Value) + pairOverhead
-		if p.call.Pace(ctx, size) != nil {
-			return unavailable("this application has more scans in progress than the gateway can serve in time: try again, with fewer at a time")
+		if err := p.call.TryTurn(size); err != nil {
+			return err
 		}
 		if p.call.hold(size) != nil {
 			return noRoom(size + pageBytes)

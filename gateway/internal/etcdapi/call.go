@@ -102,11 +102,11 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 
 	ctx, cancel := context.WithTimeout(ctx, c.endpoint.server.o.Service.Timeout())
 	defer cancel()
-	ctx = etcdstore.WithHold(ctx, c.holder(ctx, right))
+	ctx = etcdstore.WithHold(ctx, c.holder(ctx, right, right == keyspace.Read && !readsOneKey(req)))
 	defer c.admitted.EndTurn()
 
-	// The size of a response is known only after the read. An attempt that finds no memory has no
-	// effect, so the call waits and begins again.
+	// The size of a response is known only after the read. An attempt that finds no memory or turn
+	// has no effect, so the call waits and begins again.
 	for {
 		resp, err := handle(ctx, req)
 		switch {
@@ -114,6 +114,10 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 			return resp, nil
 		case errors.Is(err, errNoMemory):
 			if err := c.admitted.AwaitHold(ctx, c.wantedBytes); err != nil {
+				return nil, err
+			}
+		case errors.Is(err, core.ErrNoTurn):
+			if err := c.admitted.AwaitTurn(ctx); err != nil {
 				return nil, err
 			}
 		case right == keyspace.Write:
@@ -124,17 +128,23 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 	}
 }
 
+// readsOneKey reports whether a request is a get. It takes no turn, because it would wait for whole lists.
+func readsOneKey(req any) bool {
+	r, is := req.(*pb.RangeRequest)
+	return is && len(r.RangeEnd) == 0
+}
+
 // holder returns the function that accounts for the bytes that the call has read so far. Only a read
 // waits there, because a write would delay all others of its keyspace.
-func (c *call) holder(ctx context.Context, right keyspace.Right) func(total int) error {
+func (c *call) holder(ctx context.Context, right keyspace.Right, takesTurns bool) func(total int) error {
 	return func(total int) error {
 		if limit := c.endpoint.server.o.Service.LargestResponse() / c.weight; total > limit {
 			c.admitted.NoteLargeResponse()
 			return responseTooLarge(limit)
 		}
 
-		if right == keyspace.Read {
-			if err := c.admitted.Pace(ctx, total); err != nil {
+		if takesTurns {
+			if err := c.admitted.TryTurn(total); err != nil {
 				return err
 			}
 		}

@@ -88,8 +88,14 @@ func (c *call) serveGRPC(ctx context.Context, rpc grpc.ServerStream) error {
 		return err
 	}
 
+	data, err := c.encode(ctx, resp.(proto.Message))
+	if err != nil {
+		return err
+	}
+
+	// A client that reads a large page quickly keeps it, however long that takes.
 	c.admitted.AwaitClient()
-	return e.send(ctx, rpc, resp.(proto.Message), grpcapi.ConnectionOf(ctx).Disconnect)
+	return e.send(ctx, rpc, data, grpcapi.Client{Stalled: grpcapi.ConnectionOf(ctx).Disconnect, Advanced: c.admitted.AwaitClient})
 }
 
 // receive reads and decodes a unary request.
@@ -145,27 +151,23 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 }
 
 // send returns when gRPC holds only a small part of the message.
-func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, m proto.Message, stalled func()) error {
-	data, err := callOf(ctx).encode(ctx, m)
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return err
-	case err != nil:
-		return status.Errorf(codes.Internal, "flotilla: encode the response: %v", err)
-	case len(data) <= smallBytes:
+func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, data []byte, to grpcapi.Client) error {
+	if len(data) <= smallBytes {
 		return rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
-	return grpcapi.SendLarge(ctx, rpc, data, e.server.o.Stall, stalled)
+	to.Patience = e.server.o.Stall
+	return grpcapi.SendLarge(ctx, rpc, data, to)
 }
 
-// encode waits for a turn if the message is large. A call that is not admitted has only small ones.
+// encode waits for a turn if the message is large.
 func (c *call) encode(ctx context.Context, m proto.Message) ([]byte, error) {
-	size := proto.Size(m)
-	encode := func() ([]byte, error) { return proto.MarshalOptions{UseCachedSize: true}.Marshal(m) }
-	if size <= smallBytes {
-		return encode()
+	data, err := c.admitted.Encode(ctx, proto.Size(m), func() ([]byte, error) {
+		return proto.MarshalOptions{UseCachedSize: true}.Marshal(m)
+	})
+	if err != nil && ctx.Err() == nil {
+		return nil, status.Errorf(codes.Internal, "flotilla: encode the response: %v", err)
 	}
-	return c.admitted.Encode(ctx, size, encode)
+	return data, err
 }
 
 // grpcStream gives a stream the context of its call, and accounts for its responses.
@@ -201,12 +203,24 @@ func (s *grpcStream) SendMsg(m any) error {
 
 	// A client may leave a watch unread while it goes on with its other calls. A list also has a place
 	// and memory for which others wait.
-	stalled := grpcapi.ConnectionOf(s.ctx).Disconnect
+	from := grpcapi.ConnectionOf(s.ctx)
+	stalled := from.Disconnect
 	if held != nil {
 		defer held.Release()
 		if !c.listing {
 			stalled = held.MarkStalled
 		}
 	}
-	return s.endpoint.send(s.ctx, s.ServerStream, m.(proto.Message), stalled)
+
+	data, err := c.encode(s.ctx, m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	err = s.endpoint.send(s.ctx, s.ServerStream, data, grpcapi.Client{Stalled: stalled})
+
+	// When the gateway ends a stream, gRPC keeps its unread message, which no limit would count.
+	if held != nil && errors.Is(err, context.Canceled) && context.Cause(s.ctx) != context.Canceled {
+		from.Disconnect()
+	}
+	return err
 }

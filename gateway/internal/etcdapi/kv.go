@@ -39,7 +39,12 @@ func (s kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServe
 	defer release()
 
 	ctx, admitted := stream.Context(), callOf(stream.Context()).admitted
-	ctx = etcdstore.WithHold(ctx, func(total int) error { return admitted.Pace(stream.Context(), total) })
+	ctx = etcdstore.WithHold(ctx, func(total int) error {
+		if admitted.TryTurn(total) == nil {
+			return nil
+		}
+		return admitted.AwaitTurn(stream.Context())
+	})
 
 	send := func(part *pb.RangeResponse) error {
 		admitted.EndTurn()

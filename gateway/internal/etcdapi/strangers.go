@@ -26,14 +26,7 @@ import (
 //
 // The login ignores a token among the headers, because clients send the one that has just failed.
 
-const (
-	maxLoginBytes = 4 << 10
-
-	// strangerPatience is how long a stranger may take to send a request.
-	strangerPatience = 5 * time.Second
-)
-
-var errCrowdedConnection = status.Error(codes.Unavailable, "flotilla: the connection has too many calls without a credential")
+const maxLoginBytes = 4 << 10
 
 // identifyGRPC sets the caller of a gRPC call. It reports whether it has served the call itself.
 func (c *call) identifyGRPC(ctx context.Context, rpc grpc.ServerStream) (served bool, err error) {
@@ -46,7 +39,9 @@ func (c *call) identifyGRPC(ctx context.Context, rpc grpc.ServerStream) (served 
 	c.who, err = grpcapi.Caller(ctx, service)
 	if name == healthpb.Health_Check_FullMethodName && errors.Is(err, core.ErrNoCredential) {
 		if c.endpoint.isClosed() {
-			return true, rpc.SendMsg(&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING})
+			return true, grpcapi.ServeStranger(rpc, func(func(any) error) (any, error) {
+				return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}, nil
+			})
 		}
 		return true, c.serveStrangerGRPC(ctx, rpc)
 	}
@@ -58,23 +53,9 @@ func (c *call) identifyGRPC(ctx context.Context, rpc grpc.ServerStream) (served 
 func (e *endpoint) isClosed() bool { return e.view.Load().err != nil }
 
 func (c *call) serveStrangerGRPC(ctx context.Context, rpc grpc.ServerStream) error {
-	from := grpcapi.ConnectionOf(ctx)
-	end, ok := from.BeginStrangerCall()
-	if !ok {
-		return errCrowdedConnection
-	}
-	defer end()
-
-	receive := func(req any) error {
-		stall := time.AfterFunc(strangerPatience, from.Disconnect)
-		defer stall.Stop()
-		return rpc.RecvMsg(req)
-	}
-	resp, err := c.method.unary(c.method.service, ctx, receive, nil)
-	if err != nil {
-		return err
-	}
-	return rpc.SendMsg(resp)
+	return grpcapi.ServeStranger(rpc, func(decode func(any) error) (any, error) {
+		return c.method.unary(c.method.service, ctx, decode, nil)
+	})
 }
 
 // identify sets the caller of an HTTP request. It reports whether it has served the request itself.
@@ -97,7 +78,7 @@ func (x *jsonExchange) serveLogin(ctx context.Context) error {
 	c := x.call
 	c.method = c.endpoint.methods[pb.Auth_Authenticate_FullMethodName]
 
-	_ = x.conn.SetReadDeadline(time.Now().Add(strangerPatience))
+	_ = x.conn.SetReadDeadline(time.Now().Add(grpcapi.StrangerPatience))
 	body, err := readRequest(x.request.Body, x.request.ContentLength, maxLoginBytes)
 	if err != nil {
 		return err

@@ -62,6 +62,18 @@ func NewTurns(company *Company, processors int) *Turns {
 
 // Take waits for a turn, until ctx ends. The caller must call end once.
 func (t *Turns) Take(ctx context.Context, application string) (end func(), _ error) {
+	if end = t.take(application, func(q *turnQueue, weight int64) bool { return q.Acquire(ctx, weight) == nil }); end == nil {
+		return nil, ctx.Err()
+	}
+	return end, nil
+}
+
+// Try is like Take, but returns nil if it would have to wait.
+func (t *Turns) Try(application string) (end func()) {
+	return t.take(application, (*turnQueue).TryAcquire)
+}
+
+func (t *Turns) take(application string, acquire func(q *turnQueue, weight int64) bool) (end func()) {
 	weight := t.weight
 	if t.company != nil {
 		t.company.Note(application)
@@ -71,14 +83,14 @@ func (t *Turns) Take(ctx context.Context, application string) (end func(), _ err
 	}
 
 	q := t.join(application)
-	if err := q.Acquire(ctx, weight); err != nil {
+	if !acquire(q, weight) {
 		t.leave(application, q)
-		return nil, err
+		return nil
 	}
 	return func() {
 		q.Release(weight)
 		t.leave(application, q)
-	}, nil
+	}
 }
 
 func (t *Turns) join(application string) *turnQueue {

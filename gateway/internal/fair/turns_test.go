@@ -37,6 +37,7 @@ func TestCompanyLeavesHalfOfTheProcessors(t *testing.T) {
 
 		inCompany, end := takeAll("A")
 		require.Equal(t, 2, inCompany)
+		require.Nil(t, turns.Try("A"))
 		end()
 
 		<-time.After(activeFor)

@@ -27,19 +27,6 @@ type Connection struct {
 	strangerCalls *atomic.Int32 // shared by the copies that net/http's calls get
 }
 
-// maxStrangerCalls limits the calls of one connection that are served without a credential.
-const maxStrangerCalls = 16
-
-// BeginStrangerCall counts a call without a credential, unless the connection has too many.
-func (c *Connection) BeginStrangerCall() (end func(), ok bool) {
-	end = func() { c.strangerCalls.Add(-1) }
-	if c.strangerCalls.Add(1) > maxStrangerCalls {
-		end()
-		return nil, false
-	}
-	return end, true
-}
-
 // Caller returns the caller of a call. Each call has its own token, because a proxy may send those
 // of many clients over one connection. etcd's clients use the metadata "token".
 func Caller(call context.Context, service *core.Service) (caller.Identity, error) {

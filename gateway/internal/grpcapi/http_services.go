@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -17,19 +18,15 @@ type registrar struct{ *Server }
 func (r registrar) GetServiceInfo() map[string]grpc.ServiceInfo { return r.grpc.GetServiceInfo() }
 
 func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
-	r.grpc.RegisterService(desc, service)
+	streams := *desc
+	streams.Methods, streams.Streams = nil, slices.Clone(desc.Streams)
+	for _, m := range desc.Methods {
+		streams.Streams = append(streams.Streams, r.asStream(m))
+	}
+	r.grpc.RegisterService(&streams, service)
 
 	prefix := "/" + desc.ServiceName + "/"
-	for _, m := range desc.Methods {
-		r.handlers[prefix+m.MethodName] = func(stream grpc.ServerStream) error {
-			response, err := m.Handler(service, stream.Context(), stream.RecvMsg, r.guardUnary)
-			if err != nil {
-				return err
-			}
-			return stream.SendMsg(response)
-		}
-	}
-	for _, m := range desc.Streams {
+	for _, m := range streams.Streams {
 		info := &grpc.StreamServerInfo{
 			FullMethod: prefix + m.StreamName, IsClientStream: m.ClientStreams, IsServerStream: m.ServerStreams,
 		}

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"io"
 	"net"
 	"net/http/httptest"
 	"testing"
@@ -23,15 +24,20 @@ func TestCallsThroughNetHTTPShareTheLimitOfTheirConnection(t *testing.T) {
 	conn, err := concealing{oneConn{conn: raw}}.Accept()
 	require.NoError(t, err)
 
+	// Each call begins the next one before it ends.
 	begun := 0
-	o := &MixedOptions{Stall: time.Minute, Handler: func(_ any, stream grpc.ServerStream) error {
-		if _, ok := ConnectionOf(stream.Context()).BeginStrangerCall(); ok {
-			begun++
-		}
-		return nil
-	}}
-	for range maxStrangerCalls + 1 {
+	o := &MixedOptions{Stall: time.Minute}
+	serve := func() {
 		serveCall(httptest.NewRecorder(), httptest.NewRequest("POST", "/service/Method", nil), conn.(*concealed), o)
 	}
+	o.Handler = func(_ any, stream grpc.ServerStream) error {
+		return ServeStranger(stream, func(func(any) error) (any, error) {
+			if begun++; begun <= maxStrangerCalls {
+				serve()
+			}
+			return nil, io.EOF
+		})
+	}
+	serve()
 	assert.Equal(t, maxStrangerCalls, begun)
 }

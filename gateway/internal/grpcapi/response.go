@@ -16,6 +16,9 @@ import (
 // the buffers of a broken connection.
 const dropTime = 200 * time.Millisecond
 
+// piecesPerAdvance is the number of pieces after which SendLarge reports progress.
+const piecesPerAdvance = 16 << 20 / piece
+
 // smallEvent is the size up to which the service counts no memory for an event.
 const smallEvent = 8 << 10
 
@@ -37,24 +40,34 @@ func (e *exchange) send(ctx context.Context, response proto.Message, stalled fun
 	if mem.IsBelowBufferPoolingThreshold(len(data)) {
 		return e.rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
-	return SendLarge(ctx, e.rpc, data, e.o.Stall, stalled)
+	return SendLarge(ctx, e.rpc, data, Client{Patience: e.o.Stall, Stalled: stalled})
 }
 
-// SendLarge sends an encoded message, and returns when gRPC has written it. It calls stalled if the
-// client takes longer than patience for a piece. The server must have the codec of package codec.
-func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, patience time.Duration, stalled func()) error {
-	stall := time.AfterFunc(patience, stalled)
+// Client says how SendLarge follows the receiver of a message.
+type Client struct {
+	Patience time.Duration // allowed for each piece
+	Stalled  func()        // is called when that has passed
+	Advanced func()        // if set, is called for every 16 MiB that the client has taken
+}
+
+// SendLarge sends an encoded message, and returns when gRPC has written it. The server must have the
+// codec of package codec.
+func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, to Client) error {
+	stall := time.AfterFunc(to.Patience, to.Stalled)
 	defer stall.Stop()
-	pieces, written, unwritten := split(data)
+	pieces, written := split(data)
+	total := len(pieces)
 	if err := rpc.SendMsg(pieces); err != nil {
 		return err
 	}
 	ended, dropped := ctx.Done(), (<-chan time.Time)(nil)
-	for unwritten > 0 {
+	for taken := 0; taken < total; {
 		select {
 		case <-written:
-			unwritten--
-			stall.Reset(patience)
+			stall.Reset(to.Patience)
+			if taken++; taken%piecesPerAdvance == 0 && to.Advanced != nil {
+				to.Advanced()
+			}
 		case <-ended:
 			ended, dropped = nil, time.After(dropTime)
 		case <-dropped:
@@ -64,17 +77,16 @@ func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, patience
 	return nil
 }
 
-// split returns the pieces of a message, and a channel that receives n values as gRPC frees them.
-func split(data []byte) (pieces mem.BufferSlice, written progress, n int) {
+// split returns the pieces of a message, and a channel that receives a value as gRPC frees each.
+func split(data []byte) (pieces mem.BufferSlice, written progress) {
 	written = make(progress, len(data)/piece+1)
 	for part := range slices.Chunk(data, piece) {
-		if mem.IsBelowBufferPoolingThreshold(len(part)) { // gRPC does not report it, so it must not keep data alive
-			pieces = append(pieces, mem.SliceBuffer(slices.Clone(part)))
-		} else {
-			pieces, n = append(pieces, mem.NewBuffer(&part, written)), n+1
+		for mem.IsBelowBufferPoolingThreshold(cap(part)) { // gRPC would not report such a buffer
+			part = slices.Grow(part, cap(part)+1<<10)
 		}
+		pieces = append(pieces, mem.NewBuffer(&part, written))
 	}
-	return pieces, written, n
+	return pieces, written
 }
 
 // progress is the pool of a message's pieces, and so learns when gRPC has written one.

@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
-// These interceptors keep unknown and revoked callers from health checks and reflection. The methods
+// guardStream keeps unknown and revoked callers from health checks and reflection. The methods
 // of flotilla.v1.KV are checked when the service admits them, and add a code to the error.
 
 var kvMethods = "/" + gatewaypb.KV_ServiceDesc.ServiceName + "/"
@@ -32,22 +32,32 @@ func statusOf(err error) error {
 	return status.Error(failure.GRPC, failure.Message)
 }
 
-// guardUnary lets a caller without a credential check the health, whose response has no reasons.
-func (s *Server) guardUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	_, err := s.checkCaller(ctx)
-	isProbe := info.FullMethod == healthpb.Health_Check_FullMethodName && errors.Is(err, core.ErrNoCredential)
-	if err != nil && !isProbe {
-		return nil, statusOf(err)
-	}
-	return next(ctx, req)
+// asStream returns a unary method as a stream, because gRPC would read its request before the caller is
+// known. A caller without a credential may check the health, whose response has no reasons.
+func (s *Server) asStream(m grpc.MethodDesc) grpc.StreamDesc {
+	return grpc.StreamDesc{StreamName: m.MethodName, Handler: func(service any, rpc grpc.ServerStream) error {
+		handle := func(decode func(any) error) (any, error) { return m.Handler(service, rpc.Context(), decode, nil) }
+		if _, known := rpc.(guardedStream); !known {
+			return ServeStranger(rpc, handle)
+		}
+
+		response, err := handle(rpc.RecvMsg)
+		if err != nil {
+			return err
+		}
+		return rpc.SendMsg(response)
+	}}
 }
 
 func (s *Server) guardStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	if strings.HasPrefix(info.FullMethod, kvMethods) {
 		return next(srv, stream)
 	}
+
 	who, err := s.checkCaller(stream.Context())
-	if err != nil {
+	if info.FullMethod == healthpb.Health_Check_FullMethodName && errors.Is(err, core.ErrNoCredential) {
+		return next(srv, stream)
+	} else if err != nil {
 		return statusOf(err)
 	}
 	return next(srv, guardedStream{stream, s.service, who})

@@ -60,7 +60,6 @@ func New(service *core.Service, o Options) *Server {
 	s.grpc = grpc.NewServer(
 		Identify(o.Logger),
 		codec.ServerOption(),
-		grpc.UnaryInterceptor(s.guardUnary),
 		grpc.StreamInterceptor(s.guardStream),
 		grpc.UnknownServiceHandler(s.rejectUnknown),
 		grpc.StaticStreamWindowSize(window),
