@@ -5,7 +5,7 @@ var GatewayServer = []Mutant{
 	{"gateway-request-uncounted", "a gRPC request is read without memory", "gateway/internal/grpcapi/request.go",
 		"Grow(ctx, memoryFor(m, request))", "Grow(ctx, 0)"},
 	{"gateway-response-uncounted", "a call ends while gRPC still holds its response", "gateway/internal/grpcapi/response.go",
-		"for unwritten > 0 {", "for unwritten < 0 {"},
+		"taken < total; {", "taken > total; {"},
 	{"gateway-one-application", "all keyspaces have one share of the limits", "gateway/internal/core/connection.go",
 		"	return c.keyspace\n", "	return \"\"\n"},
 	{"gateway-takes-nothing-back", "an application keeps more than its share", "gateway/internal/fair/pool.go",
