@@ -9,6 +9,7 @@
 //	micromamba create -p ~/kubernetes -c conda-forge kubernetes-server etcd
 //	PATH=~/kubernetes/bin:$PATH make etcd-kubernetes
 //
+// The test of etcdutl builds it, and a current etcd, from the module in tools/etcd.
 // The tests of tokens also need nginx and npm, from which they install the client etcd3.
 // The test of Patroni is skipped without Debian's packages patroni, python3-etcd and python3-idna.
 // A failed test names the directory with the data and the logs of all processes.

@@ -95,15 +95,18 @@ func (s *site) startEtcd() (_ *process.Process, address string) {
 }
 
 // restoreEtcd restores a snapshot, and starts a real etcd on the result.
-func (s *site) restoreEtcd(snapshot string) (_ *process.Process, address string) {
+func (s *site) restoreEtcd(snapshot string, flags ...string) (_ *process.Process, address string) {
 	tool := "etcdutl"
 	if _, err := exec.LookPath(tool); err != nil {
 		tool = "etcdctl" // before etcd 3.5
 	}
 
 	peer := "http://" + s.freeAddress()
-	out, err := exec.CommandContext(s.ctx, tool, "snapshot", "restore", snapshot, "--data-dir", s.path("restored-etcd"),
-		"--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer).CombinedOutput()
+	args := []string{
+		"snapshot", "restore", snapshot, "--data-dir", s.path("restored-etcd"),
+		"--initial-advertise-peer-urls", peer, "--initial-cluster", "default=" + peer,
+	}
+	out, err := exec.CommandContext(s.ctx, tool, append(args, flags...)...).CombinedOutput()
 	require.NoError(s.t, err, "%s", out)
 	return s.startEtcdAt("restored-etcd", peer)
 }
