@@ -187,7 +187,10 @@ func TestRebuildKeepsALateWrite(t *testing.T) {
 		_ = must(takeSurvey(ctx, r.kv, RebuildOptions{})).repair(ctx, r.kv) // only suspends
 		surveys <- must(takeSurvey(ctx, r.kv, RebuildOptions{}))
 	}))
-	s.put("late", "v")
+	if _, err := s.Put(ctx, putOp("late", "v").GetRequestPut()); err != nil {
+		// After a slow commit, the store checks the journal before it responds.
+		require.True(t, client.IsOutcomeUnknown(err), err)
+	}
 
 	require.ErrorIs(t, errorOf(s.Sync(ctx)), errCopied)
 	require.ErrorIs(t, (<-surveys).repair(ctx, r.kv), client.ErrConflict)
