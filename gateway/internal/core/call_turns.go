@@ -45,11 +45,11 @@ func (c *Call) EndTurn() {
 // Encode runs a function that encodes a message of so many bytes, and must not block. Its turns are
 // not those of reads, because a read may wait in its turn for the memory of this message. Encode may be
 // called from any goroutine.
-func (c *Call) Encode(ctx context.Context, bytes int, encode func() ([]byte, error)) ([]byte, error) {
+func (c *Call) Encode(ctx context.Context, bytes int, encode func() error) error {
 	if bytes > heavyBytes {
 		end, err := c.service.encoding.Take(ctx, c.application)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer end()
 	}

@@ -151,18 +151,20 @@ func (c *call) readMessage(ctx context.Context, wire arrival.Wire) ([]byte, erro
 }
 
 // send returns when gRPC holds only a small part of the message.
-func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, data []byte, to grpcapi.Client) error {
-	if len(data) <= smallBytes {
-		return rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
+func (e *endpoint) send(ctx context.Context, rpc grpc.ServerStream, data [][]byte, to grpcapi.Client) error {
+	if len(data) == 1 && len(data[0]) <= smallBytes {
+		return rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data[0])})
 	}
 	to.Patience = e.server.o.Stall
-	return grpcapi.SendLarge(ctx, rpc, data, to)
+	return grpcapi.SendLarge(ctx, rpc, to, data...)
 }
 
 // encode waits for a turn if the message is large.
-func (c *call) encode(ctx context.Context, m proto.Message) ([]byte, error) {
-	data, err := c.admitted.Encode(ctx, proto.Size(m), func() ([]byte, error) {
-		return proto.MarshalOptions{UseCachedSize: true}.Marshal(m)
+func (c *call) encode(ctx context.Context, m proto.Message) (data [][]byte, _ error) {
+	size := proto.Size(m)
+	err := c.admitted.Encode(ctx, size, func() (err error) {
+		data, err = encodeParts(m, size)
+		return err
 	})
 	if err != nil && ctx.Err() == nil {
 		return nil, status.Errorf(codes.Internal, "flotilla: encode the response: %v", err)

@@ -132,8 +132,10 @@ func (s *jsonStream) SendMsg(m any) error {
 		defer held.Release()
 	}
 
-	line, err := s.exchange.call.admitted.Encode(s.ctx, proto.Size(m.(proto.Message)), func() ([]byte, error) {
-		return jsonFormat.MarshalAppend([]byte(`{"result":`), m.(proto.Message))
+	var line []byte
+	err = s.exchange.call.admitted.Encode(s.ctx, proto.Size(m.(proto.Message)), func() (err error) {
+		line, err = jsonFormat.MarshalAppend([]byte(`{"result":`), m.(proto.Message))
+		return err
 	})
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func (e *exchange) send(ctx context.Context, response proto.Message, stalled fun
 	if mem.IsBelowBufferPoolingThreshold(len(data)) {
 		return e.rpc.SendMsg(mem.BufferSlice{mem.SliceBuffer(data)})
 	}
-	return SendLarge(ctx, e.rpc, data, Client{Patience: e.o.Stall, Stalled: stalled})
+	return SendLarge(ctx, e.rpc, Client{Patience: e.o.Stall, Stalled: stalled}, data)
 }
 
 // Client says how SendLarge follows the receiver of a message.
@@ -50,12 +50,12 @@ type Client struct {
 	Advanced func()        // if set, is called for every 16 MiB that the client has taken
 }
 
-// SendLarge sends an encoded message, and returns when gRPC has written it. The server must have the
-// codec of package codec.
-func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, to Client) error {
+// SendLarge sends the parts of an encoded message, and returns when gRPC has written them. The server must
+// have the codec of package codec.
+func SendLarge(ctx context.Context, rpc grpc.ServerStream, to Client, parts ...[]byte) error {
 	stall := time.AfterFunc(to.Patience, to.Stalled)
 	defer stall.Stop()
-	pieces, written := split(data)
+	pieces, written := split(parts)
 	total := len(pieces)
 	if err := rpc.SendMsg(pieces); err != nil {
 		return err
@@ -78,13 +78,18 @@ func SendLarge(ctx context.Context, rpc grpc.ServerStream, data []byte, to Clien
 }
 
 // split returns the pieces of a message, and a channel that receives a value as gRPC frees each.
-func split(data []byte) (pieces mem.BufferSlice, written progress) {
-	written = make(progress, len(data)/piece+1)
-	for part := range slices.Chunk(data, piece) {
-		for mem.IsBelowBufferPoolingThreshold(cap(part)) { // gRPC would not report such a buffer
-			part = slices.Grow(part, cap(part)+1<<10)
+func split(parts [][]byte) (pieces mem.BufferSlice, written progress) {
+	var chunks [][]byte
+	for _, part := range parts {
+		chunks = slices.AppendSeq(chunks, slices.Chunk(part, piece))
+	}
+
+	written = make(progress, len(chunks))
+	for _, chunk := range chunks {
+		for mem.IsBelowBufferPoolingThreshold(cap(chunk)) { // gRPC would not report such a buffer
+			chunk = slices.Grow(chunk, cap(chunk)+1<<10)
 		}
-		pieces = append(pieces, mem.NewBuffer(&part, written))
+		pieces = append(pieces, mem.NewBuffer(&chunk, written))
 	}
 	return pieces, written
 }

@@ -47,5 +47,5 @@ func ServeStranger(rpc grpc.ServerStream, handle func(decode func(any) error) (a
 	if err != nil {
 		return err
 	}
-	return SendLarge(ctx, rpc, data, Client{Patience: StrangerPatience, Stalled: from.Disconnect})
+	return SendLarge(ctx, rpc, Client{Patience: StrangerPatience, Stalled: from.Disconnect}, data)
 }
