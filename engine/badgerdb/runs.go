@@ -16,7 +16,7 @@ const newestRows = math.MaxUint64 - 1
 // firstLive returns the key of the first row that an iteration over the newest rows finds.
 func (e *Engine) firstLive(cf engine.CF, o engine.IterOptions) (key []byte, found bool, err error) {
 	o.KeyOnly, o.Stop = true, e.stopped
-	it := (&snapshot{engine: e, view: &view{seq: newestRows, engine: e}}).Iterator(cf, o)
+	it := e.snapshotOf(&view{seq: newestRows, engine: e}).Iterator(cf, o)
 	defer func() { err = cmp.Or(err, it.Close()) }()
 	found = it.First()
 	return bytes.Clone(it.Key()), found, it.Err()

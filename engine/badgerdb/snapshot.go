@@ -25,7 +25,11 @@ func (e *Engine) Snapshot() engine.Snapshot {
 	if e.refused != nil {
 		return engine.Broken(e.refused)
 	}
-	return &snapshot{engine: e, view: e.views.acquire(e, e.last.Load()), lastChange: e.suspects.lastChange.Load()}
+	return e.snapshotOf(e.views.acquire(e, e.last.Load()))
+}
+
+func (e *Engine) snapshotOf(v *view) *snapshot {
+	return &snapshot{engine: e, view: v, lastChange: e.suspects.lastChange.Load()}
 }
 
 func (s *snapshot) Close() {
