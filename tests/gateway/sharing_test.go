@@ -44,6 +44,7 @@ func TestApplicationsShareAGateway(t *testing.T) {
 		"slow-lists":  {neighbours.unreadLists, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, time.Hour }},
 		"proxy":       {neighbours.unreadListsOfAProxy, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, time.Hour }},
 		"paused":      {neighbours.pausedWatches, func(o *gateway.Options) { o.Memory, o.Stall = 6<<20, 2*time.Second }},
+		"turns":       {neighbours.listsTakeTurns, func(o *gateway.Options) { o.Timeout = wait.Deadline }},
 		"page":        {neighbours.largePage, func(o *gateway.Options) { o.Memory, o.Timeout = 12<<20, wait.Deadline }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -222,6 +223,26 @@ func (n neighbours) pausedWatches(t *testing.T) {
 		require.NoError(t, writer.getFromMemory("a"))
 		return paused.conn.GetState() != connectivity.Ready
 	})
+}
+
+// A list that finds no turn begins again, which its client must not notice.
+func (n neighbours) listsTakeTurns(t *testing.T) {
+	greedy, modest := n.etcd(n.greedy), n.etcd(n.modest)
+	greedy.fill("k", 14, 256<<10) // more than one read from a store
+	modest.fill("k", 1, 1)
+
+	var lists sync.WaitGroup
+	for range 32 {
+		lists.Go(func() {
+			for range 3 {
+				assert.NoError(t, errorOnly(modest.Range(modest.ctx, prefixRange("k")))) // alone, greedy gets more turns
+				page, err := greedy.Range(greedy.ctx, prefixRange("k"))
+				assert.NoError(t, err)
+				assert.Equal(t, 14, len(page.GetKvs()))
+			}
+		})
+	}
+	lists.Wait()
 }
 
 func (n neighbours) largePage(t *testing.T) {
