@@ -103,6 +103,9 @@ func Bank(t *testing.T) {
 		run("killer", func(_ *suite, r *rand.Rand, _ int) error { return b.kill(r, o) })
 	}
 	b.pause(b.lasts)
+	for end := time.Now().Add(2 * time.Minute); !b.didEnough() && !b.ended.Load() && time.Now().Before(end); {
+		b.pause(100 * time.Millisecond) // a busy machine needs longer
+	}
 	b.ended.Store(true)
 	running.Wait()
 	close(errs)
@@ -115,13 +118,15 @@ func Bank(t *testing.T) {
 	}
 	t.Logf("%d transfers, %d conflicts, %d outcomes unknown, %d reads of all accounts, %d leaders moved, %d merges begun, %d processes killed",
 		b.transfers.Load(), b.conflicts.Load(), b.unknown.Load(), b.reads.Load(), b.moves.Load(), b.merges.Load(), b.kills.Load())
-	if b.transfers.Load() < 50 || b.reads.Load() < 20 {
+	if !b.didEnough() {
 		t.Error("too little for a test")
 	}
 	if b.lasts >= time.Minute && b.kills.Load() > 0 && (b.moves.Load() == 0 || b.merges.Load() == 0) {
 		t.Error("no region was changed")
 	}
 }
+
+func (b *bank) didEnough() bool { return b.transfers.Load() >= 50 && b.reads.Load() >= 20 }
 
 // pause returns after a time, or when the bank closes.
 func (b *bank) pause(d time.Duration) {
