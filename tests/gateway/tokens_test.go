@@ -71,6 +71,7 @@ func (c tokenCluster) aStrangerReachesOnlyTheProbes(t *testing.T) {
 	c.userWith(t, c.gateway, stranger, "orders").expect("no credential", "no credential")
 
 	own := c.at(t, c.gateway, stranger)
+	expectStatus(t, errorOnly(healthpb.NewHealthClient(own.conn).List(own.ctx, new(healthpb.HealthListRequest))), codes.Unauthenticated, "")
 	own.expectJSON("GET /livez", "", 200, "ok")
 	own.expectJSON("GET /readyz", "", 200, "ok")
 	for _, path := range []string{"/metrics", "/v1/openapi.yaml", "/debug/pprof/", "/"} {

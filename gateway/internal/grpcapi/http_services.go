@@ -18,15 +18,16 @@ type registrar struct{ *Server }
 func (r registrar) GetServiceInfo() map[string]grpc.ServiceInfo { return r.grpc.GetServiceInfo() }
 
 func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
-	streams := *desc
+	prefix, streams := "/"+desc.ServiceName+"/", *desc
 	streams.Methods, streams.Streams = nil, slices.Clone(desc.Streams)
 	for _, m := range desc.Methods {
-		streams.Streams = append(streams.Streams, r.asStream(m))
+		guarded := r.guardUnary(prefix, m)
+		streams.Streams = append(streams.Streams, guarded)
+		r.handlers[prefix+m.MethodName] = func(stream grpc.ServerStream) error { return guarded.Handler(service, stream) }
 	}
 	r.grpc.RegisterService(&streams, service)
 
-	prefix := "/" + desc.ServiceName + "/"
-	for _, m := range streams.Streams {
+	for _, m := range desc.Streams {
 		info := &grpc.StreamServerInfo{
 			FullMethod: prefix + m.StreamName, IsClientStream: m.ClientStreams, IsServerStream: m.ServerStreams,
 		}

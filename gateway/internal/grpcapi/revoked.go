@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
-// guardStream keeps unknown and revoked callers from health checks and reflection. The methods
+// These guards keep unknown and revoked callers from health checks and reflection. The methods
 // of flotilla.v1.KV are checked when the service admits them, and add a code to the error.
 
 var kvMethods = "/" + gatewaypb.KV_ServiceDesc.ServiceName + "/"
@@ -32,13 +32,19 @@ func statusOf(err error) error {
 	return status.Error(failure.GRPC, failure.Message)
 }
 
-// asStream returns a unary method as a stream, because gRPC would read its request before the caller is
-// known. A caller without a credential may check the health, whose response has no reasons.
-func (s *Server) asStream(m grpc.MethodDesc) grpc.StreamDesc {
+// guardUnary returns a unary method as a stream, because gRPC would read its request before the caller
+// is known. gRPC runs no interceptor for such a stream. A caller without a credential may check the
+// health, whose response has no reasons.
+func (s *Server) guardUnary(prefix string, m grpc.MethodDesc) grpc.StreamDesc {
+	isProbe := prefix+m.MethodName == healthpb.Health_Check_FullMethodName
+
 	return grpc.StreamDesc{StreamName: m.MethodName, Handler: func(service any, rpc grpc.ServerStream) error {
 		handle := func(decode func(any) error) (any, error) { return m.Handler(service, rpc.Context(), decode, nil) }
-		if _, known := rpc.(guardedStream); !known {
+		switch _, err := s.checkCaller(rpc.Context()); {
+		case isProbe && errors.Is(err, core.ErrNoCredential):
 			return ServeStranger(rpc, handle)
+		case err != nil:
+			return statusOf(err)
 		}
 
 		response, err := handle(rpc.RecvMsg)
@@ -53,11 +59,8 @@ func (s *Server) guardStream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	if strings.HasPrefix(info.FullMethod, kvMethods) {
 		return next(srv, stream)
 	}
-
 	who, err := s.checkCaller(stream.Context())
-	if info.FullMethod == healthpb.Health_Check_FullMethodName && errors.Is(err, core.ErrNoCredential) {
-		return next(srv, stream)
-	} else if err != nil {
+	if err != nil {
 		return statusOf(err)
 	}
 	return next(srv, guardedStream{stream, s.service, who})
