@@ -135,8 +135,9 @@ func (l *links) check(ctx context.Context, raw bool) round {
 	return r
 }
 
-// storesLackSchedulerToo reports whether some stores respond, and none of them reaches the scheduler.
-// Other gateways are then no better than this one.
+// storesLackSchedulerToo reports whether most stores respond, and none of them reaches the scheduler.
+// Other gateways are then no better than this one. A minority shows nothing, because it may be cut
+// off together with the gateway, as the store of the same host is.
 func (l *links) storesLackSchedulerToo(ctx context.Context, silent []uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
@@ -155,7 +156,7 @@ func (l *links) storesLackSchedulerToo(ctx context.Context, silent []uint64) boo
 		conn.Release(storeconn.Unreachable(err))
 		return resp.GetStatus() == healthpb.HealthCheckResponse_SERVING
 	})
-	return len(responding) > 0 && len(without) == len(responding)
+	return 2*len(responding) > len(l.addrs) && len(without) == len(responding)
 }
 
 func (l *links) listStores(ctx context.Context) error {

@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"log/slog"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,4 +30,21 @@ func TestRawKeysKeepAGatewayReadyOnlyIfNobodyReachesTheScheduler(t *testing.T) {
 	c.Kill(testcluster.Scheduler)
 	wait.Until(t, "the store has lost the scheduler too", func() bool { return s.links.check(ctx, true).servesRaw })
 	require.False(t, s.links.check(ctx, false).servesRaw)
+}
+
+// A host that is cut off still has its own store, which lacks the scheduler too.
+func TestOneStoreOfThreeDoesNotShowThatNobodyReachesTheScheduler(t *testing.T) {
+	c, ctx := testcluster.Start(t, testcluster.Stores(3)), t.Context()
+	s := &Server{log: slog.New(slog.DiscardHandler)}
+	require.NoError(t, s.connect(&Options{Schedulers: []string{c.Endpoint()}, TLS: new(security.TLS)}))
+	defer s.service.Close()
+	defer s.links.conns.Close()
+	require.NoError(t, s.links.listStores(ctx))
+	stores := slices.Sorted(maps.Keys(s.links.addrs))
+
+	c.Kill(testcluster.Scheduler)
+	wait.Until(t, "all stores have lost the scheduler", func() bool { return s.links.storesLackSchedulerToo(ctx, nil) })
+
+	require.True(t, s.links.storesLackSchedulerToo(ctx, stores[:1]))
+	require.False(t, s.links.storesLackSchedulerToo(ctx, stores[:2]))
 }

@@ -22,7 +22,7 @@ type round struct {
 	silent       []uint64      // the stores that have not responded
 	stores       *admin.Stores // as the scheduler saw them afterwards; nil if it has not said
 
-	// sharedOutage is set if the stores lack the scheduler too, so that no other gateway can do better.
+	// sharedOutage is set if most stores lack the scheduler too, so that no other gateway can do better.
 	sharedOutage bool
 	// servesRaw is set if the gateway should keep getting requests without a scheduler.
 	servesRaw bool
