@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
@@ -158,6 +160,32 @@ func TestRegionsThatAreWrittenMuchAreSplit(t *testing.T) {
 			n.store.Served(1, traffic.Put, c.requests)
 			m.tick(25)
 			require.Equal(t, c.splits, len(n.store.Regions()) > 1)
+		})
+	}
+}
+
+// A scheduler that is new too would take the first report for a lost majority.
+func TestANewLeaderWaitsBrieflyForItsFollowersBeforeItReports(t *testing.T) {
+	for name, c := range map[string]struct{ ticks, pending int }{"one responds": {2, 1}, "none responds": {15, 2}} {
+		t.Run(name, func(t *testing.T) {
+			m := newSplitting(t, 3)
+			m.config.RegionHeartbeatInterval = quantity.Hour
+			m.boot().tick(3)
+
+			m.cut[1], m.ids.regions = true, nil
+			m.lost = func(r *raft_serverpb.RaftMessage) bool {
+				return r.Message.GetMsgType() == eraftpb.MessageType_MsgAppendResponse
+			}
+			m.await("another store leads", func() bool {
+				return m.nodes[1].status().Role == "leader" || m.nodes[2].status().Role == "leader"
+			})
+			m.tick(c.ticks)
+			m.lost = nil
+			m.tick(10)
+
+			first := slices.IndexFunc(m.ids.regions, func(h *pdpb.RegionHeartbeatRequest) bool { return h.Leader.StoreId != 1 })
+			require.GreaterOrEqual(t, first, 0)
+			require.Len(t, m.ids.regions[first].PendingPeers, c.pending)
 		})
 	}
 }

@@ -205,7 +205,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 		p.collectLog(out)
 	}
 	p.checkSplit(out)
-	if p.leads() && p.reports.due(p.config.RegionHeartbeatTicks, func() unhealthy { return p.unhealthy(out.Stores) }) {
+	if p.leads() && !p.awaitsFollowers() && p.reports.due(p.config.RegionHeartbeatTicks, func() unhealthy { return p.unhealthy(out.Stores) }) {
 		p.heartbeat(out)
 	}
 	p.maybeSleep(out)

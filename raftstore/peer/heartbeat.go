@@ -16,6 +16,7 @@ import (
 // request, and when a replica falls behind or recovers.
 type reports struct {
 	ticks     int
+	wait      int        // ticks for which a new leader may still put its report off
 	asked     bool       // at the next tick
 	now       bool       // in this round
 	successor bool       // a leader has asked this peer to take over, and it has not reported since
@@ -59,6 +60,16 @@ func (r *reports) due(every int, is func() unhealthy) bool {
 		return !r.unhealthy.same(is())
 	}
 	return r.ticks%reviewTicks == 0 && !is().none()
+}
+
+// awaitsFollowers counts a tick, and reports whether a new leader should put its report off. Every
+// follower is pending until it responds, which a new scheduler cannot tell from a lost majority.
+func (p *Peer) awaitsFollowers() bool {
+	if p.reports.wait == 0 || p.appliedTerm == p.role.Term {
+		return false
+	}
+	p.reports.wait--
+	return true
 }
 
 func (u unhealthy) none() bool { return len(u.pending) == 0 && len(u.down) == 0 }

@@ -264,6 +264,7 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	if p.leads() && before.Role != r.Role {
 		p.notices.onLeading(p.raft.Status().LastIndex)
 		p.estimate.onLeading(p.config)
+		p.reports.wait = reviewTicks
 	}
 	p.reports.asked = true
 	if r.Role == before.Role && r.Term == before.Term && r.Leader == before.Leader {
