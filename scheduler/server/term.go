@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/inventory"
+	"github.com/flotillakv/flotilla/scheduler/internal/localread"
 	"github.com/flotillakv/flotilla/scheduler/internal/outages"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
@@ -63,7 +64,12 @@ type term struct {
 
 // lead serves one term.
 func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
+	// Clients wait while the term opens, and each of its dozens of reads would ask a quorum. They need
+	// not: this member has applied its claim, and so all writes of earlier leaders. Later in the term,
+	// a read must also see a write that has timed out.
+	ctx, opened := localread.Begin(ctx)
 	t, err := s.newTerm(ctx, l)
+	opened()
 	if err != nil {
 		var corrupt *storage.Corrupt
 		if errors.As(err, &corrupt) || errors.Is(err, tso.ErrClockTooFar) {

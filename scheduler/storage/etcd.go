@@ -7,6 +7,8 @@ import (
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/flotillakv/flotilla/scheduler/internal/localread"
 )
 
 // Etcd is a KV in an etcd cluster.
@@ -17,7 +19,7 @@ func NewEtcd(client *clientv3.Client) *Etcd { return &Etcd{client: client} }
 
 // Get implements KV.
 func (e *Etcd) Get(ctx context.Context, key string) (*Item, error) {
-	resp, err := e.client.Get(ctx, key)
+	resp, err := e.read(ctx, key)
 	if err != nil {
 		return nil, errors.Wrapf(err, "etcd: get %s", key)
 	}
@@ -30,7 +32,7 @@ func (e *Etcd) Get(ctx context.Context, key string) (*Item, error) {
 
 // Range implements KV.
 func (e *Etcd) Range(ctx context.Context, from, to string, limit int) ([]Item, error) {
-	resp, err := e.client.Get(ctx, from, clientv3.WithRange(to), clientv3.WithLimit(int64(limit)),
+	resp, err := e.read(ctx, from, clientv3.WithRange(to), clientv3.WithLimit(int64(limit)),
 		clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend))
 	if err != nil {
 		return nil, errors.Wrapf(err, "etcd: range from %s", from)
@@ -40,6 +42,13 @@ func (e *Etcd) Range(ctx context.Context, from, to string, limit int) ([]Item, e
 		items[i] = Item{Key: string(kv.Key), Value: kv.Value, Revision: kv.ModRevision}
 	}
 	return items, nil
+}
+
+func (e *Etcd) read(ctx context.Context, key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	if localread.Allowed(ctx) {
+		options = append(options, clientv3.WithSerializable())
+	}
+	return e.client.Get(ctx, key, options...)
 }
 
 // Commit implements KV. A failed transaction also reads the guard, to distinguish
