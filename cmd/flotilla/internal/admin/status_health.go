@@ -21,17 +21,9 @@ import (
 // the leader changes. The findings are nil if the scheduler is too old to have any.
 func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*health.Report, *admin.Findings, error) {
 	for {
-		bootstrapped, err := s.IsBootstrapped(ctx) // finds the new leader after a change
-		if err != nil {
-			return nil, nil, err
-		}
-		addr, err := s.LeaderAddr(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
 		report := new(health.Report)
 		var findings *admin.Findings
-		err = f.WithAPIAt(addr, func(api *admin.Client) (err error) {
+		err := f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
 			if _, err := api.Health(ctx, report); err != nil {
 				return err
 			}
@@ -43,6 +35,10 @@ func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*h
 		var refused *admin.Error
 		switch {
 		case errors.As(err, new(*admin.NoRoute)):
+			bootstrapped, err := s.IsBootstrapped(ctx)
+			if err != nil {
+				return nil, nil, err
+			}
 			report, err = computeHealth(ctx, s, bootstrapped, time.Now())
 			return report, nil, err
 		case errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && command.Pause(ctx) == nil:

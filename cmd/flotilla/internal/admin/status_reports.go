@@ -19,11 +19,7 @@ func (f *statusFlags) addReports(ctx context.Context, s *scheduler.Client, statu
 	ctx, cancel := context.WithTimeout(ctx, reportsTimeout)
 	defer cancel()
 	fetch := func(what string, get func(*admin.Client) error) {
-		addr, err := s.LeaderAddr(ctx)
-		if err == nil {
-			err = f.WithAPIAt(addr, get)
-		}
-		if err != nil && !errors.As(err, new(*admin.NoRoute)) {
+		if err := f.AtLeader(ctx, s, get); err != nil && !errors.As(err, new(*admin.NoRoute)) {
 			status.Unknown = append(status.Unknown, fmt.Sprintf("%s are unknown: %v", what, err))
 		}
 	}

@@ -19,12 +19,17 @@ func (f *Cluster) WithAPI(do func(context.Context, *admin.Client) error) error {
 		if err != nil {
 			return err
 		}
-		return f.WithAPIAt(addr, func(api *admin.Client) error { return do(ctx, api) })
+		return f.withAPIAt(addr, s, func(api *admin.Client) error { return do(ctx, api) })
 	})
 }
 
 // WithAPIAt calls do with an HTTP client of the scheduler or store at addr.
 func (f *Cluster) WithAPIAt(addr string, do func(*admin.Client) error) error {
+	return f.withAPIAt(addr, nil, do)
+}
+
+// withAPIAt takes addr for the leader if s is not nil, and then lets reads follow a change.
+func (f *Cluster) withAPIAt(addr string, s *scheduler.Client, do func(*admin.Client) error) error {
 	tls, err := f.tls.HTTPClientConfig()
 	if err != nil {
 		return err
@@ -35,7 +40,12 @@ func (f *Cluster) WithAPIAt(addr string, do func(*admin.Client) error) error {
 	if tls != nil {
 		scheme = "https"
 	}
-	return do(admin.NewClient(scheme+"://"+addr, client.Do))
+
+	send := client.Do
+	if s != nil {
+		send = leaderCalls{send: send, find: func(ctx context.Context) (string, error) { return findLeader(ctx, s) }}.do
+	}
+	return do(admin.NewClient(scheme+"://"+addr, send))
 }
 
 // HTTPClient returns a client with the user's certificate, and the scheme of its URLs. It reads the
@@ -60,14 +70,18 @@ func Pause(ctx context.Context) error {
 
 // AtLeader calls do with an HTTP client of the member that leads now.
 func (f *Cluster) AtLeader(ctx context.Context, s *scheduler.Client, do func(*admin.Client) error) error {
-	if _, err := s.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
-		return err
-	}
-	addr, err := s.LeaderAddr(ctx)
+	addr, err := findLeader(ctx, s)
 	if err != nil {
 		return err
 	}
-	return f.WithAPIAt(addr, do)
+	return f.withAPIAt(addr, s, do)
+}
+
+func findLeader(ctx context.Context, s *scheduler.Client) (addr string, _ error) {
+	if _, err := s.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
+		return "", err
+	}
+	return s.LeaderAddr(ctx)
 }
 
 // SchedulerUnavailable reports whether the request may succeed once a scheduler leads again.
