@@ -7,27 +7,19 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"net/http"
-	"os"
-	"strings"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
-	"github.com/flotillakv/flotilla/security"
-	"github.com/flotillakv/flotilla/security/securitytest"
+	"github.com/flotillakv/flotilla/tests/controlplane"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// controlPlane is an API server and a controller manager. One certificate serves both and the test.
+// controlPlane is an API server and a controller manager.
 type controlPlane struct {
 	*site
-	address             string
-	files               security.TLS
-	web                 *http.Client
+	plane               *controlplane.Plane
 	server, controllers *process.Process
 }
 
@@ -43,66 +35,26 @@ type object struct {
 	Code  int // of a failure
 }
 
-const kubeconfig = `apiVersion: v1
-kind: Config
-current-context: test
-contexts: [{name: test, context: {cluster: test, user: test}}]
-clusters: [{name: test, cluster: {server: "https://%s", certificate-authority: %q}}]
-users: [{name: test, user: {client-certificate: %q, client-key: %q}}]
-`
-
 func newControlPlane(s *site) *controlPlane {
-	files := securitytest.New(s.t).Write(s.t, s.t.TempDir(), "kubernetes", -time.Hour, time.Hour, "127.0.0.1")
-	web, err := files.HTTPClient(slog.New(slog.DiscardHandler))
-	require.NoError(s.t, err)
-
-	k := &controlPlane{site: s, address: s.freeAddress(), files: files, web: web}
-	config := fmt.Appendf(nil, kubeconfig, k.address, files.CAPath, files.CertPath, files.KeyPath)
-	require.NoError(s.t, os.WriteFile(s.path("kubeconfig"), config, 0o600))
-	return k
+	return &controlPlane{site: s, plane: controlplane.New(s.t, s.freeAddress())}
 }
 
 // startServer starts the API server. The name tells its log from that of an earlier start.
 func (k *controlPlane) startServer(name string, storageFlags ...string) {
-	host, port, err := net.SplitHostPort(k.address)
-	require.NoError(k.t, err)
-
-	k.server = k.start("apiserver-on-"+name, "kube-apiserver", append(storageFlags,
-		"--etcd-compaction-interval=15s",
-		"--bind-address="+host, "--advertise-address="+host, "--secure-port="+port,
-		"--endpoint-reconciler-type=none", // it rejects loopback
-		"--service-cluster-ip-range=192.0.2.0/24", "--cert-dir="+k.path("kubernetes"),
-		"--tls-cert-file="+k.files.CertPath, "--tls-private-key-file="+k.files.KeyPath,
-		"--client-ca-file="+k.files.CAPath, "--service-account-issuer=https://"+k.address,
-		"--service-account-key-file="+k.files.CertPath, "--service-account-signing-key-file="+k.files.KeyPath)...)
+	k.server = k.launch(k.plane.Server("apiserver-on-"+name, k.Dir, append(storageFlags, "--etcd-compaction-interval=15s")...))
 	k.await(http.MethodGet, "/readyz", "", http.StatusOK)
 }
 
 // startControllers starts the controller manager. It exits if it cannot renew its lease, so the lease
 // must outlast the moves and the faults on a busy machine.
 func (k *controlPlane) startControllers() {
-	k.controllers = k.start("controllers", "kube-controller-manager",
-		"--kubeconfig="+k.path("kubeconfig"), "--secure-port=0",
-		"--controllers=deployment,replicaset,namespace,serviceaccount,garbagecollector",
-		"--leader-elect-lease-duration=5m", "--leader-elect-renew-deadline=4m")
-}
-
-func (k *controlPlane) send(ctx context.Context, method, path, body string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "https://"+k.address+path, strings.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-
-	request.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
-		request.Header.Set("Content-Type", "application/merge-patch+json")
-	}
-	return k.web.Do(request)
+	k.controllers = k.launch(k.plane.Controllers("controllers", k.Dir,
+		"--leader-elect-lease-duration=5m", "--leader-elect-renew-deadline=4m"))
 }
 
 // call sends one request, and fails unless the response has the status.
 func (k *controlPlane) call(method, path, body string, status int) (o object, _ error) {
-	response, err := k.send(k.ctx, method, path, body)
+	response, err := k.plane.Send(k.ctx, method, path, body)
 	if err != nil {
 		return o, err
 	}
@@ -165,7 +117,7 @@ func (k *controlPlane) watch(path string, version int64) func() event {
 		k.t.Cleanup(cancel) // closes the body
 
 		wait.NoError(k.t, "a watch of "+path, func() error {
-			response, err := k.send(ctx, http.MethodGet, fmt.Sprint(path, "?watch=1&resourceVersion=", version), "")
+			response, err := k.plane.Send(ctx, http.MethodGet, fmt.Sprint(path, "?watch=1&resourceVersion=", version), "")
 			require.NoError(k.t, err)
 			if response.StatusCode != http.StatusOK { // while the server fills its cache
 				_ = response.Body.Close()

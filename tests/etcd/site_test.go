@@ -59,7 +59,11 @@ func (s *site) flotilla(args ...string) {
 
 // start runs a program until the test ends.
 func (s *site) start(name, program string, args ...string) *process.Process {
-	p, err := process.Start(process.Command{Name: name, Dir: s.Dir, Path: program, Args: args})
+	return s.launch(process.Command{Name: name, Dir: s.Dir, Path: program, Args: args})
+}
+
+func (s *site) launch(c process.Command) *process.Process {
+	p, err := process.Start(c)
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { s.end(p) })
 	return p

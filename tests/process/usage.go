@@ -41,8 +41,11 @@ func (p *Process) Memory() (int64, error) {
 
 // AnonymousMemory is the part of the resident set that no file backs, in bytes: heap and
 // stacks, without the pages of mapped files that the kernel can drop. Linux only.
-func (p *Process) AnonymousMemory() (int64, error) {
-	kib, err := status(p.PID(), "RssAnon")
+func (p *Process) AnonymousMemory() (int64, error) { return AnonymousMemory(p.PID()) }
+
+// AnonymousMemory is like [Process.AnonymousMemory], for any process.
+func AnonymousMemory(pid int) (int64, error) {
+	kib, err := status(pid, "RssAnon")
 	return kib << 10, err
 }
 

@@ -2,7 +2,6 @@ package readme
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -11,15 +10,6 @@ import (
 
 // firstReleaseWithInit is 0.4.0.
 const firstReleaseWithInit = "154d231"
-
-// install replaces the binary on all machines, as a package does. Running servers keep theirs.
-func (w *workstation) install(binary string) {
-	w.Helper()
-	content, err := os.ReadFile(binary)
-	check(w.T, err)
-	check(w.T, os.WriteFile(fmt.Sprintf("/proc/%d/root/usr/bin/flotilla.new", w.pid), content, 0o755))
-	w.run("mv /usr/bin/flotilla.new /usr/bin/flotilla")
-}
 
 // etcdCall returns a script with which an application calls etcd's API for the key "k".
 func etcdCall(app, endpoint, method string) string {
