@@ -39,6 +39,19 @@ readme: build ## every command of the README and the manual, and the examples
 production: build ## follows the page on production on hosts in namespaces, each with its own systemd (needs root, systemd, ip, curl)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/readme -run TestProduction -systemd
 
+.PHONY: year
+year: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
+year: bin/year/0.4.0.deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour; YEAR_FLAGS="-short -seed 7")
+	$(GO) -C tests/compat/cgv208 build -o $(CURDIR)/bin/year/bank ./bank
+	$(GO) -C tools/etcd build -o $(CURDIR)/bin/year/etcd go.etcd.io/etcd/server/v3
+	$(GO) test -count=1 -timeout 2h -v ./tests/year -campaign $(YEAR_FLAGS)
+
+# This is the first release with `flotilla init`. The checks of the source would read a clone in bin.
+bin/year/0.4.0.deb:
+	clone=$$(mktemp -d) && trap 'rm -rf $$clone' EXIT && \
+		git clone --quiet --no-checkout . $$clone && git -C $$clone checkout --quiet 154d231 && \
+		$(MAKE) -C $$clone packages PLATFORMS=$(PLATFORMS) && install -D $$clone/bin/packages/*.deb $@
+
 .PHONY: packages-test
 packages-test: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
 packages-test: packages ## builds the packages twice, and installs them in empty roots (needs root, dpkg, rpm, systemd-analyze)

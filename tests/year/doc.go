@@ -1,0 +1,36 @@
+// Package year puts what happens to a production cluster in a year into an hour. `make year` runs
+// it, as root on Linux, with kube-apiserver and kube-controller-manager on PATH.
+//
+// The hosts are those of package machines. Each has a disk of its own, and runs the deb package under
+// systemd. The test types only commands of the manual. It starts the cluster with the package of 0.4.0,
+// and upgrades it. In an order that the seed chooses, it then renews the certificates, replaces every
+// host, restarts hosts, adds and removes applications, undoes a deletion, fills a disk, cuts links,
+// and kills and pauses hosts. At the end it restores the backup into a new cluster.
+//
+// # Applications
+//
+// These run all the time, and continue in the new cluster:
+//
+//   - Kubernetes counts in a ConfigMap, which it watches, and scales a Deployment.
+//   - A bank moves money with TiKV's client-go.
+//   - A queue over HTTP has jobs with claims that expire, a watch, and a lock.
+//   - A nuisance leaks clients, leaves watches unread, and tries the keyspaces of the others.
+//   - A program on etcd's client counts, watches and holds a lease.
+//
+// The hosts also run an etcd of three members, with a second copy of that last program. Its leader is
+// on the host that a fault hits, because each host of Flotilla leads something too.
+//
+// # Checks
+//
+//   - No acknowledged write, event, lock or lease is lost.
+//   - No caller of an application waits between two successes for longer than the event allows:
+//     2 seconds for a planned operation, 7 for the loss of a host, and 15 for a broken link.
+//   - `flotilla status` always responds, names each fault, and reports nothing that is not the case.
+//   - Disk, memory and CPU level off in the quiet time before the restore. The short form has none.
+//
+// The limits are real times, so the machine must have two cores to spare. The run ends with a table of
+// the pauses. After a failure, it names the directory with the logs.
+//
+//	make year YEAR_FLAGS="-seed 7"
+//	make year YEAR_FLAGS="-short -events pause,cut"
+package year
