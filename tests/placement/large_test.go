@@ -21,7 +21,7 @@ var (
 func TestLargeCluster(t *testing.T) {
 	w := newWorld(t, "zone")
 	w.config.Schedule.MaxStoreDownTime = quantity.Minute
-	// The limits that docs/run/scale.md#balancing recommends for the number of stores.
+	// The limits that docs/run/balance.md recommends for the number of stores.
 	w.config.Schedule.RegionScheduleLimit = uint64(max(64, *stores/4))
 	w.config.Schedule.LeaderScheduleLimit, w.config.Schedule.HotRegionScheduleLimit = uint64(max(16, *stores/8)), uint64(max(8, *stores/8))
 	w.elect()

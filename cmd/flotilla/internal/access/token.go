@@ -22,7 +22,7 @@ func (g *commands) token() *cobra.Command {
 		Short: "Manage the tokens of programs that have no certificate",
 		Long: `Manage tokens. A token is a secret with which a program calls the gateways over TLS, without a
 client certificate: as a bearer token, or as the password of etcd's clients. It has the permissions
-of its user. See docs/run/security.md#tokens.`,
+of its user. See docs/run/tokens.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

@@ -26,7 +26,7 @@ func Balance(con *command.Console) *cobra.Command {
 
 As in PD, each balancing task is called a scheduler and has a name, such as balance-leader.
 Changes are stored, and survive a restart. Use flotilla config to tune the schedulers, and
-flotilla explain to see the reasons for their decisions. See docs/run/scale.md#balancing.`,
+flotilla explain to see the reasons for their decisions. See docs/run/balance.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

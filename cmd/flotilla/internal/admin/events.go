@@ -43,7 +43,7 @@ func Events(con *command.Console) *cobra.Command {
 		Long: `Show what has happened in the cluster, when, and who asked for it, oldest first.
 
 The schedulers keep the last 10,000 events. With -o json, each event is one line. See
-docs/run/monitoring.md#read-the-audit-log.`,
+docs/run/audit-log.md#read-the-audit-log.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := f.check(c); err != nil {

@@ -15,7 +15,7 @@ func Txn(con *command.Console) *cobra.Command {
 		Long: `Run transactions, inspect the versions of a key, and list and resolve locks.
 
 For a single read or write, use flotilla kv with --txn. See docs/build/command-line.md for
-transactions, and docs/build/transactions.md#find-old-locks for locks.
+transactions, and docs/repair/locks.md#find-old-locks for locks.
 
 ` + notationHelp,
 		Args: command.Subcommand,

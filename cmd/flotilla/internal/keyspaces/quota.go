@@ -22,7 +22,7 @@ func (p *commands) quota() *cobra.Command {
 		Long: `Show or set the limits of a keyspace. A limit that you do not name stays as it is.
 
 Above its size, a keyspace rejects puts, and still serves reads and deletes. Requests above the rate
-are delayed. See docs/run/keyspaces.md#what-a-quota-counts.`,
+are delayed. See docs/reference/keyspaces.md#what-a-quota-counts.`,
 		Example: `  flotilla keyspace quota orders --bytes 50GiB --requests 2000
   flotilla keyspace quota orders --requests 0`,
 	}

@@ -27,7 +27,7 @@ you choose the address for a keyspace yourself.
 
 A flag overrides an environment variable, and a variable overrides the configuration file.
 
-See docs/run/settings.md#gateways for the setup, and docs/reference/configuration.md for all keys.`,
+See docs/run/gateways.md for the setup, and docs/reference/configuration.md for all keys.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := gateway.DefaultConfig()
