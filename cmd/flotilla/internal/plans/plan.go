@@ -26,7 +26,7 @@ func Command(con *command.Console) *cobra.Command {
 
 Nothing moves until the commit, and changes that are committed together move each replica once.
 A new store waits for its plan after flotilla config set server.staged=true, or with --staged. See
-docs/run/scale.md#change-the-stores-with-a-plan.`,
+docs/run/scale.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

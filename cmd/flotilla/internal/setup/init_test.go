@@ -50,11 +50,13 @@ func allFiles(t *testing.T) map[string]string {
 func TestManualShowsTheFiles(t *testing.T) {
 	page, err := os.ReadFile("../../../../docs/run/production.md")
 	require.NoError(t, err)
+	reference, err := os.ReadFile("../../../../docs/reference/files.md")
+	require.NoError(t, err)
 
 	t.Chdir(t.TempDir())
 	output := mustInit(t, "prod", "--hosts", "10.0.0.1,10.0.0.2,10.0.0.3")
 	for _, role := range []string{"scheduler", "store", "gateway"} {
-		require.Contains(t, string(page), "```toml\n"+allFiles(t)["prod/10.0.0.1/"+role+".toml"]+"```")
+		require.Contains(t, string(reference), "```toml\n"+allFiles(t)["prod/10.0.0.1/"+role+".toml"]+"```")
 	}
 
 	loop := output[strings.Index(output, "for host"):strings.Index(output, "done\n")]
