@@ -14,9 +14,9 @@
 //	}
 //
 // [Start] runs the production scheduler and stores on free ports of 127.0.0.1, without TLS. Any
-// TiKV client can connect to [Cluster.Endpoint]. As in production, the first write decides whether
-// the cluster is raw or transactional. Clusters are independent of each other, so their tests may
-// be parallel. When the test ends, the cluster's goroutines, ports and files are gone.
+// TiKV client can connect to [Cluster.Endpoint]. The first write decides whether the cluster is raw
+// or transactional. Clusters are independent of each other, so their tests may be parallel. When
+// the test ends, the cluster's goroutines, ports and files are gone.
 //
 // # Faults
 //

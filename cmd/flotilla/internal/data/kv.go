@@ -92,16 +92,16 @@ func KV(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "kv",
 		Short: "Read and write keys",
-		Long: `Read and write raw keys, or keys in transactions.
+		Long: `Read and write keys.
 
-A cluster holds either raw keys or transactional keys, and its first write decides which,
-permanently. That write is raw unless you give --txn. On a transactional cluster, each command
-runs as one transaction, and only the removal of a range needs --txn. See
+In a transactional cluster, such as one from flotilla init, each command runs as one transaction.
+Only the removal of a range outside an application's keyspace needs --txn. See
 docs/build/command-line.md.
 
-A keyspace that was created with --kind behaves like a cluster of that kind. Any other keyspace of
-API V2 holds both kinds of keys, separately. There each command works on the raw keys unless you
-give --txn. See docs/build/keys.md#use-a-keyspace.
+A cluster that was created without a kind becomes raw at its first write, permanently, unless you
+give --txn. An API V2 keyspace that was created without --kind holds both kinds of keys,
+separately. There each command works on the raw keys unless you give --txn. See
+docs/reference/raw-keys.md.
 
 ` + notationHelp,
 		Example: `  flotilla kv put --txn greeting hello

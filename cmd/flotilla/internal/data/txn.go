@@ -14,8 +14,8 @@ func Txn(con *command.Console) *cobra.Command {
 		Short: "Run transactions, and inspect and resolve locks",
 		Long: `Run transactions, inspect the versions of a key, and list and resolve locks.
 
-For a single read or write, use flotilla kv with --txn. See docs/build/command-line.md for
-transactions, and docs/repair/locks.md#find-old-locks for locks.
+For a single read or write, use flotilla kv. See docs/build/command-line.md for transactions, and
+docs/repair/locks.md#find-old-locks for locks.
 
 ` + notationHelp,
 		Args: command.Subcommand,
