@@ -28,7 +28,7 @@ func (b builder) writePackage(format string, p platform, list []file) error {
 		Maintainer:    "The Flotilla maintainers",
 		License:       "Apache-2.0",
 		Description: "Replicated, transactional key-value store\n" +
-			"Flotilla speaks the protocols of TiKV and PD. This package has its command,\n" +
+			"Flotilla speaks the protocols of etcd and TiKV. This package has its command,\n" +
 			"and services for the scheduler, the store, the gateway and backups.",
 		MTime:           b.time,
 		DisableGlobbing: true,

@@ -33,10 +33,11 @@ func (o Options) root(con *command.Console) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "flotilla",
 		Short: "Run and manage a Flotilla cluster",
-		Long: `Flotilla is a replicated, transactional key-value store that speaks the protocols of TiKV and
-PD. This command runs its servers, and is also the client for users and administrators.
+		Long: `Flotilla is a replicated, transactional key-value cluster that speaks the protocols of etcd and
+TiKV. This command runs its servers, and is also the client for users and administrators.
 
-To see a cluster at work, run flotilla demo --txn. The manual begins at docs/README.md.`,
+To see a cluster at work, run flotilla demo --txn, or flotilla demo --etcd for etcd's clients.
+For real machines, begin with flotilla init. The manual begins at docs/README.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if version {
