@@ -423,6 +423,9 @@ console-mutants: console-scripts ## plant bugs in the console's page, and see th
 console-figures: build console-scripts ## measure the console's speed and its cost with 10,000 regions (Linux, 6 minutes)
 	$(CONSOLE_RUN) out/figures.js
 
+# With an empty SCREENSHOTS, it writes only the README's picture.
+SCREENSHOTS ?= bin/screenshots
+
 .PHONY: console-pictures
 console-pictures: build console-scripts ## write docs/console.png, and screenshots of every view to bin/screenshots (6 minutes)
-	$(CONSOLE_RUN) out/pictures.js ../docs/console.png ../bin/screenshots
+	$(CONSOLE_RUN) out/pictures.js ../docs/console.png $(abspath $(SCREENSHOTS))

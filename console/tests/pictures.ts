@@ -1,4 +1,5 @@
-// Photographs the console of flotilla demo --load: every view in every look, and the README's picture.
+// Photographs the console of flotilla demo --load: the README's picture and, if a directory is given,
+// every view in every look.
 // That needs the font Inter, and a TMPDIR with so much room that the stores are not low on space.
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -7,7 +8,7 @@ import { launch, looks, Tab, views } from "./browser";
 import { Cluster } from "./cluster";
 
 const [picture, directory] = process.argv.slice(2);
-if (!picture || !directory) throw new Error("name the file for the picture, and the directory for the screenshots");
+if (!picture) throw new Error("name the file for the picture, and optionally a directory for the screenshots");
 
 /** The charts and the heat map show five minutes. */
 const fillingSeconds = Number(process.env.FILLING_SECONDS ?? 300);
@@ -32,7 +33,7 @@ try {
   await tab.go("changes");
   await tab.look(looks.light);
   await tab.button("Commit the plan").click();
-  await tab.page.screenshot({ path: `${directory}/dialog.png` });
+  if (directory) await tab.page.screenshot({ path: `${directory}/dialog.png` });
   await tab.page.keyboard.press("Escape");
   await photograph(tab, "staged", ["changes"]);
 
@@ -53,6 +54,7 @@ try {
 }
 
 async function photograph(tab: Tab, state: string, wanted = views): Promise<void> {
+  if (!directory) return;
   for (const view of wanted) {
     await tab.go(view);
     if (view === "keys") {
