@@ -61,6 +61,10 @@ demo: build ## build the binary, and run a temporary cluster until Ctrl-C (DEMO_
 packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64)
 	$(GO) -C tools/packages run . -source ../.. $(PLATFORMS)
 
+.PHONY: release
+release: ## check a tag, and build its packages and chart in bin/packages (TAG=v1.2.3; needs Helm)
+	$(GO) -C tools/packages run . -source ../.. -tag "$${TAG:?name the tag, as in TAG=v1.2.3}" $(PLATFORMS)
+
 ##@ test
 
 .PHONY: check

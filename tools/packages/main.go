@@ -18,14 +18,15 @@ const outputDir = "bin/packages"
 
 func main() {
 	source := flag.String("source", ".", "root of the repository")
+	tag := flag.String("tag", "", "build the release with this tag, such as v1.2.3: check its number, and pack the chart too")
 	flag.Parse()
-	if err := run(*source, flag.Args()); err != nil {
+	if err := run(*source, *tag, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "packages:", err)
 		os.Exit(1)
 	}
 }
 
-func run(source string, names []string) error {
+func run(source, tag string, names []string) error {
 	platforms, err := parsePlatforms(names)
 	if err != nil {
 		return err
@@ -36,6 +37,11 @@ func run(source string, names []string) error {
 	b := builder{}
 	if b.release, err = describeCheckout(); err != nil {
 		return err
+	}
+	if tag != "" {
+		if err := checkTag(tag, b.version); err != nil {
+			return err
+		}
 	}
 	if b.work, err = os.MkdirTemp("", "flotilla-packages-"); err != nil {
 		return err
@@ -51,6 +57,11 @@ func run(source string, names []string) error {
 	}
 	if err := errors.Join(os.RemoveAll(outputDir), os.MkdirAll(outputDir, 0o755)); err != nil {
 		return err
+	}
+	if tag != "" {
+		if err := packChart(); err != nil {
+			return err
+		}
 	}
 	for _, p := range platforms {
 		fmt.Fprintf(os.Stderr, "building %s for %s/%s\n", b.version, p.os, p.arch)
