@@ -41,7 +41,7 @@ production: build ## follows the page on production on hosts in namespaces, each
 
 .PHONY: year
 year: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
-year: bin/year/0.4.0.deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour; YEAR_FLAGS="-short -seed 7")
+year: bin/year/0.4.0.deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour, or 15 minutes with YEAR_FLAGS=-short)
 	$(GO) -C tests/compat/cgv208 build -o $(CURDIR)/bin/year/bank ./bank
 	$(GO) -C tools/etcd build -o $(CURDIR)/bin/year/etcd go.etcd.io/etcd/server/v3
 	$(GO) test -count=1 -timeout 2h -v ./tests/year -campaign $(YEAR_FLAGS)

@@ -25,6 +25,7 @@
 //   - No acknowledged write, event, lock or lease is lost.
 //   - No caller of an application waits between two successes for longer than the event allows:
 //     2 seconds for a planned operation, 7 for the loss of a host, and 15 for a broken link.
+//     Kubernetes gets 14 if a host falls silent, for the reason in ADR 0079.
 //   - `flotilla status` always responds, names each fault, and reports nothing that is not the case.
 //   - Disk, memory and CPU level off in the quiet time before the restore. The short form has none.
 //

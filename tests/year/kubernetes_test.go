@@ -5,6 +5,7 @@ package year
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -104,15 +105,16 @@ func (k *kubernetes) replaceServer() {
 	k.endServer()
 	k.server = server
 
-	// An election would only delay the new controllers until the lease of the old ones has ended.
-	k.controllers, err = startProgram(plane.Controllers(fmt.Sprint("controllers-", k.starts), logs, "--leader-elect=false"))
+	k.controllers, err = startProgram(plane.Controllers(fmt.Sprint("controllers-", k.starts), logs,
+		"--leader-elect-renew-deadline=25s", "--leader-elect-lease-duration=30s")) // as the manual recommends
 	require.NoError(k.t, err)
 }
 
 func (k *kubernetes) endServer() {
 	if k.server != nil {
-		require.NoError(k.t, k.controllers.Kill())
-		require.NoError(k.t, k.server.Kill())
+		require.NoError(k.t, k.controllers.Exited(), "they must keep their lease")
+		require.NoError(k.t, errors.Join(k.controllers.Kill(), k.server.Kill()))
+		k.server = nil
 	}
 }
 
@@ -121,6 +123,7 @@ func (k *kubernetes) rescale() {
 	k.scalings++
 	want := 2 + k.scalings%5
 	k.await("the deployment has its pods", func() error {
+		require.NoError(k.t, k.controllers.Exited(), "they must keep their lease")
 		body := fmt.Sprintf(`{"spec": {"replicas": %d}}`, want)
 		if _, err := k.call(k.t.Context(), http.MethodPatch, deployments+"/web/scale", body); err != nil {
 			return err

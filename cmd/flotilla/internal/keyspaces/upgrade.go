@@ -34,7 +34,7 @@ stop polling it for changes. Keys, leases and watches stay.
 This cannot be undone. Gateways of 0.4.0 reject an upgraded keyspace, so upgrade all gateways first.
 The command fails if an old one has reported to the leading scheduler within 15 seconds.
 
-In a cluster that a release after 0.4.0 has created, new keyspaces are upgraded already.
+In a cluster that 0.5.0 or a later release has created, new keyspaces are upgraded already.
 
 The command asks first. In a script it needs --yes. See docs/run/upgrade.md.`,
 		Example: "  flotilla keyspace upgrade kube --dry-run\n  flotilla keyspace upgrade kube",
@@ -151,12 +151,7 @@ func UpgradeNew(
 }
 
 func listGateways(ctx context.Context, cluster *command.Cluster, pd *scheduler.Client) (list *admin.Gateways, _ error) {
-	leader, err := pd.LeaderAddr(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	err = cluster.WithAPIAt(leader, func(api *admin.Client) (err error) {
+	err := cluster.AtLeader(ctx, pd, func(api *admin.Client) (err error) {
 		list, _, err = api.Gateways(ctx)
 		return err
 	})
