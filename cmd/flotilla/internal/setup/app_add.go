@@ -288,7 +288,7 @@ func (a *appAdd) grant(ctx context.Context, api *accessadmin.Client) error {
 	if slices.ContainsFunc(access.Grants, func(g accessadmin.Grant) bool { return g.User == grant.User && g != grant }) {
 		a.con.Notef("user %s also has earlier permissions, which flotilla access show lists", grant.User)
 	}
-	if !a.hasFolder() {
+	if !a.usesTLS() {
 		a.con.Notef("the cluster has no TLS, so the application needs no folder, and every client can read and write all keys")
 	} else if !access.Enabled {
 		a.con.Notef("permissions are off, so every user can read and write all keys until you run flotilla access enable")

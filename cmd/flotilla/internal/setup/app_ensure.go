@@ -1,0 +1,191 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
+)
+
+// wantedApp is an entry of the value applications of the Helm chart.
+type wantedApp struct {
+	Name     string `json:"name"`
+	Keyspace string `json:"keyspace"` // an existing one
+	ReadOnly bool   `json:"readOnly"`
+	EtcdPort uint16 `json:"etcdPort"`
+}
+
+func appEnsureCommand(con *command.Console) *cobra.Command {
+	a := appCommand{con: con}
+	c := &cobra.Command{
+		Use:   "ensure JSON...",
+		Short: "Create the applications that are missing",
+		Long: `Create the keyspaces, ports and permissions that the given applications lack. The Helm chart and
+the Compose file run this command. Unlike flotilla app add, it waits for the cluster, can be
+repeated, and neither issues nor revokes certificates.`,
+		Example: `  flotilla app ensure '{"name": "shop"}' '{"name": "kube", "etcdPort": 8380}'`,
+		Hidden:  true,
+		Args:    cobra.MinimumNArgs(1),
+	}
+	a.addChangeFlags(c)
+	patience := c.Flags().Duration("patience", 15*time.Minute, "how long to wait for a cluster that is starting")
+
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		apps, err := a.parseWanted(args)
+		if err != nil {
+			return err
+		}
+
+		deadline := time.Now().Add(*patience)
+		return command.Interruptible(func(ctx context.Context) error {
+			if err := a.retry(ctx, deadline, a.checkStarted); err != nil {
+				return err
+			}
+
+			// A mistake in one application must not keep the others from being created.
+			var failures []error
+			for _, app := range apps {
+				err := a.retry(ctx, deadline, func() error { return a.withAPI(app.ensure) })
+				if ctx.Err() != nil {
+					return ctx.Err()
+				}
+				if err != nil {
+					failures = append(failures, fmt.Errorf("application %s: %w", app.result.User, err))
+				}
+			}
+			return errors.Join(failures...)
+		})
+	}
+	return c
+}
+
+// parseWanted returns the applications with a keyspace of their own first, since others may share it.
+func (a *appCommand) parseWanted(args []string) ([]*appAdd, error) {
+	var owners, sharers []*appAdd
+	for _, arg := range args {
+		var w wantedApp
+		decoder := json.NewDecoder(strings.NewReader(arg))
+		decoder.DisallowUnknownFields()
+		if err := decoder.Decode(&w); err != nil {
+			return nil, usage("%.80q does not describe an application: %v", arg, err)
+		}
+
+		app := &appAdd{
+			appCommand: *a, existing: command.KeyspaceName(w.Keyspace),
+			readOnly: w.ReadOnly, etcd: w.EtcdPort != 0, port: w.EtcdPort,
+		}
+		if err := app.parse(w.Name); err != nil {
+			return nil, err
+		}
+		if w.Keyspace == "" {
+			owners = append(owners, app)
+		} else {
+			sharers = append(sharers, app)
+		}
+	}
+	return append(owners, sharers...), nil
+}
+
+func (a *appCommand) checkStarted() error {
+	return a.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
+		started, err := s.IsBootstrapped(ctx)
+		if err == nil && !started {
+			return command.Temporary(errors.New("the new cluster waits for its stores"))
+		}
+		return err
+	})
+}
+
+// retry repeats try while the cluster cannot be reached or is too slow, as during a rollout.
+func (a *appCommand) retry(ctx context.Context, deadline time.Time, try func() error) error {
+	for said := ""; ; {
+		err := try()
+		code := command.ExitCode(err)
+		passing := code == command.ExitTimeout || code == command.ExitUnknown ||
+			code != command.ExitDenied && command.SchedulerUnavailable(err)
+		if !passing || time.Now().After(deadline) {
+			return err
+		}
+
+		if err.Error() != said {
+			said = err.Error()
+			a.con.Notef("waiting for the cluster: %v", err)
+		}
+		if err := env.Real().Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+// ensure does the steps of register that concern the cluster. The grant comes last, so an
+// application that is listed is complete. The receiver is a copy, because the steps change it.
+func (a appAdd) ensure(ctx context.Context, api *admin.Client) error {
+	grant := a.result.Grant
+	listed, err := appsNamed(ctx, api, grant.User)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(listed, a.isSatisfiedBy) {
+		a.con.Printf("user %s may already %s keyspace %s\n", grant.User, may(grant.Right), grant.Keyspace)
+		return nil
+	}
+
+	initialize := a.etcd
+	if err := a.ensureKeyspace(ctx, api); err != nil {
+		return err
+	}
+	if initialize {
+		if err := keyspaces.InitializeEtcd(ctx, &a.Cluster, grant.Keyspace, a.con.Notef); err != nil {
+			return err
+		}
+	}
+	if err := a.openPort(ctx, api); err != nil {
+		return err
+	}
+	if err := a.grant(ctx, accessadmin.New(api)); err != nil {
+		return err
+	}
+
+	a.con.Printf("user %s may now %s keyspace %s\n", grant.User, may(grant.Right), grant.Keyspace)
+	return nil
+}
+
+func (a *appAdd) isSatisfiedBy(app admin.App) bool {
+	return app.Keyspace == a.result.Keyspace && app.Permission == a.result.Right &&
+		app.State != admin.AppDropped && app.Port == cmp.Or(int(a.port), app.Port)
+}
+
+// ensureKeyspace creates the keyspace, or checks that the existing one suits the application.
+func (a *appAdd) ensureKeyspace(ctx context.Context, api *admin.Client) error {
+	list, _, err := keyspaceadmin.New(api).List(ctx)
+	if err != nil {
+		return err
+	}
+
+	switch k := findKeyspace(list, a.result.Keyspace); {
+	case a.existing != "":
+		return a.checkKeyspace(list)
+	case k == nil:
+		if err := a.preparePort(ctx, api); err != nil {
+			return err
+		}
+	case k.State != keyspaceadmin.Creating: // otherwise a repeated creation waits for the first
+		a.existing = command.KeyspaceName(k.Name)
+		return a.checkKeyspace(list)
+	}
+	return a.createKeyspace(ctx, keyspaceadmin.New(api))
+}
