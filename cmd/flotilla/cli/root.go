@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/data"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/doctor"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/kubernetes"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/locked"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
@@ -65,7 +66,7 @@ For real machines, begin with flotilla init. The manual begins at docs/README.md
 		admin.Host(con), admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
 		doctor.Command(con, serve.Settings), offline.Fsck(con), offline.Cert(con), access.Command(con), bench.Command(con), versionCommand(con, o.Version))
-	root.AddCommand(offline.FsckWorker(con), manCommand(b.Version))
+	root.AddCommand(offline.FsckWorker(con), manCommand(b.Version), kubernetes.Command(con, admin.MemberCanStop, admin.StoreCanStop))
 	root.AddCommand(locked.HiddenCommands(con)...)
 	acceptDays(root)
 	return root

@@ -44,15 +44,9 @@ func canStopCommand(con *command.Console, f *clusterFlags, kind string, check st
 		f.WaitLong(c, limit)
 
 		// Each attempt connects anew, because the schedulers may be restarting when the first begins.
-		once := func(limit time.Duration) (v canstop.Verdict, err error) {
+		once := func(limit time.Duration) (canstop.Verdict, error) {
 			f.Timeout = min(limit, stopCheckTimeout)
-			err = f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
-				return f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
-					v, err = check(ctx, s, api, args[0])
-					return err
-				})
-			})
-			return v, err
+			return f.checkOnce(check, args[0])
 		}
 
 		return command.Interruptible(func(ctx context.Context) error {
@@ -80,6 +74,28 @@ func canStopCommand(con *command.Console, f *clusterFlags, kind string, check st
 		})
 	}
 	return c
+}
+
+// MemberCanStop is one check of flotilla member can-stop.
+func MemberCanStop(flags command.Flags, name string) (canstop.Verdict, error) {
+	f := &clusterFlags{flags}
+	return f.checkOnce(f.checkMember, name)
+}
+
+// StoreCanStop is one check of flotilla store can-stop.
+func StoreCanStop(flags command.Flags, address string) (canstop.Verdict, error) {
+	f := &clusterFlags{flags}
+	return f.checkOnce(checkStore, address)
+}
+
+func (f *clusterFlags) checkOnce(check stopCheck, process string) (v canstop.Verdict, err error) {
+	err = f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
+		return f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
+			v, err = check(ctx, s, api, process)
+			return err
+		})
+	})
+	return v, err
 }
 
 // mayChange reports whether a check has failed for a reason that can pass.
