@@ -1,0 +1,17 @@
+{{- if .Values.applications }}
+{{- $args := list "app" "ensure" }}
+{{- range .Values.applications }}
+  {{- $args = append $args (toJson .) }}
+{{- end }}
+{{- $pod := include "flotilla.jobPod" (dict "root" . "name" "applications" "args" $args) -}}
+# It creates the keyspaces, ports and permissions that are missing, and removes nothing.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: applications-{{ include "flotilla.jobSuffix" (list . $pod) }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{ include "flotilla.labels" "applications" }}
+spec:
+  backoffLimit: 2
+  template: {{- $pod | nindent 4 }}
+{{- end }}

@@ -1,0 +1,90 @@
+# One cluster, in a namespace of its own. See docs/run/kubernetes.md.
+
+# The image that you have built from deploy/Containerfile, with a tag or a digest.
+image: ""
+# The names of Secrets for its registry.
+imagePullSecrets: []
+
+# Each application is a user with a permission on a keyspace:
+#
+#   - name: shop          # gets the new keyspace shop
+#   - name: reports
+#     keyspace: shop      # shares an existing keyspace
+#     readOnly: true
+#   - name: kube
+#     etcdPort: 8380      # gets a keyspace of etcd's API, on this port of the Service
+applications: []
+
+# Without an issuer, you create the Secrets with the certificates yourself.
+certManager:
+  # Such as {name: flotilla, kind: Issuer}. It must fill in ca.crt, as an issuer of the type CA does.
+  issuerRef: {}
+  # Further DNS names of the gateways, such as that of a load balancer.
+  gatewayNames: []
+
+# Where schedulers and stores run:
+#   zones     on different nodes, spread over zones; needs Kubernetes 1.35
+#   nodes     on different nodes
+#   anywhere  also on one node, which is only for a trial
+placement: zones
+# These apply to all pods.
+nodeSelector: {}
+tolerations: []
+
+# A rollout waits this long after each pod, until DNS caches have dropped its old address.
+minReadySeconds: 35
+
+# In each role, settings has keys of docs/reference/configuration.md, such as log.level: debug.
+# storage and storageClass cannot change after the installation. An empty class is the default one.
+scheduler:
+  cpu: 500m
+  memory: 1Gi
+  storage: 10Gi
+  storageClass: ""
+  settings:
+    # These apply once, when the three schedulers create the cluster.
+    new-cluster.kind: transactional
+    new-cluster.permissions: true
+    new-cluster.backup-users: backup
+
+store:
+  # Remove the stores of the last pods from the cluster before you lower this.
+  replicas: 3
+  # pebble or badger. A volume keeps its engine. With "", each store uses the one that it finds,
+  # and a new store gets Badger.
+  engine: pebble
+  cpu: "1"
+  # The store gets half of this as its storage.memory-limit. The rest is for the page cache.
+  memory: 4Gi
+  storage: 100Gi
+  storageClass: ""
+  settings: {}
+
+gateway:
+  replicas: 2
+  cpu: 500m
+  # By default a gateway uses three quarters of this, up to 1 GiB. With more memory, also raise the
+  # setting gateway.memory-limit.
+  memory: 1Gi
+  settings: {}
+
+# The cluster has a continuous backup if you set url or claim.
+backup:
+  # Such as s3://bucket/prefix.
+  url: ""
+  # An existing PersistentVolumeClaim with the mode ReadWriteMany, in place of url.
+  claim: ""
+  # A Secret with variables such as AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  envSecret: ""
+  # An existing service account, for a bucket that takes a web identity.
+  serviceAccount: ""
+  # Public keys of flotilla backup keygen, for which the backups are encrypted.
+  recipients: []
+  # When the backups are pruned and verified, and how many chains stay. A chain begins every week.
+  checkSchedule: "30 3 * * *"
+  keep: 3
+  cpu: 100m
+  memory: 1Gi
+  # The volume for the state of an interrupted backup.
+  storage: 1Gi
+  storageClass: ""
