@@ -1,4 +1,5 @@
-# The namespace, and the settings that all servers share; see docs/run/containers.md#run-on-kubernetes.
+# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+# In the repository it is generated from deploy/helm; see tests/containers/doc.go.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -6,9 +7,10 @@ metadata:
   labels:
     pod-security.kubernetes.io/enforce: restricted
 ---
+# The settings that all servers share.
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: common, namespace: flotilla}
+metadata: {name: common, namespace: "flotilla"}
 data:
   FLOTILLA_SCHEDULER: scheduler-0.scheduler.flotilla.svc:2379,scheduler-1.scheduler.flotilla.svc:2379,scheduler-2.scheduler.flotilla.svc:2379
   # With this name, schedulers accept each other without looking up the caller's address.

@@ -1,32 +1,33 @@
-# The gateways; see docs/run/containers.md#run-on-kubernetes.
-apiVersion: v1
-kind: Service
-metadata: {name: gateway, namespace: flotilla}
-spec:
-  selector: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
-  ports:
-    - {name: https, port: 8379}
----
+# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+# In the repository it is generated from deploy/helm; see tests/containers/doc.go.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: {name: gateway, namespace: flotilla}
+metadata: {name: gateway, namespace: "flotilla"}
 spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
 ---
+apiVersion: v1
+kind: Service
+metadata: {name: gateway, namespace: "flotilla"}
+spec:
+  selector: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
+  ports:
+    - {name: https, port: 8379}
+---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: gateway, namespace: flotilla}
+metadata: {name: gateway, namespace: "flotilla"}
 spec:
   replicas: 2
   strategy:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   selector:
-    matchLabels: &labels {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
+    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
   template:
     metadata:
-      labels: *labels
+      labels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
     spec:
       automountServiceAccountToken: false
       # A service named flotilla-... would add variables that look like settings.
@@ -37,15 +38,24 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector: {matchLabels: *labels}
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: gateway}
       containers:
         - name: gateway
-          image: localhost/flotilla:dev
+          image: "localhost/flotilla:dev"
+          resources:
+            requests: {cpu: "500m", memory: 1Gi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args:
             - gateway
             - --addr=0.0.0.0:8379
@@ -74,19 +84,13 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: 5}
-          resources:
-            requests: {cpu: 500m, memory: 1Gi}
-            limits: {memory: 1Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: gateway-tls, mountPath: /etc/flotilla/gateway, readOnly: true}
             # Snapshots of etcd's API are prepared here.
             - {name: tmp, mountPath: /tmp}
-      # The mode 288 is 0440. Flotilla rejects a key that every user can read.
       volumes:
         - name: gateway-tls
-          secret: {secretName: gateway-tls, defaultMode: 288}
+          secret:
+            secretName: gateway-tls
+            defaultMode: 288 # 0440, because Flotilla rejects a key that every user can read
         - {name: tmp, emptyDir: {}}

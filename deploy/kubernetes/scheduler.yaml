@@ -1,7 +1,16 @@
-# The three schedulers; see docs/run/containers.md#run-on-kubernetes.
+# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+# In the repository it is generated from deploy/helm; see tests/containers/doc.go.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: scheduler, namespace: "flotilla"}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
+---
 apiVersion: v1
 kind: Service
-metadata: {name: scheduler, namespace: flotilla}
+metadata: {name: scheduler, namespace: "flotilla"}
 spec:
   clusterIP: None
   # A pod becomes ready only after the others have reached it by its name.
@@ -12,32 +21,24 @@ spec:
     - {name: peer, port: 2380}
     - {name: status, port: 2381}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: scheduler, namespace: flotilla}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
----
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: scheduler, namespace: flotilla}
+metadata: {name: scheduler, namespace: "flotilla"}
 spec:
   replicas: 3
   serviceName: scheduler
   # The first pod cannot become ready alone.
   podManagementPolicy: Parallel
-  # A rolling update would delete a healthy pod while another is down, so rollout.sh replaces the pods.
+  # A rolling update would delete a healthy pod while another is down, so a rollout replaces the pods.
   # The null removes the default that Kubernetes has added to a StatefulSet with rolling updates.
   updateStrategy: {type: OnDelete, rollingUpdate: null}
-  # rollout.sh waits this long after each pod, until DNS caches have dropped its old address.
+  # A rollout waits this long after each pod, until DNS caches have dropped its old address.
   minReadySeconds: 35
   selector:
-    matchLabels: &labels {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
+    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
   template:
     metadata:
-      labels: *labels
+      labels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
     spec:
       automountServiceAccountToken: false
       # A service named flotilla-... would add variables that look like settings.
@@ -54,15 +55,24 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
-          labelSelector: {matchLabels: *labels}
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
-              labelSelector: {matchLabels: *labels}
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: scheduler}
       containers:
         - name: scheduler
-          image: localhost/flotilla:dev
+          image: "localhost/flotilla:dev"
+          resources:
+            requests: {cpu: "500m", memory: 1Gi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args:
             - scheduler
             - --name=$(POD)
@@ -107,27 +117,25 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 15
             failureThreshold: 6
-          resources:
-            requests: {cpu: 500m, memory: 1Gi}
-            limits: {memory: 1Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: scheduler-0-tls, mountPath: /etc/flotilla/scheduler-0, readOnly: true}
             - {name: scheduler-1-tls, mountPath: /etc/flotilla/scheduler-1, readOnly: true}
             - {name: scheduler-2-tls, mountPath: /etc/flotilla/scheduler-2, readOnly: true}
       # Each member has its own certificate, so an outdated DNS record cannot lead to another member.
-      # The mode 288 is 0440. Flotilla rejects a key that every user can read.
       volumes:
         - name: scheduler-0-tls
-          secret: {secretName: scheduler-0-tls, defaultMode: 288}
+          secret:
+            secretName: scheduler-0-tls
+            defaultMode: 288 # 0440, because Flotilla rejects a key that every user can read
         - name: scheduler-1-tls
-          secret: {secretName: scheduler-1-tls, defaultMode: 288}
+          secret:
+            secretName: scheduler-1-tls
+            defaultMode: 288 # 0440, because Flotilla rejects a key that every user can read
         - name: scheduler-2-tls
-          secret: {secretName: scheduler-2-tls, defaultMode: 288}
+          secret:
+            secretName: scheduler-2-tls
+            defaultMode: 288 # 0440, because Flotilla rejects a key that every user can read
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

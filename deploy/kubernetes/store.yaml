@@ -1,7 +1,16 @@
-# The stores; see docs/run/containers.md#run-on-kubernetes.
+# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+# In the repository it is generated from deploy/helm; see tests/containers/doc.go.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: store, namespace: "flotilla"}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
+---
 apiVersion: v1
 kind: Service
-metadata: {name: store, namespace: flotilla}
+metadata: {name: store, namespace: "flotilla"}
 spec:
   clusterIP: None
   # A pod becomes ready only after the others have reached it by its name.
@@ -11,32 +20,24 @@ spec:
     - {name: client, port: 20160}
     - {name: status, port: 20180}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: store, namespace: flotilla}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
----
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: store, namespace: flotilla}
+metadata: {name: store, namespace: "flotilla"}
 spec:
   replicas: 3
   serviceName: store
   # The first pod cannot become ready alone.
   podManagementPolicy: Parallel
-  # A rolling update would delete a healthy pod while another is down, so rollout.sh replaces the pods.
+  # A rolling update would delete a healthy pod while another is down, so a rollout replaces the pods.
   # The null removes the default that Kubernetes has added to a StatefulSet with rolling updates.
   updateStrategy: {type: OnDelete, rollingUpdate: null}
-  # rollout.sh waits this long after each pod, until DNS caches have dropped its old address.
+  # A rollout waits this long after each pod, until DNS caches have dropped its old address.
   minReadySeconds: 35
   selector:
-    matchLabels: &labels {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
+    matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
   template:
     metadata:
-      labels: *labels
+      labels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
     spec:
       automountServiceAccountToken: false
       # A service named flotilla-... would add variables that look like settings.
@@ -53,15 +54,24 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
-          labelSelector: {matchLabels: *labels}
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
-              labelSelector: {matchLabels: *labels}
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: store}
       containers:
         - name: store
-          image: localhost/flotilla:dev
+          image: "localhost/flotilla:dev"
+          resources:
+            requests: {cpu: "1", memory: 4Gi}
+            limits: {memory: 4Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args:
             - store
             - --data-dir=/var/lib/flotilla/store
@@ -99,20 +109,14 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 15
             failureThreshold: 6
-          resources:
-            requests: {cpu: "1", memory: 4Gi}
-            limits: {memory: 4Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: store-tls, mountPath: /etc/flotilla/store, readOnly: true}
-      # The mode 288 is 0440. Flotilla rejects a key that every user can read.
       volumes:
         - name: store-tls
-          secret: {secretName: store-tls, defaultMode: 288}
+          secret:
+            secretName: store-tls
+            defaultMode: 288 # 0440, because Flotilla rejects a key that every user can read
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
