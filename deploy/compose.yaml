@@ -1,6 +1,7 @@
 # A cluster for development on one machine; see docs/run/containers.md.
 # It has no TLS, so its ports are published only on the loopback interface.
 # The servers wait for each other, and may start in any order.
+# The profile etcd makes the cluster transactional, and adds etcd's API.
 name: flotilla
 
 x-server: &server
@@ -61,7 +62,7 @@ services:
     command: [store, "--advertise-addr=store-3:20160"]
     volumes: ["store-3:/var/lib/flotilla"]
 
-  gateway:
+  gateway: &gateway
     <<: *server
     command:
       - gateway
@@ -74,7 +75,23 @@ services:
       <<: *check
       test: [CMD, flotilla, ready, gateway]
 
+  # It creates the keyspace etcd, which also makes a new cluster transactional, and then exits.
+  etcd-keyspace:
+    <<: *server
+    profiles: [etcd]
+    command: [app, ensure, "--scheduler=scheduler:2379", '{"name": "etcd", "etcdPort": 8380}']
+
+  # A second gateway, so that the port is published only with the profile.
+  etcd:
+    <<: *gateway
+    profiles: [etcd]
+    depends_on:
+      etcd-keyspace: {condition: service_completed_successfully}
+    ports: ["127.0.0.1:8380:8380"]
+    volumes: ["etcd-tmp:/tmp"]
+
 volumes:
+  etcd-tmp:
   gateway-tmp:
   scheduler:
   store-1:
