@@ -220,7 +220,11 @@ balance-short: build ## 60 regions spread over new stores, a store lost and one 
 
 .PHONY: containers
 containers: build ## validates the container file, Compose file and manifests, and as root runs them in namespaces (needs curl; 1 minute; CONTAINERS_FLAGS=-short)
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -C tests/containers -count=1 -timeout 10m -parallel 6 -v $(CONTAINERS_FLAGS)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -C tests/containers -count=1 -timeout 10m -parallel 6 -v -skip '^TestChart' $(CONTAINERS_FLAGS)
+
+.PHONY: chart
+chart: build ## helm installs and upgrades the chart on a real kube-apiserver, and as root its pods run in namespaces (needs helm, kubectl, kube-apiserver, etcd and curl; 4 minutes)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -C tests/containers -count=1 -timeout 20m -parallel 1 -v -run '^TestChart' $(CHART_FLAGS)
 
 .PHONY: alerts
 alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)

@@ -11,16 +11,16 @@ import (
 )
 
 // loadCompose validates a file as Docker Compose does.
-func loadCompose(t *testing.T, text string) (*types.Project, error) {
+func loadCompose(t *testing.T, text string, profiles ...string) (*types.Project, error) {
 	return loader.LoadWithContext(t.Context(), types.ConfigDetails{
 		WorkingDir:  filepath.Join(repository, "deploy"),
 		ConfigFiles: []types.ConfigFile{{Filename: "compose.yaml", Content: []byte(text)}},
-	})
+	}, loader.WithProfiles(profiles))
 }
 
 func TestComposeFile(t *testing.T) {
 	text := readFile(t, repository, "deploy/compose.yaml")
-	project, err := loadCompose(t, text)
+	project, err := loadCompose(t, text, "*")
 	require.NoError(t, err)
 	for name, s := range project.Services {
 		require.FileExists(t, filepath.Join(s.Build.Context, s.Build.Dockerfile))

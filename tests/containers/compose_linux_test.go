@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/exec"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -14,13 +16,16 @@ import (
 )
 
 func (s *site) servicePlan(service types.ServiceConfig) plan {
-	require.Equal(s.t, "CMD", service.HealthCheck.Test[0], "the image has no shell")
 	require.Empty(s.t, service.Entrypoint)
 	uid, gid := s.parseUser(cmp.Or(service.User, s.image.user))
 	p := plan{
 		name: service.Name, dnsName: service.Name, resolver: "options ndots:0",
-		args: service.Command, ready: service.HealthCheck.Test[1:], grace: time.Duration(*service.StopGracePeriod),
+		args: service.Command, mayExit: service.HealthCheck == nil, grace: time.Duration(*service.StopGracePeriod),
 		user: syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, readOnly: service.ReadOnly,
+	}
+	if service.HealthCheck != nil {
+		require.Equal(s.t, "CMD", service.HealthCheck.Test[0], "the image has no shell")
+		p.ready = service.HealthCheck.Test[1:]
 	}
 	for name, value := range service.Environment {
 		p.env = append(p.env, name+"="+*value)
@@ -66,6 +71,40 @@ func TestCompose(t *testing.T) {
 		scheduler.awaitOutput("store-1:20180", "flotilla", "store", "list", "-o", "json")
 		scheduler.requireJobsRun()
 		scheduler.requireTimeZones()
+	})
+}
+
+func TestComposeWithEtcd(t *testing.T) {
+	isolated(t, func(s *site) {
+		setting := regexp.MustCompile(`COMPOSE_PROFILES=(\S+)`).FindStringSubmatch(blockOf(t, "containers.md", "Add etcd's API", "sh"))
+		project, err := loadCompose(t, readFile(t, repository, "deploy/compose.yaml"), setting[1])
+		require.NoError(t, err)
+		etcd := project.Services["etcd"]
+		require.Equal(t, types.ServiceConditionCompletedSuccessfully, etcd.DependsOn["etcd-keyspace"].Condition)
+
+		var plans []plan
+		for _, service := range project.Services {
+			if len(service.DependsOn) == 0 {
+				plans = append(plans, s.servicePlan(service))
+			}
+		}
+		s.startAll(plans)
+		s.containers["etcd-keyspace"].awaitSuccess()
+		s.startAll([]plan{s.servicePlan(etcd)})
+		s.containers["etcd"].awaitReady()
+		s.containers["scheduler"].awaitOutput("(transactional)", "flotilla", "status")
+
+		call := func(method, body string) string {
+			gateway := s.containers["etcd"]
+			url := fmt.Sprintf("http://127.0.0.1:%d/v3/kv/%s", etcd.Ports[0].Target, method)
+			out, err := gateway.run(exec.Command("curl", "-sS", "--fail-with-body", "-m", "60", "-d", body, url))
+			require.NoError(t, err, out)
+			return out
+		}
+		call("put", `{"key": "YQ==", "value": "Yg=="}`)
+
+		s.start(s.containers["etcd-keyspace"].plan, s.newHost()).awaitSuccess() // as each further up does
+		require.Contains(t, call("range", `{"key": "YQ=="}`), "Yg==")
 	})
 }
 

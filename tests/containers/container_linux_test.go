@@ -26,6 +26,7 @@ type plan struct {
 	args, env   []string
 	ready, live []string // the probes; live may be empty
 	grace       time.Duration
+	mayExit     bool // by itself, as a job does
 
 	user     syscall.Credential
 	readOnly bool
@@ -144,6 +145,17 @@ func (c *container) awaitReady() {
 	c.publish()
 }
 
+// awaitSuccess waits until a job has exited.
+func (c *container) awaitSuccess() {
+	c.site.await(c.name, func() error {
+		if c.running() {
+			return errors.New("it still runs")
+		}
+		return nil
+	})
+	require.True(c.site.t, c.process.ProcessState.Success(), "%s: %v", c.name, c.process.ProcessState)
+}
+
 // publish makes the container's name resolve to its address.
 func (c *container) publish() { c.site.network.records.Store(c.dnsName, c.host) }
 
@@ -179,5 +191,5 @@ func (c *container) remove(sent unix.Signal) {
 	c.removed = true
 	require.NoError(t, netlink.LinkDel(c.link))
 	close(c.sandbox)
-	require.True(t, sent == unix.SIGKILL || c.process.ProcessState.Success(), "%s: %v", c.name, c.process.ProcessState)
+	require.True(t, sent == unix.SIGKILL || c.mayExit || c.process.ProcessState.Success(), "%s: %v", c.name, c.process.ProcessState)
 }

@@ -11,4 +11,15 @@
 // The commands of docs/run/containers.md#run-on-kubernetes drive the test of the manifests, with a stand-in for
 // kubectl. It ignores the periods of probes and the pauses of updates, and waits only for readiness.
 // The script for rollouts runs there too, and also against a model of pods that fail in various ways.
+//
+// `make chart` runs the tests of deploy/helm, with the commands of docs/run/kubernetes.md. They use
+// the real helm, kubectl, etcd, kube-apiserver and kube-controller-manager. The test stands in for the
+// kubelet, the scheduler of pods, the proxy of Services and cert-manager. The programs must be in the
+// PATH, and conda-forge has them:
+//
+//	micromamba create -p DIR -c conda-forge kubernetes-helm kubernetes-client kubernetes-server etcd
+//
+// The files in deploy/kubernetes are generated from the chart. After a change of its templates, run:
+//
+//	make chart CHART_FLAGS='-run GeneratesTheManifests -update'
 package containers

@@ -21,6 +21,15 @@ func readFile(t *testing.T, path ...string) string {
 	return string(text)
 }
 
+// blockOf returns the first block of a language below a heading, on a page in docs/run.
+func blockOf(t *testing.T, page, heading, language string) string {
+	t.Helper()
+	block := regexp.MustCompile("(?s)\n#+ " + heading + "\n.*?```" + language + "\n(.*?)```")
+	m := block.FindStringSubmatch(readFile(t, repository, "docs/run", page))
+	require.NotNil(t, m, heading)
+	return m[1]
+}
+
 // image is the last stage of the container file.
 type image struct {
 	builder    string // the base of the first stage

@@ -29,12 +29,8 @@ func (k *kubernetes) object(name string) *object {
 	return k.objects[name]
 }
 
-// commandsOf returns the first block of commands in a section of the manual.
 func (k *kubernetes) commandsOf(heading string) string {
-	page := readFile(k.t, repository, "docs/run/containers.md")
-	m := regexp.MustCompile("(?s)\n### " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(page)
-	require.NotNil(k.t, m, heading)
-	return m[1]
+	return blockOf(k.t, "containers.md", heading, "sh")
 }
 
 // shell returns a process that runs a script on the administrator's machine.

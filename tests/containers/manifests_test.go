@@ -29,8 +29,11 @@ type object struct {
 		Replicas                         int
 		ServiceName, PodManagementPolicy string
 		UpdateStrategy                   struct{ Type string }
-		VolumeClaimTemplates             []struct{ Metadata metadata }
-		Template                         struct {
+		VolumeClaimTemplates             []struct {
+			Metadata metadata
+			Spec     map[string]any
+		}
+		Template struct {
 			Metadata metadata
 			Spec     podSpec
 		}
@@ -40,6 +43,8 @@ type object struct {
 type metadata struct {
 	Name, Namespace string
 	Labels          map[string]any
+
+	UID, DeletionTimestamp string
 }
 
 type podSpec struct {
@@ -55,26 +60,37 @@ type podSpec struct {
 		LabelSelector map[string]any
 	}
 	Containers []containerSpec
-	Volumes    []struct {
-		Name   string
-		Secret struct {
-			SecretName  string
-			DefaultMode uint32
-		}
-		EmptyDir *struct{}
+	Volumes    []volume
+
+	NodeName, Subdomain, RestartPolicy, ServiceAccountName string
+}
+
+type volume struct {
+	Name   string
+	Secret struct {
+		SecretName  string
+		DefaultMode uint32
+		Items       []struct{ Key, Path string }
+		Optional    bool
 	}
+	EmptyDir, Projected   *struct{}
+	PersistentVolumeClaim *struct{ ClaimName string }
 }
 
 type containerSpec struct {
+	Name          string
 	Command, Args []string
-	EnvFrom       []struct{ ConfigMapRef struct{ Name string } }
+	EnvFrom       []struct{ ConfigMapRef, SecretRef struct{ Name string } }
 	Env           []struct {
 		Name, Value string
 		ValueFrom   *struct{ FieldRef struct{ FieldPath string } }
 	}
 	ReadinessProbe, LivenessProbe struct{ Exec struct{ Command []string } }
-	Resources                     struct{ Requests, Limits map[string]string }
-	SecurityContext               struct {
+	Lifecycle                     struct {
+		PreStop struct{ Sleep struct{ Seconds int } }
+	}
+	Resources       struct{ Requests, Limits map[string]string }
+	SecurityContext struct {
 		AllowPrivilegeEscalation *bool
 		ReadOnlyRootFilesystem   bool
 		Capabilities             map[string][]string
@@ -108,6 +124,29 @@ func readObjects(t *testing.T, path string) map[string]*object {
 		all[strings.ToLower(o.Kind)+"/"+o.Metadata.Name] = o
 	}
 	return all
+}
+
+// Kubernetes rejects a change of these fields, and the clusters of users have volumes with these names.
+func TestManifestsKeepTheirReleasedFields(t *testing.T) {
+	all := readObjects(t, "deploy/kubernetes")
+	for name, size := range map[string]string{"statefulset/scheduler": "10Gi", "statefulset/store": "100Gi", "deployment/gateway": ""} {
+		w := all[name]
+		role := w.Metadata.Name
+		labels := map[string]any{"app.kubernetes.io/name": "flotilla", "app.kubernetes.io/component": role}
+		require.Equal(t, map[string]any{"matchLabels": labels}, w.Spec.Selector)
+
+		args := strings.Join(w.Spec.Template.Spec.Containers[0].Args, " ")
+		require.NotRegexp(t, "engine|new-cluster", args)
+		if size != "" {
+			require.Equal(t, role, w.Spec.ServiceName)
+			require.Contains(t, args, "--data-dir=/var/lib/flotilla/"+role)
+			require.Len(t, w.Spec.VolumeClaimTemplates, 1)
+			require.Equal(t, "data", w.Spec.VolumeClaimTemplates[0].Metadata.Name)
+			require.Equal(t, map[string]any{
+				"accessModes": []any{"ReadWriteOnce"}, "resources": map[string]any{"requests": map[string]any{"storage": size}},
+			}, w.Spec.VolumeClaimTemplates[0].Spec)
+		}
+	}
 }
 
 // This test covers what neither the schemas nor a run can show.

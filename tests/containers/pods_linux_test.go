@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -15,11 +16,43 @@ import (
 
 // podPlan returns what the kubelet would run for a pod of a workload.
 func (k *kubernetes) podPlan(w *object, ordinal int) plan {
-	pod := w.Spec.Template.Spec
+	name, pod := podName(w, ordinal), w.Spec.Template.Spec
+	group := pod.SecurityContext.FSGroup
+
+	variables := make(map[string]string)
+	for _, from := range pod.Containers[0].EnvFrom {
+		maps.Copy(variables, k.object("configmap/"+from.ConfigMapRef.Name).Data)
+	}
+	if name, value, set := strings.Cut(k.added[w.Metadata.Name], "="); set {
+		variables[name] = value
+	}
+
+	volumes := make(map[string]string)
+	for _, claim := range w.Spec.VolumeClaimTemplates {
+		volumes[claim.Metadata.Name] = k.claim(claim.Metadata.Name+"-"+name, group)
+	}
+	for _, v := range pod.Volumes {
+		if v.EmptyDir != nil {
+			volumes[v.Name] = k.claim(v.Name+"-"+name, group)
+			continue
+		}
+		require.Contains(k.t, k.secrets, v.Secret.SecretName)
+		volumes[v.Name] = k.project(name, v, k.readDir(k.secrets[v.Secret.SecretName]), group)
+	}
+
+	p := k.planOf(name, w.Metadata.Namespace, pod, variables, volumes)
+	p.nameAfter(k.objects["service/"+w.Spec.ServiceName])
+	return p
+}
+
+func podName(w *object, ordinal int) string { return fmt.Sprint(w.Metadata.Name, "-", ordinal) }
+
+// planOf takes the variables that the container does not list itself, and the directory of each volume.
+func (s *site) planOf(name, namespace string, pod podSpec, variables, volumes map[string]string) plan {
 	c, ids := pod.Containers[0], pod.SecurityContext
 	p := plan{
-		name:     podName(w, ordinal),
-		resolver: fmt.Sprintf("search %s.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5", w.Metadata.Namespace),
+		name:     name,
+		resolver: fmt.Sprintf("search %s.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5", namespace),
 		ready:    c.ReadinessProbe.Exec.Command, live: c.LivenessProbe.Exec.Command,
 		grace:    time.Duration(pod.TerminationGracePeriodSeconds) * time.Second,
 		user:     syscall.Credential{Uid: uint32(ids.RunAsUser), Gid: uint32(ids.RunAsGroup)},
@@ -28,12 +61,16 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 	if ids.FSGroup != 0 {
 		p.user.Groups = []uint32{uint32(ids.FSGroup)}
 	}
-	if service := k.objects["service/"+w.Spec.ServiceName]; service != nil && service.Spec.ClusterIP == "None" {
-		p.dnsName = fmt.Sprintf("%s.%s.%s.svc.cluster.local", p.name, service.Metadata.Name, service.Metadata.Namespace)
-		p.namedWhenReady = !service.Spec.PublishNotReadyAddresses
-	}
 
-	variables := k.variables(w, ordinal)
+	zone := fmt.Sprint("zone-", name[len(name)-1]%3) // the digit 0 gives zone-0
+	fields := map[string]string{"metadata.name": name, "metadata.labels['" + zoneLabel + "']": zone}
+	for _, v := range c.Env {
+		variables[v.Name] = expand(v.Value, variables)
+		if v.ValueFrom != nil {
+			require.Contains(s.t, fields, v.ValueFrom.FieldRef.FieldPath)
+			variables[v.Name] = fields[v.ValueFrom.FieldRef.FieldPath]
+		}
+	}
 	for name, value := range variables {
 		p.env = append(p.env, name+"="+value)
 	}
@@ -41,77 +78,70 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 		p.args = append(p.args, expand(arg, variables))
 	}
 
-	volumes := make(map[string]string)
-	for _, claim := range w.Spec.VolumeClaimTemplates {
-		volumes[claim.Metadata.Name] = k.claim(claim.Metadata.Name+"-"+p.name, ids.FSGroup)
-	}
-	for _, v := range pod.Volumes {
-		if v.EmptyDir != nil {
-			volumes[v.Name] = k.claim(v.Name+"-"+p.name, ids.FSGroup)
-			continue
-		}
-		volumes[v.Name] = k.mkdir(k.dir, "secrets", p.name, v.Name)
-		k.project(v.Secret.SecretName, volumes[v.Name], os.FileMode(cmp.Or(v.Secret.DefaultMode, 0o644)), ids.FSGroup)
-	}
 	for _, m := range c.VolumeMounts {
-		require.Contains(k.t, volumes, m.Name)
+		require.Contains(s.t, volumes, m.Name)
 		p.mounts = append(p.mounts, mount{volumes[m.Name], m.MountPath, m.ReadOnly})
 	}
 	return p
 }
 
-func podName(w *object, ordinal int) string { return fmt.Sprint(w.Metadata.Name, "-", ordinal) }
-
-func (k *kubernetes) variables(w *object, ordinal int) map[string]string {
-	c, all := w.Spec.Template.Spec.Containers[0], make(map[string]string)
-	for _, from := range c.EnvFrom {
-		maps.Copy(all, k.object("configmap/"+from.ConfigMapRef.Name).Data)
+// nameAfter gives a pod its DNS name, if its service exists and is headless.
+func (p *plan) nameAfter(service *object) {
+	if service != nil && service.Spec.ClusterIP == "None" {
+		p.dnsName = fmt.Sprintf("%s.%s.%s.svc.cluster.local", p.name, service.Metadata.Name, service.Metadata.Namespace)
+		p.namedWhenReady = !service.Spec.PublishNotReadyAddresses
 	}
-	fields := map[string]string{"metadata.name": podName(w, ordinal), "metadata.labels['" + zoneLabel + "']": fmt.Sprint("zone-", ordinal%3)}
-	for _, v := range c.Env {
-		all[v.Name] = expand(v.Value, all)
-		if v.ValueFrom != nil {
-			require.Contains(k.t, fields, v.ValueFrom.FieldRef.FieldPath)
-			all[v.Name] = fields[v.ValueFrom.FieldRef.FieldPath]
-		}
-	}
-	if name, value, set := strings.Cut(k.added[w.Metadata.Name], "="); set {
-		all[name] = value
-	}
-	return all
 }
 
+var reference = regexp.MustCompile(`\$\$|\$\(\w+\)`)
+
+// expand replaces $(NAME) and $$ as the kubelet does.
 func expand(text string, variables map[string]string) string {
-	for name, value := range variables {
-		text = strings.ReplaceAll(text, "$("+name+")", value)
-	}
-	return text
+	return reference.ReplaceAllStringFunc(text, func(match string) string {
+		if match == "$$" {
+			return "$"
+		}
+		if value, known := variables[match[2:len(match)-1]]; known {
+			return value
+		}
+		return match
+	})
 }
 
 // claim returns a directory like the root of an ext4 volume, which belongs to root and the pod's fsGroup.
-func (k *kubernetes) claim(name string, group int) string {
-	dir := k.mkdir(k.dir, "volumes", name)
-	require.NoError(k.t, os.Chmod(k.mkdir(dir, "lost+found"), 0o700))
-	require.NoError(k.t, os.Chown(dir, 0, group))
-	require.NoError(k.t, os.Chmod(dir, 0o775|os.ModeSetgid))
+func (s *site) claim(name string, group int) string {
+	dir := s.mkdir(s.dir, "volumes", name)
+	require.NoError(s.t, os.Chmod(s.mkdir(dir, "lost+found"), 0o700))
+	require.NoError(s.t, os.Chown(dir, 0, group))
+	require.NoError(s.t, os.Chmod(dir, 0o775|os.ModeSetgid))
 	return dir
 }
 
-// project writes a secret into dir as the kubelet does. Each file is a link through ..data, which is
-// a link to the current version.
-func (k *kubernetes) project(secret, dir string, mode os.FileMode, group int) {
-	require.Contains(k.t, k.secrets, secret)
-	files, err := os.ReadDir(k.secrets[secret])
-	require.NoError(k.t, err)
-	link := func(name, target string) {
-		require.NoError(k.t, os.Symlink(target, filepath.Join(dir, "..new")))
-		require.NoError(k.t, os.Rename(filepath.Join(dir, "..new"), filepath.Join(dir, name)))
+func (s *site) readDir(dir string) map[string][]byte {
+	entries, err := os.ReadDir(dir)
+	require.NoError(s.t, err)
+	files := make(map[string][]byte)
+	for _, e := range entries {
+		files[e.Name()] = []byte(readFile(s.t, dir, e.Name()))
 	}
+	return files
+}
+
+// project writes the files of a pod's secret as the kubelet does, and returns their directory. Each
+// file is a link through ..data, which is a link to the current version.
+func (s *site) project(pod string, v volume, files map[string][]byte, group int) string {
+	dir := s.mkdir(s.dir, "secrets", pod, v.Name)
+	link := func(name, target string) {
+		require.NoError(s.t, os.Symlink(target, filepath.Join(dir, "..new")))
+		require.NoError(s.t, os.Rename(filepath.Join(dir, "..new"), filepath.Join(dir, name)))
+	}
+
 	version := fmt.Sprint("..", time.Now().UnixNano())
-	for _, f := range files {
-		path := k.write(filepath.Join(dir, version, f.Name()), readFile(k.t, k.secrets[secret], f.Name()), mode)
-		require.NoError(k.t, os.Chown(path, 0, group))
-		link(f.Name(), "..data/"+f.Name())
+	for name, content := range files {
+		path := s.write(filepath.Join(dir, version, name), string(content), os.FileMode(cmp.Or(v.Secret.DefaultMode, 0o644)))
+		require.NoError(s.t, os.Chown(path, 0, group))
+		link(name, "..data/"+name)
 	}
 	link("..data", version)
+	return dir
 }

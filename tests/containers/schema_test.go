@@ -21,17 +21,22 @@ const (
 	kubernetesSum    = "h1:PUOojD8c8E3csMP5NX+nLLne6SGqZjrYCscptyBfWMY="
 )
 
-func kubernetesSchemas(t *testing.T) *jsonschema.Compiler {
-	download := exec.Command("go", "mod", "download", "-json", kubernetesModule)
+// downloadModule returns the directory of a module.
+func downloadModule(t *testing.T, name, sum string) string {
+	download := exec.Command("go", "mod", "download", "-json", name)
 	download.Dir = t.TempDir()
 	out, err := download.Output()
 	require.NoError(t, err, "%s", out)
 	var module struct{ Dir, Sum string }
 	require.NoError(t, json.Unmarshal(out, &module))
-	require.Equal(t, kubernetesSum, module.Sum)
+	require.Equal(t, sum, module.Sum)
+	return module.Dir
+}
 
+func kubernetesSchemas(t *testing.T) *jsonschema.Compiler {
+	dir := downloadModule(t, kubernetesModule, kubernetesSum)
 	var api struct{ Definitions map[string]any }
-	require.NoError(t, json.Unmarshal([]byte(readFile(t, module.Dir, "api/openapi-spec/swagger.json")), &api))
+	require.NoError(t, json.Unmarshal([]byte(readFile(t, dir, "api/openapi-spec/swagger.json")), &api))
 	for _, definition := range api.Definitions {
 		switch d := definition.(map[string]any); {
 		case d["properties"] != nil:
@@ -63,7 +68,8 @@ func validate(schemas *jsonschema.Compiler, document string) error {
 	if group == "" {
 		group = "core"
 	}
-	schema, err := schemas.Compile(fmt.Sprintf("kubernetes.json#/definitions/io.k8s.api.%s.%s.%s", path.Clean(group), version, head.Kind))
+	group = strings.TrimSuffix(path.Clean(group), ".authorization.k8s.io")
+	schema, err := schemas.Compile(fmt.Sprintf("kubernetes.json#/definitions/io.k8s.api.%s.%s.%s", group, version, head.Kind))
 	if err != nil {
 		return err
 	}

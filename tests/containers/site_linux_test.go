@@ -97,13 +97,18 @@ func (s *site) logf(format string, args ...any) {
 	s.t.Logf("%5.1fs %s", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// await repeats try until it succeeds. No container may exit by itself meanwhile.
+// await repeats try until it succeeds. No server may exit by itself meanwhile.
 func (s *site) await(what string, try func() error) {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); ; {
+	s.awaitWithin(patience, what, try)
+}
+
+func (s *site) awaitWithin(limit time.Duration, what string, try func() error) {
+	s.t.Helper()
+	for deadline := time.Now().Add(limit); ; {
 		err := try()
 		for name, c := range s.containers {
-			require.True(s.t, c.removed || c.running(), "%s has exited", name)
+			require.True(s.t, c.removed || c.mayExit || c.running(), "%s has exited", name)
 		}
 		if err == nil {
 			return

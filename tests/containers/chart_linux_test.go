@@ -1,0 +1,239 @@
+package containers
+
+import (
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	installing = "Install the chart"
+	upgrading  = "Upgrade, or change the values"
+	orderPath  = "/v1/kv/order/1?keyspace=shop"
+
+	backupClaim = `{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"},
+		"spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}}`
+)
+
+// TestChart follows one cluster from its installation to its removal.
+func TestChart(t *testing.T) {
+	withKubernetes(t, "kv", func(r *release) {
+		r.follow("Create the certificates")
+		r.restrict()
+		r.addValues(installing)
+		r.backUpToClaim()
+		require.Contains(t, r.follow(installing), "kube: https://gateway.kv.svc:8380")
+		require.Empty(t, r.replaced)
+
+		r.admin("(transactional) is healthy: 3 stores up", "status", "--check")
+		r.requireEngine("pebble")
+		r.checkApplications()
+		r.checkRoles()
+
+		r.upgradeUnderLoad()
+		r.upgradeBesideLostStore()
+		r.checkBackup()
+		r.mendBrokenUpgrade()
+		r.scale()
+		r.reinstall()
+	})
+}
+
+func (r *release) backUpToClaim() {
+	r.run("kubectl -n kv create secret generic s3 --from-literal AWS_REGION=eu-west-1")
+	r.run("echo '" + backupClaim + "' | kubectl -n kv create -f -")
+	r.values["backup"] = fields{"claim": "backups", "envSecret": "s3"}
+}
+
+// requireEngine looks for a file that only one of the engines has.
+func (r *release) requireEngine(engine string) {
+	file := map[string]string{"pebble": "OPTIONS-*", "badger": "KEYREGISTRY"}[engine]
+	stores := r.withRole("store")
+	require.Len(r.t, stores, 3)
+	for _, store := range stores {
+		found, err := filepath.Glob(filepath.Join(store.mounts[0].source, "store", "*", file))
+		require.NoError(r.t, err)
+		require.NotEmpty(r.t, found, "%s does not use %s", store.name, engine)
+	}
+}
+
+func (r *release) checkApplications() {
+	t := r.t
+	out, err := r.withRole("gateway")[0].run(r.shell(r.block("Connect an application", "sh")))
+	require.NoError(t, err, out)
+	r.run("flotilla cert add reports --role client")
+
+	reports := r.clientOf("reports", 8379)
+	out, err = reports.call(http.MethodGet, orderPath, "")
+	require.NoError(t, err)
+	require.Equal(t, "paid", out)
+	_, err = reports.call(http.MethodPut, orderPath, "free")
+	require.ErrorContains(t, err, "403")
+	_, err = r.clientOf("client", 8379).call(http.MethodGet, orderPath, "")
+	require.ErrorContains(t, err, "403")
+
+	kube := r.clientOf("kube", 8380)
+	out, err = kube.call(http.MethodPost, "/v3/kv/range", `{"key": "Z3JlZXRpbmc="}`)
+	require.NoError(t, err)
+	require.Contains(t, out, "aGVsbG8=")
+
+	out, err = kube.call(http.MethodPost, "/v3/cluster/member/list", "{}")
+	require.NoError(t, err)
+	urls := regexp.MustCompile(`"clientURLs":\[[^]]*]`).FindAllString(out, -1)
+	require.Equal(t, []string{`"clientURLs":["` + kube.url + `"]`}, slices.Compact(urls), out)
+}
+
+// checkRoles asks the API server what the Jobs may not do. Their runs show what they may.
+func (r *release) checkRoles() {
+	for question, want := range map[string]string{
+		"rollout delete pod/store-2":      "yes",
+		"rollout delete pod/backup-0":     "no",
+		"rollout create pods":             "no",
+		"rollout get secrets":             "no",
+		"rollout patch statefulset/store": "no",
+		"rollout delete pvc/data-store-0": "no",
+		"default list pods":               "no",
+	} {
+		out, _ := r.try("kubectl -n kv auth can-i --as system:serviceaccount:kv:" + question) // no is exit code 1
+		require.Equal(r.t, want, strings.TrimSpace(out), question)
+	}
+}
+
+func logLevel(level string) fields { return fields{"settings": fields{"log.level": level}} }
+
+// upgradeUnderLoad changes every server, and adds an application.
+func (r *release) upgradeUnderLoad() {
+	for _, role := range []string{"scheduler", "store", "gateway"} {
+		r.values[role] = logLevel("info")
+	}
+	r.values["applications"] = append(r.values["applications"].([]any), fields{"name": "late", "etcdPort": 9000})
+
+	stop := r.startLoad(r.clientOf("shop", 8379), "shop")
+	r.follow(upgrading)
+	require.Empty(r.t, stop())
+	require.Len(r.t, r.replaced, 6)
+	require.Regexp(r.t, `^(scheduler-\d ){3}store`, strings.Join(r.replaced, " "))
+	for _, pod := range r.replaced {
+		require.Contains(r.t, r.containers[pod].args, "--set=log.level=info")
+	}
+
+	require.Contains(r.t, r.logOf("applications"), "user shop may already")
+	r.run("flotilla cert add late --role client")
+	_, err := r.clientOf("late", 9000).call(http.MethodPost, "/v3/kv/put", `{"key": "YQ=="}`)
+	require.NoError(r.t, err)
+}
+
+// upgradeBesideLostStore ends the store that the rollout would replace last. Kubernetes still takes
+// it for ready, so only can-stop knows that the others are needed.
+func (r *release) upgradeBesideLostStore() {
+	stores := r.withRole("store")
+	lost := stores[slices.IndexFunc(stores, func(s *running) bool { return s.name == "store-0" })]
+	lost.unreported = true
+	lost.kill()
+
+	r.replaced, r.values["store"] = nil, logLevel("warn")
+	stop := r.startLoad(r.clientOf("shop", 8379), "shop")
+	r.follow(upgrading)
+	stop()
+	require.Len(r.t, r.replaced, 3)
+	require.Equal(r.t, "store-0", r.replaced[0])
+}
+
+// checkBackup waits until the backup, which has outlasted the rollouts, copies changes. It then runs the nightly check.
+func (r *release) checkBackup() {
+	before := len(r.logOf("backup"))
+	_, err := r.clientOf("shop", 8379).call(http.MethodPut, "/v1/kv/latest?keyspace=shop", "yes")
+	require.NoError(r.t, err)
+	layer := regexp.MustCompile(`added layer .*: [1-9]\S* change`)
+	r.until("a layer with changes", func() bool { return layer.MatchString(r.logOf("backup")[before:]) })
+
+	r.follow("Check the backup")
+	require.Contains(r.t, r.logOf("backup-check"), "is intact")
+	r.logf("%s", r.admin("backup", "status", "--check"))
+}
+
+// mendBrokenUpgrade gives the stores a setting with which they cannot start, and takes that back
+// while the first rollout still waits.
+func (r *release) mendBrokenUpgrade() {
+	r.replaced = nil
+	r.crashing = "--engine=badger"
+	r.run("helm upgrade flotilla deploy/helm -n kv -f kv.yaml --set store.engine=badger")
+	r.until("the rollout waits for the new pod", func() bool {
+		return len(r.replaced) > 0 && r.containers[r.replaced[0]].removed && slices.Contains(r.containers[r.replaced[0]].args, r.crashing)
+	})
+	require.Contains(r.t, readFile(r.t, r.containers[r.replaced[0]].logPath()), "pebble")
+
+	r.run("helm rollback flotilla -n kv --wait --wait-for-jobs --timeout 10m")
+	require.Equal(r.t, []string{r.replaced[0], r.replaced[0]}, r.replaced)
+	require.Contains(r.t, r.logOf("rollout"), "no process runs in it")
+	r.requireEngine("pebble")
+}
+
+func (r *release) scale() {
+	stores := r.values["store"].(fields)
+	r.replaced, stores["replicas"] = nil, 4
+	r.follow(upgrading)
+	id := regexp.MustCompile(`(\d+) +store-3`).FindStringSubmatch(r.admin("store-3", "store", "list"))[1]
+
+	stores["replicas"] = 3
+	for _, script := range []string{r.block(upgrading, "sh"), "helm rollback flotilla 1 -n kv"} {
+		out, err := r.try(script)
+		require.Error(r.t, err)
+		require.Contains(r.t, out, "check-no-store-is-dropped")
+		require.Contains(r.t, r.logOf("check-no-store-is-dropped"), "the cluster still has store "+id+" in pod store-3")
+		require.Equal(r.t, "4", r.run("kubectl -n kv get statefulset/store -o jsonpath={.spec.replicas}"))
+	}
+
+	r.crashing = r.containers["store-3"].args[3] // its address; a removed store exits
+	r.containers["store-3"].mayExit = true
+	r.admin("", "store", "remove", id)
+	r.admin("removed", "store", "show", id)
+	r.follow(upgrading)
+	r.until("the pod is deleted", func() bool { return len(r.replaced) > 0 })
+	require.Equal(r.t, []string{"store-3"}, r.replaced)
+}
+
+func (r *release) reinstall() {
+	r.deleting = func(pod, []pod) {}
+	r.follow("Uninstall the chart")
+	r.until("the servers have stopped", func() bool {
+		return len(r.pods) == len(r.withRole("backup-check")) // that Job was created by hand
+	})
+
+	// Without a cluster, nothing shows that the store of the fourth claim was removed.
+	_, err := r.try(r.block(installing, "sh"))
+	require.Error(r.t, err)
+	require.Contains(r.t, r.logOf("check-no-store-is-dropped"), "leaves data-store-3 without a pod")
+	r.run("helm uninstall flotilla -n kv && kubectl -n kv delete pvc/data-store-3")
+
+	r.follow(installing)
+	out, err := r.clientOf("shop", 8379).call(http.MethodGet, orderPath, "")
+	require.NoError(r.t, err)
+	require.Equal(r.t, "paid", out)
+}
+
+func TestChartTakesOverTheManifests(t *testing.T) {
+	withKubernetes(t, "flotilla", func(r *release) {
+		r.run(blockOf(t, "containers.md", "Create the secrets", "sh"))
+		r.run("kubectl apply -f deploy/kubernetes && kubectl -n flotilla rollout status deployment/gateway")
+		r.run("deploy/kubernetes/rollout.sh scheduler && deploy/kubernetes/rollout.sh store")
+		const path = "/v1/kv/hello?txn=true"
+		_, err := r.clientOf("client", 8379).call(http.MethodPut, path, "world")
+		require.NoError(t, err)
+
+		r.values["applications"] = []fields{{"name": "shop"}}
+		r.follow("Move from the manifests")
+		require.Len(t, r.replaced, 6)
+		r.requireEngine("badger")
+		r.admin("shop", "app", "list")
+
+		out, err := r.clientOf("client", 8379).call(http.MethodGet, path, "")
+		require.NoError(t, err)
+		require.Equal(t, "world", out)
+	})
+}

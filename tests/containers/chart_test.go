@@ -1,0 +1,154 @@
+package containers
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/yaml"
+)
+
+var update = flag.Bool("update", false, "write deploy/kubernetes from the chart")
+
+func needPrograms(t *testing.T, names ...string) {
+	if os.Getenv("FLOTILLA_BIN") == "" {
+		t.Skip("run make chart")
+	}
+	for _, name := range names {
+		_, err := exec.LookPath(name)
+		require.NoError(t, err, "tests/containers/doc.go says how to install it")
+	}
+}
+
+// render returns the output of helm template, which contacts no cluster.
+func render(t *testing.T, values string, flags ...string) (string, error) {
+	needPrograms(t, "helm")
+	helm := exec.Command("helm", "template", "flotilla", filepath.Join(repository, "deploy/helm"), "--kube-version=1.35.0", "--values=-")
+	helm.Args, helm.Stdin = append(helm.Args, flags...), strings.NewReader(values)
+	helm.Env = []string{"HOME=" + t.TempDir()}
+	out, err := helm.CombinedOutput()
+	return string(out), err
+}
+
+var source = regexp.MustCompile(`(?m)^---\n# Source: .*\n`)
+
+func renderDocuments(t *testing.T, values string, flags ...string) (all []string) {
+	out, err := render(t, values, flags...)
+	require.NoError(t, err, out)
+	for _, document := range source.Split(out, -1)[1:] {
+		all = append(all, strings.TrimSpace(document)+"\n")
+	}
+	return all
+}
+
+const (
+	manifestHeader = `# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+# In the repository it is generated from deploy/helm; see tests/containers/doc.go.
+`
+	manifestNamespace = `apiVersion: v1
+kind: Namespace
+metadata:
+  name: flotilla
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+---
+`
+)
+
+func TestChartGeneratesTheManifests(t *testing.T) {
+	for _, name := range []string{"common.yaml", "scheduler.yaml", "store.yaml", "gateway.yaml"} {
+		want := manifestHeader
+		if name == "common.yaml" {
+			want += manifestNamespace
+		}
+		documents := renderDocuments(t, readFile(t, "testdata/manifests.yaml"), "--namespace=flotilla", "--show-only=templates/"+name)
+		want += strings.Join(documents, "---\n")
+
+		path := filepath.Join(repository, "deploy/kubernetes", name)
+		if *update {
+			require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
+		}
+		require.Equal(t, want, readFile(t, path), "tests/containers/doc.go says how to generate it")
+	}
+}
+
+// The texts in these values would break a template that does not quote them.
+const unusualValues = `
+image: "registry.example.com:5000/flotilla@sha256:0123"
+imagePullSecrets: ["123"]
+nodeSelector: {pool: "true"}
+tolerations: [{key: "a: b", operator: Exists}]
+placement: anywhere
+applications: [{name: "123", etcdPort: 65535}, {name: "true", keyspace: "123", readOnly: true}]
+store: {replicas: 12, cpu: 1.5, memory: 3Gi, storageClass: "1e3", settings: {a: "x\ny: $(POD) #", b: 10000000, c: false}}
+backup: {url: "s3://b/p?endpoint=https://h&x=$(POD)", envSecret: "no", serviceAccount: "1", recipients: [age1abc]}
+`
+
+func TestChartKeepsTextAsText(t *testing.T) {
+	all := renderDocuments(t, unusualValues, "--namespace=123")
+	schemas := kubernetesSchemas(t)
+	var args []string
+	for _, document := range all {
+		require.NoError(t, validate(schemas, document), document)
+		var o object
+		require.NoError(t, yaml.Unmarshal([]byte(document), &o))
+		for _, c := range o.Spec.Template.Spec.Containers {
+			args = append(args, c.Args...)
+		}
+	}
+	require.Subset(t, args, []string{
+		"--set=a=x\ny: $$(POD) #", "--set=b=10000000", "--set=c=false", "--set=storage.memory-limit=1536MiB",
+		"s3://b/p?endpoint=https://h&x=$$(POD)", "--recipient=age1abc", "--replicas=12",
+		"--set=etcd.advertise-client-urls=123=https://gateway.123.svc:65535",
+	})
+}
+
+func TestChartRejectsBadValues(t *testing.T) {
+	for values, want := range map[string]string{
+		`stores: {replicas: 6}`:                                                             "'stores' not allowed",
+		`store: {replicas: 2}`:                                                              "/store/replicas",
+		`store: {engine: rocksdb}`:                                                          "'pebble', 'badger'",
+		`store: {memory: 4GB}`:                                                              "/store/memory",
+		`store: {settings: {log: {level: debug}}}`:                                          "/store/settings/log",
+		`scheduler: {replicas: 5}`:                                                          "'replicas' not allowed",
+		`backup: {url: /mnt/backups}`:                                                       "s3://",
+		`backup: {url: "s3://b", claim: c}`:                                                 "choose one place",
+		`backup: {recipients: [AGE-SECRET-KEY-1SECRET]}`:                                    "public keys",
+		`certManager: {issuerRef: {kind: Issuer}}`:                                          "'name'",
+		`applications: [{name: "a b"}]`:                                                     "/applications/0/name",
+		`applications: [{name: a, etcd: true}]`:                                             "'etcd' not allowed",
+		`applications: [{name: backup}]`:                                                    "the cluster itself uses the name",
+		`applications: [{name: a}, {name: a}]`:                                              "listed twice",
+		`applications: [{name: a, readOnly: true}]`:                                         "nobody could write",
+		`applications: [{name: a, etcdPort: 8379}]`:                                         "taken by the gateways",
+		`applications: [{name: a, etcdPort: 8380}, {name: b, etcdPort: 8380}]`:              "taken by a",
+		`applications: [{name: a, etcdPort: 8380}, {name: b, keyspace: a, etcdPort: 8381}]`: "has port 8380 already",
+	} {
+		out, err := render(t, values, "--set=image=flotilla")
+		require.Error(t, err, values)
+		require.Contains(t, out, want)
+		require.NotContains(t, out, "1SECRET")
+	}
+
+	out, _ := render(t, "")
+	require.Contains(t, out, "image is not set")
+	out, _ = render(t, "image: flotilla", "--kube-version=1.34.3-eks-1")
+	require.Contains(t, out, "--set placement=nodes")
+}
+
+// Argo CD renders each version of the values as the first revision.
+func TestChartRenamesTheRolloutForEachChangeOfAServer(t *testing.T) {
+	job := regexp.MustCompile(`name: rollout-\w+`)
+	names := make(map[string]bool)
+	for _, values := range []string{"", "", "store: {cpu: 2}", "scheduler: {cpu: 2}"} {
+		out, err := render(t, values, "--set=image=flotilla")
+		require.NoError(t, err, out)
+		names[job.FindString(out)] = true
+	}
+	require.Len(t, names, 3)
+}
