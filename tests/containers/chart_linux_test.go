@@ -20,7 +20,6 @@ const (
 		"spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}}`
 )
 
-// TestChart follows one cluster from its installation to its removal.
 func TestChart(t *testing.T) {
 	withKubernetes(t, "kv", func(r *release) {
 		r.follow("Create the certificates")
@@ -36,9 +35,22 @@ func TestChart(t *testing.T) {
 		r.checkRoles()
 
 		r.upgradeUnderLoad()
-		r.upgradeBesideLostStore()
 		r.checkBackup()
+	})
+}
+
+func TestChartMaintenance(t *testing.T) {
+	withKubernetes(t, "kv", func(r *release) {
+		r.follow("Create the certificates")
+		r.values["applications"] = []fields{{"name": "shop"}}
+		r.follow(installing)
+		r.run("flotilla cert add shop --role client")
+		_, err := r.clientOf("shop", 8379).call(http.MethodPut, orderPath, "paid")
+		require.NoError(t, err)
+
+		r.upgradeBesideLostStore()
 		r.mendBrokenUpgrade()
+		r.replaceSchedulersVolume()
 		r.scale()
 		r.reinstall()
 	})
@@ -131,10 +143,7 @@ func (r *release) upgradeUnderLoad() {
 // upgradeBesideLostStore ends the store that the rollout would replace last. Kubernetes still takes
 // it for ready, so only can-stop knows that the others are needed.
 func (r *release) upgradeBesideLostStore() {
-	stores := r.withRole("store")
-	lost := stores[slices.IndexFunc(stores, func(s *running) bool { return s.name == "store-0" })]
-	lost.unreported = true
-	lost.kill()
+	r.lose("store-0")
 
 	r.replaced, r.values["store"] = nil, logLevel("warn")
 	stop := r.startLoad(r.clientOf("shop", 8379), "shop")
@@ -144,7 +153,7 @@ func (r *release) upgradeBesideLostStore() {
 	require.Equal(r.t, "store-0", r.replaced[0])
 }
 
-// checkBackup waits until the backup, which has outlasted the rollouts, copies changes. It then runs the nightly check.
+// checkBackup waits until the backup, which has outlasted the rollout, copies changes. It then runs the nightly check.
 func (r *release) checkBackup() {
 	before := len(r.logOf("backup"))
 	_, err := r.clientOf("shop", 8379).call(http.MethodPut, "/v1/kv/latest?keyspace=shop", "yes")
@@ -154,7 +163,7 @@ func (r *release) checkBackup() {
 
 	r.follow("Check the backup")
 	require.Contains(r.t, r.logOf("backup-check"), "is intact")
-	r.logf("%s", r.admin("backup", "status", "--check"))
+	r.admin("the last check of /backups passed", "status", "--check")
 }
 
 // mendBrokenUpgrade gives the stores a setting with which they cannot start, and takes that back
@@ -174,10 +183,19 @@ func (r *release) mendBrokenUpgrade() {
 	r.requireEngine("pebble")
 }
 
+// replaceSchedulersVolume shows that a member with an empty volume joins without the key join.
+func (r *release) replaceSchedulersVolume() {
+	lost := r.lose("scheduler-2")
+	r.admin("", "member", "remove", "scheduler-2")
+	r.run("kubectl -n kv delete pvc/data-scheduler-2 pod/scheduler-2")
+	r.admin("loss of 1 store or 1 scheduler", "status", "--check")
+	require.NotEqual(r.t, lost.mounts[0].source, r.containers["scheduler-2"].mounts[0].source)
+}
+
 func (r *release) scale() {
 	stores := r.values["store"].(fields)
 	r.replaced, stores["replicas"] = nil, 4
-	r.follow(upgrading)
+	deployed := regexp.MustCompile(`REVISION: (\d+)`).FindStringSubmatch(r.follow(upgrading))[1]
 	id := regexp.MustCompile(`(\d+) +store-3`).FindStringSubmatch(r.admin("store-3", "store", "list"))[1]
 
 	stores["replicas"] = 3
@@ -188,6 +206,7 @@ func (r *release) scale() {
 		require.Contains(r.t, r.logOf("check-no-store-is-dropped"), "the cluster still has store "+id+" in pod store-3")
 		require.Equal(r.t, "4", r.run("kubectl -n kv get statefulset/store -o jsonpath={.spec.replicas}"))
 	}
+	r.run("helm rollback flotilla -n kv " + deployed) // Helm leaves the rejected rollback pending
 
 	r.crashing = r.containers["store-3"].args[3] // its address; a removed store exits
 	r.containers["store-3"].mayExit = true
@@ -201,9 +220,7 @@ func (r *release) scale() {
 func (r *release) reinstall() {
 	r.deleting = func(pod, []pod) {}
 	r.follow("Uninstall the chart")
-	r.until("the servers have stopped", func() bool {
-		return len(r.pods) == len(r.withRole("backup-check")) // that Job was created by hand
-	})
+	r.until("the servers have stopped", func() bool { return len(r.pods) == 0 })
 
 	// Without a cluster, nothing shows that the store of the fourth claim was removed.
 	_, err := r.try(r.block(installing, "sh"))

@@ -126,6 +126,15 @@ func (r *release) logOf(role string) string {
 	return readFile(r.t, r.withRole(role)[0].logPath())
 }
 
+// lose kills the process of a pod, which Kubernetes goes on taking for ready.
+func (r *release) lose(name string) *container {
+	for _, p := range r.pods {
+		p.unreported = p.unreported || p.name == name
+	}
+	r.containers[name].kill()
+	return r.containers[name]
+}
+
 // restrict makes the API server reject pods that do not meet the strictest security standard.
 func (r *release) restrict() {
 	r.run("kubectl label namespace " + r.namespace + " pod-security.kubernetes.io/enforce=restricted")
