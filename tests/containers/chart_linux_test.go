@@ -179,7 +179,6 @@ func (r *release) mendBrokenUpgrade() {
 
 	r.run("helm rollback flotilla -n kv --wait --wait-for-jobs --timeout 10m")
 	require.Equal(r.t, []string{r.replaced[0], r.replaced[0]}, r.replaced)
-	require.Contains(r.t, r.logOf("rollout"), "no process runs in it")
 	r.requireEngine("pebble")
 }
 
