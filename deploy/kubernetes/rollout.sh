@@ -32,9 +32,9 @@ read_statefulset() {
 }
 
 # read_pods sorts the outdated pods into $stopped, $unready and $ready. $coming lists the pods that
-# Kubernetes is deleting, creating or starting.
+# Kubernetes is deleting, creating or starting, and $leaving is set if it is deleting one.
 read_pods() {
-	stopped='' unready='' ready='' coming=''
+	stopped='' unready='' ready='' coming='' leaving=''
 	i=$replicas
 	while [ "$i" -gt 0 ]; do
 		i=$((i - 1))
@@ -45,7 +45,7 @@ read_pods() {
 		END
 
 		if [ -z "$revision" ] || [ -n "$deleted" ]; then
-			coming="$coming $pod"
+			coming="$coming $pod" leaving=$leaving$deleted
 		elif [ "$revision" = "$wanted" ]; then
 			[ "$is_ready" = True ] || coming="$coming $pod"
 		elif [ "$is_ready" = True ]; then
@@ -93,7 +93,8 @@ choose() {
 		return
 	done
 
-	if [ -n "$unready" ]; then
+	# A pod that is being deleted may still respond, and the check would count on it.
+	if [ -n "$unready" ] && [ -z "$leaving" ]; then
 		candidates=$unready
 	elif [ -n "$coming" ]; then
 		candidates='' why="not ready:$coming"

@@ -66,6 +66,9 @@ func TestRolloutScript(t *testing.T) {
 		{"a pod has crashed", func(r *rollout) { r.pods[0] = podState{} }, "delete 0, check 2, delete 2, check 1, delete 1", done},
 		{"a pod is not ready", func(r *rollout) { r.pods[0].ready = false }, "check 0, delete 0, check 2, delete 2, check 1, delete 1", done},
 		{"a pod is being deleted", func(r *rollout) { r.pods[0].deleted = true }, "", "not ready: store-0"},
+		{"a pod is being deleted, and another is not ready", func(r *rollout) {
+			r.pods[0].deleted, r.pods[1].ready = true, false
+		}, "", "not ready: store-0"},
 		{"the new template fails", func(r *rollout) { r.replacement.ready = false }, "check 2, delete 2", "not ready: store-2"},
 		{"a pod has just become ready", func(r *rollout) { r.available = 2 }, "", "minReadySeconds"},
 		{"the controller is behind", func(r *rollout) { r.observed = 0 }, "", "has not seen the change"},
