@@ -20,5 +20,5 @@
 // The package raises minio.DefaultRetryCap, which applies to the whole process.
 //
 // Open makes no request. Unlike the connections within a cluster, those to S3 use the environment's
-// proxy. docs/run/backup.md#keep-backups-on-s3 lists the settings.
+// proxy. docs/reference/backups.md#s3-in-detail lists the settings.
 package bucket
