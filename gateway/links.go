@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,7 @@ type links struct {
 	host      string            // Options.Host
 	conns     *storeconn.Pool   // its own, so that a check never waits behind a large response
 	addrs     map[uint64]string // of the stores; nil until the scheduler has listed them
+	dead      int               // how many of them were silent, and not up, when the scheduler last responded
 }
 
 // followCluster keeps the readiness current and reports broken links, until ctx ends.
@@ -129,13 +131,30 @@ func (l *links) check(ctx context.Context, raw bool) round {
 	if r.schedulerErr != nil {
 		r.sharedOutage = l.storesLackSchedulerToo(ctx, r.silent)
 		r.servesRaw = raw && r.sharedOutage
-	} else if len(r.silent) > 0 {
+		return r
+	}
+
+	if len(r.silent) > 0 {
 		r.stores = l.describeStores(ctx)
 	}
+	l.dead = countDead(r)
 	return r
 }
 
-// storesLackSchedulerToo reports whether most stores respond, and none of them reaches the scheduler.
+// countDead goes by a state that takes a while to change. A leader that is cut off together with the
+// gateway finds the other stores silent too, but does not lead for that long.
+func countDead(r round) (n int) {
+	if r.stores != nil {
+		for _, s := range r.stores.Stores {
+			if s.Store.StateName != "Up" && slices.Contains(r.silent, s.Store.ID) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// storesLackSchedulerToo reports whether most live stores respond, and none of them reaches the scheduler.
 // Other gateways are then no better than this one. A minority shows nothing, because it may be cut
 // off together with the gateway, as the store of the same host is.
 func (l *links) storesLackSchedulerToo(ctx context.Context, silent []uint64) bool {
@@ -156,7 +175,7 @@ func (l *links) storesLackSchedulerToo(ctx context.Context, silent []uint64) boo
 		conn.Release(storeconn.Unreachable(err))
 		return resp.GetStatus() == healthpb.HealthCheckResponse_SERVING
 	})
-	return 2*len(responding) > len(l.addrs) && len(without) == len(responding)
+	return 2*len(responding) > len(l.addrs)-l.dead && len(without) == len(responding)
 }
 
 func (l *links) listStores(ctx context.Context) error {

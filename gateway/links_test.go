@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -47,4 +48,15 @@ func TestOneStoreOfThreeDoesNotShowThatNobodyReachesTheScheduler(t *testing.T) {
 
 	require.True(t, s.links.storesLackSchedulerToo(ctx, stores[:1]))
 	require.False(t, s.links.storesLackSchedulerToo(ctx, stores[:2]))
+
+	listed := func(state string) round {
+		r := round{silent: stores[:2], stores: new(admin.Stores)}
+		for _, id := range stores {
+			r.stores.Stores = append(r.stores.Stores, &admin.Store{Store: admin.StoreMeta{ID: id, StateName: state}})
+		}
+		return r
+	}
+	require.Zero(t, countDead(listed("Up")))
+	s.links.dead = countDead(listed("Down"))
+	require.True(t, s.links.storesLackSchedulerToo(ctx, stores[:2]), "stores that were dead before do not count")
 }
