@@ -43,7 +43,8 @@ func (f *Cluster) withAPIAt(addr string, s *scheduler.Client, do func(*admin.Cli
 
 	send := client.Do
 	if s != nil {
-		send = leaderCalls{send: send, find: func(ctx context.Context) (string, error) { return findLeader(ctx, s) }}.do
+		find := func(ctx context.Context) (string, error) { return findLeader(ctx, s) }
+		send = (&leaderCalls{send: send, find: find}).do
 	}
 	return do(admin.NewClient(scheme+"://"+addr, send))
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
@@ -16,30 +17,34 @@ const leaderCheckInterval = 500 * time.Millisecond
 type leaderCalls struct {
 	send func(*http.Request) (*http.Response, error)
 	find func(context.Context) (addr string, _ error)
+
+	successor atomic.Pointer[string] // takes all requests, once a read has found it
 }
 
-func (c leaderCalls) do(req *http.Request) (*http.Response, error) {
-	if req.Method != http.MethodGet {
-		return c.send(req)
-	}
-
+func (c *leaderCalls) do(req *http.Request) (*http.Response, error) {
 	for {
+		if addr := c.successor.Load(); addr != nil {
+			req = req.Clone(req.Context())
+			req.URL.Host, req.Host = *addr, *addr
+		}
+		if req.Method != http.MethodGet {
+			return c.send(req)
+		}
+
 		resp, err := c.sendWhileLeading(req)
 		if err == nil {
 			return resp, nil
 		}
-
 		addr, findErr := c.find(req.Context())
 		if findErr != nil || addr == req.URL.Host {
 			return nil, err
 		}
-		req = req.Clone(req.Context())
-		req.URL.Host, req.Host = addr, addr
+		c.successor.Store(&addr)
 	}
 }
 
 // sendWhileLeading gives the request up when another scheduler leads before the response begins.
-func (c leaderCalls) sendWhileLeading(req *http.Request) (*http.Response, error) {
+func (c *leaderCalls) sendWhileLeading(req *http.Request) (*http.Response, error) {
 	// After a response, this context must last for the body. It then ends with its parent.
 	sending, giveUp := context.WithCancel(req.Context())
 	waiting, responded := context.WithCancel(sending)

@@ -24,14 +24,17 @@ func TestOnlyAReadFollowsTheLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			old := httptest.NewServer(lost)
 			defer old.Close()
-			call := func(method string, leader *httptest.Server, limit time.Duration) (string, error) {
+			ledBy := func(leader *httptest.Server) *leaderCalls {
+				find := func(ctx context.Context) (string, error) { return leader.Listener.Addr().String(), ctx.Err() }
+				return &leaderCalls{send: old.Client().Do, find: find}
+			}
+			call := func(method string, calls *leaderCalls, limit time.Duration) (string, error) {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
 				defer cancel()
 				req, err := http.NewRequestWithContext(ctx, method, old.URL+"/health?all", nil)
 				require.NoError(t, err)
 
-				find := func(context.Context) (string, error) { return leader.Listener.Addr().String(), ctx.Err() }
-				resp, err := leaderCalls{send: old.Client().Do, find: find}.do(req)
+				resp, err := calls.do(req)
 				if err != nil {
 					return "", err
 				}
@@ -40,13 +43,17 @@ func TestOnlyAReadFollowsTheLeader(t *testing.T) {
 				return string(body), err
 			}
 
-			body, err := call(http.MethodGet, successor, time.Minute)
-			require.NoError(t, err)
-			require.Equal(t, "/health?all", body)
+			calls := ledBy(successor)
+			_, err := call(http.MethodPost, calls, 2*leaderCheckInterval)
+			require.Error(t, err, "a write is not repeated")
 
-			_, err = call(http.MethodPost, successor, 2*leaderCheckInterval)
-			require.Error(t, err)
-			_, err = call(http.MethodGet, old, 2*leaderCheckInterval)
+			for _, method := range []string{http.MethodGet, http.MethodPost} {
+				body, err := call(method, calls, time.Minute)
+				require.NoError(t, err)
+				require.Equal(t, "/health?all", body)
+			}
+
+			_, err = call(http.MethodGet, ledBy(old), 2*leaderCheckInterval)
 			require.Error(t, err, "it still leads")
 		})
 	}
