@@ -32,9 +32,10 @@ read_statefulset() {
 }
 
 # read_pods sorts the outdated pods into $stopped, $unready and $ready. $coming lists the pods that
-# Kubernetes is deleting, creating or starting, and $leaving is set if it is deleting one.
+# Kubernetes is deleting, creating or starting, and $leaving is set if it is deleting one. $unproven
+# is set if no process runs in a pod that is up to date.
 read_pods() {
-	stopped='' unready='' ready='' coming='' leaving=''
+	stopped='' unready='' ready='' coming='' leaving='' unproven=''
 	i=$replicas
 	while [ "$i" -gt 0 ]; do
 		i=$((i - 1))
@@ -48,6 +49,7 @@ read_pods() {
 			coming="$coming $pod" leaving=$leaving$deleted
 		elif [ "$revision" = "$wanted" ]; then
 			[ "$is_ready" = True ] || coming="$coming $pod"
+			[ -n "$running" ] || unproven=yes
 		elif [ "$is_ready" = True ]; then
 			ready="$ready $pod"
 		elif [ -n "$running" ]; then
@@ -88,7 +90,9 @@ can_stop_with_older_image() {
 # choose sets $next to a pod that may be deleted now, if there is one, and $why to the reason.
 choose() {
 	next=''
+	# A template that fails must not reach a second pod, which would have started again with its old one.
 	for pod in $stopped; do
+		[ -z "$unproven" ] || break
 		next=$pod why="no process runs in it"
 		return
 	done

@@ -243,12 +243,18 @@ func TestChartTakesOverTheManifests(t *testing.T) {
 		require.NoError(t, err)
 
 		r.values["applications"] = []fields{{"name": "shop"}}
+
+		// The first attempt lacks the Secret, and leaves a failed release.
+		out, err := r.try("helm upgrade --install flotilla deploy/helm -n flotilla -f kv.yaml --take-ownership --timeout 3s")
+		require.Error(t, err)
+		require.Contains(t, out, "check-no-store-is-dropped")
+
 		r.follow("Move from the manifests")
 		require.Len(t, r.replaced, 6)
 		r.requireEngine("badger")
 		r.admin("shop", "app", "list")
 
-		out, err := r.clientOf("client", 8379).call(http.MethodGet, path, "")
+		out, err = r.clientOf("client", 8379).call(http.MethodGet, path, "")
 		require.NoError(t, err)
 		require.Equal(t, "world", out)
 	})

@@ -22,6 +22,7 @@ type progress struct {
 	stopped, unready, ready []pod    // the outdated ones
 	leaving                 []string // Kubernetes is deleting them
 	coming                  []string // they are missing, or up to date and not ready
+	unproven                bool     // no process runs in a pod that is up to date
 }
 
 // nextStep decides for the pod named self. It completes the StatefulSets in their order.
@@ -38,9 +39,10 @@ func nextStep(self string, sets []statefulSet, pods []pod) step {
 		all = append(all, progressOf(set, pods))
 	}
 
-	// A corrected template must reach a pod that keeps crashing, whatever else is unready.
+	// A corrected template must reach a pod that keeps crashing, whatever else is unready. But a
+	// template that fails must not reach a second pod, which would have started again with its old one.
 	for _, p := range all {
-		if len(p.stopped) > 0 {
+		if len(p.stopped) > 0 && !p.unproven {
 			return step{candidates: p.stopped, unchecked: true}
 		}
 	}
@@ -82,6 +84,7 @@ func progressOf(set statefulSet, pods []pod) progress {
 		case pod.Metadata.Labels[revisionLabel] == set.Status.UpdateRevision:
 			if !pod.isReady() {
 				p.coming = append(p.coming, name)
+				p.unproven = p.unproven || !pod.hasProcess()
 			}
 		case pod.isReady():
 			p.ready = append(p.ready, pod)

@@ -79,6 +79,14 @@ func TestNextStep(t *testing.T) {
 		{"all are up to date", func(w *world) { w.change("", updated) }, ""},
 		{"the last pod is not ready", func(w *world) { w.change("", updated); w.change("store-0", unready) }, "not ready: store-0"},
 		{"the new template fails", func(w *world) { w.change("scheduler-2", updated, crashed) }, "not ready: scheduler-2"},
+		{"a template that fails spares a pod that restarts", func(w *world) {
+			w.change("scheduler-2", updated, crashed)
+			w.change("scheduler-1", crashed)
+		}, "not ready: scheduler-2"},
+		{"a corrected template reaches a majority", func(w *world) {
+			w.change("scheduler-2", updated, unready)
+			w.change("scheduler-1", crashed)
+		}, "delete scheduler-1"},
 		{"a pod is missing", func(w *world) { w.pods = slices.Delete(w.pods, 0, 1) }, "not ready: scheduler-0"},
 		{"an unready pod comes first", func(w *world) { w.change("scheduler-0", unready) }, "check scheduler-0"},
 		{"a crashed store does not wait for the schedulers", func(w *world) {
