@@ -144,6 +144,10 @@ func (a appAdd) ensure(ctx context.Context, api *admin.Client) error {
 		return nil
 	}
 
+	if err := a.checkName(ctx, accessadmin.New(api)); err != nil {
+		return err
+	}
+
 	initialize := a.etcd
 	if err := a.ensureKeyspace(ctx, api); err != nil {
 		return err
@@ -161,6 +165,35 @@ func (a appAdd) ensure(ctx context.Context, api *admin.Client) error {
 	}
 
 	a.con.Printf("user %s may now %s keyspace %s\n", grant.User, may(grant.Right), grant.Keyspace)
+	return nil
+}
+
+// checkName keeps a list that is out of date from bringing a removed application back, and a new name
+// from getting the keys of another application.
+func (a *appAdd) checkName(ctx context.Context, api *accessadmin.Client) error {
+	access, _, err := api.Show(ctx)
+	if err != nil {
+		return err
+	}
+
+	user, keyspace := a.result.User, a.result.Keyspace
+	if isRevoked(access, user) {
+		return notMet("user %s is revoked: take the application out of the list, or choose another name", user)
+	}
+
+	var writer string
+	for _, g := range access.Grants {
+		switch {
+		case g.Keyspace != keyspace:
+		case g.User == user:
+			return nil
+		case g.Right == accessadmin.Write:
+			writer = g.User
+		}
+	}
+	if a.existing == "" && writer != "" {
+		return notMet("keyspace %s belongs to user %s: choose another name, or name the keyspace to share it", keyspace, writer)
+	}
 	return nil
 }
 
