@@ -5,9 +5,11 @@ package year
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -15,7 +17,8 @@ import (
 type bank struct {
 	*site
 	tellers   [3]*pulse
-	transfers [3]int // the last acknowledged one of each teller
+	transfers [3]int       // the last acknowledged one of each teller
+	audits    atomic.Int64 // since the start
 
 	program *process.Process
 	reader  *crew
@@ -42,6 +45,11 @@ func (b *bank) start() {
 func (b *bank) follow(ctx context.Context) {
 	for {
 		line, err := b.program.Line(ctx)
+		if line == "audited" {
+			b.audits.Add(1)
+			continue
+		}
+
 		var teller, number int
 		if err == nil {
 			_, err = fmt.Sscan(line, &teller, &number)
@@ -62,6 +70,7 @@ func (b *bank) follow(ctx context.Context) {
 }
 
 func (b *bank) stop() {
+	wait.Until(b.t, "the bank has been audited", func() bool { return b.audits.Swap(0) > 0 })
 	b.reader.stop()
 	require.NoError(b.t, b.program.Kill())
 	b.t.Logf("the bank: %v transfers", b.transfers)

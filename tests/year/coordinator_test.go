@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,6 +25,8 @@ type coordinator struct {
 	*counter
 	client            *clientv3.Client
 	writers, watchers *crew
+
+	renewals atomic.Int64 // of the lease, since the start
 
 	// lost reports the end of the lease.
 	lost func(format string, args ...any)
@@ -57,6 +60,7 @@ func (c *coordinator) start(config clientv3.Config) {
 func (c *coordinator) stop() {
 	c.writers.stop()
 	c.awaitEvents()
+	wait.Until(c.t, c.name+" has a lease", func() bool { return c.renewals.Swap(0) > 0 })
 	c.watchers.stop()
 	require.NoError(c.t, c.client.Close())
 }
@@ -118,7 +122,7 @@ func (c *coordinator) holdLease(ctx context.Context) error {
 	}
 
 	for range renewals {
-		continue
+		c.renewals.Add(1)
 	}
 	if ctx.Err() == nil {
 		c.lost("%s has lost its lease at %s", c.name, time.Now().Format(time.TimeOnly))

@@ -7,11 +7,16 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // The nuisance is restarted, as if it had run out of memory, when it has leaked so many clients.
@@ -25,6 +30,9 @@ type nuisance struct {
 	tls    *tls.Config
 	leaked []*grpc.ClientConn
 	turn   int
+
+	written atomic.Int64 // bytes, in all clusters
+	denials atomic.Int64 // since the start
 }
 
 func newNuisance(s *site) *nuisance { return &nuisance{site: s} }
@@ -35,6 +43,7 @@ func (n *nuisance) start() {
 }
 
 func (n *nuisance) stop() {
+	wait.Until(n.t, "the nuisance has written, and has been denied", func() bool { return n.written.Load() > 0 && n.denials.Swap(0) > 0 })
 	n.crew.stop()
 	n.closeAll()
 }
@@ -91,6 +100,9 @@ func (n *nuisance) write(ctx context.Context) error {
 	value := make([]byte, 128<<10)
 	_, _ = rand.Read(value) // it never fails
 	_, err = pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: fmt.Append(nil, "large/", n.turn%23), Value: value})
+	if err == nil {
+		n.written.Add(int64(len(value)))
+	}
 	return err
 }
 
@@ -107,8 +119,14 @@ func (n *nuisance) trespass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("/registry/")}); err == nil {
+
+	_, err = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("/registry/")})
+	switch grpcstatus.Code(err) {
+	case codes.OK:
 		n.t.Errorf("the nuisance has read at %s, which is Kubernetes's port", conn.Target())
+	case codes.PermissionDenied:
+		n.denials.Add(1)
+		return nil
 	}
-	return nil
+	return err
 }

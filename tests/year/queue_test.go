@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // The queue uses the gateways' own API, with the requests of docs/build/recipes.md. Its register is
@@ -25,6 +27,7 @@ type queue struct {
 	worker       *pulse
 	web          *http.Client
 	gateways     atomic.Pointer[[]string]
+	renewals     atomic.Int64 // of the lock, since the start
 	writers, all *crew
 }
 
@@ -70,6 +73,7 @@ func (q *queue) stop() {
 		}
 		return err
 	})
+	wait.Until(q.t, "the queue has its lock", func() bool { return q.renewals.Swap(0) > 0 })
 	q.all.stop()
 }
 

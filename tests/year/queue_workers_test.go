@@ -75,6 +75,7 @@ func (h *lockHolder) hold(ctx context.Context) error {
 		return err
 	case o.Succeeded:
 		h.renewed = began
+		h.renewals.Add(1)
 	case !h.renewed.IsZero():
 		h.t.Errorf("the queue has lost its lock at %s", began.Format(time.TimeOnly))
 		h.renewed = time.Time{}

@@ -170,9 +170,10 @@ func (l *statusLog) judge(e event) {
 			report(s, "has failed")
 		}
 		for _, f := range s.problems() {
+			anyHost := e.hosts == nil || f.Code == "link-broken" && len(e.hosts) == 1 // all have a link to that one
 			if !slices.Contains(e.findings, f.Code) {
 				report(s, "has reported "+f.Code)
-			} else if host := s.hostOf(f); host != "" && e.hosts != nil && !slices.Contains(e.hosts, host) && f.Code != "link-broken" {
+			} else if host := s.hostOf(f); host != "" && !anyHost && !slices.Contains(e.hosts, host) {
 				report(s, "has blamed "+host)
 			}
 			if f.Code == "store-down" && len(s.Stores) == 3 && (s.Healthy || s.survives("store")) {

@@ -104,17 +104,21 @@ func services() (pids []int) {
 	return pids
 }
 
-// requireLevel compares the last third of a time with the one before. The first is for the caches to
-// fill. Disk and memory rise and fall with compactions and collections, so it takes their peaks.
-func (l *usageLog) requireLevel(t *testing.T, quiet time.Duration) {
-	const tolerance = 1.2
-	now := time.Now()
-	middle, end := l.summary(now.Add(-quiet*2/3), now.Add(-quiet/3)), l.summary(now.Add(-quiet/3), now)
-	t.Logf("the thirds of the quiet time:\n%s\n%s\n%s", l.summary(now.Add(-quiet), now.Add(-quiet*2/3)), middle, end)
+// requireLevel compares the peaks of the first and the last third of a time, because disk and memory
+// rise and fall with compactions and collections. written is the MiB that the hosts have stored in all
+// that time. A cluster that kept one copy of them would grow by two thirds of that, and one that
+// collected nothing by several times as much.
+func (l *usageLog) requireLevel(t *testing.T, quiet time.Duration, written float64) {
+	var thirds [3]usage
+	for i, from := 0, time.Now().Add(-quiet); i < len(thirds); i, from = i+1, from.Add(quiet/3) {
+		thirds[i] = l.summary(from, from.Add(quiet/3))
+		t.Logf("third %d of the quiet time: %s", i+1, thirds[i])
+	}
 
-	assert.Less(t, end.disk, middle.disk*tolerance, "the disks keep filling")
-	assert.Less(t, end.memory, middle.memory*tolerance, "the memory keeps growing")
-	assert.Less(t, end.cores, middle.cores*tolerance, "the CPU keeps growing")
+	first, last := thirds[0], thirds[2]
+	assert.Less(t, last.disk-first.disk, written*2/3, "the disks keep filling")
+	assert.Less(t, last.memory-first.memory, written*2/3, "the memory keeps growing")
+	assert.Less(t, last.cores, first.cores*1.2, "the CPU keeps growing")
 }
 
 func (l *usageLog) summary(from, to time.Time) (s usage) {

@@ -65,10 +65,18 @@ func live(t *testing.T) {
 		}
 	}
 	if !testing.Short() {
-		y.planned("a quiet time", func() { y.pass(quietTime) })
-		y.usage.requireLevel(t, quietTime)
+		y.rest()
 	}
 	y.restore()
+}
+
+// rest lets nothing happen. The nuisance writes nearly all bytes, and each host stores them.
+func (y *year) rest() {
+	before := y.nuisance.written.Load()
+	y.planned("a quiet time", func() { y.pass(quietTime) })
+
+	written := float64(y.nuisance.written.Load()-before) / (1 << 20)
+	y.usage.requireLevel(y.t, quietTime, written*float64(len(y.hosts)))
 }
 
 // round returns each event once, and a third replacement. Those take the oldest host, so none remains.

@@ -4,8 +4,8 @@
 //	bank FOLDER KEYSPACE SCHEDULER...
 //
 // Each transfer also raises a counter of its teller. After the commit, the program prints the teller
-// and that number, so a number that repeats shows a lost transfer. If the accounts do not add up, it
-// exits with 1.
+// and that number, so a number that repeats shows a lost transfer. After an audit it prints "audited",
+// or exits with 1 if the accounts do not add up.
 package main
 
 import (
@@ -117,6 +117,7 @@ func audit(ctx context.Context, client *txnkv.Client) error {
 	if total != 0 {
 		fatalf("at %d, the accounts add up to %d instead of 0", txn.StartTS(), total)
 	}
+	fmt.Println("audited")
 	return txn.Rollback()
 }
 
