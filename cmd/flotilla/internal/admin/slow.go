@@ -24,7 +24,7 @@ func Slow(con *command.Console) *cobra.Command {
 		Long: `List the requests that took longer than their store's server.slow-request-threshold, newest first.
 
 Each store keeps its last 1,000. The table names the phase in which a request spent the most time,
-and -o json has all phases. docs/repair/slow-requests.md#find-slow-requests says what to do about each.`,
+and -o json has all phases. docs/repair/slow-requests.md#read-the-phases says what to do about each.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if q.Limit < 1 || q.Limit > admin.MaxSlowLimit {

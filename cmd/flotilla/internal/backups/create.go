@@ -33,7 +33,7 @@ if the two differ, or if there is no second replica.
 With --incremental, the command adds a layer with the changes since its last run, and flotilla
 restore --at can then restore the times in between. It leaves a hold, which keeps old versions on
 the stores until the next run, for at most --chain-hold. Without that hold it begins with a full
-backup. flotilla backup release ends the hold. See docs/run/backup.md#back-up-continuously.
+backup. flotilla backup release ends the hold. See docs/run/backup.md#back-up-incrementally.
 
 If a full backup is interrupted, run it again within the time of --hold, and it continues.`,
 		Example: `  flotilla backup create /mnt/backups

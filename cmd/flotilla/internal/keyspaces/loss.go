@@ -17,7 +17,7 @@ It turns permissions off, admits revoked certificates, and forgets all keyspaces
 is deleted.
 
 The command asks first. In a script it needs --yes. See
-docs/repair/lost-scheduler.md#recover-the-schedulers.`,
+docs/repair/lost-scheduler.md#check-the-keyspaces-and-permissions.`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !p.yes {

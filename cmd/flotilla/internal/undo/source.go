@@ -17,7 +17,7 @@ import (
 
 const (
 	backupAdvice = "--from-backup with the URL of a backup, or a later --at"
-	rawAdvice    = "flotilla restore into an empty keyspace or prefix; see docs/run/restore.md#fetch-some-keys"
+	rawAdvice    = "flotilla restore into an empty keyspace or prefix; see docs/reference/raw-keys.md#back-up-and-restore-raw-keys"
 )
 
 var errRaw = command.NotMet("raw keys have no versions, so an undo could not tell which of them clients write meanwhile")
