@@ -86,7 +86,7 @@ stress: ## repeat tests beside a CPU load (PKG=./kv/node RUN=TestName COUNT=20)
 	@GO='$(GO)' tools/stress.sh '$(PKG)' '$(value RUN)' '$(or $(COUNT),20)' $(STRESS_FLAGS)
 
 # `make lint EXCEPT=./tools/packages` leaves out one of these.
-LINT_MODULES := ./tests/containers ./tests/etcd/judges ./tests/etcd/judges/testserver ./tools/packages
+LINT_MODULES := ./tests/containers ./tests/etcd/judges ./tests/etcd/judges/testserver ./tests/compat/cgv208/bank ./tools/packages
 
 .PHONY: lint
 lint: export GOGC = 400

@@ -8,6 +8,7 @@
 //	cgv201, cgv204, cgv207  client-go of July 2022, v2.0.4 and v2.0.7
 //	cgv208                  client-go of August 2026, with package testcluster
 //	cgv208/juicefs          the requests of JuiceFS, from 64 writers
+//	cgv208/bank             a program for the campaign in tests/year
 //	surrealdb               the requests of SurrealDB, client-rust and client-java
 //	ycsb                    the command of go-ycsb, workloads A to F
 //	pd20260609, pd20260805  the scheduler's gRPC and HTTP clients, every method
