@@ -205,6 +205,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 		p.collectLog(out)
 	}
 	p.checkSplit(out)
+	p.reports.wait = max(0, p.reports.wait-1)
 	if p.leads() && !p.awaitsFollowers() && p.reports.due(p.config.RegionHeartbeatTicks, func() unhealthy { return p.unhealthy(out.Stores) }) {
 		p.heartbeat(out)
 	}

@@ -62,15 +62,9 @@ func (r *reports) due(every int, is func() unhealthy) bool {
 	return r.ticks%reviewTicks == 0 && !is().none()
 }
 
-// awaitsFollowers counts a tick, and reports whether a new leader should put its report off. Every
-// follower is pending until it responds, which a new scheduler cannot tell from a lost majority.
-func (p *Peer) awaitsFollowers() bool {
-	if p.reports.wait == 0 || p.appliedTerm == p.role.Term {
-		return false
-	}
-	p.reports.wait--
-	return true
-}
+// awaitsFollowers reports whether a new leader should put its report off. Every follower is pending
+// until it responds, which a new scheduler cannot tell from a lost majority.
+func (p *Peer) awaitsFollowers() bool { return p.reports.wait > 0 && p.appliedTerm != p.role.Term }
 
 func (u unhealthy) none() bool { return len(u.pending) == 0 && len(u.down) == 0 }
 

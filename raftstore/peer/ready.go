@@ -48,7 +48,7 @@ func (p *Peer) outputActive(now time.Duration, out *Output) {
 	p.lease.Open = p.leads() && p.appliedTerm == p.role.Term && p.damaged == "" && p.raft.GrantsLeases()
 	p.lease.OnApplied(p.appliedIndex)
 	p.reportTransfer(out.Stores)
-	if p.reports.now && p.leads() {
+	if p.reports.now && p.leads() && !p.awaitsFollowers() {
 		p.heartbeat(out)
 	}
 	p.settleArrived(out)
