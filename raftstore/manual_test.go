@@ -581,6 +581,23 @@ func TestCloseAnswersEverybody(t *testing.T) {
 	require.NoError(t, n.store.Close(t.Context()), "closing twice is harmless")
 }
 
+// TiKV's clients try another replica only after a response, or after 20 seconds.
+func TestALeaderThatIsCutOffGivesUpItsWrites(t *testing.T) {
+	m := newManual(t, 3).boot()
+	n := m.nodes[0]
+	m.cut[n.id] = true
+	placed := n.submit(put("a", "1"))
+
+	m.tick(m.config.ElectionTicksMax)
+	require.False(t, placed.given, "an election may still decide the write")
+
+	m.tick(2 * m.config.ElectionTicksMax)
+	require.ErrorAs(t, placed.err, new(*region.Undetermined))
+
+	clear(m.cut)
+	m.tick(2 * m.config.ElectionTicksMax) // a second answer would panic
+}
+
 func TestDrainRefusesNewRequestsAndKeepsReplicating(t *testing.T) {
 	m := newManual(t, 3).boot()
 	require.NoError(t, m.nodes[1].store.Drain(t.Context()))

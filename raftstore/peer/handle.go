@@ -192,6 +192,7 @@ func (p *Peer) tickActive(m Tick, out *Output) {
 	p.sendNotices(out)
 	p.tickSilence(out)
 	p.tickStranded(out)
+	p.abandonWithoutLeader()
 	p.gc.onTick(m.Durable)
 	p.forgetIntent(m.Durable, out)
 	p.showSnapshot(out)

@@ -99,6 +99,18 @@ func (p *proposals) abandon(why string) {
 	p.placed = nil
 }
 
+// abandonWithoutLeader gives up the proposals of a former leader that has heard of no successor for
+// a whole election. It is probably cut off, and its clients should try the other replicas.
+//
+// The answer releases the latches of a write that may still commit. That is safe, because this peer
+// is now like any other follower, none of which has those latches: before it decides another write,
+// it must win an election and apply all earlier entries.
+func (p *Peer) abandonWithoutLeader() {
+	if p.leaderless >= p.config.ElectionTicksMax {
+		p.proposals.abandon("the store has lost contact with the region's other replicas")
+	}
+}
+
 func answerAll(replies []apply.Reply, err error) {
 	for _, r := range replies {
 		r.Answer(err)
