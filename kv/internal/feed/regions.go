@@ -17,9 +17,14 @@ import (
 // A span is returned to the client if its closed time has not risen for one of these times.
 const (
 	stalledReplicaTimeout = 5 * time.Second        // the store has its replica
-	lostReplicaTimeout    = 3 * time.Second        // it had one, which a split or merge hides briefly
-	noReplicaTimeout      = 200 * time.Millisecond // it never had one
+	splitReplicaTimeout   = 3 * time.Second        // its region has split, and the new one has not started
+	noReplicaTimeout      = 200 * time.Millisecond // the store never had its replica
 )
+
+// removedReplicaTimeout is how long a span stays after its replica has left the store. It is short,
+// because every move of a replica delays its watches by this time. It is not zero, because the source
+// of a merge leaves just before the target takes its keys.
+const removedReplicaTimeout = 300 * time.Millisecond
 
 // regionIndex finds the store's replicas by key. Its results may be a step old, which is safe,
 // because Feed.replica checks the bounds before each use.
@@ -103,8 +108,8 @@ func (w *Watch) assignRegions(now time.Time) error {
 			w.spans = slices.Replace(w.spans, i, i+1, left, right)
 			s = left
 		}
-		if inside {
-			s.region = r.Id
+		if inside && s.region != r.Id {
+			s.region, s.missingSince = r.Id, time.Time{}
 		}
 	}
 	return nil
@@ -143,16 +148,25 @@ func (w *Watch) canMerge(left, right *span) bool {
 	return found && region.ContainsEnd(r.Region, right.to)
 }
 
+// stalled reports whether a span has waited too long for this store.
+func (f *Feed) stalled(s *span, now time.Time) bool {
+	waited := now.Sub(s.closedAt)
+	if s.missingSince.IsZero() {
+		return waited > stalledReplicaTimeout
+	}
+	if s.region == 0 {
+		return waited > noReplicaTimeout
+	}
+	if _, hasSplit := f.opts.Closed.Replica(s.region); hasSplit {
+		return waited > splitReplicaTimeout
+	}
+	return now.Sub(s.missingSince) > removedReplicaTimeout
+}
+
 // endIfStalled returns a span to the client if this store cannot advance it. The client continues
 // on another replica, and the caller removes the span from w.spans.
 func (w *Watch) endIfStalled(s *span, now time.Time) (ended bool) {
-	timeout := noReplicaTimeout
-	if _, found := w.feed.replica(s); found {
-		timeout = stalledReplicaTimeout
-	} else if s.region != 0 {
-		timeout = lostReplicaTimeout
-	}
-	if now.Sub(s.closedAt) <= timeout || w.responseFull() {
+	if !w.feed.stalled(s, now) || w.responseFull() {
 		return false
 	}
 

@@ -69,6 +69,10 @@ type progress struct {
 	// closed is the highest closed time that was seen, first at closedAt. See Watch.endIfStalled.
 	closed   uint64
 	closedAt time.Time
+
+	// missingSince is the first of the steps in a row that have not found the span in its region.
+	// It is zero if the last step has.
+	missingSince time.Time
 }
 
 // pass sends a span's versions in (checkpoint, upTo], ordered by key and then by commit time. The

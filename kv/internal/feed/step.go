@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -118,9 +119,12 @@ func (w *Watch) advanceLiveSpans(ctx context.Context, now time.Time) (behind []*
 func (w *Watch) prepareSpan(s *span, now time.Time) (readable bool, _ error) {
 	r, found := w.feed.replica(s)
 	if !found {
+		s.missingSince = cmp.Or(s.missingSince, now)
 		w.retrySoon()
 		return false, nil
 	}
+	s.missingSince = time.Time{}
+
 	access, err := w.Admit(r.Region)
 	if err != nil || access == Undecided {
 		w.retrySoon()

@@ -122,12 +122,15 @@ func TestWatchStopsAtUntil(t *testing.T) {
 
 func TestRangesEndThatTheStoreCannotAdvance(t *testing.T) {
 	s, c := watching(t)
+	parent := s.regions[0].Id
 	s.divide("g", "m")
+	s.regions[0].Id = parent
 	s.regions = slices.Delete(s.regions, 1, 2)
 	late := s.watch(Watcher{}, &feedpb.Range{})
 	s.pass(time.Second)
 	require.Len(t, late.ended, 1)
-	s.pass(lostReplicaTimeout)
+	require.Empty(t, c.ended, "the other part of the split may still appear")
+	s.pass(splitReplicaTimeout)
 	require.Len(t, c.ended, 1)
 	require.Equal(t, "g m", fmt.Sprintf("%s %s", c.ended[0].Start, c.ended[0].End))
 
@@ -135,6 +138,25 @@ func TestRangesEndThatTheStoreCannotAdvance(t *testing.T) {
 	s.pass(stalledReplicaTimeout + 3*idleInterval)
 	require.Len(t, c.ended, 3)
 	require.Zero(t, s.feed.rangeBytes.total)
+}
+
+func TestRangesEndSoonAfterTheirReplicaIsRemoved(t *testing.T) {
+	s, c := watching(t)
+	regions := s.regions
+
+	// A merge hides a replica for a moment, and an earlier moment does not count.
+	for range 3 {
+		s.regions = nil
+		require.NoError(t, c.Add(&feedpb.WatchRequest{}))
+		s.pass(removedReplicaTimeout / 2)
+		s.regions = regions
+		s.pass(time.Second)
+	}
+	require.Empty(t, c.ended)
+
+	s.regions = nil
+	s.pass(1500 * time.Millisecond)
+	require.Len(t, c.ended, 1)
 }
 
 func TestSlowWatcherAdvancesInBoundedMemory(t *testing.T) {
