@@ -46,6 +46,15 @@ func (s *Sequence) Serves(store uint64) bool {
 	return slices.ContainsFunc(s.parts, func(p part) bool { return p.store == store })
 }
 
+// FirstKey returns the start of a store's first range.
+func (s *Sequence) FirstKey(store uint64) (_ []byte, found bool) {
+	i := slices.IndexFunc(s.parts, func(p part) bool { return p.store == store })
+	if i < 0 {
+		return nil, false
+	}
+	return s.parts[i].start, true
+}
+
 // Break takes all keys from a store. No further response of its stream may be applied.
 func (s *Sequence) Break(store uint64) { unassign(s.parts, store) }
 

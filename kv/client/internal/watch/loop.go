@@ -17,19 +17,10 @@ import (
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
-const (
-	// maxSilence ends a stream. A store responds at least every three seconds. A large response on
-	// a slow link looks the same, so the limit doubles for a store until the watch advances.
-	maxSilence, maxDoublings = 8 * time.Second, 5
+// neededInterval repeats a needed time, which a store remembers for a second.
+const neededInterval = 800 * time.Millisecond
 
-	// neededInterval repeats a needed time, which a store remembers for a second.
-	neededInterval = 800 * time.Millisecond
-)
-
-var (
-	errFinished = errors.New("the watch has finished")
-	errSilent   = fmt.Errorf("no response for %v", maxSilence)
-)
+var errFinished = errors.New("the watch has finished")
 
 type loop struct {
 	Config
@@ -78,12 +69,11 @@ func (l *loop) step(ctx context.Context) error {
 	now := l.Env.Now()
 	needed, wait := l.needed(now)
 	for _, s := range l.streams {
-		left := maxSilence<<min(l.silences[s.store], maxDoublings) - s.silence(now)
+		left := l.timeLeft(s, maxSilence, now)
 		if left <= 0 {
-			l.silences[s.store]++
-			return l.broke(s, errSilent)
+			return l.giveUp(s, errSilent)
 		}
-		wait = min(wait, left)
+		wait = min(wait, left, l.checkLeaderIfOverdue(ctx, s, now))
 		if needed > s.resolved {
 			wait = min(wait, s.need(needed, now))
 		}
@@ -165,6 +155,7 @@ func (l *loop) handle(ctx context.Context, s *stream, r *feedpb.WatchResponse) e
 	l.clusterID = cmp.Or(l.clusterID, r.ClusterId)
 	l.served = l.served || len(r.Slices) > 0 || r.Resolved != 0 || len(r.Locks) > 0
 	s.resolved = r.Resolved
+	s.responses++
 	l.noteLocks(r.Locks)
 	events, err := l.sequence.Apply(s.store, r)
 	for _, e := range events {

@@ -62,6 +62,29 @@ func TestASilentStoreIsLeftWithoutTheScheduler(t *testing.T) {
 	require.ElementsMatch(t, []uint64{1, 2, 3}, f.opened)
 }
 
+func TestASilentStoreIsLeftWhenAnotherLeads(t *testing.T) {
+	for name, c := range map[string]struct{ frozenAt, limit time.Duration }{
+		"before its first response": {0, 3 * time.Second},
+		"later":                     {time.Second, 6 * time.Second},
+	} {
+		f := newFake(t, 1)
+		f.background(c.frozenAt, 1, func() {
+			f.frozen[1] = true
+			f.sleep(time.Second)
+			f.regions[0] = f.region(nil, []byte("g"), 2, 1)
+		})
+		require.NoError(t, f.watch(f.lasting(1), c.limit, all), name)
+		require.ElementsMatch(t, []uint64{1, 2, 3}, f.opened, name)
+	}
+}
+
+func TestASlowLeaderKeepsItsStream(t *testing.T) {
+	f := newFake(t, 1)
+	f.transfer = maxSilence - time.Second
+	require.NoError(t, f.watch(f.lasting(5), time.Hour, all))
+	require.ElementsMatch(t, []uint64{1, 3}, f.opened)
+}
+
 func TestLargeResponsesGetThroughASlowLink(t *testing.T) {
 	f := newFake(t, 1)
 	f.background(time.Second, 1, func() { f.transfer = 3 * maxSilence })
