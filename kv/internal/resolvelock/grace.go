@@ -16,6 +16,9 @@ const (
 	// gracePeriod is the time for a client to find the scheduler's leader and send a heartbeat.
 	gracePeriod = 5 * time.Second
 
+	// minGracePeriod is enough for package client, which sends a heartbeat every second.
+	minGracePeriod = 2 * time.Second
+
 	// timestampTimeout is the longest that Spare waits for the scheduler.
 	timestampTimeout = time.Second
 )
@@ -69,21 +72,27 @@ func (g *Grace) expired(start, ttl uint64) bool {
 	defer g.mu.Unlock()
 
 	now := g.newest
-	if start < g.after && g.inPeriod() {
+	if start < g.after && g.clock.Now().Sub(g.resumed) < periodFor(ttl) {
 		now = g.before
 	}
 	return now > start && base.Physical(now)-base.Physical(start) > ttl
 }
 
-// REQUIRES: g.mu is held.
-func (g *Grace) inPeriod() bool { return g.clock.Now().Sub(g.resumed) < gracePeriod }
+// periodFor returns the grace period of a lock with a time to live in milliseconds. Clients renew
+// a lock within half of that time, so a short-lived one needs less than the whole period. That
+// matters when a host is lost with the leading scheduler and a gateway: the gateway's locks block
+// their keys for the election and this period together.
+func periodFor(ttl uint64) time.Duration {
+	half := min(ttl/2, uint64(gracePeriod.Milliseconds()))
+	return max(time.Duration(half)*time.Millisecond, minGracePeriod)
+}
 
 // observe records a timestamp, which may be the first of its stream.
 func (g *Grace) observe(now uint64, first bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	if first && g.newest != 0 && !g.inPeriod() {
+	if first && g.newest != 0 && g.clock.Now().Sub(g.resumed) >= gracePeriod {
 		g.before, g.after, g.resumed = g.newest, now, g.clock.Now()
 	}
 	g.newest = max(g.newest, now)

@@ -49,11 +49,16 @@ func TestGrace(t *testing.T) {
 		require.False(t, spared(old), "it had expired before")
 
 		later := now()
-		pass(gracePeriod - time.Second)
+		pass(minGracePeriod - time.Millisecond)
 		require.True(t, spared(start))
 		require.False(t, spared(later), "it began afterwards")
-		pass(time.Second)
-		require.False(t, spared(start), "further streams do not extend the period")
+		pass(time.Millisecond)
+		require.False(t, g.Spare(t.Context(), start, 4000), "a live gateway has renewed its lock by now")
+
+		pass(gracePeriod - minGracePeriod - time.Millisecond)
+		require.True(t, g.Spare(t.Context(), start, 20_000), "this is a lock of client-go")
+		pass(time.Millisecond)
+		require.False(t, g.Spare(t.Context(), start, 20_000), "further streams do not extend the period")
 
 		start = now()
 		lead = time.Hour
