@@ -105,6 +105,8 @@ func TestScripts(t *testing.T) {
 			// Collections during its start would take a third of a short command's CPU time.
 			e.Setenv("GOGC", "400")
 			e.Setenv("GOLDEN", golden)
+			// A script's home is /no-home, which only root can create.
+			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, "state"))
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
