@@ -20,6 +20,8 @@ import (
 // lockTime is the time to live of leases and locks, as the manual recommends it.
 const lockTime = 15 * time.Second
 
+const coordinatorName = "etcd's client"
+
 // A coordinator is an ordinary program on etcd's client. It counts, watches, and holds a lease.
 type coordinator struct {
 	*counter

@@ -17,8 +17,9 @@
 //   - A nuisance leaks clients, leaves watches unread, and tries the keyspaces of the others.
 //   - A program on etcd's client counts, watches and holds a lease.
 //
-// The hosts also run an etcd of three members, with a second copy of that last program. Its leader is
-// on the host that a fault hits, because each host of Flotilla leads something too.
+// The hosts also run an etcd of three members, with a second API server and a second copy of that last
+// program. Its leader is on the host that a fault hits, because each host of Flotilla leads
+// something too.
 //
 // # Checks
 //

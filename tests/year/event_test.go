@@ -68,7 +68,7 @@ func (y *year) judged(e event, happen func()) {
 		if e.silent && app == kubernetesName {
 			limit = kubernetesLimit
 		}
-		if pause > limit && app != onEtcd {
+		if pause > limit && usesFlotilla(app) {
 			y.t.Errorf("%s: %s has paused for %.1f s, and may for %v", e.name, app, pause.Seconds(), limit)
 		}
 	}

@@ -59,7 +59,7 @@ func (p *pulses) await(t *testing.T, moment time.Time) {
 		defer p.mu.Unlock()
 
 		for _, c := range p.all {
-			if c.last.Before(moment) && c.app != onEtcd {
+			if c.last.Before(moment) && usesFlotilla(c.app) {
 				return fmt.Errorf("%s of %s has had no success since %s", c.caller, c.app, c.last.Format(time.TimeOnly))
 			}
 		}

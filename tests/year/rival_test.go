@@ -14,8 +14,10 @@ import (
 	"go.uber.org/zap"
 )
 
-// onEtcd names the application whose pauses are only reported.
-const onEtcd = "the same on etcd"
+// onEtcd ends the names of the applications whose pauses are only reported.
+const onEtcd = " on etcd"
+
+func usesFlotilla(app string) bool { return !strings.HasSuffix(app, onEtcd) }
 
 const rivalPort = 12379
 
@@ -34,17 +36,27 @@ WantedBy=multi-user.target`
 // The rival is an etcd on the same hosts, which therefore meets the same faults.
 type rival struct {
 	*coordinator
-	site *site
+	site      *site
+	apiServer *apiServer
 }
 
 func startRival(s *site, p *pulses) *rival {
-	r := &rival{coordinator: newCoordinator(s.t, p, onEtcd), site: s}
+	r := &rival{coordinator: newCoordinator(s.t, p, coordinatorName+onEtcd), site: s}
 	r.lost = s.t.Logf
 	for _, host := range s.hosts {
 		r.deploy(host, "new")
 	}
 	r.start(clientv3.Config{Endpoints: urls("http", s.hosts, rivalPort), Logger: zap.NewNop()})
+
+	storage := func() []string { return []string{"--etcd-servers=" + strings.Join(r.client.Endpoints(), ",")} }
+	r.apiServer = &apiServer{site: s, counter: newCounter(s.t, p, kubernetesName+onEtcd), storage: storage, port: 7443}
+	r.apiServer.start()
 	return r
+}
+
+func (r *rival) stop() {
+	r.apiServer.stop()
+	r.coordinator.stop()
 }
 
 func peerURL(host string) string { return fmt.Sprintf("http://%s:12380", host) }
@@ -95,6 +107,7 @@ func (r *rival) replace(old, successor string) {
 	r.deploy(successor, "existing")
 	r.site.run("ssh root@%s systemctl start etcd", successor)
 	r.client.SetEndpoints(urls("http", r.site.hosts, rivalPort)...)
+	r.apiServer.replace()
 }
 
 // lead makes a host the leader.

@@ -141,6 +141,8 @@ func (s *site) startCluster(dir, deb, flags string) {
 	s.setHosts([]string{s.newHost(deb), s.newHost(deb), s.newHost(deb)})
 	s.run("flotilla init %s --hosts %s %s", dir, strings.Join(s.hosts, ","), flags)
 	for _, host := range s.hosts {
+		// The Raft log grows by whole files. One of the usual size would hide whether the disks level off.
+		s.run(`printf '[raft-engine]\ntarget-file-size = "8MiB"\n' >>%s/%s/store.toml`, dir, host)
 		s.deploy(host)
 	}
 

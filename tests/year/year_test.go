@@ -106,7 +106,7 @@ func (y *year) found() {
 	y.kubernetes = newKubernetes(y.site, y.pulses)
 	y.bank = newBank(y.site, y.pulses)
 	y.queue = newQueue(y.site, y.pulses)
-	y.coordinator = newCoordinator(y.t, y.pulses, "etcd's client")
+	y.coordinator = newCoordinator(y.t, y.pulses, coordinatorName)
 	y.nuisance = newNuisance(y.site)
 	y.startApplications()
 
@@ -137,7 +137,7 @@ func (y *year) stopApplications() {
 func (y *year) handOut() {
 	y.coordinator.client.SetEndpoints(y.endpoints("coordinator")...)
 	y.queue.useGateways()
-	y.kubernetes.replaceServer()
+	y.kubernetes.replace()
 }
 
 // restore loses the cluster after its backup has caught up. The applications then continue in a new
