@@ -44,6 +44,8 @@ type entry struct {
 
 	reported uint64    // the id of the leader that the scheduler has named last, or 0
 	learned  time.Time // when a store or a look-up last set the entry
+
+	check *leaderCheck // may be nil
 }
 
 func startsBefore(a, b entry) bool { return bytes.Compare(a.start, b.start) < 0 }

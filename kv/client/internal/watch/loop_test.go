@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 )
 
@@ -83,6 +84,27 @@ func TestASlowLeaderKeepsItsStream(t *testing.T) {
 	f.transfer = maxSilence - time.Second
 	require.NoError(t, f.watch(f.lasting(5), time.Hour, all))
 	require.ElementsMatch(t, []uint64{1, 3}, f.opened)
+}
+
+func TestASlowFollowerIsNotLeftForALostLeader(t *testing.T) {
+	f := newFake(t, 1)
+	f.down[1], f.transfer = errDown, 2*time.Second
+	require.NoError(t, f.watch(f.lasting(1), time.Hour, all))
+	require.ElementsMatch(t, []uint64{1, 2, 3}, f.opened)
+}
+
+func TestWatchesShareTheirChecksOfALeader(t *testing.T) {
+	f := newFake(t, 1)
+	defer f.world.Close()
+	require.NoError(t, f.world.Run(func() {
+		regions, key := cache.New(f, 0, f.world), []byte("a")
+		regions.Insert(cache.NewRegion(0, f.regions[0], f.regions[0].Peers[1]))
+		for range 100 {
+			require.Zero(t, regions.OtherLeader(t.Context(), key, 1))
+		}
+		require.Equal(t, 1, f.lookups)
+		require.EqualValues(t, 2, regions.Cached(key).Peer.StoreId, "requests do not return to the silent store")
+	}))
 }
 
 func TestLargeResponsesGetThroughASlowLink(t *testing.T) {

@@ -138,7 +138,7 @@ func (l *loop) choose(r located, now time.Time) (store uint64) {
 	if r.Failures <= 1 {
 		leader := slices.Index(peers, r.region.Peer)
 		for i := range peers {
-			if store := peers[(leader+i)%len(peers)].StoreId; store != r.LastStore && now.Sub(l.broken[store]) > avoidFor {
+			if store := peers[(leader+i)%len(peers)].StoreId; store != r.LastStore && !l.avoids(store, now) {
 				return store
 			}
 		}
@@ -146,3 +146,5 @@ func (l *loop) choose(r located, now time.Time) (store uint64) {
 	last := slices.IndexFunc(peers, func(p *metapb.Peer) bool { return p.StoreId == r.LastStore })
 	return peers[(last+1)%len(peers)].StoreId
 }
+
+func (l *loop) avoids(store uint64, now time.Time) bool { return now.Sub(l.broken[store]) <= avoidFor }

@@ -11,10 +11,10 @@ import (
 )
 
 // A lost host does not close its connections, so its store only falls silent. Other replicas soon
-// lead its regions. While a response is overdue, the watch therefore asks for the leader of the
-// stream's first key. A store that is merely slow remains the leader, and has until maxSilence.
+// lead its regions. While a response is overdue, the watch therefore asks the scheduler for the leader
+// of the stream's first key, and leaves a store that is not the leader. A slow leader has until maxSilence.
 const (
-	// A store responds to a new stream at once, and then at least every three seconds.
+	// A store that gets timestamps responds to a new stream at once, and then at least every three seconds.
 	firstResponseDue, nextResponseDue = 500 * time.Millisecond, 3 * time.Second
 
 	leaderCheckPause = 300 * time.Millisecond
@@ -48,7 +48,7 @@ func (l *loop) checkLeaderIfOverdue(ctx context.Context, s *stream, now time.Tim
 	if responses == 0 {
 		due = firstResponseDue
 	}
-	if left := l.timeLeft(s, due, now); left > 0 {
+	if left := max(l.timeLeft(s, due, now), leaderCheckPause-now.Sub(s.checkedAt)); left > 0 {
 		return left
 	}
 	key, found := l.sequence.FirstKey(s.store)
@@ -58,34 +58,22 @@ func (l *loop) checkLeaderIfOverdue(ctx context.Context, s *stream, now time.Tim
 
 	s.checking = true
 	l.Env.Go(func() {
-		deposed := l.ledElsewhere(ctx, key, s.store)
-		if !deposed && l.Env.Sleep(ctx, leaderCheckPause) != nil {
-			return
-		}
+		brief, cancel := env.WithTimeout(ctx, l.Env, refreshTimeout)
+		defer cancel()
+		leader := l.Regions.OtherLeader(brief, l.Keys.Bound(key), s.store)
+
 		l.mailbox.post(func() error {
-			s.checking = false
-			if deposed && s.responses == responses && slices.Contains(l.streams, s) {
-				return l.giveUp(s, errDeposed)
+			s.checking, s.checkedAt = false, l.Env.Now()
+			if s.responses != responses || !slices.Contains(l.streams, s) {
+				return nil
 			}
-			return nil
+
+			// The scheduler may still name a lost leader, from which the watch has just come.
+			if leader == 0 || l.avoids(leader, s.checkedAt) {
+				return nil
+			}
+			return l.giveUp(s, errDeposed)
 		})
 	})
 	return maxSilence
-}
-
-// ledElsewhere reports whether another store is known to lead the region of a key. It tries the cache
-// first, so that one lookup serves all watches of that region.
-func (c *Config) ledElsewhere(ctx context.Context, key []byte, store uint64) bool {
-	bound := c.Keys.Bound(key)
-	inCache := func() bool {
-		r := c.Regions.Cached(bound)
-		return r != nil && r.Peer.StoreId != store
-	}
-	if inCache() {
-		return true
-	}
-
-	ctx, cancel := env.WithTimeout(ctx, c.Env, refreshTimeout)
-	defer cancel()
-	return c.Regions.Refresh(ctx, bound) == nil && inCache()
 }

@@ -28,8 +28,9 @@ type stream struct {
 	needed   uint64 // of the last request that had one
 	neededAt time.Time
 
-	responses int  // that the loop has handled
-	checking  bool // a task asks whether the store still leads
+	responses int       // that the loop has handled
+	checking  bool      // a task asks whether the store still leads
+	checkedAt time.Time // when the last such task ended
 
 	mu       sync.Mutex
 	conn     Stream                 // nil until it is open
