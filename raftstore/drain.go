@@ -89,9 +89,8 @@ func eligibleLeaders(v *peer.View, leaving []uint64) (others []*metapb.Peer) {
 
 // StopWhenStranded stops the store's loops once all pending proposals have been in regions without
 // a leader for the longest election time-out. Their callers get region.Undetermined. It returns
-// then, or when ctx ends.
-//
-// Deprecated: Drain ends without it, because a peer gives up such proposals after the same time.
+// then, or when ctx ends. A process runs it while it drains: the last store of a cluster to stop
+// would otherwise wait for a majority that does not return.
 func (s *Store) StopWhenStranded(ctx context.Context) {
 	poll := time.NewTicker(s.config.TickInterval.Std())
 	defer poll.Stop()

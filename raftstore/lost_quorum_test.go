@@ -58,8 +58,7 @@ func TestARegionRecoversFromTheLossOfItsMajority(t *testing.T) {
 	require.Equal(t, []metapb.PeerRole{metapb.PeerRole_Voter, metapb.PeerRole_Learner, metapb.PeerRole_Learner},
 		[]metapb.PeerRole{now.Peers[0].Role, now.Peers[1].Role, now.Peers[2].Role})
 
-	require.ErrorAs(t, b.err, new(*region.Undetermined))
-	require.Equal(t, "alone", engineGet(t, first.engine, "k2"), "what only this store had was not thrown away")
+	require.Equal(t, answer{given: true}, *b, "what only this store had was not thrown away")
 	c := first.submit(put("k3", "after"))
 	m.run()
 	require.Equal(t, answer{given: true}, *c)

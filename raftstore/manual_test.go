@@ -582,20 +582,27 @@ func TestCloseAnswersEverybody(t *testing.T) {
 }
 
 // TiKV's clients try another replica only after a response, or after 20 seconds.
-func TestALeaderThatIsCutOffGivesUpItsWrites(t *testing.T) {
+func TestALeaderThatIsCutOffGivesUpItsConditionalWrites(t *testing.T) {
 	m := newManual(t, 3).boot()
 	n := m.nodes[0]
 	m.cut[n.id] = true
-	placed := n.submit(put("a", "1"))
+	conditional := put("a", "1")
+	conditional.Term = n.status().Term
+	placed := n.submit(conditional)
+	m.run()
+	plain := n.submit(put("b", "1"))
+	m.run()
 
 	m.tick(m.config.ElectionTicksMax)
 	require.False(t, placed.given, "an election may still decide the write")
 
 	m.tick(2 * m.config.ElectionTicksMax)
 	require.ErrorAs(t, placed.err, new(*region.Undetermined))
+	require.False(t, plain.given, "its client would repeat it")
 
 	clear(m.cut)
 	m.tick(2 * m.config.ElectionTicksMax) // a second answer would panic
+	require.ErrorAs(t, plain.err, new(*region.StaleCommand))
 }
 
 func TestDrainRefusesNewRequestsAndKeepsReplicating(t *testing.T) {

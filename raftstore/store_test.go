@@ -319,6 +319,7 @@ func TestDrainEndsWithoutAMajority(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
+	go last.StopWhenStranded(ctx)
 	require.NoError(t, last.Drain(ctx))
 	require.ErrorAs(t, <-answer, new(*region.Undetermined))
 }

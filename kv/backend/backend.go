@@ -23,6 +23,10 @@ type Backend interface {
 
 	// Submit is an asynchronous Write. It calls done once, on any goroutine, when the
 	// outcome is known. done must not block.
+	//
+	// The outcome is region.Undetermined if this store has stopped leading and cannot learn
+	// more. The caller may release its latches even then: the write is applied or lost before
+	// this store gives the next view as the leader.
 	Submit(ref region.Ref, w *Write, done func(error))
 
 	// OnLead registers f, which is called when this store becomes a region's leader, and

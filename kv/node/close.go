@@ -91,6 +91,9 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 		if left := n.store.TransferLeaders(ctx, leaving...); left > 0 {
 			n.log.Warn("leader transfer incomplete; the remaining regions will elect new leaders", "regions", left)
 		}
+		draining, drained := context.WithCancel(ctx)
+		defer drained()
+		n.tasks.Go(func() { n.store.StopWhenStranded(draining) })
 	}
 	if n.server != nil {
 		if err := n.server.Drain(ctx); err != nil {

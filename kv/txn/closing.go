@@ -62,7 +62,7 @@ func (c commits) Close(ctx context.Context, patience time.Duration) (at uint64, 
 	defer cancel()
 	late = map[uint64]bool{}
 	for _, f := range flights {
-		// Without a quorum a flight lasts for the whole outage, so only one round waits for it.
+		// Without a quorum a flight lasts for seconds, so only one round waits for it.
 		if f.overdue = f.overdue || f.wait(ctx) != nil; f.overdue {
 			late[f.region] = true
 		}

@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"slices"
+
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 
 	"github.com/flotillakv/flotilla/raftstore/apply"
@@ -21,6 +23,7 @@ type proposals struct {
 type placed struct {
 	index, term uint64
 	replies     []apply.Reply
+	conditional bool // all commands are bound to the term
 }
 
 // take removes the commands that share the next entry: in order, as many as fit
@@ -45,17 +48,18 @@ func (p *proposals) take(maxBytes, maxOps int) (commands []*Propose, bytes, ops 
 
 // place records where the commands went.
 func (p *proposals) place(index, term uint64, commands []*Propose) {
-	replies := make([]apply.Reply, len(commands))
+	replies, conditional := make([]apply.Reply, len(commands)), true
 	for i, c := range commands {
 		replies[i] = c.Reply
+		conditional = conditional && c.Term != 0
 	}
-	p.placed = append(p.placed, placed{index, term, replies})
+	p.placed = append(p.placed, placed{index, term, replies, conditional})
 }
 
 // placeAdmin records where an administrative command went; reply may be nil.
 func (p *proposals) placeAdmin(index, term uint64, reply apply.Reply) {
 	if reply != nil {
-		p.placed = append(p.placed, placed{index, term, []apply.Reply{reply}})
+		p.placed = append(p.placed, placed{index: index, term: term, replies: []apply.Reply{reply}})
 	}
 }
 
@@ -99,16 +103,25 @@ func (p *proposals) abandon(why string) {
 	p.placed = nil
 }
 
-// abandonWithoutLeader gives up the proposals of a former leader that has heard of no successor for
-// a whole election. It is probably cut off, and its clients should try the other replicas.
+// abandonWithoutLeader gives up the conditional writes of a former leader that has heard of no
+// successor for a whole election. It is probably cut off, and its clients should try the other replicas.
 //
 // The answer releases the latches of a write that may still commit. That is safe, because this peer
 // is now like any other follower, none of which has those latches: before it decides another write,
 // it must win an election and apply all earlier entries.
+//
+// All writes of transactions are conditional, and may be repeated. A raw put keeps waiting for its
+// true outcome, because TiKV's clients would repeat it too, and could overwrite a later value.
 func (p *Peer) abandonWithoutLeader() {
-	if p.leaderless >= p.config.ElectionTicksMax {
-		p.proposals.abandon("the store has lost contact with the region's other replicas")
+	if p.leaderless < p.config.ElectionTicksMax {
+		return
 	}
+	p.proposals.placed = slices.DeleteFunc(p.proposals.placed, func(w placed) bool {
+		if w.conditional {
+			answerAll(w.replies, &region.Undetermined{Region: p.region.Id, Why: "the store has lost contact with the other replicas"})
+		}
+		return w.conditional
+	})
 }
 
 func answerAll(replies []apply.Reply, err error) {
