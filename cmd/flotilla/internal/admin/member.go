@@ -24,7 +24,7 @@ func Member(con *command.Console) *cobra.Command {
 		Short: "Manage the members of the scheduler cluster",
 		Long: `List and remove the members of the scheduler cluster, and choose their leader.
 
-To add a member, start it with flotilla scheduler --join. See docs/run/schedulers.md.`,
+To add a member, start it with flotilla scheduler --join. See docs/reference/hand-written.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
