@@ -48,6 +48,11 @@ func dialedBy(ctx context.Context) (d dialed) {
 	if scheme := strings.ToLower(first(forwardedProto)); scheme == "http" || scheme == "https" {
 		d.scheme = scheme
 	}
+
+	// Clients parse the address with a scheme, which makes the rules for a host stricter.
+	if _, err := url.Parse("http://" + d.addr()); err != nil {
+		return dialed{}
+	}
 	return d
 }
 

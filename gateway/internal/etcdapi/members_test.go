@@ -47,6 +47,7 @@ func TestClientURLsDependOnWhatWasDialed(t *testing.T) {
 func FuzzDialedBy(f *testing.F) {
 	f.Add("lb.test:2", "", "https")
 	f.Add("[::1]", "443", "ftp")
+	f.Add("::", "443", "")
 	f.Fuzz(func(t *testing.T, host, port, scheme string) {
 		headers := metadata.Pairs(forwardedHost, host, forwardedPort, port, forwardedProto, scheme)
 		if d := dialedBy(metadata.NewIncomingContext(t.Context(), headers)); d.port != "" {
