@@ -90,10 +90,10 @@ FUZZ_INPUTS ?= 10000
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test below FUZZ_DIR with FUZZ_INPUTS inputs (10,000)
-	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '$(FUZZ_DIR)/*_test.go' | while IFS=': ' read -r file _ name; do \
+	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '$(FUZZ_DIR)/*_test.go' | { status=0; while IFS=': ' read -r file _ name; do \
 		echo "$$name in $$file"; \
-		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 10x || exit 1; \
-	done
+		$(GO) -C "$$(dirname "$$file")" test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZ_INPUTS)x -fuzzminimizetime 10x || status=1; \
+	done; exit $$status; }
 
 ##@ simulations
 
