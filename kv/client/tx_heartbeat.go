@@ -49,11 +49,15 @@ type renewal struct {
 //
 // The scheduler's clock decides when a lock expires, and it may jump. So each heartbeat asks for a
 // timestamp. If it gets none, the client's clock continues from the last one.
+//
+// The interval includes the heartbeat itself. One that has waited for a new leader is outdated when it
+// arrives, and the store spares the lock only briefly.
 func (k *renewal) Run(ctx context.Context) {
 	c, start := k.tx.client, k.tx.start
 	began := c.options.Env.Now()
 	origin := k.tx.began // the time since then is the age of the transaction
-	for pause := time.Duration(0); c.options.Env.Sleep(ctx, pause) == nil; pause = heartbeatInterval {
+	for due := began; c.options.Env.Sleep(ctx, max(due.Sub(c.options.Env.Now()), 0)) == nil; {
+		due = c.options.Env.Now().Add(heartbeatInterval)
 		if k.limit > 0 && c.options.Env.Now().Sub(began) > k.limit {
 			c.heartbeats.Remove(&k.entry)
 			return

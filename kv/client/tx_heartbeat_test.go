@@ -4,10 +4,12 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -57,4 +59,43 @@ func TestHeartbeatsNeedNoScheduler(t *testing.T) {
 			put(withTimeout(t), t, c, "a", "1")
 		})
 	}
+}
+
+// outageClock skips the seconds of an outage. Afterwards only short pauses end.
+type outageClock struct {
+	env.Env
+	passed atomic.Bool
+}
+
+func (c *outageClock) Now() time.Time {
+	if c.passed.Load() {
+		return c.Env.Now().Add(4 * time.Second)
+	}
+	return c.Env.Now()
+}
+
+func (c *outageClock) Sleep(ctx context.Context, d time.Duration) error {
+	if c.passed.Load() && d > 500*time.Millisecond {
+		<-ctx.Done()
+	}
+	return c.Env.Sleep(ctx, d)
+}
+
+// A heartbeat that has waited for a new leader extends the lock to a time that has already passed.
+func TestALateHeartbeatIsRepeatedAtOnce(t *testing.T) {
+	t.Parallel()
+	f, clock, beats := newFake(t, 1), &outageClock{Env: env.Real()}, 0
+	f.before = func(command any) *errorpb.Error {
+		switch command.(type) {
+		case *kvrpcpb.TxnHeartBeatRequest:
+			beats++
+			clock.passed.Store(true)
+		case *kvrpcpb.CommitRequest:
+			if beats < 2 {
+				return &errorpb.Error{ProposalInMergingMode: &errorpb.ProposalInMergingMode{}}
+			}
+		}
+		return nil
+	}
+	put(withTimeout(t), t, f.client(client.Options{Protocol: client.TwoPhases, Env: clock}), "a", "1")
 }
