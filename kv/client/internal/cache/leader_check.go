@@ -15,8 +15,8 @@ type leaderCheck struct {
 }
 
 // OtherLeader asks the scheduler which store leads the region of key. It returns 0 if that is the
-// silent store, or unknown. Only another leader is cached, because requests may already have found
-// one of which the scheduler does not know yet.
+// silent store, or unknown. The response replaces only an entry on the silent store, because requests
+// may already have found a leader of which the scheduler does not know yet.
 func (c *Cache) OtherLeader(ctx context.Context, key []byte, silent uint64) (store uint64) {
 	if c.lookups.Acquire(ctx) != nil {
 		return 0
@@ -29,7 +29,9 @@ func (c *Cache) OtherLeader(ctx context.Context, key []byte, silent uint64) (sto
 		if err != nil {
 			return 0
 		}
-		if r := NewRegion(c.cluster, meta, leader); r != nil && leader != nil && leader.StoreId != silent {
+		cached := c.Cached(key)
+		outdated := cached == nil || cached.Peer.StoreId == silent
+		if r := NewRegion(c.cluster, meta, leader); outdated && r != nil && leader != nil && leader.StoreId != silent {
 			c.insert(r, leader.Id)
 		}
 		check = leaderCheck{store: leader.GetStoreId(), at: c.env.Now()}

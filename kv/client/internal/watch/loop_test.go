@@ -107,6 +107,19 @@ func TestWatchesShareTheirChecksOfALeader(t *testing.T) {
 	}))
 }
 
+// The scheduler still names store 1, requests have found store 3, and a watch waits for store 2.
+func TestACheckKeepsTheLeaderThatRequestsHaveFound(t *testing.T) {
+	f := newFake(t, 1)
+	f.regions[0] = f.region(nil, []byte("g"), 1, 2, 3)
+	defer f.world.Close()
+	require.NoError(t, f.world.Run(func() {
+		regions, key := cache.New(f, 0, f.world), []byte("a")
+		regions.Insert(cache.NewRegion(0, f.regions[0], f.regions[0].Peers[2]))
+		require.EqualValues(t, 1, regions.OtherLeader(t.Context(), key, 2))
+		require.EqualValues(t, 3, regions.Cached(key).Peer.StoreId)
+	}))
+}
+
 func TestLargeResponsesGetThroughASlowLink(t *testing.T) {
 	f := newFake(t, 1)
 	f.background(time.Second, 1, func() { f.transfer = 3 * maxSilence })
