@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
@@ -54,31 +53,6 @@ func (c *Cluster) FinishRemovals(ctx context.Context) (removed []uint64, err err
 		}
 	}
 	return removed, nil
-}
-
-// saveHeartbeatEvery is how far the stored heartbeat time of a running store may lag.
-const saveHeartbeatEvery = 5 * time.Minute
-
-// SaveHeartbeats saves each store's last heartbeat time and log position for the next term:
-// rarely while the store runs, and once when it stops or falls silent.
-func (c *Cluster) SaveHeartbeats(ctx context.Context) error {
-	now := c.o.Env.Now()
-	return c.saveHeartbeats(ctx, func(s *Store, unwritten time.Duration) bool {
-		return unwritten >= saveHeartbeatEvery || s.Health(now) != Up || s.Stats.GetIsStopping()
-	})
-}
-
-func (c *Cluster) saveHeartbeats(ctx context.Context, due func(s *Store, unwritten time.Duration) bool) error {
-	for _, s := range c.Stores() {
-		unwritten := time.Duration(s.Meta.LastHeartbeat - s.written)
-		if s.Removed() || unwritten == 0 || !due(s, unwritten) {
-			continue
-		}
-		if err := c.changeStore(ctx, s.Meta.Id, func(*Store) error { return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Destroy turns lost stores into tombstones, even if they hold replicas.
@@ -187,12 +161,18 @@ func (c *Cluster) changeStore(ctx context.Context, id uint64, change func(*Store
 	if err := storage.Replace(ctx, c.o.KV, op); err != nil {
 		return err
 	}
+	c.noteWritten(meta)
+	return nil
+}
+
+// noteWritten puts a descriptor that storage has taken into the model. REQUIRES: c.changing.
+func (c *Cluster) noteWritten(meta metapb.Store) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	changed := *c.stores.get(id) // a heartbeat may have come meanwhile
-	meta.LastHeartbeat = changed.Meta.LastHeartbeat
+
+	changed := *c.stores.get(meta.Id) // a heartbeat may have come meanwhile
+	changed.written, meta.LastHeartbeat = meta.LastHeartbeat, changed.Meta.LastHeartbeat
 	raisePosition(&meta, extpb.Store(changed.Meta).Position())
-	changed.Meta, changed.written = &meta, known.Meta.LastHeartbeat
+	changed.Meta = &meta
 	c.putStore(&changed)
-	return nil
 }

@@ -186,34 +186,6 @@ func TestAForgottenStoreStaysRefused(t *testing.T) {
 	}
 }
 
-// The next term knows when a store was heard last, and a store that lives costs hardly a
-// write.
-func TestTheNextTermKnowsWhenAStoreWasHeard(t *testing.T) {
-	kv, world, ctx := storage.NewMemory(), env.NewVirtual(start, 1), t.Context()
-	bootstrapped(t, kv)
-	c, err := cluster.Load(ctx, options(kv, world))
-	require.NoError(t, err)
-	writes := 0
-	kv.BeforeCommit(func(storage.Txn) error { writes++; return nil })
-	var last time.Time
-	for range 6 * 60 * 3 { // three hours
-		world.Advance(10 * time.Second)
-		last = world.Now()
-		_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: 3})
-		require.NoError(t, err)
-		require.NoError(t, c.SaveHeartbeats(ctx))
-	}
-	require.Equal(t, 36, writes, "the first, and one in five minutes")
-	for range 60 {
-		world.Advance(time.Second)
-		require.NoError(t, c.SaveHeartbeats(ctx))
-	}
-	require.Equal(t, 37, writes, "when it has fallen silent")
-	s, err := load(t, kv).Store(3)
-	require.NoError(t, err)
-	require.Equal(t, last.UnixNano(), s.Meta.LastHeartbeat)
-}
-
 func TestDamageIsThePeersAndNotItsSuccessors(t *testing.T) {
 	c := bootstrapped(t, storage.NewMemory())
 	_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: 3, DamagedRegionsId: []uint64{4, 99}})
