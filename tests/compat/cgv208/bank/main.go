@@ -20,6 +20,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/log"
 	"github.com/tikv/client-go/v2/config"
+	tikverr "github.com/tikv/client-go/v2/error"
 	"github.com/tikv/client-go/v2/txnkv"
 	"go.uber.org/zap"
 )
@@ -56,10 +57,15 @@ func main() {
 	repeat(time.Second, func(ctx context.Context) error { return audit(ctx, client) })
 }
 
+// repeat tries again at once after a conflict, as applications do. The interval would count as a pause.
 func repeat(interval time.Duration, work func(context.Context) error) {
 	for range time.Tick(interval) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		if err := work(ctx); err != nil {
+		err := work(ctx)
+		for tikverr.IsErrWriteConflict(err) {
+			err = work(ctx)
+		}
+		if err != nil {
 			log.Warn("an attempt has failed", zap.String("error", err.Error()))
 		}
 		cancel()
