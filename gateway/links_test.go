@@ -14,13 +14,21 @@ import (
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
-func TestRawKeysKeepAGatewayReadyOnlyIfNobodyReachesTheScheduler(t *testing.T) {
-	c, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
+// linkedTo returns a gateway that knows the stores, and checks its links only when the test does.
+func linkedTo(t *testing.T, c *testcluster.Cluster) *Server {
 	s := &Server{log: slog.New(slog.DiscardHandler)}
 	require.NoError(t, s.connect(&Options{Schedulers: []string{c.Endpoint()}, TLS: new(security.TLS)}))
-	defer s.service.Close()
-	defer s.links.conns.Close()
-	require.NoError(t, s.links.listStores(ctx))
+	t.Cleanup(func() {
+		s.links.conns.Close()
+		s.service.Close()
+	})
+	require.NoError(t, s.links.listStores(t.Context()))
+	return s
+}
+
+func TestRawKeysKeepAGatewayReadyOnlyIfNobodyReachesTheScheduler(t *testing.T) {
+	c, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
+	s := linkedTo(t, c)
 
 	s.scheduler.Close() // the gateway alone is cut off
 	wait.Until(t, "the store says that it reaches the scheduler", func() bool {
@@ -36,11 +44,7 @@ func TestRawKeysKeepAGatewayReadyOnlyIfNobodyReachesTheScheduler(t *testing.T) {
 // A host that is cut off still has its own store, which lacks the scheduler too.
 func TestOneStoreOfThreeDoesNotShowThatNobodyReachesTheScheduler(t *testing.T) {
 	c, ctx := testcluster.Start(t, testcluster.Stores(3)), t.Context()
-	s := &Server{log: slog.New(slog.DiscardHandler)}
-	require.NoError(t, s.connect(&Options{Schedulers: []string{c.Endpoint()}, TLS: new(security.TLS)}))
-	defer s.service.Close()
-	defer s.links.conns.Close()
-	require.NoError(t, s.links.listStores(ctx))
+	s := linkedTo(t, c)
 	stores := slices.Sorted(maps.Keys(s.links.addrs))
 
 	c.Kill(testcluster.Scheduler)
