@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // Close drains and stops the store: it becomes unready, answers the requests in flight until ctx
@@ -88,9 +90,7 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 		default:
 			n.tasks.Go(func() { n.reports.reportStopping(context.WithoutCancel(ctx)) })
 		}
-		if left := n.store.TransferLeaders(ctx, leaving...); left > 0 {
-			n.log.Warn("leader transfer incomplete; the remaining regions will elect new leaders", "regions", left)
-		}
+		n.handOver(ctx, leaving)
 		draining, drained := context.WithCancel(ctx)
 		defer drained()
 		n.tasks.Go(func() { n.store.StopWhenStranded(draining) })
@@ -109,6 +109,38 @@ func (n *Node) drain(ctx context.Context, leaving []uint64) error {
 		}
 	}
 	return nil
+}
+
+// redirectTime is how long a store still tells clients about the successors of its leaders. Later they
+// must guess among the replicas that they have cached. client-go may then wait six seconds for a host
+// that was lost and removed a moment ago.
+const redirectTime = 500 * time.Millisecond
+
+// handOver transfers this store's leaders, and gives clients time to hear of that.
+func (n *Node) handOver(ctx context.Context, leaving []uint64) {
+	led := n.countLed()
+	left := n.store.TransferLeaders(ctx, leaving...)
+
+	if n.countLed() < led {
+		pause := redirectTime
+		if deadline, ok := ctx.Deadline(); ok { // most of the time belongs to the requests in flight
+			pause = min(pause, time.Until(deadline)/4)
+		}
+		_ = env.Real().Sleep(ctx, pause)
+	}
+	if left == 0 { // a leader may have arrived meanwhile
+		left = n.store.TransferLeaders(ctx, leaving...)
+	}
+	if left > 0 {
+		n.log.Warn("leader transfer incomplete; the remaining regions will elect new leaders", "regions", left)
+	}
+}
+
+func (n *Node) countLed() (count int) {
+	for range n.store.Led() {
+		count++
+	}
+	return count
 }
 
 // closeServers closes the status port and the gRPC server. After an error some requests still run.
