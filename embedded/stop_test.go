@@ -15,7 +15,7 @@ import (
 )
 
 // A client that gets no response must guess the new leader, and client-go may first wait for a lost host.
-func TestAStoppingStoreNamesItsSuccessor(t *testing.T) {
+func TestAStoppingStoreRedirectsForHalfASecond(t *testing.T) {
 	cluster, c := start(t, Options{Dir: t.TempDir(), Engine: node.Pebble})
 	require.NoError(t, c.Put(t.Context(), []byte("k"), nil))
 	old := cluster.Store(leaderOf(cluster))
