@@ -3,6 +3,7 @@
 package year
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,6 +30,8 @@ type apiServer struct {
 	port    int             // each process gets the next one
 	plane   atomic.Pointer[controlplane.Plane]
 	running *process.Process
+
+	relisted atomic.Bool // since the last event of the campaign
 }
 
 // object has the fields of Kubernetes's objects and lists that the test reads.
@@ -51,13 +54,10 @@ func (a *apiServer) start() {
 		})
 	}
 
-	list, err := a.call(ctx, http.MethodGet, configMaps+"?fieldSelector=metadata.name=counter", "")
-	require.NoError(a.t, err)
-	require.Len(a.t, list.Items, 1)
-	a.counter.seen.Store(list.Items[0].Data.N)
+	var version string
+	require.NoError(a.t, a.list(ctx, &version))
 
 	a.writers, a.watchers = newCrew(a.t), newCrew(a.t)
-	version := list.Metadata.ResourceVersion
 	a.watchers.repeat("the watch of "+a.counter.name, 50*time.Millisecond, func(ctx context.Context) error { return a.watch(ctx, &version) })
 	a.counter.count(a.writers, a)
 }
@@ -126,8 +126,23 @@ func (a *apiServer) advance(ctx context.Context, from int64) error {
 	return err
 }
 
-// watch continues after the last event, as an informer does. An informer would list again after an
-// error, but this watch must not miss anything.
+// list moves the watch to the present.
+func (a *apiServer) list(ctx context.Context, version *string) error {
+	list, err := a.call(ctx, http.MethodGet, configMaps+"?fieldSelector=metadata.name=counter", "")
+	if err != nil {
+		return err
+	}
+	if len(list.Items) != 1 {
+		return fmt.Errorf("the list has %d counters", len(list.Items))
+	}
+
+	*version = list.Metadata.ResourceVersion
+	a.counter.seen.Store(list.Items[0].Data.N)
+	return nil
+}
+
+// watch continues after the last event, and lists again if the API server has dropped that, as an
+// informer does.
 func (a *apiServer) watch(ctx context.Context, version *string) error {
 	response, err := a.plane.Load().Send(ctx, http.MethodGet,
 		configMaps+"?watch=1&fieldSelector=metadata.name=counter&resourceVersion="+*version, "")
@@ -143,6 +158,12 @@ func (a *apiServer) watch(ctx context.Context, version *string) error {
 		}
 		if err := events.Decode(&e); err != nil {
 			return err
+		}
+
+		if e.Type == "ERROR" && bytes.Contains(e.Object, []byte(`"reason":"Expired"`)) {
+			a.t.Logf("%s must list again: %s", a.counter.name, e.Object)
+			a.relisted.Store(true)
+			return a.list(ctx, version)
 		}
 
 		var o object

@@ -72,6 +72,12 @@ func (y *year) judged(e event, happen func()) {
 			y.t.Errorf("%s: %s has paused for %.1f s, and may for %v", e.name, app, pause.Seconds(), limit)
 		}
 	}
+
+	// A server that is cut off ends the watches that require a leader, in etcd too. The API server then
+	// fills its cache again, and drops the events before that.
+	if y.kubernetes.relisted.Swap(false) && e.limit != cutLimit {
+		y.t.Errorf("%s: the watch of %s had to list again", e.name, kubernetesName)
+	}
 	y.status.judge(e)
 }
 
