@@ -84,7 +84,8 @@ func (p *peerPort) serve(e *embed.Etcd, extend, guard func(http.Handler) http.Ha
 	if err := p.secure(e.Server); err != nil {
 		return err
 	}
-	p.server.Handler = p.guard(extend(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)))
+	etcd := failWritesToRemoved(e.Server.IsIDRemoved, etcdhttp.NewPeerHandler(e.GetLogger(), e.Server))
+	p.server.Handler = p.guard(extend(etcd))
 	if guard != nil {
 		p.server.Handler = withGoneRoute(e.Server.Cluster().Members, guard(p.server.Handler))
 	}
