@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/treeref"
 )
 
 func described(id, version uint64, start, end string) *Region {
@@ -18,7 +19,7 @@ func described(id, version uint64, start, end string) *Region {
 }
 
 func (c *Cache) all() (found []*Region) {
-	c.tree.Ascend(func(e entry) bool {
+	treeref.Get(c.tree).Ascend(func(e entry) bool {
 		found = append(found, e.region)
 		return true
 	})
