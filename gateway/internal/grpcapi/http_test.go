@@ -1,15 +1,19 @@
 package grpcapi
 
 import (
+	"context"
 	"io"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
 )
 
 type oneConn struct {
@@ -40,4 +44,32 @@ func TestCallsThroughNetHTTPShareTheLimitOfTheirConnection(t *testing.T) {
 	}
 	serve()
 	assert.Equal(t, maxStrangerCalls, begun)
+}
+
+// Without ServeMixed's hook, this test fails only with Go 1.26.6, which `make go-releases` uses.
+func TestHTTP2OutlivesTheTimeForHeaders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web := &http.Server{
+			ReadHeaderTimeout: 10 * time.Second,
+			ConnContext:       func(ctx context.Context, _ net.Conn) context.Context { return ctx },
+			Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				time.Sleep(30 * time.Second) //sleep: the time is virtual
+				w.WriteHeader(http.StatusNoContent)
+			}),
+		}
+		l := bufconn.Listen(64 << 10)
+		go func() { _ = ServeMixed(web, l, MixedOptions{Stall: time.Minute, MaxStreams: 10}) }()
+		defer func() { assert.NoError(t, web.Close()) }()
+
+		transport := &http.Transport{
+			Protocols:   new(http.Protocols),
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return l.DialContext(ctx) },
+		}
+		transport.Protocols.SetUnencryptedHTTP2(true)
+
+		response, err := (&http.Client{Transport: transport}).Get("http://gateway/")
+		require.NoError(t, err)
+		assert.NoError(t, response.Body.Close())
+		assert.Equal(t, http.StatusNoContent, response.StatusCode)
+	})
 }
