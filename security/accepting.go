@@ -75,11 +75,21 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &accepted{Conn: tls.Server(&offering{Conn: raw}, l.config), source: l.source}, nil
+	return &accepted{tlsConn: tls.Server(&offering{Conn: raw}, l.config), source: l.source}, nil
+}
+
+// tlsConn is a *tls.Conn without HandshakeContext. Since Go 1.27, net/http calls that method if a
+// connection has it, and then logs every failure itself, without a limit and without our reason.
+type tlsConn interface {
+	net.Conn
+	Secured
+	Handshake() error
+	CloseWrite() error
+	NetConn() net.Conn
 }
 
 type accepted struct {
-	*tls.Conn
+	tlsConn
 	source *source
 	failed sync.Once
 }
@@ -90,7 +100,7 @@ func (c *accepted) Read(p []byte) (int, error) {
 		c.failed.Do(func() { c.refuse(err) })
 		return 0, err
 	}
-	return c.Conn.Read(p)
+	return c.tlsConn.Read(p)
 }
 
 // refuse logs a failed handshake, and answers a plaintext HTTP client in plaintext.
