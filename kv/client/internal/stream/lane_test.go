@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"runtime"
-	"sync"
 	"testing"
 	"time"
 
@@ -119,33 +118,32 @@ func TestEndOfAStream(t *testing.T) {
 	}
 }
 
-// A frame waits while callers go on asking. Only one of them runs at a time here, and any
-// may be interrupted before it has asked.
+// The test's yield stands for the callers that run while the sender lets other goroutines go first.
 func TestAFrameGathersCalls(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	gathered := 0
-	for try := 0; try < 1000 && gathered <= 50; try++ {
-		// Go's scheduler changes the order of goroutines at every 61st switch, which ends a frame early.
-		// Tries of equal length could all meet that switch at the same point.
-		for range try % 61 {
-			runtime.Gosched()
-		}
+	for name, c := range map[string]struct {
+		arrivals        []int // the new calls during each yield
+		yields, waiting int
+	}{
+		"no other caller":        {nil, 1, 1},
+		"the queue grows":        {[]int{1, 3, 1}, 4, 6},
+		"a pause of the callers": {[]int{2, 0, 5}, 2, 3},
+		"the frame is full":      {[]int{frameCalls - 2, 1, 1}, 2, frameCalls},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &stream{wake: make(chan struct{}, 1)}
+			s.add(anyCall()) // has woken the sender
 
-		s := &stream{wake: make(chan struct{}, 1)}
-		ask := func() { s.add(anyCall()) }
-		ask() // has woken the sender
-		var caller sync.WaitGroup
-		caller.Go(func() {
-			for range 100 {
-				ask()
-				runtime.Gosched()
-			}
+			yields := 0
+			s.gather(func() {
+				if yields < len(c.arrivals) {
+					for range c.arrivals[yields] {
+						s.add(anyCall())
+					}
+				}
+				yields++
+			})
+			require.Equal(t, c.yields, yields)
+			require.Len(t, s.queue, c.waiting)
 		})
-		s.gather()
-		s.mu.Lock()
-		gathered = max(gathered, len(s.queue))
-		s.mu.Unlock()
-		caller.Wait() // or it would change the order of goroutines in the next try
 	}
-	require.Greater(t, gathered, 50)
 }

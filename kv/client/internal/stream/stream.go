@@ -166,7 +166,7 @@ func (s *stream) send(ctx context.Context, rpc tikvpb.Tikv_BatchCommandsClient) 
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		s.gather()
+		s.gather(runtime.Gosched)
 		for s.fill(&frame) {
 			if err := rpc.Send(&frame); err != nil {
 				return err
@@ -177,10 +177,10 @@ func (s *stream) send(ctx context.Context, rpc tikvpb.Tikv_BatchCommandsClient) 
 
 // gather yields to other goroutines while the queue keeps growing, so that their calls
 // share a frame and the store replicates them together.
-func (s *stream) gather() {
+func (s *stream) gather(yield func()) {
 	for before, waiting := 0, 1; before < waiting && waiting < frameCalls; {
 		before = waiting
-		runtime.Gosched()
+		yield()
 		s.mu.Lock()
 		waiting = len(s.queue)
 		s.mu.Unlock()
