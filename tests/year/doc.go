@@ -23,8 +23,8 @@
 //
 // # Checks
 //
-//   - No acknowledged write, event, lock or lease is lost. Only after a broken link may the API server
-//     tell its watch to list again, as it may on etcd.
+//   - No acknowledged write, event, lock or lease is lost. The API server may tell its watch to list
+//     again only after a broken link, and only if the API server on etcd did so during the same event.
 //   - No caller of an application waits between two successes for longer than the event allows:
 //     2 seconds for a planned operation, 7 for the loss of a host, and 15 for a broken link.
 //     Kubernetes gets 14 if a host falls silent, for the reason in ADR 0079.

@@ -74,9 +74,11 @@ func (y *year) judged(e event, happen func()) {
 	}
 
 	// A server that is cut off ends the watches that require a leader, in etcd too. The API server then
-	// fills its cache again, and drops the events before that.
-	if y.kubernetes.relisted.Swap(false) && e.limit != cutLimit {
-		y.t.Errorf("%s: the watch of %s had to list again", e.name, kubernetesName)
+	// fills its cache again, and drops the events before that. The cut is an excuse only if it has had
+	// the same effect on etcd.
+	relisted, rivalRelisted := y.kubernetes.relisted.Swap(false), y.rival.apiServer.relisted.Swap(false)
+	if excused := e.limit == cutLimit && rivalRelisted; relisted && !excused {
+		y.t.Errorf("%s: the watch of %s had to list again (on etcd: %t)", e.name, kubernetesName, rivalRelisted)
 	}
 	y.status.judge(e)
 }
