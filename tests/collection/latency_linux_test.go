@@ -102,16 +102,25 @@ func latencyDuringCollection(t *testing.T, engine string) {
 
 	setRate(0)
 	require.Eventually(t, func() bool { return !waits(*keyCount - 1) }, 10*time.Minute, 50*time.Millisecond, "collection does not end")
-	written := w.written + int(l.updates.Load())
+	requireShrunkenEstimates(t, api)
+}
+
+// requireShrunkenEstimates collects the load's versions too, so that each key has one row left. A store
+// measures a region again when half of its rows are gone, so an estimate may stay twice too high.
+func requireShrunkenEstimates(t *testing.T, api *admin.Client) {
 	require.EventuallyWithT(t, func(e *assert.CollectT) {
+		_, _, err := api.RunGC(t.Context())
+		require.NoError(e, err)
 		regions, _, err := api.Regions(t.Context(), nil, 100)
 		require.NoError(e, err)
+
 		reported := 0
 		for _, r := range regions.Regions {
 			reported += int(r.ApproximateKeys)
 		}
-		assert.Less(e, reported, written-*oldVersions/2, "the regions still count the collected rows")
-	}, patience, 100*time.Millisecond)
+		assert.GreaterOrEqual(e, reported, *keyCount/2, "the regions have not reported their rows")
+		assert.LessOrEqual(e, reported, *keyCount*2, "the regions still count the collected rows")
+	}, 5*time.Minute, 2*time.Second)
 }
 
 // load updates one key in each transaction.
