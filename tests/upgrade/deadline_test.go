@@ -51,7 +51,8 @@ func (b *bank) requireDeadlineTooEarly() {
 }
 
 // requireExpiry requires that a put with a deadline works, and that its key then expires.
-func (b *bank) requireExpiry() {
+// The directories must have the given format afterwards.
+func (b *bank) requireExpiry(format int) {
 	t := b.t
 	t.Helper()
 	const ttl = 500 * time.Millisecond
@@ -63,5 +64,5 @@ func (b *bank) requireExpiry() {
 	require.True(t, b.has(ownerKey))
 
 	require.NoError(t, b.put(func(tx *client.Tx) error { return tx.Delete(ownerKey) }))
-	awaitFormat(t, b.Cluster, b.dir, 7)
+	awaitFormat(t, b.Cluster, b.dir, format)
 }

@@ -24,9 +24,12 @@
 // a deadline and keyspaces with a kind are rejected in every mixture, whichever store leads. After
 // the upgrade they work, and the third release then rejects the directories.
 //
-// A cluster of the last release has deadlines and kinds from the start too, and is upgraded and
+// A cluster of the fourth release has deadlines and kinds from the start too, and is upgraded and
 // downgraded. Another serves etcd's API through three gateways while it is upgraded. Its leases and
 // watches must also survive the upgrade of the keyspace, which old gateways then reject.
+//
+// Clusters of the last release go through the same two upgrades. The one with TLS has a revoked user
+// from the start, so its directories have the newest format.
 //
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.

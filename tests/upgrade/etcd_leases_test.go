@@ -27,7 +27,7 @@ const (
 // is upgraded. From then on, the old gateway rejects it.
 func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, latest.binary(t)))
+	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, fourth.binary(t)))
 	ctx := within(t, 5*time.Minute)
 	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
 	for range 3 {
@@ -62,7 +62,7 @@ func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	l.requireOnlyAbandonedLeasesEnd(l.clients[:2]...)
 
 	// An old gateway that starts later does not read the entry of the upgrade, which is folded.
-	replace(t, c, old.Role, latest.binary(t))
+	replace(t, c, old.Role, fourth.binary(t))
 	l.requireRejection(l.clients[2])
 	l.requireOnlyAbandonedLeasesEnd(l.clients[:2]...)
 
@@ -77,10 +77,10 @@ func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	}
 }
 
-// A cluster of the last release can return to it, until an administrator decides otherwise.
+// A cluster of the fourth release can return to it, until an administrator decides otherwise.
 func TestAnOldClusterUpgradesNoEtcdKeyspaceByItself(t *testing.T) {
 	t.Parallel()
-	c, _, _ := start(t, latest.binary(t), 1)
+	c, _, _ := start(t, fourth.binary(t), 1)
 	for _, role := range c.Roles() {
 		replace(t, c, role, current(t))
 	}

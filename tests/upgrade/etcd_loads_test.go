@@ -19,9 +19,9 @@ import (
 
 // Stores reject users' direct writes to a keyspace of etcd's API. The requests of released imports
 // and restores have no mark that tells them from such writes.
-func TestTheLastReleaseStillWritesEtcdKeyspaces(t *testing.T) {
+func TestTheFourthReleaseStillWritesEtcdKeyspaces(t *testing.T) {
 	t.Parallel()
-	old, dir := latest.binary(t), authority.Dir(t.TempDir())
+	old, dir := fourth.binary(t), authority.Dir(t.TempDir())
 	certificates, err := process.NewCertificates(dir)
 	require.NoError(t, err)
 	require.NoError(t, dir.Add("app", authority.Client, nil, time.Hour))

@@ -68,15 +68,15 @@ func (c *shortHistory) awaitCollected(at client.Timestamp) {
 	wait.Until(c.t, "the store rejects the old read", func() bool { return errors.Is(c.readAt(at), client.ErrTooOld) })
 }
 
-// The last release knows only the cluster's safe point. Its chain of backups must still get every
+// The fourth release knows only the cluster's safe point. Its chain of backups must still get every
 // version, and its scheduler must keep the setting.
-func TestTheLastReleaseBesideAKeyspaceWithAShortHistory(t *testing.T) {
+func TestTheFourthReleaseBesideAKeyspaceWithAShortHistory(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	c, chain, state := startShortHistory(t, 1), t.TempDir(), t.TempDir()
 	ctx, kv := c.ctx, c.kv
 	oldJob := func(args ...string) string {
-		out, err := exec.CommandContext(ctx, latest.binary(t), slices.Concat(args, c.Flags(), []string{"--state-dir", state})...).CombinedOutput()
+		out, err := exec.CommandContext(ctx, fourth.binary(t), slices.Concat(args, c.Flags(), []string{"--state-dir", state})...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
@@ -99,13 +99,13 @@ func TestTheLastReleaseBesideAKeyspaceWithAShortHistory(t *testing.T) {
 		return err
 	}))
 
-	out, err := exec.CommandContext(ctx, latest.binary(t),
+	out, err := exec.CommandContext(ctx, fourth.binary(t),
 		append([]string{"kv", "export", t.TempDir() + "/old.jsonl", fmt.Sprint("--at=", uint64(between))}, c.Flags()...)...).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "is older than the GC safe point")
 
 	// The old scheduler rewrites the catalog and the safe points.
-	replace(t, c.Cluster, c.Scheduler, latest.binary(t))
+	replace(t, c.Cluster, c.Scheduler, fourth.binary(t))
 	c.run("keyspace", "quota", "short", "--bytes", "1GiB")
 	c.run("backup", "release", chain)
 	c.run("gc", "run")
@@ -117,14 +117,14 @@ func TestTheLastReleaseBesideAKeyspaceWithAShortHistory(t *testing.T) {
 	c.awaitCollected(replaced)
 }
 
-// A replica of the last release follows the deletions of a new leader. When it leads, it must reject
+// A replica of the fourth release follows the deletions of a new leader. When it leads, it must reject
 // the reads that they have made incomplete, although its own safe point is earlier.
-func TestAStoreOfTheLastReleaseRejectsWhatAShortHistoryHasDeleted(t *testing.T) {
+func TestAStoreOfTheFourthReleaseRejectsWhatAShortHistoryHasDeleted(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	c := startShortHistory(t, 3)
 	old := c.Stores[0]
-	replace(t, c.Cluster, old, latest.binary(t))
+	replace(t, c.Cluster, old, fourth.binary(t))
 
 	leads := func(store *process.Role) bool {
 		s, err := store.StoreStatus(c.ctx)

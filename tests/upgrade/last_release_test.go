@@ -20,13 +20,21 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// latestFormat is the newest format of data directories that the last release writes.
-const latestFormat = 7
+const (
+	// fourthFormat is the format of data directories that have deadlines and kinds of keyspaces.
+	fourthFormat = 7
 
-// A cluster of the last release uses all its features while it is upgraded, and downgraded again.
+	// latestFormat is the newest format that the last release writes. Only a cluster with TLS reaches it.
+	latestFormat = 8
+)
+
+func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T)   { rollAndBack(t, latest) }
+func TestRollingUpgradeFromTheFourthReleaseAndBack(t *testing.T) { rollAndBack(t, fourth) }
+
+// rollAndBack lets a cluster use all features of its release while it is upgraded, and downgraded again.
 // A short run has only the shape that flotilla init creates. It downgrades one store and one
 // scheduler, and checks watches, range deletions and deadlines only in that mixture.
-func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
+func rollAndBack(t *testing.T, from *released) {
 	t.Parallel()
 	for _, s := range []shape{{members: 3, tls: true, engine: "pebble"}, {}} {
 		t.Run(s.String(), func(t *testing.T) {
@@ -34,25 +42,33 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 				skipIfShort(t)
 			}
 			t.Parallel()
-			b := startBank(t, latest.binary(t), s)
+			b := startBank(t, from.binary(t), s)
 			b.startLocking()
 			b.gainKeyspace()
 			b.gainKind()
 			b.deleterPaused = testing.Short() // each restart would wait for this slowest client
 			b.startDeletingRanges()
-			b.requireExpiry()
+			b.requireExpiry(fourthFormat)
+
+			format := fourthFormat
+			if from == latest && s.tls {
+				out, err := b.Run(within(t, time.Minute), "access", "revoke", "--user", "former", "--yes")
+				require.NoError(t, err, "%s", out)
+				format = latestFormat
+				awaitFormat(t, b.Cluster, b.dir, format)
+			}
 			before := identities(t, b.Cluster, b.dir)
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
 				if role == b.Stores[0] {
 					mixed := status(t, b.Cluster, "-o", "json")
-					require.Contains(t, mixed, latest.Commit)
+					require.Contains(t, mixed, from.Commit)
 					require.Contains(t, mixed, release.Number())
 				}
 				if !testing.Short() {
-					b.requireWatchSeesDeletionsIn(latestFormat)
-					b.requireExpiry()
+					b.requireWatchSeesDeletionsIn(format)
+					b.requireExpiry(format)
 				}
 			}
 			b.requireKind()
@@ -63,20 +79,23 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 			if testing.Short() {
 				back = []*process.Role{b.Stores[0], b.Scheduler}
 			}
-			b.roll(latest.binary(t), back...)
-			b.requireWatchSeesDeletionsIn(latestFormat)
-			b.requireExpiry()
+			b.roll(from.binary(t), back...)
+			b.requireWatchSeesDeletionsIn(format)
+			b.requireExpiry(format)
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 			b.finish()
 		})
 	}
 }
 
-// Gateways of both releases append to the same journal. A client of etcd's API creates keys through
-// all three, and its watch must report each key once, in order.
-func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
+func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T)   { rollUnderEtcdAPI(t, latest) }
+func TestEtcdAPIDuringAnUpgradeFromTheFourthRelease(t *testing.T) { rollUnderEtcdAPI(t, fourth) }
+
+// rollUnderEtcdAPI lets gateways of both releases append to the same journal. A client of etcd's API
+// creates keys through all three, and its watch must report each key once, in order.
+func rollUnderEtcdAPI(t *testing.T, from *released) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, latest.binary(t)))
+	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, from.binary(t)))
 	ctx := within(t, 5*time.Minute)
 	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
 
@@ -105,7 +124,7 @@ func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	roll(current(t), c.Roles())
 
 	// These stores get versions that repeat the heads of their values, and scans with hints.
-	roll(latest.binary(t), c.Stores)
+	roll(from.binary(t), c.Stores)
 	stop()
 
 	requireEtcdKeys(t, watch, created.Load())

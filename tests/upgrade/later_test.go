@@ -33,7 +33,7 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.gainKeyspace()
 	b.startDeletingRanges()
 	b.requireWatchSeesDeletions()
-	b.requireExpiry()
+	b.requireExpiry(fourthFormat)
 	_, _, err := accessadmin.New(b.Admin()).RevokeUser(within(t, time.Minute), "alice")
 	require.NoError(t, err)
 	awaitFormat(t, b.Cluster, b.dir, 8)

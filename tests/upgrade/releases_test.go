@@ -21,6 +21,7 @@ var (
 	first  = newReleased("released", earlier[0])
 	second = newReleased("second", earlier[1])
 	third  = newReleased("third", earlier[2])
+	fourth = newReleased("fourth", earlier[3])
 	latest = newReleased("last", earlier[len(earlier)-1])
 )
 

@@ -23,7 +23,7 @@ func TestNoOldProgramIgnoresARevokedUser(t *testing.T) {
 		t.Skip("SKIPPED: the addresses of the hosts need Linux")
 	}
 	t.Parallel()
-	old, upgraded, ctx := latest.binary(t), current(t), within(t, 10*time.Minute)
+	old, upgraded, ctx := fourth.binary(t), current(t), within(t, 10*time.Minute)
 	p, err := process.StartProduction(ctx, process.ProductionOptions{Binary: old, Dir: t.TempDir()})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.Kill() }) // those that still run

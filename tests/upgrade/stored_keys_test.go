@@ -10,13 +10,13 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
-func TestTheLastReleaseKeepsStoredKeys(t *testing.T) {
+func TestTheFourthReleaseKeepsStoredKeys(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	c := startShortHistory(t, 1)
 	c.run("config", "set", "gc.life-time=7d")
 
-	replace(t, c.Cluster, c.Scheduler, latest.binary(t))
+	replace(t, c.Cluster, c.Scheduler, fourth.binary(t))
 	c.run("config", "set", "max-store-down-time=1h") // it rewrites the settings
 	args := append([]string{"config", "set", "gc.life-time=8d"}, c.Flags()...)
 	out, err := exec.CommandContext(c.ctx, current(t), args...).CombinedOutput()

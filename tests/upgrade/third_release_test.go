@@ -52,7 +52,7 @@ func TestRollingUpgradeFromTheThirdReleaseAndBack(t *testing.T) {
 			}
 			require.Contains(t, status(t, b.Cluster), "feature level 5 is in force.")
 
-			b.requireExpiry()
+			b.requireExpiry(fourthFormat)
 			b.gainKind()
 			b.serve()
 			require.Contains(t, status(t, b.Cluster), "feature level 6 is in force.")
