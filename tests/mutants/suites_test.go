@@ -517,6 +517,15 @@ var suites = []suite{
 			{name: "watches", pkg: "./gateway/internal/etcdapi", run: "QuietWatch", args: brief},
 		},
 	},
+	{
+		name:    "sequencer",
+		title:   "the sequencer, for its exploration",
+		mutants: Sequencer,
+		rigs: []rig{
+			{name: "exploration", pkg: "./gateway/internal/roundtrips", run: "TestExploration",
+				args: []string{"-seeds=30"}, long: []string{"-seeds=300"}},
+		},
+	},
 
 	// Commands and operation.
 	{

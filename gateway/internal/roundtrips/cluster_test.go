@@ -38,6 +38,7 @@ type cluster struct {
 	stores  []*node.Node
 	kv      *client.Client
 	gateway *core.Service
+	weather *weather // disturbs the messages of etcd's gateways; nil if all arrive
 
 	newClient func() *client.Client
 }

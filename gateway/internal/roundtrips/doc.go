@@ -4,4 +4,24 @@
 // A real scheduler and three real stores run in the virtual time of package synctest, in which
 // computing and disks take no time. Every link has the same delay, so the virtual duration of a
 // call is its number of round trips, on any machine.
+//
+// # The exploration of the sequencer
+//
+// TestExploration runs the etcdstore.Store of three gateways under clients that read, put, compare
+// and swap, hold leases, compact and watch. A seed draws the requests and these faults:
+//
+//   - Messages between gateways, and between a gateway and a store, are lost, late or repeated. The
+//     protocol relies on TCP in two cases: a forwarded write is never repeated, and the probe of a
+//     link is never lost while that link lasts.
+//   - Gateways crash, stop, and lose their links to each other or to the cluster.
+//   - Gateways pause, so that they neither send nor receive. Unlike those of a stopped process, their
+//     timers continue. The tests in tests/etcd/judges stop real processes.
+//
+// The history must be linearizable, by the checker of tests/cluster. No lease may end before a time
+// that its holder was promised. All gateways must report the same events, in which each put appears
+// as its response has said, and at most once. After the faults every gateway must write again.
+//
+// Go's scheduler chooses the order of goroutines, so a seed repeats its faults only roughly. Run a
+// seed that has failed several times. `make sequencer-sim` runs many seeds, and
+// `make mutants SUITE=sequencer` shows that they find planted bugs.
 package roundtrips

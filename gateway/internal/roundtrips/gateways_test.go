@@ -138,7 +138,10 @@ func (g *gateways) start(h *host) {
 		return h.toCluster.wrap(ctx, c), nil
 	}
 
-	options := []grpc.DialOption{grpc.WithContextDialer(dial), grpc.WithTransportCredentials(insecure.NewCredentials())}
+	options := []grpc.DialOption{
+		grpc.WithContextDialer(dial), grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithChainStreamInterceptor(g.weather.onCalls),
+	}
 	pd, err := scheduler.Open([]string{schedulerAddr}, scheduler.Options{DialOptions: options})
 	require.NoError(g.t, err)
 	kv := client.New(client.Scheduler(pd), client.Options{DialOptions: options})
@@ -171,8 +174,8 @@ func (g *gateways) connect(ctx context.Context, from *host, addr string) (io.Rea
 	near, far := net.Pipe()
 	near, _ = g.delay(near, nil)
 	far, _ = g.delay(far, nil)
-	go p.peers.Serve(p.ctx, to.toPeers.wrap(p.ctx, far))
-	return from.toPeers.wrap(ctx, near), nil
+	go p.peers.Serve(p.ctx, to.toPeers.wrap(p.ctx, g.weather.onLink(far, false)))
+	return from.toPeers.wrap(ctx, g.weather.onLink(near, true)), nil
 }
 
 // roles returns the sequencer and the other hosts, once they agree.

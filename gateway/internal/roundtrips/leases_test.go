@@ -2,6 +2,7 @@ package roundtrips
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
 var (
@@ -31,12 +33,12 @@ type leaseHistory struct {
 }
 
 // watchLeases checks at the end of the test that no lease has ended before a promised time. That also
-// rules out a successful renewal of a lease that had ended.
-func watchLeases(g *gateways) *leaseHistory {
+// rules out a successful renewal of a lease that had ended. The observers get the events of all gateways.
+func watchLeases(g *gateways, observers ...func(*mvccpb.Event)) *leaseHistory {
 	l := &leaseHistory{gateways: g, promised: make(map[int64]time.Time), ended: make(map[int64]time.Time)}
 	var watchers sync.WaitGroup
 	for _, h := range g.hosts {
-		watchers.Go(func() { l.watch(g.t.Context(), h) })
+		watchers.Go(func() { l.watch(g.t.Context(), h, observers) })
 	}
 
 	g.t.Cleanup(func() {
@@ -48,18 +50,30 @@ func watchLeases(g *gateways) *leaseHistory {
 	return l
 }
 
-func (l *leaseHistory) watch(ctx context.Context, h *host) {
+func (l *leaseHistory) watch(ctx context.Context, h *host, observers []func(*mvccpb.Event)) {
 	for from := int64(1); ctx.Err() == nil; pass(roundTrip) {
-		var events []*mvccpb.Event
-		events, from, _ = h.running.Load().Events(ctx, from) // or the gateway is down
+		p := h.running.Load()
+		events, next, err := p.Events(ctx, from) // after another error the gateway is down
+		if errors.Is(err, rpctypes.ErrGRPCCompacted) {
+			next = max(from, p.Head().Compacted)
+		}
+		from = next
 
-		l.mu.Lock()
 		for _, e := range events {
-			if e.Type == mvccpb.Event_DELETE && l.ended[e.PrevKv.Lease].IsZero() {
-				l.ended[e.PrevKv.Lease] = time.Now()
+			l.noteEvent(e)
+			for _, observe := range observers {
+				observe(e)
 			}
 		}
-		l.mu.Unlock()
+	}
+}
+
+func (l *leaseHistory) noteEvent(e *mvccpb.Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if e.Type == mvccpb.Event_DELETE && l.ended[e.PrevKv.Lease].IsZero() {
+		l.ended[e.PrevKv.Lease] = time.Now()
 	}
 }
 

@@ -1,0 +1,221 @@
+package roundtrips
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	histories "github.com/flotillakv/flotilla/tests/cluster"
+)
+
+var seeds = flag.Uint64("seeds", 3, "how many seeds TestExploration runs, from -seed on")
+
+const (
+	stormTime = 30 * time.Second
+
+	// recoveryTime is how long after the storm a gateway may fail, or a lease may last. A lost
+	// request to a store can hold up a gateway for most of it.
+	recoveryTime = 45 * time.Second
+)
+
+// An exploration is the run of one seed.
+type exploration struct {
+	*leaseHistory
+	seed    uint64
+	ledger  *ledger
+	history *histories.History
+	tally   *tally
+}
+
+// tally counts what has happened in all seeds.
+type tally struct {
+	mu     sync.Mutex
+	counts map[string]int64
+}
+
+func (t *tally) add(what string, n int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.counts[what] += n
+}
+
+// The package comment describes this test.
+func TestExploration(t *testing.T) {
+	sum := &tally{counts: make(map[string]int64)}
+	for s := *seed; s < *seed+*seeds; s++ {
+		if !t.Run(fmt.Sprint("seed=", s), func(t *testing.T) { explore(t, s, sum) }) {
+			t.Fatalf("again: go test ./gateway/internal/roundtrips -run TestExploration -seed %d -seeds 1 -count 10", s)
+		}
+	}
+
+	t.Log(sum.counts)
+	if *seeds >= 3 { // a single seed may lack anything by chance
+		for _, what := range []string{"operations", "revisions", "forwarded calls", "unknown outcomes", "renewals"} {
+			assert.GreaterOrEqual(t, sum.counts[what], int64(*seeds)*10, what)
+		}
+	}
+	if *seeds >= 20 {
+		for _, what := range []string{
+			"crashes", "pauses", "cuts", "compactions", "expired leases", "conflicts",
+			"lost messages", "late messages", "repeated messages", "lost frames", "late frames", "repeated frames",
+		} {
+			assert.GreaterOrEqual(t, sum.counts[what], int64(*seeds)/4, what)
+		}
+	}
+}
+
+func explore(t *testing.T, seed uint64, sum *tally) {
+	var history *histories.History
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		c.weather = newWeather(&c.network, rand.New(rand.NewPCG(seed, 0)))
+		history = histories.NewHistory()
+
+		// Every fourth keyspace is not upgraded, so its gateways poll, and write each renewal.
+		x := &exploration{seed: seed, ledger: newLedger(t), history: history, tally: sum}
+		x.leaseHistory = watchLeases(startGateways(t, c, seed%4 != 0), x.ledger.noteEvent)
+		x.storm()
+		x.requireRecovery()
+		x.ledger.checkPuts()
+		x.count()
+	})
+
+	// The time limit of the search needs the real clock.
+	require.NoError(t, history.Check(time.Minute))
+	sum.add("operations", int64(history.Len()))
+}
+
+// storm runs the clients and the faults, and returns when all gateways run again.
+func (x *exploration) storm() {
+	ctx, cancel := context.WithTimeout(x.t.Context(), stormTime)
+	defer cancel()
+
+	var tasks sync.WaitGroup
+	streams := uint64(0)
+	start := func(task func(etcdClient)) {
+		streams++
+		c := etcdClient{x, rand.New(rand.NewPCG(x.seed, streams))}
+		tasks.Go(func() { task(c) })
+	}
+
+	// The keys change, because writes with an unknown outcome make the search expensive.
+	began := time.Now()
+	keys := func() []string {
+		period := int(time.Since(began) / (3 * time.Second))
+		return []string{fmt.Sprint("put/", period), fmt.Sprint("swap/", period)}
+	}
+	for id := range 12 {
+		start(func(c etcdClient) { x.history.Client(ctx, c, id, c.random, keys, 2*roundTrip) })
+		start(func(c etcdClient) { c.holdLeases(ctx) })
+	}
+	start(func(c etcdClient) { c.compact(ctx) })
+	for _, h := range x.hosts {
+		start(func(c etcdClient) { x.disturb(ctx, h, c.random) })
+	}
+
+	x.weather.stormy.Store(true)
+	tasks.Wait()
+	x.weather.stormy.Store(false)
+}
+
+// disturb strikes a host now and then, and more often while its gateway is the sequencer. The faults
+// of different hosts overlap.
+func (x *exploration) disturb(ctx context.Context, h *host, r *rand.Rand) {
+	for pass(upTo(r, 3*time.Second)); ctx.Err() == nil; pass(upTo(r, 3*time.Second)) {
+		p, lasting := h.running.Load(), upTo(r, 500*time.Millisecond<<r.IntN(5))
+		if !p.Stats().Sequencer && r.IntN(5) > 0 {
+			continue
+		}
+
+		switch r.IntN(7) {
+		case 0:
+			brief, cancel := context.WithTimeout(ctx, 2*time.Second)
+			p.peers.Leave(brief)
+			cancel()
+			x.restart(h, "stops", 0)
+		case 1, 2:
+			x.restart(h, "crashes", lasting)
+		case 3, 4:
+			x.holdUp("pauses", lasting, &h.toCluster, &h.toPeers)
+		case 5:
+			x.holdUp("cuts", lasting, &h.toCluster)
+		case 6:
+			x.holdUp("cuts", lasting, &h.toPeers)
+		}
+	}
+}
+
+func (x *exploration) restart(h *host, fault string, down time.Duration) {
+	x.tally.add(fault, 1)
+	x.countGateway(h)
+	h.running.Load().kill()
+	pass(down)
+	x.start(h)
+}
+
+func (x *exploration) holdUp(fault string, d time.Duration, valves ...*valve) {
+	x.tally.add(fault, 1)
+	for _, v := range valves {
+		v.closeFor(d)
+	}
+	pass(d)
+}
+
+// requireRecovery checks that all gateways write again, that the abandoned leases end, and that the
+// watches get all events.
+func (x *exploration) requireRecovery() {
+	calm := time.Now()
+	attempt := func(what string, try func(context.Context) error) {
+		wait.NoError(x.t, what, func() error {
+			ctx, cancel := context.WithTimeout(x.t.Context(), time.Second)
+			defer cancel()
+			return try(ctx)
+		})
+		require.Less(x.t, time.Since(calm), recoveryTime, what)
+	}
+
+	attempt("the leases end", func(ctx context.Context) error {
+		resp, err := x.hosts[0].running.Load().LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
+		if err == nil && len(resp.Leases) > 0 {
+			err = fmt.Errorf("%d are left", len(resp.Leases))
+		}
+		return err
+	})
+
+	var last int64
+	for _, h := range x.hosts {
+		attempt(h.addr+" writes", func(ctx context.Context) error {
+			resp, err := h.put(ctx, "last", 0)
+			last = resp.GetHeader().GetRevision()
+			return err
+		})
+	}
+	wait.Until(x.t, "the watches have all events", func() bool { return x.ledger.watched() >= last })
+}
+
+func (x *exploration) count() {
+	for f, name := range map[fate]string{lost: "lost", late: "late", repeated: "repeated"} {
+		x.tally.add(name+" messages", x.weather.peers.met[f].Load())
+		x.tally.add(name+" frames", x.weather.stores.met[f].Load())
+	}
+	for _, h := range x.hosts {
+		x.countGateway(h)
+	}
+	x.tally.add("revisions", x.ledger.watched())
+}
+
+func (x *exploration) countGateway(h *host) {
+	s := h.running.Load().Stats()
+	x.tally.add("forwarded calls", int64(s.Forwarded))
+	x.tally.add("conflicts", int64(s.Conflicts))
+	x.tally.add("expired leases", int64(s.ExpiredLeases))
+	assert.Zero(x.t, s.Panics)
+}

@@ -1,0 +1,90 @@
+package roundtrips
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+)
+
+// firstRevision is that of the first write to a keyspace.
+const firstRevision = 2
+
+// ledger compares the revisions in responses with the events that all gateways report. Each revision
+// of its traffic changes one key, and each put with a value has another value.
+type ledger struct {
+	t *testing.T
+
+	mu       sync.Mutex
+	newest   int64            // the highest revision that any client has seen
+	events   []string         // by revision, from firstRevision on
+	written  map[string]int64 // the revision of each value, according to the events
+	promised map[string]int64 // the same according to the responses; 0 if the put has had no effect
+}
+
+func newLedger(t *testing.T) *ledger {
+	return &ledger{t: t, written: make(map[string]int64), promised: make(map[string]int64)}
+}
+
+// begin precedes a request. The caller passes the revision of a successful response to the result.
+func (l *ledger) begin() (end func(revision int64)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	seen := l.newest
+	return func(revision int64) {
+		assert.GreaterOrEqual(l.t, revision, seen, "a response is older than what was seen before its request")
+
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.newest = max(l.newest, revision)
+	}
+}
+
+// notePut records the known outcome of a put.
+func (l *ledger) notePut(value []byte, revision int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.promised[string(value)] = revision
+}
+
+// noteEvent checks that an event is the next one, or equals what another gateway has reported.
+func (l *ledger) noteEvent(e *mvccpb.Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	revision, value := e.Kv.ModRevision, string(e.Kv.Value)
+	text := fmt.Sprintf("%v %s from %q to %q", e.Type, e.Kv.Key, e.PrevKv.GetValue(), value)
+	if i := int(revision - firstRevision); i < len(l.events) {
+		assert.Equal(l.t, l.events[i], text, "gateways disagree about revision %d", revision)
+		return
+	}
+
+	assert.EqualValues(l.t, firstRevision+len(l.events), revision, "a watch has skipped revisions")
+	if value != "" {
+		assert.Zero(l.t, l.written[value], "the put of %q has taken effect again at revision %d", value, revision)
+		l.written[value] = revision
+	}
+	l.events, l.newest = append(l.events, text), max(l.newest, revision)
+}
+
+// watched returns the revision up to which the ledger has all events.
+func (l *ledger) watched() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int64(firstRevision + len(l.events) - 1)
+}
+
+// checkPuts must follow the last event.
+func (l *ledger) checkPuts() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	for value, revision := range l.promised {
+		if !assert.Equal(l.t, revision, l.written[value], "the revision of %q in its response, and in the events", value) {
+			return
+		}
+	}
+}
