@@ -14,6 +14,10 @@ type Run struct {
 	Keep   []int         // places in the plan that happen; nil: all
 	Line   io.Writer     // takes the time line; nil: nobody reads it
 
+	// Overtime is how much longer a tenant may continue while too little has happened. The plan has
+	// briefer faults for that time.
+	Overtime time.Duration
+
 	// Observer follows the run, if the tenant makes its world with Run.NewWorld. It may be nil.
 	Observer Observer
 
@@ -50,6 +54,11 @@ func (r Run) Draw(w *World, machines int, from []Kind) Draw {
 	random := w.Rand(forPlan)
 	d := Draw{Swarm: drawSwarm(random, from)}
 	whole := d.Swarm.drawPlan(random, machines, r.Length)
+	for _, f := range d.Swarm.drawPlan(random, machines, r.Overtime) {
+		f.At, f.For = r.Length+time.Microsecond+f.At, f.For/4
+		whole = append(whole, f)
+	}
+
 	d.Plan, d.Places = whole.only(r.Keep), r.Keep
 	if r.Keep == nil {
 		for i := range whole {

@@ -131,6 +131,9 @@ func parsePlaces(t *testing.T, list string) []int {
 	return places
 }
 
+// thinByChance is how many thin seeds a range may have beyond a fifth of all.
+const thinByChance = 4
+
 // TestSeeds runs every tenant under many seeds. A seed in which too little
 // happened does not count, and another is run instead.
 func TestSeeds(t *testing.T) {
@@ -155,11 +158,7 @@ func TestSeeds(t *testing.T) {
 				first += n
 			}
 			t.Logf("seeds from %d, %d of them thin, %v: %v", *firstFlag, thin, time.Since(began).Round(time.Millisecond), &sum)
-			allowed := sum.Counts[sim.Seeds]
-			if *firstFlag != 1 {
-				allowed *= 2 // a tenant has nearly as many thin seeds as others, so chance needs room
-			}
-			if thin > allowed {
+			if thin > wanted/4+thinByChance {
 				t.Errorf("%d seeds were thin, of %d", thin, thin+sum.Counts[sim.Seeds])
 			}
 			// What never happened is not proved.

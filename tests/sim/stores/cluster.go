@@ -109,13 +109,23 @@ func play(run sim.Run, w *sim.World, o options) sim.Report {
 		defer c.txns.end()
 	}
 	w.Sayf("%v; %v", o, draw.Swarm)
-	c.Schedule(draw.Plan)
-	err := w.Run(run.Length)
+	scheduled := 0
+	runUntil := func(end time.Duration) error {
+		for ; scheduled < len(draw.Plan) && draw.Plan[scheduled].At <= end; scheduled++ {
+			c.Schedule(draw.Plan[scheduled : scheduled+1])
+		}
+		return w.Run(end)
+	}
+
+	err := runUntil(run.Length)
+	for err == nil && w.Now() < run.Length+run.Overtime && !c.txns.busyEnough() {
+		err = runUntil(w.Now() + time.Second)
+	}
 	if err == nil {
 		err = c.rest()
 	}
 	c.tally.Collect(c.Site)
-	return sim.Report{Err: err, Hash: w.Hash(), Events: w.Events(), Plan: draw.Plan, Places: draw.Places,
+	return sim.Report{Err: err, Hash: w.Hash(), Events: w.Events(), Plan: draw.Plan[:scheduled], Places: draw.Places[:scheduled],
 		Drawn: o.String() + "\n" + draw.Swarm.String(), Tally: c.tally}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/flotillakv/flotilla/scheduler/storage"
+	"github.com/flotillakv/flotilla/tests/isolation"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/deadlines"
@@ -23,14 +24,15 @@ import (
 // The history must have snapshot isolation, and the rows and messages must satisfy package
 // ledger. At the end no lock, waiter or garbage may remain, and closed times must advance.
 // A second of transactions
-// costs twice as much as one of registers, so the faults last for half of the run's length.
+// costs twice as much as one of registers, so the faults last for half of the run's length. A run
+// in which too little has happened by then continues, for up to the whole length again.
 func Transactions(run sim.Run) sim.Report { return playTransactions(run, true) }
 
 // OptimisticTransactions is Transactions without the modes. It replays seeds that were found so.
 func OptimisticTransactions(run sim.Run) sim.Report { return playTransactions(run, false) }
 
 func playTransactions(run sim.Run, modes bool) sim.Report {
-	run.Length /= 2
+	run.Length, run.Overtime = run.Length/2, run.Length
 	w := sim.NewWorld(run.Seed, run.Line)
 	o := drawAll(w)
 	o.drawTransactions(w.Rand(forTransactions))
@@ -45,6 +47,18 @@ func playTransactions(run sim.Run, modes bool) sim.Report {
 func EnoughTransactions(t *sim.Tally) bool {
 	n := &t.Counts
 	return t.Enough() && n[sim.Transactions] >= 20 && n[sim.OnePhaseCommits]+n[sim.AsyncCommits]+n[sim.CollectedRows] > 0
+}
+
+// busyEnough reports whether the run so far would satisfy EnoughTransactions.
+func (t *transactions) busyEnough() bool {
+	tally := t.cluster.tally
+	tally.Faults = t.cluster.Faults
+	for _, txn := range t.workload.History() {
+		if txn.Outcome == isolation.Committed && !txn.Latest {
+			tally.Counts[sim.Transactions]++
+		}
+	}
+	return EnoughTransactions(&tally)
 }
 
 // transactions holds the clients of a transactional run, and what they share.
