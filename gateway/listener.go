@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"syscall"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/network"
 )
@@ -14,7 +13,7 @@ import (
 func listen(o Options, key, addr string) (*portmux.Mux, error) {
 	l, err := network.Listen(addr, o.Logger)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, errcode.New(errcode.PortInUse, key+": "+addr+" is in use")
+		return nil, &portmux.InUse{Key: key, Addr: addr}
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %v", key, err) // wrapped, it would count as a server that does not respond
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -30,7 +31,7 @@ func (g Guard) Check(who keyspace.Caller) error {
 	case who.Via != "" || !slices.Contains(x.Access.Revoked, who.Serial):
 		return x.CheckCertificates(who)
 	}
-	return keyspace.Denied.Errorf("certificate %s is revoked", who.Serial) // the commands add their own advice
+	return keyspace.Denied.Errorf("%s", phrase.Revoked(who.Serial)) // the commands add their own advice
 }
 
 // Status returns a refusal as the error of a gRPC call, and nil for nil.

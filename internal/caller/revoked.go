@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -13,7 +14,7 @@ import (
 // It compares the serial number, because err may concern a scheduler that has forwarded the call,
 // or a connection from before a renewal. Both can pass.
 func OwnRevocation(err error, files *security.TLS) error {
-	if err == nil || files == nil || !strings.Contains(err.Error(), "revoked") {
+	if err == nil || files == nil {
 		return nil
 	}
 
@@ -22,7 +23,7 @@ func OwnRevocation(err error, files *security.TLS) error {
 		return nil
 	}
 	serial := own[0].SerialNumber.Text(16)
-	if !strings.Contains(err.Error(), "certificate "+serial+" ") {
+	if !strings.Contains(err.Error(), phrase.Revoked(serial)) {
 		return nil
 	}
 	return &ownRevocation{serial}
@@ -31,7 +32,7 @@ func OwnRevocation(err error, files *security.TLS) error {
 type ownRevocation struct{ serial string }
 
 func (e *ownRevocation) Error() string {
-	return "certificate " + e.serial + " is revoked, so this process cannot work in the cluster"
+	return phrase.Revoked(e.serial) + ", so this process cannot work in the cluster"
 }
 
 func (e *ownRevocation) Code() string { return errcode.PermissionDenied }

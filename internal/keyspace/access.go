@@ -3,6 +3,8 @@ package keyspace
 import (
 	"maps"
 	"slices"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Right is what a user may do with keys.
@@ -79,12 +81,12 @@ func (c *Catalog) CheckCertificates(who Caller) error {
 	case c.revokesToken(who):
 		return c.tokenRefusal(who)
 	case c.revoked(who.Serial):
-		return Denied.Errorf("certificate %s is revoked: ask an administrator for a new one", who.Serial)
+		return Denied.Errorf("%s: ask an administrator for a new one", phrase.Revoked(who.Serial))
 	case c.revoked(who.Via):
-		return Denied.Errorf("the gateway's certificate %s is revoked: ask an administrator to renew it and restart the gateway", who.Via)
+		return Denied.Errorf("the gateway's %s: ask an administrator to renew it and restart the gateway", phrase.Revoked(who.Via))
 	case c.Access.revokesHolder(who):
-		return Denied.Errorf("certificate %s is revoked, with the others of user %q: a renewal does not help, only a new folder",
-			who.Serial, who.Certificate.Holder)
+		return Denied.Errorf("%s, with the others of user %q: a renewal does not help, only a new folder",
+			phrase.Revoked(who.Serial), who.Certificate.Holder)
 	case c.Access.cannotCheck(who):
 		return ErrCannotCheckUsers
 	}

@@ -3,8 +3,8 @@ package keyspace
 import (
 	"slices"
 
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -12,7 +12,7 @@ import (
 func (k *Keyspace) CheckMode(m Mode) error {
 	switch {
 	case k.Kind == kind.Transactional && m == Raw:
-		return WrongKind.Errorf("keyspace %q %s", k.Name, errcode.TransactionalKeyspaceText)
+		return WrongKind.Errorf("keyspace %q %s", k.Name, phrase.TransactionalKeyspace)
 	case k.Kind == kind.Raw && m == Txn:
 		return WrongKind.Errorf("keyspace %q holds raw keys: use a raw client, or another keyspace for transactions", k.Name)
 	}

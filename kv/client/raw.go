@@ -9,6 +9,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -172,7 +173,7 @@ func refused(op, text string) error {
 	switch {
 	case text == "":
 		return nil
-	case strings.Contains(text, wire.UndeterminedText):
+	case strings.Contains(text, phrase.Undetermined):
 		return &OutcomeUnknown{Op: op, Cause: errors.New(text)}
 	}
 	return &Refused{Op: op, Reason: text}

@@ -98,6 +98,7 @@ func (tx *Tx) addLifetime(m *kvrpcpb.Mutation, l lifetime, age time.Duration) {
 }
 
 // abortReason returns the text of a key error. It explains how earlier releases reject a deadline.
+// Only those releases write the sentence, so its wording cannot change.
 func abortReason(e *kvrpcpb.KeyError) string {
 	if strings.Contains(e.Abort, fmt.Sprintf("mutation %d cannot be prewritten", extpb.OpExpiringPut)) {
 		return extpb.DeadlinesNotUpgraded

@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/uptime"
@@ -221,7 +222,7 @@ func (r *reporter) onOperator(resp *pdpb.RegionHeartbeatResponse) {
 		// After a transfer or a split, another store's report may overtake ours. PD has no error type
 		// for that.
 		level := slog.LevelWarn
-		if strings.Contains(e.GetMessage(), "region is stale") {
+		if strings.Contains(e.GetMessage(), phrase.StaleRegion) {
 			level = slog.LevelDebug
 		}
 		r.logger.Log(context.Background(), level, "region heartbeat refused", "region", resp.RegionId, "err", e.GetMessage())

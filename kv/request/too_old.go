@@ -1,9 +1,13 @@
 package request
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
+)
 
 // TooOldText is in the text of every TooOld. The wire has no other form for this error.
-const TooOldText = "is older than the GC safe point"
+const TooOldText = phrase.TooOld
 
 // TooOld means that garbage collection may have deleted what a request needs.
 type TooOld struct{ Asked, Floor uint64 }

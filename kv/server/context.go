@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -24,7 +25,7 @@ func (e *wrongCluster) Error() string {
 // unsupported means that the request asks for something this version does not offer.
 type unsupported struct{ what string }
 
-func (e *unsupported) Error() string { return e.what + " is not offered" }
+func (e *unsupported) Error() string { return e.what + " " + phrase.NotOffered }
 
 // call holds the parameters from a request's context. It is comparable: requests with equal
 // calls may be served together.

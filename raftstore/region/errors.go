@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // NotFound reports that this store has no peer of the region.
@@ -116,13 +118,13 @@ type Undetermined struct {
 }
 
 func (e *Undetermined) Error() string {
-	return fmt.Sprintf("region %d: outcome undetermined: %s", e.Region, e.Why)
+	return fmt.Sprintf("region %d: %s: %s", e.Region, phrase.Undetermined, e.Why)
 }
 
 // DiskFull reports that the store has too little space left to take a write; nothing was proposed.
 type DiskFull struct{ Store uint64 }
 
-func (e *DiskFull) Error() string { return fmt.Sprintf("store %d: disk is almost full", e.Store) }
+func (e *DiskFull) Error() string { return fmt.Sprintf("store %d: %s", e.Store, phrase.DiskFull) }
 
 // Stopping reports that this store is shutting down; nothing was proposed.
 type Stopping struct{ Store uint64 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
@@ -14,7 +15,7 @@ import (
 
 const jsonType = "application/json; charset=utf-8"
 
-var errNotLeading = errors.New("not leader")
+var errNotLeading = errors.New(phrase.NotLeader)
 
 // reply responds with v as JSON. An admin.Error also gets the header with its code.
 func reply(w http.ResponseWriter, status int, v any) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
@@ -98,7 +99,7 @@ func (h *handler) otherSettings() ([]admin.Setting, error) {
 
 // source splits the place where a key was set into its kind and its name.
 func source(place string, isDefault bool) (kind, name string) {
-	for _, kind := range []string{"flag", "environment variable"} {
+	for _, kind := range []string{phrase.Flag, phrase.Variable} {
 		if name, found := strings.CutPrefix(place, kind+" "); found {
 			return kind, name
 		}

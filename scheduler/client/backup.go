@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
@@ -105,5 +106,5 @@ func (c *Client) ReportBackupCheck(ctx context.Context, check BackupCheck) error
 // report of a backup. Only the text shows that, because Refused has no code of gRPC.
 func mistakenForReport(err error) bool {
 	refused, is := errors.AsType[*Refused](err)
-	return is && strings.HasPrefix(refused.Why, "invalid report of a backup")
+	return is && strings.HasPrefix(refused.Why, phrase.InvalidBackupReport)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // NotBootstrapped means that the cluster has no first region yet, or a recovered one waits
@@ -73,7 +74,7 @@ func (e *Unavailable) Error() string {
 	if isHandshake(e.Cause) { // which names the endpoint
 		return "scheduler " + e.Cause.Error()
 	}
-	return fmt.Sprintf("scheduler %s: unavailable: %v", strings.Join(e.Endpoints, ","), e.Cause)
+	return fmt.Sprintf("scheduler %s: %s%v", strings.Join(e.Endpoints, ","), phrase.Unavailable, e.Cause)
 }
 
 // Code returns "scheduler_unreachable".

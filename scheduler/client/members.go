@@ -19,6 +19,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
@@ -158,7 +159,7 @@ func (m *members) ask(ctx context.Context, x *member) (list, error) {
 	}
 	id := resp.Header.GetClusterId()
 	if id == 0 || len(resp.Leader.GetClientUrls()) == 0 {
-		return list{}, errors.New("no leader")
+		return list{}, errors.New(phrase.NoLeader)
 	}
 	l := list{byID: make(map[uint64]string), forwardsOwnService: extpb.GetMembersResponse(resp).ForwardsOwnService()}
 	if l.leader, err = hostPort(resp.Leader.ClientUrls[0]); err != nil {

@@ -7,6 +7,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // AllocID allocates count consecutive ids and returns the first. The protocol yields one
@@ -90,7 +92,7 @@ func (c *Client) GetStore(ctx context.Context, id uint64) (*metapb.Store, error)
 // storeError is like headerError, for a response about a store. It matches the message,
 // because PD has no error type for an unknown store.
 func storeError(h *pdpb.ResponseHeader, id uint64) error {
-	if m := h.GetError().GetMessage(); strings.Contains(m, "invalid store ID") && strings.Contains(m, "not found") {
+	if strings.Contains(h.GetError().GetMessage(), phrase.UnknownStore(id)) {
 		return &StoreNotFound{Store: id}
 	}
 	return headerError(h)

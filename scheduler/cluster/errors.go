@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -18,9 +19,7 @@ var (
 // the store was removed permanently.
 type StoreNotFound struct{ Store uint64 }
 
-func (e *StoreNotFound) Error() string {
-	return fmt.Sprintf("invalid store ID %d, not found", e.Store)
-}
+func (e *StoreNotFound) Error() string { return phrase.UnknownStore(e.Store) }
 
 // Code returns "not_found".
 func (e *StoreNotFound) Code() string { return errcode.NotFound }
@@ -85,5 +84,5 @@ type StaleRegion struct {
 }
 
 func (e *StaleRegion) Error() string {
-	return fmt.Sprintf("region %d: region is stale: %s", e.Region, e.Why)
+	return fmt.Sprintf("region %d: %s: %s", e.Region, phrase.StaleRegion, e.Why)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -18,7 +19,7 @@ func (c *Cluster) RemoveStore(ctx context.Context, id uint64) error {
 	return c.changeStore(ctx, id, func(s *Store) error {
 		if others := c.staying(id); others < c.Replicas() && s.Health(c.o.Env.Now()) == Up && !s.Leaving() && !s.Staged() {
 			return &BadStore{Store: id, Why: fmt.Sprintf("cannot be removed: the number of replicas is %d, and only %d of the other stores would remain up; "+
-				"add a store first, or, if this one is dead, wait until it has been silent for %v", c.Replicas(), others, DisconnectedAfter)}
+				"add a store first, or, if this one is dead, wait %s for %v", c.Replicas(), others, phrase.UntilSilent, DisconnectedAfter)}
 		}
 		s.Meta.State, s.Meta.NodeState = metapb.StoreState_Offline, metapb.NodeState_Removing
 		return nil

@@ -3,6 +3,8 @@ package health
 import (
 	"fmt"
 	"strings"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Report describes a cluster's health. Programs read it as JSON.
@@ -123,9 +125,9 @@ func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 		if r.Unconfirmed != "" { // surplus replicas stay
 			replicas = "at least " + replicas
 		}
-		r.Summary = fmt.Sprintf("healthy: %s up, %s, each with %s and a leader%s", stores, regions, replicas, r.leaving())
+		r.Summary = fmt.Sprintf(phrase.Healthy+": %s up, %s, each with %s and a leader%s", stores, regions, replicas, r.leaving())
 	default:
-		r.Summary = fmt.Sprintf("not well: %d of %s up%s",
+		r.Summary = fmt.Sprintf(phrase.NotWell+": %d of %s up%s",
 			c.Stores-c.StoresDown, stores, c.regionFaults()+r.alsoWrong()+r.leaving())
 	}
 }

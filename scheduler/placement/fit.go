@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -47,7 +48,7 @@ func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
 	case f.links.Separate(store, r.Leader.GetStoreId()):
 		return not("is cut off from the leader of region %d", r.ID())
 	case full(s, r):
-		return not("is full: %d of %d bytes are free", s.Stats.Available, s.Stats.Capacity)
+		return not("%s: %d of %d bytes are free", phrase.StoreFull, s.Stats.Available, s.Stats.Capacity)
 	}
 	return nil
 }

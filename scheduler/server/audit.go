@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
@@ -45,7 +46,7 @@ func (s *Server) eventLog() *events.Log {
 func (s *Server) readEvents(ctx context.Context, q admin.EventQuery) (*admin.Events, error) {
 	l := s.eventLog()
 	if l == nil {
-		return nil, errcode.New(errcode.Unavailable, "not leader")
+		return nil, errcode.New(errcode.Unavailable, phrase.NotLeader)
 	}
 	return l.Read(ctx, q)
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
@@ -22,9 +23,9 @@ import (
 
 // The errors of a call as a whole. Clients match these texts.
 var (
-	errNotStarted = status.Error(codes.Unavailable, "server not started")
-	errNotLeader  = status.Error(codes.Unavailable, "not leader")
-	errNoLeader   = status.Error(codes.Unavailable, "no leader")
+	errNotStarted = status.Error(codes.Unavailable, phrase.NotStarted)
+	errNotLeader  = status.Error(codes.Unavailable, phrase.NotLeader)
+	errNoLeader   = status.Error(codes.Unavailable, phrase.NoLeader)
 	errNoStore    = status.Error(codes.Unavailable, "no timestamps after a recovery before the first store has registered")
 	errNoHeader   = status.Error(codes.InvalidArgument, "request header is missing")
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -23,7 +24,7 @@ const maxBackupSkew = time.Minute
 var validBackupID = regexp.MustCompile(`^[!-~]{1,128}$`)
 
 // errInvalidBackupReport means that a report is rejected.
-var errInvalidBackupReport = errors.New("invalid report of a backup")
+var errInvalidBackupReport = errors.New(phrase.InvalidBackupReport)
 
 // lastBackups keeps the newest backup of all keys, and the newest backup of a prefix, in the
 // scheduler's storage.

@@ -10,6 +10,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
@@ -55,7 +56,7 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 	if len(stored) > 0 {
 		t := s.term.Load()
 		if t == nil {
-			return errors.New("not leader")
+			return errors.New(phrase.NotLeader)
 		}
 		set := func(c *settings.Changes) error { return s.setValues(ctx, t, c, stored) }
 		if err := t.coordinator.Change(ctx, set); err != nil {

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/token"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -68,6 +69,34 @@ func checkUnknownFields(fset *token.FileSet, file *ast.File) (findings []string)
 		if id, ok := n.(*ast.Ident); ok && id.Name == "XXX_unrecognized" {
 			findings = append(findings, fmt.Sprintf("%s: uses %s; declare the field in internal/extpb/ext.proto",
 				fset.Position(id.Pos()), id.Name))
+		}
+	}
+	return findings
+}
+
+var (
+	searchFuncs = []string{"Contains", "HasPrefix", "HasSuffix", "Cut", "CutPrefix", "CutSuffix", "Index"}
+	twoWords    = regexp.MustCompile(`[a-z] [A-Za-z]`)
+)
+
+// checkSentences finds searches for literal words, which fail unnoticed when the writer rewords them.
+func checkSentences(fset *token.FileSet, file *ast.File) (findings []string) {
+	searches := make(map[ast.Expr]bool)
+	selectors(file, "strings", searchFuncs, func(sel *ast.SelectorExpr) string {
+		searches[sel] = true
+		return ""
+	})
+
+	for n := range ast.Preorder(file) {
+		call, isCall := n.(*ast.CallExpr)
+		if !isCall || !searches[call.Fun] {
+			continue
+		}
+		for n := range ast.Preorder(call.Args[1]) {
+			if text, is := n.(*ast.BasicLit); is && twoWords.MatchString(text.Value) {
+				findings = append(findings, fmt.Sprintf("%s: searches for %s; use a field, or a constant of internal/phrase",
+					fset.Position(text.Pos()), text.Value))
+			}
 		}
 	}
 	return findings

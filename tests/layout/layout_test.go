@@ -128,6 +128,9 @@ func TestSourceRules(t *testing.T) {
 		if !matchesAny(unknownFieldUsers, pkg) {
 			reportAll(t, checkUnknownFields(fset, file))
 		}
+		if !slices.Contains(sentenceReaders, filepath.ToSlash(name)) && !matchesAny([]string{"tests/..."}, pkg) {
+			reportAll(t, checkSentences(fset, file))
+		}
 		if !matchesAny(dialers, pkg) {
 			reportAll(t, checkDials(pkg, fset, file))
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 const variablePrefix = "FLOTILLA_"
@@ -22,13 +24,13 @@ func (a *application) environment(environ []string, aliases map[string]string, n
 	}
 	for _, alias := range sortedKeys(aliases) {
 		if text := given[alias]; text != "" {
-			a.set("environment variable "+alias, aliases[alias], text)
+			a.set(phrase.Variable+" "+alias, aliases[alias], text)
 		}
 		delete(given, alias)
 	}
 	for _, path := range a.keys.sorted() {
 		if text, ok := given[EnvName(path)]; ok {
-			a.set("environment variable "+EnvName(path), path, text)
+			a.set(phrase.Variable+" "+EnvName(path), path, text)
 		}
 	}
 	for _, name := range sortedKeys(given) {

@@ -9,6 +9,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Error is an invalid setting and its origin.
@@ -64,7 +65,7 @@ func (l Layers) Apply(target any) (Places, error) {
 	}
 	a.environment(l.Environ, l.Aliases, l.Newer)
 	for _, f := range slices.Concat(l.Flags, l.Sets) {
-		a.set("flag --"+f.Name, f.Key, f.Value)
+		a.set(phrase.Flag+" --"+f.Name, f.Key, f.Value)
 	}
 	if !a.read {
 		a.places = nil

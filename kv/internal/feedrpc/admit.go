@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/internal/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -17,8 +18,8 @@ import (
 // admitFirst admits the request that says what kind of watch the stream is.
 func (s *stream) admitFirst(ctx context.Context, req *feedpb.WatchRequest) error {
 	if id := req.ClusterId; id != 0 && id != s.o.ClusterID {
-		return statusErrorf(codes.FailedPrecondition, "the watch is for another cluster, %d, and this is cluster %d: "+
-			"check the address, or watch again from the present", id, s.o.ClusterID)
+		return statusErrorf(codes.FailedPrecondition, "the watch is for %s, %d, and this is cluster %d: "+
+			"check the address, or watch again from the present", phrase.OtherCluster, id, s.o.ClusterID)
 	}
 	if len(req.Ranges) == 0 { // or a caller without any right could raise the feature level
 		return statusErrorf(codes.InvalidArgument, "the first request has no range: add one, with empty bounds for all keys")

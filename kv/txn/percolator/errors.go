@@ -3,6 +3,7 @@ package percolator
 import (
 	"fmt"
 
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 )
@@ -81,11 +82,11 @@ type LockRejected struct {
 type Rejection string
 
 const (
-	RolledBack    Rejection = "PessimisticLockRolledBack: it was rolled back"
+	RolledBack    Rejection = phrase.LockRolledBack + ": it was rolled back"
 	Prewritten    Rejection = "LockTypeNotMatch: it has prewritten the key already"
 	NotOptimistic Rejection = "LockTypeNotMatch: it holds a pessimistic lock, but its prewrite has no for_update_ts"
-	Lost          Rejection = "PessimisticLockNotFound: its lock has expired, or was removed"
-	Replaced      Rejection = "PessimisticLockNotFound: its lock has another for_update_ts than expected"
+	Lost          Rejection = phrase.LockNotFound + ": its lock has expired, or was removed"
+	Replaced      Rejection = phrase.LockNotFound + ": its lock has another for_update_ts than expected"
 )
 
 func (e *LockRejected) Error() string { return fmt.Sprintf("transaction %d: %s", e.Start, e.Why) }

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
@@ -23,7 +24,7 @@ const (
 	eventBytes    = 400 // of text, which the audit log does not cut
 )
 
-var errNotLeader = errcode.New(errcode.Unavailable, "not leader")
+var errNotLeader = errcode.New(errcode.Unavailable, phrase.NotLeader)
 
 // Service serves the routes for users and rights. Its methods return the bodies of the responses.
 type Service struct {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -20,7 +21,7 @@ const (
 )
 
 var (
-	errTermEnded = errcode.New(errcode.Unavailable, "not leader")
+	errTermEnded = errcode.New(errcode.Unavailable, phrase.NotLeader)
 	errCrowded   = errcode.New(errcode.Unavailable, fmt.Sprintf("%d requests wait for events already: try again later, or without wait", maxWaiting))
 )
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -164,8 +165,8 @@ func spareMembers(members []Member, broken []Link) int {
 
 // withFault extends the summary of a health report, which knows nothing of the schedulers.
 func withFault(summary, fault string) string {
-	if rest, healthy := strings.CutPrefix(summary, "healthy"); healthy {
-		summary = "not well" + rest
+	if rest, healthy := strings.CutPrefix(summary, phrase.Healthy); healthy {
+		summary = phrase.NotWell + rest
 	}
 	return summary + "; " + fault
 }

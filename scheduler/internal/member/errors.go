@@ -6,6 +6,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -34,7 +35,7 @@ func (m *Member) unfinishedJoin() error {
 
 // NoMajority returns the error for a request that needs a leader while this member knows none.
 func (m *Member) NoMajority() error {
-	return errors.Errorf("member %s knows no leader: a majority of the members must run", m.config.Name)
+	return errors.Errorf("member %s %s of the members must run", m.config.Name, phrase.NoMajority)
 }
 
 // final reports whether another attempt would meet the same error.

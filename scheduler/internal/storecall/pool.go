@@ -7,11 +7,12 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
-var errTermEnded = errors.New("not leader")
+var errTermEnded = errors.New(phrase.NotLeader)
 
 // Options are the inputs of a Pool.
 type Options struct {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/gc"
@@ -99,8 +100,8 @@ func Open(ctx context.Context, options Options) (*Takeover, error) {
 }
 
 const (
-	awaitsRegions = "the scheduler adopts the stores' copy once all regions have reported"
-	awaitsStores  = "the scheduler adopts the stores' copy once the other stores have registered or count as down"
+	awaitsRegions = phrase.AdoptsSettings + " the stores' copy once all regions have reported"
+	awaitsStores  = phrase.AdoptsSettings + " the stores' copy once the other stores have registered or count as down"
 	noCopy        = "no store has a copy of them: check flotilla config show, then run flotilla config confirm"
 )
 

@@ -5,11 +5,12 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 var (
 	// ErrEnded means that the feed's term is over.
-	ErrEnded = errors.New("not leader")
+	ErrEnded = errors.New(phrase.NotLeader)
 
 	// ErrTooManyWatchers means that the feed has MaxWatchers watchers.
 	ErrTooManyWatchers = fmt.Errorf("the scheduler has %d watchers of the topology, which is its limit: try again later", MaxWatchers)

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/hosts"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -110,7 +111,7 @@ func (r *hostRemoval) advance(ctx context.Context, api *admin.Client) error {
 		return &removalObstacle{step.Reason, step.Advice}
 	case hosts.RemoveStore:
 		_, _, err := api.RemoveStore(ctx, step.ID)
-		if err != nil && strings.Contains(err.Error(), "until it has been silent") { // its advice is for store remove
+		if err != nil && strings.Contains(err.Error(), phrase.UntilSilent) { // its advice is for store remove
 			reason := fmt.Sprintf("store %d has not been silent for long enough to count as lost", step.ID)
 			return &removalObstacle{reason, "switch the host off, or add a host first"}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -131,7 +132,7 @@ func (s *clusterStatus) addMembers(members []command.Member) {
 			continue
 		}
 		if s.Healthy {
-			s.Healthy, s.Summary = false, "not well"+strings.TrimPrefix(s.Summary, "healthy")
+			s.Healthy, s.Summary = false, phrase.NotWell+strings.TrimPrefix(s.Summary, phrase.Healthy)
 		}
 		s.Summary += "; scheduler " + m.Name + " is down"
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -206,7 +207,7 @@ func (r *hostRecovery) checkService(ctx context.Context) error {
 	}
 
 	c := report.Counts
-	adopting := strings.HasPrefix(report.Unconfirmed, "the scheduler adopts") // other reasons need an administrator
+	adopting := strings.HasPrefix(report.Unconfirmed, phrase.AdoptsSettings) // other reasons need an administrator
 	if c.Regions == 0 || c.WithoutMajority+c.WithoutLeader+c.Gaps > 0 || adopting {
 		return errors.New("the cluster is " + report.Summary)
 	}

@@ -132,10 +132,13 @@ func (s *fileSource) next(r *round) error {
 	r.bad = s.AppendBadRow(r.bad, bad)
 	s.done.BadBytes += int64(len(r.bad) - before)
 	if s.done.Skipped <= namedBadRows {
-		r.notes = append(r.notes, "skipped "+bad.Error())
+		r.notes = append(r.notes, skippedNote+bad.Error())
 	}
 	return nil
 }
+
+// skippedNote begins the note about a bad row. A preview leaves it out, because it skips nothing.
+const skippedNote = "skipped "
 
 func (s *fileSource) nextRound() *round {
 	r := &round{rows: make([]bulk.Row, 0, roundRows)}

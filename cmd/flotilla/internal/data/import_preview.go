@@ -40,7 +40,7 @@ func (im *importer) preview(p previewJSON, size uint64, next func() *round) (don
 			p.First = append(p.First, shown)
 		}
 		for _, note := range r.notes {
-			progress.Notef("%s", strings.TrimPrefix(note, "skipped "))
+			progress.Notef("%s", strings.TrimPrefix(note, skippedNote))
 		}
 		done, err = r.after, r.end
 		progress.Set("checking", done.Rows, r.read, size)

@@ -2,14 +2,14 @@ package serve
 
 import (
 	"context"
-	"strings"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/gateway"
-	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 )
 
 // Gateway returns the command gateway.
@@ -49,19 +49,24 @@ See docs/run/gateways.md for the setup, and docs/reference/configuration.md for 
 			o.Logger = log.Logger
 			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
 				s, err := gateway.Start(ctx, o)
-				if entry, _ := errcode.Of(err); entry.Code == errcode.PortInUse {
-					flag := "--addr"
-					if strings.HasPrefix(err.Error(), "etcd.listen") {
-						flag = "--etcd"
-					}
-					err = command.Advise(err, "another port in "+flag)
-				}
-				return gatewayRole{s}, err
+				return gatewayRole{s}, adviseOnPort(err)
 			}))
 		},
 	}
 	flags.add(c, gatewayKeys)
 	return c
+}
+
+// adviseOnPort names the flag that sets a port which is in use.
+func adviseOnPort(err error) error {
+	if inUse, is := errors.AsType[*portmux.InUse](err); is {
+		for flag, key := range gatewayKeys {
+			if key[0] == inUse.Key {
+				return command.Advise(err, "another port in --"+flag)
+			}
+		}
+	}
+	return err
 }
 
 // gatewayKeys gives the key and the usage of each flag.

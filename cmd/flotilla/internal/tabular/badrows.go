@@ -42,9 +42,13 @@ func (r *Reader) AppendBadRow(to []byte, bad *BadRow) []byte {
 	if !ok {
 		return append(append(to, r.scanner.text...), '\n')
 	}
-	_, why, _ := strings.Cut(bad.Error(), strconv.Itoa(bad.Line))
+	why := bad.Reason
+	if cell := bad.cell(); cell != "" {
+		why = cell + ": " + why
+	}
+
 	to = strconv.AppendInt(to, int64(bad.Line), 10)
-	to = appendCell(append(to, t.separator), forSpreadsheet([]byte(strings.TrimLeft(why, ",: "))), t.separator)
+	to = appendCell(append(to, t.separator), forSpreadsheet([]byte(why)), t.separator)
 	for i := t.first; i < len(t.ends); i++ {
 		used := slices.Index(t.places, i)
 		notation := t.first > 0 || used >= 0 && r.mapping.columns[used].notation

@@ -22,15 +22,23 @@ func (e *BadRow) Error() string { return e.place() + ": " + e.Reason }
 func (e *BadRow) Code() string { return errcode.FailedPrecondition }
 
 func (e *BadRow) place() string {
-	switch name := command.Abridged(e.Name); {
-	case e.Column > 0 && name != "":
-		return fmt.Sprintf("line %d, column %d (%s)", e.Line, e.Column, name)
-	case e.Column > 0:
-		return fmt.Sprintf("line %d, column %d", e.Line, e.Column)
-	case name != "":
-		return fmt.Sprintf("line %d, field %q", e.Line, name)
+	if cell := e.cell(); cell != "" {
+		return fmt.Sprintf("line %d, %s", e.Line, cell)
 	}
 	return fmt.Sprintf("line %d", e.Line)
+}
+
+// cell names the bad column or field, or is empty if the whole row is bad.
+func (e *BadRow) cell() string {
+	switch name := command.Abridged(e.Name); {
+	case e.Column > 0 && name != "":
+		return fmt.Sprintf("column %d (%s)", e.Column, name)
+	case e.Column > 0:
+		return fmt.Sprintf("column %d", e.Column)
+	case name != "":
+		return fmt.Sprintf("field %q", name)
+	}
+	return ""
 }
 
 // BadFile is a file of which no row can be read.

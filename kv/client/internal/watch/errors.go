@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/request"
 )
 
@@ -66,7 +67,7 @@ func (c *Config) final(store uint64, err error) error {
 		switch {
 		case known:
 			return Refused(text)
-		case !strings.Contains(text, "another cluster"):
+		case !strings.Contains(text, phrase.OtherCluster):
 			return fmt.Errorf("watch: %w: %s", ErrCannotWatch, text)
 		case c.ClusterID == 0 && c.AfterCluster != 0: // otherwise the store's address is outdated
 			return otherCluster(c.AfterCluster)

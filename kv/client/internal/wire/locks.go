@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 )
 
@@ -82,5 +83,5 @@ func Succeeded(a stream.Answer) bool {
 // LockLost reports whether a key error says that another client has ended a pessimistic lock of the
 // transaction. The protocol has no field for that.
 func LockLost(e *kvrpcpb.KeyError) bool {
-	return strings.Contains(e.GetAbort(), "PessimisticLockNotFound") || strings.Contains(e.GetAbort(), "PessimisticLockRolledBack")
+	return strings.Contains(e.GetAbort(), phrase.LockNotFound) || strings.Contains(e.GetAbort(), phrase.LockRolledBack)
 }

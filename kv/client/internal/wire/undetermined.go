@@ -6,12 +6,10 @@ import (
 	"github.com/pingcap/kvproto/pkg/errorpb"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
-
-// UndeterminedText is in the message of every such answer.
-const UndeterminedText = "outcome undetermined"
 
 // Undetermined reports whether the store itself does not know the request's outcome.
 func Undetermined(e *errorpb.Error) bool {
-	return extpb.Error(e).HasUndeterminedResult() || strings.Contains(e.GetMessage(), UndeterminedText)
+	return extpb.Error(e).HasUndeterminedResult() || strings.Contains(e.GetMessage(), phrase.Undetermined)
 }

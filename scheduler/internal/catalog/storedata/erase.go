@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -93,7 +94,7 @@ func (w *Worker) deleteFirst(ctx context.Context, j *lifecycle.Job, rest *keyspa
 	r := w.Cluster.RegionAt((&keyspace.Catalog{Kind: j.Kind}).Bound(rest.Start))
 	switch {
 	case !w.Leading():
-		return errors.New("not leader")
+		return errors.New(phrase.NotLeader)
 	case r == nil || r.Leader == nil:
 		return errors.New("a region has not reported")
 	}

@@ -1,0 +1,75 @@
+// Package phrase has the parts of sentences that one package writes and another one recognizes.
+//
+// TiKV's and PD's protocols, and some of our released routes, report these conditions only as text.
+// The writer and the reader use the same constant, so the rest of the sentence can be reworded.
+// The constants cannot: released servers send them, and released clients match them.
+//
+// For a new condition, prefer a field or a type of error.
+package phrase
+
+import "fmt"
+
+// These are in the errors of stores.
+const (
+	TransactionalCluster = "this cluster is transactional: use a transactional client, or another cluster for raw keys"
+	RawCluster           = "this cluster holds raw keys: use a raw client, or another cluster for transactions"
+
+	// TransactionalKeyspace follows the name of a keyspace that rejects a raw request.
+	TransactionalKeyspace = "is transactional: use a transactional client, or another keyspace for raw keys"
+
+	TooOld       = "is older than the GC safe point"
+	DiskFull     = "disk is almost full"
+	Undetermined = "outcome undetermined"
+
+	// NotOffered ends the error for a request that the store's release does not support.
+	NotOffered = "is not offered"
+
+	// OtherCluster is in the error for a watch that names another cluster's id.
+	OtherCluster = "another cluster"
+
+	// These are TiKV's names for the errors about a pessimistic lock that another client has ended.
+	LockNotFound   = "PessimisticLockNotFound"
+	LockRolledBack = "PessimisticLockRolledBack"
+)
+
+// These are in the errors of schedulers.
+const (
+	NotStarted = "server not started"
+	NotLeader  = "not leader"
+	NoLeader   = "no leader"
+
+	// NoMajority follows the name of a member that cannot serve a request of the HTTP API.
+	NoMajority = "knows no leader: a majority"
+
+	// Unavailable precedes the cause when a client has found no scheduler that serves it.
+	Unavailable = "unavailable: "
+
+	StaleRegion         = "region is stale"
+	InvalidBackupReport = "invalid report of a backup"
+
+	// UntilSilent is in the rejection of a store's removal that succeeds once the store counts as lost.
+	UntilSilent = "until it has been silent"
+)
+
+// These are in the reports of schedulers.
+const (
+	// The summary of a cluster's health begins with one of these, unless the cluster is starting.
+	Healthy = "healthy"
+	NotWell = "not well"
+
+	// AdoptsSettings begins the reasons for unconfirmed settings that end without an administrator.
+	AdoptsSettings = "the scheduler adopts"
+
+	// StoreFull is in the verdict about a store that has no space for a replica.
+	StoreFull = "is full"
+
+	// The place where a key of the configuration was set begins with one of these, or is a file.
+	Flag     = "flag"
+	Variable = "environment variable"
+)
+
+// UnknownStore returns PD's error for a store that does not exist.
+func UnknownStore(id uint64) string { return fmt.Sprintf("invalid store ID %d, not found", id) }
+
+// Revoked returns the part of an error that names a revoked certificate.
+func Revoked(serial string) string { return "certificate " + serial + " is revoked" }
