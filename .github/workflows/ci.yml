@@ -31,8 +31,8 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, etcdctl and SeaweedFS
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, Helm 4, etcdctl and SeaweedFS
+        if: github.event_name != 'pull_request' # the core needs none of them
         with:
           init-shell: none
 
