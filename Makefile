@@ -13,8 +13,9 @@ TOOL     := $(GO) tool -modfile=tools/go.mod
 # Everything but the race detector is built without cgo.
 export CGO_ENABLED = 0
 
-# With one set of flags, builds and tests share the compiled packages.
-export GOFLAGS += -trimpath
+# With one set of flags, builds and tests share the compiled packages. The linker drops DWARF from
+# both, so the compiler need not write it.
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
 
 # Many tests wait for elections and heartbeats, so more packages run at a time than there are cores.
 TEST_JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
@@ -23,23 +24,29 @@ TEST_JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 # their CPU time. Vet is off because `make lint` runs it.
 GO_TEST = GOGC=400 $(GO) test -vet=off -p $(TEST_JOBS)
 
-# `make test` leaves these suites to `make faults` and `make course`.
+# `make test` has the tests beside the code, and the checks of the source. The other packages in tests/
+# belong to `make suites`, `make faults` or `make course`.
+SOURCE_PKGS := ./tests/layout/... ./tests/mutants ./tests/reference
 FAULT_PKGS  := ./tests/cluster ./tests/crash ./tests/fulldisk ./tests/backups ./tests/crashfs/...
 COURSE_PKGS := ./tests/labs/grade ./tests/labs/solutions/...
 
 # go test starts packages in the order of its arguments. The slowest come first, so that the cores
 # have other work until these end. Those that mostly wait alternate with those that compute.
-SLOW_PKGS := ./cmd/flotilla/cli ./backup ./engine/badgerdb ./raftstore ./tests/keyspaces ./tests/sim \
-	./kv/client ./tests/placement ./tests/roles ./raft ./scheduler/server ./engine/pebbledb \
-	./testcluster ./kv/txn ./tests/aging ./tests/watches
+SLOW_PKGS := ./cmd/flotilla/cli ./backup ./engine/badgerdb ./raftstore ./tests/gateway ./tests/keyspaces \
+	./tests/sim ./kv/client ./gateway/internal/etcdapi ./internal/etcdstore ./tests/placement ./tests/roles \
+	./gateway/internal/roundtrips ./raft ./scheduler/server ./engine/pebbledb ./embedded ./testcluster \
+	./kv/txn ./tests/aging ./tests/watches
 
 # `make test PKG=./kv/...` tests only some packages, and EXCEPT=./kv/... leaves some out.
 PKG    :=
 EXCEPT :=
-TEST_PKGS = $(filter-out $(shell $(GO) list -e $(EXCEPT) $(FAULT_PKGS) $(COURSE_PKGS)),$(shell $(GO) list -e $(SLOW_PKGS) ./...))
+ALL_PKGS   = $(filter-out $(shell $(GO) list -e $(EXCEPT) $(FAULT_PKGS) $(COURSE_PKGS)),$(shell $(GO) list -e $(SLOW_PKGS) ./...))
+IN_TESTS   = $(filter-out $(shell $(GO) list -e $(SOURCE_PKGS)),$(shell $(GO) list -e ./tests/...))
+TEST_PKGS  = $(filter-out $(IN_TESTS),$(ALL_PKGS))
+SUITE_PKGS = $(filter $(IN_TESTS),$(ALL_PKGS))
 
 PRODUCT    = $(shell $(GO) list ./... | grep -vE '/(tests|examples)/')
-CHECK_PKGS = $(PRODUCT) ./tests/layout/... ./tests/mutants ./tests/reference
+CHECK_PKGS = $(PRODUCT) $(SOURCE_PKGS)
 # The Raft core has no goroutines, and so no races.
 RACE_PKGS ?= $(shell $(GO) list ./... | grep -vE '/(tests|examples|raft)(/|$$)')
 
@@ -72,8 +79,16 @@ check: lint ## run the linters and the short tests (90 seconds on two cores)
 	@$(GO_TEST) -short -timeout 5m $(CHECK_PKGS)
 
 .PHONY: test
-test: ## run the tests, except those of make faults and make course
+test: ## run the tests beside the code, which include whole clusters
 	@$(GO_TEST) -timeout 20m $(TEST_FLAGS) $(or $(PKG),$(TEST_PKGS))
+
+.PHONY: suites
+suites: ## run the suites in tests/, except those of make faults and make course
+	@$(GO_TEST) -timeout 20m $(TEST_FLAGS) $(SUITE_PKGS)
+
+.PHONY: test-all
+test-all: ## run make test and make suites together
+	@$(GO_TEST) -timeout 20m $(TEST_FLAGS) $(ALL_PKGS)
 
 # Each of these tests loads several servers, so only two packages run at a time. GOGC stays as it
 # is, because the servers would inherit it.

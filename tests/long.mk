@@ -30,6 +30,20 @@ cross: ## cgo-free builds for every platform we promise
 cross-check: ## type-checks our code for the same platforms, which is much faster
 	$(GO_TEST) -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
 
+# These are the oldest release that go.mod accepts, and the newest that we have tried. The go command
+# downloads them as modules.
+GO_RELEASES  := go$(shell awk '$$1 == "go" { print $$2 }' go.mod) go1.27.3
+NETWORK_PKGS := ./network ./probe ./security/... ./internal/rpc/... ./internal/caller ./gateway ./gateway/internal/grpcapi \
+	./gateway/internal/httpapi ./scheduler/internal/member ./tests/gateway ./tests/roles
+
+# Go 1.26.6 has a fault in HTTP/2 for which grpcapi has a remedy.
+.PHONY: go-releases
+go-releases: ## builds the binary with other releases of Go, and runs the tests of networks and TLS (5 minutes for each; GO_RELEASES=go1.27.1)
+	for release in $(GO_RELEASES); do \
+		GOTOOLCHAIN=$$release $(MAKE) build test BIN=bin/flotilla-$$release PKG='$(NETWORK_PKGS)' || exit 1; \
+	done
+	GOTOOLCHAIN=go1.26.6 $(GO_TEST) ./gateway/internal/grpcapi
+
 # The recipes start thousands of short processes, which need not collect their garbage.
 .PHONY: readme
 readme: build ## every command of the README and the manual, and the examples
@@ -119,6 +133,10 @@ watch-sim: ## watches in the simulated world (FIRST_SEED=1 LAST_SEED=10000; 17 m
 .PHONY: expiry-sim
 expiry-sim: ## keys with deadlines in the simulated world (FIRST_SEED=1 LAST_SEED=10000; an hour of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestExpiry$$' -first $(FIRST_SEED) -last $(LAST_SEED) $(SIM_FLAGS)
+
+.PHONY: sequencer-sim
+sequencer-sim: ## three gateways of etcd's API in virtual time, with lost, late and repeated messages, pauses and crashes (SEEDS=20 FIRST_SEED=1)
+	$(GO_TEST) -count=1 -timeout 3h -v ./gateway/internal/roundtrips -run TestExploration -seed $(FIRST_SEED) -seeds $(SEEDS)
 
 .PHONY: catalog-sim
 catalog-sim: ## simulates creations and drops of keyspaces with merges, failovers and lost schedulers

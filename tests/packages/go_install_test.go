@@ -55,7 +55,7 @@ func TestGoInstall(t *testing.T) {
 	require.NotNil(t, recipe, "the manual has no recipe for a git URL")
 
 	// The module comes from git, and its dependencies from this machine's cache.
-	run(t, "env", "-C", dir, "GOBIN="+dir, "GOMODCACHE="+dir+"/modules", "GOFLAGS=-trimpath -modcacherw",
+	run(t, "env", "-C", dir, "GOBIN="+dir, "GOMODCACHE="+dir+"/modules", "GOFLAGS=-trimpath -gcflags=all=-dwarf=false -modcacherw",
 		"GONOPROXY=", "GOSUMDB=off", "GOPROXY=file://"+run(t, "go", "env", "GOMODCACHE")+"/cache/download",
 		"url=file://"+source, "revision="+commit, "sh", "-euc", recipe[1])
 

@@ -32,7 +32,8 @@ func parsePlatforms(names []string) ([]platform, error) {
 // the binary.
 func (p platform) runGo(args ...string) (string, error) {
 	cmd := exec.Command("go", args...)
-	cmd.Env = append(os.Environ(), "GOOS="+p.os, "GOARCH="+p.arch, "CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false",
+	cmd.Env = append(os.Environ(), "GOOS="+p.os, "GOARCH="+p.arch, "CGO_ENABLED=0",
+		"GOFLAGS=-trimpath -gcflags=all=-dwarf=false -buildvcs=false",
 		"GOWORK=off", "GOEXPERIMENT=", "GOFIPS140=off", "GOAMD64=v1", "GOARM64=v8.0", "GORISCV64=rva20u64")
 	return output(cmd)
 }
