@@ -10,9 +10,9 @@
 // TestExploration runs the etcdstore.Store of three gateways under clients that read, put, compare
 // and swap, hold leases, compact and watch. A seed draws the requests and these faults:
 //
-//   - Messages between gateways, and between a gateway and a store, are lost, late or repeated. The
-//     protocol relies on TCP in two cases: a forwarded write is never repeated, and the probe of a
-//     link is never lost while that link lasts.
+//   - Messages between gateways are lost, late or repeated. The protocol relies on TCP in two cases: a
+//     forwarded write is never repeated, and the probe of a link is never lost while that link lasts.
+//   - A gateway's requests to a store are lost, late or repeated, and the responses are lost or late.
 //   - Gateways crash, stop, and lose their links to each other or to the cluster.
 //   - Gateways pause, so that they neither send nor receive. Unlike those of a stopped process, their
 //     timers continue. The tests in tests/etcd/judges stop real processes.

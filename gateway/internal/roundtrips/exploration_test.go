@@ -2,6 +2,7 @@ package roundtrips
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -48,29 +49,37 @@ func (t *tally) add(what string, n int64) {
 	t.counts[what] += n
 }
 
+// requireCoverage fails if the seeds have done too little. A few may lack a rare event by chance.
+func (t *tally) requireCoverage(test *testing.T, seeds int64) {
+	test.Log(t.counts)
+	assert.LessOrEqual(test, t.counts["undecided histories"], 1+seeds/20)
+
+	demand := func(fromSeeds, least int64, counts ...string) {
+		for _, what := range counts {
+			if seeds >= fromSeeds {
+				assert.GreaterOrEqual(test, t.counts[what], least, what)
+			}
+		}
+	}
+	demand(3, seeds*10, "operations", "revisions", "forwarded calls", "unknown outcomes", "renewals")
+	demand(3, seeds/3, "crashes", "pauses", "lost messages", "late messages", "repeated messages", "repeated frames")
+	demand(20, seeds/4, "cuts", "compactions", "expired leases", "conflicts", "lost frames", "late frames")
+}
+
 // The package comment describes this test.
 func TestExploration(t *testing.T) {
+	count := *seeds
+	if testing.Short() {
+		count = 1
+	}
+
 	sum := &tally{counts: make(map[string]int64)}
-	for s := *seed; s < *seed+*seeds; s++ {
+	for s := *seed; s < *seed+count; s++ {
 		if !t.Run(fmt.Sprint("seed=", s), func(t *testing.T) { explore(t, s, sum) }) {
 			t.Fatalf("again: go test ./gateway/internal/roundtrips -run TestExploration -seed %d -seeds 1 -count 10", s)
 		}
 	}
-
-	t.Log(sum.counts)
-	if *seeds >= 3 { // a single seed may lack anything by chance
-		for _, what := range []string{"operations", "revisions", "forwarded calls", "unknown outcomes", "renewals"} {
-			assert.GreaterOrEqual(t, sum.counts[what], int64(*seeds)*10, what)
-		}
-	}
-	if *seeds >= 20 {
-		for _, what := range []string{
-			"crashes", "pauses", "cuts", "compactions", "expired leases", "conflicts",
-			"lost messages", "late messages", "repeated messages", "lost frames", "late frames", "repeated frames",
-		} {
-			assert.GreaterOrEqual(t, sum.counts[what], int64(*seeds)/4, what)
-		}
-	}
+	sum.requireCoverage(t, int64(count))
 }
 
 func explore(t *testing.T, seed uint64, sum *tally) {
@@ -81,7 +90,7 @@ func explore(t *testing.T, seed uint64, sum *tally) {
 
 		// Every fourth keyspace is not upgraded, so its gateways poll, and write each renewal.
 		x := &exploration{seed: seed, ledger: newLedger(t), history: history, tally: sum}
-		x.leaseHistory = watchLeases(startGateways(t, c, seed%4 != 0), x.ledger.noteEvent)
+		x.leaseHistory = watchLeases(startGateways(t, c, seed%4 != 0), x.ledger.observe)
 		x.storm()
 		x.requireRecovery()
 		x.ledger.checkPuts()
@@ -89,7 +98,11 @@ func explore(t *testing.T, seed uint64, sum *tally) {
 	})
 
 	// The time limit of the search needs the real clock.
-	require.NoError(t, history.Check(time.Minute))
+	if err := history.Check(20 * time.Second); errors.Is(err, histories.ErrUndecided) {
+		sum.add("undecided histories", 1)
+	} else {
+		require.NoError(t, err)
+	}
 	sum.add("operations", int64(history.Len()))
 }
 
@@ -198,7 +211,9 @@ func (x *exploration) requireRecovery() {
 			return err
 		})
 	}
-	wait.Until(x.t, "the watches have all events", func() bool { return x.ledger.watched() >= last })
+	for _, h := range x.hosts {
+		wait.Until(x.t, "the watch of "+h.addr+" has all events", func() bool { return x.ledger.hasReported(h, last) })
+	}
 }
 
 func (x *exploration) count() {

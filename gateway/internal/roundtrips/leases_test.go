@@ -32,9 +32,12 @@ type leaseHistory struct {
 	ended    map[int64]time.Time // when any gateway first had the deletion of the lease's key
 }
 
+// An observer gets the events that a host has reported for the revisions in [from, next).
+type observer func(h *host, from, next int64, events []*mvccpb.Event)
+
 // watchLeases checks at the end of the test that no lease has ended before a promised time. That also
 // rules out a successful renewal of a lease that had ended. The observers get the events of all gateways.
-func watchLeases(g *gateways, observers ...func(*mvccpb.Event)) *leaseHistory {
+func watchLeases(g *gateways, observers ...observer) *leaseHistory {
 	l := &leaseHistory{gateways: g, promised: make(map[int64]time.Time), ended: make(map[int64]time.Time)}
 	var watchers sync.WaitGroup
 	for _, h := range g.hosts {
@@ -50,21 +53,24 @@ func watchLeases(g *gateways, observers ...func(*mvccpb.Event)) *leaseHistory {
 	return l
 }
 
-func (l *leaseHistory) watch(ctx context.Context, h *host, observers []func(*mvccpb.Event)) {
+func (l *leaseHistory) watch(ctx context.Context, h *host, observers []observer) {
 	for from := int64(1); ctx.Err() == nil; pass(roundTrip) {
 		p := h.running.Load()
 		events, next, err := p.Events(ctx, from) // after another error the gateway is down
 		if errors.Is(err, rpctypes.ErrGRPCCompacted) {
-			next = max(from, p.Head().Compacted)
+			from = max(from, p.Head().Compacted)
 		}
-		from = next
+		if err != nil {
+			continue
+		}
 
 		for _, e := range events {
 			l.noteEvent(e)
-			for _, observe := range observers {
-				observe(e)
-			}
 		}
+		for _, observe := range observers {
+			observe(h, from, next, events)
+		}
+		from = next
 	}
 }
 

@@ -20,12 +20,15 @@ type ledger struct {
 	mu       sync.Mutex
 	newest   int64            // the highest revision that any client has seen
 	events   []string         // by revision, from firstRevision on
+	next     map[*host]int64  // the revision that each watch waits for
 	written  map[string]int64 // the revision of each value, according to the events
 	promised map[string]int64 // the same according to the responses; 0 if the put has had no effect
 }
 
 func newLedger(t *testing.T) *ledger {
-	return &ledger{t: t, written: make(map[string]int64), promised: make(map[string]int64)}
+	return &ledger{
+		t: t, next: make(map[*host]int64), written: make(map[string]int64), promised: make(map[string]int64),
+	}
 }
 
 // begin precedes a request. The caller passes the revision of a successful response to the result.
@@ -50,11 +53,22 @@ func (l *ledger) notePut(value []byte, revision int64) {
 	l.promised[string(value)] = revision
 }
 
-// noteEvent checks that an event is the next one, or equals what another gateway has reported.
-func (l *ledger) noteEvent(e *mvccpb.Event) {
+// observe checks that a watch gets one event for each revision, in order.
+func (l *ledger) observe(h *host, from, next int64, events []*mvccpb.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
+	from = max(from, firstRevision)
+	assert.EqualValues(l.t, next-from, len(events), "the events of %s for [%d, %d)", h.addr, from, next)
+	for i, e := range events {
+		assert.Equal(l.t, from+int64(i), e.Kv.ModRevision, "the order of the events of %s", h.addr)
+		l.noteEvent(e)
+	}
+	l.next[h] = next
+}
+
+// noteEvent checks that an event is the next one, or equals what another gateway has reported.
+func (l *ledger) noteEvent(e *mvccpb.Event) {
 	revision, value := e.Kv.ModRevision, string(e.Kv.Value)
 	text := fmt.Sprintf("%v %s from %q to %q", e.Type, e.Kv.Key, e.PrevKv.GetValue(), value)
 	if i := int(revision - firstRevision); i < len(l.events) {
@@ -75,6 +89,13 @@ func (l *ledger) watched() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return int64(firstRevision + len(l.events) - 1)
+}
+
+// hasReported reports whether the watch of a host has passed a revision.
+func (l *ledger) hasReported(h *host, revision int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.next[h] > revision
 }
 
 // checkPuts must follow the last event.

@@ -60,8 +60,9 @@ func newWeather(n *network, r *rand.Rand) *weather {
 	return w
 }
 
-// draw returns the fate of the next message, and the delay of a late or repeated copy.
-func (w *weather) draw(o *odds) (fate, time.Duration) {
+// draw returns the fate of the next message, and the delay of a late or repeated copy. A message
+// is delivered if it is spared the fate that was drawn.
+func (w *weather) draw(o *odds, spared func(fate) bool) (fate, time.Duration) {
 	if !w.stormy.Load() {
 		return delivered, 0
 	}
@@ -71,10 +72,15 @@ func (w *weather) draw(o *odds) (fate, time.Duration) {
 
 	n := w.random.IntN(1000)
 	for f := lost; f < fates; f++ {
-		if n -= o.perMille[f]; n < 0 {
-			o.met[f].Add(1)
-			return f, upTo(w.random, w.longestDelay)
+		if n -= o.perMille[f]; n >= 0 {
+			continue
 		}
+		if spared(f) {
+			break
+		}
+
+		o.met[f].Add(1)
+		return f, upTo(w.random, w.longestDelay)
 	}
 	return delivered, 0
 }
@@ -107,10 +113,7 @@ func (c *peerConn) Write(data []byte) (int, error) {
 		frame := rest[:header+int(size)]
 		rest = rest[len(frame):]
 
-		f, delay := c.weather.draw(&c.weather.peers)
-		if c.spares(frame[header:], f) {
-			f = delivered
-		}
+		f, delay := c.weather.draw(&c.weather.peers, func(f fate) bool { return c.spares(frame[header:], f) })
 		if f == delivered || f == repeated {
 			punctual = append(punctual, frame...)
 		}
@@ -168,7 +171,7 @@ func (w *weather) onCalls(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 }
 
 func (s *storeStream) SendMsg(m any) error {
-	f, delay := s.weather.draw(&s.weather.stores)
+	f, delay := s.weather.draw(&s.weather.stores, func(fate) bool { return false })
 	if f == late || f == repeated {
 		encoded, err := m.(*tikvpb.BatchCommandsRequest).Marshal() // the client reuses the frame
 		if err != nil {
@@ -209,7 +212,7 @@ func (s *storeStream) RecvMsg(m any) error {
 			return err
 		}
 
-		switch f, delay := s.weather.draw(&s.weather.stores); f {
+		switch f, delay := s.weather.draw(&s.weather.stores, func(f fate) bool { return f == repeated }); f {
 		case lost:
 			m.(*tikvpb.BatchCommandsResponse).Reset()
 		case late:
