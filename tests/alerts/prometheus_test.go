@@ -38,7 +38,7 @@ func needPrograms(t *testing.T) string {
 	}
 	for _, name := range []string{"prometheus", "promtool"} {
 		if _, err := exec.LookPath(name); err != nil {
-			t.Skipf("%s is not on PATH: install Prometheus 2.42 or later, such as Debian's package prometheus", name)
+			t.Skipf("UNTESTED: %s is not on PATH: install Prometheus 2.42 or later, such as Debian's package prometheus", name)
 		}
 	}
 	return binary
