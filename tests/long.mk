@@ -36,7 +36,7 @@ GO_RELEASES  := go$(shell awk '$$1 == "go" { print $$2 }' go.mod) go1.27.3
 NETWORK_PKGS := ./network ./probe ./security/... ./internal/rpc/... ./internal/caller ./gateway ./gateway/internal/grpcapi \
 	./gateway/internal/httpapi ./scheduler/internal/member ./tests/gateway ./tests/roles
 
-# Go 1.26.6 has a fault in HTTP/2 for which grpcapi has a remedy.
+# The last command is for a fault in HTTP/2 that grpcapi works around, and that only Go 1.26.6 has.
 .PHONY: go-releases
 go-releases: ## builds the binary with other releases of Go, and runs the tests of networks and TLS (5 minutes for each; GO_RELEASES=go1.27.1)
 	for release in $(GO_RELEASES); do \

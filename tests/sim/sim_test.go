@@ -131,7 +131,7 @@ func parsePlaces(t *testing.T, list string) []int {
 	return places
 }
 
-// thinByChance is how many thin seeds a range may have beyond a fifth of all.
+// A range may have one thin seed for every four that count, and thinByChance more.
 const thinByChance = 4
 
 // TestSeeds runs every tenant under many seeds. A seed in which too little

@@ -6,6 +6,6 @@ import "testing"
 func SkipIfShort(t testing.TB) {
 	t.Helper()
 	if testing.Short() && !Race {
-		t.Skip("too slow for -short; `make test` runs it")
+		t.Skip("too slow for -short; `make test-all` runs it")
 	}
 }
