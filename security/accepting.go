@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Listener wraps l in TLS with the given ALPN protocols; it returns l when TLS is off. A
@@ -108,7 +110,8 @@ func (c *accepted) refuse(err error) {
 	c.source.refused(c.RemoteAddr(), err)
 	var noTLS tls.RecordHeaderError
 	if errors.As(err, &noTLS) && noTLS.Conn != nil && looksLikeHTTP(noTLS.RecordHeader) {
-		_, _ = io.WriteString(noTLS.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n") // or it has gone
+		const response = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an " + phrase.HTTPS + " server.\n"
+		_, _ = io.WriteString(noTLS.Conn, response) // or it has gone
 	}
 }
 

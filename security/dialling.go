@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // HandshakeError explains a failed connection to a server: one end rejects the other's
@@ -90,7 +91,7 @@ func (p *plaintext) ClientHandshake(ctx context.Context, authority string, raw n
 		return nil, nil, err
 	}
 	return newUnconfirmed(conn, func(answer []byte, _ error) error {
-		if !bytes.HasPrefix(answer, []byte("HTTP/1")) || !bytes.Contains(answer, []byte("HTTPS")) {
+		if !bytes.HasPrefix(answer, []byte("HTTP/1")) || !bytes.Contains(answer, []byte(phrase.HTTPS)) {
 			return p.note(nil)
 		}
 		return p.note(&HandshakeError{raw.RemoteAddr().String(), "the server wants TLS: give ca-path, cert-path and key-path", true})

@@ -2,7 +2,7 @@
 //
 // TiKV's and PD's protocols, and some of our released routes, report these conditions only as text.
 // The writer and the reader use the same constant, so the rest of the sentence can be reworded.
-// The constants cannot: released servers send them, and released clients match them.
+// Most constants cannot change, because released servers send them and released clients match them.
 //
 // For a new condition, prefer a field or a type of error.
 package phrase
@@ -63,10 +63,17 @@ const (
 	// StoreFull is in the verdict about a store that has no space for a replica.
 	StoreFull = "is full"
 
+	// Replace begins the names of the operators that replace a replica.
+	Replace = "replace-"
+
 	// The place where a key of the configuration was set begins with one of these, or is a file.
 	Flag     = "flag"
 	Variable = "environment variable"
 )
+
+// HTTPS is in the response to a request without TLS on a port with TLS. net/http and nginx use the
+// word too.
+const HTTPS = "HTTPS"
 
 // UnknownStore returns PD's error for a store that does not exist.
 func UnknownStore(id uint64) string { return fmt.Sprintf("invalid store ID %d, not found", id) }

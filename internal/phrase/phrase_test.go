@@ -25,6 +25,7 @@ func TestPhrasesAreThoseOfTheReleases(t *testing.T) {
 		"not leader":                    NotLeader,
 		"no leader":                     NoLeader,
 		"knows no leader: a majority":   NoMajority,
+		"unavailable: ":                 Unavailable,
 		"region is stale":               StaleRegion,
 		"invalid report of a backup":    InvalidBackupReport,
 		"until it has been silent":      UntilSilent,
@@ -34,6 +35,9 @@ func TestPhrasesAreThoseOfTheReleases(t *testing.T) {
 		"healthy":              Healthy,
 		"not well":             NotWell,
 		"the scheduler adopts": AdoptsSettings,
+		"is full":              StoreFull,
+		"replace-":             Replace,
+		"HTTPS":                HTTPS,
 		"flag":                 Flag,
 		"environment variable": Variable,
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
@@ -218,7 +219,7 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 	store, waits := e.Best(e.r, others, e.why)
 	if store != 0 {
 		e.goal.Voters = append(others, store)
-		return "replace-" + fault + "-replica"
+		return phrase.Replace + fault + "-replica"
 	}
 	// A damaged replica is useless, and its own store may be the only place for a new one.
 	if fault == "damaged" && !waits && len(others) < e.View.Replicas && e.healthy(others) == len(others) && len(others) > 0 {

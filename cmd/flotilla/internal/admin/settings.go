@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -141,7 +142,7 @@ func origin(s admin.Setting) string {
 		return "a " + s.Source + "'s configuration"
 	case "scheduler":
 		return "another scheduler"
-	case "file", "flag", "environment variable":
+	case "file", phrase.Flag, phrase.Variable:
 		return s.Source + " " + s.Place
 	}
 	return "configuration"

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -110,7 +111,7 @@ func getLive(ctx context.Context, client *http.Client, scheme, addr string) (r c
 	defer func() { _ = response.Body.Close() }() // it is only read
 	r.received = time.Now()
 	if response.StatusCode == http.StatusBadRequest && response.TLS == nil {
-		if text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)); bytes.Contains(text, []byte("HTTPS")) {
+		if text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)); bytes.Contains(text, []byte(phrase.HTTPS)) {
 			return r, errWantsTLS
 		}
 	}

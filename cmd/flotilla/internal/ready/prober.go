@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -73,7 +74,7 @@ func (p prober) judge(status int, body string) error {
 		return nil
 	case status == http.StatusServiceUnavailable:
 		return command.NotMet(fmt.Sprintf("%s is not %s: %s", p.addr, p.state, body))
-	case status == http.StatusBadRequest && strings.Contains(body, "HTTPS"):
+	case status == http.StatusBadRequest && strings.Contains(body, phrase.HTTPS):
 		return &security.HandshakeError{Server: p.addr, Why: "the server requires TLS", Ours: true}
 	case status == http.StatusForbidden:
 		return &security.HandshakeError{Server: p.addr, Why: "the server denies the request: " + body, Ours: true}
