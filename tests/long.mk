@@ -36,7 +36,7 @@ GO_RELEASES  := go$(shell awk '$$1 == "go" { print $$2 }' go.mod) go1.27.3
 NETWORK_PKGS := ./network ./probe ./security/... ./internal/rpc/... ./internal/caller ./gateway ./gateway/internal/grpcapi \
 	./gateway/internal/httpapi ./scheduler/internal/member ./tests/gateway ./tests/roles
 
-# The last command is for a fault in HTTP/2 that grpcapi works around, and that only Go 1.26.6 has.
+# The last command is for the fault in HTTP/2 that Go 1.26.6 has, and that grpcapi works around.
 .PHONY: go-releases
 go-releases: ## builds the binary with other releases of Go, and runs the tests of networks and TLS (5 minutes for each; GO_RELEASES=go1.27.1)
 	for release in $(GO_RELEASES); do \
@@ -121,7 +121,7 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 
 .PHONY: txn-sim
 txn-sim: ## 10,000 seeds of transactions in the simulated world (80 minutes of CPU)
-	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 16667 $(SIM_FLAGS)
+	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 14286 $(SIM_FLAGS)
 
 FIRST_SEED ?= 1
 LAST_SEED ?= 10000

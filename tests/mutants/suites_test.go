@@ -119,7 +119,7 @@ var suites = []suite{
 			{name: "store", pkg: "./raftstore", run: "Followed|AcknowledgedWriteIsRead", args: brief},
 			{name: "store", pkg: "./kv/server", run: "UnknownOutcome", args: brief, below: []string{"kv/server"}},
 			{name: "client", pkg: "./kv/client", run: "."},
-			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=330", "-shrink=1"},
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=270", "-shrink=1"},
 				long: []string{"-seeds=1000", "-shrink=1"}},
 		},
 	},
@@ -142,7 +142,7 @@ var suites = []suite{
 		title:   "locks and closed times in the simulation",
 		mutants: SimulatedLocks,
 		rigs: []rig{
-			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=800", "-shrink=1"}},
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions$", args: []string{"-seeds=650", "-shrink=1"}},
 		},
 	},
 	{

@@ -54,7 +54,7 @@ var tenants = []struct {
 	{"groups", groups.Run, groups.Faults, (*sim.Tally).Enough, without(sim.Transactions, sim.RemovedStores, sim.Splits, sim.Merges, sim.Checks, sim.Healed, sim.Ill), 100, 500},
 	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100, 500},
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
-		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 60, 150},
+		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 70, 150},
 	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
 		without(sim.Transactions, sim.StaleTxnReads, sim.TornWrites, sim.Ill, sim.Healed), 4, 5},
 }
