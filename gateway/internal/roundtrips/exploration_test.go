@@ -23,8 +23,7 @@ var seeds = flag.Uint64("seeds", 3, "how many seeds TestExploration runs, from -
 const (
 	stormTime = 30 * time.Second
 
-	// recoveryTime is how long after the storm a gateway may fail, or a lease may last. A lost
-	// request to a store can hold up a gateway for most of it.
+	// recoveryTime is how long after the storm a gateway may fail, or a lease may last.
 	recoveryTime = 45 * time.Second
 )
 
@@ -62,7 +61,7 @@ func (t *tally) requireCoverage(test *testing.T, seeds int64) {
 		}
 	}
 	demand(3, seeds*10, "operations", "revisions", "forwarded calls", "unknown outcomes", "renewals")
-	demand(3, seeds/3, "crashes", "pauses", "lost messages", "late messages", "repeated messages", "repeated frames")
+	demand(3, seeds/3, "crashes", "pauses", "lost messages", "late messages", "repeated messages", "frames served apart")
 	demand(20, seeds/4, "cuts", "compactions", "expired leases", "conflicts", "lost frames", "late frames")
 }
 
@@ -221,6 +220,7 @@ func (x *exploration) count() {
 		x.tally.add(name+" messages", x.weather.peers.met[f].Load())
 		x.tally.add(name+" frames", x.weather.stores.met[f].Load())
 	}
+	x.tally.add("frames served apart", x.weather.servedApart.Load())
 	for _, h := range x.hosts {
 		x.countGateway(h)
 	}

@@ -41,6 +41,7 @@ type weather struct {
 	stormy        atomic.Bool
 	peers, stores odds
 	longestDelay  time.Duration
+	servedApart   atomic.Int64 // the late and repeated frames to which a store has responded
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -201,9 +202,14 @@ func (s *storeStream) sendApart(encoded []byte) {
 
 	var frame tikvpb.BatchCommandsRequest
 	stream, err := tikvpb.NewTikvClient(conn).BatchCommands(ctx)
-	if err == nil && frame.Unmarshal(encoded) == nil && stream.Send(&frame) == nil {
-		<-ctx.Done()
+	if err != nil || frame.Unmarshal(encoded) != nil || stream.Send(&frame) != nil {
+		return
 	}
+
+	if _, err := stream.Recv(); err == nil {
+		s.weather.servedApart.Add(1)
+	}
+	<-ctx.Done() // the store may still work on other requests of the frame
 }
 
 func (s *storeStream) RecvMsg(m any) error {
