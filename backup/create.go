@@ -192,7 +192,8 @@ func (c *creation) runAttempts(ctx context.Context, earlier []record) (*manifest
 			return m, nil
 		}
 
-		lost := errors.As(err, new(*bulk.Deleted)) || errors.Is(err, errHoldLost)
+		// A hold does not protect the backup's time from the floor of a recovery.
+		lost := errors.As(err, new(*bulk.Deleted)) || errors.Is(err, errHoldLost) || errors.Is(err, client.ErrTooOld)
 		if lost || errors.Is(err, errReplicasDiffer) {
 			c.discard(ctx)
 		}

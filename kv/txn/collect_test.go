@@ -153,6 +153,21 @@ func TestRolledBackTransactionStaysDeadAfterCollection(t *testing.T) {
 	require.ErrorAs(t, h.prewrite(late), new(*txn.TooOld))
 }
 
+// A recovery raises the floor of a region past a running transaction, which has given up its primary
+// key "a" in that region. A resolver must not take that for a rollback of the other keys.
+func TestAFloorDoesNotEndAPessimisticTransaction(t *testing.T) {
+	o := newOne(t, txn.Options{})
+	o.lock(20, "z")
+	o.commit(20, 21, "z")
+	o.lock(22, "z")
+	o.commit(22, 23, "z")
+	_, err := o.Collect(t.Context(), o.ref, 25, txn.CollectOptions{}) // only for the floor
+	require.NoError(t, err)
+
+	c := txn.CheckStatus{Primary: []byte("a"), Start: 10, Now: txn.Newest, Pessimistic: true, RollbackIfNotExist: true}
+	require.Equal(t, txn.Status{Action: txn.LockNotExistDoNothing}, o.status(c))
+}
+
 // A resolver meets a lock and stalls. Meanwhile the transaction commits, and collection takes its
 // version of the primary key, so the resolver is told that it was rolled back.
 func TestLateResolverOfACollectedTransaction(t *testing.T) {

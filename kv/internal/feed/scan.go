@@ -123,7 +123,10 @@ func (w *Watch) scanPage(ctx context.Context, s *span) (advanced bool, _ error) 
 // the floor and the reset time again (invariant 5).
 func (w *Watch) scanVersions(s *span, v *view) error {
 	p := newPage(s, v)
-	if floor := v.Floor(); p.after < floor {
+
+	// A floor from before the reset time, such as that of a recovery, is no reason to fail. The page is
+	// a reset then, which tells the client that versions before that time may be missing.
+	if floor := v.Floor(); p.after < floor && w.resetTime < floor {
 		return &request.TooOld{Asked: p.after, Floor: floor}
 	}
 

@@ -96,6 +96,20 @@ func TestWatchBelowTheFloorFails(t *testing.T) {
 	require.ErrorAs(t, live.err, new(*request.TooOld), "the buffer does not hold long values")
 }
 
+func TestTheFloorOfARecoveryResetsWatches(t *testing.T) {
+	s, live := watching(t)
+	before := s.now()
+	s.lock("a", "1")()
+	s.pass(time.Second)
+
+	s.floor = s.now()
+	s.since = s.now()
+	resumed := s.watch(Watcher{}, &feedpb.Range{After: before})
+	s.pass(3 * time.Second)
+	require.NoError(t, errors.Join(live.err, resumed.err))
+	require.Equal(t, []int{1, 1}, []int{live.resets, resumed.resets})
+}
+
 func TestResets(t *testing.T) {
 	s, c := watching(t)
 	neighbour := s.watch(Watcher{}, &feedpb.Range{Start: []byte("b")})

@@ -110,9 +110,12 @@ func (c *CheckStatus) missing(r *mvcc.Reader, w *mvcc.Writes, k Key) (Status, er
 		return Status{}, err
 	case end.Known():
 		return Status{Commit: end.Commit}, nil
-	case c.Start <= r.Floor:
+	case c.Start <= r.Floor && !c.Pessimistic:
 		// It can lock this key no more. Had it committed and been collected, none of its
 		// locks would be left for the caller to end.
+		//
+		// A pessimistic lock may name a former primary key. Its transaction may then still commit,
+		// because a recovery raises the floors of only some regions, and past running transactions.
 		return Status{}, r.VerifyMissing(k.Stored, c.Start)
 	case !c.RollbackIfNotExist:
 		return Status{}, &NotFound{Start: c.Start, Primary: k.User}
