@@ -50,6 +50,10 @@ type Config struct {
 	// delivered.
 	ApplyUnpersisted bool
 
+	// ProposeWhileForced lets a forced leader take normal entries too. The caller must then keep its
+	// clients' writes out, because their quorum is not one of the group.
+	ProposeWhileForced bool
+
 	// Applied is the state machine's applied index at the start.
 	Applied uint64
 

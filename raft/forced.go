@@ -19,7 +19,8 @@ import (
 //  2. That node requests votes. All surviving voters must agree; a rejection means that a
 //     better log was overlooked.
 //  3. It leads with quorums of the survivors, and so commits its log. It takes no writes
-//     and no reads: only changes that end the votes of lost members.
+//     and no reads: only changes that end the votes of lost members (but see
+//     Config.ProposeWhileForced).
 //  4. When the last of them has no vote, the group is an ordinary one, with a quorum.
 //
 // If no voter is left, a learner can be forced. It is a quorum by itself, and the change that ends

@@ -26,7 +26,7 @@ func (n *Node) propose(e *eraftpb.Entry) (index, term uint64, err error) {
 	if to := n.leading.transfer.to; to != 0 {
 		return 0, 0, &Transferring{Peer: n.id, To: to}
 	}
-	if n.forced() && e.EntryType == eraftpb.EntryType_EntryNormal {
+	if n.forced() && e.EntryType == eraftpb.EntryType_EntryNormal && !n.cfg.ProposeWhileForced {
 		return 0, 0, ErrForced
 	}
 	have, more := n.leading.uncommittedBytes, payload(e)

@@ -32,6 +32,7 @@ type applyWorkerOptions struct {
 	workerOf    func(region uint64) *applyWorker
 	claim       func(*apply.Claim) error
 	onDestroyed func(region uint64, self *metapb.Peer, sequence uint64)
+	onDissolved func(was *metapb.Region, heirs *apply.Heirs, sequence uint64) error
 	onEntries   func(region uint64, entries []*eraftpb.Entry) // may be nil; see Events
 
 	failStore    func(error)
@@ -333,10 +334,23 @@ func (w *applyWorker) unpark(id uint64) error {
 	return w.doAll(waiting)
 }
 
+// dissolve replaces a replica with its heirs.
+func (w *applyWorker) dissolve(a *apply.Applier, t *apply.Destroy) error {
+	sequence, err := w.round.Dissolve(a, t.Self, t.Heirs)
+	if err != nil {
+		return err
+	}
+	delete(w.appliers, t.Region)
+	return w.onDissolved(a.Region(), t.Heirs, sequence)
+}
+
 // destroy writes a replica's tombstone and deletes a part of its rows. It queues the task
 // again until no row is left.
 func (w *applyWorker) destroy(t *apply.Destroy) error {
 	a := w.appliers[t.Region]
+	if t.Heirs != nil {
+		return w.dissolve(a, t)
+	}
 	if t.PartlyInstalled != nil {
 		done, err := w.round.SwitchRange(a, t.PartlyInstalled)
 		if err != nil {

@@ -9,11 +9,12 @@
 //
 //	setup       store.go, parts.go, options.go, config.go, bootstrap.go, drain.go, manual.go
 //	requests    write.go, read.go, view.go, floor.go, admin.go, reply.go, limits.go,
-//	            lost_quorum.go, progress.go (reads that need no leader)
+//	            progress.go (reads that need no leader)
 //	messages    receive.go, router.go
 //	loops       raft_worker.go, output.go, after_sync.go, apply_worker.go
 //	replicas    lifecycle.go, newcomer.go, claims.go (merges), snapshots.go,
 //	            stale_replicas.go, retired_logs.go, consistency.go
+//	recovery    lost_quorum.go, lost_quorum_report.go, heirs.go
 //	reporting   reporter.go, load.go, status.go, leading.go, metrics.go
 //
 // # Sub-packages
@@ -126,6 +127,12 @@
 //	    batch                                       before this replica counts votes by either
 //	  C3 log: a later entry, on a quorum            the removed replica remains, not yet notified
 //	  C4 the removed replica is notified            it may be notified again, and asks
+//	new regions of a recovery (heirs.go)
+//	  H1 engine: the old replica's rows that no     the replica is there without them, and the
+//	    new region gets                             recovery repeats its command
+//	  H2 engine: its tombstone and the new states,  both or neither; Open begins the logs
+//	    one batch, flushed
+//	  H3 log: the new regions' logs begin at 5      complete
 //	removal of a replica (peer/destroy.go, retired_logs.go)
 //	  D1 engine: tombstone, one batch               it is there, then D2; or not, and the replica is
 //	                                                as it was, and asks again

@@ -221,6 +221,13 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 			panic(errors.WithMessagef(err, "region %d: the index contradicts itself", id))
 		}
 	}
+	s.forgetReplica(id, sequence)
+	s.logger.Info("replica destroyed", "region", id, "peer", self.GetId())
+}
+
+// forgetReplica drops all that the store holds for a replica that has left the index.
+// REQUIRES: s.lifecycle is held.
+func (s *Store) forgetReplica(id, sequence uint64) {
 	if m := s.router.find(id); m != nil {
 		if !m.published.View().Initialised() {
 			s.newcomers--
@@ -239,5 +246,4 @@ func (s *Store) onDestroyed(id uint64, self *metapb.Peer, sequence uint64) {
 	s.dropSnapshots(id)
 	s.retiredLogs.Add(id, sequence)
 	s.ReportStore() // a reported quarantine would keep a new replica off this store
-	s.logger.Info("replica destroyed", "region", id, "peer", self.GetId())
 }

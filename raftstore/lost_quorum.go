@@ -2,16 +2,15 @@ package raftstore
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
-	"github.com/pingcap/kvproto/pkg/raft_serverpb"
-	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -20,78 +19,17 @@ import (
 // the remaining stores (StoreReport) and sends them a plan (Recover). It repeats this until
 // all regions have recovered. A store rejects a step that no longer applies, and its next
 // report shows that.
-
-// StoreReport returns this store's report for a step of a recovery.
-func (s *Store) StoreReport(step uint64) *pdpb.StoreReport {
-	report := &pdpb.StoreReport{PeerReports: s.PeerReports(), Step: step}
-	extpb.StoreReport(report).AddComplete(true)
-	if s.options.Restored {
-		extpb.StoreReport(report).AddRestored(true)
-	}
-	return report
-}
-
-// PeerReports describes the replicas of this store that have a log. The term in a report's hard
-// state is that of the last log entry, so that the scheduler can find the most complete
-// log. A recovery goes on without a replica that is not reported, so none may be skipped.
-func (s *Store) PeerReports() []*pdpb.PeerReport {
-	var reports []*pdpb.PeerReport
-	for _, m := range s.sortedMembers() {
-		if report := s.peerReport(m); report != nil {
-			reports = append(reports, report)
-		}
-	}
-	return reports
-}
-
-// peerReport returns nil for a peer that has no data and has acknowledged none.
-func (s *Store) peerReport(m *member) *pdpb.PeerReport {
-	log, ok := s.options.Log.Region(m.region)
-	arrived := s.arrivals.find(m.region) // before the view: it is held until the view has the region
-	v := m.published.View()
-	if !ok || !v.Initialised() && arrived == nil {
-		return nil
-	}
-	last := log.LastIndex()
-	term, err := log.Term(last)
-	for err != nil && log.LastIndex() != last { // the log was just truncated or replaced
-		last = log.LastIndex()
-		term, err = log.Term(last)
-	}
-	report := &pdpb.PeerReport{
-		RaftState: &raft_serverpb.RaftLocalState{
-			HardState: &eraftpb.HardState{Term: term, Commit: m.published.Committed()}, LastIndex: last,
-		},
-		RegionState:   reportedState(v),
-		IsForceLeader: v.Forced,
-		AppliedIndex:  m.published.Applied(),
-	}
-	if !v.Initialised() {
-		report.RegionState.Region = arrived.snapshot.Region
-	}
-	switch {
-	case v.OldCopy:
-		extpb.PeerReport(report).AddOldCopy(true)
-	case v.Silent:
-		extpb.PeerReport(report).AddSilent(true)
-	}
-	return report
-}
-
-func reportedState(v *peer.View) *raft_serverpb.RegionLocalState {
-	local := &raft_serverpb.RegionLocalState{Region: v.Region}
-	switch {
-	case v.Quarantined != "" || v.Installing:
-		local.State = raft_serverpb.PeerState_Unavailable
-	case v.Closed:
-		local.State = raft_serverpb.PeerState_Merging
-		local.MergeState = &raft_serverpb.MergeState{Target: &metapb.Region{Id: v.Into}}
-	}
-	return local
-}
+//
+// A recovered region may lack versions, so a read of its past could succeed with a part of the
+// keys. The plan therefore has a floor, below which reads fail. It is in the region's log before the
+// demotion that lets the region serve, or in the initial state of a new region (heirs.go).
 
 // Recover begins this store's steps of the plan.
 func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
+	fields := extpb.RecoveryPlan(plan)
+	for _, id := range fields.FloorRegions().All() { // first, because a demotion waits for the floor
+		s.raiseRecoveryFloor(id, fields.Floor())
+	}
 	for _, id := range plan.GetForceLeader().GetEnterForceLeaders() {
 		m, reply := s.router.find(id), s.logStep(id, "lead without a majority")
 		if m == nil || !m.send(&peer.ForceLead{Lost: plan.ForceLeader.FailedStores, Reply: reply}) {
@@ -101,9 +39,34 @@ func (s *Store) Recover(plan *pdpb.RecoveryPlan) {
 	for _, d := range plan.GetDemotes() {
 		s.demote(d)
 	}
-	for _, r := range plan.GetCreates() {
-		s.logStep(r.GetId(), "create an empty region").Answer(s.createEmpty(r))
+	s.createHeirs(plan)
+	for _, id := range plan.GetTombstones() {
+		if m := s.router.find(id); m != nil {
+			s.logStep(id, "remove a replica whose keys belong to other regions now").Answer(nil)
+			s.destroySource(m)
+		}
 	}
+}
+
+// raiseRecoveryFloor has a region's leader replicate the floor. Every replica applies it to reads at
+// once, because an older copy that completes a majority lets the region serve without a demotion.
+func (s *Store) raiseRecoveryFloor(id, floor uint64) {
+	m := s.router.find(id)
+	if m == nil || m.floor.Load() >= floor {
+		return
+	}
+	m.recoveryFloor.Store(max(floor, m.recoveryFloor.Load()))
+
+	view := m.published.View()
+	if view.Role != raft.Leader {
+		return
+	}
+	ref := region.Ref{Region: id, Epoch: region.EpochOf(view.Region)}
+	command := &apply.Command{Version: ref.Epoch.Version, Floor: floor}
+	m.send(&peer.Propose{
+		Ref: ref, Entry: apply.AppendWrite(nil, command), Ops: command.Len(), DuringRecovery: true,
+		Reply: s.logStep(id, "end reads of the past"),
+	})
 }
 
 // logStep returns a reply that logs the outcome of a step of the plan.
@@ -122,7 +85,7 @@ func (s *Store) logStep(id uint64, step string) replyFunc {
 // scheduler no longer counts one as lost whose store has received its missing replica.
 func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	m := s.router.find(d.GetRegionId())
-	if m == nil {
+	if m == nil || m.floor.Load() < m.recoveryFloor.Load() {
 		return
 	}
 	view := m.published.View()
@@ -153,29 +116,6 @@ func (s *Store) demote(d *pdpb.DemoteFailedVoters) {
 	s.SubmitAdmin(region.Ref{Region: d.RegionId, Epoch: region.EpochOf(now)},
 		&raft_cmdpb.AdminRequest{CmdType: raft_cmdpb.AdminCmdType_ChangePeerV2, ChangePeerV2: changes},
 		func(_ *raft_cmdpb.AdminResponse, err error) { reply.Answer(err) })
-}
-
-// createEmpty creates an empty region in place of one that has lost all replicas. Its floor
-// is 0: it has no rows, so no read can see a part of a history.
-func (s *Store) createEmpty(r *metapb.Region) error {
-	if err := region.Validate(r); err != nil {
-		return err
-	}
-	if region.PeerOn(r, s.options.StoreID) == nil {
-		return errors.Errorf("region %d: it has no peer on store %d", r.Id, s.options.StoreID)
-	}
-	s.lifecycle.Lock()
-	defer s.lifecycle.Unlock()
-	switch _, known := s.options.Log.Region(r.Id); {
-	case s.state.Load() != serving:
-		return s.stopping()
-	case known || s.router.find(r.Id) != nil:
-		return nil // the plan was repeated
-	}
-	if at := slices.IndexFunc(s.index.All(), func(other *metapb.Region) bool { return region.Overlap(r, other) }); at >= 0 {
-		return errors.Errorf("region %d: it overlaps a region on store %d", r.Id, s.options.StoreID)
-	}
-	return s.bootstrap(r, true)
 }
 
 // Discard gives up a quarantined replica that is kept because it may hold the only copy of

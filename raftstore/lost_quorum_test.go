@@ -97,8 +97,11 @@ func TestARegionRecoversWithoutAReplicaThatIsMissing(t *testing.T) {
 	m.tick(400)
 	require.False(t, second.leads("a"))
 	require.Nil(t, third.reportOf(id))
-	require.Equal(t, oldcopy.MarkReport(false), second.store.StoreReport(1).XXX_unrecognized)
-	require.Equal(t, oldcopy.MarkReport(true), third.store.StoreReport(1).XXX_unrecognized)
+	for n, wantRestored := range map[*manualNode]bool{second: false, third: true} {
+		complete, restored := oldcopy.ReportMarks(n.store.StoreReport(1).XXX_unrecognized)
+		require.True(t, complete)
+		require.Equal(t, wantRestored, restored)
+	}
 
 	m.force(second, id, 1, 3)
 	require.True(t, second.reportOf(id).IsForceLeader)

@@ -183,7 +183,7 @@ func (s *Store) applyWorkerOptions(number int) applyWorkerOptions {
 	round.OnDamage = func(id uint64, err error) { s.consistency.suspect(id, err) }
 	return applyWorkerOptions{
 		round: round, engine: o.Engine, router: &s.router, snapshots: s.snapshots, arrivals: &s.arrivals,
-		workerOf: s.applyWorker, claim: s.claim, onDestroyed: s.onDestroyed, onEntries: o.Events.OnEntries,
+		workerOf: s.applyWorker, claim: s.claim, onDestroyed: s.onDestroyed, onDissolved: s.onDissolved, onEntries: o.Events.OnEntries,
 		failStore: s.fail, storeFailure: s.Failure,
 		now: s.now, logger: s.logger, counters: &s.counters, rounds: s.metrics.applyLog,
 	}

@@ -27,6 +27,8 @@ type member struct {
 	floor atomic.Uint64 // the region's floor; see floor.go
 	reset atomic.Uint64 // its reset time
 
+	recoveryFloor atomic.Uint64 // the floor that a recovery is giving the region; see lost_quorum.go
+
 	leaderCommitted atomic.Uint64 // the last commit index from a leader; 0: none since the start
 
 	declined atomic.Uint64 // first index of the last append that met a critical disk

@@ -38,7 +38,7 @@ type viewHooks struct {
 
 // newSnapshot returns the view of m's region in rows, which were taken under v.
 func (s *Store) newSnapshot(m *member, v *peer.View, rows engine.Snapshot, o Read) *Snapshot {
-	view := &Snapshot{Snapshot: rows, hooks: &s.viewHooks, view: v, floor: m.floor.Load(), reset: m.reset.Load()}
+	view := &Snapshot{Snapshot: rows, hooks: &s.viewHooks, view: v, floor: max(m.floor.Load(), m.recoveryFloor.Load()), reset: m.reset.Load()}
 	if !o.ForWrite {
 		view.meter = m.meter()
 	}

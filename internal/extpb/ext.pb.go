@@ -1035,6 +1035,39 @@ func (f *PeerReportFields) HasSilent() bool { return has(f, fieldPeerReportSilen
 // AddSilent appends a value of the field.
 func (f *PeerReportFields) AddSilent(v bool) { addBool(f, fieldPeerReportSilent, v) }
 
+const fieldPeerReportAppliedFloor = 51600
+
+// AppliedFloor returns the field "optional uint64 PeerReport.applied_floor = 51600".
+func (f *PeerReportFields) AppliedFloor() uint64 { return getUint64(f, fieldPeerReportAppliedFloor) }
+
+// HasAppliedFloor reports whether the field is present.
+func (f *PeerReportFields) HasAppliedFloor() bool { return has(f, fieldPeerReportAppliedFloor) }
+
+// AddAppliedFloor appends a value of the field.
+func (f *PeerReportFields) AddAppliedFloor(v uint64) { addUint64(f, fieldPeerReportAppliedFloor, v) }
+
+const fieldPeerReportMergeSource = 51601
+
+// MergeSource returns the field "optional uint64 PeerReport.merge_source = 51601".
+func (f *PeerReportFields) MergeSource() uint64 { return getUint64(f, fieldPeerReportMergeSource) }
+
+// HasMergeSource reports whether the field is present.
+func (f *PeerReportFields) HasMergeSource() bool { return has(f, fieldPeerReportMergeSource) }
+
+// AddMergeSource appends a value of the field.
+func (f *PeerReportFields) AddMergeSource(v uint64) { addUint64(f, fieldPeerReportMergeSource, v) }
+
+const fieldPeerReportDissolving = 51606
+
+// Dissolving returns the field "optional bool PeerReport.dissolving = 51606".
+func (f *PeerReportFields) Dissolving() bool { return getBool(f, fieldPeerReportDissolving) }
+
+// HasDissolving reports whether the field is present.
+func (f *PeerReportFields) HasDissolving() bool { return has(f, fieldPeerReportDissolving) }
+
+// AddDissolving appends a value of the field.
+func (f *PeerReportFields) AddDissolving(v bool) { addBool(f, fieldPeerReportDissolving, v) }
+
 // StoreReportFields are the encoded fields of the schema's message StoreReport.
 type StoreReportFields []byte
 
@@ -1067,6 +1100,71 @@ func (f *StoreReportFields) HasRestored() bool { return has(f, fieldStoreReportR
 
 // AddRestored appends a value of the field.
 func (f *StoreReportFields) AddRestored(v bool) { addBool(f, fieldStoreReportRestored, v) }
+
+const fieldStoreReportFollowsExtendedPlan = 51602
+
+// FollowsExtendedPlan returns the field "optional bool StoreReport.follows_extended_plan = 51602".
+func (f *StoreReportFields) FollowsExtendedPlan() bool {
+	return getBool(f, fieldStoreReportFollowsExtendedPlan)
+}
+
+// HasFollowsExtendedPlan reports whether the field is present.
+func (f *StoreReportFields) HasFollowsExtendedPlan() bool {
+	return has(f, fieldStoreReportFollowsExtendedPlan)
+}
+
+// AddFollowsExtendedPlan appends a value of the field.
+func (f *StoreReportFields) AddFollowsExtendedPlan(v bool) {
+	addBool(f, fieldStoreReportFollowsExtendedPlan, v)
+}
+
+// RecoveryPlanFields are the encoded fields of the schema's message RecoveryPlan.
+type RecoveryPlanFields []byte
+
+// RecoveryPlan returns a view of the fields that extend m. The view of nil can only be read.
+func RecoveryPlan(m *pdpb.RecoveryPlan) *RecoveryPlanFields {
+	if m == nil {
+		return nil
+	}
+	return (*RecoveryPlanFields)(&m.XXX_unrecognized)
+}
+
+const fieldRecoveryPlanFloor = 51603
+
+// Floor returns the field "optional uint64 RecoveryPlan.floor = 51603".
+func (f *RecoveryPlanFields) Floor() uint64 { return getUint64(f, fieldRecoveryPlanFloor) }
+
+// HasFloor reports whether the field is present.
+func (f *RecoveryPlanFields) HasFloor() bool { return has(f, fieldRecoveryPlanFloor) }
+
+// AddFloor appends a value of the field.
+func (f *RecoveryPlanFields) AddFloor(v uint64) { addUint64(f, fieldRecoveryPlanFloor, v) }
+
+const fieldRecoveryPlanFloorRegions = 51604
+
+// FloorRegions returns the field "repeated uint64 RecoveryPlan.floor_regions = 51604".
+func (f *RecoveryPlanFields) FloorRegions() Packed {
+	return getPacked(f, fieldRecoveryPlanFloorRegions)
+}
+
+// HasFloorRegions reports whether the field is present.
+func (f *RecoveryPlanFields) HasFloorRegions() bool { return has(f, fieldRecoveryPlanFloorRegions) }
+
+// AddFloorRegions appends a value of the field.
+func (f *RecoveryPlanFields) AddFloorRegions(v []uint64) {
+	addPacked(f, fieldRecoveryPlanFloorRegions, v)
+}
+
+const fieldRecoveryPlanSources = 51605
+
+// Sources returns the field "repeated uint64 RecoveryPlan.sources = 51605".
+func (f *RecoveryPlanFields) Sources() Packed { return getPacked(f, fieldRecoveryPlanSources) }
+
+// HasSources reports whether the field is present.
+func (f *RecoveryPlanFields) HasSources() bool { return has(f, fieldRecoveryPlanSources) }
+
+// AddSources appends a value of the field.
+func (f *RecoveryPlanFields) AddSources(v []uint64) { addPacked(f, fieldRecoveryPlanSources, v) }
 
 // GetMembersResponseFields are the encoded fields of the schema's message GetMembersResponse.
 type GetMembersResponseFields []byte

@@ -47,6 +47,23 @@ var goldenCases = []goldenCase{
 	{"store report",
 		func(b []byte, n uint64) []byte { return append(b, oldcopy.MarkReport(n != 0)...) },
 		func(b []byte) any { return all(oldcopy.ReportMarks(b)) }},
+	{"recovery",
+		func(b []byte, n uint64) []byte {
+			(*extpb.PeerReportFields)(&b).AddAppliedFloor(n)
+			(*extpb.PeerReportFields)(&b).AddMergeSource(2 * n)
+			(*extpb.PeerReportFields)(&b).AddDissolving(n != 0)
+			(*extpb.StoreReportFields)(&b).AddFollowsExtendedPlan(n != 0)
+			plan := (*extpb.RecoveryPlanFields)(&b)
+			plan.AddFloor(3 * n)
+			plan.AddFloorRegions(list(n))
+			plan.AddSources(list(2 * n))
+			return b
+		},
+		func(b []byte) any {
+			peer, plan := (*extpb.PeerReportFields)(&b), (*extpb.RecoveryPlanFields)(&b)
+			return all(peer.AppliedFloor(), peer.MergeSource(), peer.Dissolving(), (*extpb.StoreReportFields)(&b).FollowsExtendedPlan(),
+				plan.Floor(), plan.FloorRegions().All(), plan.Sources().All())
+		}},
 	{"collect point",
 		func(b []byte, n uint64) []byte { return gcpb.AppendCollectPoint(b, n) },
 		func(b []byte) any { return gcpb.CollectPointOf(b) }},

@@ -277,6 +277,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	reports.inContact = n.client.InContact
 	reports.uptime = n.uptime
+	reports.level = n.level
 	reports.config = n.config.report()
 	reports.settings = openKeptSettings(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers

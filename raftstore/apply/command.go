@@ -159,13 +159,31 @@ func decodeAdmin(data []byte) (*admin, error) {
 	return a, nil
 }
 
-// Splits reports whether a log entry is a split command.
-func Splits(e *eraftpb.Entry) bool {
+// adminIn returns the administrative command in a normal entry of a log, or nil.
+func adminIn(e *eraftpb.Entry) *raft_cmdpb.AdminRequest {
 	if e.GetEntryType() != eraftpb.EntryType_EntryNormal || len(e.Data) < 2 || e.Data[1] != kindAdmin {
-		return false
+		return nil
 	}
 	head, err := decodeEntry(e.Data)
-	return err == nil && head.admin.request.CmdType == raft_cmdpb.AdminCmdType_BatchSplit
+	if err != nil {
+		return nil
+	}
+	return head.admin.request
+}
+
+// Splits reports whether a log entry is a split command.
+func Splits(e *eraftpb.Entry) bool {
+	return adminIn(e).GetCmdType() == raft_cmdpb.AdminCmdType_BatchSplit
+}
+
+// InvolvesOtherRegion reports whether a log entry is a split, or begins or commits a merge.
+func InvolvesOtherRegion(e *eraftpb.Entry) bool {
+	return Splits(e) || MergeSource(e) != 0 || adminIn(e).GetCmdType() == raft_cmdpb.AdminCmdType_PrepareMerge
+}
+
+// MergeSource returns the region that a log entry takes over, or 0 if the entry is no CommitMerge.
+func MergeSource(e *eraftpb.Entry) uint64 {
+	return adminIn(e).GetCommitMerge().GetSourceState().GetRegion().GetId()
 }
 
 // OnlyWrites reports whether an entry of a log changes nothing but rows.

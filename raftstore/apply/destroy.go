@@ -33,6 +33,9 @@ type Destroy struct {
 
 	// PartlyInstalled is the descriptor of a partly installed snapshot, or nil. Some of its rows may exist.
 	PartlyInstalled *metapb.Region
+
+	// Heirs, if not nil, keeps the rows of some ranges for new regions.
+	Heirs *Heirs
 }
 
 func (*Destroy) applyTask() {}

@@ -60,6 +60,9 @@ func (p *Peer) admitAdmin(m *ProposeAdmin) error {
 // reply, unless nil, is answered when it has been applied. On an error nothing happened,
 // and reply is not called.
 func (p *Peer) proposeAdmin(command *raft_cmdpb.AdminRequest, reply apply.Reply) (index uint64, err error) {
+	if p.current().Forced {
+		return 0, &region.Recovering{Region: p.region.Id}
+	}
 	data, err := apply.EncodeAdmin(region.EpochOf(p.region), command)
 	if err != nil {
 		return 0, errors.Wrapf(err, "region %d: encode %v", p.region.Id, command.GetCmdType())

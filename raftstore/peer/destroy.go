@@ -178,6 +178,11 @@ func (p *Peer) onTombstone(m Tombstone, out *Output) {
 	case p.appliedIndex < p.raft.Committed() && !p.fault.halted:
 		return // unapplied entries may create or end other regions; the tombstone will recur
 	}
+	p.remove(out)
+}
+
+// remove takes the peer out of its group for good.
+func (p *Peer) remove(out *Output) {
 	p.become(removed)
 	p.leaveGroup(out)
 	p.endSending(out)
@@ -196,6 +201,6 @@ func (p *Peer) maybeDestroy(out *Output) {
 	}
 	if p.state == removed && (p.fault.halted || p.appliedIndex >= p.handedIndex) {
 		p.become(destroying)
-		out.Apply = append(out.Apply, &apply.Destroy{Region: p.region.Id, Self: p.self, Halted: p.fault.halted, PartlyInstalled: torn})
+		out.Apply = append(out.Apply, &apply.Destroy{Region: p.region.Id, Self: p.self, Halted: p.fault.halted, PartlyInstalled: torn, Heirs: p.heirs})
 	}
 }

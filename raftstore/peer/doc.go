@@ -16,8 +16,8 @@
 //
 // Each protocol is described at the top of its file: split.go, merge.go, membership.go,
 // roll_call.go, newcomer.go, destroy.go (removal), snapshot.go, quiesce.go (hibernation),
-// follower_read.go, consistency.go, quarantine.go and force_lead.go. steady.go says which work
-// can wait while a region only replicates writes.
+// follower_read.go, consistency.go, quarantine.go, force_lead.go and dissolve.go. steady.go says
+// which work can wait while a region only replicates writes.
 //
 // Invariants:
 //

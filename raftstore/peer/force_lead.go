@@ -14,15 +14,18 @@ import (
 //
 //  1. At an operator's request, the scheduler sends ForceLead to the replica with the
 //     best log, and repeats it until it takes effect.
-//  2. The peer leads (View.Forced). It rejects all requests except membership changes
-//     with region.Recovering.
-//  3. The scheduler has the lost voters demoted, by an ordinary membership change. A learner
-//     that leads because no voter is left becomes a voter in the same change.
+//  2. The peer leads (View.Forced). It rejects all requests with region.Recovering, except
+//     membership changes and the write of a floor, which ends reads of the incomplete past.
+//  3. Once the floor is applied, the scheduler has the lost voters demoted, by an ordinary
+//     membership change. A learner that leads because no voter is left becomes a voter in the same
+//     change.
 //  4. When that is applied the peer is an ordinary leader and reports the region; the
 //     lost replicas are removed and replaced as learners always are.
 //
 // A voter that counts as lost may be alive without a replica. It gets no snapshot from before its
 // demotion, with which such voters could elect a second leader.
+//
+// A replica that cannot lead at all gives its rows to new regions instead (dissolve.go).
 
 // ForceLead asks the peer to lead although the replicas on the lost stores, and with them
 // a majority, are gone permanently. Reply gets nil once the election has begun or, for an

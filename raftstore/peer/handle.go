@@ -69,6 +69,8 @@ func (p *Peer) Handle(m Msg, out *Output) {
 		p.raft.Campaign()
 	case *ForceLead:
 		p.onForceLead(m)
+	case *Dissolve:
+		p.onDissolve(m, out)
 	case *Discard:
 		p.onDiscard(m, out)
 	case Nap:
@@ -97,7 +99,9 @@ func (p *Peer) onPropose(m *Propose, out *Output) {
 // because the view dates from the last round.
 func (p *Peer) admit(m *Propose) error {
 	if err := p.current().Admit(m.Ref); err != nil {
-		return err
+		if !m.DuringRecovery || !errors.As(err, new(*region.Recovering)) {
+			return err
+		}
 	}
 	if m.Term != 0 && m.Term != p.raft.Term() {
 		return &region.StaleCommand{Region: p.region.Id, Term: m.Term}
@@ -117,6 +121,7 @@ func (p *Peer) current() *View {
 		Term:   p.raft.Term(),
 		Leader: region.PeerByID(p.region, p.raft.Leader()),
 		Closed: p.merge.closed(),
+		Forced: p.raft.Status().Lost != nil,
 
 		Quarantined: p.view.Quarantined,
 	}

@@ -55,7 +55,7 @@ func (p *Peer) handles(m Msg) bool {
 		return true // onCompact asks again
 	case Tick, Persisted, *Applied, *InstallFailed:
 		in = row{yes, yes, no, yes, yes}
-	case Tombstone, *Discard, *Claim, *SourceLost:
+	case Tombstone, *Dissolve, *Discard, *Claim, *SourceLost:
 		in = row{yes, yes, no, no, no}
 	case *ForceLead:
 		in = row{yes, p.mayAcceptOldCopy(), no, no, no}
@@ -114,6 +114,8 @@ func Reject(m Msg, err error) bool {
 	case *Read:
 		m.Reply.AnswerRead(nil, err)
 	case *ForceLead:
+		m.Reply.Answer(err)
+	case *Dissolve:
 		m.Reply.Answer(err)
 	case *Discard:
 		m.Reply.Answer(err)

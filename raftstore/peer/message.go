@@ -22,6 +22,9 @@ type Propose struct {
 	Ops   int    // operations in it
 	Alone bool   // must not share an entry with other writes
 	Reply apply.Reply
+
+	// DuringRecovery lets a forced leader take the write. It is for the floor (force_lead.go).
+	DuringRecovery bool
 }
 
 // ProposeAdmin asks for an administrative command: to be replicated, or, where it

@@ -9,6 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/raft"
+	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/internal/lease"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -59,7 +60,8 @@ type Peer struct {
 	pendingSplit *pendingSplit // nil unless a tombstone arrived while a split may be pending
 	unwritten    bool          // Raft's hard state has changed since it was last written
 
-	state   state // changed by become only
+	heirs   *apply.Heirs // of a peer that was dissolved
+	state   state        // changed by become only
 	fault   fault
 	damaged string // why its rows are wrong: it replicates but does not serve
 
@@ -109,6 +111,7 @@ func New(o Options) (*Peer, error) {
 		MaxInflightBytes:    o.Config.MaxInflightBytes,
 		MaxUncommittedBytes: o.Config.MaxUncommittedBytes,
 		MaxCommittedBytes:   o.Config.MaxCommittedBytes,
+		ProposeWhileForced:  true, // only for Propose.DuringRecovery
 		Applied:             o.Applied,
 		Restarted:           o.Restarted,
 		UsedTerm:            o.UsedTerm,
@@ -163,6 +166,7 @@ func (p *Peer) replaceView() {
 		Closed:      p.merge.closed(),
 		Forced:      p.role.Forced,
 		Into:        p.merge.state.GetTarget().GetId(),
+		IntoEpoch:   region.EpochOf(p.merge.state.GetTarget()),
 		Quarantined: cmp.Or(p.fault.reason, p.damaged),
 		Kept:        p.fault.kept,
 		OldCopy:     p.fault.oldCopy,

@@ -46,16 +46,21 @@ type fault struct {
 // quarantine takes this peer out of its group and suppresses its unsent Raft messages.
 // The caller writes QuarantineMark if the state must survive a restart.
 func (p *Peer) quarantine(why error, out *Output) {
+	p.fallSilent(why.Error(), out)
+	out.Quarantined = append(out.Quarantined, Rejection{Region: p.region.Id, Err: why})
+}
+
+// fallSilent is quarantine without the report of a fault.
+func (p *Peer) fallSilent(reason string, out *Output) {
 	if a := p.snapshots.arrived; a != nil && a.shown {
 		p.fault.halted = true // Raft's log now begins at a snapshot that will not be installed
 	}
 	p.become(quarantined)
-	p.fault.reason = why.Error()
+	p.fault.reason = reason
 	p.leaveGroup(out)
 	p.releaseArrived(out)
 	p.endSending(out)
 	p.Stop(&region.NotLeader{Region: p.region.Id}, "the replica on this store was quarantined")
-	out.Quarantined = append(out.Quarantined, Rejection{Region: p.region.Id, Err: why})
 }
 
 // QuarantineMark is the log store mark that holds the reason for a replica's quarantine.
@@ -95,16 +100,16 @@ func (p *Peer) keep(forked *raft.Forked, out *Output) {
 	out.Group.SetState(p.region.Id, QuarantineMark, []byte(forked.Error()))
 	out.Group.SetState(p.region.Id, KeepMark, []byte{1})
 	p.quarantine(forked, out)
-	p.takeTail()
+	p.takeTail(func(e *eraftpb.Entry) bool { return !apply.OnlyWrites(e) })
 	if p.merge.claim != nil {
 		p.failClaim(forked, out)
 	}
 }
 
-// takeTail makes a kept replica apply the writes at the end of its log. A power cut may
-// have lost their commit index, and no leader will resend it. They may have been
-// acknowledged, and an operator will look for them in the rows.
-func (p *Peer) takeTail() {
+// takeTail makes a kept or a dissolving replica apply the end of its log, up to the first entry for
+// which stop is true. No leader will send the commit index of these entries. Their writes may have
+// been acknowledged, and an operator will look for them in the rows.
+func (p *Peer) takeTail(stop func(*eraftpb.Entry) bool) {
 	known, s := p.raft.Committed(), p.raft.Status()
 	if s.Durable != s.LastIndex || s.LastIndex != p.log.LastIndex() {
 		return // a part is being replaced
@@ -113,7 +118,7 @@ func (p *Peer) takeTail() {
 	if err != nil {
 		return
 	}
-	if other := slices.IndexFunc(tail, func(e *eraftpb.Entry) bool { return !apply.OnlyWrites(e) }); other >= 0 {
+	if other := slices.IndexFunc(tail, stop); other >= 0 {
 		tail = tail[:other]
 	}
 	_ = p.learn(known, tail) // on an error the rows stay at the known commit index

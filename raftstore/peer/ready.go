@@ -242,6 +242,10 @@ func (p *Peer) onRole(r *raft.RoleState, out *Output) {
 	p.role = *r
 	if before.Forced {
 		p.snapshots.forcedUntil = p.appliedIndex
+
+		// No other member could tell this peer again that the demotion is committed. After a crash
+		// without the commit index, the region would need its lost voters once more.
+		p.writeHardState(out)
 	}
 	p.successor = p.successorAfter(before)
 	p.lease.Withdraw()

@@ -25,9 +25,10 @@ type View struct {
 	Installing bool
 
 	// Closed is true while the region rejects requests because it is merging into region
-	// Into. Into is 0 until PrepareMerge is applied.
-	Closed bool
-	Into   uint64
+	// Into. Into is 0 until PrepareMerge is applied. The merge commits only at IntoEpoch.
+	Closed    bool
+	Into      uint64
+	IntoEpoch region.Epoch
 
 	// Forced is true while the peer leads without a majority, to demote the lost voters.
 	Forced bool
