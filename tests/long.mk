@@ -134,6 +134,10 @@ watch-sim: ## watches in the simulated world (FIRST_SEED=1 LAST_SEED=10000; 17 m
 expiry-sim: ## keys with deadlines in the simulated world (FIRST_SEED=1 LAST_SEED=10000; an hour of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestExpiry$$' -first $(FIRST_SEED) -last $(LAST_SEED) $(SIM_FLAGS)
 
+.PHONY: recovery-sim
+recovery-sim: ## loses a majority at every step of a move, a split and a merge, and recovers (SEEDS=20 FIRST_SEED=1)
+	$(GO_TEST) -count=1 -timeout 3h ./raftstore -run TestEveryRangeIsServedAfterARecovery -loss-first $(FIRST_SEED) -loss-seeds $(SEEDS)
+
 .PHONY: sequencer-sim
 sequencer-sim: ## three gateways of etcd's API in virtual time, with lost, late and repeated messages, pauses and crashes (SEEDS=20 FIRST_SEED=1)
 	$(GO_TEST) -count=1 -timeout 3h -v ./gateway/internal/roundtrips -run TestExploration -seed $(FIRST_SEED) -seeds $(SEEDS)
@@ -211,7 +215,7 @@ links: build ## cuts each kind of link among stores, schedulers and gateways und
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 60m -v ./tests/links -parallel 3 $(LINKS_FLAGS)
 
 .PHONY: keyspace-faults
-keyspace-faults: build ## kills the scheduler's leader during creations and drops, and recovers keyspaces that have no replica left (2 minutes)
+keyspace-faults: build ## kills the scheduler's leader during creations and drops, and recovers keyspaces that have lost replicas (2 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v -run TestProcesses ./tests/keyspaces -fault-rounds 8
 
 ##@ clusters

@@ -28,6 +28,9 @@ type Catalog struct {
 
 	// Roles is set only in the copy that a gateway receives, and is never stored.
 	Roles *Roles `json:"roles,omitempty"`
+
+	// RecoveredAt is like Keyspace.RecoveredAt, for the keys that clients without a keyspace can read.
+	RecoveredAt uint64 `json:"recovered_at,omitempty"`
 }
 
 // Reservation says how far the ranges of API V2 are taken from V1 clients.
@@ -73,7 +76,7 @@ type Keyspace struct {
 	Config map[string]string `json:"config,omitempty"` // kept for PD's clients
 	Grants Grants            `json:"grants,omitempty"`
 
-	// RecoveredAt is the timestamp of the last recovery in which a keyspace of etcd's API may have
+	// RecoveredAt is the timestamp of the last recovery in which the keyspace may have
 	// lost writes, or 0. It is set only in the copies that clients receive.
 	RecoveredAt uint64 `json:"recovered_at,omitempty"`
 }

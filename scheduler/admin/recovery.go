@@ -29,6 +29,10 @@ type Plan struct {
 	Gone    []GoneRegion    `json:"gone"`
 	Stuck   []StuckRegion   `json:"stuck"`
 	Healthy int             `json:"healthy"` // the number of regions that need no recovery
+
+	// EarlierStores are the remaining stores that run an earlier release. Where such a store leads a
+	// recovered region, a read of the past may succeed with a part of the keys instead of failing.
+	EarlierStores []uint64 `json:"stores_of_earlier_releases,omitempty"`
 }
 
 // PlannedRegion is a region that a recovery restores from its remaining replicas.
@@ -44,9 +48,15 @@ type PlannedRegion struct {
 	Lost     []*Peer  `json:"lost_voters"`
 	Ahead    uint64   `json:"given_up_on_store,omitempty"` // a learner on this store has a longer log
 	Old      []uint64 `json:"old_copies_on,omitempty"`     // stores whose disk is an older copy
+
+	// RebuiltBecause says why the replica cannot lead, if it cannot. A new region then takes its rows
+	// between the two keys, and Leader has only the store.
+	RebuiltBecause string `json:"rebuilt_because,omitempty"`
+	Quarantined    bool   `json:"quarantined,omitempty"` // the rows of that replica may be wrong
 }
 
-// GoneRegion is a region that has no replica left. A recovery replaces it with an empty one.
+// GoneRegion is a region, or a part of one, that has no replica left. A recovery replaces it with an
+// empty region. ID is 0 if the scheduler knows no region for the keys.
 type GoneRegion struct {
 	ID       uint64 `json:"id"`
 	StartKey string `json:"start_key"`

@@ -21,7 +21,7 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 	if r.Plan == nil {
 		return x
 	}
-	x.WithoutMajority = len(r.Now.Regions)
+	x.WithoutMajority = len(r.Now.Affected())
 	x.Plan = admin.Plan{ID: r.ID, Regions: []admin.PlannedRegion{}, Gone: []admin.GoneRegion{}, Stuck: []admin.StuckRegion{}, Healthy: r.Plan.Healthy}
 	for _, p := range r.Plan.Regions {
 		x.Plan.Regions = append(x.Plan.Regions, admin.PlannedRegion{
@@ -29,6 +29,10 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 			LastTerm: p.Term, Last: p.Last, Commit: p.Commit, Left: p.Left, Lost: display.Peers(p.Lost), Ahead: p.Ahead, Old: p.Old,
 		})
 	}
+	for _, p := range r.Plan.Rebuilt {
+		x.Plan.Regions = append(x.Plan.Regions, showRebuilt(p))
+	}
+	x.Plan.EarlierStores = r.Plan.Earlier
 	for _, g := range r.Plan.Gone {
 		x.Plan.Gone = append(x.Plan.Gone, admin.GoneRegion{ID: g.Id, StartKey: key(g.StartKey), EndKey: key(g.EndKey)})
 	}
@@ -36,6 +40,18 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 		x.Plan.Stuck = append(x.Plan.Stuck, admin.StuckRegion{ID: s.Region, Why: s.Why})
 	}
 	return x
+}
+
+func showRebuilt(r recovery.Rebuilt) admin.PlannedRegion {
+	p := admin.PlannedRegion{
+		ID: r.Meta.Id, StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey), Leader: admin.Peer{StoreID: r.Store},
+		LastTerm: r.Term, Last: r.Last, Commit: r.Commit, Left: []uint64{r.Store}, Lost: []*admin.Peer{},
+		RebuiltBecause: r.Why, Quarantined: r.Quarantined,
+	}
+	if r.Old {
+		p.Old = p.Left
+	}
+	return p
 }
 
 // removeFailedStores starts a recovery. As in PD, a request that names stores executes it. With

@@ -44,6 +44,10 @@ type Options struct {
 	// recovery. An error prevents the recovery.
 	BeforeRecovery func(context.Context, []*metapb.Region) error
 
+	// RecoveryFloor, if not nil, returns a new timestamp as the floor of recovered regions, or 0 if the
+	// stores can have no floors. It is called when the lost stores have been removed.
+	RecoveryFloor func(context.Context) (uint64, error)
+
 	// Ended, if not nil, is called for every operator that ends. It must not block.
 	Ended func(operator.Record)
 

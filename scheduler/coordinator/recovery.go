@@ -103,31 +103,37 @@ func (c *Coordinator) known() (all []*metapb.Region) {
 }
 
 // plannedRegions returns the regions that the recovery continues or replaces.
-func (c *Coordinator) plannedRegions() (all []*metapb.Region) {
+func (c *Coordinator) plannedRegions() []*metapb.Region {
 	plan := c.Recovery().Plan
 	if plan == nil { // the recovery has failed meanwhile, and another has begun
 		return nil
 	}
-
-	for _, r := range plan.Regions {
-		all = append(all, r.Meta)
-	}
-	return append(all, plan.Gone...)
+	return plan.Affected()
 }
 
 // prepareRecovery removes the lost stores permanently. The scheduler rejects them from
 // then on, so that their data cannot contradict the recovered regions.
 //
 // The recovery may lose versions that watches have delivered. So the scheduler forgets the time from
-// which watches may continue. The stores ask for a new one, and their watches send resets.
+// which watches may continue. The stores ask for a new one, and their watches send resets. That time
+// must be later than the floor, or the watches would fail instead.
 func (c *Coordinator) prepareRecovery(ctx context.Context, lost []uint64, count int) {
-	_, err := c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{storage.Delete(storage.FeedsSincePath)}})
-	if err == nil && c.o.BeforeRecovery != nil {
+	var err error
+	if c.o.BeforeRecovery != nil {
 		err = c.o.BeforeRecovery(ctx, c.plannedRegions())
 	}
 	if err == nil {
 		err = c.o.Cluster.Destroy(ctx, lost)
 	}
+
+	var floor uint64
+	if err == nil && c.o.RecoveryFloor != nil {
+		floor, err = c.o.RecoveryFloor(ctx)
+	}
+	if err == nil {
+		_, err = c.o.KV.Commit(ctx, storage.Txn{Then: []storage.Op{storage.Delete(storage.FeedsSincePath)}})
+	}
+
 	ids := make([]uint64, 0, count)
 	for err == nil && len(ids) < count {
 		var id uint64
@@ -143,5 +149,6 @@ func (c *Coordinator) prepareRecovery(ctx context.Context, lost []uint64, count 
 	}
 	c.o.Logger.Warn("stores declared lost, regions continue without them", "stores", lost)
 	c.o.Cluster.Forget(c.recovery.Status(v.Now).Plan.Outdated(c.known()))
+	c.recovery.SetFloor(floor)
 	c.recovery.Prepared(v, ids)
 }

@@ -32,6 +32,10 @@ const (
 // its commands and report.
 const roundTimeout = 2 * time.Minute
 
+// stallTimeout is how long forced leaders may make no progress before their regions are rebuilt. For
+// example, a remaining voter may need a snapshot that a leftover keeps off its store.
+const stallTimeout = 30 * time.Second
+
 // Refused means that a recovery cannot begin or continue.
 type Refused struct{ Why string }
 
@@ -50,22 +54,20 @@ type Controller struct {
 	progress   time.Time // when the round began
 	why        string    // why it failed
 
-	step    uint64
-	heard   map[uint64][]*pdpb.PeerReport // of this step, by store
-	wants   map[uint64]*pdpb.RecoveryPlan // of this step, by store
-	marks   storeMarks                    // of this step
-	plan    *Survey
-	id      string
-	survey  *Survey          // the newest
-	created []*metapb.Region // empty regions in the place of lost ones
-	rounds  int              // of Running
+	step   uint64
+	heard  map[uint64][]*pdpb.PeerReport // of this step, by store
+	wants  map[uint64]*pdpb.RecoveryPlan // of this step, by store
+	marks  storeMarks                    // of this step
+	plan   *Survey
+	id     string
+	survey *Survey // the newest
+	rounds int     // of Running
 
-	// without holds the voters that each peer was last told to lead without. A forced leader of an
-	// earlier release demotes only the voters that it is told to, and must demote exactly these.
-	without map[uint64][]*metapb.Peer
+	preparing bool // Due has returned its tasks
+	execution
 
-	open  string    // the commands of the newest round of Running
-	since time.Time // when these commands last changed
+	open  string    // the regions and ranges that the newest round of Running has left to do
+	since time.Time // when these last changed
 }
 
 // Status is a recovery at one moment.
@@ -74,11 +76,11 @@ type Status struct {
 	Lost    []uint64
 	Waiting []uint64 // stores that have not reported in this round
 	Began   time.Time
-	Why     string  // why it failed
-	Plan    *Survey // nil before there is one
-	ID      string  // of the plan
-	Now     *Survey // the newest
-	Created []*metapb.Region
+	Why     string           // why it failed
+	Plan    *Survey          // nil before there is one
+	ID      string           // of the plan
+	Now     *Survey          // the newest
+	Created []*metapb.Region // the new regions so far
 	Rounds  int
 }
 
@@ -125,7 +127,7 @@ func (c *Controller) Begin(v *cluster.View, lost []uint64, auto bool) error {
 	case c.stage == Confirming, c.stage == Preparing, c.stage == Running:
 		return &Refused{fmt.Sprintf("another recovery is in progress for stores %v", c.lost)}
 	}
-	*c = Controller{stage: Collecting, auto: auto, lost: lost, left: left, began: v.Now, step: c.step, without: map[uint64][]*metapb.Peer{}}
+	*c = Controller{stage: Collecting, auto: auto, lost: lost, left: left, began: v.Now, step: c.step}
 	c.round(v.Now, nil)
 	return nil
 }
@@ -168,7 +170,7 @@ func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport,
 		c.heard[store] = report.PeerReports
 		c.marks.note(store, report)
 		if len(c.heard) == len(c.left) {
-			c.survey = take(c.lost, c.heard, c.marks, known())
+			c.survey = take(c.lost, c.heard, c.marks, known(), c.stalled)
 			c.decide(now)
 		}
 	}
@@ -178,6 +180,7 @@ func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport,
 	plan := &pdpb.RecoveryPlan{Step: c.step}
 	if want := c.wants[store]; want != nil && !c.hasReported(store) {
 		plan.ForceLeader, plan.Demotes, plan.Creates = want.ForceLeader, want.Demotes, want.Creates
+		plan.Tombstones, plan.XXX_unrecognized = want.Tombstones, want.XXX_unrecognized
 	}
 	return plan
 }
@@ -203,18 +206,28 @@ func (c *Controller) decide(now time.Time) {
 		c.stage = Preparing
 	case Running:
 		c.rounds++
-		wants := c.steps()
-		if open := fmt.Sprint(wants); open != c.open {
+		wants, done := c.steps()
+		if open := fmt.Sprint(len(c.survey.Regions), c.survey.Affected()); open != c.open {
 			c.open, c.since = open, now
 		}
+		if now.Sub(c.since) > stallTimeout {
+			for _, r := range c.survey.Regions {
+				c.stalled[r.Meta.Id] = true
+			}
+		}
+
 		stuck := c.stuckSincePlan()
 		switch {
-		case len(wants) == 0 && stuck == nil:
+		case c.stage == Failed:
+		case done && stuck == nil:
 			c.stage = Finished
-		case len(wants) == 0 && now.Sub(c.since) > roundTimeout:
+
+			// A store does not create the heirs of a replica whose rows turn out to be unusable.
+			c.created = slices.DeleteFunc(c.created, func(r *metapb.Region) bool { return !c.survey.reported[r.Id] })
+		case done && now.Sub(c.since) > roundTimeout:
 			c.fail("region %d cannot be recovered any more: %s", stuck.Region, stuck.Why)
 		case now.Sub(c.since) > roundTimeout:
-			c.fail("%d regions make no progress; see the stores' logs", len(c.survey.Regions))
+			c.fail("%d regions make no progress; see the stores' logs", len(c.survey.Affected()))
 		default:
 			c.round(now, wants)
 		}
@@ -222,91 +235,58 @@ func (c *Controller) decide(now time.Time) {
 	}
 }
 
-// stuckSincePlan returns a region that the plan recovers and that is stuck now, or nil.
+// stuckSincePlan returns a region that has keys of the plan and is stuck now, or nil.
 func (c *Controller) stuckSincePlan() *Stuck {
 	for _, s := range c.survey.Stuck {
-		if slices.ContainsFunc(c.plan.Regions, func(r Region) bool { return r.Meta.Id == s.Region }) {
+		wasStuck := slices.ContainsFunc(c.plan.Stuck, func(was Stuck) bool { return was.Region == s.Region })
+		if !wasStuck && c.affected.overlaps(c.survey.stuckKeys[s.Region]) {
 			return &s
 		}
 	}
 	return nil
 }
 
+// spareRegions is how many new regions a recovery may create beyond one for each item of its plan.
+const spareRegions = 8
+
 // Due returns the caller's tasks before the first step: the stores to remove permanently
 // and the number of ids to allocate. due is true only once.
 func (c *Controller) Due() (lost []uint64, ids int, due bool) {
-	if c.stage != Preparing || c.created != nil {
+	if c.stage != Preparing || c.preparing {
 		return nil, 0, false
 	}
-	c.created = []*metapb.Region{}
-	return c.lost, 2 * len(c.plan.Gone), true
+	c.preparing = true
+
+	// A region that gets a forced leader may need a new region too, if its log ends with its removal.
+	return c.lost, 2 * (len(c.plan.Affected()) + spareRegions), true
 }
+
+// SetFloor sets the timestamp below which the recovered regions reject reads. It must be later than
+// every write of the lost stores. Call it before Prepared.
+func (c *Controller) SetFloor(floor uint64) { c.floor = floor }
 
 // Prepared starts the first step, after the caller has done the tasks of Due.
 func (c *Controller) Prepared(v *cluster.View, ids []uint64) {
 	if c.stage != Preparing {
 		return
 	}
-	for i, was := range c.plan.Gone {
-		store := c.emptiest(v)
-		c.created = append(c.created, &metapb.Region{
-			Id: ids[2*i], StartKey: was.StartKey, EndKey: was.EndKey,
-			// The epoch exceeds that of the replaced region, which clients may have cached.
-			RegionEpoch: &metapb.RegionEpoch{ConfVer: was.GetRegionEpoch().GetConfVer() + 1, Version: was.GetRegionEpoch().GetVersion() + 1},
-			Peers:       []*metapb.Peer{{Id: ids[2*i+1], StoreId: store}},
-		})
+
+	var affected []keyRange
+	for _, r := range c.plan.Affected() {
+		affected = append(affected, rangeOf(r))
 	}
+	c.execution = execution{
+		floor: c.floor, ids: ids, known: c.survey.known, affected: unionOf(affected),
+		regions: map[uint64]int{}, without: map[uint64][]*metapb.Peer{},
+		removed: map[[2]uint64]bool{}, stalled: map[uint64]bool{},
+	}
+	for _, store := range c.left {
+		c.regions[store] = v.Tally(store).Regions
+	}
+
 	c.stage = Running
-	c.round(v.Now, c.steps())
-}
-
-// emptiest returns the remaining store with the fewest regions, including planned ones.
-func (c *Controller) emptiest(v *cluster.View) uint64 {
-	load := func(store uint64) int {
-		n := v.Tally(store).Regions
-		for _, r := range c.created {
-			if r.Peers[0].StoreId == store {
-				n++
-			}
-		}
-		return n
-	}
-	return slices.MinFunc(c.left, func(a, b uint64) int { return cmp.Or(cmp.Compare(load(a), load(b)), cmp.Compare(a, b)) })
-}
-
-// steps returns the commands that the survey requires, by store.
-func (c *Controller) steps() map[uint64]*pdpb.RecoveryPlan {
-	wants := map[uint64]*pdpb.RecoveryPlan{}
-	of := func(store uint64) *pdpb.RecoveryPlan {
-		if wants[store] == nil {
-			wants[store] = &pdpb.RecoveryPlan{}
-		}
-		return wants[store]
-	}
-	for _, r := range c.survey.Regions {
-		w := of(r.Leader.StoreId)
-		if r.Forced {
-			lost, told := c.without[r.Leader.Id]
-			if !told {
-				lost = r.Lost
-			}
-			w.Demotes = append(w.Demotes, &pdpb.DemoteFailedVoters{RegionId: r.Meta.Id, FailedVoters: lost})
-			continue
-		}
-		if w.ForceLeader == nil {
-			w.ForceLeader = &pdpb.ForceLeader{FailedStores: r.without()}
-		}
-		if slices.Equal(w.ForceLeader.FailedStores, r.without()) { // others have their turn in a later round
-			w.ForceLeader.EnterForceLeaders = append(w.ForceLeader.EnterForceLeaders, r.Meta.Id)
-			c.without[r.Leader.Id] = r.Lost
-		}
-	}
-	for _, r := range c.created {
-		if !c.survey.reported[r.Id] {
-			of(r.Peers[0].StoreId).Creates = append(of(r.Peers[0].StoreId).Creates, r)
-		}
-	}
-	return wants
+	wants, _ := c.steps()
+	c.round(v.Now, wants)
 }
 
 // Fail ends a recovery. Completed steps are not undone.
@@ -336,5 +316,5 @@ func (c *Controller) waiting() (stores []uint64) {
 func (c *Controller) Status(now time.Time) Status {
 	c.expire(now)
 	return Status{Stage: cmp.Or(c.stage, Idle), Lost: c.lost, Waiting: c.waiting(), Began: c.began, Why: c.why,
-		Plan: c.plan, ID: c.id, Now: c.survey, Created: c.created, Rounds: c.rounds}
+		Plan: c.plan, ID: c.id, Now: c.survey, Created: slices.Clone(c.created), Rounds: c.rounds}
 }

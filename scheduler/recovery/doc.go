@@ -20,8 +20,12 @@
 // A round's commands follow from its reports. A region without a leader gets a forced one, the
 // replica with the best log. A forced leader demotes the voters that it was told to lead without.
 // If only learners are left, the best of them leads, and makes itself a voter.
-// A range without replicas gets an empty region. So lost messages, restarts and a new scheduler
-// only cost more rounds. The checker restores the number of replicas afterwards.
+// The ranges that are then left get new regions, with the rows of replicas that cannot lead, or
+// empty (gaps.go). So lost messages, restarts and a new scheduler only cost more rounds. The checker
+// restores the number of replicas afterwards.
+//
+// Every region that may have lost writes gets a floor at the time of the recovery, so that a read of
+// its past fails instead of returning a part of the keys.
 //
 // The package is pure: it uses no clock, lock or IO.
 package recovery

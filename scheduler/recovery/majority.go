@@ -61,12 +61,14 @@ type storeMarks map[uint64]storeMark
 type storeMark struct {
 	earlier  bool // it runs an earlier release, whose reports may omit a replica
 	restored bool // its disk was once an older copy
+
+	followsExtendedPlan bool // it writes floors, rebuilds regions and removes leftovers
 }
 
 // note records the marks of a store's report, in place of those of an earlier one.
 func (m storeMarks) note(store uint64, report *pdpb.StoreReport) {
 	fields := extpb.StoreReport(report)
-	m[store] = storeMark{earlier: !fields.Complete(), restored: fields.Restored()}
+	m[store] = storeMark{earlier: !fields.Complete(), restored: fields.Restored(), followsExtendedPlan: fields.FollowsExtendedPlan()}
 }
 
 // mayOmit returns those of the stores that hold a voter of the region, and may not have reported it.
@@ -88,7 +90,7 @@ func (m storeMarks) mayGetReplica(leader *replica, left []*replica, reports map[
 	if m[leader.store].earlier {
 		return stores
 	}
-	hasCandidate := slices.ContainsFunc(left, func(r *replica) bool { return !r.isSilent() })
+	hasCandidate := slices.ContainsFunc(left, func(r *replica) bool { return !r.isSilent() && r.self() != nil })
 	isOld := func(report *pdpb.PeerReport) bool { return extpb.PeerReport(report).OldCopy() }
 	maySplit := func(report *pdpb.PeerReport) bool {
 		other := report.GetRegionState().GetRegion()

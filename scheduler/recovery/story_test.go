@@ -16,6 +16,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
@@ -26,6 +27,9 @@ import (
 //
 //	stores 1 2 3=away                       which stores there are; those that are away are silent
 //	earlier 2 / restored 2                  store 2 runs an earlier release / was once restored
+//	previous 2                              its reports are complete, but it knows no floors and rebuilds nothing
+//	unelectable 7                           no forced election of region 7 ends
+//	whole                                   the keys that the story does not name have no region
 //	drop 1 7                                store 1 no longer reports region 7
 //	known 7 a-m 1/2 1 2 3                   a region as the scheduler has it: range, epoch, stores
 //	replica 1 7 a-m 1/2 1 2 3L log=6/10 commit=9 [state=Merging] [old|silent] [forced]
@@ -35,8 +39,8 @@ import (
 //	beat                                    every store reports once, hears what is wanted and does it
 //	deaf N                                  every store, but what store N is told is lost
 //	carry [plan=ID]                         the plan is to be carried out; without: the newest
-//	prepare                                 the lost stores were removed
-//	later 5m / status
+//	prepare [floor=N]                       the lost stores were removed
+//	later 5m [awake] / status               awake: the stores that are up stay so
 func TestStories(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		w := &world{now: time.Unix(1_700_000_000, 0), ctl: &recovery.Controller{}, replicas: map[uint64][]*pdpb.PeerReport{}, steps: map[uint64]uint64{}}
@@ -62,7 +66,10 @@ type world struct {
 	replicas map[uint64][]*pdpb.PeerReport // by store
 	steps    map[uint64]uint64             // that each store has done
 
-	earlier, restored []uint64 // stores
+	earlier, previous, restored []uint64 // stores
+
+	unelectable   uint64 // a region
+	wholeKeySpace bool   // keys that the story does not name belong to no region
 }
 
 func (w *world) sayf(format string, args ...any) { fmt.Fprintf(&w.out, format+"\n", args...) }
@@ -92,16 +99,22 @@ func (w *world) run(d *datadriven.TestData) {
 		}
 	case "earlier":
 		w.earlier = append(w.earlier, w.number(words[0]))
+	case "previous":
+		w.previous = append(w.previous, w.number(words[0]))
+	case "unelectable":
+		w.unelectable = w.number(words[0])
+	case "whole":
+		w.wholeKeySpace = true
 	case "restored":
 		w.restored = append(w.restored, w.number(words[0]))
 	case "drop":
-		store := w.number(words[0])
-		w.replicas[store] = slices.DeleteFunc(w.replicas[store], func(p *pdpb.PeerReport) bool { return p.RegionState.Region.Id == w.number(words[1]) })
+		w.drop(w.number(words[0]), w.number(words[1]))
 	case "known":
 		w.known = append(w.known, w.region(words))
 	case "replica":
 		w.replica(d, words)
 	case "begin":
+		w.fillKeySpace()
 		var lost []uint64
 		d.MaybeScanArgs(w.t, "lost", &lost)
 		w.refused(w.ctl.Begin(w.view(), lost, d.HasArg("auto")))
@@ -115,18 +128,44 @@ func (w *world) run(d *datadriven.TestData) {
 		w.refused(w.ctl.Carry(w.view(), id))
 	case "prepare":
 		lost, ids, due := w.ctl.Due()
-		w.sayf("remove %v, %d ids: %v", lost, ids, due)
+		w.sayf("remove %v: %v", lost, due)
 		_, _, again := w.ctl.Due()
 		require.False(w.t, again)
-		w.ctl.Prepared(w.view(), []uint64{1001, 1002, 1003, 1004}[:ids])
+		var floor uint64
+		d.MaybeScanArgs(w.t, "floor", &floor)
+		w.ctl.SetFloor(floor)
+		allocated := make([]uint64, ids)
+		for i := range allocated {
+			allocated[i] = 1001 + uint64(i)
+		}
+		w.ctl.Prepared(w.view(), allocated)
 	case "later":
 		span, err := time.ParseDuration(words[0])
 		require.NoError(w.t, err)
+		for _, s := range w.stores {
+			if d.HasArg("awake") && s.Health(w.now) == cluster.Up {
+				s.Seen = w.now.Add(span)
+			}
+		}
 		w.now = w.now.Add(span)
 	case "status":
 		w.status()
 	default:
 		d.Fatalf(w.t, "unknown command")
+	}
+}
+
+// fillKeySpace gives the keys before and after those of the story, and between them, to regions on a
+// store that takes no part.
+func (w *world) fillKeySpace() {
+	if w.wholeKeySpace {
+		return
+	}
+	for i, r := range recovery.Take(nil, w.replicas, w.known).Gone {
+		if r.Id == 0 {
+			r.Id, r.Peers = uint64(9000+i), []*metapb.Peer{{Id: 1, StoreId: 99}}
+			w.known = append(w.known, r)
+		}
 	}
 }
 
@@ -194,6 +233,7 @@ func (w *world) beat(deaf uint64) {
 		report := &pdpb.StoreReport{Step: w.steps[id]}
 		if !slices.Contains(w.earlier, id) {
 			report.XXX_unrecognized = oldcopy.MarkReport(slices.Contains(w.restored, id))
+			extpb.StoreReport(report).AddFollowsExtendedPlan(!slices.Contains(w.previous, id))
 		}
 		for _, p := range w.replicas[id] {
 			clone := *p
@@ -209,9 +249,14 @@ func (w *world) beat(deaf uint64) {
 }
 
 func (w *world) obey(store uint64, plan *pdpb.RecoveryPlan) {
+	fields := extpb.RecoveryPlan(plan)
 	for _, p := range w.replicas[store] {
 		r := p.RegionState.Region
-		if slices.Contains(plan.GetForceLeader().GetEnterForceLeaders(), r.Id) {
+		if slices.Contains(fields.FloorRegions().All(), r.Id) && extpb.PeerReport(p).AppliedFloor() == 0 && p.IsForceLeader {
+			w.sayf("store %d: region %d gets floor %d", store, r.Id, fields.Floor())
+			extpb.PeerReport(p).AddAppliedFloor(fields.Floor())
+		}
+		if slices.Contains(plan.GetForceLeader().GetEnterForceLeaders(), r.Id) && r.Id != w.unelectable {
 			w.sayf("store %d: region %d leads without %v", store, r.Id, plan.ForceLeader.FailedStores)
 			p.IsForceLeader, p.XXX_unrecognized = true, nil
 			p.RegionState = &raft_serverpb.RegionLocalState{Region: r} // an older copy leaves its quarantine
@@ -232,11 +277,29 @@ func (w *world) obey(store uint64, plan *pdpb.RecoveryPlan) {
 			p.RegionState, p.IsForceLeader = &raft_serverpb.RegionLocalState{Region: next}, false
 		}
 	}
-	for _, r := range plan.Creates {
-		w.sayf("store %d: region %d begins empty, %s to %s, version %d", store, r.Id, r.StartKey, r.EndKey, r.RegionEpoch.Version)
-		w.replicas[store] = append(w.replicas[store], &pdpb.PeerReport{RaftState: &raft_serverpb.RaftLocalState{HardState: &eraftpb.HardState{}},
-			RegionState: &raft_serverpb.RegionLocalState{Region: r}})
+	sources := fields.Sources().All()
+	for i, r := range plan.Creates {
+		how := "empty"
+		if i < len(sources) && sources[i] != 0 {
+			how = fmt.Sprint("with the rows of region ", sources[i])
+			w.drop(store, sources[i])
+		}
+		w.sayf("store %d: region %d begins %s, %s to %s, version %d", store, r.Id, how, r.StartKey, r.EndKey, r.RegionEpoch.Version)
+		p := &pdpb.PeerReport{
+			RaftState:   &raft_serverpb.RaftLocalState{HardState: &eraftpb.HardState{}},
+			RegionState: &raft_serverpb.RegionLocalState{Region: r},
+		}
+		extpb.PeerReport(p).AddAppliedFloor(fields.Floor())
+		w.replicas[store] = append(w.replicas[store], p)
 	}
+	for _, id := range plan.Tombstones {
+		w.sayf("store %d: region %d is removed", store, id)
+		w.drop(store, id)
+	}
+}
+
+func (w *world) drop(store, id uint64) {
+	w.replicas[store] = slices.DeleteFunc(w.replicas[store], func(p *pdpb.PeerReport) bool { return p.RegionState.Region.Id == id })
 }
 
 func (w *world) status() {
@@ -254,8 +317,14 @@ func (w *world) status() {
 			w.sayf("  store %d has more", r.Ahead)
 		}
 	}
+	for _, r := range s.Plan.Rebuilt {
+		w.sayf("region %d: rebuilt on store %d, %s to %s, quarantined %v: %s", r.Meta.Id, r.Store, r.Meta.StartKey, r.Meta.EndKey, r.Quarantined, r.Why)
+	}
 	for _, r := range s.Plan.Gone {
-		w.sayf("region %d: nothing is left", r.Id)
+		w.sayf("region %d: nothing is left, %s to %s", r.Id, r.StartKey, r.EndKey)
+	}
+	if len(s.Plan.Earlier) > 0 {
+		w.sayf("stores %v write no floors", s.Plan.Earlier)
 	}
 	for _, r := range s.Plan.Stuck {
 		w.sayf("region %d: stuck: %s", r.Region, r.Why)

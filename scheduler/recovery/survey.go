@@ -19,11 +19,37 @@ import (
 // Survey classifies the regions after the loss of some stores.
 type Survey struct {
 	Regions []Region         // regions that lost their majority, in key order
-	Gone    []*metapb.Region // regions that lost all replicas, as the scheduler knew them
+	Rebuilt []Rebuilt        // ranges whose remaining replicas cannot lead, in key order
+	Gone    []*metapb.Region // ranges that lost all replicas, with the id of the region if it is known
 	Stuck   []Stuck          // regions that cannot be recovered
 	Healthy int              // regions that have a majority and stay unchanged
 
-	reported map[uint64]bool // regions of which there is a replica
+	// Earlier are the remaining stores of an earlier release. A region that such a store leads gets
+	// no floor, so reads of its past may succeed with a part of the keys.
+	Earlier []uint64
+
+	lost    []uint64
+	reports map[uint64][]*pdpb.PeerReport
+	marks   storeMarks
+	known   []*metapb.Region // as the scheduler has them
+	stalled map[uint64]bool  // regions that a forced leader has failed to recover
+
+	all       []*metapb.Region // the descriptors of all replicas
+	reported  map[uint64]bool  // regions of which there is a replica
+	groups    []group
+	served    rangeSet            // the keys of groups
+	stuckKeys map[uint64]keyRange // by region
+	covered   []keyRange          // the keys that are in no gap
+	claimed   map[uint64]bool     // regions that an entry in the log of a group takes over
+	lagging   []*replica          // members of groups that have not applied a split or a merge
+	leftovers []leftover
+}
+
+// group is a region that has a leader or can get one.
+type group struct {
+	meta     *metapb.Region
+	replicas []*replica
+	healthy  bool // it has a majority
 }
 
 // Region describes a region that has lost its majority.
@@ -39,7 +65,7 @@ type Region struct {
 	Old  []uint64       // stores whose replica is an older copy; that of the leader is accepted
 
 	// Ahead is a store whose replica has a longer log but no vote. Its extra entries are
-	// discarded.
+	// discarded, because the replica is quarantined or the store runs an earlier release.
 	Ahead uint64
 }
 
@@ -56,6 +82,14 @@ type replica struct {
 }
 
 func (r *replica) meta() *metapb.Region { return r.report.GetRegionState().GetRegion() }
+
+func (r *replica) version() uint64 { return r.meta().GetRegionEpoch().GetVersion() }
+
+func (r *replica) isMerging() bool {
+	return r.report.GetRegionState().GetState() == raft_serverpb.PeerState_Merging
+}
+
+func (r *replica) isDissolving() bool { return extpb.PeerReport(r.report).Dissolving() }
 
 func (r *replica) isOld() bool { return extpb.PeerReport(r.report).OldCopy() }
 
@@ -110,50 +144,85 @@ func better(a, b *replica) int {
 // Take builds a survey from the reports of the remaining stores and the scheduler's known regions.
 // The reports must list every replica that has a log.
 func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.Region) *Survey {
-	return take(lost, reports, storeMarks{}, known)
+	return take(lost, reports, storeMarks{}, known, nil)
 }
 
-func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, known []*metapb.Region) *Survey {
-	s := &Survey{reported: map[uint64]bool{}}
+func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, known []*metapb.Region, stalled map[uint64]bool) *Survey {
+	s := &Survey{
+		lost: lost, reports: reports, marks: marks, known: known, stalled: stalled,
+		reported: map[uint64]bool{}, claimed: map[uint64]bool{}, stuckKeys: map[uint64]keyRange{},
+	}
 	byRegion := map[uint64][]*replica{}
-	var all []*metapb.Region
 	for _, store := range slices.Sorted(maps.Keys(reports)) {
+		if !marks[store].followsExtendedPlan {
+			s.Earlier = append(s.Earlier, store)
+		}
 		for _, report := range reports[store] {
 			r := &replica{store, report}
 			if r.meta().GetId() != 0 {
 				byRegion[r.meta().Id] = append(byRegion[r.meta().Id], r)
-				all = append(all, r.meta())
+				s.all = append(s.all, r.meta())
 				s.reported[r.meta().Id] = true
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(byRegion)) {
-		s.judge(lost, reports, marks, byRegion[id], all, known)
+	if len(s.all)+len(known) == 0 { // the cluster has not created its first region
+		return s
+	}
+
+	// The source of a merge is judged by what becomes of its target, so it comes last.
+	for _, merging := range [...]bool{false, true} {
+		for _, id := range slices.Sorted(maps.Keys(byRegion)) {
+			if left := byRegion[id]; slices.ContainsFunc(left, (*replica).isMerging) == merging {
+				s.judge(left)
+			}
+		}
 	}
 	slices.SortStableFunc(s.Regions, func(a, b Region) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })
-	for _, r := range known {
-		if s.reported[r.Id] {
-			continue
-		}
-		unheard := slices.ContainsFunc(r.Peers, func(p *metapb.Peer) bool {
-			_, heard := reports[p.StoreId]
-			return !heard && !slices.Contains(lost, p.StoreId)
-		})
-		if unheard || slices.ContainsFunc(all, func(other *metapb.Region) bool { return overlap(r, other) }) {
-			continue
-		}
-		if unsure := marks.mayOmit(r, missingOn(r, reports, nil)); len(unsure) > 0 {
-			s.Stuck = append(s.Stuck, Stuck{r.Id, fmt.Sprintf(omitted, unsure)})
-		} else {
-			s.Gone = append(s.Gone, r)
-		}
+
+	var served []keyRange
+	for _, g := range s.groups {
+		served = append(served, rangeOf(g.meta))
 	}
+	s.served = unionOf(served)
+
+	s.fillGaps(s.judgeUnreported())
 	return s
 }
 
+// judgeUnreported skips the known regions that may have a replica which no report shows. It returns
+// the other known regions.
+func (s *Survey) judgeUnreported() (others []*metapb.Region) {
+	for _, r := range s.known {
+		if s.reported[r.Id] {
+			others = append(others, r)
+			continue
+		}
+		unheard := slices.ContainsFunc(r.Peers, func(p *metapb.Peer) bool {
+			_, heard := s.reports[p.StoreId]
+			return !heard && !slices.Contains(s.lost, p.StoreId)
+		})
+		unsure := s.marks.mayOmit(r, missingOn(r, s.reports, nil))
+		switch {
+		case unheard:
+			s.covered = append(s.covered, rangeOf(r))
+		case len(unsure) > 0 && !s.served.contains(rangeOf(r)):
+			s.skip(r, omitted, unsure)
+		default:
+			others = append(others, r)
+		}
+	}
+	return others
+}
+
 // judge classifies one region by its remaining replicas.
-func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, left []*replica, all, known []*metapb.Region) {
+func (s *Survey) judge(left []*replica) {
 	slices.SortFunc(left, better)
+	if slices.ContainsFunc(left, (*replica).isDissolving) {
+		s.abandon(left, "a recovery has begun to replace it")
+		return
+	}
+
 	meta := left[0].meta()
 	var old, silent []uint64
 	for _, r := range left {
@@ -165,59 +234,95 @@ func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, mar
 		}
 	}
 	slices.Sort(old)
-	missing := missingOn(meta, reports, left)
-	lost = slices.Concat(lost, silent, missing)
+	missing := missingOn(meta, s.reports, left)
+	lost := slices.Concat(s.lost, silent, missing)
 	forced := slices.ContainsFunc(left, (*replica).isForced)
 	if hasMajority(meta, lost) && !forced {
 		s.Healthy++
+		s.goOn(left[0], left, true)
 		return
 	}
-	stuck := func(format string, args ...any) {
-		s.Stuck = append(s.Stuck, Stuck{meta.Id, fmt.Sprintf(format, args...)})
-	}
-	for _, other := range all {
-		if other.Id != meta.Id && other.GetRegionEpoch().GetVersion() > meta.GetRegionEpoch().GetVersion() && overlap(other, meta) {
-			// The replica missed a merge, which is harmless, or a split, which is not.
-			if slices.ContainsFunc(known, func(k *metapb.Region) bool { return k.Id == meta.Id }) {
-				stuck("its remaining replicas are older than region %d, which has some of its keys", other.Id)
-			}
-			return
-		}
-	}
+
 	i := slices.IndexFunc(left, func(r *replica) bool {
 		role := r.self().GetRole()
 		return r.self() != nil && (r.isForced() || role == metapb.PeerRole_Voter || role == metapb.PeerRole_IncomingVoter)
 	})
 	best := left[max(i, 0)]
-	if best.self() == nil {
-		stuck("its most complete replica, on store %d, was removed from it", best.store)
+	if s.isSuperseded(best.meta()) {
+		s.abandon(left, "its remaining replicas have missed a split or a merge")
 		return
 	}
 	if i < 0 {
 		// A learner leads only without any voter. Another replica may have a vote and not know it yet.
 		lost = append(lost, storesOf(left[1:])...)
 	}
-	switch state := best.report.RegionState; {
-	case best.isOld():
+	if best.isOld() {
 		lost = slices.DeleteFunc(lost, func(store uint64) bool { return store == best.store })
-	case state.State == raft_serverpb.PeerState_Merging:
-		stuck("it is being merged into region %d; the merge may finish once that region has recovered", state.GetMergeState().GetTarget().GetId())
-		return
-	case state.State == raft_serverpb.PeerState_Unavailable:
-		stuck("its replica on store %d is quarantined", best.store)
+	}
+	if unsure := s.marks.mayOmit(meta, missing); !forced && len(unsure) > 0 {
+		s.skip(meta, omitted, unsure)
 		return
 	}
-	if unsure := marks.mayOmit(meta, missing); !forced && len(unsure) > 0 {
-		stuck(omitted, unsure)
-		return
-	}
-	if late := marks.mayGetReplica(best, left, reports, missing); !forced && couldElectAnother(meta, lost, late) {
-		stuck("stores %v have no replica of it, and could elect a second leader if they get one; "+
+	if late := s.marks.mayGetReplica(best, left, s.reports, missing); !forced && couldElectAnother(meta, lost, late) {
+		s.skip(meta, "stores %v have no replica of it, and could elect a second leader if they get one; "+
 			"if it still has no leader after a few minutes, stop one of them and name it as lost too", late)
 		return
 	}
-	r := Region{Meta: best.meta(), Leader: best.self(), Forced: best.report.IsForceLeader, Left: storesOf(left), Old: old,
-		Term: best.report.RaftState.GetHardState().GetTerm(), Last: best.report.RaftState.GetLastIndex(), Commit: best.report.RaftState.GetHardState().GetCommit()}
+
+	switch target := best.report.RegionState.GetMergeState().GetTarget(); {
+	case best.self() == nil:
+		s.abandon(left, "its most complete replica was removed from it")
+	case best.isMerging() && s.mayStillMerge(target):
+		s.skip(meta, "it is being merged into region %d, which has a majority and should finish that", target.Id)
+	case best.isMerging():
+		s.abandon(left, fmt.Sprintf("it is closed for a merge into region %d", target.GetId()))
+	case !best.isOld() && best.report.RegionState.State == raft_serverpb.PeerState_Unavailable:
+		s.abandon(left, "its most complete replica is quarantined")
+	case s.hasMoreThanVoter(left[0], best):
+		s.abandon(left, "its most complete replica is a learner, or is being removed")
+	case s.stalled[meta.Id] && s.marks[best.store].followsExtendedPlan:
+		s.abandon(left, "a forced leader has made no progress")
+	default:
+		s.force(best, left, lost, old)
+	}
+}
+
+// hasMoreThanVoter reports whether a replica that cannot lead has usable entries which the best voter
+// lacks. Forcing that voter would lose them. It may also never win, because the other replica may
+// still have a vote in its configuration.
+func (s *Survey) hasMoreThanVoter(r, voter *replica) bool {
+	isIntact := !r.isSilent() && !r.isDamaged()
+	return byLog(r, voter) < 0 && !voter.isForced() && isIntact && s.marks[r.store].followsExtendedPlan
+}
+
+// isSuperseded reports whether a later region has some keys of r.
+func (s *Survey) isSuperseded(r *metapb.Region) bool {
+	return slices.ContainsFunc(s.all, func(other *metapb.Region) bool {
+		return other.Id != r.Id && other.GetRegionEpoch().GetVersion() > r.GetRegionEpoch().GetVersion() && overlap(other, r)
+	})
+}
+
+// mayStillMerge reports whether the target of a merge can commit it without a recovery. A new region
+// for the source's keys would then compete with the target. A target that needs a recovery leaves the
+// named epoch when it demotes the lost voters.
+func (s *Survey) mayStillMerge(target *metapb.Region) bool {
+	if _, stuck := s.stuckKeys[target.GetId()]; stuck {
+		return true
+	}
+	return slices.ContainsFunc(s.groups, func(g group) bool {
+		now, named := g.meta.GetRegionEpoch(), target.GetRegionEpoch()
+		hasLeft := named != nil && (now.GetVersion() > named.Version || now.GetConfVer() > named.ConfVer)
+		return g.meta.Id == target.GetId() && g.healthy && !hasLeft
+	})
+}
+
+// force records that a region continues under a forced leader.
+func (s *Survey) force(best *replica, left []*replica, lost, old []uint64) {
+	state := best.report.RaftState
+	r := Region{
+		Meta: best.meta(), Leader: best.self(), Forced: best.isForced(), Left: storesOf(left), Old: old,
+		Term: state.GetHardState().GetTerm(), Last: state.GetLastIndex(), Commit: state.GetHardState().GetCommit(),
+	}
 	for _, p := range r.Meta.Peers {
 		if slices.Contains(lost, p.StoreId) && p.Role != metapb.PeerRole_Learner {
 			r.Lost = append(r.Lost, p)
@@ -227,6 +332,53 @@ func (s *Survey) judge(lost []uint64, reports map[uint64][]*pdpb.PeerReport, mar
 		r.Ahead = left[0].store
 	}
 	s.Regions = append(s.Regions, r)
+	s.goOn(best, left, false)
+}
+
+// goOn records that a region keeps the keys that its best replica has.
+func (s *Survey) goOn(best *replica, left []*replica, healthy bool) {
+	meta := best.meta()
+	s.covered = append(s.covered, rangeOf(meta))
+	s.groups = append(s.groups, group{meta, left, healthy})
+	if source := extpb.PeerReport(best.report).MergeSource(); source != 0 {
+		s.claimed[source] = true
+	}
+
+	for _, r := range left {
+		isMember := slices.ContainsFunc(meta.Peers, func(p *metapb.Peer) bool { return p.Id == r.self().GetId() })
+		switch {
+		case r.version() >= best.version():
+		case isMember && !r.isSilent():
+			s.lagging = append(s.lagging, r)
+		default:
+			s.leftovers = append(s.leftovers, leftover{replica: r, why: "the replica has missed the split that created these keys' region"})
+		}
+	}
+}
+
+// abandon records that none of a region's replicas can lead it.
+func (s *Survey) abandon(left []*replica, why string) {
+	for _, r := range left {
+		s.leftovers = append(s.leftovers, leftover{r, why, true})
+	}
+}
+
+// skip records that the recovery must leave a region alone.
+func (s *Survey) skip(r *metapb.Region, format string, args ...any) {
+	s.Stuck = append(s.Stuck, Stuck{r.Id, fmt.Sprintf(format, args...)})
+	s.stuckKeys[r.Id] = rangeOf(r)
+	s.covered = append(s.covered, rangeOf(r))
+}
+
+// Affected returns the regions that may lose writes, with the bounds of the keys that may.
+func (s *Survey) Affected() (all []*metapb.Region) {
+	for _, r := range s.Regions {
+		all = append(all, r.Meta)
+	}
+	for _, r := range s.Rebuilt {
+		all = append(all, r.Meta)
+	}
+	return append(all, s.Gone...)
 }
 
 // Outdated returns the known regions that could make the scheduler reject the new leaders'
@@ -251,11 +403,6 @@ func storesOf(replicas []*replica) (stores []uint64) {
 	return stores
 }
 
-func overlap(a, b *metapb.Region) bool {
-	return (len(b.EndKey) == 0 || bytes.Compare(a.StartKey, b.EndKey) < 0) &&
-		(len(a.EndKey) == 0 || bytes.Compare(b.StartKey, a.EndKey) < 0)
-}
-
 // Fingerprint returns a hash that is equal for surveys with the same actions and the same losses.
 func (s *Survey) Fingerprint(lost []uint64) string {
 	var text strings.Builder
@@ -263,8 +410,8 @@ func (s *Survey) Fingerprint(lost []uint64) string {
 	for _, r := range s.Regions {
 		fmt.Fprintln(&text, r.Meta.Id, r.Meta.RegionEpoch, r.Leader, r.Term, r.Last, r.Left, r.Old)
 	}
-	for _, r := range s.Gone {
-		fmt.Fprintln(&text, r.Id)
+	for _, g := range s.gaps() {
+		fmt.Fprintln(&text, g.name())
 	}
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text.String())))
 }

@@ -64,21 +64,6 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 	})
 }
 
-// recordRecovery keeps gateways from serving the keyspaces of etcd's API in some regions, until
-// their histories are restarted.
-func (t *term) recordRecovery(ctx context.Context, regions []*metapb.Region) error {
-	now, err := t.timestamp(ctx)
-	if err != nil {
-		return err
-	}
-
-	x, err := t.catalog.Index()
-	if err != nil || t.catalog.Adopting() {
-		x = nil
-	}
-	return t.recoveries.Record(ctx, x, regions, now)
-}
-
 func (s schedulerService) EnsureDefaultKeyspace(ctx context.Context, req *pdpb.GetClusterConfigRequest) (*pdpb.GetClusterConfigResponse, error) {
 	return s.serveCatalog(req, func(k *catalog.Keeper) (keyspace.Update, error) { return keyspace.Update{}, k.EnsureDefault(ctx) })
 }

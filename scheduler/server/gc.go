@@ -59,7 +59,8 @@ func (s *Server) gcKeyspaces() (all []gc.Keyspace) {
 // keepsBound implements cluster.Options.KeepsBound.
 //
 // A merge takes the later of two floors. So the regions of a dropped prefix keyspace stay apart
-// while its safe point is ahead, or their neighbours would reject reads within gc.life-time.
+// while its safe point is ahead, or their neighbours would reject reads within gc.life-time. The
+// same holds for recovered regions. The scheduler does not remember their bounds, so no regions merge.
 func (t *term) keepsBound(bound []byte) string {
 	why := t.catalog.KeepsBound(bound)
 	x, err := t.catalog.Index()
@@ -67,6 +68,9 @@ func (t *term) keepsBound(bound []byte) string {
 		return why
 	}
 
+	if x.Kind == kind.Transactional && t.hasRecoveryFloors() {
+		return "a recovery has ended the history of some regions, and garbage collection has not passed it yet"
+	}
 	for _, prefix := range t.gc.PrefixesAhead() {
 		if r := keyspace.PrefixRange(prefix); bytes.Equal(bound, x.Bound(r.Start)) || bytes.Equal(bound, x.Bound(r.End)) {
 			return "a dropped keyspace with a shorter history began or ended between them"

@@ -196,6 +196,7 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		Cluster:   t.cluster, KV: kv, Config: s.config.scheduling(),
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded, BeforeRecovery: t.recordRecovery,
+		RecoveryFloor:   func(ctx context.Context) (uint64, error) { return s.recoveryFloor(ctx, t) },
 		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,
 		PlansChanged: func(p admin.Plans) { t.topology.PlanChanged(p) }, Event: t.events.Record,
 		Env: s.env, Logger: s.log,

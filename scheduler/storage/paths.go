@@ -52,7 +52,7 @@ const (
 	// OutagesPath holds the times at which the whole cluster was down.
 	OutagesPath = root + "outages"
 
-	// RecoveriesPath holds the times at which keyspaces of etcd's API may have lost writes.
+	// RecoveriesPath holds the times at which keys may have lost writes in a recovery.
 	RecoveriesPath = root + "recoveries"
 
 	// LostPath holds the members without which the schedulers were recovered.

@@ -131,6 +131,7 @@ func TestProcessesLoseEveryReplica(t *testing.T) {
 		}
 		return err == nil
 	})
+	c.awaitRecovery() // a transaction that begins earlier is below the floor of the new regions
 	for _, req := range requests {
 		kv := c.dial(req.Name)
 		c.commit(kv, req.Name)

@@ -243,6 +243,18 @@ var suites = []suite{
 		},
 	},
 	{
+		name:    "recovery",
+		title:   "the recovery from a lost majority",
+		mutants: Recovery,
+		rigs: []rig{
+			unit("scheduler/recovery"),
+			{name: "unit", pkg: "./kv/internal/feed", run: "Floor", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./kv/txn", run: "AFloor", args: brief, below: []string{"kv/txn"}},
+			{name: "exploration", pkg: "./raftstore", run: "EveryRangeIsServed", args: []string{"-loss-seeds=12"},
+				long: []string{"-loss-seeds=100"}, below: []string{"raftstore", "scheduler/recovery"}},
+		},
+	},
+	{
 		name:    "reset",
 		title:   "the reset times of range deletions",
 		mutants: ResetTimes,

@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-// Recoveries remembers when keyspaces of etcd's API may have lost writes in a recovery.
+// Recoveries remembers when keyspaces, and the keys outside them, may have lost writes in a recovery.
 //
 // The times are stored beside the catalog. A scheduler that replaces a lost one cannot change the
 // catalog until the regions have leaders, which may need the recovery first.
@@ -27,6 +27,9 @@ type Recoveries struct {
 type recoveryTimes struct {
 	All  uint64            `json:"all,omitempty"` // of a recovery while the catalog was unknown
 	ByID map[uint32]uint64 `json:"by_id,omitempty"`
+
+	// Plain is the time for the keys that clients without a keyspace can read.
+	Plain uint64 `json:"plain,omitempty"`
 }
 
 // LoadRecoveries reads the stored times for a term.
@@ -70,13 +73,24 @@ func (t *recoveryTimes) after(x *keyspace.Index, regions []*metapb.Region, now u
 		return &recoveryTimes{All: now}
 	}
 
-	next := &recoveryTimes{All: t.All, ByID: make(map[uint32]uint64)}
-	for _, k := range x.Keyspaces {
-		keys := keyspace.Txn.Range(k.ID)
+	affects := func(keys keyspace.Range) bool {
 		bounds := keyspace.Range{Start: x.Bound(keys.Start), End: x.Bound(keys.End)}
-		overlaps := func(r *metapb.Region) bool { return bounds.Overlaps(keyspace.Range{Start: r.StartKey, End: r.EndKey}) }
+		return slices.ContainsFunc(regions, func(r *metapb.Region) bool {
+			return bounds.Overlaps(keyspace.Range{Start: r.StartKey, End: r.EndKey})
+		})
+	}
 
-		if k.Etcd() && slices.ContainsFunc(regions, overlaps) {
+	next := &recoveryTimes{All: t.All, Plain: t.Plain, ByID: make(map[uint32]uint64)}
+	if slices.ContainsFunc(plainRanges(x.Catalog), affects) {
+		next.Plain = now
+	}
+	for _, k := range x.Keyspaces {
+		keys := keyspace.PrefixRange(k.Prefix)
+		if k.V2() {
+			keys = keyspace.Txn.Range(k.ID) // raw keys have no history
+		}
+
+		if affects(keys) {
 			next.ByID[k.ID] = now
 		} else if earlier, found := t.ByID[k.ID]; found {
 			next.ByID[k.ID] = earlier
@@ -85,18 +99,38 @@ func (t *recoveryTimes) after(x *keyspace.Index, regions []*metapb.Region, now u
 	return next
 }
 
-// AddTo returns a catalog in which the keyspaces have the field RecoveredAt. It does not change c.
-func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
+// plainRanges returns the keys that are not reserved for the keyspaces of API V2.
+func plainRanges(c *keyspace.Catalog) []keyspace.Range {
+	if c.Reservation != keyspace.Reserved {
+		return []keyspace.Range{{}}
+	}
+	raw, txn := keyspace.Raw.Reserved(), keyspace.Txn.Reserved()
+	return []keyspace.Range{{End: raw.Start}, {Start: raw.End, End: txn.Start}, {Start: txn.End}}
+}
+
+// Latest returns the timestamp of the last recovery of any keys that have a history, or 0.
+func (r *Recoveries) Latest() uint64 {
 	t := r.times.Load()
-	if t.All == 0 && len(t.ByID) == 0 {
+	latest := max(t.All, t.Plain)
+	for _, at := range t.ByID {
+		latest = max(latest, at)
+	}
+	return latest
+}
+
+// AddTo returns a catalog that has the fields RecoveredAt. It does not change c.
+func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
+	if r.Latest() == 0 {
 		return c
 	}
 
+	t := r.times.Load()
 	c = c.Clone()
+	c.RecoveredAt = max(t.All, t.Plain)
 	for i := range c.Keyspaces {
 		k := &c.Keyspaces[i]
 		k.RecoveredAt = t.ByID[k.ID]
-		if k.Etcd() && k.CreatedAt <= base.Time(t.All).Unix() {
+		if k.CreatedAt <= base.Time(t.All).Unix() {
 			k.RecoveredAt = max(k.RecoveredAt, t.All)
 		}
 	}

@@ -31,9 +31,29 @@ func TestRecoveriesMarkTheAffectedKeyspaces(t *testing.T) {
 		return times
 	}
 
-	require.Equal(t, []uint64{0, 10, 0, 0}, record(x, 2, 4, 10))
-	require.Equal(t, []uint64{20, 10, 0, 0}, record(x, 1, 2, 20))
-	require.Equal(t, []uint64{30, 30, 0, 0}, record(nil, 1, 2, 30))
-	require.Equal(t, []uint64{40, 30, 0, 0}, record(x, 1, 2, 40))
+	require.Equal(t, []uint64{0, 10, 10, 0}, record(x, 2, 4, 10))
+	require.Equal(t, []uint64{20, 10, 10, 0}, record(x, 1, 2, 20))
+	require.Equal(t, []uint64{30, 30, 30, 0}, record(nil, 1, 2, 30))
+	require.Equal(t, []uint64{40, 30, 30, 0}, record(x, 1, 2, 40))
 	require.Zero(t, x.Keyspaces[0].RecoveredAt)
+}
+
+func TestRecoveriesMarkTheKeysOutsideKeyspaces(t *testing.T) {
+	x := keyspace.NewIndex(&keyspace.Catalog{Kind: kind.Transactional, Reservation: keyspace.Reserved, Keyspaces: []keyspace.Keyspace{
+		{ID: 1}, {ID: 2, Prefix: []byte("b/")},
+	}})
+	r, err := LoadRecoveries(t.Context(), storage.NewMemory())
+	require.NoError(t, err)
+
+	record := func(keys keyspace.Range, now uint64) []uint64 {
+		region := &metapb.Region{StartKey: x.Bound(keys.Start), EndKey: x.Bound(keys.End)}
+		require.NoError(t, r.Record(t.Context(), x, []*metapb.Region{region}, now))
+		require.Equal(t, now, r.Latest())
+		c := r.AddTo(x.Catalog)
+		return []uint64{c.RecoveredAt, c.Keyspaces[0].RecoveredAt, c.Keyspaces[1].RecoveredAt}
+	}
+
+	require.Equal(t, []uint64{0, 10, 0}, record(keyspace.Txn.Range(1), 10))
+	require.Equal(t, []uint64{20, 10, 0}, record(keyspace.PrefixRange([]byte("a")), 20))
+	require.Equal(t, []uint64{30, 10, 30}, record(keyspace.PrefixRange([]byte("b")), 30))
 }

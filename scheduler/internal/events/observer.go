@@ -114,5 +114,5 @@ func (o *Observer) observeRecovery() {
 
 func effects(plan *recovery.Survey) string {
 	return fmt.Sprintf("regions restored from their remaining replicas: %d, replaced by empty ones: %d, not recoverable: %d",
-		len(plan.Regions), len(plan.Gone), len(plan.Stuck))
+		len(plan.Regions)+len(plan.Rebuilt), len(plan.Gone), len(plan.Stuck))
 }

@@ -1,0 +1,130 @@
+package recovery
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/raft_serverpb"
+)
+
+// A gap is a range that belongs to no region that has a leader or can get one. A recovery fills it
+// with new regions. These take their rows from the leftovers, which are the replicas that no such
+// region needs, and are empty where no leftover has the keys.
+
+// Rebuilt is a range for which a new region takes the rows of a replica that cannot lead.
+type Rebuilt struct {
+	Meta  *metapb.Region // the replica's region, with the bounds of the range
+	Store uint64         // of the replica
+	Why   string         // the replica cannot lead
+
+	Term, Last, Commit uint64 // the replica's term, last index and commit index
+
+	Old         bool // the replica is an older copy
+	Quarantined bool // the replica is quarantined for another reason, so its rows may be wrong
+}
+
+// leftover is a replica that no region needs.
+type leftover struct {
+	*replica
+	why string
+
+	// abandoned is true if the whole region cannot go on. Otherwise its leader removes the replica.
+	abandoned bool
+}
+
+// asSource orders leftovers as sources of rows, best first. Of two replicas that share keys, the
+// one with the later version has applied everything that the other has.
+func asSource(a, b leftover) int {
+	return cmp.Or(
+		cmp.Compare(b.version(), a.version()),
+		compareFalseFirst(a.isDamaged(), b.isDamaged()),
+		better(a.replica, b.replica),
+	)
+}
+
+func compareFalseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// isDamaged reports whether the replica still votes although its rows cannot be trusted.
+func (r *replica) isDamaged() bool {
+	return r.report.GetRegionState().GetState() == raft_serverpb.PeerState_Unavailable && !r.isSilent()
+}
+
+// fillGaps sets Rebuilt and Gone. known gives the ranges without rows their ids and bounds.
+func (s *Survey) fillGaps(known []*metapb.Region) {
+	gaps := unionOf(s.covered).complement()
+
+	slices.SortStableFunc(s.leftovers, asSource)
+	for _, l := range s.leftovers {
+		for _, keys := range gaps.cut(rangeOf(l.meta())) {
+			if s.marks[l.store].followsExtendedPlan {
+				s.Rebuilt = append(s.Rebuilt, l.rebuild(keys))
+				continue
+			}
+			s.Stuck = append(s.Stuck, Stuck{l.meta().Id, fmt.Sprintf(
+				"%s, and store %d runs an earlier release, which cannot rebuild a region from it; upgrade that store", l.why, l.store)})
+			s.stuckKeys[l.meta().Id] = keys
+		}
+	}
+
+	for _, r := range known {
+		for _, keys := range gaps.cut(rangeOf(r)) {
+			s.Gone = append(s.Gone, withRange(r, keys))
+		}
+	}
+	for _, keys := range gaps { // a scheduler that has replaced a lost one knows no region here
+		s.Gone = append(s.Gone, withRange(&metapb.Region{}, keys))
+	}
+
+	slices.SortFunc(s.Rebuilt, func(a, b Rebuilt) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })
+	slices.SortFunc(s.Gone, func(a, b *metapb.Region) int { return bytes.Compare(a.StartKey, b.StartKey) })
+}
+
+func (l leftover) rebuild(keys keyRange) Rebuilt {
+	state := l.report.RaftState
+	return Rebuilt{
+		Meta: withRange(l.meta(), keys), Store: l.store, Why: l.why,
+		Term: state.GetHardState().GetTerm(), Last: state.GetLastIndex(), Commit: state.GetHardState().GetCommit(),
+		Old: l.isOld(), Quarantined: l.isDamaged() || l.isSilent() && !l.isOld() && !l.isDissolving(),
+	}
+}
+
+func withRange(r *metapb.Region, keys keyRange) *metapb.Region {
+	return &metapb.Region{Id: r.Id, StartKey: keys.start, EndKey: keys.end, RegionEpoch: r.RegionEpoch, Peers: r.Peers}
+}
+
+// gap is a range that needs a new region.
+type gap struct {
+	keyRange
+	source, store uint64 // the replica that has its rows; 0 if it begins empty
+}
+
+// name is equal for equal gaps.
+func (g gap) name() string { return fmt.Sprintf("%x %x %d %d", g.start, g.end, g.source, g.store) }
+
+// gaps returns the ranges of Rebuilt, in key order, and then those of Gone.
+func (s *Survey) gaps() (all []gap) {
+	for _, r := range s.Rebuilt {
+		all = append(all, gap{rangeOf(r.Meta), r.Meta.Id, r.Store})
+	}
+	for _, r := range s.Gone {
+		all = append(all, gap{keyRange: rangeOf(r)})
+	}
+	return all
+}
+
+// mayStillBeSplitOff reports whether a replica lags behind a split of its region, and still has
+// keys of the gap. If it gets that split through its log, the gap has a replica again.
+func (s *Survey) mayStillBeSplitOff(g gap) bool {
+	return slices.ContainsFunc(s.lagging, func(r *replica) bool { return g.overlaps(rangeOf(r.meta())) })
+}
