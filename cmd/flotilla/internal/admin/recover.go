@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -48,7 +45,10 @@ Without --yes or --plan, the command only shows the plan and the data that may b
 
 The lost stores must be down and must never return: the scheduler rejects them from then on.
 Writes that only those stores held are lost. A region that has no replica left is replaced by an
-empty region. That requires --plan, and --yes is not enough.
+empty region. That requires --plan, and --yes is not enough. So does a region whose only replica
+is quarantined.
+
+Afterwards, reads of the recovered keys at earlier times fail, because versions may be missing.
 
 Use --old-copies if no store is lost, but some disks were restored from older copies. A region
 without a majority of other replicas then continues from the replica with the most up-to-date
@@ -107,6 +107,10 @@ func recoverFrom(ctx context.Context, con *command.Console, api *admin.Client, k
 			printRecovery(con.Err, keys, r)
 			return command.NotMet(fmt.Sprintf("%s would lose all data and start empty: to confirm, name the plan (--plan %s)", command.Count(len(r.Plan.Gone), "region"), r.Plan.ID))
 		}
+		if yes && slices.ContainsFunc(r.Plan.Regions, isQuarantined) {
+			printRecovery(con.Err, keys, r)
+			return command.NotMet(fmt.Sprintf("a region would continue from a quarantined replica: to confirm, name the plan (--plan %s)", r.Plan.ID))
+		}
 		if !yes || empty {
 			return printRegionAnswer(con, f, keys, raw, func() {
 				printRecovery(con.Out, keys, r)
@@ -158,86 +162,4 @@ func runRecovery(ctx context.Context, con *command.Console, api *admin.Client, r
 	}
 }
 
-// recoveryLine returns a one-line summary of a recovery.
-func recoveryLine(r *admin.Recovery) string {
-	recovered := command.Count(len(r.Plan.Regions), "region")
-	if n := len(r.Plan.Gone); n > 0 {
-		recovered += fmt.Sprintf(" and %s", command.Count(n, "empty region"))
-	}
-	switch r.Stage {
-	case "idle":
-		return "no recovery was requested since this scheduler became the leader"
-	case "collecting", "confirming":
-		return fmt.Sprintf("collecting reports from the remaining stores; stores %s have not answered yet", commaList(r.WaitingFor))
-	case "planned":
-		return fmt.Sprintf("plan %s for %s%s", r.Plan.ID, recovered, withoutStores(r))
-	case "preparing", "running":
-		return fmt.Sprintf("recovering %s; %d to go", recovered, r.WithoutMajority)
-	case "finished":
-		if r.Short > 0 {
-			return fmt.Sprintf("serving again: %s; %d still getting their replicas", recovered, r.Short)
-		}
-		line := fmt.Sprintf("done: %s recovered%s", recovered, withoutStores(r))
-		if n := len(r.Plan.Stuck); n > 0 {
-			line += fmt.Sprintf("; %s not recovered (flotilla recover show says why)", command.Count(n, "region"))
-		}
-		return line
-	}
-	return "the recovery failed: " + r.Why
-}
-
-func withoutStores(r *admin.Recovery) string {
-	if len(r.LostStores) == 0 {
-		return ""
-	}
-	return " without stores " + commaList(r.LostStores)
-}
-
-func commaList(list []uint64) string {
-	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ", "), "[]")
-}
-
-func printRecovery(w io.Writer, keys command.RegionKeys, r *admin.Recovery) {
-	fmt.Fprintln(w, recoveryLine(r))
-	if r.Plan.ID == "" {
-		return
-	}
-	if len(r.Plan.Regions) > 0 {
-		fmt.Fprint(w, "\nThese regions have lost their majority. The replica with the most up-to-date log will lead; writes that only lost voters had are lost:\n")
-		t := command.NewTable(w, "region", "from", "to", "leader on", "log to", "committed", "replicas left on", "lost voters on")
-		for _, p := range r.Plan.Regions {
-			lost := make([]uint64, len(p.Lost))
-			for i, peer := range p.Lost {
-				lost[i] = peer.StoreID
-			}
-			t.AppendRow(table.Row{p.ID, keys.From(p.StartKey), keys.To(p.EndKey), p.Leader.StoreID,
-				fmt.Sprintf("%d/%d", p.LastTerm, p.Last), p.Commit, commaList(p.Left), commaList(lost)})
-		}
-		t.Render()
-	}
-	for _, p := range r.Plan.Regions {
-		if p.Leader.IsLearner {
-			fmt.Fprintf(w, "region %d: only learners are left, which may lag far behind; the one on store %d becomes a voter\n", p.ID, p.Leader.StoreID)
-		}
-		if p.Ahead != 0 {
-			fmt.Fprintf(w, "region %d: the learner on store %d has log entries that the region will lose; if they were committed, the store keeps its replica until you decide (flotilla recover discard --store %d)\n",
-				p.ID, p.Ahead, p.Ahead)
-		}
-	}
-	for _, p := range r.Plan.Regions {
-		if slices.Contains(p.Old, p.Leader.StoreID) {
-			fmt.Fprintf(w, "region %d: the disk of store %d is an older copy; ALL WRITES SINCE THAT COPY ARE LOST\n", p.ID, p.Leader.StoreID)
-		}
-	}
-	for _, g := range r.Plan.Gone {
-		fmt.Fprintf(w, "region %d, from %s to %s: no replica is left, ALL ITS DATA IS LOST; an empty region takes its place\n",
-			g.ID, keys.From(g.StartKey), keys.To(g.EndKey))
-	}
-	for _, s := range r.Plan.Stuck {
-		fmt.Fprintf(w, "region %d cannot be recovered in this way: %s\n", s.ID, s.Why)
-	}
-	if len(r.Plan.Regions)+len(r.Plan.Gone)+len(r.Plan.Stuck) == 0 {
-		fmt.Fprintln(w, "There is nothing to recover: lost replicas are replaced automatically after schedule.max-store-down-time.")
-	}
-	fmt.Fprintf(w, "Not changed, because a majority remains: %s.\n", command.Count(r.Plan.Healthy, "region"))
-}
+func isQuarantined(p admin.PlannedRegion) bool { return p.Quarantined }

@@ -18,6 +18,7 @@ func TestARecoveryStopsAtALossThatItHasNotShown(t *testing.T) {
 	require.Empty(t, r.unacceptedLoss(merging))
 	require.Contains(t, r.unacceptedLoss(damaged), "only intact replicas")
 	require.Contains(t, r.unacceptedLoss(admin.Plan{Gone: []admin.GoneRegion{{}}}), "more than the last writes")
+	require.Contains(t, r.unacceptedLoss(admin.Plan{Regions: []admin.PlannedRegion{{Quarantined: true}}}), "quarantined replica")
 
 	r.removing = append(r.removing, new(admin.Store)) // a fourth host is rebooting
 	require.Contains(t, r.unacceptedLoss(merging), "removes 3 stores")

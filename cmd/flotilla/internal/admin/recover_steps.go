@@ -168,6 +168,8 @@ func (r *hostRecovery) unacceptedLoss(plan admin.Plan) string {
 	switch {
 	case len(plan.Gone) > 0 || slices.ContainsFunc(plan.Regions, fromOldCopy):
 		return "loses more than the last writes"
+	case slices.ContainsFunc(plan.Regions, isQuarantined):
+		return "continues a region from a quarantined replica"
 	case len(r.removing) > 0 && slices.ContainsFunc(plan.Stuck, quarantined):
 		return "removes the only intact replicas of a region"
 	case unknown && len(r.removing) > max(len(r.host.lostHosts()), 2): // a second run no longer knows the hosts

@@ -22,6 +22,15 @@ const (
 
 var errRaw = command.NotMet("raw keys have no versions, so an undo could not tell which of them clients write meanwhile")
 
+// historyEnded is the error for a time before a recovery. It matches client.ErrTooOld.
+type historyEnded struct{ recovery client.Timestamp }
+
+func (e historyEnded) Error() string {
+	return "these keys may have lost versions in a recovery, so their history begins at " + command.WallTime(e.recovery.Time())
+}
+
+func (historyEnded) Unwrap() error { return client.ErrTooOld }
+
 // checkTarget sets j.keyspace, and rejects the keys that cannot be put back.
 func (j *Job) checkTarget(ctx context.Context) error {
 	own, err := j.cluster.KV.Keyspace(ctx)
@@ -108,8 +117,8 @@ func (j *Job) checkHistory(ctx context.Context) error {
 		return command.Advise(command.NotMet("the cluster was created after that time"), backupAdvice)
 	case k.V2() && j.oldest().Time().Unix() < k.CreatedAt:
 		return command.Advise(command.NotMet("keyspace "+k.Name+" was created after that time"), backupAdvice)
-	case uint64(j.oldest()) < k.RecoveredAt:
-		return fmt.Errorf("keyspace %s may have lost versions in a recovery: %w", k.Name, client.ErrTooOld)
+	case j.oldest() < j.recoveredAt():
+		return historyEnded{j.recoveredAt()}
 	}
 
 	_, points, err := j.cluster.Scheduler.CollectPoints(ctx)
@@ -122,6 +131,14 @@ func (j *Job) checkHistory(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// recoveredAt returns the time of the last recovery that may have lost writes of the job's keys, or 0.
+func (j *Job) recoveredAt() client.Timestamp {
+	if j.keyspace.Name == "" {
+		return client.Timestamp(j.catalog.RecoveredAt)
+	}
+	return client.Timestamp(j.keyspace.RecoveredAt)
 }
 
 func (j *Job) reads(k *keyspace.Keyspace) bool {
@@ -154,7 +171,7 @@ func (j *Job) openBackup(ctx context.Context) (err error) {
 	if id := j.backup.Backup.ClusterID; id != j.cluster.Scheduler.ClusterID() {
 		j.notef("warning: backup %s is of another cluster, %d", j.Backup, id)
 	}
-	if recovery := client.Timestamp(j.keyspace.RecoveredAt); recovery != 0 && recovery < j.At && !j.o.At.Given() {
+	if recovery := j.recoveredAt(); recovery != 0 && recovery < j.At && !j.o.At.Given() {
 		j.notef("the backup's latest moment follows the recovery at %s: the writes that were lost then need an earlier --at",
 			command.WallTime(recovery.Time()))
 	}
