@@ -62,6 +62,8 @@ func (p *Peer) prepareToDissolve(heirs []*metapb.Region, out *Output) string {
 		return "it is installing a snapshot"
 	case p.merge.claim != nil && !p.fault.halted && !p.fault.kept:
 		return "another region is taking it over"
+	case !p.fault.halted && p.raft.Status().Durable != p.raft.Status().LastIndex:
+		return "it is writing its log"
 	case isApplying(): // the entries may change the members or the range
 		return "it is applying its log"
 	case p.leads() && p.raft.Status().Lost == nil && !p.merge.closed():
@@ -70,7 +72,7 @@ func (p *Peer) prepareToDissolve(heirs []*metapb.Region, out *Output) string {
 		return "its range has changed"
 	}
 
-	if !p.fault.halted && !p.leads() {
+	if !p.fault.halted {
 		// The end of the log may have changes of members that were never committed. Neither the other
 		// replicas nor the scheduler may believe them, even after a restart.
 		out.Group.SetState(p.region.Id, QuarantineMark, []byte(dissolving))
