@@ -1,0 +1,79 @@
+package clustertime
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/flotillakv/flotilla/env"
+)
+
+// forgetAfter is how long Receive keeps a time that the scheduler no longer sends. That outlasts the
+// start of a scheduler. Afterwards the cluster has only one host, or its scheduler was downgraded.
+const forgetAfter = time.Minute
+
+// OfClient returns the Clock that a *Client of package scheduler/client keeps. That package sets this
+// variable, because the Clock is not part of its public API.
+var OfClient func(client any) *Clock
+
+// A Reading is a date from elsewhere that advances by this machine's monotonic clock.
+type Reading struct{ date, taken time.Time }
+
+// Read returns a Reading that has the given date now.
+func Read(date time.Time) Reading { return Reading{date: date.Round(0), taken: time.Now()} }
+
+// Age returns the time since the reading was taken.
+func (r Reading) Age() time.Duration { return time.Since(r.taken) }
+
+// Now returns the date plus the reading's age.
+func (r Reading) Now() time.Time { return r.date.Add(r.Age()) }
+
+// A Clock holds the cluster's time. The zero value does not know that time. It is safe for concurrent
+// use.
+type Clock struct{ last atomic.Pointer[Reading] }
+
+// Set says that the cluster's time is now.
+func (c *Clock) Set(now time.Time) { c.last.Store(new(Read(now))) }
+
+// Forget makes the Clock follow the machine's date.
+func (c *Clock) Forget() { c.last.Store(nil) }
+
+// Receive takes the time in a response of the scheduler, or zero if it has none. took is the duration
+// of the call.
+func (c *Clock) Receive(now time.Time, took time.Duration) {
+	switch last := c.last.Load(); {
+	case took >= Tolerance: // a delayed response would make a right date seem ahead
+	case !now.IsZero():
+		c.Set(now)
+	case last != nil && last.Age() > forgetAfter:
+		c.Forget()
+	}
+}
+
+// Running returns the cluster's time, if that is known.
+func (c *Clock) Running() (_ time.Time, known bool) {
+	if last := c.last.Load(); last != nil {
+		return last.Now(), true
+	}
+	return time.Time{}, false
+}
+
+// Correct takes the machine's present date. It returns the cluster's time if the two disagree, and
+// otherwise the date.
+func (c *Clock) Correct(date time.Time) time.Time {
+	if running, known := c.Running(); known && !Close(date, running) {
+		return running
+	}
+	return date
+}
+
+// Env returns e with a corrected date. A correction moves the results of Now, so do not use them to
+// measure a lease.
+func (c *Clock) Env(e env.Env) env.Env { return corrected{e, c} }
+
+type corrected struct {
+	env.Env
+	clock *Clock
+}
+
+// Now implements env.Env.
+func (c corrected) Now() time.Time { return c.clock.Correct(c.Env.Now()) }
