@@ -199,6 +199,17 @@ func (f *ClusterFields) HasCatalogWanted() bool { return has(f, fieldClusterCata
 // AddCatalogWanted appends a value of the field.
 func (f *ClusterFields) AddCatalogWanted(v bool) { addBool(f, fieldClusterCatalogWanted, v) }
 
+const fieldClusterClusterTime = 51800
+
+// ClusterTime returns the field "optional uint64 Cluster.cluster_time = 51800".
+func (f *ClusterFields) ClusterTime() uint64 { return getUint64(f, fieldClusterClusterTime) }
+
+// HasClusterTime reports whether the field is present.
+func (f *ClusterFields) HasClusterTime() bool { return has(f, fieldClusterClusterTime) }
+
+// AddClusterTime appends a value of the field.
+func (f *ClusterFields) AddClusterTime(v uint64) { addUint64(f, fieldClusterClusterTime, v) }
+
 // GetClusterConfigRequestFields are the encoded fields of the schema's message GetClusterConfigRequest.
 type GetClusterConfigRequestFields []byte
 

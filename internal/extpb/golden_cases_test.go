@@ -273,6 +273,9 @@ var goldenCases = []goldenCase{
 	viewCase("delegated start",
 		func(f *extpb.ResolveLockRequestFields, n uint64) { f.AddDelegatedStart(n) },
 		func(f *extpb.ResolveLockRequestFields) any { return f.DelegatedStart() }),
+	viewCase("cluster time",
+		func(f *extpb.ClusterFields, n uint64) { f.AddClusterTime(n) },
+		func(f *extpb.ClusterFields) any { return f.ClusterTime() }),
 }
 
 // viewCase returns a case that uses the accessors of a view.

@@ -3,7 +3,9 @@ package keyspace
 import (
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -31,6 +33,17 @@ type Catalog struct {
 
 	// RecoveredAt is like Keyspace.RecoveredAt, for the keys that clients without a keyspace can read.
 	RecoveredAt uint64 `json:"recovered_at,omitempty"`
+
+	// Clock is set only in the copy that a client receives, if the scheduler has sent its time.
+	Clock *clustertime.Clock `json:"-"`
+}
+
+// Now returns the time by which tokens expire.
+func (c *Catalog) Now() time.Time {
+	if c.Clock == nil {
+		return time.Now()
+	}
+	return c.Clock.Correct(time.Now())
 }
 
 // Reservation says how far the ranges of API V2 are taken from V1 clients.

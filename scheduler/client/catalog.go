@@ -26,7 +26,12 @@ func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
 	case len(fields) == 0:
 		return new(keyspace.Catalog), nil
 	}
-	return keyspace.Decode(fields.Catalog())
+
+	catalog, err := keyspace.Decode(fields.Catalog())
+	if _, known := c.clock.Running(); known && err == nil {
+		catalog.Clock = &c.clock
+	}
+	return catalog, err
 }
 
 // SyncCatalog confirms a store's catalog, and waits about two seconds for another. It returns the

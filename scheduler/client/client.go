@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -42,6 +43,7 @@ type Client struct {
 	members *members
 	tracker *tracker
 	tso     *timestamps
+	clock   clustertime.Clock
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc

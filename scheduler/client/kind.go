@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"google.golang.org/grpc"
@@ -51,7 +52,9 @@ func (c *Client) agree(ctx context.Context, method configMethod, args extpb.GetC
 	err := c.callMember(ctx, func(ctx context.Context, m *member) (err error) {
 		req := &pdpb.GetClusterConfigRequest{Header: c.header()}
 		*extpb.GetClusterConfigRequest(req) = args
+		sent := time.Now()
 		resp, err = method(schedulerpb.NewSchedulerClient(m.conn), ctx, req)
+		c.noteTime(resp, sent)
 		if status.Code(err) == codes.Unimplemented {
 			return nil
 		}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -115,7 +116,9 @@ func (c *Client) GetAllStores(ctx context.Context) ([]*metapb.Store, error) {
 func (c *Client) GetClusterConfig(ctx context.Context) (*metapb.Cluster, error) {
 	var resp *pdpb.GetClusterConfigResponse
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
+		sent := time.Now()
 		resp, err = pd.GetClusterConfig(ctx, &pdpb.GetClusterConfigRequest{Header: c.header()})
+		c.noteTime(resp, sent)
 		return err
 	})
 	if err != nil {

@@ -17,7 +17,7 @@ func (s *Server) knownCatalog() *keyspace.Index {
 func (s *Server) newAccessPort() *access.Port {
 	return &access.Port{
 		Guard:   caller.Guard{TLS: &s.config.Security, Index: s.knownCatalog},
-		Cluster: ofTerm(s, func(t *term) *cluster.Cluster { return t.cluster }), Keeper: s.keeper, Env: s.env,
+		Cluster: ofTerm(s, func(t *term) *cluster.Cluster { return t.cluster }), Keeper: s.keeper, Env: s.clusterEnv(),
 
 		FirstSerial: access.SerialOf(&s.config.Security),
 		Replacement: s.config.RecoverClusterID != 0,

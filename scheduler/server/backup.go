@@ -24,7 +24,7 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 	}
 
 	if args := extpb.GetClusterConfigRequest(req); args.HasBackupCheck() {
-		return s.backupResponse(t.checks.add(ctx, args.BackupCheck(), s.env.Now()))
+		return s.backupResponse(t.checks.add(ctx, args.BackupCheck(), s.clusterEnv().Now()))
 	}
 
 	report := extpb.GetClusterConfigRequest(req).BackupReport()
@@ -48,7 +48,7 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 
 	now, err := t.timestamp(ctx)
 	if err == nil {
-		err = t.backups.Add(ctx, report, details.Changes, safepoint.Time(now), s.env.Now())
+		err = t.backups.Add(ctx, report, details.Changes, safepoint.Time(now), s.clusterEnv().Now())
 	}
 	if err == nil && t.mayListBackups() {
 		err = t.backups.list(report.Partial).add(ctx, report, extpb.GetClusterConfigRequest(req).BackupDetails())
@@ -81,7 +81,7 @@ func (s *Server) listBackups(ctx context.Context) (*admin.Backups, error) {
 		return nil, nil
 	}
 
-	last := t.backups.Show(s.env.Now())
+	last := t.backups.Show(s.clusterEnv().Now())
 	whole, err := t.backups.list(false).show(ctx, last.Whole)
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ func (s *Server) openCatalog(ctx context.Context, t *term, kv storage.KV) (*cata
 	worker := &storedata.Worker{Cluster: t.cluster, Leading: t.valid, Stores: t.stores, Locks: s.locks.Load(), GC: t.gc}
 	return catalog.Open(ctx, catalog.Options{
 		KV: kv, Cluster: t.cluster, OlderMember: s.olderMember, Split: t.coordinator.AskSplits, Work: worker.Do,
-		Loads: t.coordinator.Loads, Event: t.events.Record, Clock: s.host.Clock, Env: s.env, Logger: s.log,
+		Loads: t.coordinator.Loads, Event: t.events.Record, Clock: t.clocks.env(), Env: s.env, Logger: s.log,
 	})
 }
 
@@ -85,6 +85,7 @@ func (s *Server) serveCatalog(req *pdpb.GetClusterConfigRequest, do func(*catalo
 	default:
 		resp.Cluster = new(metapb.Cluster)
 		*extpb.Cluster(resp.Cluster) = keyspace.EncodeUpdate(u)
+		t.clocks.addTime(extpb.Cluster(resp.Cluster))
 	}
 	return resp, nil
 }

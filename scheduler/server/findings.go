@@ -13,9 +13,9 @@ import (
 func (s *Server) newInspector(t *term) *inspector.Inspector {
 	return inspector.New(inspector.Options{
 		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, Inventory: t.inventory, Backups: t.backups.Show, Health: t.health.report,
-		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: s.membersKnownTo, Env: s.env,
+		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: t.clocks.askMember, Env: s.env,
 		ExpiringUsers: s.access.Expiring, FollowUsers: s.newAccessService().FollowMembers,
-		TimestampsAhead: t.oracle.Ahead, BackupChecks: t.checks.show,
+		TimestampsAhead: t.oracle.Ahead, LeaderAhead: t.clocks.ownAhead, BackupChecks: t.checks.show,
 		Unsecured: func() []uint64 { return access.UnsecuredStores(t.catalog) },
 	})
 }

@@ -52,7 +52,7 @@ func (s *Server) recordSelf() {
 func (s *Server) openInventory(ctx context.Context, t *term) (*inventory.Inventory, error) {
 	o := inventory.Options{
 		KV: t.kv, SelfID: s.member.ID(), Self: s.ownRecord(), Members: s.member.List, Stores: t.cluster.Stores,
-		Stored: t.storedValues, LastLife: lastLife(t.gc.Points(), s.env.Now()), Env: s.env, Logger: s.log,
+		Stored: t.storedValues, LastLife: lastLife(t.gc.Points(), t.clocks.agreed.Correct(s.env.Now())), Env: s.env, Logger: s.log,
 	}
 	return inventory.Open(ctx, o)
 }

@@ -25,7 +25,7 @@ func (s *pdService) GetMembers(ctx context.Context, req *pdpb.GetMembersRequest)
 
 	list, err := s.members()
 	if err == nil {
-		extpb.GetMembersResponse(list).AddVitals(s.vitals(s.env.Now()))
+		extpb.GetMembersResponse(list).AddVitals(s.vitals(s.host.Clock.Now()))
 		extpb.GetMembersResponse(list).AddForwardsOwnService(true)
 		extpb.GetMembersResponse(list).AddAppliesStoredKeys(true)
 	}
@@ -102,6 +102,7 @@ func (s *pdService) GetClusterConfig(_ context.Context, req *pdpb.GetClusterConf
 	if t.takeover.Unconfirmed() != "" {
 		extpb.Cluster(meta).AddSettingsWanted(true)
 	}
+	t.clocks.addTime(extpb.Cluster(meta)) // a store asks for this before it begins to lead
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
 }
 
@@ -195,6 +196,7 @@ func (s *pdService) StoreHeartbeat(ctx context.Context, req *pdpb.StoreHeartbeat
 		return &pdpb.StoreHeartbeatResponse{Header: header}, err
 	}
 	t.coordinator.ObserveStore(req.Stats)
+	t.clocks.observe(store.Meta.Address, received.Vitals().Clock)
 	if err := t.kept.observe(ctx, s.env.Now(), store.Meta.Id, replicas.Kept); err != nil {
 		s.log.Warn("watches could not be reset for a kept replica; the next heartbeat retries", "err", err)
 	}

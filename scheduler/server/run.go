@@ -26,7 +26,7 @@ func (s *Server) newMember() {
 		Guard: s.access.Guard.Handler, Recovery: s.recovery,
 	})
 	s.roster = member.NewRoster(s.member, member.RosterOptions{
-		Lease: s.config.leaseTime(), Self: s.ownReport, Ask: s.reportOf, ZoneRank: s.zoneRank,
+		Lease: s.config.leaseTime(), Self: s.ownReport, Ask: s.reportOf, ZoneRank: s.zoneRank, WrongClock: s.hasWrongClock,
 	})
 }
 

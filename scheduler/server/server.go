@@ -61,8 +61,8 @@ type Host struct {
 	// Dial connects to the stores.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
-	// Clock is the time that timestamps and garbage collection follow. The leader's lease and the
-	// liveness of stores follow Options.Env.
+	// Clock is the host's date, which timestamps and garbage collection follow unless other hosts
+	// disagree. The leader's lease and the liveness of stores follow Options.Env.
 	Clock env.Env
 
 	// NoSync keeps etcd from syncing its files, so that a power cut may damage them.

@@ -38,6 +38,7 @@ type term struct {
 	valid       func() bool
 	kv          storage.KV
 	ids         *id.Allocator
+	clocks      *hostClocks
 	oracle      *tso.Oracle
 	cluster     *cluster.Cluster
 	coordinator *coordinator.Coordinator
@@ -107,20 +108,11 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err != nil {
 		return nil, err
 	}
-	if err := outages.Record(ctx, termKV{kv, ctx}, s.host.Clock.Now(), s.window()); err != nil {
-		return nil, err
-	}
-	oracle, err := tso.New(ctx, tso.Options{
-		KV: termKV{kv, ctx}, Valid: l.Valid, Window: s.window(), Env: s.host.Clock, Logger: s.log,
-	})
-	if err != nil {
-		return nil, err
-	}
 	feed, err := topology.Open(ctx, topology.Options{KV: termKV{kv, ctx}, Valid: l.Valid, Began: s.host.Clock.Now(), Env: s.env, Logger: s.log})
 	if err != nil {
 		return nil, err
 	}
-	t := &term{ctx: ctx, valid: l.Valid, kv: termKV{kv, ctx}, ids: ids, oracle: oracle, topology: feed, events: log}
+	t := &term{ctx: ctx, valid: l.Valid, kv: termKV{kv, ctx}, ids: ids, topology: feed, events: log}
 	model, err := cluster.Load(ctx, cluster.Options{
 		ID: s.ClusterID(), MaxReplicas: uint32(s.config.Replication.MaxReplicas),
 		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Transactional: s.becomeTransactional, Raising: s.markLevel,
@@ -131,6 +123,9 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	}
 	feed.Attach(model)
 	t.cluster = model
+	if err := s.openTimestamps(ctx, t); err != nil {
+		return nil, err
+	}
 	t.stores = storecall.New(ctx, storecall.Options{Stores: model.Stores, Dial: s.storeDialOptions(), Env: s.env})
 	t.slow = storequery.NewSlow(ctx, storequery.SlowOptions{ClusterID: model.ID(), Stores: model.Stores, Pool: t.stores, Env: s.env})
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
@@ -174,6 +169,18 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		t.reportsDue = time.Now().Add(firstReportsTimeout)
 	}
 	return t, nil
+}
+
+// openTimestamps finds the cluster's time, and begins the term's timestamps at it.
+func (s *Server) openTimestamps(ctx context.Context, t *term) (err error) {
+	if t.clocks, err = s.openClocks(ctx, t); err != nil {
+		return err
+	}
+	if err := outages.Record(ctx, t.kv, t.clocks.outageEnd(), s.window()); err != nil {
+		return err
+	}
+	t.oracle, err = tso.New(ctx, tso.Options{KV: t.kv, Valid: t.valid, Window: s.window(), Env: t.clocks.env(), Logger: s.log})
+	return err
 }
 
 func (s *Server) storeDialOptions() []grpc.DialOption {

@@ -32,10 +32,10 @@ func (o *observer) backups() {
 	case !o.Bootstrapped:
 	case b == nil:
 		o.add(noBackup, theCluster, create, "no backup of all keys has been reported")
-	case b.Time.Sub(o.View.Now) > maxLead:
+	case b.Time.Sub(o.clusterTime()) > maxLead:
 		o.add(backupOld, theCluster, create, "the last backup of all keys has a time in the future, so its age is unknown")
-	case o.View.Now.Sub(b.Time) > maxBackupAge:
-		o.add(backupOld, theCluster, create, "the last backup of all keys is %s old, so check the job that creates them", span(o.View.Now.Sub(b.Time)))
+	case o.clusterTime().Sub(b.Time) > maxBackupAge:
+		o.add(backupOld, theCluster, create, "the last backup of all keys is %s old, so check the job that creates them", span(o.clusterTime().Sub(b.Time)))
 	}
 }
 
@@ -43,7 +43,7 @@ func (o *observer) backups() {
 // reports nothing, and so is noticed by the age of the last result.
 func (o *observer) backupChecks() {
 	for i, c := range o.BackupChecks {
-		location, age := cmp.Or(c.Location, "its URL"), max(0, o.View.Now.Sub(c.Time))
+		location, age := cmp.Or(c.Location, "its URL"), max(0, o.clusterTime().Sub(c.Time))
 		// A job that has a new URL no longer checks the former one.
 		superseded := slices.ContainsFunc(o.BackupChecks[:i], func(newer admin.BackupCheck) bool { return newer.Host == c.Host })
 		switch {
@@ -71,7 +71,7 @@ func releaseCommand(chain string) string {
 // keepsChain reports whether a hold keeps the last time of a chain of backups.
 func (o *observer) keepsChain(h safepoint.Hold) bool {
 	chain, _ := extpb.ParseHoldName(h.Name)
-	return chain != "" && h.Kind == safepoint.Service && h.Expires != safepoint.Never && o.View.Now.Before(safepoint.Time(h.Expires))
+	return chain != "" && h.Kind == safepoint.Service && h.Expires != safepoint.Never && o.clusterTime().Before(safepoint.Time(h.Expires))
 }
 
 // chains observes the chains of backups whose holds no longer move.
@@ -81,7 +81,7 @@ func (o *observer) chains() {
 			continue
 		}
 		// A new hold is as old as the full backup has taken, which is no fault.
-		now, moved, expires := o.View.Now, safepoint.Time(max(h.At, h.Since)), safepoint.Time(h.Expires)
+		now, moved, expires := o.clusterTime(), safepoint.Time(max(h.At, h.Since)), safepoint.Time(h.Expires)
 		limit, command := time.Duration(overdueShare*float64(expires.Sub(moved))), "flotilla backup create URL --incremental"
 		chain, followed := extpb.ParseHoldName(h.Name)
 		if followed {

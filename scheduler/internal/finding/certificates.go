@@ -51,7 +51,7 @@ func (o *observer) expiring() []Expiring {
 }
 
 func (o *observer) expiry(at time.Time) string {
-	if left := at.Sub(o.View.Now); left > 0 {
+	if left := at.Sub(o.clusterTime()); left > 0 {
 		return "expires in " + span(left)
 	}
 	return "has expired"

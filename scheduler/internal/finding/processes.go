@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -91,13 +92,33 @@ func (o *observer) rights() {
 	}
 }
 
-// maxSkew is how far a clock may be from the leader's. The delay of a heartbeat counts as a clock
-// that is behind, so it is far above any usual delay.
-const maxSkew = 3 * time.Second
+// maxSkew is how far a clock may be from the leader's.
+const maxSkew = clustertime.Tolerance
 
-// clocks observes the clocks that differ from the leader's. If most do so in one direction, it is
-// the leader's that is wrong.
+// clocks observes the clocks that are wrong.
 func (o *observer) clocks() {
+	if o.LeaderAhead == 0 {
+		o.compareWithLeader()
+		return
+	}
+
+	for _, p := range o.processes() {
+		switch ahead := p.ahead + o.LeaderAhead; {
+		case ahead > maxSkew:
+			o.clockDiffers(&p, ahead, "ahead of", "the cluster's time")
+		case ahead < -maxSkew:
+			o.clockDiffers(&p, ahead, "behind", "the cluster's time")
+		}
+	}
+}
+
+func (o *observer) clockDiffers(p *process, by time.Duration, direction, others string) {
+	o.add(clocksDiffer, p.Subject, p.command(), "the clock of %s is %s %s %s, so check the time service of its machine", p.name(), span(by.Abs()), direction, others)
+}
+
+// compareWithLeader observes the clocks that differ from the leader's. If most do so in one direction,
+// it is the leader's that is wrong.
+func (o *observer) compareWithLeader() {
 	var leader *process
 	var ahead, behind []*process
 	all := o.processes()
@@ -111,19 +132,16 @@ func (o *observer) clocks() {
 			behind = append(behind, p)
 		}
 	}
-	differ := func(p *process, by time.Duration, direction, others string) {
-		o.add(clocksDiffer, p.Subject, p.command(), "the clock of %s is %s %s %s, so check the time service of its machine", p.name(), span(by.Abs()), direction, others)
-	}
 	for _, group := range []struct {
 		list                []*process
 		direction, opposite string
 	}{{ahead, "ahead of", "behind"}, {behind, "behind", "ahead of"}} {
 		if leader != nil && 2*len(group.list) > len(all) {
-			differ(leader, group.list[0].ahead, group.opposite, "most others")
+			o.clockDiffers(leader, group.list[0].ahead, group.opposite, "most others")
 			continue
 		}
 		for _, p := range group.list {
-			differ(p, p.ahead, group.direction, "the leading scheduler's")
+			o.clockDiffers(p, p.ahead, group.direction, "the leading scheduler's")
 		}
 	}
 }

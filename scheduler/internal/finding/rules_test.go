@@ -126,6 +126,11 @@ var faults = []struct {
 			s.ahead = 3 * time.Hour
 		}
 	}},
+	{"the leader shares its wrong clock with most servers, but not with most hosts", func(w *world) {
+		w.state.Members, w.state.LeaderAhead = w.state.Members[:1], 30*day
+		w.stores[2].ahead = -30 * day
+		w.state.Backups.Whole.Time = dawn.Add(-30 * day)
+	}},
 	{"timestamps are ahead", func(w *world) { w.state.TimestampsAhead = 30 * day }},
 	{"a backup was reported while the clock was ahead", func(w *world) { w.state.Backups.Whole.Time = dawn.Add(30 * day) }},
 	{"settings are not confirmed", func(w *world) { w.judged.Unconfirmed = "no store has a copy" }},

@@ -35,7 +35,10 @@ type State struct {
 	Stored  clusterconfig.Values // by flotilla config set
 	History clusterconfig.Values // the longest that a scheduler's configuration asks for
 
-	TimestampsAhead time.Duration // of the leader's clock
+	// LeaderAhead is how far the leader's clock, and so View.Now, is ahead of the cluster's time. It is
+	// 0 while the two agree.
+	LeaderAhead     time.Duration
+	TimestampsAhead time.Duration // of the cluster's time
 
 	EtcdKeyspaces []EtcdKeyspace
 	ReachedLimits []ReachedLimit // in the order of their gateways
@@ -43,6 +46,9 @@ type State struct {
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
 	CatalogLost    bool // no running store knows them either
 }
+
+// clusterTime returns the time with which timestamps can be compared.
+func (s *State) clusterTime() time.Time { return s.View.Now.Add(-s.LeaderAhead) }
 
 // Member is the result of the last probe of a scheduler.
 type Member struct {

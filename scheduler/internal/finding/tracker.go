@@ -103,8 +103,8 @@ func (t *Tracker) followHolds(s *State) {
 	moves := make(map[string]move, len(s.Holds))
 	for _, h := range s.Holds {
 		m, known := t.moves[h.Key()]
-		if !known || m.to != h.At || m.seen.After(s.View.Now) {
-			m = move{to: h.At, seen: s.View.Now}
+		if !known || m.to != h.At || m.seen.After(s.clusterTime()) {
+			m = move{to: h.At, seen: s.clusterTime()}
 		}
 		moves[h.Key()] = m
 	}

@@ -62,7 +62,7 @@ func (o *observer) garbage() {
 	if b != nil && p.Manual {
 		cause += ", and gc.enable is false"
 	}
-	held := o.add(safePointHeld, theCluster, command, "the safe point is %s old and %s, so old versions fill the disks", span(o.View.Now.Sub(p.At)), cause)
+	held := o.add(safePointHeld, theCluster, command, "the safe point is %s old and %s, so old versions fill the disks", span(o.clusterTime().Sub(p.At)), cause)
 	if b == nil && slices.ContainsFunc(o.Holds, o.keepsChain) {
 		held.after = twoHeartbeats + 2*p.Interval // a hold may just have moved by a day
 	}

@@ -49,7 +49,8 @@ type Options struct {
 	Health      func(*settings.Settings) *health.Report
 	Unsecured   func() []uint64 // as in finding.State
 
-	TimestampsAhead func() time.Duration // of the clock
+	TimestampsAhead func() time.Duration // of the cluster's time
+	LeaderAhead     func() time.Duration // as in finding.State; may be nil
 
 	// ExpiringUsers returns when the certificates of users expire, if that is soon. FollowUsers
 	// keeps that current until its context ends. Both may be nil.
@@ -149,10 +150,11 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 		in.drains, in.survives = in.drainsOf(v), plan.Survives(v, report, set.Replication.LocationLabels)
 		in.counts, in.until = report.Counts, in.restUntil(v.Now)
 	}
+	ahead := in.leaderAhead()
 	s := &finding.State{
-		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now),
+		View: v, Bootstrapped: in.o.Cluster.Bootstrapped(), Health: report, Backups: in.o.Backups(v.Now.Add(-ahead)),
 		Loads: in.o.Coordinator.Loads(), Drains: in.drains, SafePoint: point, Holds: in.o.GC.Holds(), Survives: in.survives, Unsecured: in.o.Unsecured(),
-		TimestampsAhead: in.o.TimestampsAhead(),
+		TimestampsAhead: in.o.TimestampsAhead(), LeaderAhead: ahead,
 	}
 	in.addKeyspaces(s)
 	in.addCertificates(s)
@@ -169,6 +171,13 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	s.Links = append(s.Links, in.reported.links(v.Now)...)
 	s.ReachedLimits = in.reachedLimits()
 	return in.tracker.Update(s)
+}
+
+func (in *Inspector) leaderAhead() time.Duration {
+	if in.o.LeaderAhead == nil {
+		return 0
+	}
+	return in.o.LeaderAhead()
 }
 
 // addKeyspaces adds the keyspaces that findings may concern, or that the catalog is unknown.
@@ -218,7 +227,7 @@ func (in *Inspector) safePoint(ctx context.Context) *finding.SafePoint {
 	}
 	set := in.o.GC.Settings()
 	point := &finding.SafePoint{At: safepoint.Time(at), Manual: !set.Enabled, Interval: set.Interval}
-	if !finding.Lags(in.o.Env.Now(), point.At, set.Life, set.Interval) {
+	if !finding.Lags(in.o.Env.Now().Add(-in.leaderAhead()), point.At, set.Life, set.Interval) {
 		return nil
 	}
 	ctx, cancel := env.WithTimeout(ctx, in.o.Env, tick)

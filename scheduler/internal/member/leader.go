@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"math"
 	"strconv"
 	"sync"
 	"time"
@@ -52,9 +53,9 @@ func (r *Roster) followPriorities(ctx context.Context) {
 	self := r.member.ID()
 	r.preference.healthy = nil
 	for r.member.env.Sleep(ctx, r.options.Lease/3) == nil {
-		seats := r.Seats(ctx, false)
+		seats := r.candidates(ctx, false)
 		if outranked(seats, self) || r.options.ZoneRank(r.options.Self().Zone) > 0 {
-			seats = r.Seats(ctx, true)
+			seats = r.candidates(ctx, true)
 		}
 		if id := r.preference.next(r.member.env.Now(), seats, self); id != 0 {
 			if err := r.Transfer(ctx, id); err != nil && ctx.Err() == nil {
@@ -62,6 +63,18 @@ func (r *Roster) followPriorities(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// candidates is like Seats, but gives members with a wrong clock the lowest priority. Such a leader
+// keeps the cluster's time, but logs and reports by its own date.
+func (r *Roster) candidates(ctx context.Context, probe bool) []api.Seat {
+	seats := r.Seats(ctx, probe)
+	for i := range seats {
+		if r.options.WrongClock(seats[i].URL) {
+			seats[i].Priority = math.MinInt32
+		}
+	}
+	return seats
 }
 
 // SetPriority stores a member's priority.
@@ -75,7 +88,7 @@ func (r *Roster) SetPriority(ctx context.Context, id uint64, priority int32) err
 func (r *Roster) Transfer(ctx context.Context, id uint64) error {
 	return r.change(ctx, func(ctx context.Context, e *localEtcd, _ storage.KV) (err error) {
 		if id != e.id() {
-			_, err = r.transfer(ctx, r.Seats(ctx, true), id)
+			_, err = r.transfer(ctx, r.candidates(ctx, true), id)
 		}
 		return err
 	})
@@ -106,6 +119,6 @@ func (r *Roster) moveLeader(ctx context.Context, seats []api.Seat, id uint64) (a
 // one later.
 func (r *Roster) HandOver(ctx context.Context) {
 	if !r.member.config.single() {
-		_, _ = r.moveLeader(ctx, r.Seats(ctx, true), 0)
+		_, _ = r.moveLeader(ctx, r.candidates(ctx, true), 0)
 	}
 }

@@ -27,6 +27,9 @@ type RosterOptions struct {
 
 	// ZoneRank returns how much the leader should be in a zone. Lower is better, and 0 is the best.
 	ZoneRank func(zone string) int
+
+	// WrongClock reports whether the member at a client URL has a date that the other hosts reject.
+	WrongClock func(url string) bool
 }
 
 // Report is what a scheduler says about itself. It is zero if the scheduler does not respond.

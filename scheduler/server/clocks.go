@@ -1,0 +1,267 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/clustertime"
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/scheduler/storage"
+)
+
+const (
+	// The schedulers compare their dates among themselves if they have enoughHosts, because a new
+	// leader can ask them at once. Otherwise the stores' hosts count too.
+	enoughHosts = 3
+
+	// readingLife is how long a host's date counts. It outlasts two heartbeats of a store.
+	readingLife = 30 * time.Second
+
+	// A new leader waits at most firstDatesTimeout for the dates of the other schedulers. A scheduler
+	// reports none until it knows the new leader, and is asked again after firstDatesPause.
+	firstDatesTimeout = 500 * time.Millisecond
+	firstDatesPause   = 5 * time.Millisecond
+)
+
+// hostClocks compares the dates of the hosts during one term, and keeps the cluster's time. The dates
+// arrive in the inspector's probes of the schedulers, and in the heartbeats of the stores.
+type hostClocks struct {
+	agreed clustertime.Clock // unset while the cluster has only this host
+
+	own     env.Env // has this host's date
+	self    string  // this host
+	members func() []member.Info
+	stores  func() []*cluster.Store
+	ask     func(ctx context.Context, url string) *pdpb.GetMembersResponse
+	log     *slog.Logger
+
+	mu       sync.Mutex
+	readings map[string]hostReading // by host
+	basis    clustertime.Basis
+	ownWrong bool // what the log has said last
+}
+
+type hostReading struct {
+	clustertime.Reading
+	abstains bool // the host's release reports no date
+}
+
+// openClocks finds the cluster's time. REQUIRES: the term has not raised the bound of timestamps yet.
+func (s *Server) openClocks(ctx context.Context, t *term) (*hostClocks, error) {
+	bound, err := storage.OpenBound(ctx, t.kv, storage.TimestampPath)
+	if err != nil {
+		return nil, err
+	}
+
+	c := &hostClocks{
+		own: s.host.Clock, self: hostOf(s.clientURL), members: s.member.List, stores: t.cluster.Stores,
+		ask: s.membersKnownTo, log: s.log, readings: make(map[string]hostReading),
+	}
+
+	// This member may have had a wrong date all along, so the time continues from the last term.
+	c.agreed.Set(time.UnixMilli(int64(bound.Value())).Add(-s.window()))
+	c.mu.Lock()
+	c.decide()
+	c.mu.Unlock()
+	c.awaitMajority(ctx)
+
+	if bound.Value() == 0 && !c.rests(clustertime.Disputed) { // a new cluster has no other time
+		c.agreed.Forget()
+	}
+	return c, nil
+}
+
+// awaitMajority asks the other schedulers until most hosts agree. A member that is down delays that
+// only if the others disagree.
+func (c *hostClocks) awaitMajority(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, firstDatesTimeout)
+	defer cancel()
+
+	var calls sync.WaitGroup
+	for _, url := range c.memberURLs() {
+		if hostOf(url) == c.self {
+			continue
+		}
+		calls.Go(func() {
+			for c.askMember(ctx, url).GetLeader() == nil {
+				if env.Real().Sleep(ctx, firstDatesPause) != nil {
+					return
+				}
+			}
+			if c.rests(clustertime.Majority) {
+				cancel()
+			}
+		})
+	}
+	calls.Wait()
+}
+
+// askMember is like Server.membersKnownTo, and records the member's date.
+func (c *hostClocks) askMember(ctx context.Context, url string) *pdpb.GetMembersResponse {
+	began := time.Now()
+	list := c.ask(ctx, url)
+	if list.GetLeader() != nil && time.Since(began) < clustertime.Tolerance {
+		c.observe(url, extpb.GetMembersResponse(list).Vitals().Clock)
+	}
+	return list
+}
+
+// observe takes the date of the server at an address or URL, or zero if that server reports none.
+func (c *hostClocks) observe(server string, date time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.readings[hostOf(server)] = hostReading{clustertime.Read(date), date.IsZero()}
+	c.decide()
+}
+
+// decide updates the cluster's time. REQUIRES: c.mu.
+func (c *hostClocks) decide() {
+	maps.DeleteFunc(c.readings, func(_ string, r hostReading) bool { return r.Age() > readingLife })
+	hosts := slices.DeleteFunc(c.otherHosts(), func(host string) bool { return c.readings[host].abstains })
+	if len(hosts) == 0 {
+		c.agreed.Forget()
+		c.basis = clustertime.Unconfirmed
+		return
+	}
+
+	own := c.own.Now().Round(0)
+	dates := []time.Time{own}
+	for _, host := range hosts {
+		if r, found := c.readings[host]; found {
+			dates = append(dates, r.Now())
+		}
+	}
+	now, known := c.agreed.Running()
+	if !known {
+		now = own
+	}
+	now, c.basis = clustertime.Agree(now, dates, 1+len(hosts))
+	c.agreed.Set(now)
+
+	if wrong := !clustertime.Close(own, now); wrong != c.ownWrong && c.basis != clustertime.Unconfirmed {
+		c.ownWrong = wrong
+		if wrong {
+			c.log.Warn("this host's date differs from the cluster's time, and is not used: check its time service",
+				"ahead", own.Sub(now).Round(time.Second))
+		} else {
+			c.log.Info("this host's date agrees with the cluster's time again")
+		}
+	}
+}
+
+// otherHosts returns the hosts whose dates count, without this one.
+func (c *hostClocks) otherHosts() []string {
+	hosts := map[string]bool{c.self: true}
+	for _, url := range c.memberURLs() {
+		hosts[hostOf(url)] = true
+	}
+	if len(hosts) < enoughHosts {
+		for _, s := range c.stores() {
+			if !s.Removed() && s.Meta.LastHeartbeat != 0 {
+				hosts[hostOf(s.Meta.Address)] = true
+			}
+		}
+	}
+
+	delete(hosts, c.self)
+	return slices.Collect(maps.Keys(hosts))
+}
+
+// memberURLs returns the client URLs of the schedulers that vote.
+func (c *hostClocks) memberURLs() (urls []string) {
+	for _, x := range c.members() {
+		if !x.Learner && len(x.ClientURLs) > 0 {
+			urls = append(urls, x.ClientURLs[0])
+		}
+	}
+	return urls
+}
+
+// rests reports whether the cluster's time has at least the given basis.
+func (c *hostClocks) rests(on clustertime.Basis) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.basis >= on
+}
+
+// env returns the clock that timestamps follow.
+func (c *hostClocks) env() env.Env { return c.agreed.Env(c.own) }
+
+// ownAhead returns how far this host's date is ahead of the cluster's time, or 0 if they agree.
+func (c *hostClocks) ownAhead() time.Duration {
+	date := c.own.Now()
+	return date.Sub(c.agreed.Correct(date))
+}
+
+// outageEnd returns the time at which the term begins. An outage that ends too early would hide lost
+// writes from watches, so without a majority a later date of this host counts.
+func (c *hostClocks) outageEnd() time.Time {
+	if c.ownAhead() > 0 && !c.rests(clustertime.Majority) {
+		return c.own.Now()
+	}
+	return c.env().Now()
+}
+
+// addTime adds the cluster's time to a response, if other hosts have had a part in it.
+func (c *hostClocks) addTime(fields *extpb.ClusterFields) {
+	if now, known := c.agreed.Running(); known && c.rests(clustertime.Disputed) {
+		fields.AddClusterTime(uint64(max(now.UnixMilli(), 0)))
+	}
+}
+
+// isWrong reports whether the date of the member at a client URL is known to be wrong.
+func (c *hostClocks) isWrong(url string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	now, known := c.agreed.Running()
+	if !known || c.basis == clustertime.Unconfirmed {
+		return false
+	}
+	if hostOf(url) == c.self {
+		return !clustertime.Close(c.own.Now(), now)
+	}
+	r, found := c.readings[hostOf(url)]
+	return found && !r.abstains && !clustertime.Close(r.Now(), now)
+}
+
+// hostOf returns the host of an address or URL.
+func hostOf(server string) string {
+	host, _, _ := net.SplitHostPort(member.Authority(server)) // servers without a port share the host ""
+	if host == "localhost" || host == "::1" {
+		return "127.0.0.1"
+	}
+	return host
+}
+
+// hasWrongClock implements member.RosterOptions.WrongClock.
+func (s *Server) hasWrongClock(url string) bool {
+	t := s.term.Load()
+	return t != nil && t.clocks.isWrong(url)
+}
+
+// clusterEnv is the server's Env, whose date is corrected while the server leads.
+type clusterEnv struct {
+	env.Env
+	server *Server
+}
+
+func (s *Server) clusterEnv() env.Env { return clusterEnv{s.env, s} }
+
+// Now implements env.Env.
+func (e clusterEnv) Now() time.Time {
+	if t := e.server.term.Load(); t != nil {
+		return t.clocks.agreed.Correct(e.Env.Now())
+	}
+	return e.Env.Now()
+}
