@@ -2,9 +2,11 @@ package caller
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -19,4 +21,15 @@ func TestATokenHasNoRole(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, keyspace.Caller{User: "admin", Serial: "f1", Via: "a", Token: true}, who)
 	}
+}
+
+func TestATokenExpiresByTheClustersTime(t *testing.T) {
+	token := keyspace.Token{Serial: "f1", User: "shop", Expires: time.Now().Add(-time.Hour).Unix()}
+	c := new(keyspace.Catalog)
+	c.Access.AddToken(token)
+	require.ErrorContains(t, OfToken(&token).CheckExpiry(c), "has expired")
+
+	c.Clock = new(clustertime.Clock)
+	c.Clock.Set(time.Now().Add(-2 * time.Hour)) // this machine's date is ahead
+	require.NoError(t, OfToken(&token).CheckExpiry(c))
 }
