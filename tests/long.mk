@@ -55,9 +55,10 @@ production: build ## follows the page on production on hosts in namespaces, each
 
 .PHONY: year
 year: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
-year: bin/year/0.4.0.deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour, or 15 minutes with YEAR_FLAGS=-short)
+year: bin/year/0.4.0.deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour, or 20 minutes with YEAR_FLAGS=-short)
 	$(GO) -C tests/compat/cgv208 build -o $(CURDIR)/bin/year/bank ./bank
 	$(GO) -C tools/etcd build -o $(CURDIR)/bin/year/etcd go.etcd.io/etcd/server/v3
+	[ $(PLATFORMS) != linux/amd64 ] || $(GO) build -tags stepped -ldflags '$(LDFLAGS) -checklinkname=0' -o bin/year/stepped ./tests/year/stepped
 	$(GO) test -count=1 -timeout 2h -v ./tests/year -campaign $(YEAR_FLAGS)
 
 # This is the first release with `flotilla init`. The checks of the source would read a clone in bin.

@@ -5,7 +5,11 @@
 // systemd. The test types only commands of the manual. It starts the cluster with the package of 0.4.0,
 // and upgrades it. In an order that the seed chooses, it then renews the certificates, replaces every
 // host, restarts hosts, adds and removes applications, undoes a deletion, fills a disk, cuts links,
-// and kills and pauses hosts. At the end it restores the backup into a new cluster.
+// kills and pauses hosts, and lets a host's date jump ahead and back. At the end it restores the backup
+// into a new cluster.
+//
+// The hosts share the kernel's clock. So before its date jumps, a host restarts with the program of the
+// folder stepped in place of the package's binary. Only amd64 has these two events.
 //
 // # Applications
 //
@@ -25,6 +29,7 @@
 //
 //   - No acknowledged write, event, lock or lease is lost. The API server may tell its watch to list
 //     again only after a broken link, and only if the API server on etcd did so during the same event.
+//   - A wrong date deletes no key and no old version, delays no expiry, and moves no timestamp.
 //   - No caller of an application waits between two successes for longer than the event allows:
 //     2 seconds for a planned operation, 7 for the loss of a host, and 15 for a broken link.
 //     Kubernetes gets 14 if a host falls silent, for the reason in ADR 0079.

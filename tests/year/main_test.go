@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -64,6 +65,9 @@ func gatherFiles(t *testing.T) map[string]string {
 		"/usr/bin/etcd": "../../bin/year/etcd",
 		"/root/old.deb": "../../bin/year/0.4.0.deb",
 		"/root/new.deb": packages[0],
+	}
+	if runtime.GOARCH == "amd64" {
+		files[steppedBinary] = "../../bin/year/stepped"
 	}
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager"} {
 		files["/usr/bin/"+name], err = exec.LookPath(name)

@@ -48,6 +48,8 @@ var events = map[string]func(*year){
 	"fill":         (*year).fillDisk,
 	"cut":          (*year).cutLink,
 	"isolate":      (*year).isolateHost,
+	"ahead":        (*year).setDateAhead,
+	"back":         (*year).setDateBack,
 }
 
 // live runs the campaign on the workstation.
