@@ -17,6 +17,8 @@
 // Package scheduler/internal/member runs etcd, owns the data directory, and adds and removes
 // members; run.go connects it to the server. Followers forward (forward.go, forward_http.go).
 //
+// A term follows the time on which the hosts agree, and not this member's date (clocks.go).
+//
 // Invariants: only errors.go makes protocol errors; a call of another
 // cluster is refused by its cluster id, but never before this member knows its
 // own, because clients end their process on that answer; calls that are not

@@ -5,8 +5,9 @@
 // earlier term's state. It returns only physical times below a durable bound, which it keeps up to
 // three seconds ahead of the clock. A new Oracle starts at or above that bound.
 //
-// The physical part follows the wall clock, but never backwards. If the clock is set back,
-// the physical part stands still and the logical part counts. When the logical part
+// The physical part follows the clock of Options.Env, but never backwards. A scheduler passes
+// the time on which its hosts agree, and not its own date. If that clock is set back, the
+// physical part stands still and the logical part counts. When the logical part
 // overflows, the physical part advances, by at most a millisecond per millisecond.
 //
 // Leadership is checked between allocating a timestamp and returning it. After an earlier

@@ -17,7 +17,8 @@
 // Invariants:
 //
 //   - A key is deleted only if both the store's clock and the deleting transaction's start have
-//     passed the deadline of its newest version.
+//     passed the deadline of its newest version. Both may come from one host, so they rely on
+//     package clustertime to replace a wrong date.
 //   - Every key whose newest version has a deadline is in a span, in the backlog, or with a task
 //     that deletes it or returns it to the index.
 //
