@@ -1,6 +1,8 @@
 package caller
 
 import (
+	"time"
+
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security/authority"
 )
@@ -23,7 +25,7 @@ func (id Identity) CheckExpiry(c *keyspace.Catalog) error {
 	if !id.token {
 		return nil
 	}
-	if t := c.Access.Token(id.serial); t != nil && t.ExpiredAt(c.Now()) {
+	if t := c.Access.Token(id.serial); t != nil && t.ExpiredAt(c.ClusterTime(time.Now())) {
 		return keyspace.Denied.Errorf("token %s has expired: ask an administrator for a new one", id.serial)
 	}
 	return nil

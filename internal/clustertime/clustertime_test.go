@@ -80,14 +80,14 @@ func TestClockReplacesOnlyAWrongDate(t *testing.T) {
 		require.Equal(t, wrong, c.Correct(wrong), "the response was delayed")
 
 		c.Receive(noon, 0)
-		time.Sleep(forgetAfter)
+		time.Sleep(forgetAfter) //sleep: the clock is synctest's
 		c.Receive(time.Time{}, 0)
 		now := noon.Add(forgetAfter)
 		require.Equal(t, now, c.Correct(wrong))
 		require.Equal(t, now, c.Correct(noon))
 		require.Equal(t, now.Add(second), c.Correct(now.Add(second)))
 
-		time.Sleep(second)
+		time.Sleep(second) //sleep: the clock is synctest's
 		c.Receive(time.Time{}, 0)
 		require.Equal(t, wrong, c.Correct(wrong), "the scheduler no longer sends its time")
 	})

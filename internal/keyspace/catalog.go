@@ -38,12 +38,12 @@ type Catalog struct {
 	Clock *clustertime.Clock `json:"-"`
 }
 
-// Now returns the time by which tokens expire.
-func (c *Catalog) Now() time.Time {
+// ClusterTime takes this machine's present date, and returns the time by which tokens expire.
+func (c *Catalog) ClusterTime(date time.Time) time.Time {
 	if c.Clock == nil {
-		return time.Now()
+		return date
 	}
-	return c.Clock.Correct(time.Now())
+	return c.Clock.Correct(date)
 }
 
 // Reservation says how far the ranges of API V2 are taken from V1 clients.

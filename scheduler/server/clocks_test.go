@@ -111,6 +111,6 @@ func TestASingleSchedulerComparesItsDateWithTheStores(t *testing.T) {
 	wait.Passes(t, func(collect *assert.CollectT) {
 		catalog, err := c.Catalog(t.Context())
 		require.NoError(collect, err)
-		require.WithinDuration(collect, clock.Now(), catalog.Now(), slack, "the time by which tokens expire")
+		require.WithinDuration(collect, clock.Now(), catalog.ClusterTime(time.Now()), slack, "the time by which tokens expire")
 	})
 }

@@ -1,7 +1,7 @@
 //go:build stepped && linux && amd64
 
-// Stepped is the flotilla command with a date that a test can change, although all hosts of the
-// campaign share one kernel. It adds the seconds in the file /run/clock-step to the machine's date,
+// Package stepped is the flotilla command with a date that a test can change, although all hosts of
+// the campaign share one kernel. It adds the seconds in the file /run/clock-step to the machine's date,
 // as after settimeofday. Its monotonic clock is not changed.
 //
 // It replaces the runtime's pointer to clock_gettime, so link it with -checklinkname=0.
