@@ -1,6 +1,6 @@
 //go:build stepped && linux && amd64
 
-// Package stepped is the flotilla command with a date that a test can change, although all hosts of
+// Command stepped is the flotilla command with a date that a test can change, although all hosts of
 // the campaign share one kernel. It adds the seconds in the file /run/clock-step to the machine's date,
 // as after settimeofday. Its monotonic clock is not changed.
 //
