@@ -1,11 +1,9 @@
 package node
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/internal/expiry"
@@ -30,7 +28,7 @@ func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
 			k := catalog.OfKey(user).Keyspace
 			return k != nil && k.State != keyspace.Enabled
 		},
-		Env: cmp.Or(n.host.Clock, env.Real()), Go: n.tasks.Go, Logger: n.log, Metrics: n.registry,
+		Env: n.clusterClock(), Go: n.tasks.Go, Logger: n.log, Metrics: n.registry,
 	})
 }
 

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -36,7 +35,7 @@ type expiredValues struct {
 func (n *Node) expiredValues() *expiredValues {
 	none := func() bool { return n.kind.Transactional() && !n.level.Has(feature.Keyspaces) }
 	return &expiredValues{none: none, store: n.store, sweeper: raw.Sweeper{
-		Backend: replicated.New(n.store, env.Real()), Engine: n.engine, Expiries: n.expiries, Env: cmp.Or(n.host.Clock, env.Real()),
+		Backend: replicated.New(n.store, env.Real()), Engine: n.engine, Expiries: n.expiries, Env: n.clusterClock(),
 		ClusterTime: func(ctx context.Context) (time.Time, error) {
 			physical, _, err := n.scheduler.GetTS(ctx)
 			return time.UnixMilli(physical), err

@@ -358,8 +358,8 @@ func (n *Node) serve() error {
 	delegate := resolvelock.NewDelegate(n.ctx, n.tasks.Go, resolving)
 	n.expirer = n.newExpirer(resolve)
 	values := gate.Values{
-		Raw:   raw.New(regions, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits()}),
-		RawV2: raw.New(anyKind, raw.Options{Env: n.host.Clock, Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
+		Raw:   raw.New(regions, raw.Options{Env: n.clusterClock(), Room: room, Limits: n.memory.rawLimits()}),
+		RawV2: raw.New(anyKind, raw.Options{Env: n.clusterClock(), Room: room, Limits: n.memory.rawLimits(), Encoded: true}),
 		Txn:   n.txn,
 	}
 	gate := n.newGate(anyKind, values, delegate)

@@ -67,7 +67,7 @@ func (kv *KV) allowDeadlines(ctx context.Context, p *Prewrite) error {
 	return &region.Busy{Reason: "cannot ask the scheduler for the feature level of deadlines"}
 }
 
-// setDeadlines converts times to live to deadlines, by this store's clock. It only ever postpones a
+// setDeadlines converts times to live to deadlines, by this store's date. It only ever postpones a
 // deadline, so it may be repeated.
 func (kv *KV) setDeadlines(mutations []Mutation) {
 	var now uint64
@@ -78,7 +78,7 @@ func (kv *KV) setDeadlines(mutations []Mutation) {
 		}
 
 		if now == 0 {
-			now = uint64(max(kv.env.Now().UnixMilli(), 0)) + 1 // rounded up
+			now = uint64(max(kv.date().UnixMilli(), 0)) + 1 // rounded up
 		}
 		m.Deadline = min(max(m.Deadline, now+m.TTL), maxDeadline)
 	}
@@ -86,7 +86,7 @@ func (kv *KV) setDeadlines(mutations []Mutation) {
 
 // reportIfOverdue is called for the version that a get returns.
 func (kv *KV) reportIfOverdue(key []byte, deadline uint64) {
-	if deadline != 0 && kv.deadlines != nil && kv.env.Now().Sub(time.UnixMilli(int64(deadline))) > overdueAfter {
+	if deadline != 0 && kv.deadlines != nil && kv.date().Sub(time.UnixMilli(int64(deadline))) > overdueAfter {
 		kv.deadlines.Overdue(key, deadline)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -61,7 +62,8 @@ type Options struct {
 	// false only if the feature level was not in force at some moment of the call. nil means that they must.
 	ResetTimes func(context.Context) (bool, error)
 
-	Deadlines Deadlines // nil means that they are allowed
+	Deadlines Deadlines        // nil means that they are allowed
+	Date      func() time.Time // the time from which deadlines count; nil means Env.Now
 
 	// ReportWaits sends a report to the cluster's deadlock detector, after it has filled in the ids of
 	// the store. If it is nil, only the deadlocks within this store are found.
@@ -104,6 +106,7 @@ type KV struct {
 
 	deadlines        Deadlines // may be nil
 	deadlinesAllowed atomic.Bool
+	date             func() time.Time
 
 	upgraded  func() bool
 	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
@@ -128,6 +131,9 @@ func New(b backend.Backend, o Options) *KV {
 			o.Limits.AnswerBytes = min(answerBytes, o.AnswerBytes)
 		}
 	}
+	if o.Date == nil {
+		o.Date = o.Env.Now
+	}
 	if o.Upgraded == nil {
 		o.Upgraded = func() bool { return true }
 	}
@@ -136,7 +142,7 @@ func New(b backend.Backend, o Options) *KV {
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env}, spare: o.Spare,
 		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
-		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines,
+		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines, date: o.Date,
 		beginScan: o.BeginScan, keepsHead: o.KeepsHead, slowScans: slowScans{env: o.Env},
 	}
 	if o.Closed != nil {

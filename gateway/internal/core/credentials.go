@@ -114,8 +114,8 @@ func (c *Catalog) token(ctx context.Context, secret string) (*keyspace.Token, er
 		return nil, errUnlistedGateway
 	}
 
-	t := known.Access.Token(serial)
-	if t == nil || !t.Matches(secret) || t.ExpiredAt(time.Now()) || known.Revokes(keyspace.Caller{Serial: serial, Token: true}) {
+	t, now := known.Access.Token(serial), known.ClusterTime(time.Now())
+	if t == nil || !t.Matches(secret) || t.ExpiredAt(now) || known.Revokes(keyspace.Caller{Serial: serial, Token: true}) {
 		return nil, ErrBadToken
 	}
 	return t, nil

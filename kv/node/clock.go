@@ -1,0 +1,14 @@
+package node
+
+import (
+	"cmp"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/clustertime"
+)
+
+// clusterClock returns the clock by which values expire. It replaces this host's date by the cluster's
+// time while the two disagree.
+func (n *Node) clusterClock() env.Env {
+	return clustertime.OfClient(n.client).Env(cmp.Or(n.host.Clock, env.Real()))
+}
