@@ -92,7 +92,7 @@ func (k *Keeper) finishAdoption(ctx context.Context) (lost bool, err error) {
 		return false, nil
 	}
 	if k.covered.IsZero() {
-		k.covered = k.o.Clock.Now()
+		k.covered = k.o.Env.Now()
 	}
 	used, copies := r.stamp.Revision > 0 || k.levelInForce(), r.stamp.Revision > 0
 	heard := k.storesWhere(func(s *cluster.Store, state storeState, polled bool) bool {
@@ -100,7 +100,7 @@ func (k *Keeper) finishAdoption(ctx context.Context) (lost bool, err error) {
 		return s.Registered() && !state.ahead(r) && (polled || !used) // older releases do not poll
 	})
 	switch {
-	case !lifecycle.HeardEnough(model.View(), func(id uint64) bool { return slices.Contains(heard, id) }, k.o.Clock.Now().Sub(k.covered).Abs()):
+	case !lifecycle.HeardEnough(model.View(), func(id uint64) bool { return slices.Contains(heard, id) }, k.o.Env.Now().Sub(k.covered).Abs()):
 		return false, nil
 	case !used && k.levelInForce(): // a store has registered meanwhile
 		return false, nil
