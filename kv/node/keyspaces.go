@@ -30,6 +30,14 @@ func (n *Node) guard() caller.Guard {
 	return caller.Guard{TLS: &n.config.Security, Index: n.catalog.Index}
 }
 
+// regionOf returns the descriptor of a replica, or nil.
+func (n *Node) regionOf(id uint64) *metapb.Region {
+	if p, found := n.store.Progress(id); found {
+		return p.Region
+	}
+	return nil
+}
+
 // ensureTimeout is how long the first V2 write of an undecided cluster waits for the scheduler.
 const ensureTimeout = 10 * time.Second
 
@@ -37,13 +45,7 @@ const ensureTimeout = 10 * time.Second
 func (n *Node) newGate(b backend.Backend, values gate.Values, delegate *resolvelock.Delegate) *gate.Gate {
 	return gate.New(gate.Options{
 		Catalog: &n.catalog, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
-		UseMargin: n.catalog.UseMargin, Values: values, Versions: delegate.History,
-		Region: func(id uint64) *metapb.Region {
-			if p, found := n.store.Progress(id); found {
-				return p.Region
-			}
-			return nil
-		},
+		UseMargin: n.catalog.UseMargin, Values: values, Versions: delegate.History, Region: n.regionOf,
 		Undecided: func() bool {
 			k, _ := n.kind.Learn() // an error ends the store
 			return k == kind.Undecided

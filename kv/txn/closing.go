@@ -53,7 +53,7 @@ func (c commits) Close(ctx context.Context, patience time.Duration) (at uint64, 
 	if at, err = kv.times.now(ctx); err != nil {
 		return 0, nil, err
 	}
-	kv.locks.RaiseRead(at)
+	kv.maxTS.store.RaiseRead(at)
 	flights := kv.flights.upTo(at)
 	if len(flights) == 0 {
 		return at, nil, nil
@@ -75,8 +75,8 @@ func (c commits) Clear(q *closedpb.Question) bool {
 	if !kv.times.plausible(at) {
 		return false
 	}
-	if at != Newest {
-		kv.locks.RaiseRead(at)
+	if at != Newest && !kv.maxTS.tryRaise(q.GetRegionId(), q.GetVersion(), at) {
+		return false
 	}
 	return len(kv.flights.ofRange(q.GetRegionId(), q.GetLower(), q.GetUpper(), at)) == 0
 }

@@ -137,7 +137,7 @@ func (kv *KV) deleteLocks(ctx context.Context, ref region.Ref, users engine.Rang
 			for _, k := range keys {
 				d.writes.Delete(engine.Lock, k.Stored)
 			}
-			c.flight, d.reset, err = kv.beginReset(ctx, ref.Region, users)
+			c.flight, d.reset, err = kv.beginReset(ctx, d.view.Region(), users)
 			return err
 		}
 		if err := kv.execute(ctx, ref, c); err != nil {
@@ -156,6 +156,7 @@ func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.R
 	if err != nil {
 		return err
 	}
+	r := view.Region()
 	it := view.Iterator(engine.Write, engine.IterOptions{Lower: from, Upper: to, KeyOnly: true})
 	found, err := it.First(), it.Err()
 	_ = it.Close() // Err has reported any failure
@@ -170,7 +171,7 @@ func (kv *KV) deleteVersions(ctx context.Context, ref region.Ref, users engine.R
 	if err != nil {
 		return err
 	}
-	f, resetTime, err := kv.beginReset(ctx, ref.Region, users)
+	f, resetTime, err := kv.beginReset(ctx, r, users)
 	if err != nil {
 		latched.Release()
 		return err

@@ -17,6 +17,8 @@
 //     lock that blocks it. KV.View documents the order of steps that ensures this.
 //   - A commit time that the store calculates is above every read that any store has served
 //     of its keys. flights.go ensures that for this store, and settler.go for the others.
+//   - A client's timestamp raises calculated commit times only in the keyspace of the region
+//     that its request names (max_ts.go).
 //   - No read below the region's floor is served, and no lock at or below it is written.
 //   - A read at or above a region's reset time sees the range deletion that raised it.
 //   - A transaction prewrites no key that is being deleted as a range (fences.go), or that was

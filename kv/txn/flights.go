@@ -6,12 +6,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/phase"
-	"github.com/flotillakv/flotilla/kv/txn/memlock"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
@@ -19,19 +19,16 @@ import (
 // known. Neither the engine nor the locks in memory show them yet, so a reader at or above
 // that time must wait for them. The deletion of a range is a flight too.
 //
-// A writer enters the table and reads the largest read time under one mutex. A reader raises
-// the largest read time first and looks at the table second. So the reader finds the flight,
-// or the commit time is above the read.
+// A writer enters the table and reads max_ts under one mutex. A reader raises max_ts first and
+// looks at the table second. So the reader finds the flight, or the commit time is above the read.
 type flights struct {
 	env   env.Env
-	reads *memlock.Table // has the largest read time
+	maxTS *maxTS
 
 	mu       sync.Mutex
 	byKey    map[string]*flight   // by user key; a latch allows one flight for each
 	byRegion map[uint64][]*flight // for reads of ranges
 	deleting []*flight            // the deletions of ranges, for reads of keys
-
-	unrecorded atomic.Uint64 // the latest reset time that this store could not write
 }
 
 // flight is one write in flight.
@@ -49,17 +46,19 @@ type flight struct {
 	waiting []env.Event
 }
 
-func newFlights(e env.Env, reads *memlock.Table) *flights {
-	return &flights{env: e, reads: reads, byKey: map[string]*flight{}, byRegion: map[uint64][]*flight{}}
+func newFlights(e env.Env, m *maxTS) *flights {
+	return &flights{env: e, maxTS: m, byKey: map[string]*flight{}, byRegion: map[uint64][]*flight{}}
 }
 
-// begin returns a flight whose commit time is at least least, and above every read so far.
+// begin returns a flight whose commit time is at least least, and above every read of the region
+// so far.
 // REQUIRES: the keys are latched until the flight has ended.
-func (t *flights) begin(region uint64, keys []percolator.Key, least uint64) *flight {
+func (t *flights) begin(r *metapb.Region, keys []percolator.Key, least uint64) *flight {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := &flight{table: t, region: region, keys: keys, commit: max(least, t.reads.LargestRead()+1), place: len(t.byRegion[region])}
-	t.byRegion[region] = append(t.byRegion[region], f)
+	commit := max(least, t.maxTS.of(r.StartKey, r.EndKey)+1)
+	f := &flight{table: t, region: r.Id, keys: keys, commit: commit, place: len(t.byRegion[r.Id])}
+	t.byRegion[r.Id] = append(t.byRegion[r.Id], f)
 	for _, k := range keys {
 		t.byKey[string(k.User)] = f
 	}
@@ -67,25 +66,15 @@ func (t *flights) begin(region uint64, keys []percolator.Key, least uint64) *fli
 }
 
 // beginDeletion returns a flight at a time for a range of user keys. It also returns a reset time,
-// which is at least that time, and above every read so far.
-func (t *flights) beginDeletion(region uint64, users engine.Range, at uint64) (f *flight, resetTime uint64) {
+// which is at least that time, and above every read of the region so far.
+func (t *flights) beginDeletion(r *metapb.Region, users engine.Range, at uint64) (f *flight, resetTime uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f = &flight{table: t, region: region, deletes: &users, commit: at, place: len(t.byRegion[region])}
-	t.byRegion[region] = append(t.byRegion[region], f)
+	f = &flight{table: t, region: r.Id, deletes: &users, commit: at, place: len(t.byRegion[r.Id])}
+	t.byRegion[r.Id] = append(t.byRegion[r.Id], f)
 	t.deleting = append(t.deleting, f)
-	return f, max(at, t.reads.LargestRead()+1)
+	return f, max(at, t.maxTS.of(r.StartKey, r.EndKey)+1)
 }
-
-// noteUnrecorded remembers a deletion that has no feature level for its reset time. That is enough
-// for the scans of a backup while this store keeps leading.
-func (t *flights) noteUnrecorded(resetTime uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unrecorded.Store(max(t.unrecorded.Load(), resetTime))
-}
-
-func (t *flights) lastUnrecorded() uint64 { return t.unrecorded.Load() }
 
 // Release implements request.Guard.
 func (f *flight) Release() { f.end() }

@@ -42,7 +42,9 @@ func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p PessimisticLock
 	}
 	// The request is a read at ForUpdate, and a key that it has read may be left without a lock. It
 	// need not look for flights, because they hold the latches of their keys.
-	kv.locks.RaiseRead(max(p.Start, p.ForUpdate))
+	if err := kv.raiseMaxTS(ctx, ref, max(p.Start, p.ForUpdate)); err != nil {
+		return nil, err
+	}
 
 	l := &locking{kv: kv, request: &p, waiter: w, results: make([]LockResult, len(p.Keys))}
 	order := make([]int, len(p.Keys))

@@ -201,7 +201,7 @@ func latest(p *Prewrite) uint64 {
 
 func (c *prewrite) plan(d *draft) error {
 	if slices.ContainsFunc(c.request.Mutations, func(m Mutation) bool { return m.Op.NeedsAbsence() }) {
-		c.kv.locks.RaiseRead(max(c.request.Start, c.request.ForUpdate)) // an existence check is a read
+		c.kv.maxTS.raise(d.view.Region(), max(c.request.Start, c.request.ForUpdate)) // an existence check is a read
 	}
 	if d.reader.Quiet == nil { // the first prewrite of the draft
 		d.settled = c.kv.settler.settled(d.view.Region(), d.view.Term())
@@ -242,7 +242,7 @@ func (d *draft) quiet(key []byte, start uint64) bool {
 }
 
 // errUnsettled means that a prewrite must wait for a timestamp, and try again.
-var errUnsettled = fmt.Errorf("the largest read time is not settled: %w", ErrApart)
+var errUnsettled = fmt.Errorf("max_ts is not settled: %w", ErrApart)
 
 // calculate returns a commit time above every read that the region has served, or 0 if
 // the transaction must fall back. From now on, later reads of the keys wait for the write.
@@ -254,7 +254,7 @@ func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 	case d.settled == 0:
 		return 0, c.waitOrFallBack(&kv.settler.late)
 	}
-	c.flight = kv.flights.begin(d.view.Region().Id, c.keys, least)
+	c.flight = kv.flights.begin(d.view.Region(), c.keys, least)
 	commit := c.flight.commit
 	switch {
 	case most != 0 && commit > most:
@@ -280,9 +280,9 @@ func (c *prewrite) waitOrFallBack(late *atomic.Bool) error {
 }
 
 // The store's clock may have let a read of the future pass (see times). A commit that followed it
-// would be invisible to its own client. So a commit time is at most mostLift after a timestamp
-// that the scheduler has allocated. A slow request waits confirmTries times for a newer one.
-// The change feed relies on this bound, as maxClockLead.
+// in the same keyspace would be invisible to its own client. So a commit time is at most mostLift
+// after a timestamp that the scheduler has allocated. A slow request waits confirmTries times for a
+// newer one. The change feed relies on this bound, as maxClockLead.
 const (
 	mostLift     = 50 * base.Millisecond
 	confirmTries = 3

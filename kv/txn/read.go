@@ -87,7 +87,7 @@ func (kv *KV) View(ctx context.Context, ref region.Ref, at uint64, keys [][]byte
 	if v, err := kv.replicaView(ctx, ref, at, span{keys: keys}); v != nil || err != nil {
 		return v, err
 	}
-	if err := kv.noteRead(ctx, at); err != nil {
+	if err := kv.noteRead(ctx, ref, at); err != nil {
 		return nil, err
 	}
 	return kv.viewAfter(ctx, ref, kv.flights.ofKeys(keys, at))
@@ -98,7 +98,7 @@ func (kv *KV) viewOfRange(ctx context.Context, ref region.Ref, at uint64, lower,
 	if v, err := kv.replicaView(ctx, ref, at, span{lower: lower, upper: upper}); v != nil || err != nil {
 		return v, err
 	}
-	if err := kv.noteRead(ctx, at); err != nil {
+	if err := kv.noteRead(ctx, ref, at); err != nil {
 		return nil, err
 	}
 	return kv.viewAfter(ctx, ref, kv.flights.ofRange(ref.Region, lower, upper, at))
@@ -118,18 +118,6 @@ func (kv *KV) viewAfter(ctx context.Context, ref region.Ref, flights []*flight) 
 		}
 	}
 	return kv.viewAt(ctx, ref, 0)
-}
-
-// noteRead validates and records the timestamp of a read.
-func (kv *KV) noteRead(ctx context.Context, at uint64) error {
-	if at == Newest {
-		return nil
-	}
-	if err := kv.times.check(ctx, at); err != nil {
-		return err
-	}
-	kv.locks.RaiseRead(at)
-	return nil
 }
 
 // reaches returns TooOld if garbage collection may have deleted versions that a read needs.

@@ -3,7 +3,10 @@ package txn
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
+
+	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
@@ -24,23 +27,36 @@ import (
 //     rely on reset times only from a timestamp that the scheduler takes with the level in force.
 //     That timestamp is then younger than the flight, so the reads at or above it wait too.
 
+// unrecordedResets remembers the reset times that this store could not write for lack of the feature
+// level. That is enough for the scans of a backup while this store keeps leading. A reset time
+// follows max_ts and rejects older transactions, so it too must stay within its keyspace.
+type unrecordedResets struct {
+	keyspaces *keyspaceTimes
+	latest    atomic.Uint64 // the largest in any keyspace, which spares most prewrites the search
+}
+
+func (u *unrecordedResets) note(r *metapb.Region, resetTime uint64) {
+	u.keyspaces.raise(r.StartKey, r.EndKey, resetTime)
+	raise(&u.latest, resetTime)
+}
+
 // resetTimeout bounds the wait for the scheduler, during which reads of the range may have to wait.
 const resetTimeout = 3 * time.Second
 
 // beginReset returns the flight for the deletion of some user keys, and the reset time to record or 0.
 // REQUIRES: the caller has seen the term in which it will write.
-func (kv *KV) beginReset(ctx context.Context, id uint64, users engine.Range) (f *flight, resetTime uint64, err error) {
+func (kv *KV) beginReset(ctx context.Context, r *metapb.Region, users engine.Range) (f *flight, resetTime uint64, err error) {
 	defer phase.From(ctx).Enter(phase.Scheduler).Resume()
 	asking, cancel := env.WithTimeout(ctx, kv.env, resetTimeout)
 	defer cancel()
-	var busy error = &region.Busy{Region: id, Reason: "cannot delete a range while the scheduler does not respond"}
+	var busy error = &region.Busy{Region: r.Id, Reason: "cannot delete a range while the scheduler does not respond"}
 	var now uint64
 	if kv.times.now != nil {
 		if now, err = kv.times.now(asking); err != nil {
 			return nil, 0, cmp.Or(ctx.Err(), busy)
 		}
 	}
-	f, resetTime = kv.flights.beginDeletion(id, users, now)
+	f, resetTime = kv.flights.beginDeletion(r, users, now)
 	if kv.resetTimes == nil {
 		return f, resetTime, nil
 	}
@@ -49,7 +65,7 @@ func (kv *KV) beginReset(ctx context.Context, id uint64, users engine.Range) (f 
 		f.end()
 		return nil, 0, cmp.Or(ctx.Err(), busy)
 	case !inForce:
-		kv.flights.noteUnrecorded(resetTime)
+		kv.unrecorded.note(r, resetTime)
 		return f, 0, nil
 	}
 	return f, resetTime, nil
@@ -58,7 +74,7 @@ func (kv *KV) beginReset(ctx context.Context, id uint64, users engine.Range) (f 
 // deletedAfter returns the time of the last range deletion that may have taken rows of the encoded
 // range [from, to) from a view, or 0 if that is not after some time.
 func (kv *KV) deletedAfter(view backend.Snapshot, from, to []byte, after uint64) uint64 {
-	last := kv.flights.lastUnrecorded()
+	last := kv.unrecorded.keyspaces.max(from, to)
 	switch rows := view.(type) {
 	case interface {
 		DeletedAfter(key []byte, after uint64) (uint64, []byte)

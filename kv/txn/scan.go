@@ -83,7 +83,8 @@ func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, atte
 	var runs mvcc.DeletedRuns
 	if kv.beginScan != nil && !s.Verify { // a copy must depend on nothing but the verified rows
 		var end func()
-		runs, end = kv.beginScan(encodeBound(lower), encodeBound(upper), r.At, kv.recentTime(r.At))
+		from, to := encodeBound(lower), encodeBound(upper)
+		runs, end = kv.beginScan(from, to, r.At, kv.recentTime(from, to, r.At))
 		defer end()
 		attempt.remembers = runs.Remembers()
 	}
@@ -123,10 +124,10 @@ func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, atte
 	return Page{Pairs: pairs, Skipped: w.skipped}, err
 }
 
-// recentTime returns the timestamp of a read, or for Newest a recent one.
-func (kv *KV) recentTime(at uint64) uint64 {
+// recentTime returns the timestamp of a scan of encoded keys, or for Newest a recent one.
+func (kv *KV) recentTime(from, to []byte, at uint64) uint64 {
 	if at == Newest {
-		return kv.locks.LargestRead()
+		return kv.maxTS.of(from, to)
 	}
 	return at
 }

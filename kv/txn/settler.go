@@ -11,11 +11,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
 )
 
-// settler knows the regions for which the store's largest read time is settled.
+// settler knows the regions for which the store's max_ts is settled.
 //
 // After a change of leader, a split or a merge, other stores may have served reads of a
 // region's keys. Their timestamps are older than any that is requested after this store has
-// seen the region's term and version, so the settler raises the largest read time to such a
+// seen the region's term and version, so the settler raises the max_ts of all keyspaces to such a
 // timestamp. One request serves all regions that were seen before it was sent. The same
 // timestamp bounds the commits and rollbacks that other stores have written.
 type settler struct {

@@ -31,7 +31,7 @@ const (
 // It fails with NotFound, PrimaryMismatch or a store error.
 func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s Status, err error) {
 	for _, at := range []uint64{c.Start, c.Caller, c.Now} { // the check counts as a read at each
-		if err := kv.noteRead(ctx, at); err != nil {
+		if err := kv.noteRead(ctx, ref, at); err != nil {
 			return s, err
 		}
 	}
@@ -89,7 +89,7 @@ func (kv *KV) secondaries(ctx context.Context, ref region.Ref, start uint64, use
 	if len(sorted) != len(users) { // the client would take fewer locks than keys for a rollback
 		return s, request.Invalidf("a key occurs more than once")
 	}
-	if err := kv.noteRead(ctx, start); err != nil {
+	if err := kv.noteRead(ctx, ref, start); err != nil {
 		return s, err
 	}
 	size := request.NewAnswer(kv.limits.AnswerBytes, kv.room)

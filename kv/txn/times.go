@@ -28,7 +28,7 @@ type knownTime struct {
 
 // The store's clock estimates the scheduler's time for up to trusted after the last request.
 // allowance covers the rounding to milliseconds. A read that passes although its time has not
-// come lifts the commit times of others by as much, so both are small.
+// come lifts the commit times in its keyspace by as much, so both are small.
 const (
 	trusted   = time.Minute
 	allowance = 2 * time.Millisecond

@@ -7,10 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
@@ -41,6 +43,14 @@ type Options struct {
 
 	// Now returns a new timestamp of the scheduler; nil: times of requests are not checked.
 	Now func(context.Context) (uint64, error)
+
+	// Catalog returns the store's catalog, or nil if it has none. Each keyspace in the catalog has its
+	// own max_ts. If Catalog is nil, all keys share one.
+	Catalog func() *keyspace.Index
+
+	// Region returns the descriptor of a replica, or nil. It must be set if Catalog is. Every read
+	// calls both, so they must be cheap.
+	Region func(id uint64) *metapb.Region
 
 	// Spare reports whether an expired lock must still count as alive, because its client may have
 	// been unable to extend it. ttl is in milliseconds. It may wait for the scheduler. nil spares none.
@@ -85,6 +95,7 @@ type KV struct {
 	latches *latch.Latches
 	locks   *memlock.Table
 	times   times
+	maxTS   maxTS
 	flights *flights
 	fences  fences
 	settler *settler
@@ -97,6 +108,8 @@ type KV struct {
 	beginScan func(from, to []byte, at, now uint64) (mvcc.DeletedRuns, func()) // may be nil
 	keepsHead func(key []byte) bool                                            // likewise
 	slowScans slowScans
+
+	unrecorded unrecordedResets
 
 	largestAnswer int // for a Read with AnySize
 
@@ -137,14 +150,19 @@ func New(b backend.Backend, o Options) *KV {
 	if o.Upgraded == nil {
 		o.Upgraded = func() bool { return true }
 	}
+	if o.Catalog == nil {
+		o.Catalog = func() *keyspace.Index { return nil }
+	}
 	kv := &KV{
 		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks, fences: fences{env: o.Env},
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env}, spare: o.Spare,
-		flights: newFlights(o.Env, o.Locks), settler: newSettler(o.Env, o.Now, o.Locks),
+		maxTS:   maxTS{store: o.Locks, keyspaces: newKeyspaceTimes(o.Catalog), region: o.Region},
+		settler: newSettler(o.Env, o.Now, o.Locks), unrecorded: unrecordedResets{keyspaces: newKeyspaceTimes(o.Catalog)},
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines, date: o.Date,
 		beginScan: o.BeginScan, keepsHead: o.KeepsHead, slowScans: slowScans{env: o.Env},
 	}
+	kv.flights = newFlights(o.Env, &kv.maxTS)
 	if o.Closed != nil {
 		kv.closed = closedtime.New(*o.Closed, commits{kv})
 	}

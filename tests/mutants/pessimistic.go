@@ -27,7 +27,7 @@ var Pessimistic = []Mutant{
 	{"lock-ignores-committed-lock", "a transaction that only locked the key is no conflict", lockRules,
 		"newerCommit(front, newest, p.ForUpdate)", "newerCommit(mvcc.Front{}, newest, p.ForUpdate)"},
 	{"lock-read-unnoted", "a locking read does not raise max_ts", "kv/txn/pessimistic.go",
-		"kv.locks.RaiseRead(max(p.Start, p.ForUpdate))", "kv.locks.RaiseRead(p.Start)"},
+		"kv.raiseMaxTS(ctx, ref, max(p.Start, p.ForUpdate))", "kv.raiseMaxTS(ctx, ref, p.Start)"},
 	{"lock-after-commit", "a late forced lock follows the commit of its transaction", lockRules,
 		"case end.Commit != 0:", "case false:"},
 	{"lock-commit-unnoted", "a store forgets that it has committed the transaction of a late lock", "kv/txn/command.go",

@@ -1,4 +1,4 @@
-// Package memlock keeps the locks of a store in memory, and the largest timestamp of any read.
+// Package memlock keeps the locks of a store in memory, and the max_ts that applies to all keys.
 //
 // The lock family of an engine is nearly empty of live rows and full of deleted ones, so
 // readers ask the table which locks exist. One table serves all regions of a store: their
@@ -9,7 +9,7 @@
 // A write becomes visible in this order: the engine, the table (Applied, Replaced), the
 // region's applied index, the answer to the client. A read at a time R goes the other way:
 //
-//  1. It raises the largest read time to R.
+//  1. It raises max_ts to R: that of the table, or that of its keyspace in package txn.
 //  2. It waits until everything that was acknowledged before the read has been applied.
 //  3. It takes a View of the table.
 //  4. It takes its view of the engine.

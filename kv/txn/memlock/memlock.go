@@ -114,7 +114,7 @@ func (t *Table) Lacks(key []byte) bool {
 	return !now.gap.has(key) && !now.byKey.Has(&Lock{Key: key})
 }
 
-// RaiseRead notes that a transaction reads at ts.
+// RaiseRead notes that any key of the store may have been read at ts.
 func (t *Table) RaiseRead(ts uint64) {
 	for {
 		largest := t.largest.Load()
