@@ -121,7 +121,7 @@ sim: ## clusters in a simulated world, whole stores by hand, Raft on random sche
 	$(GO) test -count=1 -timeout 20m -v ./tests/sim -run BugsAreCaught -seeds 1000
 
 .PHONY: txn-sim
-txn-sim: ## 10,000 seeds of transactions in the simulated world (80 minutes of CPU)
+txn-sim: ## 10,000 seeds of transactions in the simulated world, and 1,400 with keyspaces (90 minutes of CPU)
 	$(GO) test -count=1 -timeout 3h -v ./tests/sim -run 'TestSeeds$$/transactions' -seeds 14286 $(SIM_FLAGS)
 
 FIRST_SEED ?= 1

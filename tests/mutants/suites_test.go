@@ -146,6 +146,23 @@ var suites = []suite{
 		},
 	},
 	{
+		name:    "max-ts",
+		title:   "the max_ts of keyspaces",
+		mutants: slices.Concat(SimulatedMaxTS, MaxTSRules),
+		rigs: []rig{
+			{name: "unit", pkg: "./kv/txn", run: "TestMaxTS", args: brief, below: []string{"kv/txn"}},
+			{name: "stores", pkg: "./tests/keyspaces", run: "ReadsRaiseNoCommit", args: []string{"-test.timeout=3m"}, below: []string{"kv/node"}},
+		},
+	},
+	{
+		name:    "max-ts-sim",
+		title:   "the max_ts of keyspaces in the simulation",
+		mutants: SimulatedMaxTS,
+		rigs: []rig{
+			{name: "sim", pkg: "./tests/sim", run: "TestSeeds$/^transactions-in-keyspaces$", args: []string{"-seeds=400", "-shrink=1"}},
+		},
+	},
+	{
 		name:    "scan",
 		title:   "the runs of deleted keys that scans skip",
 		mutants: Scans,

@@ -166,6 +166,7 @@ const (
 	LocksEndedForExpiry
 	WritesOfDueKeys
 	KeptDeadlines // the last count of deadlines
+	CommitsAfterEarlyReads
 	counts
 )
 
@@ -185,7 +186,8 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"transactions watched", "raw changes watched", "marks judged", "ranges deleted", "ranges deleted before their feature level",
 	"resets for deleted keys", "scans after lost notes", "pages that end within a key", "snapshots under a stream", "ranges ended by a store",
 	"streams broken", "sends that blocked", "old locks named",
-	"keys expired", "contended keys expired", "locks ended for an expiry", "writes of due keys", "deadlines kept"}
+	"keys expired", "contended keys expired", "locks ended for an expiry", "writes of due keys", "deadlines kept",
+	"commits after early reads"}
 
 func (c Count) String() string { return countNames[c] }
 

@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions, watches, expiry or scheduler")
+	tenantFlag  = flag.String("tenant", "groups", "with -seed: who lives in the world, groups, stores, transactions, transactions-in-keyspaces, watches, expiry or scheduler")
 	seedFlag    = flag.Uint64("seed", 0, "play this seed and no other")
 	keepFlag    = flag.String("keep", "", "with -seed: places of the faults in the plan that happen (1,4,7); - for none, empty for all")
 	shrinkFlag  = flag.Int("shrink", 300, "how many runs may be spent on finding a smaller plan that fails")
@@ -55,6 +55,8 @@ var tenants = []struct {
 	{"stores", stores.Run, stores.Faults, stores.Enough, without(sim.Transactions, sim.RemovedStores, sim.TornWrites), 100, 500},
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
 		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 70, 150},
+	{"transactions-in-keyspaces", stores.Keyspaces, stores.Faults, stores.EnoughKeyspaces,
+		without(sim.Terms, sim.RemovedStores, sim.Deadlocks, sim.DeadlocksAcrossStores, sim.ExpiredPessimisticLocks, sim.EarlyLocks, sim.WriteSkews), 10, 0},
 	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
 		without(sim.Transactions, sim.StaleTxnReads, sim.TornWrites, sim.Ill, sim.Healed), 4, 5},
 }

@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -170,6 +171,10 @@ func newCluster(w *sim.World, o options, swarm sim.Swarm) *cluster {
 // machines or each on its own.
 func (c *cluster) drawRegions(r *rand.Rand) (regions []*metapb.Region) {
 	starts := divide(c.options.regions)
+	if c.options.hasKeyspaces() {
+		starts = append(starts, []byte(quietBound))
+		slices.SortFunc(starts, bytes.Compare)
+	}
 	for i := range starts {
 		starts[i] = c.bound(starts[i])
 	}

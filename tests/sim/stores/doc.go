@@ -32,5 +32,5 @@
 // [Transactions] is a second tenant on the same stores. It has the product's transactional
 // client, executor and garbage collection in place of the registers. [Scheduled] is a third. It
 // has the product's scheduler in place of the model scheduler. [Watches] adds the change feed to the second,
-// and [Expiry] adds keys with deadlines.
+// [Expiry] adds keys with deadlines, and [Keyspaces] adds keyspaces and readers whose clocks are ahead.
 package stores

@@ -79,15 +79,16 @@ func (s *scheduler) command() {
 	}
 }
 
-// neighbour is the region on one side of the i-th, nil if none is known there.
+// neighbour is the region on one side of the i-th, nil if none is known there or the two must
+// not be merged.
 func (s *scheduler) neighbour(regions []*knownRegion, i int) *knownRegion {
 	if s.commands.IntN(2) == 0 {
-		if i+1 < len(regions) && adjacent(regions[i].region, regions[i+1].region) {
+		if i+1 < len(regions) && adjacent(regions[i].region, regions[i+1].region) && !s.cluster.keepsBound(regions[i].region.EndKey) {
 			return regions[i+1]
 		}
 		return nil
 	}
-	if i > 0 && adjacent(regions[i-1].region, regions[i].region) {
+	if i > 0 && adjacent(regions[i-1].region, regions[i].region) && !s.cluster.keepsBound(regions[i].region.StartKey) {
 		return regions[i-1]
 	}
 	return nil

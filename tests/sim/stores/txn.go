@@ -49,7 +49,7 @@ func EnoughTransactions(t *sim.Tally) bool {
 	return t.Enough() && n[sim.Transactions] >= 20 && n[sim.OnePhaseCommits]+n[sim.AsyncCommits]+n[sim.CollectedRows] > 0
 }
 
-// busyEnough reports whether the run so far would satisfy EnoughTransactions.
+// busyEnough reports whether the run so far would count.
 func (t *transactions) busyEnough() bool {
 	tally := t.cluster.tally
 	tally.Faults = t.cluster.Faults
@@ -57,6 +57,9 @@ func (t *transactions) busyEnough() bool {
 		if txn.Outcome == isolation.Committed && !txn.Latest {
 			tally.Counts[sim.Transactions]++
 		}
+	}
+	if t.options.keyspaces {
+		return EnoughKeyspaces(&tally)
 	}
 	return EnoughTransactions(&tally)
 }
@@ -77,6 +80,7 @@ type transactions struct {
 
 	collection collection
 	upset      upset
+	prewrites  map[string]int // with keyspaces, how many have arrived, by start timestamp and key
 
 	processes []*txnProcess
 	numbers   int  // of tasks in the history so far
@@ -91,6 +95,11 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	keys := make([][]byte, t.options.keys)
 	for i := range keys {
 		keys[i] = keyOf(i * registers / len(keys))
+	}
+	if t.options.keyspaces {
+		for i := range keys {
+			keys[i] = keyOf(firstQuiet + i*(registers-firstQuiet)/len(keys))
+		}
 	}
 	if t.options.watches != nil {
 		keys = watches.Spread(registerKeys[:], len(keys))
@@ -108,6 +117,11 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	if t.options.life > 0 {
 		t.collection.beginTerm()
 		t.collection.startReader()
+	}
+	if t.options.keyspaces {
+		t.prewrites = map[string]int{}
+		t.startEarlyClients()
+		t.changeKeyspaces()
 	}
 	t.startWatches()
 	t.planUpset()

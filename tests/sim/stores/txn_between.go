@@ -66,7 +66,11 @@ func (s *service) Pull(ctx context.Context, store uint64, q *closedpb.PullReques
 // Ask implements closedtime.Stores.
 func (s *service) Ask(ctx context.Context, store uint64, q *closedpb.AskRequest) (*closedpb.AskResponse, error) {
 	return callPeer(ctx, s, int(store), q, func(s *service, q *closedpb.AskRequest) (*closedpb.AskResponse, error) {
-		return s.executor.Closed().Ask(context.Background(), q)
+		response, err := s.executor.Closed().Ask(context.Background(), q)
+		if s.process.cluster.txns.options.keyspaces {
+			s.noteQuestions(q, response)
+		}
+		return response, err
 	})
 }
 

@@ -27,6 +27,8 @@ type txnProcess struct {
 	client  *kv.Client
 	dialect dialect.Dialect
 	pauses  int
+
+	undisturbed bool // the process neither dies nor pauses
 }
 
 func (t *transactions) newProcess() *txnProcess {
@@ -145,7 +147,7 @@ func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchComm
 		p.readOnFollower(ctx, prewrite)
 		p.holdBack(ctx, prewrite)
 	}
-	if p.ambushed && (prewrite != nil || lock != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
+	if p.ambushed && !p.undisturbed && (prewrite != nil || lock != nil || r.GetCommit() != nil) && p.rand.IntN(2) == 0 {
 		p.ambushed = false
 		p.world.After(p.upTo(10*time.Millisecond), p.disturb)
 	}

@@ -46,6 +46,7 @@ type txnOptions struct {
 	watches        *watches.Options // nil: nobody watches
 
 	deadlines *deadlines.Options // nil: no key expires
+	keyspaces bool               // the stores have catalogs, and some keyspaces have early readers
 }
 
 func (o *options) drawTransactions(r *rand.Rand) {

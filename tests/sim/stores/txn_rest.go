@@ -54,7 +54,7 @@ func (t *transactions) rest() error {
 	p := t.newProcess()
 	p.tasks.Start(func() {
 		for ctx := context.Background(); read != nil; {
-			read = cmp.Or(p.takeOver(ctx), t.workload.Finish(ctx, p.client))
+			read = cmp.Or(p.takeOver(ctx), p.scanEarlyKeys(ctx), t.workload.Finish(ctx, p.client))
 		}
 	})
 	if err := c.await("no last read", func() error { return cmp.Or(read, c.level()) }); err != nil {

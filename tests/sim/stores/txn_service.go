@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/waitgraph"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
@@ -38,6 +39,9 @@ type service struct {
 	shown    map[uint64]shown // by region
 	mayLock  bool             // the store has learned of the feature level of pessimistic locks
 
+	catalog *keyspace.Index   // nil without keyspaces
+	reads   map[string]uint64 // the latest timestamp of an early read or a follower's read, by key
+
 	pulled    bool // closed times have arrived that the ledger has not seen
 	overdue   bool // a pause has kept the tasks from running
 	sweeping  bool // garbage collection may be waiting for the store
@@ -62,11 +66,15 @@ func (s *service) start() {
 		s.overdue = p.machine.Paused()
 		return s.overdue
 	}, s.stepped
+	s.reads = map[string]uint64{}
+	if t.options.keyspaces {
+		s.catalog = t.drawCatalog()
+	}
 	b := replicated.New(p.store, s.tasks)
 	s.executor = txn.New(watchedBackend{b, p}, txn.Options{
 		Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded, Pessimistic: s.askLevel, ReportWaits: s.reportWaits, Metrics: s.metrics,
-		ResetTimes: s.feed.ResetTimes,
-		Closed:     &closedtime.Options{StoreID: uint64(p.machine.ID), Replicas: p.store, Stores: s, Env: s.tasks, Interval: t.options.pullGap},
+		ResetTimes: s.feed.ResetTimes, Catalog: func() *keyspace.Index { return s.catalog }, Region: s.regionOf,
+		Closed: &closedtime.Options{StoreID: uint64(p.machine.ID), Replicas: p.store, Stores: s, Env: s.tasks, Interval: t.options.pullGap},
 	})
 	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: s.executor, Env: s.tasks})
 	if s.feed != nil {
@@ -171,13 +179,13 @@ func (s *service) serve(k *call) {
 	if request.GetGet() != nil || request.GetBatchGet() != nil || request.GetScan() != nil {
 		ctx = context.WithValue(ctx, reading{}, true)
 	}
-	this, in := &served{k, cancel}, t.ledger.OnArrival(k.machine, s.process.store, request)
+	this, judge := &served{k, cancel}, s.judgeOf(request)
 	s.open = append(s.open, this)
 	s.tasks.Start(func() {
 		response := s.server.Serve(ctx, request)
 		cancel()
 		s.open = slices.DeleteFunc(s.open, func(o *served) bool { return o == this })
-		t.ledger.OnResponse(in, response)
+		judge(response)
 		t.answer(k, response)
 	})
 }

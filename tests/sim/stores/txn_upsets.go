@@ -22,7 +22,7 @@ import (
 // back, reads one of its keys at a new timestamp, and then transfers, splits or merges the region,
 // or kills its leader. The next leader must commit above that read, which it has not served.
 //
-// Any later read at that store would hide a mistake, because it raises the same largest read time.
+// Any later read at that store would hide a mistake, because it raises the same max_ts.
 // So clients get no timestamps until the prewrite has been answered.
 type upset struct {
 	due    bool   // the next one-round prewrite is upset
