@@ -365,7 +365,7 @@ func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
 	}
 	commit, ended := h.ends[c.Start]
 	switch {
-	case ended, h.forgotten(c.Start):
+	case ended, h.forgotten(c.Start) && !c.Pessimistic: // a pessimistic lock may name a former primary key
 		return txn.Status{Commit: commit}, nil
 	case !c.RollbackIfNotExist:
 		return txn.Status{}, &txn.NotFound{Start: c.Start, Primary: c.Primary}
