@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -180,7 +181,8 @@ func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport,
 	plan := &pdpb.RecoveryPlan{Step: c.step}
 	if want := c.wants[store]; want != nil && !c.hasReported(store) {
 		plan.ForceLeader, plan.Demotes, plan.Creates = want.ForceLeader, want.Demotes, want.Creates
-		plan.Tombstones, plan.XXX_unrecognized = want.Tombstones, want.XXX_unrecognized
+		plan.Tombstones = want.Tombstones
+		*extpb.RecoveryPlan(plan) = *extpb.RecoveryPlan(want)
 	}
 	return plan
 }

@@ -28,7 +28,7 @@ func TestWhatProofNamesExists(t *testing.T) {
 		planted[m.Name] = true
 	}
 	for _, m := range slices.Concat(mutants.Levels, mutants.ResetTimes, mutants.SafePoints, mutants.Scheduler, mutants.ClosedTime, mutants.Feed,
-		mutants.Expiry) {
+		mutants.Expiry, mutants.Recovery, mutants.MaxTSRules, mutants.SimulatedMaxTS) {
 		planted[m.Name] = true
 	}
 	var rows []string
