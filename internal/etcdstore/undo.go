@@ -20,13 +20,16 @@ import (
 //     Undo can take over at any point.
 //  3. Finish begins a history above all revisions of both snapshots.
 //
-// The present leases stay, because their holders may be alive. An earlier one returns with its keys.
+// The present leases stay, because their holders may be alive. An earlier lease returns with its
+// keys, unless its time to live has passed since At.
 type Undo struct {
 	Client    *client.Client
 	ID        int64     // unique, and not 0
 	Earlier   *Snapshot // has the keys that return
 	Previewed *Snapshot // has the keys that the user has agreed to replace
 	NoExpiry  bool      // the keys return without leases
+
+	At client.Timestamp // the moment of Earlier
 
 	history history         // as Suspend has written or found it
 	leases  map[int64]lease // at that time
@@ -69,7 +72,7 @@ func (u *Undo) Keys(ctx context.Context) iter.Seq2[client.Entry, error] {
 				kv.Lease = 0
 				key.Value = encodeKeyValue(kv)
 			case !u.Previewed.leases[id].exists():
-				key.Deadline = time.UnixMilli(u.Earlier.leases[id].deadline)
+				key.Deadline = time.UnixMilli(u.earlierLease(id).deadline)
 			}
 
 			if !yield(key, err) {
@@ -77,6 +80,14 @@ func (u *Undo) Keys(ctx context.Context) iter.Seq2[client.Entry, error] {
 			}
 		}
 	}
+}
+
+// earlierLease returns a lease of Earlier with the latest deadline that it can have had then. The
+// stored deadline may be minutes later, because it includes the sequencer's reserve.
+func (u *Undo) earlierLease(id int64) lease {
+	l := u.Earlier.leases[id]
+	l.deadline = min(l.deadline, u.At.Time().UnixMilli()+1000*l.ttl)
+	return l
 }
 
 // leaseOf returns the lease in the value of a key's row, or 0.
@@ -223,7 +234,7 @@ func (u *Undo) rebind(ctx context.Context, tx *client.Tx, key client.Entry, last
 		}
 	}
 
-	l := u.Earlier.leases[leaseOf(key.Value)]
+	l := u.earlierLease(leaseOf(key.Value))
 	if !l.exists() {
 		return nil
 	}

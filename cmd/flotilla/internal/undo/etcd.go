@@ -73,7 +73,9 @@ func (j *Job) openEtcd(ctx context.Context, rows etcdstore.Rows) error {
 		return explainPresent(err)
 	}
 
-	j.etcd = &etcdstore.Undo{Client: j.cluster.KV, ID: j.ID, Earlier: earlier, Previewed: previewed, NoExpiry: j.o.NoExpiry}
+	j.etcd = &etcdstore.Undo{
+		Client: j.cluster.KV, ID: j.ID, At: j.At, Earlier: earlier, Previewed: previewed, NoExpiry: j.o.NoExpiry,
+	}
 	j.earlier, j.previewed = explained(j.etcd.Keys, explainEarlier), explained(previewed.Keys, explainPresent)
 	return nil
 }

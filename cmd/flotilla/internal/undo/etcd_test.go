@@ -56,6 +56,45 @@ func TestLeasesReturnWithTheirKeys(t *testing.T) {
 	require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
 }
 
+// A sequencer stores deadlines that are minutes too late. An undo must not go by those.
+func TestLeaseThatHasRunOutDoesNotReturn(t *testing.T) {
+	for _, source := range []string{"history", "backup"} {
+		t.Run(source, func(t *testing.T) {
+			r := start(t, true)
+			must(etcdstore.Upgrade(r.ctx, r.KV))
+			sequencer := etcdstore.Open(etcdstore.Options{Client: r.KV, Peers: etcdstore.NewPeers(etcdstore.PeerOptions{})})
+			defer sequencer.Close()
+			wait.Until(t, "the keyspace has a sequencer", func() bool { return sequencer.Stats().Sequencer })
+
+			ttls := map[string]int64{"run out": 3, "revoked by mistake": 60}
+			for key, ttl := range ttls {
+				must(sequencer.LeaseGrant(r.ctx, &pb.LeaseGrantRequest{ID: ttl, TTL: ttl}))
+				must(sequencer.Put(r.ctx, &pb.PutRequest{Key: []byte(key), Lease: ttl}))
+			}
+			sequencer.Close()
+
+			if source == "backup" {
+				r.o.URL = t.TempDir()
+				r.backUp(r.o.URL)
+			} else {
+				r.mark()
+			}
+			runsOut := must(r.Now(r.ctx)).Time().Add(3 * time.Second)
+			for _, id := range ttls {
+				must(r.store.LeaseRevoke(r.ctx, &pb.LeaseRevokeRequest{ID: id}))
+			}
+			wait.Until(t, "the short lease has run out", func() bool {
+				return expiryTime(must(r.Now(r.ctx))).After(runsOut)
+			})
+
+			must(r.undo(attempt{}))
+			require.Equal(t, map[string]string{"revoked by mistake": ""}, must(r.read()))
+			require.Less(t, must(r.store.LeaseTimeToLive(r.ctx, &pb.LeaseTimeToLiveRequest{ID: 60})).TTL, int64(58))
+			r.requireIntact()
+		})
+	}
+}
+
 func TestUnfinishedUndoIsNeverServed(t *testing.T) {
 	r := start(t, true)
 	r.mark()
