@@ -18,7 +18,9 @@ import (
 //   - The journal ends before the folded position.
 //   - The scheduler reports a recovery that is later than the beginning of the history.
 //
-// It then suspends the history, which stops all other gateways too, also those that start later.
+// It then suspends the history, which stops all other gateways too, also those that start later. Only
+// an administrator can end that, so the first two signs count only if a second transaction confirms
+// them. Requests wait meanwhile.
 
 const (
 	// A round reads the last known entry again, in the scan for the following ones, unless it is
@@ -26,6 +28,13 @@ const (
 	// successful round. A journal goes back only while its region is down, which takes longer.
 	rereadBytes = 8 << 10
 	rereadPause = idleInterval * 3 / 2
+
+	// maxCommitLead is more than a commit timestamp can be ahead of the scheduler. It must exceed
+	// mostLift of package txn.
+	maxCommitLead = 100 * time.Millisecond
+
+	// usualUndo is how long an undo may keep a keyspace out of service before the scheduler is told.
+	usualUndo = 15 * time.Second
 )
 
 // NoteRecovery takes the keyspace's field RecoveredAt from a catalog.
@@ -57,6 +66,15 @@ func (h history) endedBy(recovery client.Timestamp) bool {
 func (s *Store) Stopped() bool {
 	err := s.Head().Err
 	return errors.Is(err, errWentBack) || errors.Is(err, errCopied) || errors.Is(err, errDamaged) || errors.Is(err, errUndoing)
+}
+
+// NeedsRepair is like Stopped, but gives an Undo that has just begun the time to finish.
+func (s *Store) NeedsRepair() bool {
+	last := s.lastResult.Load()
+	if errors.Is(s.Head().Err, errUndoing) && last != nil && time.Since(last.ended) < usualUndo {
+		return false
+	}
+	return s.Stopped()
 }
 
 // AwaitsRebuild reports whether gateways do not serve a keyspace since a recovery at a time.
@@ -122,6 +140,35 @@ func (r *rounds) checkForLoss(ctx context.Context, tx *client.Tx, last, st *stat
 		}
 	}
 	return r.checkRecoveries(ctx, st.base.history)
+}
+
+// beginConfirmation returns a transaction that sees every entry that was committed before a
+// suspicious snapshot was taken. That snapshot can lack such an entry for two harmless reasons:
+//
+//   - A leader whose machine was paused has not noticed that it is deposed. No commit succeeds through
+//     that leader, so the client finds the new one by committing a lock at the journal's end.
+//   - A reader whose clock is ahead has moved the entry's commit timestamp into the future.
+func (s *Store) beginConfirmation(ctx context.Context, suspicious client.Timestamp) (*client.Tx, error) {
+	err := s.kv.Update(ctx, func(tx *client.Tx) error {
+		_, _, err := tx.GetForUpdate(ctx, rowKey(etcdrow.Turn))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.beginFrom(ctx, client.TimestampOf(suspicious.Time().Add(maxCommitLead)))
+}
+
+// beginFrom returns a transaction that starts at or after a timestamp. That can take seconds even for
+// a near timestamp, because timestamps stand still after an election among the schedulers.
+func (s *Store) beginFrom(ctx context.Context, least client.Timestamp) (*client.Tx, error) {
+	for {
+		tx, err := s.kv.Begin(ctx)
+		if err != nil || tx.StartTS() >= least {
+			return tx, err
+		}
+		time.Sleep(waitingInterval)
+	}
 }
 
 // entryBefore returns the journal's last entry, which must lead to end.

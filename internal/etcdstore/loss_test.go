@@ -1,6 +1,7 @@
 package etcdstore
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -58,10 +59,56 @@ func TestStoreDoesNotRepeatLostRevisions(t *testing.T) {
 
 		s.mustReload.Store(c.reload)
 		require.ErrorIs(t, errorOf(s.Sync(t.Context())), errWentBack, name)
+		require.True(t, s.NeedsRepair())
 		require.ErrorIs(t, errorOf(later.Sync(t.Context())), errCopied, name)
 		must(Restart(t.Context(), r.kv))
 		require.Greater(t, s.put("k", "v"), lost)
 	}
+}
+
+// A reader whose clock is ahead can move a commit up to 50 ms into the future.
+func TestEntryAheadOfTheSchedulerIsNoLoss(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	s.latest()
+
+	for range 3 {
+		before := must(r.kv.Now(t.Context()))
+		revision := s.put("k", "v")
+		visible := client.TimestampOf(must(r.kv.Now(t.Context())).Time().Add(49 * time.Millisecond))
+		s.link.readsBefore.Store(&snapshotShift{at: before, until: visible})
+		require.Equal(t, revision, s.get("k").ModRevision)
+	}
+	require.NotNil(t, r.manual().get("k"))
+}
+
+// A leader whose virtual machine was paused serves old rows until it notices that it was deposed.
+func TestStaleLeaderIsNoLoss(t *testing.T) {
+	r := start(t)
+	s := r.manual()
+	before := must(r.kv.Now(t.Context()))
+	revision := s.put("k", "v")
+
+	s.link.readsBefore.Store(&snapshotShift{at: before, until: math.MaxUint64})
+	s.link.beforeTurn.Store(new(func() { s.link.readsBefore.Store(nil) }))
+	require.Equal(t, revision, s.get("k").ModRevision)
+}
+
+func TestOnlyALongUndoNeedsRepair(t *testing.T) {
+	s := newStore(Options{})
+	s.report(roundLoop, errUndoing)
+	for stopped, want := range map[time.Duration]bool{0: false, usualUndo: true} {
+		s.lastResult.Store(&roundResult{ended: time.Now().Add(-stopped)})
+		require.Equal(t, want, s.NeedsRepair())
+	}
+}
+
+func TestEntryBeginsAfterACommitAheadOfTheScheduler(t *testing.T) {
+	s, loop := start(t).stepped(client.Options{})
+	enqueue(s, loop, create("k", "v"))()
+
+	loop.committedAt = client.TimestampOf(must(s.kv.Now(t.Context())).Time().Add(maxCommitLead))
+	require.GreaterOrEqual(t, must(loop.beginAfter(t.Context(), s.current.Load())).StartTS(), loop.committedAt)
 }
 
 func TestLossOfALargeEntryIsNoticedAfterAPause(t *testing.T) {

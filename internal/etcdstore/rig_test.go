@@ -217,6 +217,7 @@ func allKeys() *pb.RangeRequest { return &pb.RangeRequest{Key: []byte{0}, RangeE
 // link observes and disturbs the commands of one client.
 type link struct {
 	beforeCommit atomic.Pointer[func()] // runs before each prewrite is sent
+	beforeTurn   atomic.Pointer[func()] // the same for a commit of only the row of claims
 	afterScan    atomic.Pointer[func()]
 	loseCommits  atomic.Bool // the responses to prewrites break the stream
 	beforeGet    atomic.Pointer[func()]
@@ -224,7 +225,28 @@ type link struct {
 	scannedRows  atomic.Int64 // including those that the stores have only counted
 	scannedBytes atomic.Int64
 	dropHints    atomic.Bool // as for a store of an earlier release
-	scanStarts   sync.Map    // the first rows of the scans that were sent
+	readsBefore  atomic.Pointer[snapshotShift]
+	scanStarts   sync.Map // the first rows of the scans that were sent
+}
+
+// snapshotShift makes the reads with a timestamp below until miss the commits from at on.
+type snapshotShift struct{ at, until client.Timestamp }
+
+func (s *snapshotShift) apply(req *tikvpb.BatchCommandsRequest_Request) {
+	shift := func(version *uint64) {
+		if *version < uint64(s.until) {
+			*version = min(*version, uint64(s.at))
+		}
+	}
+
+	switch {
+	case req.GetGet() != nil:
+		shift(&req.GetGet().Version)
+	case req.GetBatchGet() != nil:
+		shift(&req.GetBatchGet().Version)
+	case req.GetScan() != nil:
+		shift(&req.GetScan().Version)
+	}
 }
 
 func (l *link) intercept(
@@ -247,6 +269,15 @@ func (s linkStream) SendMsg(m any) error {
 			s.scanStarts.Store(string(start[4:]), true)
 			if s.dropHints.Load() {
 				req.GetScan().XXX_unrecognized = nil
+			}
+		}
+
+		if shift := s.readsBefore.Load(); shift != nil {
+			shift.apply(req)
+		}
+		if prewrite := req.GetPrewrite(); prewrite != nil && prewrite.PrimaryLock[4] == etcdrow.Turn {
+			if hook := s.beforeTurn.Load(); hook != nil {
+				(*hook)()
 			}
 		}
 

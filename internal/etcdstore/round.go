@@ -250,26 +250,23 @@ func (r *rounds) readAfter(ctx context.Context, journal *journalReader, last *st
 }
 
 // reload reads the state from the keyspace. last was published before the transaction began.
-func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (st *state, _ error) {
-	base, err := readCheckpoint(ctx, tx)
-	if err == nil {
-		err = base.history.checkServable(ctx, r.kv)
-	}
-	if err == nil {
-		st, err = loadState(ctx, tx, base)
-	}
-	if err == nil {
-		err = r.checkForLoss(ctx, tx, last, st)
-	}
-	if err == nil {
-		err = st.loadSummary(ctx, tx)
+func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (*state, error) {
+	st, h, err := r.load(ctx, tx, last)
+
+	// A recovery needs no confirmation, because the scheduler has reported it. The second attempt
+	// looks for the same entry as the first: a later entry could be ahead of the new snapshot too.
+	if errors.Is(err, errWentBack) && !r.awaitsRestart(h) {
+		r.mustReload.Store(true) // the writer then waits for this round
+		if tx, err = r.beginConfirmation(ctx, tx.StartTS()); err == nil {
+			st, h, err = r.load(ctx, tx, last)
+		}
 	}
 
 	// If the suspension fails, the next round finds the loss again.
-	if errors.Is(err, errWentBack) && suspend(ctx, r.kv, tx, base.history) == nil {
+	if errors.Is(err, errWentBack) && suspend(ctx, r.kv, tx, h) == nil {
 		r.log.Error("etcd endpoint has stopped serving its keyspace", "why", err)
 	}
-	err = r.explainLoss(err, base.history)
+	err = r.explainLoss(err, h)
 
 	r.mustReload.Store(err != nil)
 	if isUnservable(err) {
@@ -287,4 +284,23 @@ func (r *rounds) reload(ctx context.Context, tx *client.Tx, last *state) (st *st
 		}
 		return st.followedBy(current.entries...) // commits and pushes have continued meanwhile
 	}), nil
+}
+
+// load returns the state in the snapshot of tx, if that can be served and continues last. It returns
+// the history also with an error, as far as it has read it.
+func (r *rounds) load(ctx context.Context, tx *client.Tx, last *state) (st *state, _ history, _ error) {
+	base, err := readCheckpoint(ctx, tx)
+	if err == nil {
+		err = base.history.checkServable(ctx, r.kv)
+	}
+	if err == nil {
+		st, err = loadState(ctx, tx, base)
+	}
+	if err == nil {
+		err = r.checkForLoss(ctx, tx, last, st)
+	}
+	if err == nil {
+		err = st.loadSummary(ctx, tx)
+	}
+	return st, base.history, err
 }

@@ -148,13 +148,17 @@ func (w *writer) beginAfter(ctx context.Context, st *state) (*client.Tx, error) 
 
 	ahead := w.ahead
 	w.ahead = nil
-	if ahead != nil && st.lastEntry == w.lastEntry && time.Since(ahead.requested) < timestampLife {
+	if st.lastEntry != w.lastEntry {
+		return w.kv.Begin(ctx)
+	}
+
+	if ahead != nil && time.Since(ahead.requested) < timestampLife {
 		<-ahead.done
 		if ahead.tx != nil && ahead.tx.StartTS() >= w.committedAt {
 			return ahead.tx, nil
 		}
 	}
-	return w.kv.Begin(ctx)
+	return w.beginFrom(ctx, w.committedAt) // the commit may be ahead of the scheduler
 }
 
 func (w *writer) beginAhead(ctx context.Context) {

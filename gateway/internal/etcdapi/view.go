@@ -167,7 +167,7 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 // StoppedKeyspaces returns the keyspaces that are not served until they are restored or rebuilt.
 func (s *Server) StoppedKeyspaces() (names []string) {
 	for _, e := range s.endpoints() {
-		if b := e.view.Load().binding; b != nil && b.store.Stopped() {
+		if b := e.view.Load().binding; b != nil && b.store.NeedsRepair() {
 			names = append(names, e.Keyspace)
 		}
 	}

@@ -108,7 +108,7 @@ func TestUnfinishedUndoIsNeverServed(t *testing.T) {
 	} {
 		require.ErrorContains(t, err, "flotilla undo has not finished")
 	}
-	require.True(t, r.store.Stopped(), "gateways report it to the scheduler")
+	require.True(t, r.store.Stopped())
 
 	// Another machine can neither select the half state, nor does it need the first one's directory.
 	first := r.o
