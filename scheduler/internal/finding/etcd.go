@@ -20,9 +20,10 @@ func (o *observer) etcdKeyspaces() {
 
 		switch subject := (admin.Subject{Kind: admin.SubjectKeyspace, ID: k.Name}); {
 		case k.Stopped:
-			o.add(etcdUnserved, subject, "flotilla keyspace restart-history "+k.Name,
+			found := o.add(etcdUnserved, subject, "flotilla keyspace restart-history "+k.Name,
 				"gateways have stopped serving keyspace %s, which is damaged or may have lost writes; "+
 					"unless a restore or an undo is unfinished, restore or rebuild it", k.Name)
+			found.after = -1 // at once, because the gateway has confirmed the cause
 		case len(k.Addrs) > 0:
 		case k.Port != 0:
 			o.add(etcdUnserved, subject, "flotilla app list",
@@ -30,6 +31,15 @@ func (o *observer) etcdKeyspaces() {
 		default:
 			o.add(etcdUnserved, subject, "flotilla app add NAME --keyspace "+k.Name,
 				"no gateway serves keyspace %s to etcd's clients; start its gateways, add an application, or disable it", k.Name)
+		}
+	}
+}
+
+// noteStoppedKeyspaces makes the cluster unhealthy while gateways reject all requests of a keyspace.
+func noteStoppedKeyspaces(list *admin.Findings, keyspaces []EtcdKeyspace) {
+	for _, k := range keyspaces {
+		if k.Stopped {
+			list.Healthy, list.Summary = false, withFault(list.Summary, "keyspace "+k.Name+" is out of service")
 		}
 	}
 }

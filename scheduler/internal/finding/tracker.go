@@ -52,6 +52,7 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 			list.Healthy, list.Summary = false, withMemberDown(list.Summary, m.Name)
 		}
 	}
+	noteStoppedKeyspaces(list, s.EtcdKeyspaces)
 	counts := make(map[*Kind]int)
 	for i := range t.entries {
 		e := &t.entries[i]

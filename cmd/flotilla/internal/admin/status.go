@@ -202,7 +202,7 @@ func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*cluste
 	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
 	members, err := f.FetchMembers(ctx, s)
 	status.addMembers(members)
-	status.addMemberLinks()
+	status.addFaultsOfFindings()
 	f.addReports(ctx, s, status)
 	return status, err
 }

@@ -10,11 +10,13 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// addMemberLinks makes the status unhealthy if the schedulers' majority depends on a broken link.
-// Neither the health report nor the list of members shows that.
-func (s *clusterStatus) addMemberLinks() {
-	broken := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return f.Code == "link-broken" })
-	if s.Healthy && broken && !s.list.Healthy {
+// addFaultsOfFindings adopts the verdict of the findings for the faults that the health report lacks:
+// a broken link between schedulers, and a keyspace that gateways have stopped serving.
+func (s *clusterStatus) addFaultsOfFindings() {
+	relevant := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool {
+		return f.Code == "link-broken" || f.Code == "etcd-keyspace-unserved"
+	})
+	if s.Healthy && relevant && !s.list.Healthy {
 		s.Healthy, s.Summary = false, s.list.Summary
 	}
 }

@@ -23,6 +23,15 @@ func TestSurvives(t *testing.T) {
 	}
 }
 
+func TestCheckFailsForAStoppedKeyspace(t *testing.T) {
+	for _, stopped := range []bool{false, true} {
+		list := &admin.Findings{Healthy: !stopped, Findings: []admin.Finding{{Code: "etcd-keyspace-unserved"}}}
+		s := &clusterStatus{Healthy: true, Findings: list.Findings, list: list}
+		s.addFaultsOfFindings()
+		require.Equal(t, stopped, s.check() != nil)
+	}
+}
+
 func TestFindings(t *testing.T) {
 	now := time.Unix(1000, 0)
 	var text strings.Builder
