@@ -146,9 +146,12 @@ func (x *expiry) commitMargin() time.Duration {
 	return max(2*x.delay.at(x.now())-commitAllowance, 0)
 }
 
-// spares reports whether a lease's deadline has not passed, or its holder may have tried in vain to
-// renew it. A renewal waits for the earlier ones of its stream, and so for two delays.
-func (x *expiry) spares(l lease) bool {
+// spares is sparesAt for a lease with its stored deadline.
+func (x *expiry) spares(l lease) bool { return x.sparesAt(x.afterJump(l), x.earliestTime()) }
+
+// sparesAt reports whether a lease's deadline has not passed at clock, or its holder may have tried in
+// vain to renew it. A renewal waits for the earlier ones of its stream, and so for two delays.
+func (x *expiry) sparesAt(l lease, clock int64) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 
@@ -156,5 +159,5 @@ func (x *expiry) spares(l lease) bool {
 	allowance := commitAllowance + 2*max(x.delay.at(now), x.wait.at(now), x.lateness())
 	grace := time.Duration(min(l.ttl, maxGrace)) * time.Second
 	delayed := now.Sub(x.recovered) < grace || now.Before(x.postponed) || x.slowReads > 0
-	return l.live() && (delayed || l.deadline >= now.Add(-allowance).UnixMilli())
+	return l.live() && (delayed || l.deadline >= clock-allowance.Milliseconds())
 }

@@ -13,31 +13,43 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// stoppedClock moves only when the test sets it. It is ahead of the scheduler's, so deadlines count from it.
+// stoppedClock moves only when the test sets it. It also gives timestamps their time.
 type stoppedClock struct {
 	zero    time.Time
 	seconds atomic.Int64
+	stepped atomic.Int64 // the seconds by which timestamps are ahead of the monotonic clock
 }
 
 func (c *stoppedClock) now() time.Time {
 	return c.zero.Add(time.Duration(c.seconds.Load()) * time.Second)
 }
 
-// startUpgraded returns a sequencer and another store, which are not connected.
-func startUpgraded(t *testing.T) (a, b *testStore, clock *stoppedClock) {
-	r := start(t)
-	must(Upgrade(t.Context(), r.kv))
-	a, b, clock = r.manual(), r.manual(), &stoppedClock{zero: time.Now().Add(time.Hour)}
-	a.expiry.now, b.expiry.now = clock.now, clock.now
-	return a.takeOver(), b, clock
+func (c *stoppedClock) timeOf(client.Timestamp) int64 {
+	return c.now().UnixMilli() + 1000*c.stepped.Load()
 }
 
-// expireNow acts on the deadlines in memory, without regard to the delays of a slow machine.
+// manual returns a store that uses the clock. Its host's date is wrong by dateError.
+func (c *stoppedClock) manual(r *rig, dateError time.Duration) *testStore {
+	s := r.manual()
+	s.expiry.now, s.expiry.timeOf = func() time.Time { return c.now().Add(dateError) }, c.timeOf
+	return s
+}
+
+func newStoppedClock() *stoppedClock { return &stoppedClock{zero: time.Now().Add(time.Hour)} }
+
+// startUpgraded returns a sequencer and another store, which are not connected.
+func startUpgraded(t *testing.T) (a, b *testStore, clock *stoppedClock) {
+	r, clock := start(t), newStoppedClock()
+	must(Upgrade(t.Context(), r.kv))
+	return clock.manual(r, 0).takeOver(), clock.manual(r, 0), clock
+}
+
+// expireNow ends the leases that are due, without regard to the delays of a slow machine.
 func (s *testStore) expireNow() {
 	s.expiry.mu.Lock()
 	s.expiry.availability = availability{}
 	s.expiry.mu.Unlock()
-	require.NoError(s.t, s.expireInMemory(s.t.Context()))
+	require.NoError(s.t, s.expireLeases(s.t.Context(), nil))
 }
 
 // secondsLeft undoes the rounding of LeaseTimeToLive, and returns 0 for a lease that has ended.
@@ -128,7 +140,7 @@ func TestShortTermsDoNotProlongALease(t *testing.T) {
 		clock.seconds.Add(10)
 		s.takeOver().expireNow()
 	}
-	require.EqualValues(t, 30, a.secondsLeft(id))
+	require.EqualValues(t, 30+maxTimestampLead.Seconds(), a.secondsLeft(id))
 }
 
 func TestNoLeaseEndsWhileTheRowsOfLeasesCannotBeRead(t *testing.T) {
@@ -183,7 +195,7 @@ func TestSlowEvaluationIsNoOutage(t *testing.T) {
 		return struct{}{}, nil
 	}))
 
-	overdue := lease{id: 1, ttl: maxGrace, deadline: clock.now().Add(-outage).UnixMilli()}
+	overdue := lease{id: 1, ttl: maxGrace, deadline: s.expiry.earliestTime() - outage.Milliseconds()}
 	require.True(t, s.expiry.spares(overdue))
 	clock.seconds.Add(maxGrace / 2)
 	require.False(t, s.expiry.spares(overdue))

@@ -1,6 +1,6 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
 // leases. It uses only the transactions of kv/client. Each gateway opens a [Store] on the keyspace.
-// FORMAT.md describes the rows, and ADRs 0055, 0063 and 0066 give the reasons.
+// FORMAT.md describes the rows, and ADRs 0055, 0063, 0066 and 0082 give the reasons.
 //
 // # The journal
 //
@@ -31,10 +31,15 @@
 //
 // # Leases
 //
-// A lease's row has a deadline, after which any Store may revoke it (expiry.go). In an upgraded
-// keyspace, the sequencer stores a deadline that is minutes too late. While that reserve lasts, it
-// keeps the true deadline in memory, and a renewal writes nothing (deadlines.go). Leases end later
-// while renewals may be delayed (availability.go).
+// The sequencer keeps the true deadlines of leases in memory, on its monotonic clock, and ends the
+// leases by those (deadlines.go). A lease's row has a deadline too, for the next sequencer and for a
+// Store that writes by itself (expiry.go). In an upgraded keyspace, that stored deadline is minutes too
+// late. While this reserve lasts, a renewal writes nothing. Leases end later while renewals may be
+// delayed (availability.go).
+//
+// Stored deadlines have the time of the scheduler's timestamps, so no gateway's date matters
+// (lease_clock.go). When the timestamps jump ahead, the sequencer stores the affected deadlines again.
+// Any Store that has seen the jump assumes that a lease without a deadline in memory was renewed then.
 //
 // # Invariants
 //
@@ -47,7 +52,8 @@
 //  3. A write is evaluated again, or sent to another gateway, only if it has certainly had no effect.
 //     A forwarded write takes effect only in a term of its receiver.
 //  4. A stored deadline is never earlier than a time that was promised to the holder. Backups,
-//     restores and other gateways can rely on it without asking the sequencer.
+//     restores and other gateways can rely on it without asking the sequencer. Only a jump of the
+//     timestamps breaks this, until the sequencer has noticed the jump.
 //  5. A renewal in memory succeeds only after a round has shown that neither the lease nor the term
 //     had ended when it arrived. The next sequencer counts the full time from its own beginning, which
 //     is later. Only an entry of the same term acts on a deadline in memory.

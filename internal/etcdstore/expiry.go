@@ -23,11 +23,8 @@ const (
 )
 
 // expiry decides when leases end. Times are Unix milliseconds.
-//
-// There are two clocks: that of the machine, and the scheduler's in its timestamps. A deadline counts
-// from the later one, and is due when both have passed it. So one wrong clock ends no lease early.
 type expiry struct {
-	now func() time.Time // the machine's clock
+	leaseClock
 
 	mu sync.Mutex
 	availability
@@ -35,36 +32,6 @@ type expiry struct {
 	// No lease has a deadline below earliest. The index has a deleted row there for each renewal, which
 	// a scan would have to pass.
 	earliest int64
-
-	// After the scheduler's clock was ahead, its timestamps stand still until the clock reaches them.
-	standing  bool
-	sample    client.Timestamp
-	sampledAt time.Time
-}
-
-// latestTime returns the time from which a new deadline counts.
-func (x *expiry) latestTime(recent client.Timestamp) int64 {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-
-	now := x.now().UnixMilli()
-	if x.standing && recent.Time().Sub(x.sample.Time()) < expiryTick {
-		return now
-	}
-	return max(now, recent.Time().UnixMilli())
-}
-
-// earliestTime returns the time that both clocks have passed. fresh was requested at asked.
-func (x *expiry) earliestTime(fresh client.Timestamp, asked time.Time) int64 {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-
-	// A scheduler that has just been elected, or is busy, stands still for some seconds only.
-	if fresh.Time().Sub(x.sample.Time()) >= expiryTick {
-		x.sample, x.sampledAt = fresh, x.now()
-	}
-	x.standing = asked.Sub(x.sampledAt) > 5*time.Second
-	return min(x.now().UnixMilli(), fresh.Time().UnixMilli())
 }
 
 // noteChanges looks for new deadlines after a state has been published. See state.entriesSince.
@@ -121,12 +88,18 @@ func (s *Store) expireLeases(ctx context.Context, _ *state) (err error) {
 	return errors.Join(inMemory, s.expireEach(ctx, due, s.isOverdue))
 }
 
-func (s *Store) isOverdue(_ *evaluation, l lease) bool { return !s.expiry.spares(l) }
+func (s *Store) isOverdue(e *evaluation, l lease) bool { return s.endsByStoredDeadline(e.state, l) }
+
+// endsByStoredDeadline reports whether a lease is due, and has no deadline in memory to decide that.
+func (s *Store) endsByStoredDeadline(st *state, l lease) bool {
+	inMemory := s.deadlines.with(st, l, func(*deadline) bool { return true })
+	return !inMemory && !s.expiry.spares(l)
+}
 
 func (x *expiry) mayBeDue() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.earliest < x.now().Add(-commitAllowance).UnixMilli()
+	return x.earliest < x.earliestTime()-commitAllowance.Milliseconds()
 }
 
 // dueLeases returns leases whose stored deadlines have passed.
@@ -140,7 +113,8 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	now := s.expiry.earliestTime(fresh, asked) - commitAllowance.Milliseconds()
+	s.expiry.observe(fresh, asked)
+	now := s.expiry.earliestTime() - commitAllowance.Milliseconds()
 
 	// In this order, a new deadline is either in the state, or noted for the next scan.
 	from := s.expiry.takeEarliest()
@@ -169,7 +143,7 @@ func (s *Store) dueLeases(ctx context.Context) (due []lease, _ error) {
 		if l.deadline >= now {
 			return false
 		}
-		if !s.expiry.spares(l) {
+		if s.endsByStoredDeadline(st, l) {
 			due = append(due, l)
 		}
 		return damaged == nil && len(due) < expiryLeases

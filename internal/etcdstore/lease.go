@@ -83,10 +83,8 @@ func (e *evaluation) extend(l lease, ttl int64, extra time.Duration) {
 	deadline := e.store.expiry.latestTime(e.batch.entry.start) + 1000*ttl + extra.Milliseconds()
 
 	// The sequencer may use the old reserve until this write commits. It notices the renewal by the
-	// change of the row.
-	if e.state.upgraded {
-		deadline = max(deadline, l.deadline+1)
-	}
+	// change of the row, also while timestamps stand still.
+	deadline = max(deadline, l.deadline+1)
 	e.replaceLease(l, lease{id: l.id, ttl: ttl, deadline: deadline})
 }
 

@@ -53,34 +53,6 @@ func TestLeaseOfAClosedStoreExpires(t *testing.T) {
 	require.Equal(t, []string{"3 k0000 v>", "3 k0001 v>"}, describe(must(second.eventsFrom(3))))
 }
 
-func TestOneWrongClockEndsNoLease(t *testing.T) {
-	r := start(t)
-	behind, right, ahead := r.manual(), r.manual(), r.manual()
-	behind.skew.Store(int64(-time.Hour))
-	ahead.skew.Store(int64(time.Hour))
-
-	behind.grant(600)
-	require.Empty(t, right.due())
-	require.Empty(t, ahead.due())
-
-	r.Advance(time.Hour)
-	require.Empty(t, right.due())
-	require.Len(t, ahead.due(), 1)
-}
-
-func TestStandingTimestampsDelayNoLease(t *testing.T) {
-	now := time.Now()
-	x := expiry{now: func() time.Time { return now }}
-	ahead := client.TimestampOf(now.Add(time.Hour))
-
-	x.earliestTime(ahead, now)
-	require.Equal(t, ahead.Time().UnixMilli(), x.latestTime(ahead), "our clock may be behind")
-
-	now = now.Add(10 * time.Second)
-	require.Equal(t, now.UnixMilli(), x.earliestTime(ahead+1, now))
-	require.Equal(t, now.UnixMilli(), x.latestTime(ahead+2))
-}
-
 func TestOverdueLease(t *testing.T) {
 	r := start(t)
 	s := r.manual()
@@ -216,7 +188,10 @@ func TestSlowRenewalStillGivesTheWholeTime(t *testing.T) {
 	s := r.manual()
 	id := s.grant(600)
 
-	s.link.beforeCommit.Store(new(sync.OnceFunc(func() { s.skew.Store(int64(5 * time.Minute)) })))
+	s.link.beforeCommit.Store(new(sync.OnceFunc(func() {
+		r.Advance(5 * time.Minute)
+		s.skew.Store(int64(5 * time.Minute))
+	})))
 	require.EqualValues(t, 600, s.renew(id))
 	require.Greater(t, must(s.LeaseTimeToLive(t.Context(), &pb.LeaseTimeToLiveRequest{ID: id})).TTL, int64(400))
 }

@@ -42,8 +42,8 @@ func (p *placement) successor(ctx context.Context, t term) (_ member, found bool
 	}
 
 	// A new term prolongs the leases in memory, and its sequencer may not be reachable for everyone.
-	costly := t.previous != 0 && (t.contested || p.deadlines.count() > 0)
-	if costly && !p.isUnfit() && p.termAge() < settledTerm {
+	recent := t.previous != 0 && p.termAge() < settledTerm
+	if recent && !p.isUnfit() && (t.contested || p.deadlines.count() > 0) {
 		return member{}, false
 	}
 

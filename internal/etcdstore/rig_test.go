@@ -81,7 +81,7 @@ type testStore struct {
 	t       *testing.T
 	link    *link
 	trimmer trimmer
-	skew    atomic.Int64 // of its clock, as a time.Duration
+	skew    atomic.Int64 // a time.Duration that has passed on its monotonic clock
 }
 
 func (r *rig) connect(o client.Options) (Options, *link) {

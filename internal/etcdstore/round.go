@@ -155,7 +155,7 @@ func (r *rounds) catchUp(ctx context.Context, result *roundResult) (_ *state, er
 	if result.tx, err = r.kv.Begin(ctx); err != nil {
 		return nil, err
 	}
-	r.expiry.earliestTime(result.tx.StartTS(), asked)
+	r.expiry.observe(result.tx.StartTS(), asked)
 
 	if !r.mustLoad(r.current.Load()) && time.Since(r.caughtUp) <= maxStateAge {
 		if st, err := r.advance(ctx, result, last, base); err != errMustReload {

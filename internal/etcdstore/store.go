@@ -122,8 +122,9 @@ func newStore(o Options) *Store {
 		roundDue: make(signal, 1), writeDue: make(signal, 1), foldDue: make(signal, 1),
 		expiryDue: make(signal, 1), termChanged: make(signal, 1),
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
-		renewing: semaphore.NewWeighted(maxRenewing),
-		expiry:   expiry{now: time.Now}, boundsTimeout: time.Second, countStep: countStep,
+		renewing:      semaphore.NewWeighted(maxRenewing),
+		expiry:        expiry{leaseClock: leaseClock{now: time.Now, timeOf: millisecondsOf}},
+		boundsTimeout: time.Second, countStep: countStep,
 		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
 	s.cacheBytes.Store(int64(o.CacheBytes))

@@ -12,5 +12,5 @@ var Sequencer = []Mutant{
 	{"sequencer-gets-write-again", "a write is sent again after its link has broken", "internal/etcdstore/link_outgoing.go",
 		"Outcome: sequencerpb.Outcome_UNKNOWN", "Outcome: sequencerpb.Outcome_DECLINED"},
 	{"sequencer-forgets-renewals", "a new sequencer ends a lease that its predecessor has renewed", "internal/etcdstore/deadlines.go",
-		"renewed: s.expiry.now(), inherited", "renewed: time.Unix(0, 0), inherited"},
+		"earliest, since: now,", "earliest, since: now.Add(-time.Hour),"},
 }
