@@ -27,7 +27,8 @@
 // Any Store may write, but several at a time would waste most commits. So an entry names one Store as
 // the sequencer, which begins its term (term.go). The others subscribe to it, and forward their
 // writes (route.go). The sequencer needs no round before a commit. A Store that cannot reach it
-// writes by itself, and takes over (election.go).
+// writes by itself, and takes over (election.go). It does not wait for the locks that a dead sequencer
+// has left (locks.go).
 //
 // # Leases
 //

@@ -109,6 +109,11 @@ func (l *electionLoop) follow(ctx context.Context, t term, witnessed bool) {
 			return
 		}
 
+		// A sequencer that has ended the subscription is alive, and may only be slow.
+		if reached && !errors.Is(why, errNotServed) {
+			l.abandonLocks(ctx)
+		}
+
 		l.warning.Do(func() {
 			l.log.Warn("gateway cannot reach the keyspace's sequencer: if that one is running, "+
 				"check the firewall, its certificate and its server.advertise-addr", "addr", t.addr, "err", why)

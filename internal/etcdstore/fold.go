@@ -86,7 +86,7 @@ func (s *Store) fold(ctx context.Context, tx *client.Tx, old checkpoint, entries
 	if err := errors.Join(putChanges(tx, entries), putFolded(tx, last)); err != nil {
 		return old, err
 	}
-	if err := tx.Commit(ctx); err != nil {
+	if err := s.withBriefLocks(tx, func() error { return tx.Commit(ctx) }); err != nil {
 		return old, err
 	}
 

@@ -184,6 +184,20 @@ func (q *queue) takeWrites() (writes []*write) {
 	return writes
 }
 
+func (q *queue) hasUrgentWrites() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.writes[urgent]) > 0
+}
+
+func (q *queue) takeUrgentWrites() (writes []*write) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	writes, q.writes[urgent] = q.writes[urgent], nil
+	return writes
+}
+
 // putBack returns writes to the front of the queue, except those whose callers have given up.
 func (q *queue) putBack(writes []*write) {
 	if len(writes) == 0 {

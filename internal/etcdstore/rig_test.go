@@ -224,7 +224,8 @@ type link struct {
 	failGets     atomic.Bool
 	scannedRows  atomic.Int64 // including those that the stores have only counted
 	scannedBytes atomic.Int64
-	dropHints    atomic.Bool // as for a store of an earlier release
+	lockTTL      atomic.Int64 // of the last prewrite, in milliseconds
+	dropHints    atomic.Bool  // as for a store of an earlier release
 	readsBefore  atomic.Pointer[snapshotShift]
 	scanStarts   sync.Map // the first rows of the scans that were sent
 }
@@ -275,19 +276,17 @@ func (s linkStream) SendMsg(m any) error {
 		if shift := s.readsBefore.Load(); shift != nil {
 			shift.apply(req)
 		}
-		if prewrite := req.GetPrewrite(); prewrite != nil && prewrite.PrimaryLock[4] == etcdrow.Turn {
-			if hook := s.beforeTurn.Load(); hook != nil {
-				(*hook)()
-			}
-		}
 
 		if hook := s.beforeGet.Load(); hook != nil && req.GetGet() != nil {
 			(*hook)()
 		}
 
-		prewrite, hook := req.GetPrewrite(), s.beforeCommit.Load()
-		if prewrite != nil && prewrite.PrimaryLock[4] == etcdrow.Journal && hook != nil {
-			(*hook)()
+		if prewrite := req.GetPrewrite(); prewrite != nil {
+			s.lockTTL.Store(int64(prewrite.LockTtl))
+			hooks := map[byte]*func(){etcdrow.Journal: s.beforeCommit.Load(), etcdrow.Turn: s.beforeTurn.Load()}
+			if hook := hooks[prewrite.PrimaryLock[4]]; hook != nil {
+				(*hook)()
+			}
 		}
 	}
 	return s.ClientStream.SendMsg(m)

@@ -284,13 +284,13 @@ func TestLargeWrites(t *testing.T) {
 		s.put(fmt.Sprintf("k%02d", keys), string(value))
 	}
 
-	// The tail is full, so a write waits for a fold, and reads do not.
+	// The tail is full, so a write waits for a fold. Reads and a takeover do not.
 	written := make(chan error, 1)
 	go func() {
 		written <- errorOf(s.Put(t.Context(), &pb.PutRequest{Key: []byte("held"), Value: []byte("v")}))
 	}()
 	s.awaitWrites(1)
-	s.latest()
+	s.takeOver()
 	require.Nil(t, s.get("held"))
 	s.foldAndTrim()
 	require.NoError(t, <-written)
@@ -323,6 +323,20 @@ func TestLargeWrites(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, events, 8)
 	require.Equal(t, last+2, next)
+}
+
+func TestLocksLastLongerAfterTheyHaveExpired(t *testing.T) {
+	s := start(t).manual()
+	err := s.withBriefLocks(must(s.kv.Begin(t.Context())), func() error {
+		<-time.After(briefLocks + time.Millisecond)
+		return client.ErrConflict
+	})
+	require.ErrorIs(t, err, client.ErrConflict)
+
+	value := make([]byte, 3<<20)
+	must(rand.Read(value))
+	s.put("k", string(value))
+	require.GreaterOrEqual(t, s.link.lockTTL.Load(), (10 * time.Second).Milliseconds())
 }
 
 func TestOutageOfTheScheduler(t *testing.T) {

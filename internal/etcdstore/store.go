@@ -71,6 +71,7 @@ type Store struct {
 	resigned                               atomic.Bool
 	ownWrites                              atomic.Int64 // since the last decision about the placement
 	termBegan, otherWriterSeen, readFailed moment
+	locksExpired                           moment // see withBriefLocks
 
 	queue                                               queue
 	roundDue, writeDue, foldDue, expiryDue, termChanged signal

@@ -22,6 +22,10 @@ const (
 
 	// maxTailBytes is the size of a state at which writes wait for a fold.
 	maxTailBytes = 64 << 20
+
+	// maxUrgentTailBytes is the same for renewals and changes of term. They must not wait for the fold
+	// of the large entries that a dead sequencer has left.
+	maxUrgentTailBytes = maxTailBytes * 7 / 4
 )
 
 // writer is the loop that extends the journal. The package comment has its steps.
@@ -89,7 +93,12 @@ func (w *writer) step(ctx context.Context) (held bool, _ error) {
 		w.giveUpTurn(ctx)
 		return false, nil
 	}
-	if st.size >= maxTailBytes || w.turn.belongsToAnother() {
+
+	take, full := w.queue.takeWrites, st.size >= maxTailBytes
+	if full && st.size < maxUrgentTailBytes && w.queue.hasUrgentWrites() {
+		take, full = w.queue.takeUrgentWrites, false
+	}
+	if full || w.turn.belongsToAnother() {
 		w.queue.reject(context.Canceled, func(write *write) bool { return write.ctx.Err() != nil })
 		return true, nil
 	}
@@ -99,7 +108,7 @@ func (w *writer) step(ctx context.Context) (held bool, _ error) {
 		return false, w.fail(err)
 	}
 
-	w.queue.putBack(w.write(ctx, st, next, w.queue.takeWrites()))
+	w.queue.putBack(w.write(ctx, st, next, take()))
 	return false, nil
 }
 
@@ -256,7 +265,7 @@ func (w *writer) commit(ctx context.Context, st *state, b *batch) error {
 	}
 
 	finished := w.watchForStall(writerLoop)
-	err := commitAndSettle(ctx, w.kv, tx)
+	err := w.withBriefLocks(tx, func() error { return commitAndSettle(ctx, w.kv, tx) })
 	finished(nil) // a commit that has failed says nothing about the next one
 	if err != nil {
 		return err

@@ -28,6 +28,7 @@ type Client struct {
 	replicas   replicaChooser
 	recent     staleClock
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
+	abandoned  atomic.Uint64             // see commithook.AbandonLocks
 
 	ctx       context.Context // of streams, look-ups and pauses; ends with Close
 	cancel    context.CancelFunc

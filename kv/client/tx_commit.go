@@ -83,7 +83,7 @@ func (tx *Tx) prepare(ctx context.Context) (*committer, error) {
 		}
 	}
 	k.primary = items[k.first].key
-	k.renewal = renewal{tx: tx, primary: k.primary, ttl: timeToLive(items)}
+	k.renewal = renewal{tx: tx, primary: k.primary, ttl: min(timeToLive(items), cmp.Or(tx.lockLimit, maxLockTTL))}
 	return k, nil
 }
 

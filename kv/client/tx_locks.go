@@ -75,7 +75,12 @@ func (tx *Tx) handleLocks(ctx context.Context, p *retrier, locks []*kvrpcpb.Lock
 		if err != nil {
 			return 0, err
 		}
-		status, err := tx.client.blockerStatus(ctx, p, checkOf(held[0], reader, now))
+		check := checkOf(held[0], reader, now)
+		if start < tx.client.abandoned.Load() {
+			check = checkOf(held[0], reader, endOfTime)
+		}
+
+		status, err := tx.client.blockerStatus(ctx, p, check)
 		if err == nil && !status.live {
 			err = tx.client.endLocks(ctx, held, status.commit)
 		}

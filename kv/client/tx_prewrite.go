@@ -29,6 +29,8 @@ type plan struct {
 
 func init() {
 	commithook.After = func(tx any, timestamp uint64) { tx.(*Tx).after = timestamp }
+	commithook.LimitLocks = func(tx any, ttl time.Duration) { tx.(*Tx).lockLimit = max(ttl, commitWindow) }
+	commithook.AbandonLocks = func(client any, before uint64) { client.(*Client).abandoned.Store(before) }
 }
 
 // makePlan chooses the protocols to try.

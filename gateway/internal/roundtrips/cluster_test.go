@@ -40,6 +40,8 @@ type cluster struct {
 	gateway *core.Service
 	weather *weather // disturbs the messages of etcd's gateways; nil if all arrive
 
+	protocol client.Protocol // of the commits of etcd's gateways
+
 	newClient func() *client.Client
 }
 

@@ -33,6 +33,7 @@ type host struct {
 	addr               string
 	running            atomic.Pointer[process]
 	toCluster, toPeers valve
+	trap               atomic.Pointer[trap]
 }
 
 type process struct {
@@ -140,11 +141,11 @@ func (g *gateways) start(h *host) {
 
 	options := []grpc.DialOption{
 		grpc.WithContextDialer(dial), grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithChainStreamInterceptor(g.weather.onCalls),
+		grpc.WithChainStreamInterceptor(g.weather.onCalls, h.onCalls),
 	}
 	pd, err := scheduler.Open([]string{schedulerAddr}, scheduler.Options{DialOptions: options})
 	require.NoError(g.t, err)
-	kv := client.New(client.Scheduler(pd), client.Options{DialOptions: options})
+	kv := client.New(client.Scheduler(pd), client.Options{DialOptions: options, Protocol: g.protocol})
 
 	p := &process{ctx: ctx}
 	p.peers = etcdstore.NewPeers(etcdstore.PeerOptions{
