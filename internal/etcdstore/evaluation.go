@@ -130,7 +130,16 @@ func serveWriteWith[R any](
 		if err := e.prefetch(named); err != nil {
 			return err
 		}
-		return s.submit(e, p, evaluate)
+		if len(named.single) <= firstFetchRows {
+			return s.submit(e, p, evaluate)
+		}
+
+		// The fetched rows are dropped if the base passes them, which takes two seconds while others
+		// write. The evaluation would then read one row at a time.
+		return s.submit(e, p, func(e *evaluation) error {
+			e.fetchInGroups(named.single)
+			return evaluate(e)
+		})
 	})
 }
 

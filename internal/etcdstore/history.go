@@ -132,6 +132,20 @@ func beginFoldedHistory(tx *client.Tx, st *state, h history, revision, compacted
 // turns like a store, so that it also succeeds beside one that is busy.
 func updateHistory(ctx context.Context, kv *client.Client, update func(*client.Tx, *state) error) error {
 	var turn turn
+	attempt := func(tx *client.Tx) (st *state, conflict bool, err error) {
+		defer turn.keep(ctx, kv)()
+
+		if st, err = loadAnyState(ctx, tx); err != nil {
+			return nil, false, err
+		}
+		if err := update(tx, st); err != nil {
+			return nil, false, err
+		}
+
+		err = commitAndSettle(ctx, kv, tx)
+		return st, errors.Is(err, client.ErrConflict), err
+	}
+
 	for {
 		began := time.Now()
 		tx, err := kv.Begin(ctx)
@@ -139,15 +153,8 @@ func updateHistory(ctx context.Context, kv *client.Client, update func(*client.T
 			return err
 		}
 
-		st, err := loadAnyState(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if err := update(tx, st); err != nil {
-			return err
-		}
-
-		if err := commitAndSettle(ctx, kv, tx); !errors.Is(err, client.ErrConflict) {
+		st, conflict, err := attempt(tx)
+		if !conflict {
 			return err
 		}
 		if st.revision != 0 {

@@ -74,16 +74,20 @@ func (e *evaluation) prefetch(named namedRows) error {
 			rows = slices.Concat(rows, named.derived(e))
 		}
 
-		first := min(len(rows), firstFetchRows)
 		e.fetch(named.leases)
-		e.fetch(rows[:first])
-		for group := range slices.Chunk(rows[first:], fetchRows) {
-			if e.fetched.size < fetchBytes {
-				e.fetch(group)
-			}
-		}
+		e.fetchInGroups(rows)
 		return nil
 	})
+}
+
+func (e *evaluation) fetchInGroups(rows [][]byte) {
+	first := min(len(rows), firstFetchRows)
+	e.fetch(rows[:first])
+	for group := range slices.Chunk(rows[first:], fetchRows) {
+		if e.fetched.size < fetchBytes {
+			e.fetch(group)
+		}
+	}
 }
 
 // readStore runs a read that begins at a row. Rounds do not notice if that row's region is down, or

@@ -90,7 +90,7 @@ func (w *writer) step(ctx context.Context) (held bool, _ error) {
 		w.queue.reject(errMoved, func(write *write) bool { return !w.mayWrite(st, write.origin) })
 	}
 	if !w.queue.hasWrites() {
-		w.giveUpTurn(ctx)
+		w.turn.giveUp(ctx, w.kv)
 		return false, nil
 	}
 
@@ -190,25 +190,32 @@ func (w *writer) write(ctx context.Context, st *state, next *client.Tx, writes [
 	oldest := slices.MinFunc(writes, func(a, b *write) int { return a.queued.Compare(b.queued) })
 	w.expiry.noteWait(time.Since(oldest.queued))
 
+	stopClaiming := w.turn.keep(ctx, w.kv)
 	b := newBatch(st, next.StartTS())
 	taken, evaluated := b.take(writes), time.Now()
 	w.expiry.noteWait(evaluated.Sub(b.entry.arrived))
 	if len(b.entry.changes) == 0 && b.compacted == st.compacted {
-		w.giveUpTurn(ctx)
+		stopClaiming()
+		w.turn.giveUp(ctx, w.kv)
 		return append(w.finishUnchanged(ctx, st, writes[:taken]), writes[taken:]...)
 	}
 
 	err := w.commit(ctx, st, b)
 	w.expiry.noteDelay(time.Since(evaluated))
+	stopClaiming()
+
 	switch {
 	case err == nil:
 		w.unused = next
-		w.turn.won()
+		w.turn.won(ctx, w.kv)
 		if b.entry.size < batchBytes/2 { // a larger entry has no room for as many more
 			w.gathering.noteCommit(time.Since(b.entry.arrived), len(writes)+w.queue.waitingWrites())
 		}
 	case errors.Is(err, client.ErrConflict):
 		w.totals.conflicts.Add(1)
+		if evaluated.Sub(b.entry.arrived) >= slowEvaluation {
+			w.turn.claimAtNextLoss()
+		}
 		w.turn.lost(ctx, w.kv, next.StartTS(), w.lastRound.took+time.Since(b.entry.arrived))
 		w.writeDue.raise() // a claim must end, also if the callers give up
 		return writes
@@ -241,12 +248,6 @@ func (w *writer) finishUnchanged(ctx context.Context, st *state, writes []*write
 	}
 	finishWrites(rest, nil)
 	return nil
-}
-
-func (w *writer) giveUpTurn(ctx context.Context) {
-	if w.turn.giveUp(ctx, w.unused) {
-		w.unused = nil
-	}
 }
 
 // commit writes and publishes the batch that follows a state. It returns client.ErrConflict only if

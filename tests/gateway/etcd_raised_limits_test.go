@@ -85,10 +85,6 @@ func TestTheHighestEtcdLimits(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, resp.Events[0].Kv.Value, 5<<20-1<<10)
 	}
-
-	// On a busy machine, this write outlasts the turn for which other writers pause.
-	rest()
-	writer.Wait()
 	require.NoError(t, u.putAll("many", 100_000, 1))
 
 	const largestValue = 6<<20 - 1<<10
@@ -96,6 +92,7 @@ func TestTheHighestEtcdLimits(t *testing.T) {
 	expectStatus(t, u.put("value", largestValue+1), codes.InvalidArgument, "a value can be up to")
 
 	// Writes would stop before the end of these if the earlier ones could not be folded.
+	rest()
 	for i := range 6 {
 		require.NoError(t, u.put("value", largestValue-i))
 	}

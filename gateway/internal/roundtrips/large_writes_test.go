@@ -3,6 +3,7 @@ package roundtrips
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
@@ -121,4 +123,60 @@ func TestDeathDuringALargeWriteIsBrief(t *testing.T) {
 			})
 		})
 	}
+}
+
+// slowTxn returns a transaction that is too large to be forwarded, and reads for over five seconds.
+func slowTxn() *pb.TxnRequest {
+	txn := new(pb.TxnRequest)
+	for n := range 10_000 {
+		put := &pb.PutRequest{Key: fmt.Append(nil, "many/", n), Value: make([]byte, 450)}
+		txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+	}
+	return txn
+}
+
+func TestSlowWriteSucceedsBesideABusySequencer(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		g := startGateways(t, c, true)
+		sequencer, others := g.roles()
+		busy, stop := context.WithTimeout(t.Context(), 45*time.Second)
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			pause, _ := keepWriting(busy, t, sequencer, "k")
+			assert.Greater(t, pause, 5*time.Second, "the write is slower than any single claim")
+		})
+		defer writer.Wait()
+		defer stop()
+
+		_, err := others[0].running.Load().Txn(busy, slowTxn())
+		require.NoError(t, err)
+
+		written := time.Now()
+		_, err = sequencer.put(t.Context(), "next", 0)
+		require.NoError(t, err)
+		require.Less(t, time.Since(written), time.Second, "the turn has ended")
+	})
+}
+
+func TestLongTurnEndsWithItsGateway(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		g := startGateways(t, c, true)
+		sequencer, others := g.roles()
+		slow := others[0].running.Load()
+		go func() { _, _ = slow.Txn(slow.ctx, slowTxn()) }()
+
+		killed := make(chan time.Time, 1)
+		for began := time.Now(); len(killed) == 0; {
+			require.Less(t, time.Since(began), time.Minute, "no write has had to wait")
+			held := time.AfterFunc(3*time.Second, func() {
+				killed <- time.Now()
+				slow.kill()
+				g.start(others[0])
+			})
+			_, err := sequencer.put(t.Context(), "k", 0)
+			require.NoError(t, err)
+			held.Stop()
+		}
+		require.Less(t, time.Since(<-killed), 3*time.Second)
+	})
 }
