@@ -161,14 +161,15 @@ func (s *Store) beginConfirmation(ctx context.Context, suspicious client.Timesta
 
 // beginFrom returns a transaction that starts at or after a timestamp. That can take seconds even for
 // a near timestamp, because timestamps stand still after an election among the schedulers.
+// After a step back of the date they stand still for much longer, and the caller must start again.
 func (s *Store) beginFrom(ctx context.Context, least client.Timestamp) (*client.Tx, error) {
-	for {
+	for began := s.expiry.now(); s.expiry.now().Sub(began) < 2*maxTimestampLead; time.Sleep(waitingInterval) {
 		tx, err := s.kv.Begin(ctx)
 		if err != nil || tx.StartTS() >= least {
 			return tx, err
 		}
-		time.Sleep(waitingInterval)
 	}
+	return nil, errStalled
 }
 
 // entryBefore returns the journal's last entry, which must lead to end.

@@ -94,6 +94,12 @@ func TestStaleLeaderIsNoLoss(t *testing.T) {
 	require.Equal(t, revision, s.get("k").ModRevision)
 }
 
+func TestWaitForStandingTimestampsEnds(t *testing.T) {
+	s, _ := start(t).stepped(client.Options{})
+	s.expiry.now = func() time.Time { return time.Now().Add(time.Duration(s.skew.Add(int64(time.Second)))) }
+	require.ErrorIs(t, errorOf(s.beginFrom(t.Context(), math.MaxUint64)), errStalled)
+}
+
 func TestOnlyALongUndoNeedsRepair(t *testing.T) {
 	s := newStore(Options{})
 	s.report(roundLoop, errUndoing)
