@@ -317,7 +317,7 @@ func (w *weather) teach(m *rafttest.Member) {
 	}
 	first, _ := from.Storage.FirstIndex()
 	last, _ := from.Storage.LastIndex()
-	last = min(last, from.Node.Committed())
+	last = min(last, from.Node.Committed(), from.Node.Status().Durable) // the disk may still have entries that were replaced
 	if last < first {
 		return
 	}
