@@ -8,7 +8,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/raftstore/keys"
-	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // Heirs are the new regions that get the rows of a replica in a recovery from a lost majority.
@@ -18,8 +17,6 @@ type Heirs struct {
 
 	// Floor and ResetTime are those of the new regions. Dissolve raises them to the replica's.
 	Floor, ResetTime uint64
-
-	Origin region.Epoch // at which the replica's history begins
 }
 
 // Stage adds the initial states of the heirs to batch.
@@ -44,16 +41,9 @@ func (r *Round) Dissolve(a *Applier, self *metapb.Peer, h *Heirs) (sequence uint
 		return 0, err
 	}
 
-	// The tombstone of a merge's source lets a region that is closed for a merge into this one find
-	// out that it must open again. A replica that was removed is not a member of such a merge.
-	var end []byte
-	if region.PeerByID(a.region, self.Id) != nil {
-		end, err = tombstone(a.region, h.Regions[0], h.Origin)
-	} else {
-		end, err = EncodeRegionState(Tombstone(a.region, self))
-	}
+	end, err := EncodeRegionState(Tombstone(a.region, self))
 	if err != nil {
-		return 0, errors.Wrapf(err, "region %d: dissolve", a.region.Id)
+		return 0, errors.Wrapf(err, "region %d: encode its tombstone", a.region.Id)
 	}
 	r.batch.Put(engine.Local, keys.RegionStateKey(a.region.Id), end)
 	r.batch.Delete(engine.Local, keys.ApplyStateKey(a.region.Id))

@@ -39,7 +39,7 @@ func (p *Peer) onDissolve(m *Dissolve, out *Output) {
 	// A snapshot that failed halfway has left rows of no state that the region ever had. They are
 	// deleted, and the next round of the recovery looks for other rows.
 	if p.torn() == nil {
-		p.heirs = &apply.Heirs{Regions: m.Heirs, Floor: m.Floor, Origin: p.origin}
+		p.heirs = &apply.Heirs{Regions: m.Heirs, Floor: m.Floor}
 	}
 	p.remove(out)
 	m.Reply.Answer(nil)

@@ -33,9 +33,13 @@ const (
 // its commands and report.
 const roundTimeout = 2 * time.Minute
 
-// stallTimeout is how long forced leaders may make no progress before their regions are rebuilt. For
-// example, a remaining voter may need a snapshot that a leftover keeps off its store.
-const stallTimeout = 30 * time.Second
+// Regions are rebuilt if their forced leaders have made no progress for stallTimeout. For example, a
+// remaining voter may need a snapshot that a leftover keeps off its store. stallRounds keeps a store
+// that reports late from using up that time.
+const (
+	stallTimeout = 30 * time.Second
+	stallRounds  = 10
+)
 
 // Refused means that a recovery cannot begin or continue.
 type Refused struct{ Why string }
@@ -67,8 +71,9 @@ type Controller struct {
 	preparing bool // Due has returned its tasks
 	execution
 
-	open  string    // the regions and ranges that the newest round of Running has left to do
-	since time.Time // when these last changed
+	open       string    // the regions and ranges that the newest round of Running has left to do
+	since      time.Time // when these last changed
+	sinceRound int       // in which round
 }
 
 // Status is a recovery at one moment.
@@ -210,9 +215,9 @@ func (c *Controller) decide(now time.Time) {
 		c.rounds++
 		wants, done := c.steps()
 		if open := fmt.Sprint(len(c.survey.Regions), c.survey.Affected()); open != c.open {
-			c.open, c.since = open, now
+			c.open, c.since, c.sinceRound = open, now, c.rounds
 		}
-		if now.Sub(c.since) > stallTimeout {
+		if now.Sub(c.since) > stallTimeout && c.rounds-c.sinceRound >= stallRounds {
 			for _, r := range c.survey.Regions {
 				c.stalled[r.Meta.Id] = true
 			}
@@ -278,7 +283,7 @@ func (c *Controller) Prepared(v *cluster.View, ids []uint64) {
 		affected = append(affected, rangeOf(r))
 	}
 	c.execution = execution{
-		floor: c.floor, ids: ids, known: c.survey.known, affected: unionOf(affected),
+		floor: c.floor, ids: ids, known: indexOf(c.survey.known), affected: unionOf(affected),
 		regions: map[uint64]int{}, without: map[uint64][]*metapb.Peer{},
 		removed: map[[2]uint64]bool{}, stalled: map[uint64]bool{},
 	}

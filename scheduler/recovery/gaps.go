@@ -24,6 +24,8 @@ type Rebuilt struct {
 
 	Old         bool // the replica is an older copy
 	Quarantined bool // the replica is quarantined for another reason, so its rows may be wrong
+
+	whole keyRange // all keys of the replica
 }
 
 // leftover is a replica that no region needs.
@@ -33,14 +35,18 @@ type leftover struct {
 
 	// abandoned is true if the whole region cannot go on. Otherwise its leader removes the replica.
 	abandoned bool
+
+	lastResort bool // the rows may be wrong, so they are used only where no other replica has the keys
 }
 
 // asSource orders leftovers as sources of rows, best first. Of two replicas that share keys, the
-// one with the later version has applied everything that the other has.
+// one with the later version has applied everything that the other has. A replica that has begun to
+// dissolve must stay the source, or a second heir would get the same keys.
 func asSource(a, b leftover) int {
 	return cmp.Or(
 		cmp.Compare(b.version(), a.version()),
-		compareFalseFirst(a.isDamaged(), b.isDamaged()),
+		compareFalseFirst(!a.isDissolving(), !b.isDissolving()),
+		compareFalseFirst(a.lastResort, b.lastResort),
 		better(a.replica, b.replica),
 	)
 }
@@ -96,6 +102,7 @@ func (l leftover) rebuild(keys keyRange) Rebuilt {
 		Meta: withRange(l.meta(), keys), Store: l.store, Why: l.why,
 		Term: state.GetHardState().GetTerm(), Last: state.GetLastIndex(), Commit: state.GetHardState().GetCommit(),
 		Old: l.isOld(), Quarantined: l.isDamaged() || l.isSilent() && !l.isOld() && !l.isDissolving(),
+		whole: rangeOf(l.meta()),
 	}
 }
 
@@ -106,7 +113,8 @@ func withRange(r *metapb.Region, keys keyRange) *metapb.Region {
 // gap is a range that needs a new region.
 type gap struct {
 	keyRange
-	source, store uint64 // the replica that has its rows; 0 if it begins empty
+	source, store uint64   // the replica that has its rows; 0 if it begins empty
+	whole         keyRange // all keys of that replica
 }
 
 // name is equal for equal gaps.
@@ -115,7 +123,7 @@ func (g gap) name() string { return fmt.Sprintf("%x %x %d %d", g.start, g.end, g
 // gaps returns the ranges of Rebuilt, in key order, and then those of Gone.
 func (s *Survey) gaps() (all []gap) {
 	for _, r := range s.Rebuilt {
-		all = append(all, gap{rangeOf(r.Meta), r.Meta.Id, r.Store})
+		all = append(all, gap{rangeOf(r.Meta), r.Meta.Id, r.Store, r.whole})
 	}
 	for _, r := range s.Gone {
 		all = append(all, gap{keyRange: rangeOf(r)})

@@ -94,7 +94,7 @@ func (m storeMarks) mayGetReplica(leader *replica, left []*replica, reports map[
 	isOld := func(report *pdpb.PeerReport) bool { return extpb.PeerReport(report).OldCopy() }
 	maySplit := func(report *pdpb.PeerReport) bool {
 		other := report.GetRegionState().GetRegion()
-		return other != nil && !isOld(report) && overlap(other, leader.meta())
+		return other != nil && !isOld(report) && rangeOf(other).overlaps(rangeOf(leader.meta()))
 	}
 	return slices.DeleteFunc(slices.Clone(stores), func(store uint64) bool {
 		restored := m[store].restored || slices.ContainsFunc(reports[store], isOld)

@@ -3,6 +3,7 @@ package recovery
 import (
 	"bytes"
 	"slices"
+	"sort"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 )
@@ -19,14 +20,45 @@ func (r keyRange) overlaps(other keyRange) bool {
 	return other.endsAfter(r.start) && r.endsAfter(other.start)
 }
 
-func overlap(a, b *metapb.Region) bool { return rangeOf(a).overlaps(rangeOf(b)) }
+func byStart(a, b keyRange) int { return bytes.Compare(a.start, b.start) }
+
+// descriptors finds the regions that have some keys. The regions may overlap each other.
+type descriptors struct {
+	regions []*metapb.Region // by their start keys
+	reach   []keyRange       // reach[i] has the highest end of regions[:i+1]
+}
+
+func indexOf(regions []*metapb.Region) (d descriptors) {
+	d.regions = slices.SortedStableFunc(slices.Values(regions), func(a, b *metapb.Region) int { return byStart(rangeOf(a), rangeOf(b)) })
+	for i, r := range d.regions {
+		reach := rangeOf(r)
+		if i > 0 && len(reach.end) > 0 && d.reach[i-1].endsAfter(reach.end) {
+			reach = d.reach[i-1]
+		}
+		d.reach = append(d.reach, reach)
+	}
+	return d
+}
+
+func (d descriptors) overlapping(keys keyRange) (found []*metapb.Region) {
+	first := sort.Search(len(d.reach), func(i int) bool { return d.reach[i].endsAfter(keys.start) })
+	for _, r := range d.regions[first:] {
+		if !keys.endsAfter(r.StartKey) {
+			break
+		}
+		if rangeOf(r).endsAfter(keys.start) {
+			found = append(found, r)
+		}
+	}
+	return found
+}
 
 // rangeSet is a set of keys, as ranges in ascending order that neither overlap nor touch.
 type rangeSet []keyRange
 
 // unionOf returns the keys that are in any of the ranges. It reorders them.
 func unionOf(ranges []keyRange) (set rangeSet) {
-	slices.SortFunc(ranges, func(a, b keyRange) int { return bytes.Compare(a.start, b.start) })
+	slices.SortFunc(ranges, byStart)
 	for _, r := range ranges {
 		if len(set) == 0 {
 			set = append(set, r)

@@ -13,10 +13,10 @@ import (
 
 // execution is what the controller remembers between the rounds of Running.
 type execution struct {
-	floor   uint64           // of the recovered regions; 0 if they get none
-	ids     []uint64         // unused ids for new regions and their peers
-	regions map[uint64]int   // the number of regions on each remaining store
-	known   []*metapb.Region // the scheduler's regions, before it forgot the outdated ones
+	floor   uint64         // of the recovered regions; 0 if they get none
+	ids     []uint64       // unused ids for new regions and their peers
+	regions map[uint64]int // the number of regions on each remaining store
+	known   descriptors    // the scheduler's regions, before it forgot the outdated ones
 
 	// affected has the keys that may lose writes. Only these ever get new regions, so a report that
 	// misses a region by accident cannot replace it.
@@ -57,7 +57,11 @@ func (r round) of(store uint64) *commands {
 func (c *Controller) steps() (wants map[uint64]*pdpb.RecoveryPlan, done bool) {
 	r := round{}
 	c.force(r)
-	done = len(c.survey.Regions) == 0 && c.fillGaps(r)
+	if len(c.survey.Regions) == 0 {
+		done = c.fillGaps(r)
+	} else {
+		c.heirs = nil
+	}
 	if done {
 		c.removeLeftovers(r)
 	}
@@ -113,29 +117,45 @@ func (c *Controller) force(commands round) {
 // The stores report at different moments. So a gap gets its region only when two rounds in a row
 // have shown it.
 func (c *Controller) fillGaps(commands round) (filled bool) {
-	heirs := map[string]*metapb.Region{}
-	filled = true
-	for _, g := range c.survey.gaps() {
-		if !c.affected.contains(g.keyRange) && (g.source == 0 || !c.affected.overlaps(g.keyRange)) {
-			continue
+	gaps := slices.DeleteFunc(c.survey.gaps(), func(g gap) bool {
+		if g.source == 0 {
+			return !c.affected.contains(g.keyRange)
 		}
-		filled = false
+		return !c.affected.overlaps(g.whole)
+	})
+
+	heirs := map[string]*metapb.Region{}
+	ready := map[[2]uint64]int{} // the gaps that have heirs, by store and source
+	var open []keyRange
+	for _, g := range gaps {
+		open = append(open, g.keyRange)
 		if c.survey.mayStillBeSplitOff(g) {
 			continue
 		}
-
 		heir, seen := c.heirs[g.name()]
 		if seen && heir == nil {
 			heir = c.newHeir(g)
 		}
 		heirs[g.name()] = heir
 		if heir != nil {
+			ready[[2]uint64{g.store, g.source}]++
+		}
+	}
+	c.heirs = heirs
+
+	slices.SortFunc(open, byStart)
+	for _, g := range gaps {
+		// A replica that dissolves deletes the rows that its heirs do not get. So it waits until every
+		// other gap among its keys is filled, in case that gap needs these rows after all.
+		first, end := rangeSet(open).near(g.whole)
+		waits := g.source != 0 && end-first > ready[[2]uint64{g.store, g.source}]
+
+		if heir := heirs[g.name()]; heir != nil && !waits {
 			w := commands.of(heir.Peers[0].StoreId)
 			w.Creates, w.sources = append(w.Creates, heir), append(w.sources, g.source)
 		}
 	}
-	c.heirs = heirs
-	return filled
+	return len(gaps) == 0
 }
 
 // newHeir returns the descriptor of a new region for a gap, or nil if the ids are used up.
@@ -147,13 +167,9 @@ func (c *Controller) newHeir(g gap) *metapb.Region {
 
 	// The epoch exceeds that of every replaced region, which clients may have cached.
 	epoch := &metapb.RegionEpoch{ConfVer: 1, Version: 1}
-	for _, regions := range [...][]*metapb.Region{c.known, c.survey.all} {
-		for _, r := range regions {
-			if g.overlaps(rangeOf(r)) {
-				epoch.ConfVer = max(epoch.ConfVer, r.GetRegionEpoch().GetConfVer()+1)
-				epoch.Version = max(epoch.Version, r.GetRegionEpoch().GetVersion()+1)
-			}
-		}
+	for _, r := range slices.Concat(c.known.overlapping(g.keyRange), c.survey.all.overlapping(g.keyRange)) {
+		epoch.ConfVer = max(epoch.ConfVer, r.GetRegionEpoch().GetConfVer()+1)
+		epoch.Version = max(epoch.Version, r.GetRegionEpoch().GetVersion()+1)
 	}
 
 	store := cmp.Or(g.store, c.emptiest())

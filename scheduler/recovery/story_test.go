@@ -32,7 +32,7 @@ import (
 //	whole                                   the keys that the story does not name have no region
 //	drop 1 7                                store 1 no longer reports region 7
 //	known 7 a-m 1/2 1 2 3                   a region as the scheduler has it: range, epoch, stores
-//	replica 1 7 a-m 1/2 1 2 3L log=6/10 commit=9 [state=Merging] [old|silent] [forced]
+//	replica 1 7 a-m 1/2 1 2 3L log=6/10 commit=9 [state=Merging into=8] [old|silent|dissolving] [forced]
 //	                                        what store 1 has of region 7;
 //	                                        L learns, I enters, D is demoted
 //	begin lost=(3,4) [auto]                 some stores are given up
@@ -190,7 +190,7 @@ func (w *world) region(words []string) *metapb.Region {
 	_, err := fmt.Sscanf(words[2], "%d/%d", &r.RegionEpoch.ConfVer, &r.RegionEpoch.Version)
 	require.NoError(w.t, err)
 	for _, word := range words[3:] {
-		if word == "old" || word == "silent" || word == "forced" {
+		if word == "old" || word == "silent" || word == "forced" || word == "dissolving" {
 			continue
 		}
 		role := map[byte]metapb.PeerRole{'L': metapb.PeerRole_Learner, 'I': metapb.PeerRole_IncomingVoter, 'D': metapb.PeerRole_DemotingVoter}[word[len(word)-1]]
@@ -217,6 +217,13 @@ func (w *world) replica(d *datadriven.TestData, words []string) {
 	}
 	if d.HasArg("silent") {
 		p.XXX_unrecognized = oldcopy.MarkSilent()
+	}
+	if d.HasArg("dissolving") {
+		extpb.PeerReport(p).AddSilent(true)
+		extpb.PeerReport(p).AddDissolving(true)
+	}
+	if target := new(metapb.Region); d.MaybeScanArgs(w.t, "into", &target.Id) {
+		p.RegionState.MergeState = &raft_serverpb.MergeState{Target: target}
 	}
 	p.IsForceLeader = d.HasArg("forced")
 	store := w.number(words[0])

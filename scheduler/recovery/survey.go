@@ -34,13 +34,14 @@ type Survey struct {
 	known   []*metapb.Region // as the scheduler has them
 	stalled map[uint64]bool  // regions that a forced leader has failed to recover
 
-	all       []*metapb.Region // the descriptors of all replicas
-	reported  map[uint64]bool  // regions of which there is a replica
+	all       descriptors     // of all replicas
+	reported  map[uint64]bool // regions of which there is a replica
 	groups    []group
 	served    rangeSet            // the keys of groups
 	stuckKeys map[uint64]keyRange // by region
 	covered   []keyRange          // the keys that are in no gap
 	claimed   map[uint64]bool     // regions that an entry in the log of a group takes over
+	abandoned map[uint64]bool     // regions that no replica can lead
 	lagging   []*replica          // members of groups that have not applied a split or a merge
 	leftovers []leftover
 }
@@ -150,9 +151,11 @@ func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.
 func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, known []*metapb.Region, stalled map[uint64]bool) *Survey {
 	s := &Survey{
 		lost: lost, reports: reports, marks: marks, known: known, stalled: stalled,
-		reported: map[uint64]bool{}, claimed: map[uint64]bool{}, stuckKeys: map[uint64]keyRange{},
+		reported: map[uint64]bool{}, claimed: map[uint64]bool{}, abandoned: map[uint64]bool{},
+		stuckKeys: map[uint64]keyRange{},
 	}
 	byRegion := map[uint64][]*replica{}
+	var all []*metapb.Region
 	for _, store := range slices.Sorted(maps.Keys(reports)) {
 		if !marks[store].followsExtendedPlan {
 			s.Earlier = append(s.Earlier, store)
@@ -161,14 +164,15 @@ func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks
 			r := &replica{store, report}
 			if r.meta().GetId() != 0 {
 				byRegion[r.meta().Id] = append(byRegion[r.meta().Id], r)
-				s.all = append(s.all, r.meta())
+				all = append(all, r.meta())
 				s.reported[r.meta().Id] = true
 			}
 		}
 	}
-	if len(s.all)+len(known) == 0 { // the cluster has not created its first region
+	if len(all)+len(known) == 0 { // the cluster has not created its first region
 		return s
 	}
+	s.all = indexOf(all)
 
 	// The source of a merge is judged by what becomes of its target, so it comes last.
 	for _, merging := range [...]bool{false, true} {
@@ -237,7 +241,7 @@ func (s *Survey) judge(left []*replica) {
 	missing := missingOn(meta, s.reports, left)
 	lost := slices.Concat(s.lost, silent, missing)
 	forced := slices.ContainsFunc(left, (*replica).isForced)
-	if hasMajority(meta, lost) && !forced {
+	if hasMajority(meta, lost) && !forced && !s.isClosedForEver(left[0]) {
 		s.Healthy++
 		s.goOn(left[0], left, true)
 		return
@@ -297,9 +301,19 @@ func (s *Survey) hasMoreThanVoter(r, voter *replica) bool {
 
 // isSuperseded reports whether a later region has some keys of r.
 func (s *Survey) isSuperseded(r *metapb.Region) bool {
-	return slices.ContainsFunc(s.all, func(other *metapb.Region) bool {
-		return other.Id != r.Id && other.GetRegionEpoch().GetVersion() > r.GetRegionEpoch().GetVersion() && overlap(other, r)
+	return slices.ContainsFunc(s.all.overlapping(rangeOf(r)), func(other *metapb.Region) bool {
+		return other.Id != r.Id && other.GetRegionEpoch().GetVersion() > r.GetRegionEpoch().GetVersion()
 	})
+}
+
+// isClosedForEver reports whether a replica waits for a merge into a region that is gone or about to be
+// replaced. No replica of that target is then left to commit the merge, or to have it rolled back.
+func (s *Survey) isClosedForEver(r *replica) bool {
+	target := r.report.GetRegionState().GetMergeState().GetTarget().GetId()
+	if !r.isMerging() || target == 0 || s.isSuperseded(r.meta()) {
+		return false
+	}
+	return !s.reported[target] || s.abandoned[target]
 }
 
 // mayStillMerge reports whether the target of a merge can commit it without a recovery. A new region
@@ -351,15 +365,21 @@ func (s *Survey) goOn(best *replica, left []*replica, healthy bool) {
 		case isMember && !r.isSilent():
 			s.lagging = append(s.lagging, r)
 		default:
-			s.leftovers = append(s.leftovers, leftover{replica: r, why: "the replica has missed the split that created these keys' region"})
+			s.leftovers = append(s.leftovers, leftover{
+				replica: r, why: "the replica has missed the split that created these keys' region", lastResort: r.isDamaged(),
+			})
 		}
 	}
 }
 
 // abandon records that none of a region's replicas can lead it.
 func (s *Survey) abandon(left []*replica, why string) {
+	id := left[0].meta().Id
+	s.abandoned[id] = true
 	for _, r := range left {
-		s.leftovers = append(s.leftovers, leftover{r, why, true})
+		// The plan of a stalled region has promised an intact replica.
+		lastResort := r.isDamaged() || s.stalled[id] && r.isSilent()
+		s.leftovers = append(s.leftovers, leftover{replica: r, why: why, abandoned: true, lastResort: lastResort})
 	}
 }
 
@@ -384,11 +404,16 @@ func (s *Survey) Affected() (all []*metapb.Region) {
 // Outdated returns the known regions that could make the scheduler reject the new leaders'
 // reports as stale, because the remaining replicas may have an older epoch or term.
 func (s *Survey) Outdated(known []*metapb.Region) (ids []uint64) {
+	var metas []*metapb.Region
+	isForced := make(map[uint64]bool)
+	for _, r := range s.Regions {
+		metas, isForced[r.Meta.Id] = append(metas, r.Meta), true
+	}
+
+	forced := indexOf(metas)
 	for _, k := range known {
-		if slices.ContainsFunc(s.Regions, func(r Region) bool {
-			return k.Id == r.Meta.Id ||
-				!s.reported[k.Id] && k.GetRegionEpoch().GetVersion() >= r.Meta.GetRegionEpoch().GetVersion() && overlap(k, r.Meta)
-		}) {
+		isNoNewer := func(r *metapb.Region) bool { return r.GetRegionEpoch().GetVersion() <= k.GetRegionEpoch().GetVersion() }
+		if isForced[k.Id] || !s.reported[k.Id] && slices.ContainsFunc(forced.overlapping(rangeOf(k)), isNoNewer) {
 			ids = append(ids, k.Id)
 		}
 	}
