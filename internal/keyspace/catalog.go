@@ -31,8 +31,8 @@ type Catalog struct {
 	// Roles is set only in the copy that a gateway receives, and is never stored.
 	Roles *Roles `json:"roles,omitempty"`
 
-	// RecoveredAt is like Keyspace.RecoveredAt, for the keys that clients without a keyspace can read.
-	RecoveredAt uint64 `json:"recovered_at,omitempty"`
+	// HistoryFrom is like Keyspace.HistoryFrom, for the keys that clients without a keyspace can read.
+	HistoryFrom uint64 `json:"history_from,omitempty"`
 
 	// Clock is set only in the copy that a client receives, if the scheduler has sent its time.
 	Clock *clustertime.Clock `json:"-"`
@@ -89,9 +89,12 @@ type Keyspace struct {
 	Config map[string]string `json:"config,omitempty"` // kept for PD's clients
 	Grants Grants            `json:"grants,omitempty"`
 
-	// RecoveredAt is the timestamp of the last recovery in which the keyspace may have
+	// RecoveredAt is the timestamp of the last recovery in which a keyspace of etcd's API may have
 	// lost writes, or 0. It is set only in the copies that clients receive.
 	RecoveredAt uint64 `json:"recovered_at,omitempty"`
+
+	// HistoryFrom is like RecoveredAt for every kind of keyspace. Schedulers of 0.5.0 do not set it.
+	HistoryFrom uint64 `json:"history_from,omitempty"`
 }
 
 // Quota limits a keyspace. Zero means no limit.

@@ -25,8 +25,12 @@ type Recoveries struct {
 
 // recoveryTimes has the timestamps of the latest recoveries.
 type recoveryTimes struct {
-	All  uint64            `json:"all,omitempty"` // of a recovery while the catalog was unknown
-	ByID map[uint32]uint64 `json:"by_id,omitempty"`
+	All  uint64            `json:"all,omitempty"`   // of a recovery while the catalog was unknown
+	ByID map[uint32]uint64 `json:"by_id,omitempty"` // of the keyspaces of etcd's API
+
+	// Others is like ByID for the other keyspaces. Release 0.5.0 takes every keyspace in ByID for one of
+	// etcd's API, and offers to rebuild it, which would delete its keys.
+	Others map[uint32]uint64 `json:"others,omitempty"`
 
 	// Plain is the time for the keys that clients without a keyspace can read.
 	Plain uint64 `json:"plain,omitempty"`
@@ -80,7 +84,7 @@ func (t *recoveryTimes) after(x *keyspace.Index, regions []*metapb.Region, now u
 		})
 	}
 
-	next := &recoveryTimes{All: t.All, Plain: t.Plain, ByID: make(map[uint32]uint64)}
+	next := &recoveryTimes{All: t.All, Plain: t.Plain, ByID: make(map[uint32]uint64), Others: make(map[uint32]uint64)}
 	if slices.ContainsFunc(plainRanges(x.Catalog), affects) {
 		next.Plain = now
 	}
@@ -90,14 +94,20 @@ func (t *recoveryTimes) after(x *keyspace.Index, regions []*metapb.Region, now u
 			keys = keyspace.Txn.Range(k.ID) // raw keys have no history
 		}
 
+		times := next.Others
+		if k.Etcd() {
+			times = next.ByID
+		}
 		if affects(keys) {
-			next.ByID[k.ID] = now
-		} else if earlier, found := t.ByID[k.ID]; found {
-			next.ByID[k.ID] = earlier
+			times[k.ID] = now
+		} else if earlier := t.of(k.ID); earlier != 0 {
+			times[k.ID] = earlier
 		}
 	}
 	return next
 }
+
+func (t *recoveryTimes) of(id uint32) uint64 { return max(t.ByID[id], t.Others[id]) }
 
 // plainRanges returns the keys that are not reserved for the keyspaces of API V2.
 func plainRanges(c *keyspace.Catalog) []keyspace.Range {
@@ -112,13 +122,15 @@ func plainRanges(c *keyspace.Catalog) []keyspace.Range {
 func (r *Recoveries) Latest() uint64 {
 	t := r.times.Load()
 	latest := max(t.All, t.Plain)
-	for _, at := range t.ByID {
-		latest = max(latest, at)
+	for _, times := range [...]map[uint32]uint64{t.ByID, t.Others} {
+		for _, at := range times {
+			latest = max(latest, at)
+		}
 	}
 	return latest
 }
 
-// AddTo returns a catalog that has the fields RecoveredAt. It does not change c.
+// AddTo returns a catalog that has the fields HistoryFrom and RecoveredAt. It does not change c.
 func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
 	if r.Latest() == 0 {
 		return c
@@ -126,12 +138,15 @@ func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
 
 	t := r.times.Load()
 	c = c.Clone()
-	c.RecoveredAt = max(t.All, t.Plain)
+	c.HistoryFrom = max(t.All, t.Plain)
 	for i := range c.Keyspaces {
 		k := &c.Keyspaces[i]
-		k.RecoveredAt = t.ByID[k.ID]
+		k.HistoryFrom = t.of(k.ID)
 		if k.CreatedAt <= base.Time(t.All).Unix() {
-			k.RecoveredAt = max(k.RecoveredAt, t.All)
+			k.HistoryFrom = max(k.HistoryFrom, t.All)
+		}
+		if k.Etcd() {
+			k.RecoveredAt = k.HistoryFrom
 		}
 	}
 	return c

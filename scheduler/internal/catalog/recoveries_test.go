@@ -26,7 +26,8 @@ func TestRecoveriesMarkTheAffectedKeyspaces(t *testing.T) {
 		require.NoError(t, r.Record(t.Context(), known, []*metapb.Region{region}, now))
 
 		for _, k := range r.AddTo(x.Catalog).Keyspaces {
-			times = append(times, k.RecoveredAt)
+			times = append(times, k.HistoryFrom)
+			require.Equal(t, k.Etcd() && k.HistoryFrom != 0, k.RecoveredAt != 0, "a command of 0.5.0 would rebuild any other keyspace")
 		}
 		return times
 	}
@@ -50,7 +51,7 @@ func TestRecoveriesMarkTheKeysOutsideKeyspaces(t *testing.T) {
 		require.NoError(t, r.Record(t.Context(), x, []*metapb.Region{region}, now))
 		require.Equal(t, now, r.Latest())
 		c := r.AddTo(x.Catalog)
-		return []uint64{c.RecoveredAt, c.Keyspaces[0].RecoveredAt, c.Keyspaces[1].RecoveredAt}
+		return []uint64{c.HistoryFrom, c.Keyspaces[0].HistoryFrom, c.Keyspaces[1].HistoryFrom}
 	}
 
 	require.Equal(t, []uint64{0, 10, 0}, record(keyspace.Txn.Range(1), 10))

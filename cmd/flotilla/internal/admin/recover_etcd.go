@@ -71,7 +71,7 @@ func (r *hostRecovery) findStoppedKeyspaces(ctx context.Context) error {
 
 		r.recoveredAt = make(map[string]client.Timestamp)
 		for _, k := range catalog.Keyspaces {
-			if !k.Etcd() || k.RecoveredAt == 0 || k.State != keyspace.Enabled {
+			if k.RecoveredAt == 0 || k.State != keyspace.Enabled {
 				continue
 			}
 			err := r.inKeyspace(ctx, k.Name, func(_ *scheduler.Client, c *client.Client) error {

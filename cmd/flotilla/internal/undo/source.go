@@ -136,9 +136,9 @@ func (j *Job) checkHistory(ctx context.Context) error {
 // recoveredAt returns the time of the last recovery that may have lost writes of the job's keys, or 0.
 func (j *Job) recoveredAt() client.Timestamp {
 	if j.keyspace.Name == "" {
-		return client.Timestamp(j.catalog.RecoveredAt)
+		return client.Timestamp(j.catalog.HistoryFrom)
 	}
-	return client.Timestamp(j.keyspace.RecoveredAt)
+	return client.Timestamp(max(j.keyspace.HistoryFrom, j.keyspace.RecoveredAt))
 }
 
 func (j *Job) reads(k *keyspace.Keyspace) bool {
