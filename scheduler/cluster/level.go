@@ -38,12 +38,22 @@ func (c *Cluster) Level() uint64 {
 // RaiseLevel puts the wanted level in force if this release and every store that is not removed
 // have it. A store that holds it back is no error.
 func (c *Cluster) RaiseLevel(ctx context.Context, wanted uint64) error {
+	return c.raiseLevel(ctx, wanted, c.KnowsAllStores)
+}
+
+// RaiseLevelInRecovery is like RaiseLevel, but does not wait for the regions to report, which they
+// cannot do without a majority. The reports of the recovery have shown all stores instead.
+func (c *Cluster) RaiseLevelInRecovery(ctx context.Context, wanted uint64) error {
+	return c.raiseLevel(ctx, wanted, func() bool { return true })
+}
+
+func (c *Cluster) raiseLevel(ctx context.Context, wanted uint64, knowsAllStores func() bool) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	switch {
 	case !c.Bootstrapped():
 		return ErrNotBootstrapped
-	case wanted <= c.Level() || wanted < feature.FirstRecorded || wanted > c.newest || !c.KnowsAllStores():
+	case wanted <= c.Level() || wanted < feature.FirstRecorded || wanted > c.newest || !knowsAllStores():
 		return nil
 	}
 	for _, s := range c.Stores() {

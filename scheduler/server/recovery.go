@@ -32,9 +32,14 @@ func (s *Server) recoveryFloor(ctx context.Context, t *term) (uint64, error) {
 	if t.cluster.Kind() != kind.Transactional {
 		return 0, nil
 	}
-	err := s.tryLevel(ctx, t, feature.GarbageCollection.Level())
-	if err != nil || !feature.GarbageCollection.In(t.cluster.Level()) {
-		return 0, err
+	if level := feature.GarbageCollection.Level(); level > t.cluster.Level() && s.olderMember(ctx, level) == "" {
+		if err := t.cluster.RaiseLevelInRecovery(ctx, level); err != nil {
+			return 0, err
+		}
+	}
+	if !feature.GarbageCollection.In(t.cluster.Level()) {
+		s.log.Warn("reads of the recovered regions' past may be incomplete, because a server of the first release cannot reject them")
+		return 0, nil
 	}
 	return t.timestamp(ctx)
 }

@@ -5,7 +5,7 @@ var Levels = []Mutant{
 	{"L1-older-store-ignored", "the level rises although a store of an older release is registered", "scheduler/cluster/level.go",
 		"Level() < wanted {", "Level() < 1 {"},
 	{"L1-unknown-stores", "a recovered scheduler raises the level before it knows all stores", "scheduler/cluster/level.go",
-		" || !c.KnowsAllStores()", ""},
+		" || !knowsAllStores()", ""},
 	{"L1-lost-answer", "an older store registers after a write of the level whose answer was lost", "scheduler/cluster/level.go",
 		"\tif err := c.settleLevel(ctx); err != nil {\n\t\treturn err\n\t}\n", ""},
 	{"L1-not-adopted", "a replacement scheduler does not learn the level from a store", "kv/node/register.go",
