@@ -11,6 +11,9 @@ import (
 // step forward is a jump of the date.
 const maxTimestampLead = 3 * time.Second
 
+// jumpStored is far more than a sequencer needs to notice a jump, and to store the deadlines again.
+const jumpStored = time.Minute
+
 // leaseClock has the time of stored deadlines, in Unix milliseconds. That is the time of the
 // scheduler's timestamps, which all gateways share. The gateway's own date is never used. Its
 // monotonic clock continues the time between two timestamps, and shows when the timestamps jump.
@@ -26,6 +29,7 @@ type leaseClock struct {
 	anchoredAt time.Time
 
 	jumpedTo int64 // the first time that the clock has seen after the last jump, or 0
+	jumpedAt time.Time
 }
 
 func millisecondsOf(t client.Timestamp) int64 { return t.Time().UnixMilli() }
@@ -39,7 +43,7 @@ func (c *leaseClock) observe(fresh client.Timestamp, asked time.Time) {
 	case c.anchor == 0, t < c.timeAt(asked):
 		c.anchor, c.anchoredAt = t, asked
 	case t > c.timeAt(c.now())+maxTimestampLead.Milliseconds():
-		c.anchor, c.anchoredAt, c.jumpedTo = t, asked, t
+		c.anchor, c.anchoredAt, c.jumpedTo, c.jumpedAt = t, asked, t, asked
 	}
 }
 
@@ -71,6 +75,16 @@ func (c *leaseClock) lastJump() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.jumpedTo
+}
+
+// forgetStoredJump is called while another gateway is the sequencer. Once that has stored the true
+// deadlines, afterJump would only give abandoned leases their full time again.
+func (c *leaseClock) forgetStoredJump() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.jumpedTo != 0 && c.now().Sub(c.jumpedAt) > jumpStored {
+		c.jumpedTo = 0
+	}
 }
 
 // afterJump returns a stored lease with a deadline that no jump has made early. The lease may have
