@@ -203,7 +203,7 @@ func (j *chainJob) mustBeginAgain(err error) bool {
 	case errors.As(err, new(*brokenChain)):
 		j.notef("beginning a new chain with a full backup, because %v", err)
 	case errors.Is(err, client.ErrTooOld):
-		j.notef("beginning a new chain with a full backup, because garbage collection has passed the end of the last one")
+		j.notef("beginning a new chain with a full backup, because garbage collection has passed the end of the last one, or a recovery has")
 	default:
 		return false
 	}

@@ -49,7 +49,8 @@ func (e *Deadlock) Code() string { return errcode.Deadlock }
 func (e *Deadlock) Is(target error) bool { return target == ErrDeadlock }
 
 // ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
-// safe point. The stores may have deleted the versions that it needs. A new transaction can succeed.
+// safe point, or before its keys were recovered from a lost majority. The stores may lack the versions
+// that it needs. A new transaction can succeed.
 var ErrTooOld = errcode.New(errcode.TooOld, "the transaction "+request.TooOldText)
 
 // These match the [*Refused] of a request that the cluster's keyspaces and rights do not allow.

@@ -57,6 +57,10 @@ type Options struct {
 	// rises when the cluster has lost data.
 	TrackDeletions func(context.Context) (since uint64, _ error)
 
+	// CollectPoint returns the time up to which the store knows that garbage is collected. It tells the
+	// floor of garbage collection from that of a recovery. It may be nil.
+	CollectPoint func() uint64
+
 	// HasCapacity reports whether there is memory for another page, from a scan or from the buffer.
 	// It may be nil.
 	HasCapacity func(scan bool) bool
@@ -91,6 +95,9 @@ type Feed struct {
 func New(o Options) *Feed {
 	if o.Env == nil {
 		o.Env = env.Real()
+	}
+	if o.CollectPoint == nil {
+		o.CollectPoint = func() uint64 { return 0 }
 	}
 	if o.HasCapacity == nil {
 		o.HasCapacity = func(bool) bool { return true }

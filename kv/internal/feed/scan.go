@@ -124,9 +124,11 @@ func (w *Watch) scanPage(ctx context.Context, s *span) (advanced bool, _ error) 
 func (w *Watch) scanVersions(s *span, v *view) error {
 	p := newPage(s, v)
 
-	// A floor from before the reset time, such as that of a recovery, is no reason to fail. The page is
-	// a reset then, which tells the client that versions before that time may be missing.
-	if floor := v.Floor(); p.after < floor && w.resetTime < floor {
+	// The floor of a recovery is before the reset time, and is no reason to fail. The page is a reset
+	// then, which tells the client that versions before that time may be missing.
+	floor := v.Floor()
+	ofRecovery := floor <= w.resetTime && p.after >= w.feed.opts.CollectPoint()
+	if p.after < floor && !ofRecovery {
 		return &request.TooOld{Asked: p.after, Floor: floor}
 	}
 

@@ -35,6 +35,7 @@ type store struct {
 	regions                         []*metapb.Region
 	ids, clock                      uint64
 	closed, floor, deletedAt, since uint64
+	collectPoint                    uint64
 	frozen                          bool // the closed time
 	views, hurries                  int
 }
@@ -49,6 +50,7 @@ func newStore(t *testing.T, seed uint64, bufferBytes int64, lockCount int, limit
 		Buffer: buffer, Backend: s, Closed: s, Replicas: s, Locks: locks, Env: s.world, Limits: limits,
 		Now:            func(context.Context) (uint64, error) { return s.now(), nil },
 		TrackDeletions: func(context.Context) (uint64, error) { return s.since, nil },
+		CollectPoint:   func() uint64 { return s.collectPoint },
 	})
 	s.divide()
 	s.world.Go(func() {

@@ -108,6 +108,11 @@ func TestTheFloorOfARecoveryResetsWatches(t *testing.T) {
 	s.pass(3 * time.Second)
 	require.NoError(t, errors.Join(live.err, resumed.err))
 	require.Equal(t, []int{1, 1}, []int{live.resets, resumed.resets})
+
+	s.collectPoint = s.floor
+	collected := s.watch(Watcher{}, &feedpb.Range{After: before})
+	s.pass(time.Second)
+	require.ErrorAs(t, collected.err, new(*request.TooOld))
 }
 
 func TestResets(t *testing.T) {
