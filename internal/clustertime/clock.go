@@ -11,6 +11,10 @@ import (
 // start of a scheduler. Afterwards the cluster has only one host, or its scheduler was downgraded.
 const forgetAfter = time.Minute
 
+// jumpVerdict is how long the scheduler may need to learn that the dates of most hosts have jumped. It
+// covers a heartbeat of the stores, and the next response with the cluster's time.
+const jumpVerdict = 20 * time.Second
+
 // OfClient returns the Clock that a *Client of package scheduler/client keeps. That package sets this
 // variable, because the Clock is not part of its public API.
 var OfClient func(client any) *Clock
@@ -29,21 +33,34 @@ func (r Reading) Now() time.Time { return r.date.Add(r.Age()) }
 
 // A Clock holds the cluster's time. The zero value does not know that time. It is safe for concurrent
 // use.
-type Clock struct{ last atomic.Pointer[Reading] }
+type Clock struct {
+	last   atomic.Pointer[Reading]
+	latest atomic.Pointer[Reading] // the latest date of any host; nil unless the time is a guess
+
+	agreed atomic.Bool               // the machine's date was not ahead at the last comparison
+	jumped atomic.Pointer[time.Time] // when that last ceased to be so
+}
 
 // Set says that the cluster's time is now.
 func (c *Clock) Set(now time.Time) { c.last.Store(new(Read(now))) }
 
 // Forget makes the Clock follow the machine's date.
-func (c *Clock) Forget() { c.last.Store(nil) }
+func (c *Clock) Forget() {
+	c.last.Store(nil)
+	c.latest.Store(nil)
+}
 
-// Receive takes the time in a response of the scheduler, or zero if it has none. took is the duration
-// of the call.
-func (c *Clock) Receive(now time.Time, took time.Duration) {
+// Receive takes the cluster's time and the latest date in a response of the scheduler. Each is zero if
+// the response lacks it. took is the duration of the call.
+func (c *Clock) Receive(now, latest time.Time, took time.Duration) {
 	switch last := c.last.Load(); {
 	case took >= Tolerance: // a delayed response would make a right date seem ahead
+	case !latest.IsZero():
+		c.latest.Store(new(Read(latest)))
+		c.Set(now)
 	case !now.IsZero():
 		c.Set(now)
+		c.latest.Store(nil)
 	case last != nil && last.Age() > forgetAfter:
 		c.Forget()
 	}
@@ -60,10 +77,37 @@ func (c *Clock) Running() (_ time.Time, known bool) {
 // Correct takes the machine's present date. It returns the cluster's time if the two disagree, and
 // otherwise the date.
 func (c *Clock) Correct(date time.Time) time.Time {
-	if running, known := c.Running(); known && !Close(date, running) {
-		return running
+	running, known := c.Running()
+	if !known {
+		return date
 	}
-	return date
+
+	agrees := Close(date, running)
+	if isAhead := !agrees && date.After(running); c.agreed.Load() == isAhead {
+		if isAhead {
+			c.jumped.Store(new(time.Now()))
+		}
+		c.agreed.Store(!isAhead)
+	}
+	if agrees {
+		return date
+	}
+	return running
+}
+
+// DeadlineBase is like Correct, but returns the time from which a new deadline counts. If that time
+// turned out to be behind, the deadline would be early. So in doubt it is the later of the candidates.
+func (c *Clock) DeadlineBase(date time.Time) time.Time {
+	base := c.Correct(date)
+
+	// All hosts may have jumped, as when they are containers on a laptop that wakes.
+	if jumped := c.jumped.Load(); jumped != nil && time.Since(*jumped) < jumpVerdict && date.After(base) {
+		base = date
+	}
+	if latest := c.latest.Load(); latest != nil && latest.Now().After(base) {
+		base = latest.Now()
+	}
+	return base
 }
 
 // Env returns e with a corrected date. A correction moves the results of Now, so do not use them to

@@ -76,19 +76,39 @@ func TestClockReplacesOnlyAWrongDate(t *testing.T) {
 		wrong := noon.Add(2 * hour)
 		require.Equal(t, wrong, c.Correct(wrong), "the cluster's time is unknown")
 
-		c.Receive(noon, Tolerance)
+		c.Receive(noon, time.Time{}, Tolerance)
 		require.Equal(t, wrong, c.Correct(wrong), "the response was delayed")
 
-		c.Receive(noon, 0)
+		c.Receive(noon, time.Time{}, 0)
 		time.Sleep(forgetAfter) //sleep: the clock is synctest's
-		c.Receive(time.Time{}, 0)
+		c.Receive(time.Time{}, time.Time{}, 0)
 		now := noon.Add(forgetAfter)
 		require.Equal(t, now, c.Correct(wrong))
 		require.Equal(t, now, c.Correct(noon))
 		require.Equal(t, now.Add(second), c.Correct(now.Add(second)))
 
 		time.Sleep(second) //sleep: the clock is synctest's
-		c.Receive(time.Time{}, 0)
+		c.Receive(time.Time{}, time.Time{}, 0)
 		require.Equal(t, wrong, c.Correct(wrong), "the scheduler no longer sends its time")
+	})
+}
+
+func TestDeadlinesCountFromTheLaterTimeInDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Clock
+		c.Receive(noon, time.Time{}, 0)
+		require.Equal(t, noon, c.DeadlineBase(noon.Add(hour)), "the date was wrong from the start")
+		require.Equal(t, noon, c.DeadlineBase(noon.Add(-hour)))
+
+		require.Equal(t, noon.Add(hour), c.DeadlineBase(noon.Add(hour)), "the other hosts may have jumped too")
+		time.Sleep(jumpVerdict) //sleep: the clock is synctest's
+		now := noon.Add(jumpVerdict)
+		require.Equal(t, now, c.DeadlineBase(now.Add(hour)))
+
+		c.Receive(now, now.Add(2*hour), 0)
+		require.Equal(t, now.Add(2*hour), c.DeadlineBase(now), "the scheduler has guessed")
+		require.Equal(t, now, c.Correct(now.Add(2*hour)))
+		c.Receive(now, time.Time{}, 0)
+		require.Equal(t, now, c.DeadlineBase(now))
 	})
 }

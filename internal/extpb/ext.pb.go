@@ -210,6 +210,17 @@ func (f *ClusterFields) HasClusterTime() bool { return has(f, fieldClusterCluste
 // AddClusterTime appends a value of the field.
 func (f *ClusterFields) AddClusterTime(v uint64) { addUint64(f, fieldClusterClusterTime, v) }
 
+const fieldClusterLatestDate = 51801
+
+// LatestDate returns the field "optional uint64 Cluster.latest_date = 51801".
+func (f *ClusterFields) LatestDate() uint64 { return getUint64(f, fieldClusterLatestDate) }
+
+// HasLatestDate reports whether the field is present.
+func (f *ClusterFields) HasLatestDate() bool { return has(f, fieldClusterLatestDate) }
+
+// AddLatestDate appends a value of the field.
+func (f *ClusterFields) AddLatestDate(v uint64) { addUint64(f, fieldClusterLatestDate, v) }
+
 // GetClusterConfigRequestFields are the encoded fields of the schema's message GetClusterConfigRequest.
 type GetClusterConfigRequestFields []byte
 

@@ -47,6 +47,9 @@ var goldenCases = []goldenCase{
 	{"store report",
 		func(b []byte, n uint64) []byte { return append(b, oldcopy.MarkReport(n != 0)...) },
 		func(b []byte) any { return all(oldcopy.ReportMarks(b)) }},
+	{"latest date",
+		func(b []byte, n uint64) []byte { (*extpb.ClusterFields)(&b).AddLatestDate(n); return b },
+		func(b []byte) any { return (*extpb.ClusterFields)(&b).LatestDate() }},
 	{"recovery",
 		func(b []byte, n uint64) []byte {
 			(*extpb.PeerReportFields)(&b).AddAppliedFloor(n)

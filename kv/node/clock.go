@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/clustertime"
@@ -11,4 +12,9 @@ import (
 // time while the two disagree.
 func (n *Node) clusterClock() env.Env {
 	return clustertime.OfClient(n.client).Env(cmp.Or(n.host.Clock, env.Real()))
+}
+
+// deadlineBase returns the time from which new deadlines count.
+func (n *Node) deadlineBase() time.Time {
+	return clustertime.OfClient(n.client).DeadlineBase(cmp.Or(n.host.Clock, env.Real()).Now())
 }

@@ -74,6 +74,7 @@ func (v *oldVersions) poll(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+	n.collectPoint.Store(point)
 
 	v.points = make(map[region.Ref]uint64)
 	if catalog := n.catalog.Index(); catalog != nil && len(keyspaces) > 0 {

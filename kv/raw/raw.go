@@ -2,6 +2,7 @@ package raw
 
 import (
 	"context"
+	"time"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
@@ -17,6 +18,9 @@ type Options struct {
 	Limits request.Limits
 	Room   request.Room // memory for large responses; nil means unlimited
 
+	// Date returns the time from which a new time to live counts. nil means Env.Now.
+	Date func() time.Time
+
 	// Encoded stores each row under mvcc.EncodeKey of its key, as the keyspaces of API V2 need. The
 	// bounds of regions must then be encoded keys.
 	Encoded bool
@@ -27,6 +31,7 @@ type KV struct {
 	backend backend.Backend
 	latches *latch.Latches
 	env     env.Env
+	date    func() time.Time
 	limits  request.Limits
 	room    request.Room
 	encoded bool
@@ -37,10 +42,13 @@ func New(b backend.Backend, o Options) *KV {
 	if o.Env == nil {
 		o.Env = env.Real()
 	}
+	if o.Date == nil {
+		o.Date = o.Env.Now
+	}
 	if o.Limits == (request.Limits{}) {
 		o.Limits = request.DefaultLimits()
 	}
-	kv := &KV{backend: b, latches: latch.New(o.Env), env: o.Env, limits: o.Limits, room: o.Room, encoded: o.Encoded}
+	kv := &KV{backend: b, latches: latch.New(o.Env), env: o.Env, date: o.Date, limits: o.Limits, room: o.Room, encoded: o.Encoded}
 	if o.Encoded {
 		kv.backend = decoding{b, kv}
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -20,9 +21,28 @@ func (c *Client) noteTime(resp *pdpb.GetClusterConfigResponse, sent time.Time) {
 		return
 	}
 
-	var now time.Time
-	if fields := extpb.Cluster(resp.Cluster); fields.HasClusterTime() {
+	var now, latest time.Time
+	fields := extpb.Cluster(resp.Cluster)
+	if fields.HasClusterTime() {
 		now = time.UnixMilli(int64(fields.ClusterTime()))
 	}
-	c.clock.Receive(now, time.Since(sent))
+	if fields.HasLatestDate() {
+		latest = time.UnixMilli(int64(fields.LatestDate()))
+	}
+	c.clock.Receive(now, latest, time.Since(sent))
+}
+
+// withLaterDate returns a store's statistics for a heartbeat that is sent late. The scheduler would
+// otherwise take the store's date for one that is behind.
+func withLaterDate(stats *pdpb.StoreStats, delay time.Duration) *pdpb.StoreStats {
+	date := extpb.StoreStats(stats).Clock()
+	if date == 0 || delay < clustertime.Tolerance/10 {
+		return stats
+	}
+
+	later := *stats
+	fields := extpb.StoreStats(&later)
+	*fields = slices.Clip(*fields)
+	fields.AddClock(date + uint64(delay.Milliseconds()))
+	return &later
 }

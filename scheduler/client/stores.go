@@ -130,7 +130,9 @@ func (c *Client) GetClusterConfig(ctx context.Context) (*metapb.Cluster, error) 
 // StoreHeartbeat reports a store's statistics.
 func (c *Client) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats, report *pdpb.StoreReport) (*pdpb.StoreHeartbeatResponse, error) {
 	var resp *pdpb.StoreHeartbeatResponse
+	began := time.Now()
 	err := c.call(ctx, func(ctx context.Context, pd pdpb.PDClient) (err error) {
+		stats := withLaterDate(stats, time.Since(began))
 		resp, err = pd.StoreHeartbeat(ctx, &pdpb.StoreHeartbeatRequest{Header: c.header(), Stats: stats, StoreReport: report})
 		return err
 	})

@@ -20,6 +20,7 @@ func (s *Server) openCatalog(ctx context.Context, t *term, kv storage.KV) (*cata
 	return catalog.Open(ctx, catalog.Options{
 		KV: kv, Cluster: t.cluster, OlderMember: s.olderMember, Split: t.coordinator.AskSplits, Work: worker.Do,
 		Loads: t.coordinator.Loads, Event: t.events.Record, Clock: t.clocks.env(), Env: s.env, Logger: s.log,
+		TimeBounds: t.clocks.bounds,
 	})
 }
 

@@ -49,6 +49,11 @@ type hostClocks struct {
 	readings map[string]hostReading // by host
 	basis    clustertime.Basis
 	ownWrong bool // what the log has said last
+
+	latest clustertime.Reading // the latest date of any host
+
+	// guessed is true if the time has moved to one of the dates of hosts that disagree, after an outage.
+	guessed bool
 }
 
 type hostReading struct {
@@ -82,8 +87,12 @@ func (s *Server) openClocks(ctx context.Context, t *term) (*hostClocks, error) {
 }
 
 // awaitMajority asks the other schedulers until most hosts agree. A member that is down delays that
-// only if the others disagree.
+// only if the others disagree. With too few hosts the others could be no majority, so it asks nobody.
 func (c *hostClocks) awaitMajority(ctx context.Context) {
+	if len(c.schedulerHosts()) < enoughHosts {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, firstDatesTimeout)
 	defer cancel()
 
@@ -145,8 +154,11 @@ func (c *hostClocks) decide() {
 	if !known {
 		now = own
 	}
+	before := now
 	now, c.basis = clustertime.Agree(now, dates, 1+len(hosts))
 	c.agreed.Set(now)
+	c.latest = clustertime.Read(slices.MaxFunc(dates, time.Time.Compare))
+	c.guessed = c.basis != clustertime.Majority && (c.guessed || !clustertime.Close(before, now))
 
 	if wrong := !clustertime.Close(own, now); wrong != c.ownWrong && c.basis != clustertime.Unconfirmed {
 		c.ownWrong = wrong
@@ -161,10 +173,7 @@ func (c *hostClocks) decide() {
 
 // otherHosts returns the hosts whose dates count, without this one.
 func (c *hostClocks) otherHosts() []string {
-	hosts := map[string]bool{c.self: true}
-	for _, url := range c.memberURLs() {
-		hosts[hostOf(url)] = true
-	}
+	hosts := c.schedulerHosts()
 	if len(hosts) < enoughHosts {
 		for _, s := range c.stores() {
 			if !s.Removed() && s.Meta.LastHeartbeat != 0 {
@@ -175,6 +184,14 @@ func (c *hostClocks) otherHosts() []string {
 
 	delete(hosts, c.self)
 	return slices.Collect(maps.Keys(hosts))
+}
+
+func (c *hostClocks) schedulerHosts() map[string]bool {
+	hosts := map[string]bool{c.self: true}
+	for _, url := range c.memberURLs() {
+		hosts[hostOf(url)] = true
+	}
+	return hosts
 }
 
 // memberURLs returns the client URLs of the schedulers that vote.
@@ -214,8 +231,36 @@ func (c *hostClocks) outageEnd() time.Time {
 
 // addTime adds the cluster's time to a response, if other hosts have had a part in it.
 func (c *hostClocks) addTime(fields *extpb.ClusterFields) {
-	if now, known := c.agreed.Running(); known && c.rests(clustertime.Disputed) {
-		fields.AddClusterTime(uint64(max(now.UnixMilli(), 0)))
+	if _, known := c.agreed.Running(); !known || !c.rests(clustertime.Disputed) {
+		return
+	}
+
+	earliest, latest := c.bounds()
+	fields.AddClusterTime(uint64(max(earliest.UnixMilli(), 0)))
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.guessed {
+		fields.AddLatestDate(uint64(max(latest.UnixMilli(), 0)))
+	}
+}
+
+// bounds returns the time by which something may be deleted, and the time from which a new deadline
+// counts. They differ only without a majority. The cluster's time may then be behind after an outage,
+// or may continue timestamps that were ahead of every date.
+func (c *hostClocks) bounds() (earliest, latest time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	now, known := c.agreed.Running()
+	switch date := c.latest.Now(); {
+	case !known, c.basis == clustertime.Majority:
+		now = c.env().Now()
+		return now, now
+	case date.Before(now):
+		return date, now
+	default:
+		return now, date
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
@@ -82,18 +83,42 @@ func TestTimestampsFollowMostSchedulers(t *testing.T) {
 }
 
 // The scheduler has one host, and the invented stores share another.
+// After an outage, nothing tells which of two hosts is right. Timestamps take the earlier date, so
+// deadlines must count from the later one.
+func TestDeadlinesCountFromTheLatestDateAfterAGuess(t *testing.T) {
+	t.Parallel()
+	conf, clock := config(t.TempDir()), skew(0)
+	r := rigOf(t, startOn(t, conf, server.Host{Clock: clock}))
+	store := r.bootstrap(t).Peers[0].StoreId
+	heartbeatAhead(t, r, store, 0)
+
+	stop(t, r.Server)
+	clock.by.Store(int64(24 * time.Hour))
+	r = rigOf(t, startOn(t, conf, server.Host{Clock: clock}))
+	heartbeatAhead(t, r, store, 48*time.Hour)
+
+	c := clientOf(t, r.Server)
+	require.WithinDuration(t, clock.Now(), timestampTime(t, c), slack)
+	_, err := c.GetClusterConfig(t.Context())
+	require.NoError(t, err)
+	require.WithinDuration(t, time.Now().Add(48*time.Hour), clustertime.OfClient(c).DeadlineBase(clock.Now()), slack)
+}
+
+// heartbeatAhead sends the heartbeat of a store whose date is ahead of the machine's.
+func heartbeatAhead(t *testing.T, r *rig, store uint64, ahead time.Duration) {
+	stats := &pdpb.StoreStats{StoreId: store}
+	extpb.StoreStats(stats).AddVitals(extpb.Vitals{Clock: time.Now().Add(ahead)})
+	resp, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: stats})
+	require.NoError(t, err)
+	require.Nil(t, resp.Header.Error)
+}
+
 func TestASingleSchedulerComparesItsDateWithTheStores(t *testing.T) {
 	t.Parallel()
 	conf, clock := config(t.TempDir()), skew(0)
 	r := rigOf(t, startOn(t, conf, server.Host{Clock: clock}))
 	store := r.bootstrap(t).Peers[0].StoreId
-	heartbeat := func(ahead time.Duration) {
-		stats := &pdpb.StoreStats{StoreId: store}
-		extpb.StoreStats(stats).AddVitals(extpb.Vitals{Clock: time.Now().Add(ahead)})
-		resp, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: stats})
-		require.NoError(t, err)
-		require.Nil(t, resp.Header.Error)
-	}
+	heartbeat := func(ahead time.Duration) { heartbeatAhead(t, r, store, ahead) }
 
 	heartbeat(0)
 	clock.by.Store(int64(2 * time.Hour))

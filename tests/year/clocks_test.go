@@ -54,6 +54,7 @@ func (y *year) stepDate(name string, by time.Duration) {
 			return err
 		})
 		y.putThrough(host, "clock/during", 10*time.Minute)
+		y.pass(20 * time.Second) // until then, the host's store counts deadlines from the later date
 		y.putThrough(host, "clock/brief", time.Second)
 		y.endure(host, "clocks-differ")
 		y.awaitCommand("status=0; flotilla kv get clock/brief --keyspace queue || status=$?; [ $status = 3 ]")

@@ -37,6 +37,10 @@ type Options struct {
 	Loads func() *load.Loads
 	Event func(ctx context.Context, kind, text string) // takes the caller from ctx
 
+	// TimeBounds, if not nil, returns the earliest and the latest time that Clock should show. The delay
+	// of a drop counts from the latest, and ends by the earliest.
+	TimeBounds func() (earliest, latest time.Time)
+
 	Clock  env.Env // gives the times in the catalog
 	Env    env.Env
 	Logger *slog.Logger
@@ -96,6 +100,13 @@ func (k *Keeper) Index() (*keyspace.Index, error) {
 
 // Now returns the time for a change of the catalog.
 func (k *Keeper) Now() time.Time { return k.o.Clock.Now() }
+
+func (k *Keeper) timeBounds() (earliest, latest time.Time) {
+	if k.o.TimeBounds == nil {
+		return k.Now(), k.Now()
+	}
+	return k.o.TimeBounds()
+}
 
 // KeepsBound implements cluster.Options.KeepsBound.
 func (k *Keeper) KeepsBound(bound []byte) string {

@@ -172,7 +172,11 @@ func (k *Keeper) Drop(ctx context.Context, id uint32, now bool) (*keyspace.Keysp
 		delay = 0
 	}
 	return k.edit(ctx, id, func(c *keyspace.Catalog, space *keyspace.Keyspace) error {
-		return lifecycle.Drop(c, space, k.o.Clock.Now(), delay)
+		now, latest := k.timeBounds()
+		if delay > 0 {
+			now = latest
+		}
+		return lifecycle.Drop(c, space, now, delay)
 	})
 }
 

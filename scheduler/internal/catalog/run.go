@@ -65,7 +65,8 @@ func (k *Keeper) step() error {
 
 func (k *Keeper) world() lifecycle.World {
 	r := k.current.Load()
-	w := lifecycle.World{Index: r.index, View: k.o.Cluster.View(), Now: k.o.Clock.Now(), Confirmed: make(map[uint64]uint64)}
+	earliest, _ := k.timeBounds()
+	w := lifecycle.World{Index: r.index, View: k.o.Cluster.View(), Now: earliest, Confirmed: make(map[uint64]uint64)}
 	w.Blank, w.Sizes = k.blankStores(), k.sizes.measure(w.Index, w.View, maxPause)
 	k.mu.Lock()
 	defer k.mu.Unlock()
