@@ -32,13 +32,13 @@ func (l *losing) recoverFrom(lost []uint64, seen map[string]int) {
 	available := l.keysOnSurvivors()
 	var announced []*metapb.Region // the ranges of which a plan says that remaining rows are lost
 
-	attempt := 0
-	for ; ; attempt++ {
+	var status recovery.Status
+	for attempt := 0; ; attempt++ {
 		rounds := enoughRounds
 		if attempt == 0 && l.rng.IntN(3) == 0 {
 			rounds = 2 + l.rng.IntN(12)
 		}
-		status := l.runRecovery(lost, rounds)
+		status = l.runRecovery(lost, rounds)
 
 		announced = append(announced, status.Plan.Gone...)
 		for _, r := range status.Plan.Regions {
@@ -62,10 +62,17 @@ func (l *losing) recoverFrom(lost []uint64, seen map[string]int) {
 		return slices.ContainsFunc(announced, func(r *metapb.Region) bool { return region.Contains(r, []byte(key)) })
 	})
 
-	// The stores may crash as soon as the recovery has finished. After an abandoned recovery, though, a
-	// region may owe its majority to a commit index that only its next election makes durable.
-	if attempt > 0 || l.rng.IntN(2) == 0 {
+	if l.rng.IntN(2) == 0 {
 		l.requireRecovered(available)
+	}
+
+	// A recovered region must survive a crash at once. Any other may owe its majority to a change of
+	// members whose commit index only the next write makes durable.
+	for _, letter := range firstLetters {
+		holds := func(r *metapb.Region) bool { return region.Contains(r, []byte{byte(letter)}) }
+		if !slices.ContainsFunc(status.Plan.Affected(), holds) {
+			l.awaitWrite(string(letter) + "-before")
+		}
 	}
 	for _, n := range l.survivors() {
 		l.crash(n, l.rng.Uint64())
@@ -198,12 +205,16 @@ func (l *losing) requireNoPartialPast() {
 	}
 }
 
+func (l *losing) awaitWrite(key string) {
+	l.await("a write to "+key, func() bool { return *l.putTo(key, "v") == answer{given: true} })
+}
+
 // requireRecovered checks that every range takes a write, that the available keys can be read, and
 // that every row belongs to a region.
 func (l *losing) requireRecovered(available []string) {
 	for _, letter := range firstLetters {
 		key := string(letter) + "-after"
-		l.await("a write to "+key, func() bool { return *l.putTo(key, "v") == answer{given: true} })
+		l.awaitWrite(key)
 		available = append(available, key)
 	}
 	l.requireNoPartialPast()
