@@ -34,7 +34,7 @@ func (n *Node) newFeed(b backend.Backend, g *gate.Gate) *feedrpc.Service {
 		Feed: feed.Options{
 			Buffer: n.changes, Backend: b, Closed: n.txn.Closed(), Replicas: n.store, Locks: n.locks,
 			Now: n.timestamp, RestartedAt: n.restartedAt(), TrackDeletions: n.feedsSince, Uptime: n.uptime,
-			CollectPoint: n.collectPoint.Load, Env: n.clusterClock(), Metrics: n.registry,
+			CollectPoint: n.latestCollectPoint, Env: n.clusterClock(), Metrics: n.registry,
 		},
 	})
 }

@@ -74,7 +74,6 @@ func (v *oldVersions) poll(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	n.collectPoint.Store(point)
 
 	v.points = make(map[region.Ref]uint64)
 	if catalog := n.catalog.Index(); catalog != nil && len(keyspaces) > 0 {
@@ -88,6 +87,21 @@ func (v *oldVersions) poll(ctx context.Context) (uint64, error) {
 	}
 	return point, nil
 }
+
+// latestCollectPoint implements feed.Options.CollectPoint.
+func (n *Node) latestCollectPoint(ctx context.Context) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, collectPointTimeout)
+	defer cancel()
+
+	latest, keyspaces, err := n.client.CollectPoints(ctx)
+	for _, point := range keyspaces {
+		latest = max(latest, point)
+	}
+	return latest, err
+}
+
+// collectPointTimeout ends a watch that waits for the scheduler, before its client finds it silent.
+const collectPointTimeout = 2500 * time.Millisecond
 
 // RegionPoints gives the collector the points of the regions in keyspaces.
 func (v *oldVersions) RegionPoints() map[region.Ref]uint64 { return v.points }

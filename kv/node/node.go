@@ -88,42 +88,41 @@ type Node struct {
 	settings settings
 	memory   shares
 
-	dir          *dataDir
-	addresses    *addressBook
-	fence        survivor.Fence
-	watched      watchedAddresses
-	listener     net.Listener
-	scheduler    Scheduler
-	client       *client.Client // the same, for the calls that Scheduler lacks
-	catalog      keptcatalog.Keeper
-	ident        ident
-	engine       engine.Engine
-	locks        *memlock.Table // of transactions, in the engine
-	expiries     *raw.Expiries  // of raw values, in the engine
-	deletedRuns  *deletedruns.Table
-	deadlines    *expiry.Index      // of transactional keys, in the engine
-	changes      *feed.ChangeBuffer // of watched keys
-	firstTS      atomic.Uint64      // the first result of timestamp
-	collectPoint atomic.Uint64      // of the cluster, as the last poll has returned it
-	grace        *resolvelock.Grace
-	uptime       *uptime.Tracker
-	raftLog      *logstore.Store
-	offset       uint64 // position.offset; began is the position at the start (oldcopy.go)
-	began        uint64
-	snapshots    *snap.Manager
-	dialing      credentials.TransportCredentials // of connections to other stores
-	transport    *transport.Transport
-	kind         *datakind.Guard
-	level        *level.Gate
-	store        *raftstore.Store
-	reports      *reporter
-	txn          *txn.KV
-	expirer      *expiry.Expirer
-	detector     *detectorClient
-	server       *server.Server
-	feed         *feedrpc.Service
-	grpc         *grpc.Server
-	status       *probe.Port
+	dir         *dataDir
+	addresses   *addressBook
+	fence       survivor.Fence
+	watched     watchedAddresses
+	listener    net.Listener
+	scheduler   Scheduler
+	client      *client.Client // the same, for the calls that Scheduler lacks
+	catalog     keptcatalog.Keeper
+	ident       ident
+	engine      engine.Engine
+	locks       *memlock.Table // of transactions, in the engine
+	expiries    *raw.Expiries  // of raw values, in the engine
+	deletedRuns *deletedruns.Table
+	deadlines   *expiry.Index      // of transactional keys, in the engine
+	changes     *feed.ChangeBuffer // of watched keys
+	firstTS     atomic.Uint64      // the first result of timestamp
+	grace       *resolvelock.Grace
+	uptime      *uptime.Tracker
+	raftLog     *logstore.Store
+	offset      uint64 // position.offset; began is the position at the start (oldcopy.go)
+	began       uint64
+	snapshots   *snap.Manager
+	dialing     credentials.TransportCredentials // of connections to other stores
+	transport   *transport.Transport
+	kind        *datakind.Guard
+	level       *level.Gate
+	store       *raftstore.Store
+	reports     *reporter
+	txn         *txn.KV
+	expirer     *expiry.Expirer
+	detector    *detectorClient
+	server      *server.Server
+	feed        *feedrpc.Service
+	grpc        *grpc.Server
+	status      *probe.Port
 
 	opened atomic.Pointer[raftstore.Store] // store, for the status port, which opens first
 

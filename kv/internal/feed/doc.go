@@ -60,7 +60,8 @@
 //     therefore finds its version in the queue, or learns that it must scan (follow.go).
 //  5. No version is skipped silently. If garbage collection may have removed one, the watch fails.
 //     If a range deletion may have, the client gets a reset: the keys' whole contents (scan.go).
-//     So does a client whose checkpoint is from a history that the disks have lost (outages.go).
+//     So does a client whose checkpoint is from a history that the disks have lost (outages.go),
+//     also in a recovery from a lost majority.
 //  6. A client that does not read holds one response, and no view of the engine or mutex. The
 //     buffer stays within its limit (buffer.go).
 //

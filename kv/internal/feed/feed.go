@@ -18,7 +18,7 @@ import (
 )
 
 // Errors of a watch. It can also end with *request.Invalid, *request.TooOld, or an error of the
-// engine, of Watcher.Admit, of Uptime or of Options.TrackDeletions.
+// engine, of Watcher.Admit, of Uptime, of Options.CollectPoint or of Options.TrackDeletions.
 var (
 	ErrFull        = errors.New("the store serves too many watches")
 	ErrWrongKind   = errors.New("the cluster holds raw keys of API V1; watch them as such")
@@ -57,9 +57,9 @@ type Options struct {
 	// rises when the cluster has lost data.
 	TrackDeletions func(context.Context) (since uint64, _ error)
 
-	// CollectPoint returns the time up to which the store knows that garbage is collected. It tells the
-	// floor of garbage collection from that of a recovery. It may be nil.
-	CollectPoint func() uint64
+	// CollectPoint asks for the latest time up to which garbage may be collected in any region. A later
+	// floor is that of a recovery. If it is nil, no floor is.
+	CollectPoint func(context.Context) (uint64, error)
 
 	// HasCapacity reports whether there is memory for another page, from a scan or from the buffer.
 	// It may be nil.
@@ -95,9 +95,6 @@ type Feed struct {
 func New(o Options) *Feed {
 	if o.Env == nil {
 		o.Env = env.Real()
-	}
-	if o.CollectPoint == nil {
-		o.CollectPoint = func() uint64 { return 0 }
 	}
 	if o.HasCapacity == nil {
 		o.HasCapacity = func(bool) bool { return true }

@@ -115,21 +115,16 @@ func (w *Watch) scanPage(ctx context.Context, s *span) (advanced bool, _ error) 
 	if w.Raw {
 		return true, w.scanRaw(s, v)
 	}
-	return true, w.scanVersions(s, v)
+	return true, w.scanVersions(ctx, s, v)
 }
 
 // scanVersions reads one page of versions. Each page has a new view, in which the versions up to a
 // resolved time are the same unless they were collected or deleted as a range. So each page checks
 // the floor and the reset time again (invariant 5).
-func (w *Watch) scanVersions(s *span, v *view) error {
+func (w *Watch) scanVersions(ctx context.Context, s *span, v *view) error {
 	p := newPage(s, v)
-
-	// The floor of a recovery is before the reset time, and is no reason to fail. The page is a reset
-	// then, which tells the client that versions before that time may be missing.
-	floor := v.Floor()
-	ofRecovery := floor <= w.resetTime && p.after >= w.feed.opts.CollectPoint()
-	if p.after < floor && !ofRecovery {
-		return &request.TooOld{Asked: p.after, Floor: floor}
+	if err := w.checkFloor(ctx, p.after, v.Floor()); err != nil {
+		return err
 	}
 
 	// The page ends with the keys that share their last deletion, so a reset spares their
@@ -164,4 +159,26 @@ func (w *Watch) scanVersions(s *span, v *view) error {
 	}
 	p.finish()
 	return nil
+}
+
+// checkFloor returns TooOld if garbage collection may have removed versions after a time.
+//
+// The floor of a recovery is no reason to fail. It is before the watch's reset time, so the page is a
+// reset, which tells the client that versions may be missing.
+func (w *Watch) checkFloor(ctx context.Context, after, floor uint64) error {
+	if after >= floor || floor == w.recoveryFloor {
+		return nil
+	}
+
+	if floor <= w.resetTime && w.feed.opts.CollectPoint != nil {
+		point, err := w.feed.opts.CollectPoint(ctx)
+		if err != nil {
+			return err
+		}
+		if point < floor {
+			w.recoveryFloor = floor
+			return nil
+		}
+	}
+	return &request.TooOld{Asked: after, Floor: floor}
 }

@@ -50,7 +50,7 @@ func newStore(t *testing.T, seed uint64, bufferBytes int64, lockCount int, limit
 		Buffer: buffer, Backend: s, Closed: s, Replicas: s, Locks: locks, Env: s.world, Limits: limits,
 		Now:            func(context.Context) (uint64, error) { return s.now(), nil },
 		TrackDeletions: func(context.Context) (uint64, error) { return s.since, nil },
-		CollectPoint:   func() uint64 { return s.collectPoint },
+		CollectPoint:   func(context.Context) (uint64, error) { return s.collectPoint, nil },
 	})
 	s.divide()
 	s.world.Go(func() {

@@ -47,8 +47,9 @@ type Watch struct {
 	needed        uint64 // the client waits for this checkpoint, or 0
 	neededExpires time.Time
 
-	trackedSince uint64 // the largest result of Options.TrackDeletions
-	resetTime    uint64 // a scan from an earlier time sends a reset, in any region
+	trackedSince  uint64 // the largest result of Options.TrackDeletions
+	resetTime     uint64 // a scan from an earlier time sends a reset, in any region
+	recoveryFloor uint64 // the last floor that checkFloor has found to be a recovery's
 
 	pause         time.Duration // before the next step: 0, busyInterval or idleInterval
 	idleSteps     int           // in a row

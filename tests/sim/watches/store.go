@@ -58,7 +58,8 @@ func (s *Store) Start(p Parts) {
 	s.feed = feed.New(feed.Options{
 		Buffer: s.buffer, Backend: slow, Closed: slow, Replicas: p.Store, Locks: p.Locks,
 		Env: p.Tasks, Limits: r.options.limits, TrackDeletions: s.enable, Now: s.bufferStart,
-		HasCapacity: func(bool) bool { return r.Rand.IntN(100) >= r.options.crampedPercent },
+		CollectPoint: func(context.Context) (uint64, error) { return r.Ledger.CollectPoint, nil },
+		HasCapacity:  func(bool) bool { return r.Rand.IntN(100) >= r.options.crampedPercent },
 	})
 }
 
