@@ -239,7 +239,8 @@ func (l *losing) loseMajority() (lost []uint64) {
 	return lost
 }
 
-// quarantineOn lets a store's follower of the last keys find that its log has lost entries.
+// quarantineOn lets a store's follower of the last keys find that its log has lost entries, unless it
+// ignores the leader.
 func (l *losing) quarantineOn(n *manualNode) {
 	l.run()
 	leader, r := l.leaderOf("z")
@@ -247,7 +248,7 @@ func (l *losing) quarantineOn(n *manualNode) {
 		return
 	}
 	if own := n.regionOf(r.Id); own != nil && region.PeerOn(own, n.id) != nil && region.PeerOn(own, leader.id) != nil {
-		l.loseLog(r.Id, n)
+		l.claimLongerLog(r.Id, leader, n)
 	}
 }
 

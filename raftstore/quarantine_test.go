@@ -19,7 +19,13 @@ import (
 // loseLog lets a replica find out that its log lacks what it had acknowledged.
 func (m *manual) loseLog(id uint64, n *manualNode) {
 	m.t.Helper()
-	from, to := region.PeerOn(n.regionOf(id), m.leader(id).id), region.PeerOn(n.regionOf(id), n.id)
+	m.claimLongerLog(id, m.leader(id), n)
+	require.NotEmpty(m.t, n.statusOf(id).Quarantined)
+}
+
+// claimLongerLog sends a replica a heartbeat whose commit index is beyond its log.
+func (m *manual) claimLongerLog(id uint64, leader, n *manualNode) {
+	from, to := region.PeerOn(n.regionOf(id), leader.id), region.PeerOn(n.regionOf(id), n.id)
 	_ = n.store.HandleRaftMessage(&raft_serverpb.RaftMessage{
 		RegionId: id, FromPeer: from, ToPeer: to, RegionEpoch: n.regionOf(id).RegionEpoch,
 		Message: &eraftpb.Message{
@@ -28,7 +34,6 @@ func (m *manual) loseLog(id uint64, n *manualNode) {
 		},
 	})
 	m.run()
-	require.NotEmpty(m.t, n.statusOf(id).Quarantined)
 }
 
 // stop closes a store. What its engine has not flushed is gone.
