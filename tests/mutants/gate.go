@@ -50,7 +50,7 @@ var Gate = []Mutant{
 	{"split-not-encoded", "a raw V2 client splits at a key that is not encoded", "kv/server/split_region.go",
 		"req.IsRawKv && !isV2(req.Context)", "req.IsRawKv"},
 	{"rows-not-encoded", "raw rows of a keyspace have plain keys, which cannot be bounds", "kv/node/node.go",
-		"Encoded: true", "Encoded: false"},
+		"encodedOptions.Encoded = true", "encodedOptions.Encoded = false"},
 	{"destroy-sees-all", "a V2 client's range is destroyed with requests that do not reach it", "kv/internal/contexts/version.go",
 		"\treturn v\n", "\treturn v & 0\n"},
 	{"expired-kept", "expired values of a keyspace stay on disk", "kv/node/expired.go",
