@@ -56,7 +56,8 @@ func TestOneWrongDateNeverMovesTheTimeAhead(t *testing.T) {
 		span := func() time.Duration { return time.Duration(r.Int64N(int64(second) << r.IntN(25))) }
 
 		hosts, running := 2+r.IntN(6), noon.Add(-span())
-		dates := []time.Time{noon.Add(span() - span())}
+		ahead, behind := span(), span()
+		dates := []time.Time{noon.Add(ahead - behind)}
 		for range r.IntN(hosts) {
 			dates = append(dates, noon)
 		}
