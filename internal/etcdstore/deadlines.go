@@ -158,9 +158,6 @@ func (s *Store) noteLeases(st *state, added []*entry, complete bool) {
 
 	if !s.sequences(st) {
 		t.term, t.leases, t.unread = term{}, nil, 0
-		if st.term() != (term{}) {
-			s.expiry.forgetStoredJump()
-		}
 		return
 	}
 	if t.term != st.term() {

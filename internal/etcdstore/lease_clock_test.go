@@ -72,6 +72,22 @@ func TestSequencerDiesInAJumpOfTheDate(t *testing.T) {
 	})
 }
 
+func TestTakeoverLongAfterAJumpProlongsNoLease(t *testing.T) {
+	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {
+		first, next := clock.manual(r, 0).takeOver(), clock.manual(r, 0)
+		long := first.grant(600)
+		next.latest()
+
+		clock.seconds.Add(400)
+		clock.stepped.Add(twoHours)
+		require.Equal(t, []int64{200}, first.left(long))
+		next.latest()
+
+		clock.seconds.Add(100)
+		require.Equal(t, []int64{100 + 3}, next.takeOver().left(long))
+	})
+}
+
 // Timestamps stand still after the date was set back.
 func TestStandingTimestampsKeepNoLeaseAlive(t *testing.T) {
 	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {

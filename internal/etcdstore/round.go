@@ -156,6 +156,9 @@ func (r *rounds) catchUp(ctx context.Context, result *roundResult) (_ *state, er
 		return nil, err
 	}
 	r.expiry.observe(result.tx.StartTS(), asked)
+	if st := r.current.Load(); st != nil && st.term() != (term{}) && !r.sequences(st) {
+		r.expiry.forgetStoredJump()
+	}
 
 	if !r.mustLoad(r.current.Load()) && time.Since(r.caughtUp) <= maxStateAge {
 		if st, err := r.advance(ctx, result, last, base); err != errMustReload {
