@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
-	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 )
 
 // A gap is a range that belongs to no region that has a leader or can get one. A recovery fills it
@@ -59,11 +58,6 @@ func compareFalseFirst(a, b bool) int {
 		return -1
 	}
 	return 1
-}
-
-// isDamaged reports whether the replica still votes although its rows cannot be trusted.
-func (r *replica) isDamaged() bool {
-	return r.report.GetRegionState().GetState() == raft_serverpb.PeerState_Unavailable && !r.isSilent()
 }
 
 // fillGaps sets Rebuilt and Gone. known gives the ranges without rows their ids and bounds.
