@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -35,7 +34,9 @@ type Catalog struct {
 	HistoryFrom uint64 `json:"history_from,omitempty"`
 
 	// Clock is set only in the copy that a client receives, if the scheduler has sent its time.
-	Clock *clustertime.Clock `json:"-"`
+	Clock interface {
+		Correct(date time.Time) time.Time
+	} `json:"-"`
 }
 
 // ClusterTime takes this machine's present date, and returns the time by which tokens expire.

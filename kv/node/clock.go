@@ -14,7 +14,9 @@ func (n *Node) clusterClock() env.Env {
 	return clustertime.OfClient(n.client).Env(cmp.Or(n.host.Clock, env.Real()))
 }
 
-// deadlineBase returns the time from which new deadlines count.
-func (n *Node) deadlineBase() time.Time {
-	return clustertime.OfClient(n.client).DeadlineBase(cmp.Or(n.host.Clock, env.Real()).Now())
+// deadlineClock tells the time from which new deadlines count.
+type deadlineClock struct{ node *Node }
+
+func (c deadlineClock) Now() time.Time {
+	return clustertime.OfClient(c.node.client).DeadlineBase(cmp.Or(c.node.host.Clock, env.Real()).Now())
 }

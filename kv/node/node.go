@@ -357,7 +357,7 @@ func (n *Node) serve() error {
 	resolve := resolvelock.New(n.ctx, n.tasks.Go, resolving)
 	delegate := resolvelock.NewDelegate(n.ctx, n.tasks.Go, resolving)
 	n.expirer = n.newExpirer(resolve)
-	rawOptions := raw.Options{Env: n.clusterClock(), Date: n.deadlineBase, Room: room, Limits: n.memory.rawLimits()}
+	rawOptions := raw.Options{Env: n.clusterClock(), Date: deadlineClock{n}, Room: room, Limits: n.memory.rawLimits()}
 	encodedOptions := rawOptions
 	encodedOptions.Encoded = true
 	values := gate.Values{

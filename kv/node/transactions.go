@@ -55,7 +55,7 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
 		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Spare: n.grace.Spare, Upgraded: n.needs(feature.AsyncCommit),
 		Room: room, AnswerBytes: n.memory.largestAnswer(), ReportWaits: n.detector.Detect, Metrics: n.registry,
-		BeginScan: n.deletedRuns.Begin, KeepsHead: n.keepsHead, Date: n.deadlineBase,
+		BeginScan: n.deletedRuns.Begin, KeepsHead: n.keepsHead, Date: deadlineClock{n}.Now,
 		Catalog: n.catalog.Index, Region: n.regionOf,
 		Closed: &closedtime.Options{
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,

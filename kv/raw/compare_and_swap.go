@@ -55,7 +55,7 @@ func (kv *KV) CompareAndSwap(ctx context.Context, ref region.Ref, s Swap) (Swapp
 	if s.Delete {
 		change.Batch.Delete(engine.Raw, kv.stored(s.Key))
 	} else {
-		change.Batch.Put(engine.Raw, kv.stored(s.Key), encodeValue(new(request.Slab), s.Value, clockAt(kv.date()).expiry(s.TTL)))
+		change.Batch.Put(engine.Raw, kv.stored(s.Key), encodeValue(new(request.Slab), s.Value, clockAt(kv.date.Now()).expiry(s.TTL)))
 	}
 	if err := request.Write(ctx, kv.backend, kv.env, ref, change, guard); err != nil {
 		return Swapped{}, err

@@ -18,8 +18,8 @@ type Options struct {
 	Limits request.Limits
 	Room   request.Room // memory for large responses; nil means unlimited
 
-	// Date returns the time from which a new time to live counts. nil means Env.Now.
-	Date func() time.Time
+	// Date tells the time from which a new time to live counts. nil means Env.
+	Date interface{ Now() time.Time }
 
 	// Encoded stores each row under mvcc.EncodeKey of its key, as the keyspaces of API V2 need. The
 	// bounds of regions must then be encoded keys.
@@ -31,7 +31,7 @@ type KV struct {
 	backend backend.Backend
 	latches *latch.Latches
 	env     env.Env
-	date    func() time.Time
+	date    interface{ Now() time.Time }
 	limits  request.Limits
 	room    request.Room
 	encoded bool
@@ -43,7 +43,7 @@ func New(b backend.Backend, o Options) *KV {
 		o.Env = env.Real()
 	}
 	if o.Date == nil {
-		o.Date = o.Env.Now
+		o.Date = o.Env
 	}
 	if o.Limits == (request.Limits{}) {
 		o.Limits = request.DefaultLimits()

@@ -42,7 +42,7 @@ func (kv *KV) Write(ctx context.Context, ref region.Ref, w Write) error {
 		}
 		return err
 	}
-	change, now, memory := new(backend.Write), clockAt(kv.date()), new(request.Slab)
+	change, now, memory := new(backend.Write), clockAt(kv.date.Now()), new(request.Slab)
 	for i := range w.Entries {
 		kv.stage(&change.Batch, memory, &w.Entries[i], now)
 	}
@@ -62,7 +62,7 @@ type Joined struct {
 }
 
 // Join begins an empty set.
-func (kv *KV) Join() *Joined { return &Joined{kv: kv, now: clockAt(kv.date())} }
+func (kv *KV) Join() *Joined { return &Joined{kv: kv, now: clockAt(kv.date.Now())} }
 
 // Add validates a write and adds it to the set. After an error the set is unchanged.
 func (j *Joined) Add(cf string, e Entry) error {
