@@ -29,7 +29,8 @@ func TestATokenExpiresByTheClustersTime(t *testing.T) {
 	c.Access.AddToken(token)
 	require.ErrorContains(t, OfToken(&token).CheckExpiry(c), "has expired")
 
-	c.Clock = new(clustertime.Clock)
-	c.Clock.Set(time.Now().Add(-2 * time.Hour)) // this machine's date is ahead
+	clock := new(clustertime.Clock)
+	clock.Set(time.Now().Add(-2 * time.Hour)) // this machine's date is ahead
+	c.Clock = clock
 	require.NoError(t, OfToken(&token).CheckExpiry(c))
 }
