@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -59,6 +60,9 @@ func (y *year) stepDate(name string, by time.Duration) {
 		y.endure(host, "clocks-differ")
 		y.awaitCommand("status=0; flotilla kv get clock/brief --keyspace queue || status=$?; [ $status = 3 ]")
 		y.requireNothingEnded(moment)
+		if by > 0 {
+			y.await("the claims with late deadlines are deleted", y.deleteClaims)
+		}
 
 		y.setStep(host, 0)
 		y.pass(5 * time.Second)
@@ -98,6 +102,23 @@ func (y *year) putThrough(host, key string, ttl time.Duration) {
 		_, err := y.queue.caller(slices.Index(y.hosts, host)).txn(y.t.Context(), "", put)
 		return err
 	})
+}
+
+// deleteClaims does what the manual advises after a jump ahead. A claim of the first 20 seconds has a
+// deadline that is late by the step, so its job would wait that long if the worker has abandoned it.
+func (y *year) deleteClaims() error {
+	c := y.queue.caller(0)
+	claims, err := c.call(y.t.Context(), http.MethodGet, "/v1/scan?prefix=claim/&limit=1000&keys_only=true", "")
+	if err != nil {
+		return err
+	}
+
+	for _, claim := range claims.Pairs {
+		if _, err := c.txn(y.t.Context(), "", fmt.Sprintf(`{"op": "delete", "key": "%s"}`, claim.Key)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // requireNothingEnded checks the keys of stepDate, the version at a moment, and the time of timestamps,
