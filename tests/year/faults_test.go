@@ -101,7 +101,7 @@ func (y *year) isolateHost() {
 	y.during(event{name: "cut a host off from the others", limit: cutLimit, hosts: []string{host}, findings: linkDown}, func() {
 		y.setLinks("on", host, y.others(host)...)
 		y.endure(host, "store-down")
-		require.Contains(y.t, y.run("%s https://%s:%d/v3/kv/range -d '{}' || true", curl("prod/kube"), host, ports["kube"]), "use another")
+		require.Contains(y.t, y.run("%s https://%s:%d/v3/kv/range -d '{}' 2>&1 || true", curl("prod/kube"), host, ports["kube"]), "use another")
 		y.setLinks("off", host, y.others(host)...)
 	})
 }
