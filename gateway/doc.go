@@ -1,5 +1,5 @@
 // Package gateway runs a gateway, the server that offers a cluster's keys over HTTP and plain gRPC.
-// It also serves /livez, /readyz and /metrics on the same port.
+// It also serves /livez, /readyz and /metrics on the same port, and /debug/pprof to administrators.
 //
 // The package internal/core carries out the requests with kv/client. The packages internal/httpapi
 // and internal/grpcapi translate between it and the two protocols. The package internal/etcdapi

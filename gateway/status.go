@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,8 +23,8 @@ const (
 	statusTimeout = 10 * time.Second // to read a request for a status route, and to write its response
 )
 
-// withStatus adds the probes and the metrics to the API. A ServeMux would clean the keys in its paths.
-// There are no profiles, because every client reaches this port.
+// withStatus adds the probes, the metrics and the profiles to the API. A ServeMux would clean the keys
+// in its paths.
 func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.Handler {
 	status := security.GuardOrigin(probe.NewMux(probe.Options{
 		Gatherer: metrics,
@@ -37,8 +38,10 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 			return
 		}
 
-		switch r.URL.Path {
-		case "/livez", "/readyz", "/metrics":
+		switch path := r.URL.Path; {
+		case r.TLS != nil && strings.HasPrefix(path, "/debug/pprof/"):
+			s.serveProfile(w, r, status)
+		case path == "/livez", path == "/readyz", path == "/metrics":
 			conn, deadline := http.NewResponseController(w), time.Now().Add(statusTimeout)
 			_, _ = conn.SetReadDeadline(deadline), conn.SetWriteDeadline(deadline) // or the client has gone
 
@@ -55,6 +58,20 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 			api.ServeHTTP(w, r)
 		}
 	})
+}
+
+// serveProfile serves a route under /debug/pprof/ to an administrator. Every client reaches this port,
+// so a gateway without TLS, which cannot tell its callers apart, has no profiles.
+func (s *Server) serveProfile(w http.ResponseWriter, r *http.Request, routes http.Handler) {
+	who, err := httpapi.Identify(s.service, r)
+	if err == nil {
+		err = s.service.Catalog().CheckAdministrator(r.Context(), who)
+	}
+	if err != nil {
+		httpapi.Refuse(w, r, err)
+		return
+	}
+	routes.ServeHTTP(w, r)
 }
 
 func (s *Server) readiness() []probe.Check { return *s.checks.Load() }

@@ -51,6 +51,7 @@ func TestTokens(t *testing.T) {
 	t.Run("no reasons", c.aStrangerLearnsNoReasons)
 	t.Run("few requests", c.aStrangerHasFewRequestsAtATime)
 	t.Run("stalled", c.aStrangerThatStallsIsDisconnected)
+	t.Run("profiles", c.onlyAdministratorsGetProfiles)
 	t.Run("other ports", c.onlyGatewaysAcceptTokens)
 	t.Run("wrong secret", c.aWrongSecretIsRejected)
 	t.Run("login", c.theSecretIsThePassword)
@@ -64,6 +65,14 @@ func TestTokens(t *testing.T) {
 
 func (c tokenCluster) at(t *testing.T, addr string, who connector) *etcdUser {
 	return newEtcdUser(t, who.Dial(addr), who.HTTP(), "https://"+addr)
+}
+
+func (c tokenCluster) onlyAdministratorsGetProfiles(t *testing.T) {
+	const request = "GET /debug/pprof/goroutine?debug=1"
+	c.at(t, c.gateway, c.As("admin")).expectJSON(request, "", 200, "goroutine profile")
+	for _, name := range []string{"shop", "gateway"} {
+		c.at(t, c.gateway, c.As(name)).expectJSON(request, "", 403, "security.cert-admin-cn")
+	}
 }
 
 func (c tokenCluster) aStrangerReachesOnlyTheProbes(t *testing.T) {

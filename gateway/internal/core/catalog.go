@@ -138,6 +138,26 @@ func (c *Catalog) Permissions(ctx context.Context, tls bool) (*keyspace.Catalog,
 	return s.catalog, nil
 }
 
+// CheckAdministrator returns an error unless the schedulers list the caller among the administrators
+// or the servers. In an outage the last list stays, because a gateway is most often examined then.
+func (c *Catalog) CheckAdministrator(ctx context.Context, who caller.Identity) error {
+	s, err := c.renewUnless(ctx, func(s *catalogState) bool { return s.freshAt(time.Now()) })
+	switch {
+	case err != nil:
+		return &client.Canceled{Op: "look up the administrators", Cause: err}
+	case s.catalog == nil:
+		return s.err
+	}
+
+	if roles := s.catalog.Roles; roles != nil {
+		if holder, err := who.Among(roles); err == nil && holder.Privileged {
+			return nil
+		}
+	}
+	return errcode.New(errcode.PermissionDenied,
+		"this route needs the certificate of an administrator, whose name is in security.cert-admin-cn of the schedulers")
+}
+
 // renewUnless returns the first state that suffices, or that comes from a fetch that began or
 // failed during the call. Its only error is that of ctx.
 func (c *Catalog) renewUnless(ctx context.Context, suffices func(*catalogState) bool) (*catalogState, error) {
