@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/flotillakv/flotilla/engine"
 )
@@ -30,12 +31,13 @@ type Cursor struct {
 	newer   bool   // the key has a version after the timestamp
 	err     error
 
-	runs runTracker
+	values longValues
+	runs   runTracker
 }
 
 // NewCursor returns a cursor over [lower, upper). It must be closed before the view.
 func NewCursor(view engine.Snapshot, lower, upper []byte, at uint64, back bool) *Cursor {
-	c := &Cursor{at: min(at, frontTime-1), back: back}
+	c := &Cursor{at: min(at, frontTime-1), back: back, values: longValues{view: view, lower: lower, upper: upper}}
 	o := engine.IterOptions{Lower: lower, Upper: upper, Reverse: back}
 	c.it = view.Iterator(engine.Write, o)
 	if back {
@@ -50,7 +52,7 @@ func (c *Cursor) Close() error {
 	c.endRun(minRunKeys) // also after a deadline has passed, so that the next attempt gets further
 	c.reportRuns()
 
-	err := c.it.Close()
+	err := cmp.Or(c.it.Close(), c.values.close())
 	if c.reader != nil {
 		if other := c.reader.Close(); err == nil {
 			err = other

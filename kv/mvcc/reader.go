@@ -199,21 +199,5 @@ func (r *Reader) value(key []byte, start uint64, long bool, inline []byte) ([]by
 	if !long {
 		return append(make([]byte, 0, len(inline)), inline...), nil
 	}
-	row := versionKey(key, start)
-	stored, found, err := r.view.Get(engine.Default, row)
-	if err != nil {
-		return nil, err
-	}
-	if !found {
-		// If damage has hidden the row, the view's error sends the client to another replica.
-		if err := engine.Verify(r.view, engine.Default, row, base.NextKey(row)); err != nil {
-			return nil, err
-		}
-		return nil, corrupt(engine.Default, "the long value of transaction %d is missing", start)
-	}
-	own, err := decodeOwn(row, stored)
-	if err == nil && own.what != ownLong {
-		err = corrupt(engine.Default, "the row of transaction %d holds no value, although a version refers to it", start)
-	}
-	return own.body, err
+	return getLong(r.view, versionKey(key, start), start)
 }

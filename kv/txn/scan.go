@@ -152,6 +152,8 @@ type scanner struct {
 	runs    mvcc.DeletedRuns // may be nil
 	attempt *scanAttempt
 
+	versions *mvcc.Cursor
+
 	skipped uint64
 	pairs   []Pair
 	size    request.Answer
@@ -164,6 +166,7 @@ func (w *scanner) run(from, to []byte) (pairs []Pair, err error) {
 	locks := w.view.lockedKeys(&w.read, from, to, w.scan.Reverse)
 	defer locks.close()
 	versions := w.cursor(from, to)
+	w.versions = versions
 	defer func() {
 		_ = versions.Close() // the reads have reported their errors
 		if err == nil && versions.Err() != nil {
@@ -314,13 +317,14 @@ func (w *scanner) addVersion(stored []byte, v mvcc.Version) error {
 	case w.scan.Heads && len(v.Value) >= mvcc.HeadBytes:
 		p.Value = w.slab.Copy(v.Value[:mvcc.HeadBytes])
 	case v.Long:
-		var err error
-		if p.Value, err = w.view.over().Value(stored, v); err != nil {
+		value, err := w.versions.Value()
+		if err != nil {
 			return err
 		}
 		if w.scan.Heads {
-			p.Value = w.slab.Copy(p.Value[:mvcc.HeadBytes])
+			value = value[:mvcc.HeadBytes]
 		}
+		p.Value = bytes.Clone(value)
 	default:
 		p.Value = w.slab.Copy(v.Value)
 	}

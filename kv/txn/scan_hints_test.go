@@ -36,6 +36,35 @@ func TestScanOfHeadsReadsOnlyValuesWithoutOne(t *testing.T) {
 	expect(long[:mvcc.HeadBytes], true)
 }
 
+func TestScanFailsAtAMissingLongValue(t *testing.T) {
+	s, ctx := newStore(t, 100), t.Context()
+	kv, ref := s.kv(), s.one(nil)
+
+	var want [][]byte
+	for _, start := range []uint64{10, 20, 30} { // the scan reads the second of three versions
+		p := write(start, "a", "b", "c", "d")
+		for i := range p.Mutations {
+			p.Mutations[i].Value = bytes.Repeat([]byte{byte(start), byte(i)}, 500)
+			if start == 20 {
+				want = append(want, p.Mutations[i].Value)
+			}
+		}
+		require.NoError(t, errOf(kv.Prewrite(ctx, ref, p)))
+		require.NoError(t, errOf(kv.Commit(ctx, ref, start, start+1, keysOf(p))))
+	}
+
+	pairs, err := kv.Scan(ctx, ref, txn.Read{At: 25}, txn.Scan{Limit: 4})
+	require.NoError(t, err)
+	require.Equal(t, want, [][]byte{pairs[0].Value, pairs[1].Value, pairs[2].Value, pairs[3].Value})
+
+	_, err = s.engine.DeleteRange(engine.Default, []byte("c"), []byte("d"))
+	require.NoError(t, err)
+	for _, reverse := range []bool{false, true} {
+		_, err = kv.Scan(ctx, ref, txn.Read{At: 25}, txn.Scan{Limit: 4, Reverse: reverse})
+		require.ErrorContains(t, err, "the long value of transaction 20 is missing")
+	}
+}
+
 func TestScanSkipsRowsButNoLocks(t *testing.T) {
 	s, ctx := newStore(t, 100), t.Context()
 	kv, ref := s.kv(), s.one(nil)
