@@ -14,68 +14,112 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-const (
-	shortCount   = 64       // rows that are counted one by one, which costs less than a pass over the tail
-	countStep    = 32 << 10 // rows that the stores count before they return a key
-	countWorkers = 8
-)
+const countWorkers = 8
 
-// count returns the number of a state's rows in [from, to), which must be rows of keys.
-func (s *Store) count(ctx context.Context, st *state, from, to []byte) (int, error) {
+// addedKeys returns 1 for the creation of a key, -1 for its deletion, and otherwise 0.
+func (c *change) addedKeys() int {
+	switch {
+	case c.revision == 0:
+	case c.previous == nil:
+		return 1
+	case c.value == nil:
+		return -1
+	}
+	return 0
+}
+
+// counter counts the keys of a state.
+type counter struct {
+	*Store
+	at *state
+
+	// stretches belongs to the latest state. It also serves a state of the recent past.
+	stretches *stretchCounts
+}
+
+// count returns the number of keys in the rows [from, to).
+func (c counter) count(ctx context.Context, from, to []byte) (int, error) {
 	first := 0
-	err := st.scan(ctx, s.kv, client.Scan{From: from, To: to, KeyOnly: true}, func(row, _ []byte) bool {
+	err := c.at.scan(ctx, c.kv, client.Scan{From: from, To: to, KeyOnly: true}, func(row, _ []byte) bool {
 		from = row
 		first++
-		return first < shortCount
+		return first < c.parts.ShortCount
 	})
-	if err != nil || first < shortCount {
+	if err != nil || first < c.parts.ShortCount {
 		return first, err
 	}
 
 	from = base.NextKey(from)
-	rest := knownCount{revision: st.base.folded.revision, from: string(from), to: string(to)}
-	if rest.keys, err = s.countBase(ctx, st, from, to); err != nil {
+	rest := knownCount{revision: c.at.base.folded.revision, from: string(from), to: string(to)}
+	if rest.keys, err = c.countBase(ctx, from, to); err != nil {
 		return 0, err
 	}
-	for c := range st.changesAfter(rest.revision) {
-		rest.adjust(c)
-	}
+	rest.follow(c.at)
 	return first + rest.keys, nil
 }
 
-// countBase is like count, but ignores the tail. It counts the regions of a long range in parallel.
-func (s *Store) countBase(ctx context.Context, st *state, from, to []byte) (int, error) {
-	first, from, err := s.countSome(ctx, st, from, to)
-	if err != nil || from == nil {
-		return first, err
+// countBase is like count, but ignores the tail. It reads only the rows that no known stretch covers,
+// and the regions of a long range in parallel.
+func (c counter) countBase(ctx context.Context, from, to []byte) (int, error) {
+	revision := c.at.base.folded.revision
+	known, unknown := c.stretches.lookUp(revision, from, to)
+
+	var total atomic.Int64
+	total.Store(int64(known))
+	step := func(ctx context.Context, r rowRange) (next []byte, _ error) {
+		keys, next, err := c.at.countSome(ctx, c.kv, r, c.parts.CountStep)
+		if err != nil {
+			return nil, err
+		}
+
+		if next != nil {
+			r.to = next
+		}
+		if total.Add(int64(keys)) >= int64(c.parts.CountStep) { // a short range is not worth the memory
+			c.stretches.add(revision, stretch{string(r.from), string(r.to), keys}, c.parts)
+		}
+		return next, nil
 	}
 
-	var rest atomic.Int64
-	bounds := s.regionBounds(ctx, from, to)
-	workers, ctx := errgroup.WithContext(ctx)
-	workers.SetLimit(countWorkers)
-	for i := range len(bounds) - 1 {
-		workers.Go(func() (err error) {
-			for next := bounds[i]; next != nil && err == nil; {
-				var rows int
-				rows, next, err = s.countSome(ctx, st, next, bounds[i+1])
-				rest.Add(int64(rows))
-			}
-			return err
-		})
+	// Most parts end within a step, and need no bounds of regions.
+	rests := make([][]rowRange, len(unknown))
+	err := inParallel(ctx, unknown, func(ctx context.Context, i int, r rowRange) error {
+		next, err := step(ctx, r)
+		if next != nil {
+			rests[i] = c.divideAtRegions(ctx, next, r.to)
+		}
+		return err
+	})
+	if err != nil {
+		return 0, err
 	}
-	err = workers.Wait()
-	return first + int(rest.Load()), err
+
+	err = inParallel(ctx, slices.Concat(rests...), func(ctx context.Context, _ int, r rowRange) (err error) {
+		for r.from != nil {
+			r.from, err = step(ctx, r)
+		}
+		return err
+	})
+	return int(total.Load()), err
 }
 
-// countSome counts the first rows of a base in [from, to). It returns the row after them, or nil.
-func (s *Store) countSome(ctx context.Context, st *state, from, to []byte) (rows int, next []byte, err error) {
-	hints, received := scanhint.Hints{Skip: uint64(s.countStep)}, 0
-	counted := func() int { return s.countStep - int(hints.Skip) + received }
+func inParallel(ctx context.Context, parts []rowRange, work func(context.Context, int, rowRange) error) error {
+	workers, ctx := errgroup.WithContext(ctx)
+	workers.SetLimit(countWorkers)
+	for i, r := range parts {
+		workers.Go(func() error { return work(ctx, i, r) })
+	}
+	return workers.Wait()
+}
 
-	keys := client.Scan{From: from, To: to, KeyOnly: true}
-	err = st.scanBase(scanhint.With(ctx, &hints), s.kv, keys, func(row, _ []byte) (more bool) {
-		if counted() >= s.countStep {
+// countSome counts the first rows of a range in the base, up to most. It returns the row after them, or nil.
+func (st *state) countSome(ctx context.Context, kv *client.Client, r rowRange, most int) (rows int, next []byte, err error) {
+	hints, received := scanhint.Hints{Skip: uint64(most)}, 0
+	counted := func() int { return most - int(hints.Skip) + received }
+
+	keys := client.Scan{From: r.from, To: r.to, KeyOnly: true, Limit: 1}
+	err = st.scanBase(scanhint.With(ctx, &hints), kv, keys, func(row, _ []byte) (more bool) {
+		if counted() >= most {
 			next = row
 			return false
 		}
@@ -85,16 +129,15 @@ func (s *Store) countSome(ctx context.Context, st *state, from, to []byte) (rows
 	return counted(), next, err
 }
 
-// regionBounds returns from, the bounds of regions in between, and to. Any bounds give the same
-// count, so it ignores errors.
-func (s *Store) regionBounds(ctx context.Context, from, to []byte) [][]byte {
+// divideAtRegions returns the parts that the regions have of [from, to). Any parts give the same
+// result, so it ignores errors.
+func (s *Store) divideAtRegions(ctx context.Context, from, to []byte) (parts []rowRange) {
 	ctx, cancel := context.WithTimeout(ctx, s.boundsTimeout)
 	defer cancel()
 
-	bounds := [][]byte{from}
 	in, err := s.kv.Keyspace(ctx)
 	if err != nil || s.scheduler == nil {
-		return append(bounds, to)
+		return []rowRange{{from, to}}
 	}
 
 	start, end := mvcc.EncodeKey(slices.Concat(in.TxnPrefix, from)), mvcc.EncodeKey(slices.Concat(in.TxnPrefix, to))
@@ -102,9 +145,9 @@ func (s *Store) regionBounds(ctx context.Context, from, to []byte) [][]byte {
 	for _, r := range regions {
 		key, _ := mvcc.DecodeKey(r.Meta.GetStartKey())
 		row := bytes.TrimPrefix(key, in.TxnPrefix)
-		if bytes.Compare(bounds[len(bounds)-1], row) < 0 && bytes.Compare(row, to) < 0 {
-			bounds = append(bounds, row)
+		if bytes.Compare(from, row) < 0 && bytes.Compare(row, to) < 0 {
+			parts, from = append(parts, rowRange{from, row}), row
 		}
 	}
-	return append(bounds, to)
+	return append(parts, rowRange{from, to})
 }

@@ -60,6 +60,8 @@ type evaluation struct {
 	hold   func(total int) error // may be nil
 	origin *origin               // likewise
 
+	selections selections
+
 	// fetched has the values that some rows had in a committed state.
 	fetched struct {
 		values  map[string][]byte

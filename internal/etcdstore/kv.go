@@ -24,6 +24,7 @@ func (s *Store) Range(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRespo
 	named.addRange(req)
 
 	return serveRead(ctx, s, named, req.Serializable, func(e *evaluation) (*pb.RangeResponse, error) {
+		e.selections = named.selections
 		resp, _, err := txn.Range(ctx, noLog, etcdKV{e: e}, req, true)
 		return resp, err
 	})
@@ -74,6 +75,7 @@ func (s *Store) serveTxn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnRespon
 	named.single = slices.CompactFunc(named.single, bytes.Equal)
 
 	evaluate := func(e *evaluation) (*pb.TxnResponse, error) {
+		e.selections = named.selections
 		resp, _, err := txn.Txn(ctx, noLog, req, false, etcdKV{e: e}, etcdLessor{e: e}, false)
 		return resp, err
 	}
@@ -139,6 +141,7 @@ func (n *namedRows) add(key []byte, end *[]byte) {
 }
 
 func (n *namedRows) addRange(req *pb.RangeRequest) {
+	n.selections.add(req)
 	before := *n
 	n.add(req.Key, &req.RangeEnd)
 	if req.Revision > 0 && req.RangeEnd != nil { // a single key is often unchanged since

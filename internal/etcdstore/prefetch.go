@@ -32,6 +32,8 @@ type namedRows struct {
 	leases [][]byte // single rows that are known to be small
 	ranges []rowRange
 
+	selections selections
+
 	derived func(*evaluation) [][]byte // returns further single rows, which the ranges list; may be nil
 }
 
@@ -166,7 +168,11 @@ func (e *evaluation) scanWith(hints *scanhint.Hints, st *state, r client.Scan, v
 	}
 
 	return st.overlay(r, visit, func(visit func(row, value []byte) bool) error {
-		for _, row := range f.within(part) {
+		order := slices.All[[]client.Pair]
+		if r.Reverse {
+			order = slices.Backward
+		}
+		for _, row := range order(f.within(part)) {
 			if !visit(row.Key, row.Value) {
 				break
 			}

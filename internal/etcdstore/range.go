@@ -24,6 +24,7 @@ type keyReader struct {
 	*evaluation
 	at       *state
 	keysOnly bool
+	try      func() (end func()) // if not nil, a long read may read ahead; see WithSpareTurns
 }
 
 // checkRevision returns a revision that can be read, or the latest one for 0 and below.
@@ -49,7 +50,7 @@ func (e *evaluation) keysAt(revision int64, keysOnly bool) keyReader {
 			return err
 		}))
 	}
-	return keyReader{e, at, keysOnly}
+	return keyReader{evaluation: e, at: at, keysOnly: keysOnly}
 }
 
 // Range reads one key if end is nil. An empty end means no upper bound.
@@ -59,7 +60,7 @@ func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptio
 	if end == nil {
 		row := keyRow(key)
 		if value := e.getAt(row, e.checkRevision(o.Rev)); value != nil {
-			result.KVs = []*mvccpb.KeyValue{e.decode(row, value, o.FastKeysOnly)}
+			result.KVs = []*mvccpb.KeyValue{keyReader{evaluation: e, keysOnly: o.FastKeysOnly}.decode(row, value)}
 		}
 		result.Count = len(result.KVs)
 		if o.CountOnly {
@@ -70,7 +71,13 @@ func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptio
 
 	keys := e.keysAt(o.Rev, o.FastKeysOnly)
 	from, to := keyRows(key, end)
+	if req := e.selections.of(key); req != nil {
+		result.KVs, result.Count = keys.selectKeys(req, from, to)
+		return result, nil
+	}
+
 	if !o.CountOnly {
+		keys.try = spareTurnsOf(e.ctx)
 		keys.visit(from, to, o.Limit, func(kv *mvccpb.KeyValue) (more bool) {
 			result.KVs = append(result.KVs, kv)
 			return int64(len(result.KVs)) != o.Limit
@@ -86,22 +93,41 @@ func (e *evaluation) Range(_ context.Context, key, end []byte, o mvcc.RangeOptio
 
 // visit passes the keys of the rows in [from, to) to a function, which is expected to take limit.
 func (r keyReader) visit(from, to []byte, limit int64, take func(*mvccpb.KeyValue) (more bool)) {
-	rows := client.Scan{From: from, To: to, Limit: int(min(max(limit, 0), 1<<30))}
-	hints := &scanhint.Hints{Heads: r.keysOnly}
-	r.checkRead(r.scanWith(hints, r.at, rows, func(row, value []byte) bool { return take(r.decode(row, value, r.keysOnly)) }))
+	rows := client.Scan{From: from, To: to, Limit: expectedRows(limit)}
+	r.visitRows(rows, func(row, value []byte) bool { return take(r.decode(row, value)) })
 }
 
-func (e *evaluation) decode(row, value []byte, keysOnly bool) *mvccpb.KeyValue {
+func expectedRows(limit int64) int { return int(min(max(limit, 0), 1<<30)) }
+
+func (r keyReader) visitRows(rows client.Scan, visit func(row, value []byte) (more bool)) {
+	if r.try == nil || r.batch != nil {
+		r.checkRead(r.scanWith(&scanhint.Hints{Heads: r.keysOnly}, r.at, rows, visit))
+		return
+	}
+
+	ahead := readAhead{Store: r.store, at: r.at, heads: r.keysOnly, try: r.try}
+	r.checkRead(r.at.overlay(rows, visit, func(visit func(row, value []byte) bool) error { return ahead.scan(r.ctx, rows, visit) }))
+}
+
+// decode returns a key that becomes a part of the response.
+func (r keyReader) decode(row, value []byte) *mvccpb.KeyValue {
+	kv := r.decodeRow(row, value)
+	r.account(keyValueSize(kv))
+	return kv
+}
+
+func (r keyReader) decodeRow(row, value []byte) *mvccpb.KeyValue {
 	decode := decodeKeyValue
-	if keysOnly {
+	if r.keysOnly {
 		decode = decodeKey
 	}
 
 	kv, err := decode(row, value)
 	check(err)
-	e.account(rowOverhead + len(kv.Key) + len(kv.Value))
 	return kv
 }
+
+func keyValueSize(kv *mvccpb.KeyValue) int { return rowOverhead + len(kv.Key) + len(kv.Value) }
 
 // count returns the number of keys in the rows [from, to), of which page has the first ones.
 func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
@@ -109,7 +135,7 @@ func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
 		return 0
 	}
 
-	known, found := r.recallCount(from, to)
+	known, found := r.store.counts.nearest(r.at, from, to)
 	switch {
 	case found:
 		total = known.keys - r.countRows([]byte(known.from), from)
@@ -121,7 +147,7 @@ func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
 
 	// The revisions of a batch may never commit. The evaluator reads one key more than it returns, so
 	// the client's next page begins with the last one.
-	if r.batch == nil && (found || total > shortCount) {
+	if r.batch == nil && (found || total > r.store.parts.ShortCount) {
 		r.store.counts.add(r.at, from, to, total)
 		if returned := len(page) - 1; returned > 0 {
 			r.store.counts.add(r.at, rowAfter(page[returned-1]), to, total-returned)
@@ -140,7 +166,7 @@ func (r keyReader) countRows(from, to []byte) (n int) {
 	}
 
 	r.checkRead(r.readStore(from, func(ctx context.Context) (err error) {
-		n, err = r.store.count(ctx, r.at, from, to)
+		n, err = counter{r.store, r.at, r.state.counts}.count(ctx, from, to)
 		return err
 	}))
 	return n

@@ -59,7 +59,7 @@ func TestPagesAreCountedExactlyAndOnce(t *testing.T) {
 
 func TestRegionsAreCountedInParallel(t *testing.T) {
 	s := start(t).manual()
-	s.countStep = 100
+	s.parts.CountStep = 100
 	s.fill(1000, 0)
 	s.foldAndTrim()
 
@@ -81,6 +81,7 @@ func TestRegionsAreCountedInParallel(t *testing.T) {
 func TestPagesOfAChangingRangeAreCountedOnce(t *testing.T) {
 	const keys, page = 8000, 400
 	s := start(t).manual()
+	s.parts.CountStep = page
 	s.fill(keys, 0)
 	s.foldAndTrim()
 
@@ -94,7 +95,7 @@ func TestPagesOfAChangingRangeAreCountedOnce(t *testing.T) {
 		s.put(fmt.Sprint("kx", i), "added")
 		s.put(fmt.Sprint("kx", i), "changed")
 		deleted := must(s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: fmt.Append(nil, "k", keys-1-i)}))
-		if i == 15 { // the store must count again
+		if i == 15 { // the counts do not depend on the journal
 			s.compact(deleted.Header.Revision)
 			s.foldAndTrim()
 		}
@@ -130,7 +131,7 @@ func TestStoresCountAndTheTailCorrects(t *testing.T) {
 
 	for _, oldStores := range []bool{true, false} {
 		s.link.dropHints.Store(oldStores)
-		for _, s.countStep = range []int{1000, countStep} {
+		for _, s.parts.CountStep = range []int{1000, Parts.CountStep} {
 			for revision, count := range want {
 				s.counts.counts = nil
 				resp, _ := s.traffic(&pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), CountOnly: true, Revision: revision})

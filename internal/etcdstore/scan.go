@@ -8,8 +8,8 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// scan visits the rows of a state in [r.From, r.To) in order, until visit returns false. r.Limit
-// only says how many rows the caller expects to need.
+// scan visits the rows of a state in [r.From, r.To) in the order of r, until visit returns false.
+// r.Limit only says how many rows the caller expects to need.
 func (st *state) scan(ctx context.Context, kv *client.Client, r client.Scan, visit func(row, value []byte) bool) error {
 	return st.overlay(r, visit, func(visit func(row, value []byte) bool) error { return st.scanBase(ctx, kv, r, visit) })
 }
@@ -24,12 +24,12 @@ func (st *state) overlay(
 	}
 
 	// visitTail visits the changed rows up to and including a row, and reports whether it was one.
-	next, more := st.firstChange(r.From, r.To), true
+	next, more := st.firstChange(r), true
 	visitTail := func(upTo []byte) (replaced bool) {
-		for more && next != nil && bytes.Compare(next.row, upTo) <= 0 {
+		for more && next != nil && !precedes(r, upTo, next.row) {
 			more = next.value == nil || visit(next.row, next.value)
 			replaced = bytes.Equal(next.row, upTo)
-			next = st.firstChange(base.NextKey(next.row), r.To)
+			next = st.firstChange(restAfter(r, next.row))
 		}
 		return replaced
 	}
@@ -40,10 +40,32 @@ func (st *state) overlay(
 		}
 		return more
 	})
-	if err == nil {
+	switch {
+	case err != nil:
+	case r.Reverse:
+		visitTail(r.From)
+	default:
 		visitTail(r.To)
 	}
 	return err
+}
+
+// precedes reports whether a scan visits the row a before b.
+func precedes(r client.Scan, a, b []byte) bool {
+	if r.Reverse {
+		a, b = b, a
+	}
+	return bytes.Compare(a, b) < 0
+}
+
+// restAfter returns the part of a scan that follows a row, without a limit.
+func restAfter(r client.Scan, row []byte) client.Scan {
+	if r.Limit = 0; r.Reverse {
+		r.To = row
+	} else {
+		r.From = base.NextKey(row)
+	}
+	return r
 }
 
 // scanBase is like scan, but ignores the tail.
@@ -63,7 +85,7 @@ func (st *state) scanBase(ctx context.Context, kv *client.Client, r client.Scan,
 			if r.Limit <= 0 || rows < r.Limit {
 				return nil
 			}
-			r.From, r.Limit = base.NextKey(last), 0
+			r = restAfter(r, last)
 		}
 	})
 }

@@ -66,6 +66,7 @@ type state struct {
 
 	base    checkpoint
 	cache   *rowCache              // has rows of the base
+	counts  *stretchCounts         // has numbers of keys of the base
 	entries []*entry               // from base.folded to position
 	tail    *btree.BTreeG[*change] // the last change of each row in the entries
 	size    int                    // of the entries
@@ -78,7 +79,7 @@ type state struct {
 func newState(base checkpoint) *state {
 	return &state{
 		position: base.folded, compacted: base.compacted, upgraded: base.upgraded, storedTerm: base.storedTerm,
-		base: base, cache: newRowCache(base),
+		base: base, cache: newRowCache(base), counts: newStretchCounts(base),
 		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
 	}
 }
@@ -157,13 +158,14 @@ func (st *state) entriesAfter(p position) []*entry {
 }
 
 // withBase returns the same contents on a later base, without the entries that it contains. It must
-// be called on the latest state, and its result must replace that, because the cache moves too.
+// be called on the latest state, and its result must replace that, because the caches move too.
 func (st *state) withBase(base checkpoint) *state {
 	next := st.clone()
 	next.base, next.entries = base, slices.Clone(st.entriesAfter(base.folded))
 
 	folded := st.entries[:len(st.entries)-len(next.entries)]
 	st.cache.advance(base, folded)
+	st.counts.advance(base, folded)
 	for _, e := range folded {
 		next.size -= e.size
 		for _, c := range e.changes {
@@ -214,9 +216,20 @@ func (st *state) changed(row []byte) (value []byte, found bool) {
 	return nil, false
 }
 
-// firstChange returns the tail's first row in [from, to), or nil.
-func (st *state) firstChange(from, to []byte) (first *change) {
-	st.tail.AscendRange(&change{row: from}, &change{row: to}, func(c *change) bool {
+// firstChange returns the tail's first row in the order of a scan, or nil.
+func (st *state) firstChange(r client.Scan) (first *change) {
+	if r.Reverse {
+		st.tail.DescendLessOrEqual(&change{row: r.To}, func(c *change) (more bool) {
+			more = bytes.Equal(c.row, r.To)
+			if !more && bytes.Compare(c.row, r.From) >= 0 {
+				first = c
+			}
+			return more
+		})
+		return first
+	}
+
+	st.tail.AscendRange(&change{row: r.From}, &change{row: r.To}, func(c *change) bool {
 		first = c
 		return false
 	})

@@ -14,6 +14,10 @@ type Hints struct {
 	// Skip is the number of pairs that the stores may still leave out. Before the scan returns a pair
 	// or ends, it subtracts those that they have left out so far.
 	Skip uint64
+
+	// Long means that the scan begins with a full page. Other scans begin with short pages, because
+	// their callers often stop early.
+	Long bool
 }
 
 type key struct{}

@@ -23,6 +23,9 @@ func (c *Call) TryTurn(total int) error {
 	return nil
 }
 
+// TrySpareTurn takes a further turn for work that the call does in parallel, or returns nil.
+func (c *Call) TrySpareTurn() (end func()) { return c.service.reading.Try(c.application) }
+
 // AwaitTurn waits for the turn that TryTurn has not found. The call must have dropped its values, unless
 // HoldList counts them. Thousands may wait here, and their memory could not be taken back.
 func (c *Call) AwaitTurn(ctx context.Context) (err error) {

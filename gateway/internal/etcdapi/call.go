@@ -102,7 +102,11 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 
 	ctx, cancel := context.WithTimeout(ctx, c.endpoint.server.o.Service.Timeout())
 	defer cancel()
-	ctx = etcdstore.WithHold(ctx, c.holder(ctx, right, right == keyspace.Read && !readsOneKey(req)))
+	takesTurns := right == keyspace.Read && !readsOneKey(req)
+	ctx = etcdstore.WithHold(ctx, c.holder(ctx, right, takesTurns))
+	if takesTurns {
+		ctx = etcdstore.WithSpareTurns(ctx, c.admitted.TrySpareTurn)
+	}
 	defer c.admitted.EndTurn()
 
 	// The size of a response is known only after the read. An attempt that finds no memory or turn

@@ -30,6 +30,11 @@ var (
 	episodes = flag.Int("episodes", 8, "the number of random requests, in hundreds")
 )
 
+// The gateways that run in this process keep counts of stretches, and divide lists, from a few keys on.
+func init() {
+	etcdstore.Parts = etcdstore.PartSizes{ShortCount: 1, CountStep: 2, RecentBytes: 1 << 10, ListAfterBytes: 300, ListBytes: 600}
+}
+
 // comparison sends each request to an etcd and to one of the gateways.
 type comparison struct {
 	*deployment

@@ -1,8 +1,6 @@
 package etcdapi
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -34,19 +32,7 @@ func streamSorted(ctx context.Context, store *etcdstore.Store, r *pb.RangeReques
 	}
 
 	return store.RangeStream(ctx, r, func(part *pb.RangeResponse) error {
-		slices.SortStableFunc(part.Kvs, func(a, b *mvccpb.KeyValue) int { return compareBy(r.SortTarget, a, b) })
+		slices.SortStableFunc(part.Kvs, func(a, b *mvccpb.KeyValue) int { return etcdstore.CompareBy(r.SortTarget, a, b) })
 		return send(part)
 	})
-}
-
-func compareBy(target pb.RangeRequest_SortTarget, a, b *mvccpb.KeyValue) int {
-	switch target {
-	case pb.RangeRequest_VERSION:
-		return cmp.Compare(a.Version, b.Version)
-	case pb.RangeRequest_CREATE:
-		return cmp.Compare(a.CreateRevision, b.CreateRevision)
-	case pb.RangeRequest_MOD:
-		return cmp.Compare(a.ModRevision, b.ModRevision)
-	}
-	return bytes.Compare(a.Value, b.Value)
 }
