@@ -23,6 +23,9 @@ func (c *Codec) aliases(m message) bool {
 	return found
 }
 
+// isAliasing is like aliases, for one response of a frame. Flotilla's stores never send such a response.
+func isAliasing(r *tikvpb.BatchCommandsResponse_Response) bool { return r.GetCoprocessor() != nil }
+
 var sharedBytes = reflect.TypeFor[sharedbytes.SharedBytes]()
 
 // reachesShared reports whether a value of type t can hold SharedBytes. An

@@ -2,9 +2,11 @@ package codec
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding/proto"
@@ -137,9 +139,21 @@ func (c *Codec) Unmarshal(data mem.BufferSlice, v any) error {
 		return c.unmarshalOther(data, v)
 	}
 	m.Reset()
+	if frame, is := m.(*tikvpb.BatchCommandsResponse); is {
+		if err := c.unmarshalPooled(data, m); err == nil && !slices.ContainsFunc(frame.Responses, isAliasing) {
+			return nil
+		}
+		m.Reset()
+	}
+
 	if c.aliases(m) {
 		return errors.Wrapf(m.Unmarshal(data.Materialize()), "decode %T", m)
 	}
+	return c.unmarshalPooled(data, m)
+}
+
+// unmarshalPooled decodes from memory that is used again afterwards.
+func (c *Codec) unmarshalPooled(data mem.BufferSlice, m message) error {
 	buf := data.MaterializeToBuffer(c.pool)
 	defer buf.Free()
 	return errors.Wrapf(m.Unmarshal(buf.ReadOnlyData()), "decode %T", m)

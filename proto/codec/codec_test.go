@@ -173,6 +173,11 @@ func TestAliasingTypes(t *testing.T) {
 		require.False(t, reachesShared(reflect.TypeOf(m), make(map[reflect.Type]bool)), "the short cut is wrong for %T", m)
 	}
 	require.False(t, c.aliases(&kvrpcpb.RawGetRequest{}))
+
+	for _, kind := range new(tikvpb.BatchCommandsResponse_Response).XXX_OneofWrappers() {
+		_, known := kind.(*tikvpb.BatchCommandsResponse_Response_Coprocessor)
+		require.Equal(t, known, reachesShared(reflect.TypeOf(kind), make(map[reflect.Type]bool)), "isAliasing is wrong for %T", kind)
+	}
 }
 
 // A pool with few sizes hands out buffers many times as large, and clears them each time.

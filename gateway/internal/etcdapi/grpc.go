@@ -35,6 +35,7 @@ func (e *endpoint) newGRPCServer() *grpc.Server {
 		grpc.NumStreamWorkers(uint32(workers/sharers)),
 		grpc.StaticStreamWindowSize(maxStreamRequest),
 		grpc.StaticConnWindowSize(4<<20),
+		grpc.WriteBufferSize(64<<10), // a connection holds the buffer only while it writes
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.MaxRecvMsgSize(maxStreamRequest),
 		grpc.WaitForHandlers(true),

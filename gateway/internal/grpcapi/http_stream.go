@@ -1,8 +1,10 @@
 package grpcapi
 
 import (
+	"bufio"
 	"context"
 	"encoding/binary"
+	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -143,18 +145,33 @@ func (s *httpStream) send(pieces mem.BufferSlice) error {
 	go func() {
 		defer func() { <-s.turn }()
 
-		var err error
-		for _, piece := range pieces {
-			if err == nil {
-				_, err = s.response.Write(piece.ReadOnlyData())
-			}
-			piece.Free()
-		}
-		if err != nil || http.NewResponseController(s.response).Flush() != nil {
+		if s.write(pieces) != nil || http.NewResponseController(s.response).Flush() != nil {
 			s.cancel()
 		}
 	}()
 	return nil
+}
+
+// write frees all pieces. A list has two for each key, and net/http would send a frame for every value.
+func (s *httpStream) write(pieces mem.BufferSlice) (err error) {
+	const manyPieces, frames = 16, 64 << 10
+
+	to, flush := io.Writer(s.response), func() error { return nil }
+	if len(pieces) >= manyPieces {
+		buffered := bufio.NewWriterSize(to, frames)
+		to, flush = buffered, buffered.Flush
+	}
+
+	for i, piece := range pieces {
+		if err == nil {
+			_, err = to.Write(piece.ReadOnlyData())
+		}
+		if err == nil && i == len(pieces)-1 {
+			err = flush()
+		}
+		piece.Free()
+	}
+	return err
 }
 
 // fillHeader reports whether it is the first to do so. REQUIRES: the turn.

@@ -56,7 +56,7 @@ func SendLarge(ctx context.Context, rpc grpc.ServerStream, to Client, parts ...[
 	stall := time.AfterFunc(to.Patience, to.Stalled)
 	defer stall.Stop()
 	pieces, written := split(parts)
-	total := len(pieces)
+	total := cap(written)
 	if err := rpc.SendMsg(pieces); err != nil {
 		return err
 	}
@@ -77,25 +77,40 @@ func SendLarge(ctx context.Context, rpc grpc.ServerStream, to Client, parts ...[
 	return nil
 }
 
-// split returns the pieces of a message, and a channel that receives a value as gRPC frees each.
-func split(parts [][]byte) (pieces mem.BufferSlice, written progress) {
-	var chunks [][]byte
+// split returns the buffers of a message, and a channel that receives a value as gRPC frees each piece.
+// Its capacity is the number of pieces. gRPC frees buffers in order, so only the last of a piece reports.
+func split(parts [][]byte) (buffers mem.BufferSlice, written progress) {
+	total := 0
 	for _, part := range parts {
-		chunks = slices.AppendSeq(chunks, slices.Chunk(part, piece))
+		total += len(part)
 	}
+	written = make(progress, (total+piece-1)/piece)
+	buffers = make(mem.BufferSlice, 0, len(parts)+cap(written))
 
-	written = make(progress, len(chunks))
-	for _, chunk := range chunks {
-		for mem.IsBelowBufferPoolingThreshold(cap(chunk)) { // gRPC would not report such a buffer
-			chunk = slices.Grow(chunk, cap(chunk)+1<<10)
+	offset := 0
+	for _, part := range parts {
+		for len(part) > 0 {
+			n := min(len(part), piece-offset%piece)
+			if offset += n; offset%piece == 0 || offset == total {
+				buffers = append(buffers, written.reporting(part[:n]))
+			} else {
+				buffers = append(buffers, mem.SliceBuffer(part[:n]))
+			}
+			part = part[n:]
 		}
-		pieces = append(pieces, mem.NewBuffer(&chunk, written))
 	}
-	return pieces, written
+	return buffers, written
 }
 
 // progress is the pool of a message's pieces, and so learns when gRPC has written one.
 type progress chan struct{}
+
+func (p progress) reporting(data []byte) mem.Buffer {
+	for mem.IsBelowBufferPoolingThreshold(cap(data)) { // gRPC would not report such a buffer
+		data = slices.Grow(data, cap(data)+1<<10)
+	}
+	return mem.NewBuffer(&data, p)
+}
 
 func (progress) Get(size int) *[]byte { return new(make([]byte, size)) }
 func (p progress) Put(*[]byte)        { p <- struct{}{} }

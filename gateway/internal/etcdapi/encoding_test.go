@@ -11,6 +11,27 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+func TestValuesOfLongListsAreNotCopied(t *testing.T) {
+	value := bytes.Repeat([]byte("v"), sharedListBytes)
+	list := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 300}, More: true, Count: 1 << 40}
+	for i := range int64(longListBytes / sharedListBytes) {
+		list.Kvs = append(list.Kvs,
+			&mvccpb.KeyValue{Key: []byte("k"), CreateRevision: i, ModRevision: i << 20, Version: 4, Value: value, Lease: -i},
+			&mvccpb.KeyValue{Key: []byte("short"), Value: value[:i%3]})
+	}
+
+	for _, response := range []proto.Message{list, &pb.RangeStreamResponse{RangeResponse: list}} {
+		want, err := proto.Marshal(response)
+		require.NoError(t, err)
+		parts, err := encodeParts(response, proto.Size(response))
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(want, slices.Concat(parts...)))
+
+		copied := func(part []byte) bool { return len(part) == 0 || &part[0] != &value[0] }
+		require.Len(t, slices.DeleteFunc(parts, copied), len(list.Kvs)/2)
+	}
+}
+
 func TestLargeValuesOfEventsAreNotCopied(t *testing.T) {
 	large := bytes.Repeat([]byte("v"), sharedBytes)
 	kv := func(value []byte, lease int64) *mvccpb.KeyValue {
