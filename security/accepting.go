@@ -77,7 +77,8 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &accepted{tlsConn: tls.Server(&offering{Conn: raw}, l.config), source: l.source}, nil
+	below := &records{Conn: raw}
+	return &accepted{tlsConn: tls.Server(&offering{Conn: below}, l.config), below: below, source: l.source}, nil
 }
 
 // tlsConn is a *tls.Conn without HandshakeContext. Since Go 1.27, net/http calls that method if a
@@ -92,6 +93,7 @@ type tlsConn interface {
 
 type accepted struct {
 	tlsConn
+	below  *records
 	source *source
 	failed sync.Once
 }
@@ -103,6 +105,15 @@ func (c *accepted) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	return c.tlsConn.Read(p)
+}
+
+// Write implements net.Conn.
+func (c *accepted) Write(p []byte) (int, error) {
+	if err := c.Handshake(); err != nil {
+		return 0, err
+	}
+	c.below.expect(len(p))
+	return c.tlsConn.Write(p)
 }
 
 // refuse logs a failed handshake, and answers a plaintext HTTP client in plaintext.

@@ -51,7 +51,8 @@ func (r *reloading) ClientHandshake(ctx context.Context, authority string, raw n
 	ours := r.source.current()
 	config := r.source.tls.client(ours)
 	config.ServerName = r.serverName
-	conn, info, err := credentials.NewTLS(config).ClientHandshake(ctx, authority, raw)
+	below := &records{Conn: raw}
+	conn, info, err := credentials.NewTLS(config).ClientHandshake(ctx, authority, below)
 	explain := func(_ []byte, err error) error {
 		return r.note(r.source.tls.explain(raw.RemoteAddr(), ours, err))
 	}
@@ -61,16 +62,18 @@ func (r *reloading) ClientHandshake(ctx context.Context, authority string, raw n
 		}
 		return nil, nil, err
 	}
-	return newUnconfirmed(conn, explain), info, nil
+	return newUnconfirmed(announcing{conn, below}, explain), info, nil
 }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (r *reloading) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, info, err := credentials.NewTLS(r.source.tls.server(r.source.current())).ServerHandshake(raw)
+	below := &records{Conn: raw}
+	conn, info, err := credentials.NewTLS(r.source.tls.server(r.source.current())).ServerHandshake(below)
 	if err != nil {
 		r.source.refused(raw.RemoteAddr(), err)
+		return nil, nil, err
 	}
-	return conn, info, err
+	return announcing{conn, below}, info, nil
 }
 
 // Info implements credentials.TransportCredentials.
