@@ -40,18 +40,27 @@ users: [{name: test, user: {client-certificate: %q, client-key: %q}}]
 
 // New writes the files for an address of 127.0.0.1. It starts nothing.
 func New(t *testing.T, address string) *Plane {
-	p := &Plane{dir: t.TempDir()}
-	p.files = securitytest.New(t).Write(t, p.dir, "kubernetes", -time.Hour, 24*time.Hour, "127.0.0.1")
+	dir := t.TempDir()
+	files := securitytest.New(t).Write(t, dir, "kubernetes", -time.Hour, 24*time.Hour, "127.0.0.1")
 
-	var err error
-	p.host, p.port, err = net.SplitHostPort(address)
+	p, err := NewIn(dir, address, files)
 	require.NoError(t, err)
-	p.web, err = p.files.HTTPClient(slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-
-	config := fmt.Appendf(nil, kubeconfig, address, p.files.CAPath, p.files.CertPath, p.files.KeyPath)
-	require.NoError(t, os.WriteFile(p.Kubeconfig(), config, 0o600))
 	return p
+}
+
+// NewIn is like [New] for a program that is not a test. The directory must exist, and the
+// certificate must be valid for both a server and a client.
+func NewIn(dir, address string, files security.TLS) (_ *Plane, err error) {
+	p := &Plane{dir: dir, files: files}
+	if p.host, p.port, err = net.SplitHostPort(address); err != nil {
+		return nil, err
+	}
+	if p.web, err = files.HTTPClient(slog.New(slog.DiscardHandler)); err != nil {
+		return nil, err
+	}
+
+	config := fmt.Appendf(nil, kubeconfig, address, files.CAPath, files.CertPath, files.KeyPath)
+	return p, os.WriteFile(p.Kubeconfig(), config, 0o600)
 }
 
 // Kubeconfig returns the path of the file with which programs reach the API server.

@@ -21,6 +21,10 @@ type Command struct {
 	Path string
 	Args []string
 	Env  []string // added to ours
+
+	// Cgroup is the directory of a cgroup that the process joins before its program starts, so that
+	// the program finds its limits there. If it is empty, the process stays in our cgroup.
+	Cgroup string
 }
 
 // A Process runs until it ends by itself or is stopped.
@@ -44,7 +48,7 @@ func Start(c Command) (*Process, error) {
 		return nil, err
 	}
 	p := &Process{Command: c, lines: make(chan string, 64), ended: make(chan struct{}), log: log}
-	p.cmd = exec.Command(c.Path, c.Args...)
+	p.cmd = c.prepare()
 	p.cmd.Env = append(os.Environ(), c.Env...)
 	p.cmd.Stderr = log
 	dieWithParent(p.cmd)
@@ -57,6 +61,16 @@ func Start(c Command) (*Process, error) {
 	}
 	go p.watch(stdout)
 	return p, nil
+}
+
+func (c Command) prepare() *exec.Cmd {
+	if c.Cgroup == "" {
+		return exec.Command(c.Path, c.Args...)
+	}
+
+	// Version 1 of cgroups has no way to start a process in a cgroup, so a shell moves itself first.
+	shell := []string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, c.Cgroup, c.Path}
+	return exec.Command("sh", append(shell, c.Args...)...)
 }
 
 // watch copies standard output until its end, then takes the exit status.

@@ -34,6 +34,8 @@ type ProductionOptions struct {
 	// Links puts junctions on the ports at which the processes call each other. See Role.LinksFrom
 	// and Cluster.DelayZones. The ports of etcd's API have none.
 	Links bool
+
+	Cgroups [3]string // for the servers of each host; see Command.Cgroup
 }
 
 // behindJunction is added to the port of a process whose usual port belongs to a junction.
@@ -181,9 +183,11 @@ func (p *Production) startServer(r *Role, kind string, flags ...string) (err err
 		return err
 	}
 
-	name := fmt.Sprint(kind, "-", slices.Index(p.Hosts, r.zone)+1)
+	host := slices.Index(p.Hosts, r.zone)
 	args := append([]string{kind, "--config", p.Path(r.zone, kind+".toml")}, flags...)
-	return p.callers.start(r, p.command(name, args...))
+	command := p.command(fmt.Sprint(kind, "-", host+1), args...)
+	command.Cgroup = p.options.Cgroups[host]
+	return p.callers.start(r, command)
 }
 
 func (p *Production) command(name string, args ...string) Command {
