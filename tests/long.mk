@@ -386,7 +386,7 @@ bench-etcd: build ## etcd's API in the production cluster, against etcd: request
 	$(GO) run ./tests/bench etcd -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-etcd-large
-bench-etcd-large: build ## etcd's API with 16 GiB against 1 GiB, and a list of a million keys against 100,000 (Linux, 36 GB of disk; BENCH_FLAGS="-run list", or "-snapshot 2GiB" for a snapshot and its import)
+bench-etcd-large: build ## the production cluster beside etcd with 2 GiB, in cgroups, with 8 GiB, with ten million keys and under kube-apiserver; backups, imports and a lost host (Linux, root, kube-apiserver, 52 GiB of disk, hours; BENCH_FLAGS="-states objects -tasks gets")
 	$(GO) run ./tests/bench etcd-large -flotilla $(BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-ycsb

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -54,6 +55,22 @@ func freeSpace(dir string) (int64, error) {
 		return 0, fmt.Errorf("free space of %s: %w", dir, err)
 	}
 	return int64(s.Bavail) * int64(s.Bsize), nil
+}
+
+// bytesByDirectory returns the size of the files below each subdirectory of dir.
+func bytesByDirectory(dir string) (map[string]float64, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	sizes := map[string]float64{}
+	for _, entry := range filter(entries, fs.DirEntry.IsDir) {
+		if size := allocated(filepath.Join(dir, entry.Name())); size > 0 {
+			sizes[entry.Name()] = float64(size)
+		}
+	}
+	return sizes, nil
 }
 
 // diskWritten is how many bytes the disk of a directory has been given to write so far, by

@@ -2,7 +2,7 @@
 // reports; the results are in docs/reference/performance.md.
 //
 // The default is an overview in two parts, among which -parts selects: production and engines. The
-// subcommand etcd also uses the production cluster.
+// subcommands etcd and etcd-large also use the production cluster.
 //
 // # The production cluster
 //
@@ -156,13 +156,56 @@
 //     directly. The proxies' CPU counts as the client's. Our traffic within a host passes them too,
 //     without a delay. The result depends on which hosts lead, so the command prints them.
 //
-// The subcommand etcd-large imports 1 GiB and 16 GiB into clusters of one store, which then take
-// turns with uniformly random keys. The page cache is left as it is, so the result depends on the
-// machine's memory. Two more clusters list 100,000 and a million keys in pages.
-//
 // The subcommand etcd-steady updates keys, renews leases and lets others expire, at fixed rates and
 // under a watch. Only the gateway compacts. The command fails if the peak of disk space or anonymous
 // memory in the last third of the run is more than a fifth above that of the second third.
+//
+// # Large amounts of data
+//
+// The subcommand etcd-large runs the production cluster with all its defaults and its backup job,
+// beside three members of etcd with TLS and a quota of 32 GiB. No server inherits GOGC or GOMEMLIMIT.
+// Each state has its own clusters. -states selects among them, and -scale shrinks them:
+//
+//   - objects has 400,000 objects of 2 to 8 KiB, which are 2 GiB and compress to about a third.
+//   - limited has the same objects. Each host's scheduler, store and gateway share a cgroup of 1 GiB,
+//     including the page cache, and each member of etcd has such a cgroup. The backup job is outside.
+//     The servers derive their limits from the cgroup. A killed server is restarted after a second.
+//     The cgroups are created below that of this process. Without the permission, the state is left
+//     out with a note. With version 2 of cgroups, this process must be alone in its cgroup.
+//   - beyond has 1,600,000 such objects, and no etcd. It needs about 52 GiB of free disk space.
+//   - keys has ten million keys with values of 100 bytes. native has the same keys in Flotilla's own
+//     API, and is compared with etcd's figures in the state keys.
+//   - pods has 150,000 pods of 2 to 8 KiB, and needs kube-apiserver in PATH.
+//
+// -tasks selects among the tasks. Every state begins with load, and reports memory and disk space
+// after that and again before restart. Memory is anonymous memory, so it excludes the database file
+// that etcd maps. CPU is that of the servers, without the load's. The sides take turns in each task.
+//
+//   - load writes 100 keys in a transaction, from four callers, through the first endpoint.
+//   - count counts all keys, and page reads the first 500 of a range with a new end. A run sends one
+//     request to each endpoint, after all endpoints have served such a request. first-count and
+//     first-page time a single request, each at an endpoint that has not read a range before.
+//   - keys lists all keys in one response, and list reads all objects in pages of 10,000. With ten
+//     million keys, both use pages of 100,000. These reads and the four above run beside 100 updates
+//     a second, whose CPU counts too.
+//   - gets and updates have 64 callers and uniformly random keys. An update compares the key's
+//     revision, as Kubernetes does. In the state native it reads and writes in a transaction.
+//   - restart is the time from the start of all servers after kill -9 until a write succeeds.
+//   - backup, replace, restore and import belong to the states objects and beyond, and run without
+//     the backup job. replace loses a host beside 100 updates a second, and ends when the cluster
+//     would survive another loss. restore and import each fill a new cluster, after the source has
+//     been deleted. The snapshot comes from etcd if that runs, and otherwise from a gateway. The
+//     last three tasks end with a comparison of every key and value with its last acknowledged write.
+//   - apiserver is the time from the start of kube-apiserver until it is ready and serves the pods
+//     from its cache. The pods are copies of seven that it has stored.
+//
+// A failed request is repeated for three minutes. If etcd cannot run in a state or fails in a task,
+// the report says so and the run goes on. A failure of Flotilla makes the command fail at its end,
+// and a missed goal does not.
+//
+// -o saves the figures after each task. A later run with the same file adds its own, and finds there
+// the figures of the states that it is compared with. -before names such a file of an earlier binary.
+// To tune one task, select it and give the earlier binary as -against, which replaces etcd.
 //
 // # Backups and imports
 //

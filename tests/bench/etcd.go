@@ -35,6 +35,7 @@ func etcdNode(args []string) error {
 	advertised := flags.String("advertise-peer", "", "where members reach it, if not at -peer")
 	members := flags.String("members", "", "name=peer-url of all, comma separated")
 	history := flags.Duration("history", 0, "how much of its history it keeps, compacted as often; 0 keeps all of it, up to the default quota")
+	quota := flags.Int64("quota", 0, "bytes that its database may have; 0 is etcd's default")
 	certificate := flags.String("certificate", "", "folder with its certificate; callers then need one too")
 	httpAddress := flags.String("http", "", "with -certificate, the host:port for HTTP")
 	if err := flags.Parse(args); err != nil {
@@ -42,6 +43,7 @@ func etcdNode(args []string) error {
 	}
 	config := embed.NewConfig()
 	config.Name, config.Dir, config.InitialCluster, config.LogLevel = *name, *dir, *members, "error"
+	config.QuotaBackendBytes = *quota
 	if *history > 0 {
 		config.AutoCompactionRetention, config.QuotaBackendBytes = history.String(), 1<<40 // the disk is the limit
 	}
@@ -105,7 +107,9 @@ type etcd struct {
 // etcdOptions say how the members differ from etcd's defaults.
 type etcdOptions struct {
 	history      time.Duration
+	quota        int64                 // bytes; 0 is etcd's default
 	certificates *process.Certificates // nil for plaintext
+	cgroups      [3]string             // of the members; see process.Command.Cgroup
 
 	// proxy, unless it is nil, returns the address that a member advertises for its peer port.
 	proxy func(address string) (string, error)
@@ -148,11 +152,11 @@ func startEtcdWith(ctx context.Context, dir string, o etcdOptions) (_ *etcd, err
 
 	for i := range 3 {
 		name := fmt.Sprintf("etcd-%d", i)
-		p, err := process.Start(process.Command{Name: name, Dir: dir, Path: self, Args: []string{
+		p, err := process.Start(process.Command{Name: name, Dir: dir, Path: self, Cgroup: o.cgroups[i], Args: []string{
 			"etcdnode", "-name", name, "-dir", filepath.Join(dir, name),
 			"-client", scheme + port(i), "-peer", scheme + port(3+i), "-advertise-peer", advertised[i],
 			"-members", strings.Join(members, ","), "-history", o.history.String(),
-			"-certificate", certificate, "-http", port(6 + i),
+			"-certificate", certificate, "-http", port(6 + i), "-quota", fmt.Sprint(o.quota),
 		}})
 		if err != nil {
 			return nil, errors.Join(err, e.close())

@@ -45,7 +45,7 @@ func (p *etcdPlan) addPairFlags(flags *flag.FlagSet, names string) {
 	flags.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
 	flags.DurationVar(&p.duration, "duration", cmp.Or(p.duration, 3*time.Second), "of each run")
 	flags.TextVar(&p.selected, "run", regexp.MustCompile(""), "`regexp` that selects among "+names)
-	flags.StringVar(&p.profiles, "profiles", "", "directory for the profiles of each figure; the gateway's needs perf")
+	flags.StringVar(&p.profiles, "profiles", "", "directory for the profiles of each figure")
 }
 
 // execute parses the flags, and runs a benchmark with a directory for its clusters.
@@ -64,16 +64,6 @@ func (p *etcdPlan) execute(flags *flag.FlagSet, args []string, benchmark func() 
 	}
 	p.dir = dir
 	return errors.Join(benchmark(), remove())
-}
-
-// compareWarm is like [plan.compare], but each run directly follows a second of the same load.
-// A gateway folds its journal a second after the writes. Otherwise a run would begin without that
-// work, and leave it to the other side's turn.
-func (p *etcdPlan) compareWarm(ctx context.Context, ours, theirs entrant) (row, error) {
-	for _, e := range []*entrant{&ours, &theirs} {
-		e.checks, e.warmUp = 100, min(e.duration, time.Second)
-	}
-	return p.compare(ctx, ours, theirs)
 }
 
 // etcdAPI is a cluster of ours, as etcd's client reaches it. Its first gateway counts as the leader.
@@ -188,13 +178,6 @@ func (a *etcdAPI) close() error {
 
 // A goal judges a row, and describes the result.
 type goal func(row) string
-
-func rateAtLeast(ratio float64) goal {
-	return func(r row) string {
-		got := r.ratio(rate)
-		return fmt.Sprintf("rate x %v, at least %g: %s", got, ratio, verdict(got.Median >= ratio))
-	}
-}
 
 func verdict(met bool) string {
 	if met {

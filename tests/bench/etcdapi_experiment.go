@@ -117,7 +117,7 @@ func (t target) observe(ctx context.Context, run func() (result, error)) (r resu
 		return run()
 	}
 
-	err = profileDuring(ctx, t.side, t.profileDir, t.duration, func() (err error) {
+	err = profileDuring(ctx, t.side.(ourSide), t.profileDir, t.duration, func() (err error) {
 		r, err = run()
 		return err
 	})

@@ -30,17 +30,23 @@ const (
 
 func objectKey(prefix string, i int) string { return fmt.Sprintf("%sdefault/object-%07d", prefix, i) }
 
-// objectValue returns 2 to 8 KiB that resemble JSON. The versions of an object differ only in the
-// time at their start.
-func objectValue(i int) string {
-	r := rand.New(rand.NewPCG(uint64(i), 0))
-	size := 2<<10 + r.IntN(6<<10)
+// objectValue returns a new version of an object of 2 to 8 KiB.
+func objectValue(i int) string { return string(objectText(i, objectSize(i), time.Now().UnixNano())) }
 
-	text := fmt.Append(make([]byte, 0, size+64), time.Now().UnixNano())
+func objectSize(i int) int { return 2<<10 + i*7919%(6<<10+1) }
+
+// stampDigits is the length of the time at the start of an object.
+const stampDigits = 19
+
+// objectText resembles JSON, and compresses to about a third. The versions of an object differ only
+// in the stamp at their start, which is a time in nanoseconds.
+func objectText(i, size int, stamp int64) []byte {
+	r := rand.New(rand.NewPCG(uint64(i), 1))
+	text := fmt.Appendf(make([]byte, 0, size+64), "%0*d", stampDigits, stamp)
 	for len(text) < size {
-		text = fmt.Appendf(text, `"status-%02d":{"ref":"%016x"},`, r.IntN(100), r.Uint64())
+		text = fmt.Appendf(text, `"f:field%02d":{"uid":"%016x"},`, r.IntN(100), r.Uint64())
 	}
-	return string(text[:size])
+	return text[:size]
 }
 
 // createObjects writes n objects, unless an earlier run has.

@@ -56,7 +56,7 @@ var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"zones":       acrossZones,
 	"scale":       scale,
 	"etcd":        etcdRates,
-	"etcd-large":  etcdLarge,
+	"etcd-large":  compareAtSize,
 	"etcd-steady": etcdSteady,
 	"neighbour":   runNeighbour,
 }

@@ -156,7 +156,8 @@ func (p *production) settle(ctx context.Context) error {
 	return err
 }
 
-// warmUp is how long a load of writes precedes its run. See [etcdPlan.compareWarm] for the reason.
+// warmUp is how long a load of writes precedes its run. A gateway folds its journal a second after
+// the writes. Without a warm-up, a run would begin without that work.
 func (p *production) warmUp() time.Duration { return min(p.duration, time.Second) }
 
 // warmLoad returns a load with a warm-up, which is short for reads.

@@ -1,13 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime/pprof"
 	"strings"
@@ -26,7 +26,8 @@ func profileDir(dir string, r row) string {
 
 // profile runs a load once more, and saves its profiles in dir.
 func profile(ctx context.Context, e entrant, dir string) error {
-	if _, ok := e.side.(ourSide); !ok {
+	ours, ok := e.side.(ourSide)
+	if !ok {
 		return nil
 	}
 	if err := e.prepare(ctx, e.side); err != nil {
@@ -34,7 +35,7 @@ func profile(ctx context.Context, e entrant, dir string) error {
 	}
 
 	e.afterWrites, e.warmUp = false, 0
-	return profileDuring(ctx, e.side, dir, e.duration, func() error {
+	return profileDuring(ctx, ours, dir, e.duration, func() error {
 		_, err := e.measure(ctx, e.side)
 		return err
 	})
@@ -42,7 +43,7 @@ func profile(ctx context.Context, e entrant, dir string) error {
 
 // profileDuring saves the CPU profiles of our side and of this process, from the start of some work.
 // Afterwards it saves the cluster's allocations since its start.
-func profileDuring(ctx context.Context, s side, dir string, d time.Duration, work func() error) (err error) {
+func profileDuring(ctx context.Context, s ourSide, dir string, d time.Duration, work func() error) (err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -58,37 +59,28 @@ func profileDuring(ctx context.Context, s side, dir string, d time.Duration, wor
 	seconds := max(1, int(d.Seconds()))
 	defer time.AfterFunc(time.Duration(seconds)*time.Second, pprof.StopCPUProfile).Stop() // before the writes are read back
 	var all errgroup.Group
-	cluster := s.(ourSide).servers()
+	cluster := s.servers()
 	for _, r := range cluster.Roles() {
-		if isGateway(cluster, r) {
-			if _, ok := s.(*etcdAPI); ok {
-				all.Go(func() error { return perfRecord(ctx, r.Process, seconds, dir) })
-			}
-			continue
-		}
-
 		all.Go(func() error {
-			file := filepath.Join(dir, r.Name)
-			if err := download(ctx, r, fmt.Sprint("profile?seconds=", seconds), file+".cpu"); err != nil {
-				return err
+			err := saveProfiles(ctx, r, seconds, dir)
+			if err != nil && isGateway(cluster, r) {
+				// The gateways of 0.5.0 and earlier serve no profiles.
+				fmt.Fprintln(os.Stderr, "bench: going on without a gateway's profile:", err)
+				return nil
 			}
-			return download(ctx, r, "allocs", file+".allocs")
+			return err
 		})
 	}
 	err = work()
 	return errors.Join(err, all.Wait())
 }
 
-// perfRecord samples a process that serves no profiles, such as a gateway. `perf report` names the
-// functions only if the binary has kept its symbols.
-func perfRecord(ctx context.Context, p *process.Process, seconds int, dir string) error {
-	out, err := exec.CommandContext(ctx, "perf", "record", "-g", "-F", "999", "--no-buildid-cache",
-		"-p", fmt.Sprint(p.PID()), "-o", filepath.Join(dir, p.Name+".perf"), "sleep", fmt.Sprint(seconds),
-	).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("perf record of %s: %w: %s", p.Name, err, out)
+func saveProfiles(ctx context.Context, r *process.Role, seconds int, dir string) error {
+	file := filepath.Join(dir, r.Name)
+	if err := download(ctx, r, fmt.Sprint("profile?seconds=", seconds), file+".cpu"); err != nil {
+		return err
 	}
-	return nil
+	return download(ctx, r, "allocs", file+".allocs")
 }
 
 func download(ctx context.Context, from *process.Role, profile, file string) error {
@@ -106,7 +98,7 @@ func download(ctx context.Context, from *process.Role, profile, file string) err
 		return err
 	}
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("profile of %s: %s: %s", from.Name, response.Status, data)
+		return fmt.Errorf("profile of %s: %s: %s", from.Name, response.Status, bytes.TrimSpace(data))
 	}
 	return os.WriteFile(file, data, 0o644)
 }
