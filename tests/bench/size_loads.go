@@ -21,7 +21,9 @@ const (
 )
 
 // fill writes numbered pairs through the first endpoint, and tells written the revision of each.
-func (c *sizeCluster) fill(ctx context.Context, keys int, pair func(i int) client.Pair, written func(i int, revision int64)) error {
+func (c *sizeCluster) fill(
+	ctx context.Context, keys int, pair func(i int) client.Pair, written func(i int, revision int64),
+) error {
 	first, err := c.dial(ctx, c.endpoints[:min(1, len(c.endpoints))]...)
 	if err != nil {
 		return err

@@ -198,8 +198,8 @@ func (a apiServer) listPods(ctx context.Context, query string) (list podList, _ 
 	return list, err
 }
 
-// timeStart measures the time until kube-apiserver is ready and has all pods in its cache. /readyz
-// alone does not wait for that cache, but a list with a selector is rejected until it is filled.
+// timeStart measures the time until kube-apiserver is ready and has all pods in its cache. A list
+// with resourceVersion=0 comes from that cache, and so shows that the last pod has arrived.
 func (a apiServer) timeStart(ctx context.Context, c *sizeCluster, pods int) (result values, _ error) {
 	err := a.with(ctx, c, func(ctx context.Context, server *process.Process) error {
 		begin := time.Now()
