@@ -230,17 +230,23 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 	return revision, err
 }
 
-// upgradeEtcd upgrades a keyspace in a new cluster. Elsewhere it keeps the backup's format.
+// upgradeEtcd upgrades a keyspace in a new cluster. Elsewhere it keeps the backup's format, and puts
+// the feature level of that format in force.
 func (r *restoration) upgradeEtcd(ctx context.Context, c *client.Client, name string) error {
-	var gateways *admin.Gateways
-	err := r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
-		gateways, _, err = api.Gateways(ctx)
-		return err
-	})
-	if err != nil || !etcdupgrade.IsAutomatic(gateways, name) {
+	present, err := etcdstore.FormatOf(ctx, c)
+	if err != nil {
 		return err
 	}
 
-	_, err = etcdstore.Upgrade(ctx, c)
+	var format byte
+	err = r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
+		format, err = etcdupgrade.Prepare(ctx, api, name, byte(present))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	_, err = etcdstore.UpgradeTo(ctx, c, etcdstore.Format(format))
 	return err
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -79,10 +80,39 @@ func TestAnEtcdKeyspaceIsRestoredToAnyMoment(t *testing.T) {
 		require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
 		newest = restored.put("k", "later")
 
-		upgraded, err := etcdstore.IsUpgraded(t.Context(), restored.kv)
+		format, err := etcdstore.FormatOf(t.Context(), restored.kv)
 		require.NoError(t, err)
-		require.True(t, upgraded, "the cluster is new")
+		require.EqualValues(t, 3, format, "the cluster is new")
 	}
+}
+
+// The entry of a large deletion names a snapshot, which the restored keyspace does not have.
+func TestAnEtcdKeyspaceIsRestoredAroundALargeDeletion(t *testing.T) {
+	t.Parallel()
+	s, dir, o := newSite(t, true), t.TempDir(), ChainOptions{CreateOptions: CreateOptions{Keyspace: "kube"}}
+	kube, value := s.addEtcd("kube"), strings.Repeat("v", 1<<20)
+	_, err := etcdstore.Upgrade(t.Context(), kube.kv)
+	require.NoError(t, err)
+	s.increment(dir, o, 0)
+
+	kube.put("a", value)
+	last, before := kube.put("b", value), s.now()
+	deleted, err := kube.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("c")})
+	require.NoError(t, err)
+	after := s.now()
+	s.increment(dir, o, 1)
+
+	to := newSite(t, true)
+	to.mustRestore(dir, RestoreOptions{Keyspace: "before", AtTimestamp: before})
+	to.openEtcd("before").requireKey("b", value, last)
+
+	to.mustRestore(dir, RestoreOptions{Keyspace: "after", AtTimestamp: after})
+	restored := to.openEtcd("after")
+	left, err := restored.Range(t.Context(), &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("c")})
+	require.NoError(t, err)
+	require.Empty(t, left.Kvs)
+	_, _, err = restored.Events(t.Context(), deleted.Header.Revision)
+	require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
 }
 
 func TestEtcdKeyspacesAreNeitherMixedNorDivided(t *testing.T) {

@@ -6,8 +6,13 @@ import "encoding/binary"
 
 // The first byte of every value is a version. No value is empty, so nil means a missing row.
 const (
-	FirstVersion    = 1
-	UpgradedVersion = 2 // of the entries and the folded position of an upgraded keyspace
+	FirstVersion = 1
+
+	// The entries and the folded position have the keyspace's format as their version.
+	UpgradedVersion      = 2 // the sequencer renews leases in memory
+	OmittedValuesVersion = 3 // a large deletion omits the previous values
+
+	NewestVersion = OmittedValuesVersion
 )
 
 // The first byte of a row's key. None of them is text, so a stray key is not mistaken for a row.
@@ -23,9 +28,9 @@ const (
 	End
 )
 
-// Parse reads the first numbers of a value of either version.
+// Parse reads the first numbers of a value of any version.
 func Parse(value []byte, numbers ...*int64) (rest []byte, valid bool) {
-	if len(value) == 0 || value[0] != FirstVersion && value[0] != UpgradedVersion {
+	if len(value) == 0 || value[0] < FirstVersion || value[0] > NewestVersion {
 		return nil, false
 	}
 	return ParseNumbers(value[1:], numbers...)

@@ -5,8 +5,6 @@ import (
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	etcdlease "go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-
-	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // etcdKV and etcdLessor present an evaluation to etcd's package txn. The embedded interfaces are nil,
@@ -38,7 +36,7 @@ func (l etcdLessor) Lookup(id etcdlease.LeaseID) *etcdlease.Lease {
 	return nil
 }
 
-// The following methods, and Range, implement mvcc.TxnWrite.
+// The following methods, Range and DeleteRange implement mvcc.TxnWrite.
 
 func (e *evaluation) FirstRev() int64 { return e.state.compacted }
 func (e *evaluation) Rev() int64      { return e.began }
@@ -74,28 +72,4 @@ func (e *evaluation) Put(key, value []byte, lease etcdlease.LeaseID) (revision i
 	e.set(row, encodeKeyValue(&kv), previous)
 	e.rebind(key, lastLease, kv.Lease)
 	return revision
-}
-
-func (e *evaluation) DeleteRange(key, end []byte) (deleted, revision int64) {
-	remove := func(row, value []byte) (more bool) {
-		e.deleteKey(row, value)
-		deleted++
-		return true
-	}
-
-	from, to := keyRows(key, end)
-	if end != nil {
-		check(e.scan(e.state, client.Scan{From: from, To: to}, remove))
-	} else if value := e.get(from); value != nil {
-		remove(from, value)
-	}
-	return deleted, e.state.revision
-}
-
-func (e *evaluation) deleteKey(row, value []byte) {
-	kv, err := decodeKeyValue(row, value)
-	check(err)
-
-	e.set(row, nil, value)
-	e.rebind(kv.Key, kv.Lease, 0)
 }

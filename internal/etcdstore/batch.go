@@ -38,7 +38,7 @@ func (b *batch) committed() *state {
 // nextEntry returns an entry without changes that follows the state.
 func (st *state) nextEntry(start client.Timestamp) *entry {
 	return &entry{
-		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted, upgraded: st.upgraded,
+		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted, format: st.format,
 		history: st.base.history.id, start: start, own: true, arrived: time.Now(),
 	}
 }

@@ -43,9 +43,9 @@ func (c counter) count(ctx context.Context, from, to []byte) (int, error) {
 	err := c.at.scan(ctx, c.kv, client.Scan{From: from, To: to, KeyOnly: true}, func(row, _ []byte) bool {
 		from = row
 		first++
-		return first < c.parts.ShortCount
+		return first < c.thresholds.ShortCount
 	})
-	if err != nil || first < c.parts.ShortCount {
+	if err != nil || first < c.thresholds.ShortCount {
 		return first, err
 	}
 
@@ -67,7 +67,7 @@ func (c counter) countBase(ctx context.Context, from, to []byte) (int, error) {
 	var total atomic.Int64
 	total.Store(int64(known))
 	step := func(ctx context.Context, r rowRange) (next []byte, _ error) {
-		keys, next, err := c.at.countSome(ctx, c.kv, r, c.parts.CountStep)
+		keys, next, err := c.at.countSome(ctx, c.kv, r, c.thresholds.CountStep)
 		if err != nil {
 			return nil, err
 		}
@@ -75,8 +75,8 @@ func (c counter) countBase(ctx context.Context, from, to []byte) (int, error) {
 		if next != nil {
 			r.to = next
 		}
-		if total.Add(int64(keys)) >= int64(c.parts.CountStep) { // a short range is not worth the memory
-			c.stretches.add(revision, stretch{string(r.from), string(r.to), keys}, c.parts)
+		if total.Add(int64(keys)) >= int64(c.thresholds.CountStep) { // a short range is not worth the memory
+			c.stretches.add(revision, stretch{string(r.from), string(r.to), keys}, c.thresholds)
 		}
 		return next, nil
 	}

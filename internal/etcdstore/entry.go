@@ -26,13 +26,19 @@ type position struct {
 	index    int64 // counts the entries; those for leases and compactions take no revision
 }
 
-// change is the new value of a row. A nil value means that the row does not exist.
+// change is the new value of a row. A nil value means that the row does not exist. The previous
+// value of a deleted key may be omittedValue.
 type change struct {
 	row, value, previous []byte
 	revision             int64 // 0 unless it is the row of a key
 }
 
-func (c *change) size() int { return rowOverhead + len(c.row) + len(c.value) + len(c.previous) }
+func (c *change) size() int {
+	if isOmitted(c.previous) {
+		return omittedOverhead + len(c.row)
+	}
+	return rowOverhead + len(c.row) + len(c.value) + len(c.previous)
+}
 
 // entry is one element of the journal. It does not change after its commit.
 type entry struct {
@@ -40,7 +46,7 @@ type entry struct {
 	history   client.Timestamp // the id of the history that it belongs to
 	start     client.Timestamp // unique; its snapshot has exactly the entries before this one
 	compacted int64
-	upgraded  bool
+	format    Format
 	changes   []*change
 
 	// The other fields are not stored.
@@ -73,13 +79,13 @@ func (e *entry) encode() []byte {
 		}
 	}
 	value := rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
-	return markUpgraded(value, e.upgraded)
+	return markFormat(value, e.format)
 }
 
 func decodeEntry(from position, encoded []byte) (*entry, error) {
 	e := &entry{from: from, to: position{index: from.index + 1}, arrived: time.Now()}
 	var history, start int64
-	compressed, err := parseMarkedValue(encoded, &e.upgraded, &e.to.revision, &history, &start, &e.compacted)
+	compressed, err := parseMarkedValue(encoded, &e.format, &e.to.revision, &history, &start, &e.compacted)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package etcdstore
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
@@ -75,9 +76,22 @@ var (
 	errLongKey    error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
 	errLargeValue error = &failure{codes.InvalidArgument,
 		fmt.Sprintf("a value can be up to %d bytes: divide it among several keys", maxValue)}
-	errWriteTooLarge error = &failure{codes.InvalidArgument,
-		fmt.Sprintf("a write can read or change up to %d MiB: divide its range", maxWriteBytes>>20)}
+
+	errWriteTooLarge  error = &failure{codes.InvalidArgument, tooLargeText}
+	errTooManyChanges error = &failure{codes.InvalidArgument, tooLargeText + "; or, for a deletion without prev_kv " +
+		"and outside a transaction, allow several revisions with flotilla keyspace deletions NAME --divide"}
+	errTooLargeForFormat error = &failure{codes.InvalidArgument, tooLargeText + "; the values of deleted keys count " +
+		"until you run flotilla keyspace upgrade, because the keyspace has the format of an earlier release"}
 )
+
+var tooLargeText = fmt.Sprintf("a write can read or change up to %d MiB: divide its range", maxWriteBytes>>20)
+
+// IsTooLarge reports whether a write has failed without effect because it reads or changes too much.
+// It compares the text, which is all that remains of an error of the sequencer.
+func IsTooLarge(err error) bool {
+	own, is := err.(interface{ GRPCStatus() *status.Status })
+	return is && strings.HasPrefix(own.GRPCStatus().Message(), tooLargeText)
+}
 
 // asStatus replaces the errors of etcd's evaluator by those that its clients know.
 func asStatus(err error) error {

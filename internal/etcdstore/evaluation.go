@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// maxWriteBytes limits what one write reads, and what it changes, with the previous values.
+	// maxWriteBytes limits what one write reads, and what it changes, with the previous values that its
+	// entry keeps.
 	maxWriteBytes = 32 << 20
 
 	// maxValue lets a value and its revisions fit a row of the stores. The journal would take a larger
@@ -319,7 +320,11 @@ func (e *evaluation) set(row, value, previous []byte) {
 	e.batch.add(c)
 
 	e.written += c.size()
-	if e.written > maxWriteBytes {
-		check(errWriteTooLarge)
+	switch {
+	case e.written <= maxWriteBytes:
+	case e.state.format.omitsValues():
+		check(errTooManyChanges)
+	default:
+		check(errTooLargeForFormat)
 	}
 }

@@ -14,7 +14,7 @@ const eventBytes = 1 << 20
 
 // Events returns the events of all keys in the revisions [from, next), in order and with their
 // previous values. The caller must not change them. next equals from if the store does not know that
-// revision yet.
+// revision yet. The previous values of a large deletion are missing: see LacksPrevious.
 //
 // The error is rpctypes.ErrGRPCCompacted if the events are gone. Events serves compacted revisions as
 // long as it has them, because it may learn of a change together with its compaction.
@@ -97,7 +97,9 @@ func decodeEvents(changes []*change) (events []*mvccpb.Event, err error) {
 			return nil, err
 		}
 
-		if c.previous != nil {
+		if isOmitted(c.previous) {
+			event.PrevKv = OmittedPrevKv
+		} else if c.previous != nil {
 			if event.PrevKv, err = decodeKeyValue(c.row, c.previous); err != nil {
 				return nil, err
 			}

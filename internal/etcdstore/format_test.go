@@ -48,7 +48,7 @@ func TestFormat(t *testing.T) {
 		require.Equal(t, stored, row)
 	}
 
-	require.ErrorIs(t, errorOf(decodeHistory([]byte{etcdrow.UpgradedVersion + 1, 0, 0, 0})), errUnknownFormat)
+	require.ErrorIs(t, errorOf(decodeHistory([]byte{etcdrow.NewestVersion + 1, 0, 0, 0})), errUnknownFormat)
 }
 
 func FuzzEntry(f *testing.F) {
@@ -77,6 +77,26 @@ func TestFormatOfTermsAndUpgrades(t *testing.T) {
 
 	e := sampleEntry()
 	before := e.encode()
-	e.upgraded = true
+	e.format = etcdrow.UpgradedVersion
 	require.Equal(t, append([]byte{2}, before[1:]...), e.encode())
+}
+
+// The golden file has an entry of the version 3, in which a deletion omits the previous value.
+func TestFormatOfOmittedValues(t *testing.T) {
+	want := &entry{
+		from: position{301, 21}, to: position{302, 22}, history: 1000, start: 2100, compacted: 7,
+		format: etcdrow.OmittedValuesVersion,
+		changes: []*change{
+			{row: keyRow([]byte("key")), previous: omittedValue, revision: 302},
+			{row: boundRow(9, []byte("key")), previous: boundValue},
+		},
+	}
+	golden := must(hex.DecodeString(strings.TrimSpace(string(must(os.ReadFile("testdata/omitted.golden"))))))
+	got := must(decodeEntry(want.from, golden))
+	require.Equal(t, want.changes, got.changes)
+	require.Equal(t, want.encode(), got.encode())
+	require.EqualValues(t, 3, want.encode()[0])
+
+	golden[0] = etcdrow.NewestVersion + 1
+	require.ErrorIs(t, errorOf(decodeEntry(want.from, golden)), errUnknownFormat)
 }

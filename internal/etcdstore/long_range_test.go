@@ -162,7 +162,10 @@ func TestLongRangesFollowTheModel(t *testing.T) {
 	m := &manyKeys{Rand: rand.New(rand.NewPCG(*seed, 1)), rig: start(t), first: 1, revisions: []map[string]*mvccpb.KeyValue{{}}}
 	stores := []*testStore{m.manual(), m.manual()}
 	for _, s := range stores {
-		s.parts = PartSizes{ShortCount: 3, CountStep: 5 + m.IntN(20), RecentBytes: 4 << 10, ListAfterBytes: 2 << 10, ListBytes: 8 << 10}
+		s.thresholds = Thresholds{
+			ShortCount: 3, CountStep: 5 + m.IntN(20), RecentBytes: 4 << 10,
+			ListAfterBytes: 2 << 10, ListBytes: 8 << 10, KeptDeletionBytes: 4 << 10,
+		}
 	}
 
 	var turns atomic.Int64
@@ -204,7 +207,7 @@ func TestLongRangesFollowTheModel(t *testing.T) {
 func TestCountUnderWritesReadsOnlyItsEnds(t *testing.T) {
 	const keys = 8000
 	s := start(t).manual()
-	s.parts.CountStep = 100
+	s.thresholds.CountStep = 100
 	s.fill(keys, 0)
 	s.foldAndTrim()
 	must(s.Range(t.Context(), &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), CountOnly: true}))
@@ -222,7 +225,7 @@ func TestCountUnderWritesReadsOnlyItsEnds(t *testing.T) {
 
 func TestStretchThatHasGrownIsDivided(t *testing.T) {
 	s := start(t).manual()
-	s.parts.CountStep = 100
+	s.thresholds.CountStep = 100
 	s.fill(200, 0)
 	s.foldAndTrim()
 	count := func(from, to string) int64 {

@@ -105,13 +105,17 @@ func TestStoresFollowTheModel(t *testing.T) {
 	t.Logf("-seed %d", *seed)
 	m := &model{Rand: rand.New(rand.NewPCG(*seed, 0)), keys: []map[string]string{nil, {}}, events: make([][]string, 2)}
 	stores := []*testStore{r.manual(), r.manual(), r.manual()}
+	stores[0].thresholds.KeptDeletionBytes, stores[1].thresholds.KeptDeletionBytes = 0, 2*rowOverhead
 
 	for step := range *steps {
+		if step == *steps/10 { // deletions omit values from here on
+			must(Upgrade(t.Context(), r.kv))
+		}
 		s := stores[m.IntN(41)/20] // the third one falls behind
 
 		switch n := m.IntN(100); {
 		case n < 30:
-			key, value := m.someKey(), fmt.Sprint(step)
+			key, value := m.someKey(), fmt.Sprintf("%0*d", 1+m.IntN(300), step)
 			m.set(value, key)
 			require.Equal(t, m.revision(), s.put(key, value))
 		case n < 35:

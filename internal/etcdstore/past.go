@@ -62,9 +62,11 @@ func (s *Store) rebuildPast(ctx context.Context, e *entry, revision int64) (st *
 	if st.position != e.from || st.base.history.id != e.history {
 		return nil, errDamaged
 	}
-	st.apply(e)
+	if revision > st.revision {
+		st.apply(e)
+		st = st.rewind(revision)
+	}
 
-	st = st.rewind(revision)
 	s.past.add(st)
 	return st, nil
 }

@@ -24,6 +24,12 @@ func (e *evaluation) getAt(row []byte, revision int64) []byte {
 			}
 		}
 	}
+	if isOmitted(value) {
+		check(e.readStore(row, func(ctx context.Context) (err error) {
+			value, err = st.rewind(max(revision, folded)).get(ctx, e.store.kv, row)
+			return err
+		}))
+	}
 	if revision >= folded || unchangedSince(value, revision) {
 		return value
 	}
@@ -62,11 +68,16 @@ func (s *Store) getFolded(ctx context.Context, st *state, row []byte, revision i
 		}
 	}
 
-	if value, changed := past.changed(row); changed {
+	return past.get(ctx, s.kv, row)
+}
+
+// get returns the value of a row, or nil. It does not use the cache.
+func (st *state) get(ctx context.Context, kv *client.Client, row []byte) ([]byte, error) {
+	if value, changed := st.changed(row); changed {
 		return value, nil
 	}
 
-	values, err := past.getBase(ctx, s.kv, [][]byte{row})
+	values, err := st.getBase(ctx, kv, [][]byte{row})
 	if err != nil {
 		return nil, err
 	}
@@ -74,13 +85,13 @@ func (s *Store) getFolded(ctx context.Context, st *state, row []byte, revision i
 }
 
 // valueAt returns a row's value at one of the entry's revisions, or at the one before them, if the
-// entry changes the row.
+// entry changes the row and has that value.
 func (e *entry) valueAt(row []byte, revision int64) (value []byte, known bool) {
 	for _, c := range e.changes {
 		switch {
 		case !bytes.Equal(c.row, row):
 		case c.revision > revision:
-			return c.previous, true
+			return c.previous, !isOmitted(c.previous)
 		default:
 			value, known = c.value, true
 		}

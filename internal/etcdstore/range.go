@@ -147,7 +147,7 @@ func (r keyReader) count(from, to []byte, page []*mvccpb.KeyValue) (total int) {
 
 	// The revisions of a batch may never commit. The evaluator reads one key more than it returns, so
 	// the client's next page begins with the last one.
-	if r.batch == nil && (found || total > r.store.parts.ShortCount) {
+	if r.batch == nil && (found || total > r.store.thresholds.ShortCount) {
 		r.store.counts.add(r.at, from, to, total)
 		if returned := len(page) - 1; returned > 0 {
 			r.store.counts.add(r.at, rowAfter(page[returned-1]), to, total-returned)

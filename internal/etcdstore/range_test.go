@@ -59,7 +59,7 @@ func TestPagesAreCountedExactlyAndOnce(t *testing.T) {
 
 func TestRegionsAreCountedInParallel(t *testing.T) {
 	s := start(t).manual()
-	s.parts.CountStep = 100
+	s.thresholds.CountStep = 100
 	s.fill(1000, 0)
 	s.foldAndTrim()
 
@@ -81,7 +81,7 @@ func TestRegionsAreCountedInParallel(t *testing.T) {
 func TestPagesOfAChangingRangeAreCountedOnce(t *testing.T) {
 	const keys, page = 8000, 400
 	s := start(t).manual()
-	s.parts.CountStep = page
+	s.thresholds.CountStep = page
 	s.fill(keys, 0)
 	s.foldAndTrim()
 
@@ -131,7 +131,7 @@ func TestStoresCountAndTheTailCorrects(t *testing.T) {
 
 	for _, oldStores := range []bool{true, false} {
 		s.link.dropHints.Store(oldStores)
-		for _, s.parts.CountStep = range []int{1000, Parts.CountStep} {
+		for _, s.thresholds.CountStep = range []int{1000, UsualThresholds.CountStep} {
 			for revision, count := range want {
 				s.counts.counts = nil
 				resp, _ := s.traffic(&pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), CountOnly: true, Revision: revision})

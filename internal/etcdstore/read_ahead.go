@@ -49,7 +49,7 @@ func (a readAhead) scan(ctx context.Context, r client.Scan, visit func(row, valu
 	more, long := true, false
 	err := a.scanPart(ctx, r, func(row, value []byte) bool {
 		rows, size = rows+1, size+rowOverhead+len(row)+len(value)
-		if more = visit(row, value); size >= a.parts.ListAfterBytes {
+		if more = visit(row, value); size >= a.thresholds.ListAfterBytes {
 			r.From, long = base.NextKey(row), true
 		}
 		return more && !long
@@ -71,7 +71,7 @@ func (a readAhead) scan(ctx context.Context, r client.Scan, visit func(row, valu
 		r.Limit = max(r.Limit-rows, 1)
 	}
 	if parts > 1 {
-		partRows := max(int(int64(rows)*int64(a.parts.ListBytes)/int64(size)), 1)
+		partRows := max(int(int64(rows)*int64(a.thresholds.ListBytes)/int64(size)), 1)
 		if r.From, more, err = a.scanInParts(ctx, r, parts, partRows, visit); err != nil || !more {
 			return err
 		}
@@ -162,7 +162,7 @@ func (a readAhead) read(ctx context.Context, p *part) {
 	hints := &scanhint.Hints{Heads: a.heads, Long: true}
 	p.err = a.at.scanBase(scanhint.With(ctx, hints), a.kv, client.Scan{From: p.from, To: p.to}, func(row, value []byte) (more bool) {
 		p.rows, size = append(p.rows, client.Pair{Key: row, Value: value}), size+rowOverhead+len(row)+len(value)
-		if more = size < 2*a.parts.ListBytes; !more {
+		if more = size < 2*a.thresholds.ListBytes; !more {
 			next = base.NextKey(row)
 		}
 		return more

@@ -61,7 +61,7 @@ func (s *Store) RenewLeases(ctx context.Context, ids []int64) (r Renewed, _ erro
 // dispatchRenewals waits only briefly for the sequencer of a keyspace that is not upgraded. Gateways
 // of 0.4.0 may serve that, and would end the leases without knowing that the sequencer has failed.
 func (s *Store) dispatchRenewals(ctx context.Context, req *sequencerpb.RenewRequest) (*sequencerpb.RenewResponse, error) {
-	if st := s.current.Load(); st == nil || st.upgraded || !s.subscribed() {
+	if st := s.current.Load(); st == nil || st.format.upgraded() || !s.subscribed() {
 		return dispatch(ctx, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
 	}
 

@@ -3,6 +3,8 @@ package etcdstore
 import (
 	"context"
 	"errors"
+	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -190,7 +192,7 @@ func (s *testStore) compact(revision int64) {
 	must(s.Compact(s.t.Context(), &pb.CompactionRequest{Revision: revision}))
 }
 
-// eventsFrom returns the events up to the latest revision.
+// eventsFrom returns the events up to the latest revision, with their previous values.
 func (s *testStore) eventsFrom(from int64) (all []*mvccpb.Event, _ error) {
 	for last := s.latest().revision; from <= last; {
 		events, next, err := s.Events(s.t.Context(), from)
@@ -198,7 +200,18 @@ func (s *testStore) eventsFrom(from int64) (all []*mvccpb.Event, _ error) {
 			return nil, err
 		}
 		require.Greater(s.t, next, from)
-		all, from = append(all, events...), next
+
+		for len(events) > 0 {
+			n := sort.Search(len(events), func(i int) bool { return events[i].Kv.ModRevision > events[0].Kv.ModRevision })
+			complete := events[:n]
+			if slices.ContainsFunc(complete, LacksPrevious) {
+				if complete, err = s.WithPrevious(s.t.Context(), complete, 8*rowOverhead); err != nil {
+					return nil, err
+				}
+			}
+			all, events = append(all, complete...), events[len(complete):]
+		}
+		from = next
 	}
 	return all, nil
 }

@@ -58,20 +58,20 @@ func rowValue(payload []byte, numbers ...int64) []byte {
 	return append(append(make([]byte, 0, len(head)+len(payload)), head...), payload...)
 }
 
-// markUpgraded changes the version of a result of rowValue, if upgraded is set.
-func markUpgraded(value []byte, upgraded bool) []byte {
-	if upgraded {
-		value[0] = etcdrow.UpgradedVersion
-	}
+// markFormat changes the version of a result of rowValue. The zero Format is the first.
+func markFormat(value []byte, f Format) []byte {
+	value[0] = max(byte(f), etcdrow.FirstVersion)
 	return value
 }
 
-// parseMarkedValue is parseRowValue for a result of markUpgraded.
-func parseMarkedValue(value []byte, upgraded *bool, numbers ...*int64) (payload []byte, err error) {
-	*upgraded = len(value) > 0 && value[0] == etcdrow.UpgradedVersion
-	if *upgraded {
+// parseMarkedValue is parseRowValue for a result of markFormat.
+func parseMarkedValue(value []byte, f *Format, numbers ...*int64) (payload []byte, err error) {
+	if len(value) > 0 && value[0] >= etcdrow.UpgradedVersion && value[0] <= etcdrow.NewestVersion {
+		*f = Format(value[0])
 		return parseNumbers(value[1:], numbers)
 	}
+
+	*f = etcdrow.FirstVersion
 	return parseRowValue(value, numbers...)
 }
 

@@ -151,7 +151,7 @@ func TestTermAndUpgradeAfterARebuild(t *testing.T) {
 	_, _, err := Rebuild(t.Context(), r.kv, RebuildOptions{})
 	require.NoError(t, err)
 	require.Zero(t, s.latest().term())
-	require.True(t, must(IsUpgraded(t.Context(), r.kv)))
+	require.EqualValues(t, 3, must(FormatOf(t.Context(), r.kv)))
 }
 
 func TestPushesAreAppliedInTheJournalsOrder(t *testing.T) {

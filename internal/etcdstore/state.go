@@ -20,7 +20,7 @@ type checkpoint struct {
 
 	// These are the values at that position.
 	compacted  int64
-	upgraded   bool
+	format     Format
 	storedTerm term
 }
 
@@ -45,13 +45,13 @@ func (c *checkpoint) decode(root, fold []byte) (err error) {
 	if c.history, err = decodeHistory(root); err != nil {
 		return err
 	}
-	_, err = parseMarkedValue(fold, &c.upgraded, &c.folded.revision, &c.folded.index, &c.compacted)
+	_, err = parseMarkedValue(fold, &c.format, &c.folded.revision, &c.folded.index, &c.compacted)
 	return err
 }
 
 // putFolded records that the rows contain all entries up to and including e.
 func putFolded(tx *client.Tx, e *entry) error {
-	return tx.Put(rowKey(etcdrow.Fold), markUpgraded(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.upgraded))
+	return tx.Put(rowKey(etcdrow.Fold), markFormat(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.format))
 }
 
 // state is the contents of the keyspace at one position. A state that other goroutines can see is
@@ -59,7 +59,7 @@ func putFolded(tx *client.Tx, e *entry) error {
 type state struct {
 	position
 	compacted  int64
-	upgraded   bool
+	format     Format
 	storedTerm term
 
 	storedSummary *summary // loadState leaves it nil if it is folded
@@ -78,10 +78,13 @@ type state struct {
 // newState returns the state at the folded position.
 func newState(base checkpoint) *state {
 	return &state{
-		position: base.folded, compacted: base.compacted, upgraded: base.upgraded, storedTerm: base.storedTerm,
-		base: base, cache: newRowCache(base), counts: newStretchCounts(base),
-		tail: btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 }),
+		position: base.folded, compacted: base.compacted, format: base.format, storedTerm: base.storedTerm,
+		base: base, cache: newRowCache(base), counts: newStretchCounts(base), tail: newTail(),
 	}
+}
+
+func newTail() *btree.BTreeG[*change] {
+	return btree.NewG(16, func(a, b *change) bool { return bytes.Compare(a.row, b.row) < 0 })
 }
 
 // loadState returns the state in the snapshot of a transaction, whose checkpoint is base.
@@ -120,7 +123,7 @@ func (st *state) apply(e *entry) {
 	}
 
 	st.entries, st.lastEntry = append(st.entries, e), e
-	st.position, st.compacted, st.upgraded = e.to, e.compacted, e.upgraded
+	st.position, st.compacted, st.format = e.to, e.compacted, e.format
 	st.storedTerm = termAfter(st.storedTerm, e)
 	st.size += e.size
 }
@@ -203,9 +206,35 @@ func (st *state) rewind(revision int64) *state {
 	past := st.clone()
 	past.revision = revision
 	for c := range st.changesAfter(revision) {
+		if isOmitted(c.previous) {
+			past.tail = st.tailUpTo(revision)
+			break
+		}
 		past.tail.ReplaceOrInsert(&change{row: c.row, value: c.previous})
 	}
 	return past
+}
+
+// tailUpTo returns a tail that has only the changes of keys up to a revision. Unlike the undoing of
+// later changes, this needs no previous values.
+func (st *state) tailUpTo(revision int64) *btree.BTreeG[*change] {
+	entries := st.entries
+	if st.pending != nil {
+		entries = append(slices.Clip(entries), st.pending)
+	}
+
+	tail := newTail()
+	for _, e := range entries {
+		if e.from.revision >= revision {
+			break
+		}
+		for _, c := range e.changes {
+			if c.revision != 0 && c.revision <= revision {
+				tail.ReplaceOrInsert(c)
+			}
+		}
+	}
+	return tail
 }
 
 // changed returns the value of a row, if the tail has it.

@@ -53,7 +53,7 @@ type Store struct {
 	cacheBytes atomic.Int64
 
 	boundsTimeout time.Duration // after which a count does without the bounds of regions
-	parts         PartSizes
+	thresholds    Thresholds
 
 	// Only update replaces the state. It is nil while the keyspace cannot be served.
 	current    atomic.Pointer[state]
@@ -125,7 +125,7 @@ func newStore(o Options) *Store {
 		readers: semaphore.NewWeighted(journalReaders), revokers: semaphore.NewWeighted(largeRevocations),
 		renewing:      semaphore.NewWeighted(maxRenewing),
 		expiry:        expiry{leaseClock: leaseClock{now: time.Now, timeOf: millisecondsOf}},
-		boundsTimeout: time.Second, parts: Parts,
+		boundsTimeout: time.Second, thresholds: UsualThresholds,
 		panicLog: rate.Sometimes{Interval: time.Minute},
 	}
 	s.cacheBytes.Store(int64(o.CacheBytes))

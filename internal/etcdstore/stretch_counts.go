@@ -142,7 +142,7 @@ func (c *stretchCounts) lookUp(revision int64, from, to []byte) (keys int, unkno
 
 // add records the keys that a stretch had at a revision. A stretch with the usual number of keys replaces
 // those that it overlaps, which divides the ones that have grown. A shorter one only fills a gap.
-func (c *stretchCounts) add(revision int64, s stretch, sizes PartSizes) {
+func (c *stretchCounts) add(revision int64, s stretch, sizes Thresholds) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 

@@ -20,7 +20,7 @@ type survey struct {
 	folded    position // zero if its row is lost
 	end       position // no entry and no folded position is later
 	newestKey int64    // the highest revision of a key
-	upgraded  bool
+	format    Format
 
 	changes map[string]repair // by row
 	guards  []client.Pair     // see update
@@ -97,8 +97,8 @@ func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
 		return errHistoryUnreadable
 	}
 
-	if _, err := parseMarkedValue(fold, &s.upgraded, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
-		s.folded, s.upgraded, s.Damaged = position{}, false, true
+	if _, err := parseMarkedValue(fold, &s.format, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
+		s.folded, s.format, s.Damaged = position{}, 0, true
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func (r *replay) add(ctx context.Context, e *entry) error {
 		r.JournalLost = true
 	}
 	r.end = position{max(r.end.revision, e.to.revision), max(r.end.index, e.to.index)}
-	r.upgraded = r.upgraded || e.upgraded
+	r.format = max(r.format, e.format)
 
 	for _, c := range e.changes {
 		r.pending[string(c.row)] = pendingChange{repair{bytes.Clone(c.value), folded || !foldKnown}, c.revision}

@@ -16,9 +16,16 @@ func TestOnlyRunningOldGatewaysOfTheKeyspacePreventAnUpgrade(t *testing.T) {
 	}}
 	require.Equal(t, []string{"old:1"}, OldGateways(list, "a"))
 	require.Empty(t, OldGateways(list, "b"))
-	require.False(t, IsAutomatic(list, "b"), "an earlier release has created the cluster")
+	require.EqualValues(t, 1, automaticFormat(list, "b"), "an earlier release has created the cluster")
 
 	list.InitialEtcdFormat = Format
-	require.False(t, IsAutomatic(list, "a"))
-	require.True(t, IsAutomatic(list, "b"))
+	require.EqualValues(t, 1, automaticFormat(list, "a"))
+	require.EqualValues(t, Format, automaticFormat(list, "b"))
+
+	list.Gateways = append(list.Gateways, admin.Gateway{Address: "last:1", Etcd: map[string]string{"b": "last:2"}, EtcdFormat: 2})
+	require.Equal(t, []string{"last:1"}, OldGateways(list, "b"))
+	require.EqualValues(t, 2, automaticFormat(list, "b"))
+
+	list.InitialEtcdFormat = 2
+	require.EqualValues(t, 2, automaticFormat(list, "c"), "0.5.0 has created the cluster")
 }

@@ -20,6 +20,7 @@ const (
 	ValueHeads                       // locks and versions that repeat the head of a long value
 	RevokedUsers                     // revocations of all certificates of a user
 	Tokens                           // the catalog's tokens, and callers who have shown one to a gateway
+	OmittedValues                    // the format 3 of keyspaces of etcd's API, whose rows stores and schedulers read
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -39,10 +40,11 @@ var levels = [...]uint64{
 	ValueHeads:        6, // the first release of this level writes none, and ignores them
 	RevokedUsers:      7,
 	Tokens:            7,
+	OmittedValues:     8,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 7
+const Newest = 8
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.

@@ -66,6 +66,10 @@ func changeKeyspace[Body, Result any](change func(keyspaces, context.Context, st
 	}
 }
 
+func prepareKeyspaceUpgrade(s keyspaces, r *http.Request) (any, error) {
+	return s.PrepareUpgrade(r.Context(), r.PathValue("name"))
+}
+
 func setKeyspaceState(state keyspace.State) keyspaceRoute {
 	return func(s keyspaces, r *http.Request) (any, error) {
 		return s.SetState(r.Context(), r.PathValue("name"), state)

@@ -341,6 +341,10 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	// Sets one or both of `{"life_time": "15m", "follow_compaction": true}`. The life time `"0"` is
 	// the cluster's.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/history", h.withKeyspaces(changeKeyspace(h.setHistory)))
+	// With `{"divide": true}`, a deletion of etcd's API that is too large for one revision takes several.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/deletions", h.withKeyspaces(changeKeyspace(keyspaces.SetDeletions)))
+	// Puts the feature level in force that `flotilla keyspace upgrade` needs. The keyspace does not change.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/prepare-upgrade", h.withKeyspaces(prepareKeyspaceUpgrade))
 	// Makes the stores refuse the requests to a keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/disable", h.withKeyspaces(setKeyspaceState(keyspace.Disabled)))
 	// Serves a disabled keyspace again, and undoes its drop.

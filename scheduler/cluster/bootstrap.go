@@ -16,7 +16,7 @@ import (
 const FirstRegionLost = 0
 
 // newEtcdFormat is the format of the keyspaces of etcd's API in a cluster that this release creates.
-const newEtcdFormat = 2
+const newEtcdFormat = 3
 
 // Bootstrap creates the cluster's first region, once. The region must have the configured
 // number of replicas, so that data is fully replicated from the start. All must be on

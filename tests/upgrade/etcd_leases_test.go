@@ -97,7 +97,7 @@ func TestAnOldClusterUpgradesNoEtcdKeyspaceByItself(t *testing.T) {
 
 	for _, name := range []string{"created", "restored"} {
 		require.Contains(t, flotilla("keyspace", "upgrade", name, "--dry-run"), "is not upgraded")
-		require.Contains(t, flotilla("keyspace", "upgrade", name, "--yes"), "gateways of 0.4.0 reject it")
+		require.Contains(t, flotilla("keyspace", "upgrade", name, "--yes"), "gateways of 0.5.0 and earlier reject it")
 		require.Contains(t, flotilla("keyspace", "upgrade", name), "is upgraded already")
 	}
 }

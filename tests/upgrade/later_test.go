@@ -7,11 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// A cluster at level 7 is upgraded to a release of level 8, whose stores ask for that level all the
+// A cluster at level 8 is upgraded to a release of level 9, whose stores ask for that level all the
 // time.
 func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	skipIfShort(t)
@@ -34,14 +33,13 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.startDeletingRanges()
 	b.requireWatchSeesDeletions()
 	b.requireExpiry(fourthFormat)
-	_, _, err := accessadmin.New(b.Admin()).RevokeUser(within(t, time.Minute), "alice")
-	require.NoError(t, err)
-	awaitFormat(t, b.Cluster, b.dir, 8)
+	require.NoError(t, b.CreateEtcdKeyspace(within(t, time.Minute), "etcd"))
+	awaitFormat(t, b.Cluster, b.dir, 9)
 	before := identities(t, b.Cluster, b.dir)
 	roles := b.Roles()
 	upgraded, last := b.Stores[:2], b.Stores[2]
 
-	// One store holds level 8 back, whether it runs or not. The others keep all of level 7.
+	// One store holds level 9 back, whether it runs or not. The others keep all of level 8.
 	b.roll(next, roles[:len(roles)-1]...)
 	require.NoError(t, last.Stop(30*time.Second))
 	b.requireOneRound(upgraded)
@@ -50,22 +48,22 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	require.NoError(t, last.WaitReady(within(t, time.Minute)))
 	require.NoError(t, b.WaitCaughtUp(within(t, time.Minute)))
 	awaitLog(t, upgraded, "feature level is not in force: upgrade")
-	requireLevel(7)
-	b.requireWatchSeesDeletionsIn(8)
+	requireLevel(8)
+	b.requireWatchSeesDeletionsIn(9)
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 	b.roll(current(t), upgraded[0]) // it can still go back
 	b.roll(next, upgraded[0])
 
 	b.roll(next, last)
-	awaitFormat(t, b.Cluster, b.dir, 9)
-	requireLevel(8)
+	awaitFormat(t, b.Cluster, b.dir, 10)
+	requireLevel(9)
 	b.requireOneRound(b.Stores)
 	b.finish()
 
-	requireRefusedDirectories(t, b.Cluster, current(t), "format 9 is newer than 8")
+	requireRefusedDirectories(t, b.Cluster, current(t), "format 10 is newer than 9")
 	b.startAll(next)
-	requireLevel(8)
+	requireLevel(9)
 	b.check()
 	b.requireCollection()
-	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 8")
+	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 9")
 }

@@ -23,6 +23,11 @@ type backend interface {
 	holdList(ctx context.Context) (release func(), _ error)
 	holdBytes(ctx context.Context, size int) (release func(), _ error)
 
+	// reserveResponse waits for the memory of a stream's next response, before that is read. The
+	// sending of the response takes the memory over. A size above largestResponse is not allowed.
+	reserveResponse(ctx context.Context, size int) (release func(), _ error)
+	largestResponse(ctx context.Context) int
+
 	limits() Limits
 
 	// progressInterval is 0 for etcd's default.

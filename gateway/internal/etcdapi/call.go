@@ -27,6 +27,10 @@ type call struct {
 	binding     *binding
 	listing     bool // it has the place of a streamed list
 	wantedBytes int  // the reservation that failed; the call waits for it and retries
+
+	// reserved is the memory for a stream's next response. Only the goroutine that sends uses it.
+	reserved      *core.Message
+	reservedBytes int
 }
 
 type callKey struct{}
@@ -100,6 +104,15 @@ func (c *call) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, 
 		return resp, err // a repeated Lock or Campaign finds its own key, so nothing is in doubt
 	}
 
+	resp, err := c.handleInTime(ctx, right, req, handle)
+	if deletion, is := req.(*pb.DeleteRangeRequest); is && etcdstore.IsTooLarge(err) && c.mayDivide(deletion) {
+		return c.deleteInSteps(ctx, deletion)
+	}
+	return resp, err
+}
+
+// handleInTime runs a handler within the gateway's timeout and memory.
+func (c *call) handleInTime(ctx context.Context, right keyspace.Right, req any, handle grpc.UnaryHandler) (any, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.endpoint.server.o.Service.Timeout())
 	defer cancel()
 	takesTurns := right == keyspace.Read && !readsOneKey(req)
@@ -142,7 +155,7 @@ func readsOneKey(req any) bool {
 // waits there, because a write would delay all others of its keyspace.
 func (c *call) holder(ctx context.Context, right keyspace.Right, takesTurns bool) func(total int) error {
 	return func(total int) error {
-		if limit := c.endpoint.server.o.Service.LargestResponse() / c.weight; total > limit {
+		if limit := c.largestResponse(); total > limit {
 			c.admitted.NoteLargeResponse()
 			return responseTooLarge(limit)
 		}
@@ -161,6 +174,8 @@ func (c *call) holder(ctx context.Context, right keyspace.Right, takesTurns bool
 		return errNoMemory
 	}
 }
+
+func (c *call) largestResponse() int { return c.endpoint.server.o.Service.LargestResponse() / c.weight }
 
 // serveStream runs a streaming method on the stream that open returns for its context.
 func (c *call) serveStream(ctx context.Context, open func(context.Context) grpc.ServerStream) error {

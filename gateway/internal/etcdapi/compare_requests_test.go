@@ -87,6 +87,19 @@ func (g *generator) deletion() *pb.DeleteRangeRequest {
 	return &pb.DeleteRangeRequest{Key: key, RangeEnd: sometimes(g, 3, g.end(key)), PrevKv: g.oneIn(2)}
 }
 
+// largeDeletion returns a transaction whose deletions omit the previous values, also in a gateway
+// whose threshold the test cannot lower. It first changes a mebibyte, of which nothing stays.
+func (g *generator) largeDeletion() *pb.TxnRequest {
+	nested := func(r proto.Message) *pb.TxnRequest { return &pb.TxnRequest{Success: operations(r)} }
+	padding, key := []byte("padding"), g.key()
+
+	return &pb.TxnRequest{Success: operations(
+		nested(&pb.PutRequest{Key: padding, Value: bytes.Repeat([]byte("x"), 512<<10)}),
+		nested(&pb.DeleteRangeRequest{Key: padding}),
+		nested(g.deletion()), nested(&pb.DeleteRangeRequest{Key: key, RangeEnd: []byte{0}}), g.get(),
+	)}
+}
+
 func (g *generator) comparison() *pb.Compare {
 	revision := pick(g, 0, g.someRevision())
 	c := pick(g,

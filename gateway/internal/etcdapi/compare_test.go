@@ -30,9 +30,11 @@ var (
 	episodes = flag.Int("episodes", 8, "the number of random requests, in hundreds")
 )
 
-// The gateways that run in this process keep counts of stretches, and divide lists, from a few keys on.
+// In the gateways that run in this process, a few keys are enough for all that large ranges use.
 func init() {
-	etcdstore.Parts = etcdstore.PartSizes{ShortCount: 1, CountStep: 2, RecentBytes: 1 << 10, ListAfterBytes: 300, ListBytes: 600}
+	etcdstore.UsualThresholds = etcdstore.Thresholds{
+		ShortCount: 1, CountStep: 2, RecentBytes: 1 << 10, ListAfterBytes: 300, ListBytes: 600, KeptDeletionBytes: 1,
+	}
 }
 
 // comparison sends each request to an etcd and to one of the gateways.
@@ -187,7 +189,12 @@ func (c *comparison) runEpisodes(midway func(episode int)) {
 
 	events := 0
 	for n := range *episodes {
-		events += c.episode(func() { midway(n) })
+		events += c.episode(func() {
+			if n%4 == 0 {
+				_, _ = c.same(c.largeDeletion())
+			}
+			midway(n)
+		})
 
 		// etcd reads prev_kv when it sends an event, so only a compaction between two episodes has
 		// a definite result.

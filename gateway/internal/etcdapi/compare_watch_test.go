@@ -63,6 +63,9 @@ func (w *watchRecorder) record(r *pb.WatchResponse) *pb.WatchResponse {
 	case len(r.Events) > 0:
 		require.Greater(w.t, r.Events[0].Kv.ModRevision, w.open[id], "a revision is divided or repeated")
 		w.open[id] = r.Events[len(r.Events)-1].Kv.ModRevision
+		if r.Fragment { // the next response may continue this revision
+			w.open[id]--
+		}
 		require.GreaterOrEqual(w.t, r.Header.Revision, w.open[id])
 	}
 

@@ -28,6 +28,7 @@ type deployment struct {
 	ctx     context.Context
 	cluster *testcluster.Cluster
 	kv      *client.Client // in the keyspace
+	memory  int64          // of each further gateway, or 0 for the default
 
 	gateways []*gateway.Server
 	clients  []*clientv3.Client // one for each gateway
@@ -72,7 +73,7 @@ func deployWithoutUpgrade(t *testing.T) *deployment {
 
 func (d *deployment) addGateway(advertised string) {
 	server, err := gateway.Start(d.ctx, gateway.Options{
-		Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()}, Timeout: time.Minute,
+		Addr: "127.0.0.1:0", Schedulers: []string{d.cluster.Endpoint()}, Timeout: time.Minute, Memory: d.memory,
 		Etcd: []gateway.EtcdEndpoint{{Keyspace: "etcd", Addr: "127.0.0.1:0"}}, AdvertiseAddr: advertised,
 	})
 	require.NoError(d.t, err)

@@ -122,6 +122,13 @@ func (c *call) holdMessage(ctx context.Context, m proto.Message) (*core.Message,
 	}
 
 	size := proto.Size(m)
+	if held := c.reserved; held != nil && size > smallBytes && size <= c.reservedBytes {
+		c.reserved = nil
+		held.AwaitClient()
+		return held, nil
+	}
+
+	c.releaseReserved()
 	if size <= smallBytes {
 		return nil, nil
 	}
@@ -137,6 +144,26 @@ func (*endpoint) holdBytes(ctx context.Context, size int) (release func(), _ err
 	held, err := callOf(ctx).admitted.HoldMessage(ctx, size)
 	return held.Release, err
 }
+
+func (*endpoint) reserveResponse(ctx context.Context, size int) (release func(), _ error) {
+	c := callOf(ctx)
+	held, err := c.admitted.HoldMessage(ctx, size*c.weight)
+	if err != nil {
+		return nil, err
+	}
+
+	c.reserved, c.reservedBytes = held, size
+	return c.releaseReserved, nil
+}
+
+func (c *call) releaseReserved() {
+	if c.reserved != nil {
+		c.reserved.Release()
+		c.reserved = nil
+	}
+}
+
+func (*endpoint) largestResponse(ctx context.Context) int { return callOf(ctx).largestResponse() }
 
 func (*endpoint) holdList(ctx context.Context) (release func(), _ error) {
 	c := callOf(ctx)

@@ -53,7 +53,7 @@ func (d *dataServices) serveWatches(ctx context.Context, source eventSource, con
 		}
 	}
 
-	s := d.hubs.open(source, d.backend.header)
+	s := d.hubs.open(source, d.backend)
 	defer d.hubs.close(s)
 
 	receive := func(ctx context.Context) error {

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -42,6 +41,7 @@ type eventSource interface {
 	Sync(context.Context) (etcdstore.Head, error)
 	Follow() (stop func())
 	Events(ctx context.Context, from int64) (events []*mvccpb.Event, next int64, err error)
+	WithPrevious(ctx context.Context, events []*mvccpb.Event, maxBytes int) ([]*mvccpb.Event, error)
 }
 
 // A watchHub passes the events of one store to the streams.
@@ -77,7 +77,7 @@ type watchHubs struct {
 	hubs map[eventSource]*watchHub
 }
 
-func (all *watchHubs) open(source eventSource, header func(int64) *pb.ResponseHeader) *watchStream {
+func (all *watchHubs) open(source eventSource, b backend) *watchStream {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
@@ -89,7 +89,7 @@ func (all *watchHubs) open(source eventSource, header func(int64) *pb.ResponseHe
 	}
 
 	s := &watchStream{
-		hub: all.hubs[source], header: header,
+		hub: all.hubs[source], backend: b,
 		watches: map[int64]*watch{}, behind: map[*watch]bool{}, pending: map[*watch]bool{},
 		filled: newWakeup(), drained: newWakeup(),
 	}

@@ -100,6 +100,11 @@ func (m *memorySource) Events(ctx context.Context, from int64) ([]*mvccpb.Event,
 	return m.revisions[from], from + 1, nil
 }
 
+// WithPrevious behaves as if garbage collection had deleted the omitted values.
+func (m *memorySource) WithPrevious(context.Context, []*mvccpb.Event, int) ([]*mvccpb.Event, error) {
+	return nil, rpctypes.ErrGRPCCompacted
+}
+
 // watchBackend has the methods of a backend that watches use.
 type watchBackend struct{ backend }
 

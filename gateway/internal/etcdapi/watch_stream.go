@@ -5,6 +5,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 )
@@ -36,13 +37,15 @@ type watch struct {
 	next  int64
 	ended bool
 
-	hadEvents bool // belongs to the goroutine that sends
+	// These fields belong to the goroutine that sends.
+	hadEvents bool
+	cutOff    bool // previous values were gone, so its queued deliveries must not be sent
 }
 
 // A watchStream is the state of one call of Watch. The hub's mutex guards it and its watches.
 type watchStream struct {
-	hub    *watchHub
-	header func(revision int64) *pb.ResponseHeader
+	hub     *watchHub
+	backend backend
 
 	watches        map[int64]*watch
 	behind         map[*watch]bool
@@ -69,6 +72,8 @@ type outgoing struct {
 	batch       *eventBatch
 	first, last int64
 }
+
+func (s *watchStream) header(revision int64) *pb.ResponseHeader { return s.backend.header(revision) }
 
 func (s *watchStream) respond(r *pb.WatchResponse) {
 	s.queue = append(s.queue, outgoing{response: r})
@@ -146,7 +151,7 @@ func (s *watchStream) sendAll(ctx context.Context, conn watchConn, progressInter
 
 	for ctx.Err() == nil {
 		if o, ok := s.take(); ok {
-			if err := s.send(conn, o); err != nil {
+			if err := s.send(ctx, conn, o); err != nil {
 				return err
 			}
 			s.filled.signal() // there may be more
@@ -162,14 +167,14 @@ func (s *watchStream) sendAll(ctx context.Context, conn watchConn, progressInter
 	return ctx.Err()
 }
 
-func (s *watchStream) send(conn watchConn, o outgoing) error {
+func (s *watchStream) send(ctx context.Context, conn watchConn, o outgoing) error {
 	if o.response != nil {
 		return conn.Send(o.response)
 	}
 
 	w := o.watch
 	events := o.batch.eventsFor(w, o.first, o.last)
-	if len(events) == 0 {
+	if len(events) == 0 || w.cutOff {
 		return nil
 	}
 	w.hadEvents = true
@@ -180,6 +185,20 @@ func (s *watchStream) send(conn watchConn, o outgoing) error {
 		revision = events[len(events)-1].Kv.ModRevision
 	}
 
+	for len(events) > 0 && !w.cutOff {
+		var complete, lacking []*mvccpb.Event
+		complete, lacking, events = cutLackingRevision(events)
+		if err := s.sendEvents(conn, w, revision, complete); err != nil {
+			return err
+		}
+		if err := s.sendWithPrevious(ctx, conn, w, revision, lacking); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *watchStream) sendEvents(conn watchConn, w *watch, revision int64, events []*mvccpb.Event) error {
 	for len(events) > 0 {
 		r := &pb.WatchResponse{Header: s.header(revision), WatchId: w.id, Events: events}
 		if w.fragment {

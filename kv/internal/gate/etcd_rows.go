@@ -89,5 +89,5 @@ func isUpgrade(row, value []byte, start int64) bool {
 	var parts, revision, history, named int64
 	entry, _ := etcdrow.Parse(value, &parts)
 	_, valid := etcdrow.Parse(entry, &revision, &history, &named)
-	return valid && entry[0] == etcdrow.UpgradedVersion && named == start
+	return valid && entry[0] >= etcdrow.UpgradedVersion && named == start
 }

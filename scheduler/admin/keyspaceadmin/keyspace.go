@@ -37,6 +37,9 @@ type Keyspace struct {
 
 	History History `json:"history,omitzero"`
 
+	// DivideDeletions lets a deletion of etcd's API take several revisions, if it is too large for one.
+	DivideDeletions bool `json:"divide_deletions,omitempty"`
+
 	// Unconfirmed lists the stores that do not enforce the newest change yet. It is empty in a List.
 	Unconfirmed []uint64 `json:"unconfirmed_stores,omitempty"`
 }
@@ -102,6 +105,11 @@ type QuotaRequest struct {
 type HistoryRequest struct {
 	LifeTime         *string `json:"life_time,omitempty"` // "0" returns to the cluster's
 	FollowCompaction *bool   `json:"follow_compaction,omitempty"`
+}
+
+// DeletionsRequest changes Keyspace.DivideDeletions. Divide is required.
+type DeletionsRequest struct {
+	Divide *bool `json:"divide,omitempty"`
 }
 
 // DropRequest says how a keyspace is dropped.

@@ -27,6 +27,15 @@ func (k *Keeper) prepare(ctx context.Context, c *keyspace.Catalog) error {
 	return err
 }
 
+// RequireLevel puts the level of a feature in force, or names the servers that hold it back.
+func (k *Keeper) RequireLevel(ctx context.Context, f feature.Feature) error {
+	if err := k.writing.Acquire(ctx); err != nil {
+		return err
+	}
+	defer k.writing.Release()
+	return k.raiseLevel(ctx, f)
+}
+
 func (k *Keeper) raiseLevel(ctx context.Context, f feature.Feature) error {
 	model, level := k.o.Cluster, f.Level()
 	if model.Level() >= level {
@@ -71,6 +80,8 @@ func heldBack(f feature.Feature, who string) error {
 		what = "revocations of a user's certificates"
 	case feature.Tokens:
 		what = "tokens"
+	case feature.OmittedValues:
+		what = "upgraded keyspaces of etcd's API"
 	}
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(
 		"%s need feature level %d on every store and scheduler: upgrade or remove %s", what, f.Level(), who))

@@ -230,6 +230,8 @@ func describe(before, after *keyspace.Keyspace) string {
 	case after.History() != before.History():
 		h := after.History()
 		return fmt.Sprintf("has a life time of %v (0s is the cluster's), and follow-compaction is %t", h.LifeTime, h.FollowCompaction)
+	case after.DividesDeletions() != before.DividesDeletions():
+		return fmt.Sprintf("has set divide-deletions to %t", after.DividesDeletions())
 	case !maps.Equal(after.Config, before.Config):
 		return "has a new configuration"
 	}

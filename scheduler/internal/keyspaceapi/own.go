@@ -140,7 +140,7 @@ func (s Service) describe(k *keyspace.Keyspace, u catalog.Usage, unconfirmed []u
 		State: string(k.State), WaitsFor: s.Keeper.Waits(k.ID),
 		CreatedAt: timeOf(k.CreatedAt), StateChangedAt: timeOf(k.StateChangedAt), DropAt: timeOf(k.DropAt),
 		Quota: keyspaceadmin.Quota(k.Quota), Full: k.Full, Config: k.Config, Unconfirmed: unconfirmed,
-		History: showHistory(k.History()),
+		History: showHistory(k.History()), DivideDeletions: k.DividesDeletions(),
 		Usage: keyspaceadmin.Usage{
 			Regions: u.Regions, Bytes: u.Bytes, Reads: u.Load[load.ReadQueries], Writes: u.Load[load.WriteQueries],
 			BytesRead: u.Load[load.ReadBytes], BytesWritten: u.Load[load.WriteBytes],

@@ -24,10 +24,10 @@ type Change struct {
 	Row, Value, Previous []byte
 }
 
-// DecodeEntry decodes the joined parts of an entry. It rejects one of a keyspace that is not
-// upgraded, because the tests would then miss the renewals in memory.
+// DecodeEntry decodes the joined parts of an entry. It rejects one of a keyspace that lacks the newest
+// format, because the tests would then miss what that format adds.
 func DecodeEntry(entry []byte) (lastRevision int64, changes []Change, _ error) {
-	header, compressed, err := decodeVersion(2, entry, 4)
+	header, compressed, err := decodeVersion(3, entry, 4)
 	if err != nil {
 		return 0, nil, err
 	}

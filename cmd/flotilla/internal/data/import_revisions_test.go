@@ -122,9 +122,9 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 76+revisionGap, head.Compacted)
 
-	upgraded, err := etcdstore.IsUpgraded(ctx, w.cluster.Keyspace("late"))
+	format, err := etcdstore.FormatOf(ctx, w.cluster.Keyspace("late"))
 	require.NoError(t, err)
-	require.True(t, upgraded, "the cluster is new")
+	require.EqualValues(t, 3, format, "the cluster is new")
 
 	// With --strict, a client's change fails the import, which can then be repeated without a drop.
 	const strict = "import --keep-revisions --strict --keyspace strict --from-etcd "

@@ -46,7 +46,9 @@ permissions, and can be dropped as a whole. See docs/run/keyspaces.md.`,
 	}
 	p.Add(c)
 	c.AddCommand(p.create(), p.list(), p.acceptLoss())
-	for _, sub := range []*cobra.Command{p.show(), p.quota(), p.history(), p.disable(), p.enable(), p.drop(), p.restartHistory(), p.upgrade()} {
+	for _, sub := range []*cobra.Command{
+		p.show(), p.quota(), p.history(), p.deletions(), p.disable(), p.enable(), p.drop(), p.restartHistory(), p.upgrade(),
+	} {
 		sub.Args, sub.ValidArgsFunction = oneName, p.completeName
 		c.AddCommand(sub)
 	}
@@ -140,6 +142,15 @@ func (p *commands) noteUnconfirmed(stores []uint64) {
 		p.con.Notef("these stores have not confirmed the newest change, and may serve as before until they reach the scheduler: %s",
 			strings.ReplaceAll(strings.Trim(fmt.Sprint(stores), "[]"), " ", ", "))
 	}
+}
+
+// explainNewRoute is for a route that schedulers with keyspaces may still lack.
+func explainNewRoute(err error) error {
+	if errors.As(err, new(*admin.NoRoute)) {
+		return command.Advise(command.NotMet("nothing was changed, because the scheduler runs 0.5.0 or an earlier release"),
+			"upgrade the schedulers, the stores and the gateways first")
+	}
+	return err
 }
 
 // explain adds advice to a rejection, or traces it to the command line.

@@ -8,10 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -28,13 +30,15 @@ func (p *commands) upgrade() *cobra.Command {
 	c := p.withYes(&cobra.Command{
 		Use:   "upgrade NAME",
 		Short: "Upgrade the format of a keyspace of etcd's API",
-		Long: `Upgrade a keyspace of etcd's API while it is in use. Gateways then renew its leases in memory, and
-stop polling it for changes. Keys, leases and watches stay.
+		Long: `Upgrade a keyspace of etcd's API while it is in use. The values of deleted keys then no longer count
+toward the limit of a write. If the keyspace has the format of 0.4.0, gateways also begin to renew its
+leases in memory, and stop polling it for changes. Keys, leases and watches stay.
 
-This cannot be undone. Gateways of 0.4.0 reject an upgraded keyspace, so upgrade all gateways first.
-The command fails if an old one has reported to the leading scheduler within 15 seconds.
+This cannot be undone, and puts feature level 8 in force. Gateways of 0.5.0 and earlier reject an
+upgraded keyspace, so upgrade all servers and gateways first. The command fails if an old gateway has
+reported to the leading scheduler within 15 seconds.
 
-In a cluster that 0.5.0 or a later release has created, new keyspaces are upgraded already.
+In a cluster that this release has created, new keyspaces are upgraded already.
 
 The command asks first. In a script it needs --yes. See docs/run/upgrade.md.`,
 		Example: "  flotilla keyspace upgrade kube --dry-run\n  flotilla keyspace upgrade kube",
@@ -54,14 +58,14 @@ The command asks first. In a script it needs --yes. See docs/run/upgrade.md.`,
 				}
 			}
 			if result.Upgraded && len(result.OldGateways) > 0 {
-				p.con.Notef("stop the gateways of 0.4.0 now, because their open watches get no further events")
+				p.con.Notef("stop the gateways of 0.5.0 and earlier now, because their open watches get no further events")
 			}
 			return p.con.PrintResult(&p.Format, result, func() { p.printUpgrade(result) })
 		},
 	})
 
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show whether the keyspace is upgraded, and change nothing")
-	c.Flags().BoolVar(&force, "force", false, "upgrade even if gateways of 0.4.0 serve the keyspace")
+	c.Flags().BoolVar(&force, "force", false, "upgrade even if gateways of 0.5.0 or earlier serve the keyspace")
 	return c
 }
 
@@ -74,7 +78,8 @@ func (p *commands) inspectFormat(name string) (*upgradeJSON, error) {
 		}
 
 		result.OldGateways = etcdupgrade.OldGateways(gateways, name)
-		result.Upgraded, err = etcdstore.IsUpgraded(ctx, c)
+		format, err := etcdstore.FormatOf(ctx, c)
+		result.Upgraded = format == etcdupgrade.Format
 		return err
 	})
 	return result, err
@@ -89,12 +94,20 @@ func (p *commands) confirmUpgrade(r *upgradeJSON, force bool) error {
 		return nil
 	}
 
-	p.con.Notef("gateways of 0.4.0 will reject keyspace %s, and this cannot be undone", r.Name)
+	p.con.Notef("gateways of 0.5.0 and earlier will reject keyspace %s, and this cannot be undone", r.Name)
 	return p.requireConsent("Upgrade the keyspace?")
 }
 
 func (p *commands) upgradeFormat(r *upgradeJSON) error {
-	return p.withEtcd(r.Name, func(ctx context.Context, _ *scheduler.Client, c *client.Client) (err error) {
+	return p.withEtcd(r.Name, func(ctx context.Context, pd *scheduler.Client, c *client.Client) error {
+		err := p.Cluster.AtLeader(ctx, pd, func(api *admin.Client) error {
+			_, _, err := keyspaceadmin.New(api).PrepareUpgrade(ctx, r.Name)
+			return err
+		})
+		if err != nil {
+			return explainNewRoute(err)
+		}
+
 		r.Changed, err = etcdstore.Upgrade(ctx, c)
 		r.Upgraded = err == nil
 		return err
@@ -104,7 +117,7 @@ func (p *commands) upgradeFormat(r *upgradeJSON) error {
 func (p *commands) printUpgrade(r *upgradeJSON) {
 	switch {
 	case r.Changed:
-		p.con.Printf("keyspace %s is upgraded; gateways of 0.4.0 reject it from now on\n", r.Name)
+		p.con.Printf("keyspace %s is upgraded; gateways of 0.5.0 and earlier reject it from now on\n", r.Name)
 	case r.Upgraded:
 		p.con.Printf("keyspace %s is upgraded already\n", r.Name)
 	default:
@@ -117,35 +130,42 @@ func (p *commands) printUpgrade(r *upgradeJSON) {
 }
 
 func (r *upgradeJSON) describeOldGateways() string {
-	return "these gateways of the keyspace run 0.4.0, or report to a scheduler that does: " +
+	return "these gateways of the keyspace run 0.5.0 or earlier, or report to a scheduler of 0.4.0: " +
 		strings.Join(r.OldGateways, ", ")
 }
 
-// UpgradeNew upgrades the keyspace of c, which is being created or loaded, if its cluster is new.
-// Otherwise it tells the user about the command.
+// UpgradeNew upgrades the keyspace of c, which is being created or loaded, as far as the release that
+// has created its cluster. If that is not the newest format, it tells the user about the command.
 func UpgradeNew(
 	ctx context.Context, cluster *command.Cluster, pd *scheduler.Client, c *client.Client, notef func(string, ...any),
 ) error {
-	if upgraded, err := etcdstore.IsUpgraded(ctx, c); err != nil || upgraded {
+	present, err := etcdstore.FormatOf(ctx, c)
+	if err != nil || present == etcdupgrade.Format {
 		return err
 	}
-
 	k, err := c.Keyspace(ctx)
 	if err != nil {
 		return err
 	}
-	gateways, err := listGateways(ctx, cluster, pd)
-	if err != nil {
+
+	var format byte
+	err = cluster.AtLeader(ctx, pd, func(api *admin.Client) (err error) {
+		format, err = etcdupgrade.Prepare(ctx, api, k.Name, byte(present))
 		return err
+	})
+	if err == nil {
+		_, err = etcdstore.UpgradeTo(ctx, c, etcdstore.Format(format))
 	}
-	if !etcdupgrade.IsAutomatic(gateways, k.Name) {
-		notef("keyspace %s has the format of 0.4.0, which writes each renewal of a lease to disk; "+
-			"when you no longer need that release, run flotilla keyspace upgrade %[1]s", k.Name)
-		return nil
+	if err != nil {
+		return fmt.Errorf("upgrade keyspace %s: %w", k.Name, err)
 	}
 
-	if _, err := etcdstore.Upgrade(ctx, c); err != nil {
-		return fmt.Errorf("upgrade keyspace %s: %w", k.Name, err)
+	const advice = "when you no longer need that release, run flotilla keyspace upgrade %[1]s"
+	switch format {
+	case etcdrow.FirstVersion:
+		notef("keyspace %s has the format of 0.4.0, which writes each renewal of a lease to disk; "+advice, k.Name)
+	case etcdrow.UpgradedVersion:
+		notef("keyspace %s has the format of 0.5.0, in which a deletion can have only 32 MiB of values; "+advice, k.Name)
 	}
 	return nil
 }

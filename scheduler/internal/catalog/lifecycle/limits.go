@@ -70,6 +70,9 @@ func checkConfig(config map[string]string) error {
 	if _, err := keyspace.ParseEtcdPorts(config); err != nil {
 		return invalidf("%v", err)
 	}
+	if err := keyspace.CheckDeletions(config); err != nil {
+		return invalidf("%v", err)
+	}
 	if _, err := keyspace.ParseHistory(config); err != nil {
 		return invalidf("%v", err)
 	}
