@@ -1,6 +1,6 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
 // leases. It uses only the transactions of kv/client. Each gateway opens a [Store] on the keyspace.
-// FORMAT.md describes the rows, and ADRs 0055, 0063, 0066 and 0082 give the reasons.
+// FORMAT.md describes the rows, and ADRs 0055, 0063, 0066, 0082 and 0084 give the reasons.
 //
 // # The journal
 //
@@ -21,6 +21,13 @@
 //     round, and evaluates them again. Writes fetch their rows before they queue (prefetch.go), and
 //     a busy writer pauses for further ones (gather.go).
 //   - The sequencer pushes its entries.
+//
+// # Large deletions
+//
+// A change has the row's previous value, for watches and for reads of old revisions. A large deletion
+// omits those values (delete.go). A state reaches the revisions before it from its base instead of
+// undoing it, and a watch reads the values there (events_previous.go). A range with too many keys for
+// one entry can be deleted in several ordinary deletions (delete_steps.go).
 //
 // # The sequencer
 //
