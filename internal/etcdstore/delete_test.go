@@ -74,12 +74,13 @@ func TestValuesDoNotCountTowardADeletion(t *testing.T) {
 	require.Less(t, s.link.scannedBytes.Load(), int64(keys*valueBytes/4), "neither the deletion nor its events read all values")
 
 	checkPast := func(s *testStore) {
+		last := &pb.RangeRequest{Key: []byte(numberedKey(keys-1, 8)), Revision: before}
+		require.Len(t, must(s.Range(t.Context(), last)).Kvs[0].Value, valueBytes)
+
 		for i, event := range must(s.eventsFrom(before + 1))[:keys] {
 			require.Len(t, event.PrevKv.Value, valueBytes)
 			require.Equal(t, fmt.Sprint(i), strings.TrimSpace(string(event.PrevKv.Value)))
 		}
-		last := &pb.RangeRequest{Key: []byte(numberedKey(keys-1, 8)), Revision: before}
-		require.Len(t, must(s.Range(t.Context(), last)).Kvs[0].Value, valueBytes)
 	}
 	checkPast(s)
 	s.foldAndTrim()

@@ -30,13 +30,13 @@ func (p *commands) upgrade() *cobra.Command {
 	c := p.withYes(&cobra.Command{
 		Use:   "upgrade NAME",
 		Short: "Upgrade the format of a keyspace of etcd's API",
-		Long: `Upgrade a keyspace of etcd's API while it is in use. The values of deleted keys then no longer count
-toward the limit of a write. If the keyspace has the format of 0.4.0, gateways also begin to renew its
-leases in memory, and stop polling it for changes. Keys, leases and watches stay.
+		Long: `Upgrade a keyspace of etcd's API while it is in use. The values of deleted keys then no longer
+count toward the limit of a write. If the keyspace has the format of 0.4.0, gateways also begin to
+renew its leases in memory, and stop polling it for changes. Keys, leases and watches stay.
 
 This cannot be undone, and puts feature level 8 in force. Gateways of 0.5.0 and earlier reject an
-upgraded keyspace, so upgrade all servers and gateways first. The command fails if an old gateway has
-reported to the leading scheduler within 15 seconds.
+upgraded keyspace, so upgrade all servers and gateways first. The command fails if an old gateway
+has reported to the leading scheduler within 15 seconds.
 
 In a cluster that this release has created, new keyspaces are upgraded already.
 
