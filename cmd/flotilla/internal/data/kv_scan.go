@@ -11,7 +11,6 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
-	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -70,7 +69,7 @@ one hour.`,
 		err = f.withPrefix(con, *prefix, func(ctx context.Context, c *client.Client) error {
 			if !f.transactional() {
 				f.noteTransactionalKeys(ctx, con, c, s.From, s.To)
-				return show(ctx, script.RawRows(rawRange(ctx, c, s, showTTL)))
+				return show(ctx, script.RawRows(c.RangeTTL(ctx, s)))
 			}
 			return f.view(ctx, c, func(tx *client.Tx) error { return show(ctx, script.Rows(ctx, tx, s)) })
 		})
@@ -82,39 +81,6 @@ one hour.`,
 	}
 	keyflags.Scan(c.Flags(), &s)
 	return c
-}
-
-// rawRange returns the raw pairs that s selects, and holds one page of them at a time.
-func rawRange(ctx context.Context, c *client.Client, s client.Scan, withTTL bool) iter.Seq2[client.PairTTL, error] {
-	if withTTL {
-		return c.RangeTTL(ctx, s)
-	}
-	const pageSize = 1024
-	return func(yield func(client.PairTTL, error) bool) {
-		for page, read := s, 0; s.Limit == 0 || read < s.Limit; read += pageSize {
-			if page.Limit = pageSize; s.Limit > 0 {
-				page.Limit = min(pageSize, s.Limit-read)
-			}
-			pairs, err := c.Scan(ctx, page)
-			if err != nil {
-				yield(client.PairTTL{}, err)
-				return
-			}
-			for _, p := range pairs {
-				if !yield(client.PairTTL{Pair: p}, nil) {
-					return
-				}
-			}
-			if len(pairs) < pageSize || len(pairs[pageSize-1].Key) == 0 { // an empty To would be no bound
-				return
-			}
-			if last := pairs[pageSize-1].Key; s.Reverse {
-				page.To = last
-			} else {
-				page.From = base.NextKey(last)
-			}
-		}
-	}
 }
 
 // firstPairs ends pairs after n of them, and tells the user if there are more.
