@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
@@ -70,11 +71,7 @@ func (b *Builder) set(ctx context.Context, key []byte, e entry) error {
 
 // flush replaces the recent changes, and the runs from some index on, with one run.
 func (b *Builder) flush(ctx context.Context, from, level int) error {
-	var sources []iter.Seq2[entry, error]
-	for _, r := range b.runs[from:] {
-		sources = append(sources, r.entries(ctx, keyspace.Range{}))
-	}
-	merged, err := writeRun(b.dir, b.memory/128, merge(append(sources, b.sorted)...))
+	merged, err := writeRun(b.dir, b.memory/128, b.entriesFrom(ctx, from))
 	if err != nil {
 		return err
 	}
@@ -86,6 +83,15 @@ func (b *Builder) flush(ctx context.Context, from, level int) error {
 	return nil
 }
 
+// entriesFrom merges the runs from some index on with the recent changes.
+func (b *Builder) entriesFrom(ctx context.Context, from int) iter.Seq2[entry, error] {
+	var sources []iter.Seq2[entry, error]
+	for _, r := range b.runs[from:] {
+		sources = append(sources, r.entries(ctx, keyspace.Range{}))
+	}
+	return merge(append(sources, b.sorted)...)
+}
+
 func (b *Builder) sorted(yield func(entry, error) bool) {
 	for _, key := range slices.Sorted(maps.Keys(b.recent)) {
 		e := b.recent[key]
@@ -93,6 +99,12 @@ func (b *Builder) sorted(yield func(entry, error) bool) {
 			return
 		}
 	}
+}
+
+// Rows returns the keys that the changes have left, in order. Unlike Finish, it writes no file. The
+// caller may keep the rows. An error is the last element.
+func (b *Builder) Rows(ctx context.Context) iter.Seq2[bulk.Row, error] {
+	return remaining(b.entriesFrom(ctx, 0), b.resets)
 }
 
 // Finish returns the result of all changes, which is valid until Close.

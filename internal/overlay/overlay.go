@@ -51,9 +51,14 @@ func (o *Overlay) Apply(ctx context.Context, keys keyspace.Range, rows iter.Seq2
 			}
 		}
 	}
+	return remaining(merge(earlier, o.run.entries(ctx, keys)), o.resets)
+}
+
+// remaining returns the entries that are neither deletions nor older than a reset of their key.
+func remaining(entries iter.Seq2[entry, error], resets resets) iter.Seq2[bulk.Row, error] {
 	return func(yield func(bulk.Row, error) bool) {
-		for e, err := range merge(earlier, o.run.entries(ctx, keys)) {
-			gone := e.deleted || e.resets < o.resets.last(e.key)
+		for e, err := range entries {
+			gone := e.deleted || e.resets < resets.last(e.key)
 			if (err != nil || !gone) && !yield(bulk.Row{Key: e.key, Value: e.value, Deadline: e.deadline}, err) {
 				return
 			}

@@ -62,6 +62,10 @@ func TestAnOverlayEqualsAMap(t *testing.T) {
 			}
 			require.True(t, len(b.recent)*entryBytes < b.memory && len(b.runs) < 3*runsAtOnce, "memory and open files are bounded")
 		}
+		changed := maps.Clone(state)
+		maps.DeleteFunc(changed, func(_, value string) bool { return value == "first" })
+		require.Equal(t, lines(t, rowsOf(changed)), lines(t, b.Rows(ctx)), "seed %d", seed)
+
 		o, err := b.Finish(ctx)
 		require.NoError(t, err)
 		var got []string
