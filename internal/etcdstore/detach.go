@@ -55,7 +55,7 @@ func detachSome(ctx context.Context, tx *client.Tx, from []byte) (next []byte, _
 		if err != nil {
 			return nil, err
 		}
-		if size >= importBytes {
+		if size >= repairBytes {
 			return row.Key, nil
 		}
 

@@ -10,6 +10,9 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
+// repairBytes is the size of one transaction that corrects rows.
+const repairBytes = 4 << 20
+
 // RebuildOptions configure Rebuild and Repair.
 type RebuildOptions struct {
 	// RecoveredAt is the keyspace's field in the catalog. Without a recovery, a keyspace that has no
@@ -18,6 +21,9 @@ type RebuildOptions struct {
 
 	Force  bool // replaces a history that is missing or unreadable, or that of an unfinished Undo
 	DryRun bool
+
+	// TempDir is for sorting the keys of a long journal. The default is that of the system.
+	TempDir string
 }
 
 // Rebuild runs Repair and Restart. The revision is 0 after a dry run.
@@ -63,21 +69,8 @@ func (s *survey) repair(ctx context.Context, kv *client.Client) error {
 		}
 	}
 
-	rows := slices.Sorted(maps.Keys(s.changes))
-	for len(rows) > 0 {
-		err := s.update(ctx, kv, func(tx *client.Tx) error {
-			for size := 0; size < importBytes && len(rows) > 0; rows = rows[1:] {
-				value := s.changes[rows[0]].value
-				if err := setRow(tx, []byte(rows[0]), value); err != nil {
-					return err
-				}
-				size += rowOverhead + len(rows[0]) + len(value)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
+	if err := s.writeChanges(ctx, kv); err != nil {
+		return err
 	}
 
 	// A lost history has the origin 0, which is earlier than the true one, and therefore safe.
@@ -88,6 +81,67 @@ func (s *survey) repair(ctx context.Context, kv *client.Client) error {
 			return err
 		}
 		return putSuspended(tx, h)
+	})
+}
+
+// writeChanges writes the survey's changes in several transactions.
+func (s *survey) writeChanges(ctx context.Context, kv *client.Client) error {
+	var batch []client.Pair
+	size := 0
+	flush := func() error {
+		err := s.update(ctx, kv, func(tx *client.Tx) error {
+			for _, row := range batch {
+				if err := setRow(tx, row.Key, row.Value); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		batch, size = nil, 0
+		return err
+	}
+
+	err := s.visitChanges(ctx, func(row, value []byte) error {
+		// Without a copy, each value could keep a whole entry in memory.
+		batch = append(batch, client.Pair{Key: bytes.Clone(row), Value: bytes.Clone(value)})
+		size += rowOverhead + len(row) + len(value)
+		if size < repairBytes {
+			return nil
+		}
+		return flush()
+	})
+	if err != nil || len(batch) == 0 {
+		return err
+	}
+	return flush()
+}
+
+// visitChanges visits the survey's changes with their whole values, for which it may read the journal again.
+func (s *survey) visitChanges(ctx context.Context, visit func(row, value []byte) error) error {
+	digests := make(map[string]uint64) // by row, of the values that are still needed
+	for _, row := range slices.Sorted(maps.Keys(s.changes)) {
+		if c := s.changes[row]; c.digest != 0 {
+			digests[row] = c.digest
+		} else if err := visit([]byte(row), c.value); err != nil {
+			return err
+		}
+	}
+	if len(digests) == 0 {
+		return nil
+	}
+
+	return s.visitEntries(s.storedJournal(ctx), func([]byte) {}, func(e *entry) error {
+		for _, c := range e.changes {
+			if digest, needed := digests[string(c.row)]; !needed || digest != digestOf(c.value) {
+				continue
+			}
+
+			delete(digests, string(c.row))
+			if err := visit(c.row, c.value); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

@@ -3,64 +3,80 @@ package etcdstore
 import (
 	"bytes"
 	"context"
+	"iter"
 	"slices"
+	"time"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // survey compares the rows of one snapshot with each other, and collects the changes that make
-// them a consistent keyspace in which all entries are folded. It writes nothing. Its memory grows
-// with those changes and with the keys that have leases.
+// them a consistent keyspace in which all entries are folded. It reads the journal once and the other
+// rows once, and does not write to the keyspace. Its memory grows with the number of those changes and
+// with the keys that have leases, but not with the values of keys.
 type survey struct {
 	Repairs
-	tx *client.Tx
+	tx *client.Tx // nil in SurveyCopy
 
-	history   history
-	folded    position // zero if its row is lost
-	end       position // no entry and no folded position is later
-	newestKey int64    // the highest revision of a key
-	format    Format
+	history    history
+	folded     position // zero if its row is lost
+	lastFolded position // the beginning of the entry that leads to folded
+	end        position // no entry and no folded position is later
+	newestKey  int64    // the highest revision of a key
+	format     Format
 
-	changes map[string]repair // by row
-	guards  []client.Pair     // see update
+	lastChanges *lastChanges      // of the journal
+	changes     map[string]repair // by row
+	guards      []client.Pair     // see update
 }
 
 // repair is the value that a row must get. A nil value deletes the row.
 type repair struct {
-	value   []byte
-	overdue bool // it comes from an entry that is folded, so the row should have had it
+	value []byte
+
+	// If digest is not 0, value is only the head of a value in the journal, which has this digest.
+	digest uint64
 }
 
-func takeSurvey(ctx context.Context, kv *client.Client, o RebuildOptions) (*survey, error) {
-	tx, err := kv.Begin(ctx)
+func newSurvey(tempDir string) *survey {
+	return &survey{lastChanges: newLastChanges(tempDir), changes: make(map[string]repair)}
+}
+
+func takeSurvey(ctx context.Context, kv *client.Client, o RebuildOptions) (_ *survey, err error) {
+	s := newSurvey(o.TempDir)
+	defer s.lastChanges.close()
+	if s.tx, err = kv.Begin(ctx); err != nil {
+		return nil, err
+	}
+
+	fold, err := s.readGuard(ctx, rowKey(etcdrow.Fold))
 	if err != nil {
 		return nil, err
 	}
-
-	s := &survey{tx: tx, changes: make(map[string]repair)}
-	if err := s.readRoots(ctx, o); err != nil {
+	root, err := s.readGuard(ctx, rowKey(etcdrow.History))
+	if err != nil {
 		return nil, err
 	}
-	if err := s.replayJournal(ctx); err != nil {
+	s.takeFold(fold)
+	if err := s.takeHistory(root, fold, o); err != nil {
+		return nil, err
+	}
+
+	if err := s.replayJournal(ctx, s.storedJournal(ctx)); err != nil {
 		return nil, err
 	}
 	if _, err := s.readGuard(ctx, journalRow(s.end)); err != nil {
 		return nil, err
 	}
-	if err := s.checkRows(ctx); err != nil {
-		return nil, err
-	}
 
-	for _, row := range s.DroppedRows {
-		s.changes[string(row)] = repair{}
-	}
-	slices.SortFunc(s.DroppedRows, bytes.Compare)
-	slices.SortFunc(s.Orphans, bytes.Compare)
+	before := s.tx.Entries(ctx, client.Scan{To: rowKey(etcdrow.Journal)})
+	after := s.tx.Entries(ctx, client.Scan{From: rowKey(etcdrow.History)})
+	return s, s.checkRows(ctx, s.tx.StartTS().Time(), before, after)
+}
 
-	s.JournalLost = s.JournalLost || s.newestKey > s.end.revision
-	s.Damaged = s.Damaged || s.JournalLost || s.HistoryLost || len(s.DroppedRows)+len(s.Orphans)+s.IndexRows > 0
-	return s, nil
+func (s *survey) storedJournal(ctx context.Context) iter.Seq2[client.Entry, error] {
+	return s.tx.Entries(ctx, client.Prefix(rowKey(etcdrow.Journal)))
 }
 
 func (s *survey) readGuard(ctx context.Context, row []byte) (value []byte, err error) {
@@ -69,17 +85,15 @@ func (s *survey) readGuard(ctx context.Context, row []byte) (value []byte, err e
 	return value, err
 }
 
-// readRoots reads the history and the folded position. It rejects a keyspace that is being loaded.
-func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
-	fold, err := s.readGuard(ctx, rowKey(etcdrow.Fold))
-	if err != nil {
-		return err
+// takeFold takes the value of the row that has the folded position.
+func (s *survey) takeFold(fold []byte) {
+	if _, err := parseMarkedValue(fold, &s.format, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
+		s.folded, s.format, s.Damaged = position{}, 0, true
 	}
-	root, err := s.readGuard(ctx, rowKey(etcdrow.History))
-	if err != nil {
-		return err
-	}
+}
 
+// takeHistory takes the value of the history's row. It rejects a keyspace that is being loaded.
+func (s *survey) takeHistory(root, fold []byte, o RebuildOptions) error {
 	switch h, err := decodeHistory(root); {
 	case root == nil && IsPlaceholder(rowKey(etcdrow.Fold), fold):
 		return errRestoring
@@ -96,37 +110,47 @@ func (s *survey) readRoots(ctx context.Context, o RebuildOptions) error {
 	default:
 		return errHistoryUnreadable
 	}
-
-	if _, err := parseMarkedValue(fold, &s.format, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
-		s.folded, s.format, s.Damaged = position{}, 0, true
-	}
 	return nil
 }
 
 func (s *survey) drop(row []byte) { s.DroppedRows = append(s.DroppedRows, bytes.Clone(row)) }
 
-// checkRows checks all rows outside the journal, with the values that the journal gives them.
-func (s *survey) checkRows(ctx context.Context) error {
-	leases := newLeaseSurvey()
-	for _, rows := range []client.Scan{{To: rowKey(etcdrow.Journal)}, {From: rowKey(etcdrow.History)}} {
-		for row, err := range s.tx.Range(ctx, rows) {
-			if err != nil {
-				return err
-			}
-			if _, changed := s.changes[string(row.Key)]; !changed && !s.accept(leases, row.Key, row.Value) {
-				s.drop(row.Key)
-			}
+// checkRows checks all rows outside the journal, with the values that the journal gives them, and
+// completes the survey. The sequences are in order. now is the cluster's time.
+func (s *survey) checkRows(ctx context.Context, now time.Time, stored ...iter.Seq2[client.Entry, error]) error {
+	leases := newLeaseSurvey(now)
+	err := s.lastChanges.join(ctx, stored, func(row, value []byte, last *lastChange) {
+		if last != nil && !last.isIn(row, value) {
+			s.replay(row, last)
+			value = last.value
 		}
-	}
-
-	for row, c := range s.changes {
-		if c.value != nil && !s.accept(leases, []byte(row), c.value) {
-			s.drop([]byte(row))
+		if value != nil && !s.accept(leases, row, value) {
+			s.drop(row)
 		}
+	})
+	if err != nil {
+		return err
 	}
-
 	s.reconcileLeases(leases)
+
+	for _, row := range s.DroppedRows {
+		s.changes[string(row)] = repair{}
+	}
+	slices.SortFunc(s.DroppedRows, bytes.Compare)
+	slices.SortFunc(s.Orphans, bytes.Compare)
+
+	s.JournalLost = s.JournalLost || s.newestKey > s.end.revision
+	s.Damaged = s.Damaged || s.JournalLost || s.HistoryLost || len(s.DroppedRows)+len(s.Orphans)+s.IndexRows > 0
 	return nil
+}
+
+// replay notes a change of the journal that its row lacks.
+func (s *survey) replay(row []byte, c *lastChange) {
+	s.changes[string(row)] = repair{bytes.Clone(c.value), c.digest}
+	s.Damaged = s.Damaged || c.overdue
+	if c.overdue && row[0] == etcdrow.Key {
+		s.Replayed++
+	}
 }
 
 // accept takes note of a row outside the journal, and reports whether it has the format.

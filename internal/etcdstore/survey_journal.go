@@ -3,133 +3,78 @@ package etcdstore
 import (
 	"bytes"
 	"context"
-	"maps"
-	"slices"
+	"iter"
 
-	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// replayRows is the number of rows that a replay compares with the stored ones at a time.
-const replayRows = 256
-
-// replay finds the rows that differ from their last change in the journal.
+// replayJournal finds the last change of each row.
 //
 // Folded entries stay until they are compacted, so they can bring back the rows of a lost region.
 // But an entry that precedes a gap may be outdated. For example, if entry 5 puts a key, and entry 6
 // deletes it, is folded and is then lost, the key must not return. So only those folded entries
 // count that lead to the folded position without a gap.
-type replay struct {
-	*survey
-	pending map[string]pendingChange // by row; not yet compared
-}
-
-type pendingChange struct {
-	repair
-	revision int64
-}
-
-func (s *survey) replayJournal(ctx context.Context) error {
-	r := replay{survey: s, pending: make(map[string]pendingChange)}
-	if err := s.visitEntries(ctx, func(e *entry) error { return r.add(ctx, e) }); err != nil {
-		return err
-	}
-	if err := r.compare(ctx); err != nil {
+func (s *survey) replayJournal(ctx context.Context, journal iter.Seq2[client.Entry, error]) error {
+	if err := s.visitEntries(journal, s.drop, func(e *entry) error { return s.addEntry(ctx, e) }); err != nil {
 		return err
 	}
 
 	if s.end.index < s.folded.index || s.end.index == 0 {
 		s.JournalLost = true
-		clear(s.changes)
+		s.lastChanges.clear()
 	}
 	if s.end.index == s.folded.index && s.end != s.folded {
 		s.JournalLost = true
 	}
 	s.end = position{max(s.end.revision, s.folded.revision), max(s.end.index, s.folded.index)}
-
-	for row, c := range s.changes {
-		s.Damaged = s.Damaged || c.overdue
-		if c.overdue && row[0] == etcdrow.Key {
-			s.Replayed++
-		}
-	}
 	return nil
 }
 
-func (r *replay) add(ctx context.Context, e *entry) error {
-	foldKnown := r.folded != position{}
-	folded := e.from.index < r.folded.index
+func (s *survey) addEntry(ctx context.Context, e *entry) error {
+	foldKnown := s.folded != position{}
+	folded := e.from.index < s.folded.index
 
 	// A history whose predecessor is folded may begin with rows that no entry has written.
-	newRows := e.history == e.start && e.from.index <= r.folded.index
-	foldedGap := e.from != r.end && r.end.index < r.folded.index
+	newRows := e.history == e.start && e.from.index <= s.folded.index
+	foldedGap := e.from != s.end && s.end.index < s.folded.index
 	if newRows || foldedGap {
-		clear(r.changes)
-		clear(r.pending)
+		s.lastChanges.clear()
 	}
 
 	// Trimming leaves gaps too, but only among the folded entries.
-	expected := r.end
-	if expected.index <= r.folded.index {
-		expected = r.folded
+	expected := s.end
+	if expected.index <= s.folded.index {
+		expected = s.folded
 	}
 	if foldKnown && !folded && e.from != expected {
-		r.JournalLost = true
+		s.JournalLost = true
 	}
-	r.end = position{max(r.end.revision, e.to.revision), max(r.end.index, e.to.index)}
-	r.format = max(r.format, e.format)
+	s.end = position{max(s.end.revision, e.to.revision), max(s.end.index, e.to.index)}
+	s.format = max(s.format, e.format)
+	if e.to == s.folded {
+		s.lastFolded = e.from
+	}
 
 	for _, c := range e.changes {
-		r.pending[string(c.row)] = pendingChange{repair{bytes.Clone(c.value), folded || !foldKnown}, c.revision}
-		if len(r.pending) < replayRows {
-			continue
-		}
-		if err := r.compare(ctx); err != nil {
+		if err := s.lastChanges.add(ctx, c, folded || !foldKnown); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// compare moves the pending changes that the stored rows lack to the survey.
-func (r *replay) compare(ctx context.Context) error {
-	var rows [][]byte
-	for _, row := range slices.Sorted(maps.Keys(r.pending)) {
-		rows = append(rows, []byte(row))
-	}
-	stored, err := r.tx.BatchGet(ctx, rows)
-	if err != nil {
-		return err
-	}
-
-	for i, row := range rows {
-		c := r.pending[string(row)]
-		if bytes.Equal(stored[i], c.value) || isNewerKey(row, stored[i], c.revision) {
-			delete(r.changes, string(row))
-		} else {
-			r.changes[string(row)] = c.repair
-		}
-	}
-	clear(r.pending)
-	return nil
-}
-
-// isNewerKey reports whether a row is that of a key that was changed after a revision.
-func isNewerKey(row, value []byte, revision int64) bool {
-	kv, err := decodeKeyValue(row, value)
-	return row[0] == etcdrow.Key && err == nil && kv.ModRevision > revision
-}
-
-// visitEntries visits the complete entries in order, and drops all other rows of the journal.
-func (s *survey) visitEntries(ctx context.Context, visit func(*entry) error) error {
+// visitEntries visits the complete entries in order, and passes all other rows of the journal to drop.
+func (s *survey) visitEntries(journal iter.Seq2[client.Entry, error], drop func(row []byte), visit func(*entry) error) error {
 	var parts partJoiner
 	var joined [][]byte // the rows that parts has taken
 	abandon := func() {
-		s.DroppedRows = append(s.DroppedRows, joined...)
+		for _, row := range joined {
+			drop(row)
+		}
 		parts, joined = partJoiner{}, nil
 	}
 
-	for row, err := range s.tx.Range(ctx, client.Prefix(rowKey(etcdrow.Journal))) {
+	for row, err := range journal {
 		if err != nil {
 			return err
 		}
@@ -138,7 +83,7 @@ func (s *survey) visitEntries(ctx context.Context, visit func(*entry) error) err
 		var from position
 		var part int64
 		if parseRowKey(row.Key, &from.revision, &from.index, &part) != nil {
-			s.drop(row.Key)
+			drop(row.Key)
 			continue
 		}
 		if part == 0 {
@@ -146,7 +91,7 @@ func (s *survey) visitEntries(ctx context.Context, visit func(*entry) error) err
 		}
 
 		joined = append(joined, bytes.Clone(row.Key))
-		switch e, err := parts.add(row); {
+		switch e, err := parts.add(client.Pair{Key: row.Key, Value: row.Value}); {
 		case err != nil:
 			abandon()
 		case e != nil:

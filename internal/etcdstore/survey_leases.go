@@ -18,12 +18,13 @@ type leaseSurvey struct {
 	copies map[int64]lease // from the index of deadlines
 	keys   map[int64][][]byte
 	index  map[string][]byte // the rows of both indexes
+	now    time.Time         // by the cluster's clock
 }
 
-func newLeaseSurvey() *leaseSurvey {
+func newLeaseSurvey(now time.Time) *leaseSurvey {
 	return &leaseSurvey{
 		leases: make(map[int64]lease), copies: make(map[int64]lease),
-		keys: make(map[int64][][]byte), index: make(map[string][]byte),
+		keys: make(map[int64][][]byte), index: make(map[string][]byte), now: now,
 	}
 }
 
@@ -56,7 +57,7 @@ func (s *survey) reconcileLeases(ls *leaseSurvey) {
 
 	for id, keys := range ls.keys {
 		if !ls.leases[id].exists() {
-			ls.leases[id] = s.replaceLostLease(id, ls.copies[id], keys)
+			ls.leases[id] = s.replaceLostLease(ls, id)
 		}
 		for _, key := range keys {
 			expect(boundRow(id, key), boundValue)
@@ -71,13 +72,14 @@ func (s *survey) reconcileLeases(ls *leaseSurvey) {
 	}
 }
 
-// replaceLostLease restores a lease from its copy l if that exists, and otherwise grants it again.
+// replaceLostLease restores a lease from its copy if that exists, and otherwise grants it again.
 // Without any lease, a key that stands for a lock would stay for ever.
-func (s *survey) replaceLostLease(id int64, l lease, keys [][]byte) lease {
+func (s *survey) replaceLostLease(ls *leaseSurvey, id int64) lease {
+	l := ls.copies[id]
 	if !l.exists() {
-		now := max(time.Now().UnixMilli(), s.tx.StartTS().Time().UnixMilli())
+		now := max(time.Now().UnixMilli(), ls.now.UnixMilli())
 		l = lease{id: id, ttl: int64(LostLeaseTTL / time.Second), deadline: now + LostLeaseTTL.Milliseconds()}
-		s.Orphans = append(s.Orphans, keys...)
+		s.Orphans = append(s.Orphans, ls.keys[id]...)
 	}
 
 	s.changes[string(leaseRow(id))], s.Damaged = repair{value: l.encode()}, true
