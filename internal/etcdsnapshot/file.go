@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/internal/overlay"
@@ -94,10 +95,7 @@ func (f *File) load(ctx context.Context, size int64) error {
 		return err
 	}
 
-	err = f.checkBytes(ctx, before, size)
-	if err == nil {
-		err = f.readBuckets(ctx, &pageReader{file: f.data, meta: before, seen: make([]uint64, before.Pages/64+1)})
-	}
+	err = f.readAll(ctx, before, size)
 
 	// A running etcd reuses pages, but only after it has changed a meta page. That also explains any
 	// damage that was found.
@@ -128,8 +126,9 @@ func checkKind(data io.ReaderAt, size int64) error {
 	return nil
 }
 
-// checkBytes checks the size and the checksum.
-func (f *File) checkBytes(ctx context.Context, m meta, size int64) error {
+// readAll reads the pages while it calculates the checksum. A wrong checksum is reported first,
+// because it explains any damage in the pages.
+func (f *File) readAll(ctx context.Context, m meta, size int64) error {
 	trailer := make([]byte, size%sectorBytes)
 	size -= int64(len(trailer))
 
@@ -140,6 +139,17 @@ func (f *File) checkBytes(ctx context.Context, m meta, size int64) error {
 		return damaged("it ends with %d bytes that are neither a page nor a checksum", len(trailer))
 	}
 
+	var checksum errgroup.Group
+	checksum.Go(func() error { return f.checkSum(ctx, size, trailer) })
+	err := f.readBuckets(ctx, &pageReader{file: f.data, meta: m, seen: make([]uint64, m.Pages/64+1)})
+	if err := cmp.Or(checksum.Wait(), err); err != nil {
+		return err
+	}
+	return f.checkLeasesOfKeys(ctx)
+}
+
+// checkSum sets Sum and Verified. It reads the bytes after the database into trailer.
+func (f *File) checkSum(ctx context.Context, size int64, trailer []byte) error {
 	hash, buffer := sha256.New(), make([]byte, min(size, 1<<20))
 	for offset := int64(0); offset < size; offset += int64(len(buffer)) {
 		part := buffer[:min(int64(len(buffer)), size-offset)]

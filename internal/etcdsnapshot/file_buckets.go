@@ -46,10 +46,8 @@ func (f *File) readBuckets(ctx context.Context, pages *pageReader) error {
 		return foreign("it is a database of bbolt without the bucket %q", missing[0])
 	}
 
-	if f.index, err = f.sorter.Finish(ctx); err != nil {
-		return err
-	}
-	return f.checkLeasesOfKeys(ctx)
+	f.index, err = f.sorter.Finish(ctx)
+	return err
 }
 
 func (f *File) addRow(ctx context.Context, bucket string, row element) error {

@@ -6,16 +6,21 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// importBytes is the size of one transaction of an import.
-const importBytes = 4 << 20
+// importBytes is the size of one transaction of an import. A store takes 8 MiB of direct writes to
+// a keyspace of etcd's API at a time, and rejects further requests only after it has received them.
+const importBytes = 7 << 20
 
 // Import fills a keyspace with the keys and leases that an etcd has at one revision. No Store serves
 // the keyspace until it has finished. An Import is not safe for concurrent use, or after an error.
+//
+// One transaction is written in the background, while the caller adds the rows of the next. So a call
+// may return the error of an earlier call, and all calls should have the same context.
 type Import struct {
 	kv      *client.Client
 	history client.Timestamp
@@ -25,6 +30,8 @@ type Import struct {
 
 	rows []client.Pair // not yet written
 	size int
+
+	writing errgroup.Group // has at most one goroutine, because the transactions would conflict
 }
 
 // BeginImport starts an import into a keyspace that is empty or has never been used. It also replaces
@@ -112,22 +119,40 @@ func (i *Import) flushIfFull(ctx context.Context) error {
 	if i.size < importBytes {
 		return nil
 	}
-	return i.flush(ctx)
+	return i.startWrite(ctx)
 }
 
-// flush also locks the history, so that it adds no rows after another import has begun.
+// startWrite waits for the previous transaction, and starts the next.
+func (i *Import) startWrite(ctx context.Context) error {
+	if err := i.writing.Wait(); err != nil {
+		return err
+	}
+
+	rows := i.rows
+	i.rows, i.size = nil, 0
+	i.writing.Go(func() error { return i.write(ctx, rows) })
+	return nil
+}
+
+// flush returns when all rows are written.
 func (i *Import) flush(ctx context.Context) error {
-	err := updateHistory(ctx, i.kv, func(tx *client.Tx, _ *state) error {
+	if err := i.startWrite(ctx); err != nil {
+		return err
+	}
+	return i.writing.Wait()
+}
+
+// write also locks the history, so that it adds no rows after another import has begun.
+func (i *Import) write(ctx context.Context, rows []client.Pair) error {
+	return updateHistory(ctx, i.kv, func(tx *client.Tx, _ *state) error {
 		err := expectHistory(ctx, tx.GetForUpdate, i.history)
-		for _, r := range i.rows {
+		for _, r := range rows {
 			if err == nil {
 				err = tx.Put(r.Key, r.Value)
 			}
 		}
 		return err
 	})
-	i.rows, i.size = nil, 0
-	return err
 }
 
 // Finish lets stores serve the keyspace from the revision after that at which the keys were read.
