@@ -28,8 +28,8 @@ type finding struct {
 }
 
 // verifyFiles reads the files of the full backup that remain to be loaded, so that a damaged one
-// leaves the cluster as it was. addLayers has read those of the layers.
-func (r *restoration) verifyFiles(ctx context.Context, full *reader) error {
+// leaves the cluster as it was. addLayers has read those of the layers, and surveyEtcd those in verified.
+func (r *restoration) verifyFiles(ctx context.Context, full *reader, verified map[int]bool) error {
 	if r.SkipVerify {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (r *restoration) verifyFiles(ctx context.Context, full *reader) error {
 	// r.parts lacks the keyspaces that are not created yet.
 	var files []int
 	for _, i := range r.backup.partsIn(r.selected...) {
-		if _, done := r.loaded[i]; !done && r.backup.fileOf(i) >= 0 {
+		if _, done := r.loaded[i]; !done && r.backup.fileOf(i) >= 0 && !verified[r.backup.fileOf(i)] {
 			files = append(files, r.backup.fileOf(i))
 		}
 	}
@@ -100,11 +100,18 @@ func (r *restoration) check(ctx context.Context) (Restored, error) {
 // inspect compares a part with the cluster. If the checksums differ, it reads the part's file,
 // because rows may only have expired, or lack the selected prefix.
 func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, error) {
+	t := r.targets[i]
 	if r.hasMatched(i) {
-		return r.compare(ctx, r.selectedRows(ctx, i), r.selectedRows(ctx, i)) // only to count the rows
+		return r.compare(ctx, t.section, r.neededRows(ctx, i), r.neededRows(ctx, i)) // only to count the rows
 	}
+	if r.allUnneeded(i) {
+		if empty, err := r.cluster.AreEmpty(ctx, t.areas.Clip(t.Range)); empty || err != nil {
+			return finding{}, err
+		}
+	}
+
 	if r.NoExpiry || r.backup.merged != nil && r.backup.merged[i].changes != nil { // it has no checksum
-		found, err := r.compare(ctx, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
+		found, err := r.compare(ctx, t.section, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
 		return found, cmp.Or(err, m.pace(ctx, found.Keys, found.Bytes))
 	}
 	var sum rowfile.Summer
@@ -121,7 +128,7 @@ func (r *restoration) inspect(ctx context.Context, i int, m *meter) (finding, er
 	if err := read.flush(ctx); err != nil || sum.Summary == r.backup.Parts[i].Summary {
 		return finding{Summary: sum.Summary}, err
 	}
-	return r.compare(ctx, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
+	return r.compare(ctx, t.section, r.selectedRows(ctx, i), r.restoredRows(ctx, i))
 }
 
 // restoredRows returns the cluster's rows in the range of a part, with the backup's prefix. A row is
@@ -148,7 +155,9 @@ func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 }
 
 // compare merges the rows of the backup with those of the cluster.
-func (r *restoration) compare(ctx context.Context, wanted, present iter.Seq2[bulk.Row, error]) (f finding, _ error) {
+func (r *restoration) compare(
+	ctx context.Context, s *section, wanted, present iter.Seq2[bulk.Row, error],
+) (f finding, _ error) {
 	next, stop := iter.Pull2(wanted)
 	defer stop()
 	want, err, more := next()
@@ -158,6 +167,7 @@ func (r *restoration) compare(ctx context.Context, wanted, present iter.Seq2[bul
 	passOver := func(key []byte) {
 		for ; more && err == nil && area.Within(want.Key, nil, key); want, err, more = next() {
 			switch {
+			case r.unneeded(s, want.Key):
 			case r.expired(want):
 				f.expired++
 			case want.Deadline != 0:

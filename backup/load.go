@@ -38,6 +38,22 @@ func (r *restoration) selectedRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 	}
 }
 
+// neededRows is like selectedRows, without the rows that are left out.
+func (r *restoration) neededRows(ctx context.Context, i int) iter.Seq2[bulk.Row, error] {
+	return func(yield func(bulk.Row, error) bool) {
+		if r.allUnneeded(i) {
+			return
+		}
+
+		s := r.targets[i].section
+		for row, err := range r.selectedRows(ctx, i) {
+			if (err != nil || !r.unneeded(s, row.Key)) && !yield(row, err) {
+				return
+			}
+		}
+	}
+}
+
 // expired reports whether a row need not be written. This machine's clock must agree, because the
 // cluster's timestamps may be far ahead of the clocks by which the stores let values expire.
 func (r *restoration) expired(row bulk.Row) bool { return expiresWithin(row, min(r.skew, 0)) }
@@ -55,7 +71,9 @@ func expiresWithin(row bulk.Row, d time.Duration) bool {
 func (r *restoration) progress(step string) Progress {
 	p := Progress{Step: step}
 	for _, i := range r.parts {
-		p.TotalBytes += r.backup.Parts[i].Bytes
+		if !r.allUnneeded(i) {
+			p.TotalBytes += r.backup.Parts[i].Bytes
+		}
 	}
 	return p
 }
@@ -135,7 +153,7 @@ func (r *restoration) eachBatch(ctx context.Context, i int, write func(batch) er
 	t := r.targets[i]
 	var b batch
 	var memory []byte
-	for row, err := range r.selectedRows(ctx, i) {
+	for row, err := range r.neededRows(ctx, i) {
 		if err != nil {
 			return err
 		}

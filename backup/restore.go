@@ -50,7 +50,8 @@ type RestoreOptions struct {
 	AllowFuture bool
 
 	// SkipVerify loads the full backup's files without reading them all first. A damaged one then
-	// ends the restore when a part of the keys is written.
+	// ends the restore when a part of the keys is written. A keyspace of etcd's API then takes longer,
+	// because its old history is loaded too.
 	SkipVerify bool
 
 	// NoExpiry restores all keys, also the overdue ones, without their deadlines or raw times to live.
@@ -130,6 +131,11 @@ type restoration struct {
 	newEtcd   *keyspace.Keyspace // the keyspace of etcd's API that it must create, unless it is whole
 	begunEtcd map[uint32]bool    // the ids of those in which survey has found an earlier run's rows
 
+	// intactEtcd has the backup's keyspaces of etcd's API that need no repair, by their prefixes, each
+	// with the rows that are left out.
+	intactEtcd map[string]keyspace.Range
+	tempDir    string
+
 	withCatalog bool          // it restores the keyspaces' properties and the rights too
 	skew        time.Duration // of the cluster's clock against this machine's
 }
@@ -147,7 +153,8 @@ type restoration struct {
 //
 // A keyspace of etcd's API is restored only whole, into an unused one of that API. An
 // administrator's restore creates that if it is missing. Its history then starts again, above all
-// of its earlier revisions.
+// of its earlier revisions. The rows of the old history are left out, unless a repair needs them or
+// SkipVerify is set.
 //
 // The errors [ErrNotFound], [ErrWrongKey], [ErrWrongKind] and [ErrNotRestorable] come before anything
 // is written. Restored transactional keys have new commit times, and no older versions.
@@ -176,7 +183,8 @@ func Restore(ctx context.Context, cluster Cluster, url string, o RestoreOptions)
 	if err := r.recall(ctx, earlier); err != nil {
 		return Restored{}, err
 	}
-	changes := overlay.NewBuilder(j.Dir(), sortBytes)
+	r.tempDir = j.Dir()
+	changes := overlay.NewBuilder(r.tempDir, sortBytes)
 	defer changes.Close()
 	if err := r.prepare(ctx, b, changes); err != nil {
 		return Restored{}, err
@@ -259,7 +267,13 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 			return err
 		}
 	}
-	if err := r.verifyFiles(ctx, full); err != nil { // last, because it takes longest
+
+	// The files are read last, because that takes longest.
+	verified, err := r.surveyEtcd(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.verifyFiles(ctx, full, verified); err != nil {
 		return err
 	}
 
@@ -463,7 +477,9 @@ func (r *restoration) begin(ctx context.Context, j *bulk.Journal[restoreRecord])
 			if size >= regionBytes {
 				keys, size = append(keys, r.targets[i].Start), 0
 			}
-			size += r.backup.Parts[i].Bytes
+			if !r.allUnneeded(i) {
+				size += r.backup.Parts[i].Bytes
+			}
 		}
 	}
 	slices.SortFunc(keys, bytes.Compare)

@@ -23,7 +23,8 @@ import (
 //     is unused, its rows are deleted, so gateways stop serving it. In both cases it gets a
 //     placeholder, so that nobody can initialize it. The backup's own row replaces that.
 //  2. The backup's rows are loaded, and the root row last. Without that row, not even
-//     flotilla keyspace restart-history can open an incomplete copy.
+//     flotilla keyspace restart-history can open an incomplete copy. The folded entries of the journal
+//     are usually left out (restore_repair.go).
 //  3. The rows are compared with the backup, and the journal records that they have matched.
 //  4. The restore gives up its claim on it, and applies NoExpiry to its leases. Its history is then
 //     restarted, upon which gateways serve it, and change its rows.

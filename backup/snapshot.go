@@ -99,7 +99,7 @@ func (s *Snapshot) open(ctx context.Context, url string) error {
 	}
 
 	s.Backup, s.Timestamp = r.backup.Info, r.at
-	return r.verifyFiles(ctx, full)
+	return r.verifyFiles(ctx, full, nil)
 }
 
 // selectAreas is a selector.
@@ -133,30 +133,8 @@ func (s *Snapshot) selectAreas(context.Context, *reader, *layer.Manifest) (area.
 // Entries returns the selected keys in [from, to) in order, as the clients of their keyspace see them.
 // An empty to is no bound. Keys whose deadlines have passed are included. An error is the last element.
 func (s *Snapshot) Entries(ctx context.Context, from, to []byte) iter.Seq2[client.Entry, error] {
-	keys := keyspace.Range{Start: slices.Concat(s.hidden, from)}
-	if len(to) > 0 {
-		keys.End = slices.Concat(s.hidden, to)
-	}
-	b, areas := s.source.backup, s.source.selected.Clip(keys)
-
-	return func(yield func(client.Entry, error) bool) {
-		for _, part := range slices.Compact(b.partsIn(areas...)) {
-			for row, err := range b.load(ctx, part) {
-				if err != nil {
-					yield(client.Entry{}, err)
-					return
-				}
-				if _, selected := areas.Find(row.Key); !selected {
-					continue
-				}
-
-				key, value := bytes.Clone(row.Key[len(s.hidden):]), append([]byte{}, row.Value...)
-				if !yield(client.Entry{Key: key, Value: value, Deadline: row.Expiry()}, nil) {
-					return
-				}
-			}
-		}
-	}
+	scan := orderedScan{backup: s.source.backup, areas: s.source.selected, prefix: s.hidden, files: s.source.parallel()}
+	return scan.entries(ctx, from, to)
 }
 
 // Close removes the temporary files.

@@ -55,7 +55,7 @@ func detachSome(ctx context.Context, tx *client.Tx, from []byte) (next []byte, _
 		if err != nil {
 			return nil, err
 		}
-		if size >= repairBytes {
+		if size >= importBytes {
 			return row.Key, nil
 		}
 

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// rebuild also checks that a dry run predicts the result, and that no damage is left.
+// rebuild also checks that a dry run and SurveyCopy predict the result, and that no damage is left.
 func (r *rig) rebuild(o RebuildOptions) Repairs {
 	r.t.Helper()
 	run := func(dry bool) Repairs {
@@ -22,7 +22,11 @@ func (r *rig) rebuild(o RebuildOptions) Repairs {
 		return repairs
 	}
 
+	_, intact, err := SurveyCopy(r.t.Context(), rowsAt(r.kv, must(r.kv.Now(r.t.Context()))), "")
+	require.NoError(r.t, err)
+
 	predicted, repairs := run(true), run(false)
+	require.Equal(r.t, !repairs.Damaged, intact)
 	require.Equal(r.t, predicted, repairs)
 	require.Equal(r.t, Repairs{Keys: repairs.Keys}, run(true))
 	return repairs

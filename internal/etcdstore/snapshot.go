@@ -45,11 +45,11 @@ func ReadSnapshot(ctx context.Context, rows Rows) (*Snapshot, error) {
 }
 
 func (s *Snapshot) readState(ctx context.Context) error {
-	root, err := s.get(ctx, rowKey(etcdrow.History))
+	root, err := getRow(ctx, s.rows, rowKey(etcdrow.History))
 	if err != nil {
 		return err
 	}
-	fold, err := s.get(ctx, rowKey(etcdrow.Fold))
+	fold, err := getRow(ctx, s.rows, rowKey(etcdrow.Fold))
 	if err != nil {
 		return err
 	}
@@ -82,8 +82,8 @@ func (s *Snapshot) readState(ctx context.Context) error {
 	return nil
 }
 
-func (s *Snapshot) get(ctx context.Context, key []byte) ([]byte, error) {
-	for row, err := range s.rows(ctx, key, base.NextKey(key)) {
+func getRow(ctx context.Context, rows Rows, key []byte) ([]byte, error) {
+	for row, err := range rows(ctx, key, base.NextKey(key)) {
 		return row.Value, err
 	}
 	return nil, nil

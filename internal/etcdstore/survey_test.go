@@ -2,12 +2,15 @@ package etcdstore
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
+	"github.com/flotillakv/flotilla/internal/overlay"
+	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // putLarge puts keys with different values of 64 KiB.
@@ -34,4 +37,18 @@ func TestASurveyHoldsNoLargeValues(t *testing.T) {
 
 	require.Equal(t, keys, r.rebuild(RebuildOptions{}).Replayed)
 	require.True(t, want == s.contents())
+}
+
+func TestSurveyCopyFindsEachForeignRow(t *testing.T) {
+	r := start(t)
+	for prefix := range etcdrow.End + 1 {
+		r.putRows([]client.Pair{{Key: []byte{prefix, 'x'}, Value: []byte("value")}})
+		require.Len(t, r.rebuild(RebuildOptions{}).DroppedRows, 1)
+	}
+}
+
+func TestASurveyWithoutTemporaryFilesNamesTheRemedy(t *testing.T) {
+	l := &lastChanges{sorter: overlay.NewBuilder(filepath.Join(t.TempDir(), "missing"), 1)}
+	defer l.close()
+	require.ErrorContains(t, l.add(t.Context(), &change{row: keyRow([]byte("k"))}, false), "set TMPDIR")
 }
