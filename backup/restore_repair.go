@@ -16,7 +16,7 @@ import (
 // history does not need the folded entries, but a repair does. So they are left out only if the
 // backup's rows need no repair. Every run of a restore comes to the same result.
 func (r *restoration) surveyEtcd(ctx context.Context) (verified map[int]bool, _ error) {
-	if r.SkipVerify {
+	if r.SkipVerify && !r.resumed { // the earlier run may have left out rows
 		return nil, nil
 	}
 

@@ -89,6 +89,20 @@ func TestARestoreContinuesWithAPartOfTheFoldedJournal(t *testing.T) {
 	}
 }
 
+func TestSkipVerifyContinuesARestoreWithoutTheFoldedJournal(t *testing.T) {
+	t.Parallel()
+	s, dir := newSite(t, true), t.TempDir()
+	check := s.addEtcd("kube").rewrite()
+	s.create(dir, CreateOptions{Keyspace: "kube"})
+
+	ctx, o := s.stoppingAt("checking", 0)
+	_, err := Restore(ctx, s.address, dir, RestoreOptions{Options: o, Keyspace: "copy"})
+	require.ErrorIs(t, err, context.Canceled)
+
+	s.mustRestore(dir, RestoreOptions{Keyspace: "copy", SkipVerify: true})
+	check(s.openEtcd("copy"))
+}
+
 func TestARestoreFindsAForeignRowInTheFoldedJournal(t *testing.T) {
 	t.Parallel()
 	s, dir := newSite(t, true), t.TempDir()
