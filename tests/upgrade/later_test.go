@@ -7,10 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// A cluster at level 8 is upgraded to a release of level 9, whose stores ask for that level all the
+// A cluster at level 7 is upgraded to a release of level 9, whose stores ask for that level all the
 // time.
 func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	skipIfShort(t)
@@ -33,13 +34,14 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.startDeletingRanges()
 	b.requireWatchSeesDeletions()
 	b.requireExpiry(fourthFormat)
-	require.NoError(t, b.CreateEtcdKeyspace(within(t, time.Minute), "etcd"))
-	awaitFormat(t, b.Cluster, b.dir, 9)
+	_, _, err := accessadmin.New(b.Admin()).RevokeUser(within(t, time.Minute), "alice")
+	require.NoError(t, err)
+	awaitFormat(t, b.Cluster, b.dir, 8)
 	before := identities(t, b.Cluster, b.dir)
 	roles := b.Roles()
 	upgraded, last := b.Stores[:2], b.Stores[2]
 
-	// One store holds level 9 back, whether it runs or not. The others keep all of level 8.
+	// One store holds level 9 back, whether it runs or not. The others keep all of level 7.
 	b.roll(next, roles[:len(roles)-1]...)
 	require.NoError(t, last.Stop(30*time.Second))
 	b.requireOneRound(upgraded)
@@ -48,8 +50,8 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	require.NoError(t, last.WaitReady(within(t, time.Minute)))
 	require.NoError(t, b.WaitCaughtUp(within(t, time.Minute)))
 	awaitLog(t, upgraded, "feature level is not in force: upgrade")
-	requireLevel(8)
-	b.requireWatchSeesDeletionsIn(9)
+	requireLevel(7)
+	b.requireWatchSeesDeletionsIn(8)
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 	b.roll(current(t), upgraded[0]) // it can still go back
 	b.roll(next, upgraded[0])
