@@ -182,12 +182,13 @@ chaos: build ## processes under sixteen writers: 30 times kill -9; five stores k
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -cycles 30 -chaos 60s -histories 1 -backups 2 -watch 60s -lock-rounds 10 -strangers cgv207 $(CHAOS_FLAGS)
 
 .PHONY: backup
-backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values; 1,000 keyspaces; random faults against a model (12 minutes)
+backup: build ## ten backups of a bank under the faults of chaos, on each engine; backup and restore killed at every file; large values; 1,000 keyspaces; random faults and etcd's keys against models (13 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine badger
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestBackupUnderChaos -backups 10 -engine pebble
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -large 80
 	$(GO) test -count=1 -timeout 30m -v ./backup -run TestManyKeyspaces -keyspaces 1000
 	$(GO) test -count=1 -timeout 30m ./tests/keyspaces -run TestBackupsAgainstAModel -backup-seed $(FIRST_SEED) -backup-seeds 12 -backup-steps 80
+	$(GO) test -count=1 -timeout 30m ./backup -run TestEtcdKeyspaceFollowsTheModel -etcd-seed $(FIRST_SEED) -etcd-layers 15
 	$(GO) test -count=1 -timeout 30m -v ./backup/internal/layer -run TestALongChain -layers 60480
 
 .PHONY: chaos-long
@@ -253,11 +254,20 @@ chart: build ## helm installs and upgrades the chart on a real kube-apiserver, a
 alerts: build ## a real Prometheus scrapes real clusters: every panel has data, and every alert fires (4 minutes; ALERTS_FLAGS=-short)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -parallel 3 -v ./tests/alerts $(ALERTS_FLAGS)
 
+# With RANGES=small, the next three targets use gateways that treat a few keys as a large range.
+ETCD_BIN = $(BIN)$(if $(filter small,$(RANGES)),-small-ranges)
+
+.PHONY: $(BIN)-small-ranges
+$(BIN)-small-ranges:
+	$(GO) build -ldflags '$(LDFLAGS)' -o $@ ./tests/etcd/smallranges
+
+etcd-compare etcd-storage etcd-robustness: $(filter %-small-ranges,$(ETCD_BIN))
+
 .PHONY: etcd-compare
 etcd-compare: build ## 100,000 random requests to three gateways and to an etcd give the same results, while the sequencer fails (Linux, 12 minutes; ETCD_FLAGS="-seed 7")
-	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRequestsUnderFaults -episodes 1000 -fault-rounds 4 $(ETCD_FLAGS)
+	FLOTILLA_BIN=$(abspath $(ETCD_BIN)) $(GO) test -count=1 -timeout 50m -v ./gateway/internal/etcdapi -run TestRequestsUnderFaults -episodes 1000 -fault-rounds 4 $(ETCD_FLAGS)
 
-JUDGES = FLOTILLA_BIN=$(abspath $(BIN)) $(GO) -C tests/etcd/judges test -count=1 -timeout 1h -v .
+JUDGES = FLOTILLA_BIN=$(abspath $(ETCD_BIN)) $(GO) -C tests/etcd/judges test -count=1 -timeout 1h -v .
 
 .PHONY: etcd-storage
 etcd-storage: build ## Kubernetes's storage tests through three gateways, then again with kills, pauses and cuts (Linux, 8 minutes; ETCD_FLAGS="-storage-run Watch")

@@ -41,6 +41,7 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 	}
 
 	revision, entries, trimmed := int64(1), 0, 0
+	leases := make(leasesOfKeys)
 	for event, err := range rows.Watch(ctx, journal) {
 		require.NoError(t, err)
 		require.NotEqual(t, client.EventReset, event.Kind, "the feed lacks a part of the journal")
@@ -54,7 +55,7 @@ func readJournal(t *testing.T, rows *client.Client, start client.Position) (requ
 
 			var changes []faults.Change
 			revision, changes = decodeEntry(t, event.Value)
-			requests = append(requests, requestsOf(t, changes)...)
+			requests = append(requests, requestsOf(t, changes, leases)...)
 		}
 	}
 
@@ -79,15 +80,18 @@ func decodeKey(t *testing.T, value []byte) (payload string, lease int64) {
 	return string(rest), numbers[3]
 }
 
+// leasesOfKeys has the lease of each key's last put. A large deletion omits the values that name them.
+type leasesOfKeys map[string]int64
+
 // requestsOf returns a request for each revision of an entry, and for each grant and revocation.
-func requestsOf(t *testing.T, changes []faults.Change) (requests []model.EtcdRequest) {
+func requestsOf(t *testing.T, changes []faults.Change, leases leasesOfKeys) (requests []model.EtcdRequest) {
 	var revision uint64
 	var unbound int64 // the last request has only deleted keys of this lease, unless it is 0
 
 	for _, c := range changes {
 		switch {
 		case c.Revision != 0:
-			operation, lease := operationOf(t, c)
+			operation, lease := operationOf(t, c, leases)
 			if c.Revision != revision {
 				revision, unbound = c.Revision, lease
 				requests = append(requests, model.EtcdRequest{Type: model.Txn, Txn: &model.TxnRequest{}})
@@ -99,13 +103,14 @@ func requestsOf(t *testing.T, changes []faults.Change) (requests []model.EtcdReq
 			txn := requests[len(requests)-1].Txn
 			txn.OperationsOnSuccess = append(txn.OperationsOnSuccess, operation)
 
+		case c.Row[0] == faults.LeasePrefix && len(c.Previous) > 0 && len(c.Value) > 0:
+			requireSameLease(t, c)
+
 		case c.Row[0] == faults.LeasePrefix:
 			id := int64(binary.BigEndian.Uint64(c.Row[1:]))
 			request := model.EtcdRequest{Type: model.LeaseGrant, LeaseGrant: &model.LeaseGrantRequest{LeaseID: id}}
 			if len(c.Value) == 0 {
 				request = model.EtcdRequest{Type: model.LeaseRevoke, LeaseRevoke: &model.LeaseRevokeRequest{LeaseID: id}}
-			} else {
-				require.Empty(t, c.Previous, "this traffic renews no lease")
 			}
 
 			// A revocation deletes the keys and then the lease. The model deletes those keys itself,
@@ -119,15 +124,27 @@ func requestsOf(t *testing.T, changes []faults.Change) (requests []model.EtcdReq
 	return requests
 }
 
+// requireSameLease checks a change that no request has caused. A sequencer that follows a short term
+// stores the deadlines that it has assumed.
+func requireSameLease(t *testing.T, c faults.Change) {
+	before, _, err := faults.DecodeValue(c.Previous, 3)
+	require.NoError(t, err)
+	after, _, err := faults.DecodeValue(c.Value, 3)
+	require.NoError(t, err)
+
+	require.Equal(t, before[:2], after[:2], "the id and the time to live")
+	require.Positive(t, after[2], "the deadline")
+}
+
 // operationOf returns the put or deletion of a key, and for a deletion the lease that the key had.
-func operationOf(t *testing.T, c faults.Change) (_ model.EtcdOperation, unbound int64) {
+func operationOf(t *testing.T, c faults.Change, leases leasesOfKeys) (_ model.EtcdOperation, unbound int64) {
 	key := string(c.Row[1:])
 	if len(c.Value) == 0 {
-		_, lease := decodeKey(t, c.Previous)
-		return model.EtcdOperation{Type: model.DeleteOperation, Delete: model.DeleteOptions{Key: key}}, lease
+		return model.EtcdOperation{Type: model.DeleteOperation, Delete: model.DeleteOptions{Key: key}}, leases[key]
 	}
 
 	value, lease := decodeKey(t, c.Value)
+	leases[key] = lease
 	put := model.PutOptions{Key: key, Value: model.ToValueOrHash(value), LeaseID: lease}
 	return model.EtcdOperation{Type: model.PutOperation, Put: put}, 0
 }
