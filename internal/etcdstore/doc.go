@@ -1,6 +1,6 @@
 // Package etcdstore keeps etcd's data model in one keyspace: keys with revisions, their events, and
 // leases. It uses only the transactions of kv/client. Each gateway opens a [Store] on the keyspace.
-// FORMAT.md describes the rows, and ADRs 0055, 0063, 0066, 0082 and 0084 give the reasons.
+// FORMAT.md describes the rows, and ADRs 0055, 0063, 0066, 0082, 0084 and 0085 give the reasons.
 //
 // # The journal
 //
@@ -21,6 +21,12 @@
 //     round, and evaluates them again. Writes fetch their rows before they queue (prefetch.go), and
 //     a busy writer pauses for further ones (gather.go).
 //   - The sequencer pushes its entries.
+//
+// # Long ranges
+//
+// A count uses the numbers of keys in stretches that were counted before, which follow the base like the
+// cache (stretch_counts.go). A long list reads several parts at a time (read_ahead.go). A filter or an
+// order is applied while the range is read (selection.go).
 //
 // # Large deletions
 //
