@@ -35,7 +35,7 @@ var Etcd = []Mutant{
 	{"revokes-unbound", "a revocation deletes a key that has no lease", "internal/etcdstore/revoke.go",
 		"kv.Lease == id", "kv != nil"},
 	{"rebuild-revives", "a rebuild brings back a key whose deletion is folded", "internal/etcdstore/survey_journal.go",
-		"\t\tclear(s.changes)\n", ""},
+		"s.JournalLost = true\n\t\ts.lastChanges.clear()\n", "s.JournalLost = true\n"},
 	{"rebuild-unguarded", "a rebuild discards a write that has followed its survey", "internal/etcdstore/rebuild.go",
 		"range s.guards {", "range s.guards[:0] {"},
 	{"expires-renewed", "a lease ends although it was just renewed", "internal/etcdstore/expiry.go",
