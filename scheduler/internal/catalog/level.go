@@ -27,13 +27,14 @@ func (k *Keeper) prepare(ctx context.Context, c *keyspace.Catalog) error {
 	return err
 }
 
-// RequireLevel puts the level of a feature in force, or names the servers that hold it back.
-func (k *Keeper) RequireLevel(ctx context.Context, f feature.Feature) error {
+// PrepareEtcdUpgrade puts the level in force that the newest format of etcd's API needs, or names the
+// servers that hold it back.
+func (k *Keeper) PrepareEtcdUpgrade(ctx context.Context) error {
 	if err := k.writing.Acquire(ctx); err != nil {
 		return err
 	}
 	defer k.writing.Release()
-	return k.raiseLevel(ctx, f)
+	return k.raiseLevel(ctx, feature.OmittedValues)
 }
 
 func (k *Keeper) raiseLevel(ctx context.Context, f feature.Feature) error {
