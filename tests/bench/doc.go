@@ -180,6 +180,7 @@
 // -tasks selects among the tasks. Every state begins with load, and reports memory and disk space
 // after that and again before restart. Memory is anonymous memory, so it excludes the database file
 // that etcd maps. CPU is that of the servers, without the load's. The sides take turns in each task.
+// The run fails if a store takes more disk space than the rule in docs/run/settings.md plans.
 //
 //   - load writes 100 keys in a transaction, from four callers, through the first endpoint.
 //   - count counts all keys, and page reads the first 500 of a range with a new end. A run sends one

@@ -98,9 +98,39 @@ func (c *sizeCluster) footprint() (values, error) {
 			{"live keys and values, MiB", live / mebibyte},
 			{"written keys and values, MiB", written / mebibyte},
 			{"fullest store ÷ live", sum(fullest) / live},
-			{"fullest store ÷ (live + written)", sum(fullest) / (live + written)},
 		},
+		c.shareOfPlannedDisk(),
 	), nil
+}
+
+// plannedDisk is the space that the manual's rule gives each store, in bytes.
+func (c *sizeCluster) plannedDisk() float64 {
+	const raftLog = 1 << 30
+	live, written := float64(c.contents.bytes()), float64(c.contents.written.Load())
+
+	// Nothing has been collected yet, so the stores have every version that was written.
+	if len(c.endpoints) == 0 {
+		return 3.5*written + raftLog
+	}
+	return 2*live + 3*written + raftLog
+}
+
+func (c *sizeCluster) shareOfPlannedDisk() values {
+	if c.production == nil {
+		return nil
+	}
+	return values{{"its peak ÷ the manual's rule", float64(c.peakDisk.Load()) / c.plannedDisk()}}
+}
+
+// checkPlannedDisk fails if a store of our cluster has taken more space than the manual plans.
+func (c *sizeCluster) checkPlannedDisk() error {
+	if _, _, err := c.diskSpace(); err != nil {
+		return err
+	}
+	if peak, planned := float64(c.peakDisk.Load()), c.plannedDisk(); peak > planned {
+		return fmt.Errorf("a store has taken %.0f MiB, and the manual plans %.0f MiB", peak/mebibyte, planned/mebibyte)
+	}
+	return nil
 }
 
 // diskSpace returns the bytes of all stores, and those of the fullest store by its directories.

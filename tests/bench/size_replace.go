@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -51,7 +52,7 @@ func (c *sizeCluster) replaceHost(ctx context.Context) (values, error) {
 		{"p99 of the updates beside it, ms", inMillis(measure.Percentile(latencies, 99))},
 		{"slowest update, ms", inMillis(slices.Max(latencies))},
 		{"failed requests", float64(used.retries)},
-	}...), c.checkAll(ctx)
+	}...), errors.Join(c.checkPlannedDisk(), c.checkAll(ctx))
 }
 
 // loseHost kills the servers of a host, and deletes their data.

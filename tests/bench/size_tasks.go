@@ -107,6 +107,9 @@ func (r *sizeRun) loadAll(ctx context.Context, load func(*sizeCluster) error) er
 }
 
 func (r *sizeRun) takeFootprint(ctx context.Context, when string) error {
+	if err := r.ours().checkPlannedDisk(); err != nil {
+		r.fail(r.ours(), when, err)
+	}
 	return r.inTurns(ctx, when, 1, (*sizeCluster).footprint)
 }
 
