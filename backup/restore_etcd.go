@@ -241,7 +241,7 @@ func (r *restoration) upgradeEtcd(ctx context.Context, c *client.Client, name st
 
 	var format byte
 	err = r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
-		format, err = etcdupgrade.Prepare(ctx, api, name, byte(present))
+		format, err = etcdupgrade.Prepare(ctx, r.cluster.Scheduler, api, name, byte(present))
 		return err
 	})
 	if err != nil {

@@ -76,3 +76,33 @@ func TestLargeDeletionsNeedAnUpgradedKeyspace(t *testing.T) {
 	replace(t, c, old.Role, latest.binary(t))
 	requireRejection()
 }
+
+// A restore has loaded the rows before it learns their format. No command may then serve them
+// while a store would misread them.
+func TestARestoredKeyspaceWaitsForItsFeatureLevel(t *testing.T) {
+	t.Parallel()
+	source, _, _ := start(t, current(t), 1)
+	c, _, _ := start(t, latest.binary(t), 1)
+	ctx, dir, state := within(t, 5*time.Minute), t.TempDir(), t.TempDir()
+	flotilla := func(c *process.Cluster, args ...string) (string, error) {
+		out, err := exec.CommandContext(ctx, current(t), append(args, c.Flags()...)...).CombinedOutput()
+		return string(out), err
+	}
+
+	out, err := flotilla(source, "keyspace", "create", "etcd", "--etcd", "--yes")
+	require.NoError(t, err, out)
+	out, err = flotilla(source, "backup", "create", dir, "--keyspace", "etcd", "--state-dir", state)
+	require.NoError(t, err, out)
+
+	replace(t, c, c.Scheduler, current(t))
+	restore := []string{"restore", dir, "--keyspace", "etcd", "--state-dir", state}
+	for _, command := range [][]string{restore, {"keyspace", "restart-history", "etcd", "--yes"}} {
+		out, err := flotilla(c, command...)
+		require.Error(t, err, out)
+		require.Contains(t, out, "need feature level 8 on every store and scheduler: upgrade or remove store")
+	}
+
+	replace(t, c, c.Stores[0], current(t))
+	out, err = flotilla(c, restore...)
+	require.NoError(t, err, out)
+}

@@ -150,7 +150,7 @@ func UpgradeNew(
 
 	var format byte
 	err = cluster.AtLeader(ctx, pd, func(api *admin.Client) (err error) {
-		format, err = etcdupgrade.Prepare(ctx, api, k.Name, byte(present))
+		format, err = etcdupgrade.Prepare(ctx, pd, api, k.Name, byte(present))
 		return err
 	})
 	if err == nil {
