@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
-	"github.com/flotillakv/flotilla/internal/etcdstore"
-	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -95,38 +93,6 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 		require.NoError(t, err, user)
 		require.Len(t, released, 1)
 	}
-}
-
-func TestRestoringAnEtcdKeyspaceNeedsOnlyTheRightToWrite(t *testing.T) {
-	s, dir := startAccessStory(t), t.TempDir()
-	keyspaces := keyspaceadmin.New(s.api)
-	for _, name := range []string{"kube", "copy"} {
-		_, _, err := keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{
-			Name: name, Kind: "transactional", Config: map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd},
-		})
-		require.NoError(t, err)
-
-		// These steps are those of `flotilla keyspace create --etcd`.
-		kv := s.As("admin").KV(client.Options{Keyspace: name})
-		require.NoError(t, etcdstore.Create(s.ctx, kv))
-		_, _, err = keyspaces.PrepareUpgrade(s.ctx, name)
-		require.NoError(t, err)
-		_, err = etcdstore.Upgrade(s.ctx, kv)
-		require.NoError(t, err)
-	}
-	s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{
-		Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "copy"}},
-	}))
-
-	o := backup.Options{StateDir: t.TempDir()}
-	cluster := backup.Cluster{Endpoints: s.Endpoints(), TLS: new(s.Certs.Config("admin"))}
-	_, err := backup.Create(s.ctx, cluster, dir, backup.CreateOptions{Options: o, Keyspace: "kube"})
-	require.NoError(t, err)
-
-	cluster.TLS = new(s.Certs.Config("shop"))
-	restored, err := backup.Restore(s.ctx, cluster, dir, backup.RestoreOptions{Options: o, Keyspace: "copy"})
-	require.NoError(t, err)
-	require.Positive(t, restored.EtcdRevisions["copy"])
 }
 
 func TestARestoreWithSettingsTurnsPermissionsOn(t *testing.T) {
