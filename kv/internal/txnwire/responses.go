@@ -88,6 +88,11 @@ func MvccInfo(h txn.History) *kvrpcpb.MvccInfo {
 			info.Lock.ShortValue = l.Value
 		}
 	}
+	// Rollbacks are added first, and the sort is stable: a transaction that starts at the timestamp of a commit sees that
+	// commit, so its rollback is the newer record.
+	for _, start := range h.RolledBack {
+		info.Writes = append(info.Writes, &kvrpcpb.MvccWrite{Type: kvrpcpb.Op_Rollback, StartTs: start, CommitTs: start})
+	}
 	for _, v := range h.Versions {
 		w := &kvrpcpb.MvccWrite{Type: opOf(v.Kind), StartTs: v.Start, CommitTs: v.Commit}
 		if v.Deadline != 0 {
@@ -102,9 +107,6 @@ func MvccInfo(h txn.History) *kvrpcpb.MvccInfo {
 	}
 	for _, v := range h.Locked {
 		info.Writes = append(info.Writes, &kvrpcpb.MvccWrite{Type: kvrpcpb.Op_Lock, StartTs: v.Start, CommitTs: v.Commit})
-	}
-	for _, start := range h.RolledBack {
-		info.Writes = append(info.Writes, &kvrpcpb.MvccWrite{Type: kvrpcpb.Op_Rollback, StartTs: start, CommitTs: start})
 	}
 	slices.SortStableFunc(info.Writes, func(a, b *kvrpcpb.MvccWrite) int { return cmp.Compare(b.CommitTs, a.CommitTs) })
 	return info
