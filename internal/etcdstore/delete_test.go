@@ -155,11 +155,14 @@ func TestOneRevisionDeletes150000Keys(t *testing.T) {
 	require.EqualValues(t, 150_000, must(s.DeleteRange(t.Context(), deleteAll())).Deleted)
 }
 
-// These keys are so long that a few thousand exceed one revision.
-const longKeys, longKeyBytes = 5000, 7000
-
 func TestADeletionInSteps(t *testing.T) {
-	s := start(t).load(etcdrow.NewestVersion, longKeys, longKeyBytes, 10).open()
+	if testing.Short() {
+		t.Skip("it loads more keys than one revision can delete, which takes gigabytes under the race detector")
+	}
+
+	// The keys are so long that the first step is too large as well.
+	const longKeys, longKeyBytes = 14_000, 2500
+	s := start(t, testcluster.OnDisk(testcluster.Pebble)).load(etcdrow.NewestVersion, longKeys, longKeyBytes, 10).open()
 	err := errorOf(s.DeleteRange(t.Context(), deleteAll()))
 	require.ErrorContains(t, err, "flotilla keyspace deletions NAME --divide")
 	require.True(t, IsTooLarge(err))
@@ -183,7 +186,7 @@ func TestADeletionInSteps(t *testing.T) {
 }
 
 func TestAnInterruptedDeletionHasAnUnknownOutcome(t *testing.T) {
-	s := start(t).load(etcdrow.NewestVersion, longKeys, longKeyBytes, 10).manual()
+	s := start(t).load(etcdrow.NewestVersion, stepKeys+1, 8, 10).manual()
 	before := s.latest().revision
 
 	// The interruption comes while the deletion reads the keys of its second step.
