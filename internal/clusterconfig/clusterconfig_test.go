@@ -30,6 +30,9 @@ func TestValuesAreValidatedAndNormalized(t *testing.T) {
 
 	for _, k := range Keys {
 		for _, bad := range []string{``, `""`, `[1]`, `{}`} {
+			if k == ClusterName.Key && len(bad) <= len(`""`) && bad != `{}` {
+				continue // a cluster may have no name
+			}
 			_, err := k.Normalize([]byte(bad))
 			require.Error(t, err, "%s=%s", k.Name, bad)
 		}

@@ -23,6 +23,8 @@ const day = 24 * quantity.Hour
 
 // These keys have the names, defaults and limits of the servers' files.
 var (
+	ClusterName = newKey(Scheduler, "cluster-name", "", parseName)
+
 	GCEnable      = newKey(Scheduler, "gc.enable", true, parseBool)
 	GCLifeTime    = newKey(Scheduler, "gc.life-time", 3*quantity.Hour, between(100*quantity.Millisecond, 3650*day))
 	GCRunInterval = newKey(Scheduler, "gc.run-interval", 10*quantity.Minute, between(10*quantity.Millisecond, 7*day))
@@ -42,6 +44,7 @@ var (
 
 // Keys lists all keys in the order in which they are shown.
 var Keys = []*Key{
+	ClusterName.Key,
 	GCEnable.Key, GCLifeTime.Key, GCRunInterval.Key, GCRate.Key, BrowseKeys.Key,
 	Staged.Key, SlowThreshold.Key, CheckCycle.Key, CheckRate.Key,
 	EtcdTxnOps.Key, EtcdRequestBytes.Key,

@@ -9,6 +9,8 @@ import (
 
 // Report describes a cluster's health. Programs read it as JSON.
 type Report struct {
+	ClusterName string `json:"cluster_name,omitempty"` // empty if the cluster has no name
+
 	Healthy  bool     `json:"healthy"`
 	Starting bool     `json:"starting"` // the scheduler has just begun to lead, and waits for first reports
 	Summary  string   `json:"summary"`

@@ -15,6 +15,9 @@ type Config struct {
 	// OnlyOnHost is the name or address of the machine that this configuration is for. The
 	// command rejects the configuration on any other machine.
 	OnlyOnHost string `toml:"only-on-host"`
+	// ClusterName is the name by which people tell this cluster from others. flotilla status, the
+	// console and the questions of commands show it. Give all members the same value.
+	ClusterName string `toml:"cluster-name"`
 	// Name is the name of this member. It must be unique among the schedulers of a cluster.
 	Name string `toml:"name"`
 	// Zone is the zone of this member, like the label zone of a store. Among members of equal

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
@@ -58,6 +59,9 @@ func (c *Config) CheckFiles() error {
 
 func (c *Config) checkIdentity(bad *complaint.List) {
 	c.member().CheckName(bad)
+	if err := clusterconfig.ClusterName.Check(c.ClusterName); err != nil {
+		bad.Add("cluster-name", "%.80q is %v", c.ClusterName, err)
+	}
 	if c.Zone != "" {
 		settings.CheckZone(bad, "zone", c.Zone)
 	}

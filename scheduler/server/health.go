@@ -97,6 +97,7 @@ func repairOff(s *settings.Schedule, allPaused bool) string {
 func (s *Server) Health() *health.Report {
 	if t := s.term.Load(); t != nil && t.valid() {
 		report := *t.health.report(t.coordinator.Settings()) // the cache keeps the original
+		report.ClusterName = s.clusterName(t)
 		report.Backups = t.backups.Show(s.clusterEnv().Now())
 		return &report
 	}

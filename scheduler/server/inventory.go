@@ -16,7 +16,7 @@ import (
 
 // comparedKeys begin the keys that should be the same on all schedulers.
 var comparedKeys = slices.Concat(clusterconfig.RoleKeys, []string{
-	"replication.", "schedule.", "gc.", "console.", "quota-backend-bytes",
+	"cluster-name", "replication.", "schedule.", "gc.", "console.", "quota-backend-bytes",
 })
 
 // ownRecord describes this member.

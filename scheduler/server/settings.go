@@ -23,6 +23,7 @@ func (s *Server) configPage() map[string]any {
 	if t := s.term.Load(); t != nil {
 		set := t.coordinator.Settings()
 		config.Replication, config.Schedule = set.Replication, set.Schedule
+		config.ClusterName = s.clusterName(t)
 		gc := t.gc.Settings()
 		config.GC = GCConfig{Enable: gc.Enabled, LifeTime: quantity.Duration(gc.Life), RunInterval: quantity.Duration(gc.Interval)}
 	}

@@ -23,6 +23,11 @@ import (
 
 func (t *term) storedValues() clusterconfig.Values { return t.coordinator.Settings().Values }
 
+// clusterName returns the name that is in force, or "".
+func (s *Server) clusterName(t *term) string {
+	return clusterconfig.ClusterName.In(t.storedValues(), s.config.ClusterName)
+}
+
 // gcSettings returns the settings of garbage collection that are in force.
 func (s *Server) gcSettings(t *term) gc.Settings {
 	stored := t.storedValues()

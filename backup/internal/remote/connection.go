@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -133,7 +134,8 @@ func (c *Connection) WithAPI(ctx context.Context, do func(context.Context, *admi
 	})
 }
 
-// StoredSettings returns the settings that were changed while the cluster ran.
+// StoredSettings returns the settings that were changed while the cluster ran. The cluster's name is
+// left out, because a restored copy must not look like the original.
 func (c *Connection) StoredSettings(ctx context.Context) (stored map[string]json.RawMessage, err error) {
 	var list []admin.Setting
 	err = c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
@@ -145,7 +147,7 @@ func (c *Connection) StoredSettings(ctx context.Context) (stored map[string]json
 	}
 	stored = make(map[string]json.RawMessage)
 	for _, s := range list {
-		if s.Changed {
+		if s.Changed && s.Key != clusterconfig.ClusterName.Name {
 			stored[s.Key], _ = json.Marshal(s.Value) // it was decoded from JSON
 		}
 	}

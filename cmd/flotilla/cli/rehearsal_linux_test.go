@@ -76,6 +76,7 @@ func TestRehearsal(t *testing.T) {
 
 	r.startPrinted(r.run(fmt.Sprintf("flotilla init prod --zones a,b,c --hosts %s.1,%[1]s.2,%[1]s.3", network), 0, "new cluster"))
 	r.until("flotilla status", "(transactional) is healthy")
+	r.run("flotilla status", 0, `^cluster prod, id \d+ `)
 	r.until("flotilla status", "1 store or 1 zone or 1 scheduler")
 	r.startPrinted(r.run("flotilla init prod --backup backups", 0, "existing cluster"))
 	r.run("flotilla app add shop", 0, "shop may read and write keyspace shop")

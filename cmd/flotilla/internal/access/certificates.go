@@ -93,7 +93,7 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 	}
 
 	name := command.AsTyped(user)
-	if !yes && !g.con.Confirm(fmt.Sprintf("Revoke all certificates of user %s%s?", name, spared)) {
+	if !yes && !g.Confirm(g.con, fmt.Sprintf("Revoke all certificates of user %s%s?", name, spared)) {
 		return command.NotMet("nothing was changed")
 	}
 	a, err := g.changeAndShow((*accessadmin.Client).Revoke, req, "all certificates of user %s are revoked%s", name, spared)
@@ -124,7 +124,7 @@ func (g *commands) admitUser(req accessadmin.Request, user string) error {
 	name := command.AsTyped(user)
 	g.con.Notef("this undoes every revocation of the name, also for stolen keys and earlier holders; " +
 		"a new folder from flotilla cert add needs no such step")
-	if !g.con.Confirm("Admit all certificates of user " + name + "?") {
+	if !g.Confirm(g.con, "Admit all certificates of user "+name+"?") {
 		return command.NotMet("nothing was changed")
 	}
 	return g.change((*accessadmin.Client).Grant, req, "the certificates of user %s are admitted again", name)

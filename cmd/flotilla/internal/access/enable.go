@@ -26,7 +26,7 @@ and cert-scheduler-cn.`,
 				return err
 			}
 			if !yes && !a.Enabled && len(a.Unsecured) == 0 { // the scheduler refuses unsecured processes
-				if g.noteLockedOut(a); !g.con.Confirm("Turn rights on?") {
+				if g.noteLockedOut(a); !g.Confirm(g.con, "Turn rights on?") {
 					return command.NotMet("nothing was changed")
 				}
 			}
@@ -56,7 +56,7 @@ The grants are kept, and revoked certificates stay revoked. Tokens stop working 
 are on again.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if !yes && !g.con.Confirm("Let every user read and write all keys?") {
+			if !yes && !g.Confirm(g.con, "Let every user read and write all keys?") {
 				return command.NotMet("nothing was changed")
 			}
 			return g.run((*accessadmin.Client).Disable, func(a *accessadmin.Access) {

@@ -61,7 +61,7 @@ func (g *commands) disableTokens() *cobra.Command {
 The tokens are kept, and work again after flotilla access token enable.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if !yes && !g.con.Confirm("Lock out every program that uses a token?") {
+			if !yes && !g.Confirm(g.con, "Lock out every program that uses a token?") {
 				return command.NotMet("nothing was changed")
 			}
 			return g.run((*accessadmin.Client).DisableTokens, g.printTokenState)

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -132,15 +131,7 @@ func (r *hostRemoval) confirm() error {
 	if r.folder != nil {
 		question += ", and revoke its certificates"
 	}
-
-	switch {
-	case !r.con.CanAsk():
-		err := errors.New("nothing was changed, because there is no terminal to ask in")
-		return command.Advise(command.Usage(err), "add --yes")
-	case !r.con.Confirm(question + "?"):
-		return command.NotMet("nothing was changed")
-	}
-	return nil
+	return r.RequireConsent(r.con, question+"?")
 }
 
 func (r *hostRemoval) print() {

@@ -48,7 +48,7 @@ func (r *hostRecovery) recoverEtcdKeyspaces() error {
 	question := fmt.Sprintf("These keyspaces of etcd's API may have lost writes: %s.\n"+
 		"With a recent backup, keep their clients stopped until "+undoAfterRebuild+" has followed the rebuild.\n"+
 		"Rebuild them now from the keys that are left?", strings.Join(r.result.Stopped, ", "))
-	if !r.rebuildEtcd && (r.yes || !r.con.CanAsk() || !r.con.Confirm(question)) {
+	if !r.rebuildEtcd && (r.yes || !r.con.CanAsk() || !r.con.Ask(r.host.clusterName, question)) {
 		return nil
 	}
 

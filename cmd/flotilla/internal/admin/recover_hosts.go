@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -193,9 +192,8 @@ func (r *hostRecovery) confirm(question string) error {
 	case r.yes:
 		return nil
 	case !r.con.CanAsk():
-		return command.Advise(command.Usage(errors.New("nothing was changed, because there is no terminal to ask in")),
-			"add --yes, or use ssh -t")
-	case !r.con.Confirm(question):
+		return command.NoTerminal("add --yes, or use ssh -t")
+	case !r.con.Ask(r.host.clusterName, question):
 		return command.NotMet("nothing was changed")
 	}
 	return nil

@@ -38,6 +38,8 @@ type survivingHost struct {
 	name      string // of its scheduler
 	storeAddr string
 
+	clusterName string // from the scheduler's file, because the cluster has no leader to ask
+
 	cluster                   *command.Cluster // names only its own scheduler
 	web                       *http.Client
 	api, peerPort, statusPort *admin.Client
@@ -67,7 +69,7 @@ func openSurvivingHost(folder string) (*survivingHost, error) {
 	clientURL := cmp.Or(scheduler.AdvertiseClientURLs, scheduler.ClientURLs)
 	h := &survivingHost{
 		folder: folder, name: scheduler.Name, storeAddr: cmp.Or(store.Server.AdvertiseAddr, store.Server.Addr),
-		cluster: command.ClusterAt(clientURL, scheduler.Security),
+		cluster: command.ClusterAt(clientURL, scheduler.Security), clusterName: cmp.Or(scheduler.ClusterName, "at "+clientURL),
 	}
 	web, scheme, err := h.cluster.HTTPClient()
 	if err != nil {

@@ -58,7 +58,7 @@ func confirmRemoval(con *command.Console, f *clusterFlags, region, store uint64)
 		return nil
 	}
 	fmt.Fprintf(con.Err, "flotilla: region %d will be left with 1 replica, on store %d: until it has another, losing that disk loses its data\n", region, left[0])
-	if !con.Confirm("Remove the replica?") {
+	if !f.Confirm(con, "Remove the replica?") {
 		return command.NotMet(fmt.Sprintf("region %d: nothing was done", region))
 	}
 	return nil

@@ -96,7 +96,7 @@ func assumeKind(con *command.Console, f *clusterFlags, region uint64) (kind.Kind
 		return kind.Transactional, nil
 	}
 	con.Notef("the cluster holds no data yet, and this split makes it a cluster of raw keys permanently; --kind transactional splits for transactions")
-	if !con.Confirm("Split for raw keys?") {
+	if !f.Confirm(con, "Split for raw keys?") {
 		return "", command.NotMet(fmt.Sprintf("region %d: nothing was done", region))
 	}
 	return kind.Raw, nil

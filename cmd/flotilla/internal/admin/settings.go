@@ -57,7 +57,7 @@ files, environment variables and flags until you reset it. See docs/run/settings
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				if len(values) > 0 {
 					if _, err := api.ChangeSettings(ctx, values); err != nil {
-						return cmp.Or(explainOlderScheduler(ctx, api, values), asUsage(err))
+						return cmp.Or(explainOlderScheduler(ctx, api, values), explainFileKey(values), asUsage(err))
 					}
 				}
 				names := func(key string) bool {
@@ -73,7 +73,7 @@ files, environment variables and flags until you reset it. See docs/run/settings
 				if err != nil {
 					return err
 				}
-				return con.PrintResult(&f.Format, raw, func() { printSettings(con.Out, list) })
+				return con.PrintResult(&f.Format, raw, func() { printSettings(con.Out, onlyNamed(list, values)) })
 			})
 		}
 		return c
@@ -119,6 +119,25 @@ func parseSetting(arg string) (key string, value any, err error) {
 		return key, json.RawMessage(text), nil
 	}
 	return key, text, nil
+}
+
+// onlyNamed returns the settings that a change has named, or all if there was no change. As in PD, a
+// name may lack its section.
+func onlyNamed(list []admin.Setting, values map[string]any) []admin.Setting {
+	if len(values) == 0 {
+		return list
+	}
+
+	var named []admin.Setting
+	for _, s := range list {
+		_, short, _ := strings.Cut(s.Key, ".")
+		_, hasFull := values[s.Key]
+		_, hasShort := values[short]
+		if hasFull || hasShort {
+			named = append(named, s)
+		}
+	}
+	return named
 }
 
 func printSettings(w io.Writer, list []admin.Setting) {

@@ -36,7 +36,7 @@ flotilla status shows the reason. See docs/repair/lost-scheduler.md#recover-the-
 				return con.PrintResult(&f.Format, json.RawMessage(`"`+already+`"`), func() { fmt.Fprintln(con.Out, "the settings are confirmed already") })
 			}
 			if warning := confirmationWarning(report); !yes {
-				if con.Notef("%s", warning); !con.Confirm("Confirm the settings?") {
+				if con.Notef("%s", warning); !f.Confirm(con, "Confirm the settings?") {
 					return command.NotMet("nothing was changed")
 				}
 			}

@@ -29,7 +29,7 @@ func confirmShorterHistory(con *command.Console, f *clusterFlags, values map[str
 
 		if warning := historyWarning(list, value); warning != "" {
 			con.Notef("%s", warning)
-			if !con.Confirm("Delete the older versions?") {
+			if !f.Confirm(con, "Delete the older versions?") {
 				return command.NotMet("nothing was changed")
 			}
 		}

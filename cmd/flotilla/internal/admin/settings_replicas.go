@@ -29,7 +29,7 @@ func confirmFewerReplicas(con *command.Console, f *clusterFlags, values map[stri
 		return err
 	}
 	con.Notef("%s", warning)
-	if !con.Confirm("Delete the replicas?") {
+	if !f.Confirm(con, "Delete the replicas?") {
 		return command.NotMet("nothing was changed")
 	}
 	return nil

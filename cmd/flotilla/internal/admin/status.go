@@ -39,6 +39,7 @@ const shownRegions = 1000
 // shownRegions.
 type clusterStatus struct {
 	ClusterID uint64           `json:"cluster_id"`
+	Name      string           `json:"cluster_name,omitempty"`
 	Healthy   bool             `json:"healthy"`
 	Summary   string           `json:"summary"`
 	Replicas  int              `json:"replicas"`
@@ -170,7 +171,7 @@ func (s *clusterStatus) check() error {
 	if s.Healthy {
 		return nil
 	}
-	return command.NotMet(fmt.Sprintf("cluster %d is %s", s.ClusterID, s.Summary))
+	return command.NotMet(fmt.Sprintf("cluster %s is %s", command.NameOrID(s.Name, s.ClusterID), s.Summary))
 }
 
 func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*clusterStatus, error) {
@@ -209,7 +210,7 @@ func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*cluste
 
 func newStatus(id uint64, k kind.Kind, report *health.Report, regions []*scheduler.Region) *clusterStatus {
 	status := &clusterStatus{
-		ClusterID: id, Healthy: report.Healthy, Summary: report.Summary, Replicas: report.Replicas,
+		ClusterID: id, Name: report.ClusterName, Healthy: report.Healthy, Summary: report.Summary, Replicas: report.Replicas,
 		Stores: []storeStatus{}, Regions: []regionStatus{}, Kind: string(cmp.Or(k, kind.Raw)),
 		IDText: strconv.FormatUint(id, 10), Starting: report.Starting, Counts: report.Counts, Marked: report.Marked,
 		Warnings: append([]string{}, report.Warnings...), Backups: report.Backups,
@@ -270,7 +271,11 @@ func storesOf(peers []*metapb.Peer) (ids []uint64) {
 }
 
 func (s *clusterStatus) print(w io.Writer) error {
-	if _, err := fmt.Fprintf(w, "cluster %d (%s) is %s.\n\n", s.ClusterID, s.Kind, s.Summary); err != nil {
+	title := fmt.Sprintf("%d (%s)", s.ClusterID, s.Kind)
+	if s.Name != "" {
+		title = fmt.Sprintf("%s, id %d (%s)", s.Name, s.ClusterID, s.Kind)
+	}
+	if _, err := fmt.Fprintf(w, "cluster %s is %s.\n\n", title, s.Summary); err != nil {
 		return err
 	}
 	if len(s.Members) > 1 {

@@ -171,17 +171,10 @@ func (u *undoCommand) previewAndApply(ctx context.Context, j *undo.Job) error {
 }
 
 func (u *undoCommand) requireConsent(ctx context.Context) error {
-	switch {
-	case u.yes:
+	if u.yes {
 		return nil
-	case !u.con.CanAsk():
-		return command.Advise(command.Usage(errors.New("nothing was changed, because there is no terminal to ask in")), "add --yes")
 	}
-
-	agreed, err := command.Await(ctx, func() (bool, error) { return u.con.Confirm("Make these changes?"), nil })
-	if err == nil && !agreed {
-		return command.NotMet("nothing was changed")
-	}
+	_, err := command.Await(ctx, func() (struct{}, error) { return struct{}{}, u.RequireConsent(u.con, "Make these changes?") })
 	return err
 }
 

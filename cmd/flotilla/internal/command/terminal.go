@@ -1,25 +1,8 @@
 package command
 
-import (
-	"bufio"
-	"fmt"
-	"os"
-	"strings"
-)
+import "os"
 
-// Confirm asks an interactive user a question, and reports whether the answer is yes. In a script
-// it asks nothing, and returns true.
-func (con *Console) Confirm(question string) bool {
-	if !con.CanAsk() {
-		return true
-	}
-	fmt.Fprint(con.Err, question+" [y/N] ")
-	line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // end of input means no
-	answer := strings.ToLower(strings.TrimSpace(line))
-	return answer == "y" || answer == "yes"
-}
-
-// CanAsk reports whether Confirm would ask a user.
+// CanAsk reports whether an interactive user can be asked a question.
 func (con *Console) CanAsk() bool { return IsTerminal(os.Stdin) && typed() }
 
 // IsTerminal reports whether a file is a terminal.

@@ -71,7 +71,7 @@ The default timeout is five minutes. After an error, run the command again.`,
 				printEndPlan(con.Out, "", plan)
 				return nil
 			case !yes:
-				if printEndPlan(con.Err, "flotilla: ", plan); !con.Confirm("End the transaction?") {
+				if printEndPlan(con.Err, "flotilla: ", plan); !f.Confirm(con, "End the transaction?") {
 					return command.NotMet(fmt.Sprintf("transaction %d: nothing was done", start))
 				}
 			}

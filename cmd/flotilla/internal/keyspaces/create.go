@@ -115,7 +115,7 @@ func (p *commands) confirmCreation(req keyspaceadmin.CreateRequest) error {
 	for _, warning := range warnings {
 		p.con.Notef("%s", warning)
 	}
-	if len(warnings) > 0 && !p.con.Confirm("Create the keyspace?") {
+	if len(warnings) > 0 && !p.Confirm(p.con, "Create the keyspace?") {
 		return command.NotMet("nothing was changed")
 	}
 	return nil

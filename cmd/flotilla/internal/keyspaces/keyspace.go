@@ -87,17 +87,6 @@ func (p *commands) withYes(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// requireConsent returns an error unless a user in a terminal agrees.
-func (p *commands) requireConsent(question string) error {
-	switch {
-	case !p.con.CanAsk():
-		return command.Advise(command.Usage(errors.New("nothing was changed, because there is no terminal to ask in")), "add --yes")
-	case !p.con.Confirm(question):
-		return command.NotMet("nothing was changed")
-	}
-	return nil
-}
-
 // request is a call of the scheduler.
 type request[T any] func(*keyspaceadmin.Client, context.Context) (*T, json.RawMessage, error)
 

@@ -22,7 +22,7 @@ docs/repair/lost-scheduler.md#check-the-keyspaces-and-permissions.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !p.yes {
 				p.con.Notef("this turns rights off, admits revoked certificates, and forgets all keyspaces, even if a store returns with a copy later")
-				if err := p.requireConsent("Accept the loss?"); err != nil {
+				if err := p.RequireConsent(p.con, "Accept the loss?"); err != nil {
 					return err
 				}
 			}

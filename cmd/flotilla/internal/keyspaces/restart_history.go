@@ -65,7 +65,7 @@ func (p *commands) confirmRestart(name string, dryRun bool) error {
 
 	p.con.Notef("this ends all watches of keyspace %s, makes its earlier revisions unreadable, "+
 		"and drops any rows that were not written through etcd's API", name)
-	return p.requireConsent("Restart the history?")
+	return p.RequireConsent(p.con, "Restart the history?")
 }
 
 func (p *commands) restart(name string, o etcdstore.RebuildOptions) error {

@@ -82,7 +82,7 @@ func (p *commands) confirmDrop(name string, now bool) (*uint32, error) {
 		when = "at once, which cannot be undone"
 	}
 	p.con.Notef("keyspace %s (%s) has last reported %s; a drop disables it now, and deletes its data %s", k.Name, keysOf(k), contentsOf(k), when)
-	return &k.ID, p.requireConsent("Drop the keyspace?")
+	return &k.ID, p.RequireConsent(p.con, "Drop the keyspace?")
 }
 
 func (p *commands) printDrop(k *keyspaceadmin.Keyspace, now bool) {

@@ -95,7 +95,7 @@ func (p *commands) confirmUpgrade(r *upgradeJSON, force bool) error {
 	}
 
 	p.con.Notef("gateways of 0.5.0 and earlier will reject keyspace %s, and this cannot be undone", r.Name)
-	return p.requireConsent("Upgrade the keyspace?")
+	return p.RequireConsent(p.con, "Upgrade the keyspace?")
 }
 
 func (p *commands) upgradeFormat(r *upgradeJSON) error {

@@ -76,7 +76,7 @@ var newerKeys = []string{
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
 	"new-cluster.kind", "new-cluster.permissions", "new-cluster.backup-users",
-	"zone", "replication.leader-zones", "replication.isolation-level",
+	"zone", "replication.leader-zones", "replication.isolation-level", "cluster-name",
 }
 
 // roleConfig is the configuration of a role.

@@ -2,7 +2,6 @@ package setup
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -124,13 +123,7 @@ func (a *appRemove) confirm() error {
 	for _, name := range a.request.Drop {
 		a.con.Notef("keyspace %s will be disabled, and its data deleted after 24 hours", name)
 	}
-	switch {
-	case !a.con.CanAsk():
-		return command.Advise(command.Usage(errors.New("nothing was changed, because there is no terminal to ask in")), "add --yes")
-	case !a.con.Confirm("Remove the application?"):
-		return notMet("nothing was changed")
-	}
-	return nil
+	return a.RequireConsent(a.con, "Remove the application?")
 }
 
 // remove revokes first. After an interruption the application is then still listed, and the same

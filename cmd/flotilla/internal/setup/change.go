@@ -75,10 +75,15 @@ func (ch *change) create(o options) error {
 			"to add a host, name the cluster's directory; to try one machine, run flotilla dev", len(ch.added))
 	}
 
+	name, err := clusterName(o.name, ch.abs)
+	if err != nil {
+		return err
+	}
+
 	taken := make(map[string]bool)
 	for i := range ch.added {
 		h := &ch.added[i]
-		h.Engine = cmp.Or(h.Engine, "pebble")
+		h.Engine, h.Cluster = cmp.Or(h.Engine, "pebble"), name
 
 		place := strings.ToLower(cmp.Or(h.Zone, h.Name))
 		if len(taken) < replicas && !taken[place] {
@@ -94,8 +99,13 @@ func (ch *change) create(o options) error {
 
 // extend adds hosts to an existing cluster.
 func (ch *change) extend(o options) error {
+	if o.name != "" && o.name != ch.hosts[0].Cluster {
+		return usage("%s has a cluster already, and --name is for a new one: to rename it, run flotilla config set cluster-name=NAME", ch.dir)
+	}
+
 	for i := range ch.added {
 		h := &ch.added[i]
+		h.Cluster = ch.hosts[0].Cluster
 		if ch.has(h.Name, replacedFile) {
 			return notMet("%s belongs to a host that has left the cluster: to use its address again, "+
 				"run flotilla init %s if it had the backup job, and move that folder away", ch.path(h.Name), ch.argument())

@@ -34,6 +34,7 @@ type host struct {
 	Zone      string `toml:"zone" json:"zone,omitempty"`
 	Engine    string `toml:"engine" json:"engine"`
 	DNSName   string `toml:"dns-name" json:"dns_name,omitempty"` // the same on all hosts
+	Cluster   string `toml:"cluster-name" json:"-"`              // the same on all hosts
 	Scheduler bool   `toml:"scheduler" json:"scheduler"`
 	Backup    bool   `toml:"-" json:"backup"` // its folder has backup.env
 }

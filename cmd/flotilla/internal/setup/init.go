@@ -38,6 +38,7 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 	flags := c.Flags()
 	flags.Var(&o.hosts, "hosts", "comma-separated names or IPv4 addresses at which the hosts reach each other")
 	flags.Var(&o.zones, "zones", "the zone of each host, in the order of --hosts")
+	flags.StringVar(&o.name, "name", "", "the `name` of a new cluster, which its status and questions show (default the name of DIR)")
 	flags.StringVar(&o.backup, "backup", "", "back up continuously to this `URL`: s3://bucket/prefix or a mounted directory")
 	flags.Var(&o.backupKeys, "backup-key", "encrypt the backups for this public `key`, in place of earlier ones; may be repeated")
 	flags.StringVar(&o.dnsName, "dns-name", "", "a `name` that you keep pointing to the hosts with a scheduler")
@@ -96,7 +97,7 @@ func checkInitArguments(c *cobra.Command, args []string) error {
 	}
 
 	// A script's unset variable would otherwise create a cluster without zones or without a backup.
-	for _, name := range []string{"hosts", "zones", "backup", "backup-key", "dns-name", "engine", "replace"} {
+	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "dns-name", "engine", "replace"} {
 		if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}

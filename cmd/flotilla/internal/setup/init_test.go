@@ -63,6 +63,17 @@ func TestManualShowsTheFiles(t *testing.T) {
 	require.Contains(t, string(page), strings.ReplaceAll(loop, "\n  ", "\n"))
 }
 
+func TestAllSchedulersGetTheClustersName(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustInit(t, "my shop (eu)", "--hosts", "a,b,c")
+	mustInit(t, "prod", "--hosts", "a,b,c", "--name", "eu/prod")
+	require.NotContains(t, mustInit(t, "prod", "--hosts", "d", "--replace", "a"), "Inherited")
+
+	files := allFiles(t)
+	require.Contains(t, files["my shop (eu)/c/scheduler.toml"], `cluster-name = "my-shop-eu"`)
+	require.Contains(t, files["prod/d/scheduler.toml"], `cluster-name = "eu/prod"`)
+}
+
 func TestWrongInputWritesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustInit(t, "prod", "--hosts", "a,b,c", "--backup", "/mnt/backups")
@@ -98,6 +109,8 @@ func TestWrongInputWritesNothing(t *testing.T) {
 		"new --hosts a,b,c --backup file:///tmp/b":      "cannot keep files in /tmp",
 		"new --hosts a,b,c --backup gs://bucket":        "begins with gs://",
 		"new --hosts a,b,c --backup s3://u:hush@bucket": "credentials",
+		"new --hosts a,b,c --name a:b":                  "is not a name",
+		"prod --hosts d --name other":                   "flotilla config set cluster-name",
 		"new --hosts d --replace c":                     "has none",
 		"new --hosts " + strings.Repeat("a,", 257):      "up to 256",
 		". --hosts a,b,c":                               "is not empty",

@@ -49,7 +49,7 @@ func TestNewHostInheritsSettings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustInit(t, "prod", "--hosts", "a,b,c", "--zones", "x,y,z")
 	for _, h := range []string{"a", "b", "c"} {
-		edit(t, "prod/"+h+"/scheduler.toml", "name =", "lease = 9\ngc.life-time = '7d'\nname =")
+		edit(t, "prod/"+h+"/scheduler.toml", "\nname =", "\nlease = 9\ngc.life-time = '7d'\nname =")
 		edit(t, "prod/"+h+"/store.toml", "/var/lib/flotilla/store", "/disk/store")
 		edit(t, "prod/"+h+"/store.toml", "{ zone", "{ 'k8s.io/host' = '"+h+"', zone")
 
@@ -136,10 +136,10 @@ func TestNewHostsTakeOverFromRemovedOnes(t *testing.T) {
 	c, err := readCluster("prod")
 	require.NoError(t, err)
 	require.Equal(t, []host{
-		{Name: "c", Engine: "pebble", Scheduler: true},
-		{Name: "d", Engine: "pebble", Scheduler: true, Backup: true},
-		{Name: "e", Engine: "pebble", Scheduler: true},
-		{Name: "f", Engine: "pebble"},
+		{Name: "c", Engine: "pebble", Cluster: "prod", Scheduler: true},
+		{Name: "d", Engine: "pebble", Cluster: "prod", Scheduler: true, Backup: true},
+		{Name: "e", Engine: "pebble", Cluster: "prod", Scheduler: true},
+		{Name: "f", Engine: "pebble", Cluster: "prod"},
 	}, c.hosts)
 }
 

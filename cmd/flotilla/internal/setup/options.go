@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 )
 
 // maxHosts limits one run.
@@ -25,6 +26,7 @@ var (
 // options are the flags of flotilla init.
 type options struct {
 	hosts, zones list
+	name         string
 	backup       string
 	backupKeys   list
 	dnsName      string
@@ -78,6 +80,20 @@ func (o options) parseHosts() (hosts []host, err error) {
 		hosts = append(hosts, h)
 	}
 	return hosts, nil
+}
+
+// clusterName returns the name that --name gives a new cluster, or else one made of its directory's.
+func clusterName(given, dir string) (string, error) {
+	if given != "" {
+		if err := clusterconfig.ClusterName.Check(given); err != nil {
+			return "", usage("--name %.80q is %v", given, err)
+		}
+		return given, nil
+	}
+
+	words := strings.FieldsFunc(filepath.Base(dir), func(r rune) bool { return !clusterconfig.IsNameRune(r) })
+	name := strings.Join(words, "-")
+	return strings.ToValidUTF8(name[:min(len(name), clusterconfig.MaxNameBytes)], ""), nil
 }
 
 func isEngine(name string) bool { return name == "pebble" || name == "badger" }
