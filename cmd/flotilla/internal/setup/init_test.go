@@ -158,12 +158,12 @@ func TestLaterRunsKeepCertificatesAndDuties(t *testing.T) {
 	c, err := readCluster("prod")
 	require.NoError(t, err)
 	require.Equal(t, []host{
-		{Name: "a", Zone: "z", Engine: "badger"},
-		{Name: "b", Zone: "x", Engine: "badger"},
-		{Name: "c", Zone: "y", Engine: "badger", Scheduler: true},
-		{Name: "d", Zone: "z", Engine: "badger", Scheduler: true},
-		{Name: "e", Zone: "x", Engine: "badger", Scheduler: true, Backup: true},
-		{Name: "f", Zone: "y", Engine: "badger"},
+		{Name: "a", Zone: "z", Engine: "badger", Cluster: "prod"},
+		{Name: "b", Zone: "x", Engine: "badger", Cluster: "prod"},
+		{Name: "c", Zone: "y", Engine: "badger", Cluster: "prod", Scheduler: true},
+		{Name: "d", Zone: "z", Engine: "badger", Cluster: "prod", Scheduler: true},
+		{Name: "e", Zone: "x", Engine: "badger", Cluster: "prod", Scheduler: true, Backup: true},
+		{Name: "f", Zone: "y", Engine: "badger", Cluster: "prod"},
 	}, c.hosts)
 }
 
