@@ -147,7 +147,8 @@ func (s *Server) listStoredKeys() (list []admin.Setting) {
 			shown.Source = "scheduler"
 		}
 
-		if value, err := key.Normalize(stored[key.Name]); err == nil {
+		raw, present := stored[key.Name] // no text at all would be a valid name
+		if value, err := key.Normalize(raw); present && err == nil {
 			shown.Value, shown.Changed = value, true
 		}
 		list = append(list, shown)
