@@ -53,10 +53,13 @@ var heatMeasures = map[string]map[string][]heat.Measure{
 
 func showHeat(r *http.Request, f *figures.Collector, c *cluster.Cluster) (any, error) {
 	measure, traffic := cmp.Or(r.URL.Query().Get("measure"), "requests"), cmp.Or(r.URL.Query().Get("traffic"), "all")
+	unused := cmp.Or(r.URL.Query().Get("unused"), "show")
 	minutes, err := queryNumber(r, "minutes", 60)
 	switch {
 	case err != nil:
 		return nil, err
+	case unused != "show" && unused != "skip":
+		return nil, badRequest("unused %q is not show or skip", unused)
 	case minutes < 1 || minutes > 60:
 		return nil, badRequest("minutes is %d, and must be from 1 to 60", minutes)
 	case heatMeasures[measure] == nil:
@@ -68,7 +71,7 @@ func showHeat(r *http.Request, f *figures.Collector, c *cluster.Cluster) (any, e
 	if err != nil {
 		return nil, err
 	}
-	q.Measures = heatMeasures[measure][traffic]
+	q.Measures, q.SkipUnused = heatMeasures[measure][traffic], unused == "skip"
 	return f.Heat(q, time.Duration(minutes)*time.Minute), nil
 }
 

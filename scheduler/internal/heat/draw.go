@@ -23,6 +23,9 @@ const (
 	standsOut = 4
 )
 
+// noise is far below one request in a step, and above the rounding errors of a cell's total.
+const noise = 1e-3
+
 // maxKeyBytes is how much of a key a map shows.
 const maxKeyBytes = 256
 
@@ -36,6 +39,10 @@ type Query struct {
 	// End, or after so many Regions. An empty End and 0 Regions are no limits.
 	Start, End []byte
 	Regions    int
+
+	// SkipUnused leaves out the regions that are empty and have no traffic in the selected steps, such
+	// as the unused half of each keyspace. They do not count as Regions.
+	SkipUnused bool
 }
 
 // drawing is a query with its cells.
@@ -43,20 +50,26 @@ type drawing struct {
 	Query
 	m     *Map
 	moved renumbering
-	shown extent
+	shown []cell
+	place []int32 // for each cell and for the end of the last, the number of shown cells before it
 }
 
 // Draw returns the rows, the end and the columns of a heat map of the regions of v.
 func (m *Map) Draw(v *cluster.View, q Query) *admin.Heat {
 	cells, end := cellsOf(v)
-	d := drawing{Query: q, m: m, moved: m.layout.renumber(layoutOf(cells)), shown: q.extent(cells)}
-	if int(d.shown.to) < len(cells) {
-		end = cells[d.shown.to].start
+	d := drawing{Query: q, m: m, moved: m.layout.renumber(layoutOf(cells))}
+	covered := d.choose(cells)
+	if int(covered.to) < len(cells) {
+		end = cells[covered.to].start
 	}
-	heat, cuts := &admin.Heat{End: showKey(end), Columns: make([][]float64, q.Steps)}, d.cuts()
-	rowOf := make([]int, 0, d.shown.width())
+	heat := &admin.Heat{
+		Rows: []admin.HeatRow{}, End: showKey(end), Columns: make([][]float64, q.Steps),
+		Unused: int(covered.width()) - len(d.shown),
+	}
+
+	cuts, rowOf := d.cuts(), make([]int, 0, len(d.shown))
 	for i, from := range cuts[:len(cuts)-1] {
-		in := cells[d.shown.from:][from:cuts[i+1]]
+		in := d.shown[from:cuts[i+1]]
 		row := admin.HeatRow{Start: showKey(in[0].start), Cut: len(in[0].start) > maxKeyBytes, Region: in[0].region}
 		for _, c := range in {
 			if rowOf = append(rowOf, i); c.region != 0 {
@@ -80,14 +93,42 @@ func (m *Map) Draw(v *cluster.View, q Query) *admin.Heat {
 	return heat
 }
 
-// extent returns the cells that q selects, which are at least one.
+// choose decides which cells are shown, and returns the range that the map covers.
+func (d *drawing) choose(cells []cell) extent {
+	within := d.extent(cells)
+	if !d.SkipUnused {
+		return d.show(cells, within, d.Regions, func(int32) bool { return true })
+	}
+
+	// A cell is also used if it has only another kind of traffic, so that all maps have the same rows.
+	whole := drawing{Query: d.Query, m: d.m, moved: d.moved}
+	whole.Measures = []Measure{Reads, Writes}
+	whole.show(cells, within, 0, func(int32) bool { return true })
+	totals := whole.totals()
+	return d.show(cells, within, d.Regions, func(i int32) bool { return !cells[i].empty || totals[i-within.from] > noise })
+}
+
+// show shows the wanted cells of a range, and returns the part of the range in which it has found
+// limit cells. 0 is no limit.
+func (d *drawing) show(cells []cell, within extent, limit int, wanted func(int32) bool) extent {
+	d.place = make([]int32, len(cells)+1)
+	for i := range int32(len(cells)) {
+		if within.from <= i && i < within.to && wanted(i) {
+			d.shown = append(d.shown, cells[i])
+			if len(d.shown) == limit {
+				within.to = i + 1
+			}
+		}
+		d.place[i+1] = int32(len(d.shown))
+	}
+	return within
+}
+
+// extent returns the cells from Start to End, which are at least one.
 func (q *Query) extent(cells []cell) extent {
 	from, to := sort.Search(len(cells), func(i int) bool { return bytes.Compare(cells[i].start, q.Start) > 0 })-1, len(cells)
 	if len(q.End) > 0 {
 		to = max(from+1, sort.Search(len(cells), func(i int) bool { return bytes.Compare(cells[i].start, q.End) >= 0 }))
-	}
-	if q.Regions > 0 {
-		to = from + min(to-from, q.Regions)
 	}
 	return extent{int32(from), int32(to)}
 }
@@ -112,7 +153,7 @@ func (d *drawing) spans(c *column) iter.Seq2[extent, float64] {
 			for _, m := range d.Measures {
 				rate += float64(c.spans[i].rates[m])
 			}
-			part := extent{max(whole.from, d.shown.from) - d.shown.from, min(whole.to, d.shown.to) - d.shown.from}
+			part := extent{d.place[whole.from], d.place[whole.to]}
 			if rate > 0 && part.width() > 0 && !yield(part, rate/float64(whole.width())) {
 				return
 			}
@@ -122,7 +163,10 @@ func (d *drawing) spans(c *column) iter.Seq2[extent, float64] {
 
 // cuts returns where the rows begin among the shown cells, and where the last one ends.
 func (d *drawing) cuts() []int32 {
-	n, rows := d.shown.width(), int32(evenRows)
+	n, rows := int32(len(d.shown)), int32(evenRows)
+	if n == 0 {
+		return []int32{0}
+	}
 	if n <= maxRows {
 		rows = n
 	}
@@ -141,7 +185,7 @@ func (d *drawing) cuts() []int32 {
 
 // totals returns the sum of each shown cell over all selected columns.
 func (d *drawing) totals() []float64 {
-	totals := make([]float64, d.shown.width()+1) // at first, the differences from the cell before
+	totals := make([]float64, len(d.shown)+1) // at first, the differences from the cell before
 	for _, c := range d.columns() {
 		for e, perCell := range d.spans(c) {
 			totals[e.from] += perCell
@@ -156,7 +200,6 @@ func (d *drawing) totals() []float64 {
 
 // outstanding returns the cells that get their own rows, the busiest first.
 func outstanding(totals []float64, cuts []int32) (cells []int32) {
-	const noise = 1e-3 // far below one request in a step, and above the rounding errors of totals
 	for i, from := range cuts[:len(cuts)-1] {
 		row := totals[from:cuts[i+1]]
 		usual := slices.Sorted(slices.Values(row))[(len(row)-1)/2]

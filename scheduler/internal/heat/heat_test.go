@@ -21,6 +21,7 @@ type keySpace struct {
 	starts []uint32 // the first is 0
 	ids    []uint64
 	lastID uint64
+	empty  []uint64 // ids
 }
 
 // spacing is the number of keys in each of the first regions.
@@ -74,7 +75,11 @@ func (k *keySpace) view(t testing.TB, without ...uint64) *cluster.View {
 			meta.EndKey = k.key(k.starts[i+1])
 		}
 		if !slices.Contains(without, id) {
-			regions = append(regions, &cluster.Region{Meta: meta})
+			r := &cluster.Region{Meta: meta}
+			if slices.Contains(k.empty, id) {
+				r.ApproximateSize = 1
+			}
+			regions = append(regions, r)
 		}
 	}
 	v, err := cluster.NewView(time.Time{}, 1, nil, regions...)
@@ -219,4 +224,31 @@ func TestRound(t *testing.T) {
 	for x, want := range map[float64]float64{0: 0, 0.1: 0.1, 0.00123456: 0.00123, 19.96: 20, 123456789: 123000000} {
 		require.Equal(t, want, Round(x))
 	}
+}
+
+func TestUnusedRegionsGetNoRows(t *testing.T) {
+	k, m := newKeySpace(6), New(1)
+	k.empty = []uint64{1, 2, 4, 6}
+	m.Record(0, k.view(t), []Traffic{{2, Rates{Writes: 1}}, reads(5, 7)}, true)
+	regionsOf := func(heat *admin.Heat) (ids []uint64) {
+		for _, row := range heat.Rows {
+			ids = append(ids, row.Region)
+		}
+		return ids
+	}
+
+	q := readsOf(1)
+	require.Len(t, m.Draw(k.view(t), q).Rows, 6)
+
+	q.SkipUnused = true
+	heat := m.Draw(k.view(t), q)
+	require.Equal(t, []uint64{2, 3, 5}, regionsOf(heat), "an empty region with any traffic stays")
+	require.Equal(t, [][]float64{{0, 0, 7}}, heat.Columns)
+	require.Equal(t, 3, heat.Unused)
+
+	q.Start, q.Regions = k.key(2*spacing), 2
+	require.Equal(t, []uint64{3, 5}, regionsOf(m.Draw(k.view(t), q)), "a zoom counts the regions that it shows")
+
+	q.Start = k.key(5 * spacing)
+	require.Empty(t, m.Draw(k.view(t), q).Rows)
 }

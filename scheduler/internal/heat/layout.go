@@ -16,6 +16,7 @@ const maxCells = 250_000
 type cell struct {
 	start  []byte
 	region uint64 // 0 in a hole
+	empty  bool   // the region is known to hold nothing
 }
 
 // cellsOf divides the key space into cells. It returns at least one, and the key at which the last
@@ -29,7 +30,7 @@ func cellsOf(v *cluster.View) (cells []cell, end []byte) {
 		if !bytes.Equal(end, r.Meta.StartKey) {
 			cells = append(cells, cell{start: end})
 		}
-		cells, end = append(cells, cell{r.Meta.StartKey, r.ID()}), r.Meta.EndKey
+		cells, end = append(cells, cell{r.Meta.StartKey, r.ID(), r.Empty()}), r.Meta.EndKey
 	}
 	if len(cells) == 0 || len(end) > 0 {
 		cells = append(cells, cell{start: end})
