@@ -61,6 +61,9 @@ type EventQuery struct {
 	Store       uint64
 	Certificate string
 	Since       time.Time
+
+	// Text must occur in the text, the request or the caller, in any case. Release 0.5.0 ignores it.
+	Text string
 }
 
 // Events is a page of the audit log.
@@ -95,6 +98,7 @@ func (c *Client) Events(ctx context.Context, q EventQuery) (*Events, json.RawMes
 	set(q.Wait != 0, "wait", q.Wait.String())
 	set(q.Store != 0, "store", strconv.FormatUint(q.Store, 10))
 	set(q.Certificate != "", "certificate", q.Certificate)
+	set(q.Text != "", "text", q.Text)
 	set(!q.Since.IsZero(), "since", q.Since.Format(time.RFC3339Nano))
 	return call[Events](ctx, c, http.MethodGet, "flotilla/events?"+values.Encode(), nil)
 }

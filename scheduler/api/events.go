@@ -43,7 +43,7 @@ func parseEventQuery(values url.Values) (q admin.EventQuery, err error) {
 	if err != nil {
 		return q, err
 	}
-	q.Kinds, q.Certificate = values["kind"], values.Get("certificate")
+	q.Kinds, q.Certificate, q.Text = values["kind"], values.Get("certificate"), values.Get("text")
 	for _, kind := range q.Kinds {
 		if !slices.Contains(admin.EventKinds(), kind) {
 			return q, badRequest("kind %q is not one of %s", kind, strings.Join(admin.EventKinds(), ", "))

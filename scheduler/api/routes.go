@@ -49,13 +49,15 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// Lists the backups that jobs have reported, the newest first, with the times that each can restore,
 	// and the last results of `flotilla backup check`.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/backups", h.backups)
+	// Lists the hosts with their schedulers, stores and gateways. A gateway is up if it has reported recently.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/hosts", h.withMembers(h.listHosts))
 	// Lists the gateways that have reported to the leader within ten minutes, and what they cannot reach.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gateways", h.gateways)
 	// Drops a gateway from that list, until it reports again. `flotilla host remove` sends this request.
 	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gateways/{address}", h.forgetGateway)
 	// Returns up to `?limit=` events of the audit log: the newest, those before the id `?before=`, or
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
-	// `?certificate=` and `?since=` select events.
+	// `?certificate=` and `?since=` select events, and `?text=` searches their texts and callers.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/events", h.listEvents)
 	// Lists the stores' newest `?limit=` slow requests, by default 1,000, with the time of each phase.
 	// `?store=` and `?region=` select requests.
@@ -97,7 +99,7 @@ func (h *handler) addSettingsRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/config", h.changeSettings)
 	// Changes this member's log level until it restarts. The body is a JSON string, such as `"debug"`.
 	mux.HandleFunc("POST /pd/api/v1/admin/log", h.setLogLevel)
-	// Lists the settings of the cluster, each with its value and where that comes from.
+	// Lists the settings of the cluster, each with its value, where that comes from, and its default.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/settings", h.listSettings)
 	// Accepts the settings of a scheduler that has replaced a lost one.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/settings/confirm", h.confirmSettings)
@@ -388,7 +390,8 @@ func (h *handler) addFigureRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/history", h.withFigures(showHistory))
 	// Returns the traffic of key ranges in the last `?minutes=`. `?measure=` is `requests` or `bytes`,
 	// and `?traffic=` is `all`, `read` or `write`. The hexadecimal `?start=` and `?end=` select
-	// regions, as do the id `?first=` and the number `?regions=`.
+	// regions, as do the id `?first=` and the number `?regions=`. `?unused=skip` leaves out empty
+	// regions without traffic.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/heat", h.withFigures(showHeat))
 }
 

@@ -70,6 +70,7 @@ func (h *handler) listSettings(w http.ResponseWriter, _ *http.Request) {
 		configured, byDefault := maps.Collect(own.Keys()), maps.Collect(defaults.Keys())
 		for key, value := range set.Keys() {
 			s := admin.Setting{Key: key, Value: value, Changed: set.Values[key] != nil, Configured: configured[key]}
+			s.Default = byDefault[key]
 			s.Source, s.Place = source(h.Places[key], reflect.DeepEqual(configured[key], byDefault[key]))
 			list = append(list, s)
 		}
@@ -90,7 +91,13 @@ func (h *handler) otherSettings() ([]admin.Setting, error) {
 
 	for i := range list {
 		s := &list[i]
-		if key := clusterconfig.Find(s.Key); key != nil && s.Source == "" {
+		key := clusterconfig.Find(s.Key)
+		if key == nil {
+			continue
+		}
+
+		s.Default = key.Default
+		if s.Source == "" {
 			s.Source, s.Place = source(h.Places[s.Key], reflect.DeepEqual(s.Configured, key.Default))
 		}
 	}

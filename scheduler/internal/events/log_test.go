@@ -277,6 +277,22 @@ func TestPagesAgreeWithAList(t *testing.T) {
 	require.Zero(t, read(t, l, admin.EventQuery{After: new(uint64(1<<64 - 1)), Wait: time.Hour}).Next, "the log has begun again")
 }
 
+func TestASearchFindsTextsAndCallersInAnyCase(t *testing.T) {
+	l := open(t.Context(), storage.NewMemory())
+	l.enqueue(admin.Caller{}, admin.Event{Text: "keyspace Shop is ready"})
+	l.enqueue(admin.Caller{Certificate: "admin", User: "alice"}, admin.Event{Text: "keyspace mail is dropped"})
+	l.enqueue(admin.Caller{Address: "10.0.0.7"}, admin.Event{Text: "user shop is revoked"})
+	l.flush(nil)
+
+	for text, want := range map[string][]uint64{"sHOP": {1, 3}, "alice": {2}, "10.0.0.7": {3}, "bob": nil} {
+		var found []uint64
+		for _, e := range read(t, l, admin.EventQuery{Text: text}).Events {
+			found = append(found, e.ID)
+		}
+		require.Equal(t, want, found, text)
+	}
+}
+
 func TestALongPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		term, end := context.WithCancel(t.Context())

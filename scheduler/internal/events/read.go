@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -128,5 +129,14 @@ func (l *Log) scan(ctx context.Context, from, to uint64, forward bool, visit fun
 
 func matches(q *admin.EventQuery, e *admin.Event) bool {
 	return (len(q.Kinds) == 0 || slices.Contains(q.Kinds, e.Kind)) && (q.Store == 0 || q.Store == e.Store) &&
-		(q.Certificate == "" || q.Certificate == e.Certificate) && !e.Time.Before(q.Since)
+		(q.Certificate == "" || q.Certificate == e.Certificate) && !e.Time.Before(q.Since) &&
+		(q.Text == "" || mentions(e, q.Text))
+}
+
+// mentions reports whether an event's text or caller contains some text, in any case.
+func mentions(e *admin.Event, text string) bool {
+	text = strings.ToLower(text)
+	return slices.ContainsFunc([]string{e.Text, e.Request, e.Certificate, e.User, e.Address}, func(field string) bool {
+		return strings.Contains(strings.ToLower(field), text)
+	})
 }
