@@ -151,7 +151,7 @@ func onlyIP(interfaces []net.Addr) string {
 }
 
 func (s *Server) serveEtcd(ctx context.Context, o Options, m *metrics) {
-	s.clusterPorts = newClusterPorts(o, s.advertisedEtcd())
+	s.clusterPorts = newClusterPorts(o, s.advertisedEtcd(), newNeighbours(ctx, s.peerAddr(o), o.Schedulers, s.links.admin))
 	s.etcd = etcdapi.Start(etcdapi.Options{
 		Endpoints: s.etcdPorts, Service: s.service, Catalog: s.service.Catalog(),
 		Scheduler: s.scheduler, Admin: s.links.admin, PeerAddr: s.peerAddr(o), Follow: s.clusterPorts.follow,

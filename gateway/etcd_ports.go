@@ -35,6 +35,7 @@ type clusterPorts struct {
 	o          Options
 	configured map[string]string // the advertised addresses of those keyspaces
 	state      atomic.Pointer[scheduler.EtcdState]
+	neighbours *neighbours // guarded by mu
 
 	mu     sync.Mutex
 	open   map[string]*clusterPort // by keyspace
@@ -48,8 +49,8 @@ type clusterPort struct {
 	failed    atomic.Bool
 }
 
-func newClusterPorts(o Options, configured map[string]string) *clusterPorts {
-	p := &clusterPorts{o: o, configured: configured, open: make(map[string]*clusterPort)}
+func newClusterPorts(o Options, configured map[string]string, n *neighbours) *clusterPorts {
+	p := &clusterPorts{o: o, configured: configured, neighbours: n, open: make(map[string]*clusterPort)}
 	p.state.Store(&scheduler.EtcdState{Addrs: configured, PortOffset: o.ClusterPorts.Offset})
 	return p
 }
@@ -96,6 +97,10 @@ func (p *clusterPorts) add(server *etcdapi.Server, name string, number int) erro
 	}
 
 	o := p.o.ClusterPorts
+	if err := p.neighbours.checkPort(number + o.Offset); err != nil {
+		return err
+	}
+
 	host, _, _ := net.SplitHostPort(p.o.Addr) // the gateway listens there
 	e := EtcdEndpoint{
 		Keyspace: name, Addr: net.JoinHostPort(host, strconv.Itoa(number+o.Offset)),

@@ -79,7 +79,7 @@ func (h *handler) prepareEtcdPort(s keyspaces, r *http.Request) (any, error) {
 	return p, err
 }
 
-type portChange func(*keyspace.Catalog, []admin.Gateway, admin.EtcdPortRequest) (int, error)
+type portChange func(*keyspace.Catalog, apps.Servers, admin.EtcdPortRequest) (int, error)
 
 func (h *handler) changePort(s keyspaces, r *http.Request, change portChange) (admin.EtcdPort, error) {
 	var req admin.EtcdPortRequest
@@ -87,9 +87,14 @@ func (h *handler) changePort(s keyspaces, r *http.Request, change portChange) (a
 		return admin.EtcdPort{}, err
 	}
 
-	result, gateways := admin.EtcdPort{Keyspace: req.Keyspace}, h.knownGateways()
-	_, err := s.Keeper.Change(r.Context(), func(c *keyspace.Catalog) (err error) {
-		result.Port, err = change(c, gateways, req)
+	listeners, err := h.listeners()
+	if err != nil {
+		return admin.EtcdPort{}, err
+	}
+
+	result, servers := admin.EtcdPort{Keyspace: req.Keyspace}, apps.Servers{Gateways: h.knownGateways(), Listeners: listeners}
+	_, err = s.Keeper.Change(r.Context(), func(c *keyspace.Catalog) (err error) {
+		result.Port, err = change(c, servers, req)
 		return err
 	})
 	return result, err

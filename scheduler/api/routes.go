@@ -67,6 +67,8 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/lock-waits", h.lockWaits)
 	// Lists where the schedulers, stores and gateways serve their metrics, for Prometheus's `http_sd_configs`.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/targets", h.scrapeTargets)
+	// Lists the ports of all schedulers and stores, on which the gateways of the same hosts serve no keyspace.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/listeners", h.listListeners)
 	// Returns the version of PD with which the scheduler is compatible.
 	mux.HandleFunc("GET /pd/api/v1/version", fixed(map[string]string{"version": h.Version}))
 	// Responds with status 200 while the process runs.

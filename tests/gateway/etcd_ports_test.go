@@ -1,8 +1,10 @@
 package gateway
 
 import (
+	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -11,11 +13,35 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
+	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
+
+// The scheduler cannot know the offset of a gateway that has not started. A restore or an earlier
+// release can bring such a port too.
+func TestAGatewayLeavesThePortOfAStoppedStoreAlone(t *testing.T) {
+	t.Parallel()
+	const offset = 1000
+	cluster, ctx := rig.Start(t, rig.Options{Stores: 3}), t.Context()
+	user := rig.Plaintext(t, cluster.Endpoints()...)
+	createEtcdKeyspace(t, user, "kube")
+
+	storePort := int(netip.MustParseAddrPort(cluster.Addr(rig.StorePort, 2)).Port())
+	_, _, err := user.Admin().OpenEtcdPort(ctx, admin.EtcdPortRequest{Keyspace: "kube", Port: storePort - offset})
+	require.NoError(t, err)
+	require.NoError(t, cluster.Stores[2].Kill(ctx))
+
+	g := startGateway(t, cluster.Endpoints()[0], func(o *gateway.Options) { o.ClusterPorts.Offset = offset })
+	wait.Passes(t, func(t *assert.CollectT) {
+		list, _, err := user.Admin().Findings(ctx)
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(list.Findings), "belongs to the store on this host")
+	})
+	require.Empty(t, g.EtcdAddr("kube"))
+}
 
 func TestEtcdPortsFollowTheCluster(t *testing.T) {
 	t.Parallel()

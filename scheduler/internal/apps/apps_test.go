@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -29,7 +30,7 @@ func create(c *keyspace.Catalog, name string) {
 
 func open(t *testing.T, c *keyspace.Catalog, name string, gateways ...admin.Gateway) int {
 	t.Helper()
-	port, err := OpenPort(c, gateways, admin.EtcdPortRequest{Keyspace: name})
+	port, err := OpenPort(c, Servers{Gateways: gateways}, admin.EtcdPortRequest{Keyspace: name})
 	require.NoError(t, err)
 	return port
 }
@@ -48,18 +49,44 @@ func TestPortsAreNotReused(t *testing.T) {
 	require.Equal(t, 8380, open(t, c, "a"), "kept data keeps its port")
 
 	c.Named("b").State = keyspace.Tombstone
-	_, err := PreparePort(c, nil, admin.EtcdPortRequest{Keyspace: "b"})
+	_, err := PreparePort(c, Servers{}, admin.EtcdPortRequest{Keyspace: "b"})
 	require.NoError(t, err)
 	create(c, "b")
 	require.Equal(t, map[string]int{"a": 8380}, c.OpenEtcdPorts())
 	require.Equal(t, 8382, open(t, c, "b"))
 
 	for port, want := range map[int]string{8380: "is or was in use", 8381: "is or was in use", 1 << 16: "between 1 and"} {
-		_, err = OpenPort(c, nil, admin.EtcdPortRequest{Keyspace: "c", Port: port})
+		_, err = OpenPort(c, Servers{}, admin.EtcdPortRequest{Keyspace: "c", Port: port})
 		require.ErrorContains(t, err, want)
 	}
-	_, err = OpenPort(c, nil, admin.EtcdPortRequest{Keyspace: "a", Port: 9000})
+	_, err = OpenPort(c, Servers{}, admin.EtcdPortRequest{Keyspace: "a", Port: 9000})
 	require.ErrorContains(t, err, "has port 8380")
+}
+
+func TestPortsOfServersAreNotHandedOut(t *testing.T) {
+	var shared, apart hosts.Listeners
+	shared.Add("scheduler", "https://a:2379", "https://a:2380", "a:2381")
+	shared.Add("store", "a:8380", "")
+	apart.Add("scheduler", "https://scheduler-0:2379")
+	apart.Add("store", "store-0:20160")
+
+	for name, c := range map[string]struct {
+		servers     Servers
+		asked, want int // want is 0 if the port is rejected
+	}{
+		"a gateway on the host":    {Servers{[]admin.Gateway{{Address: "A:8379"}}, shared}, 2379, 0},
+		"with an offset":           {Servers{[]admin.Gateway{{Address: "a:8389", EtcdPortOffset: 10}}, shared}, 2371, 0},
+		"no gateway yet":           {Servers{nil, shared}, 2380, 0},
+		"a port that is not named": {Servers{nil, shared}, 0, 8381},
+		"gateways on other hosts":  {Servers{[]admin.Gateway{{Address: "b:8379"}}, shared}, 2379, 2379},
+		"a pod for each server":    {Servers{nil, apart}, 2379, 2379},
+	} {
+		port, err := OpenPort(catalogWith("kube"), c.servers, admin.EtcdPortRequest{Keyspace: "kube", Port: c.asked})
+		require.Equal(t, c.want, port, name)
+		if c.want == 0 {
+			require.ErrorContains(t, err, "belongs to the scheduler on a", name)
+		}
+	}
 }
 
 func TestConfiguredPortsAreRecordedButNotOpened(t *testing.T) {
@@ -78,7 +105,7 @@ func TestConfiguredPortsAreRecordedButNotOpened(t *testing.T) {
 	require.Equal(t, 9000, WithReported(c, []admin.Gateway{edited}).Of("old").Number)
 
 	files := []admin.EtcdPort{{Keyspace: "stopped", Port: 8380}}
-	port, err := OpenPort(c, nil, admin.EtcdPortRequest{Keyspace: "stopped", Configured: files})
+	port, err := OpenPort(c, Servers{}, admin.EtcdPortRequest{Keyspace: "stopped", Configured: files})
 	require.NoError(t, err)
 	require.Equal(t, 8380, port)
 

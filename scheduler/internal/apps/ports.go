@@ -75,7 +75,7 @@ func adopt(ports keyspace.EtcdPorts, configured []admin.EtcdPort, exists func(na
 }
 
 // OpenPort implements admin.Client.OpenEtcdPort, and returns the port.
-func OpenPort(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortRequest) (int, error) {
+func OpenPort(c *keyspace.Catalog, servers Servers, req admin.EtcdPortRequest) (int, error) {
 	switch k := c.Named(req.Keyspace); {
 	case k == nil:
 		return 0, errcode.New(errcode.NotFound, fmt.Sprintf("keyspace %.80q: not found", req.Keyspace))
@@ -85,7 +85,7 @@ func OpenPort(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortR
 		return 0, notMet("keyspace %s is dropped: undo that with flotilla keyspace enable", k.Name)
 	}
 
-	ports, number, err := choose(c, gateways, req)
+	ports, number, err := choose(c, servers, req)
 	if err != nil {
 		return 0, err
 	}
@@ -95,7 +95,7 @@ func OpenPort(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortR
 }
 
 // PreparePort implements admin.Client.PrepareEtcdPort, and returns the port.
-func PreparePort(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortRequest) (int, error) {
+func PreparePort(c *keyspace.Catalog, servers Servers, req admin.EtcdPortRequest) (int, error) {
 	if err := keyspace.CheckName(req.Keyspace); err != nil {
 		return 0, invalid("%v", err)
 	}
@@ -108,19 +108,19 @@ func PreparePort(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPo
 		ports.Retire(old.Number)
 		c.SetEtcdPorts(ports)
 	}
-	_, number, err := choose(c, gateways, req)
+	_, number, err := choose(c, servers, req)
 	return number, err
 }
 
 // choose returns all ports that are known to be used, and the one for the request.
-func choose(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortRequest) (keyspace.EtcdPorts, int, error) {
+func choose(c *keyspace.Catalog, servers Servers, req admin.EtcdPortRequest) (keyspace.EtcdPorts, int, error) {
 	isBad := func(p admin.EtcdPort) bool { return p.Port < 1 || p.Port > keyspace.MaxPort }
 	if req.Port < 0 || req.Port > keyspace.MaxPort || slices.ContainsFunc(req.Configured, isBad) {
 		return nil, 0, invalid("a port must be between 1 and %d", keyspace.MaxPort)
 	}
 
 	ports := c.EtcdPorts()
-	shared, private := reported(gateways)
+	shared, private := reported(servers.Gateways)
 	shared = append(shared, req.Configured...)
 	adopt(ports, shared, func(name string) bool { return name == req.Keyspace || isEtcd(c.Named(name)) })
 	for _, p := range slices.Concat(shared, private) {
@@ -130,12 +130,15 @@ func choose(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortReq
 	}
 
 	var ofGateways []int
-	for _, g := range gateways {
+	for _, g := range servers.Gateways {
 		number, _ := parseAddr(g.Address)
 		ofGateways = append(ofGateways, number-g.EtcdPortOffset)
 	}
 
-	switch own, next := ports.Of(req.Keyspace), ports.Next(ofGateways...); {
+	collisions := servers.collisions()
+	next := ports.Next(slices.AppendSeq(ofGateways, maps.Keys(collisions))...)
+
+	switch own, other := ports.Of(req.Keyspace), collisions[req.Port]; {
 	case own.Number != 0 && (req.Port == 0 || req.Port == own.Number):
 		return ports, own.Number, nil
 	case own.Number != 0 && own.State != keyspace.PortClosed:
@@ -144,6 +147,9 @@ func choose(c *keyspace.Catalog, gateways []admin.Gateway, req admin.EtcdPortReq
 		return nil, 0, notMet("the cluster has no port left to choose: name one with --etcd-port")
 	case req.Port == 0:
 		return ports, next, nil
+	case other.Role != "":
+		return nil, 0, notMet("port %d belongs to the %s on %s, which could not start again if a gateway took it: choose another; "+
+			"a program that insists on this port needs a TCP proxy, as docs/run/etcd.md describes", req.Port, other.Role, other.Host)
 	case ports[req.Port].Number != 0 || slices.Contains(ofGateways, req.Port):
 		return nil, 0, notMet("port %d is or was in use, and is not handed out again: choose another", req.Port)
 	}
