@@ -82,6 +82,11 @@ type RestoreOptions struct {
 	// administrator may do that.
 	// The restore of a whole cluster then also turns permissions on, if the backup's cluster had them on.
 	ApplySettings bool
+
+	// Confirm is called before anything is written, if the cluster has other keys and the restore would
+	// change its settings, its users or its keyspaces' quotas. It receives a sentence for each change,
+	// and its error ends the restore. If it is nil, such a restore fails.
+	Confirm func(changes []string) error
 }
 
 // Restored is the result of Restore.
@@ -148,8 +153,9 @@ type restoration struct {
 // restore is loading the range, or if a client has written or deleted there during an interruption.
 //
 // The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
-// it restores their quotas and states, and the grants. It never turns rights on, or drops a keyspace.
-// It also revokes the certificates that are revoked in the newest backup of that cluster at the URL.
+// it restores their quotas and states, and the grants. It never drops a keyspace, and turns permissions
+// on only with ApplySettings. It also revokes the certificates that are revoked in the newest backup
+// of that cluster at the URL.
 //
 // A keyspace of etcd's API is restored only whole, into an unused one of that API. An
 // administrator's restore creates that if it is missing. Its history then starts again, above all
@@ -261,7 +267,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	}
 
 	for _, check := range []func(context.Context) error{
-		r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange, r.checkRelease,
+		r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange, r.checkRelease, r.checkConsent,
 	} {
 		if err := check(ctx); err != nil {
 			return err

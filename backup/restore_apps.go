@@ -2,6 +2,9 @@ package backup
 
 import (
 	"context"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -53,6 +56,25 @@ func restoredPorts(backup, cluster *keyspace.Catalog, notef func(string, ...any)
 		}
 	}
 	return ports
+}
+
+// noteUsers names the users that the restore has revoked, and says how the others get their folders.
+// before is the cluster's earlier catalog.
+func (r *restoration) noteUsers(before *keyspace.Catalog) {
+	var revoked []string
+	for _, user := range newRevocations(&r.backup.Catalog, before) {
+		if !user.Precaution {
+			revoked = append(revoked, strconv.Quote(user.User))
+		}
+	}
+	if len(revoked) > 0 {
+		r.notef("the earlier certificates of these users are revoked, as in the backup's cluster: %s", strings.Join(revoked, ", "))
+	}
+
+	hasApps := slices.ContainsFunc(r.backup.Catalog.Keyspaces, func(k keyspace.Keyspace) bool { return len(k.Grants) > 0 })
+	if hasApps && r.backup.ClusterID != r.cluster.Scheduler.ClusterID() && before.Access.Enabled {
+		r.notef("if this cluster has a new authority, flotilla app folders writes new folders for the restored applications")
+	}
 }
 
 // enablePermissions turns permissions on, as they were in the backup's cluster. That may lock out the

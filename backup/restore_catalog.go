@@ -119,6 +119,7 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the keys are restored, but not all quotas, states and rights; the same command continues: %w", err)
 	}
+	r.noteUsers(now)
 	for _, k := range all {
 		if k.DropAt != 0 {
 			r.notef("keyspace %q was waiting for its deletion; it is now disabled, and stays until it is dropped again", k.Name)

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -69,6 +70,7 @@ func Restore(con *command.Console) *cobra.Command {
 		at               command.Moment
 		prefix, toPrefix string
 		files            []string
+		yes              bool
 	)
 	c := &cobra.Command{
 		Use:   "restore URL",
@@ -82,8 +84,11 @@ A chain is restored up to its last layer, or up to --at. flotilla backup list sh
 times. A time without a zone is in this machine's zone, and a time ago is by this machine's clock.
 
 A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
-administrator. The command never turns permissions on. With --keyspace it loads only keys, into a
-keyspace that exists. A keyspace of etcd's API is restored only whole, and is created if missing.
+administrator. With --keyspace it loads only keys, into a keyspace that exists. A keyspace of
+etcd's API is restored only whole, and is created if missing.
+
+If the cluster has other keys, the command shows what it would change in its settings and users,
+and asks. A script then needs --yes.
 
 Keys expire at their original times, so the overdue ones are counted and left out.
 
@@ -112,6 +117,7 @@ If the command is interrupted, run it again, and it continues. See docs/run/rest
 	c.Flags().StringVar(&prefix, "prefix", "", "restore only the keys with this prefix (default the backup's own prefix)")
 	c.Flags().StringVar(&toPrefix, "to-prefix", "", "replace that prefix with this one")
 	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored, and turn permissions on if they were; needs an administrator")
+	c.Flags().BoolVar(&yes, "yes", false, "agree to changes of the settings and users of a cluster that has other keys")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		noteIgnoredVariable(con, c)
 		if o.Prefix, err = command.ParseBytes(prefix); err == nil && c.Flags().Changed("to-prefix") {
@@ -133,6 +139,13 @@ If the command is interrupted, run it again, and it continues. See docs/run/rest
 		if err := f.WithTarget(func(ctx context.Context, t command.Target) error {
 			return j.run(con, &f.Format, func(shared backup.Options) (err error) {
 				o.Options = shared
+				o.Confirm = func(changes []string) error {
+					j.progress.EndStep(func() { printChanges(con, f.Name(), changes) })
+					if yes {
+						return nil
+					}
+					return awaitConsent(ctx, con, &f.Cluster)
+				}
 				r, err = backup.Restore(ctx, clusterAt(t), args[0], o)
 				return err
 			})
@@ -149,6 +162,19 @@ If the command is interrupted, run it again, and it continues. See docs/run/rest
 		return con.PrintResult(&f.Format, result, func() { printRestored(con, result) })
 	}
 	return c
+}
+
+func printChanges(con *command.Console, cluster string, changes []string) {
+	con.Notef("cluster %s has other keys, and this restore changes more than keys:", cluster)
+	for _, change := range changes {
+		fmt.Fprintf(con.Err, "  %s\n", change)
+	}
+}
+
+// awaitConsent asks whether the changes that were shown may be made. A signal ends the wait.
+func awaitConsent(ctx context.Context, con *command.Console, f *command.Cluster) error {
+	_, err := command.Await(ctx, func() (struct{}, error) { return struct{}{}, f.RequireConsent(con, "Make these changes?") })
+	return err
 }
 
 // inBothZones formats a time so that the user notices a wrong zone.

@@ -161,20 +161,14 @@ func (u *undoCommand) previewAndApply(ctx context.Context, j *undo.Job) error {
 	if u.dryRun || summary.Total() == 0 && !j.Suspended() && !j.Unfinished() {
 		return nil
 	}
-	if err := u.requireConsent(ctx); err != nil {
-		return err
+	if !u.yes {
+		if err := awaitConsent(ctx, u.con, &u.Cluster); err != nil {
+			return err
+		}
 	}
 
 	done, err := j.Apply(ctx, u.addKept)
 	u.result.Done = &done
-	return err
-}
-
-func (u *undoCommand) requireConsent(ctx context.Context) error {
-	if u.yes {
-		return nil
-	}
-	_, err := command.Await(ctx, func() (struct{}, error) { return struct{}{}, u.RequireConsent(u.con, "Make these changes?") })
 	return err
 }
 
