@@ -35,6 +35,10 @@ type File struct {
 	// them without a lease.
 	LostLeases int
 
+	// LongestKey and LargestRow are the greatest lengths of a key, and of a key with its value and its
+	// revisions.
+	LongestKey, LargestRow int
+
 	// Sum is the SHA-256 of the database. Verified is set if the file has it too, as the db of a
 	// member does not.
 	Sum      []byte
@@ -145,7 +149,7 @@ func (f *File) readAll(ctx context.Context, m meta, size int64) error {
 	if err := cmp.Or(checksum.Wait(), err); err != nil {
 		return err
 	}
-	return f.checkLeasesOfKeys(ctx)
+	return f.surveyKeys(ctx)
 }
 
 // checkSum sets Sum and Verified. It reads the bytes after the database into trailer.

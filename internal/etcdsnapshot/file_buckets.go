@@ -116,15 +116,16 @@ func decodeFully(b []byte, m proto.Message) bool {
 	return proto.Unmarshal(b, m) == nil && len(m.ProtoReflect().GetUnknown()) == 0
 }
 
-// checkLeasesOfKeys takes a missing lease for damage, unless the checksum shows that etcd had lost it.
-// etcd removes a lease and its keys in one transaction.
-func (f *File) checkLeasesOfKeys(ctx context.Context) error {
+// surveyKeys measures the keys, and checks their leases. A missing lease counts as damage, unless the
+// checksum shows that etcd had lost it: etcd removes a lease and its keys in one transaction.
+func (f *File) surveyKeys(ctx context.Context) error {
 	for row, err := range sortedRows(ctx, f.index, nil) {
 		if err != nil {
 			return err
 		}
 
 		at := decodeLocation(row.Value)
+		f.LongestKey, f.LargestRow = max(f.LongestKey, len(row.Key)), max(f.LargestRow, int(at.size))
 		switch _, found := f.Leases[at.lease]; {
 		case found || at.lease == 0:
 		case f.Verified:

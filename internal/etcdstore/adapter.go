@@ -53,7 +53,7 @@ func (e *evaluation) Put(key, value []byte, lease etcdlease.LeaseID) (revision i
 	if len(key) > MaxKey {
 		check(errLongKey)
 	}
-	if len(value) > maxValue {
+	if len(value) > MaxValue {
 		check(errLargeValue)
 	}
 

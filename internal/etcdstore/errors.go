@@ -75,7 +75,7 @@ var (
 
 	errLongKey    error = &failure{codes.InvalidArgument, fmt.Sprintf("a key can be up to %d bytes", MaxKey)}
 	errLargeValue error = &failure{codes.InvalidArgument,
-		fmt.Sprintf("a value can be up to %d bytes: divide it among several keys", maxValue)}
+		fmt.Sprintf("a value can be up to %d bytes: divide it among several keys", MaxValue)}
 
 	errWriteTooLarge  error = &failure{codes.InvalidArgument, tooLargeText}
 	errTooManyChanges error = &failure{codes.InvalidArgument, tooLargeText + "; or, for a deletion without prev_kv " +

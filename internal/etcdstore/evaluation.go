@@ -19,9 +19,9 @@ const (
 	// entry keeps.
 	maxWriteBytes = 32 << 20
 
-	// maxValue lets a value and its revisions fit a row of the stores. The journal would take a larger
+	// MaxValue lets a value and its revisions fit a row of the stores. The journal would take a larger
 	// one, because it divides its entries, but no fold could then get past that entry.
-	maxValue = 6<<20 - 1<<10
+	MaxValue = 6<<20 - 1<<10
 
 	// serializableWait is how long a serializable read waits for a round.
 	serializableWait = 250 * time.Millisecond

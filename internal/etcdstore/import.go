@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // importBytes is the size of one transaction of an import. A store takes 8 MiB of direct writes to
@@ -39,13 +40,8 @@ type Import struct {
 func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
 	i := &Import{kv: kv, began: time.Now(), leases: make(map[int64]bool), newest: emptyRevision}
 	err := updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
-		if st.base.history.isUndoing() {
-			return errUndoing
-		}
-		if st.revision != 0 && st.base.history.firstEvent != unfinished {
-			if err := checkUnused(ctx, kv, st); err != nil {
-				return err
-			}
+		if err := checkImportable(ctx, kv, st); err != nil {
+			return err
 		}
 
 		i.history = tx.StartTS()
@@ -59,6 +55,40 @@ func BeginImport(ctx context.Context, kv *client.Client) (*Import, error) {
 		return nil, err
 	}
 	return i, nil
+}
+
+// CheckImport returns the error that BeginImport would return, and changes no row. It locks one, so that
+// the stores check the caller's permission to write.
+func CheckImport(ctx context.Context, kv *client.Client) error {
+	return updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
+		if err := checkImportable(ctx, kv, st); err != nil {
+			return err
+		}
+		_, _, err := tx.GetForUpdate(ctx, rowKey(etcdrow.History))
+		return err
+	})
+}
+
+func checkImportable(ctx context.Context, kv *client.Client, st *state) error {
+	switch {
+	case st.base.history.isUndoing():
+		return errUndoing
+	case st.revision == 0 || st.base.history.firstEvent == unfinished:
+		return nil
+	}
+	return checkUnused(ctx, kv, st)
+}
+
+// CheckImportedKey returns an error if a key and its value do not fit a row. The error continues a
+// sentence that begins with the key.
+func CheckImportedKey(kv *mvccpb.KeyValue) error {
+	switch {
+	case len(kv.Key) > MaxKey:
+		return fmt.Errorf("has %d bytes, but the limit is %d", len(kv.Key), MaxKey)
+	case len(kv.Value) > MaxValue && len(encodeKeyValue(kv)) > request.DefaultLimits().ValueBytes:
+		return fmt.Errorf("has a value of %d bytes, but the limit is %d", len(kv.Value), MaxValue)
+	}
+	return nil
 }
 
 func checkUnused(ctx context.Context, kv *client.Client, st *state) error {
@@ -95,8 +125,8 @@ func (i *Import) AddLease(ctx context.Context, id, grantedTTL, remainingTTL int6
 
 // AddKey adds a key with its revisions, its version and its lease.
 func (i *Import) AddKey(ctx context.Context, kv *mvccpb.KeyValue) error {
-	if len(kv.Key) > MaxKey {
-		return fmt.Errorf("the key of revision %d has %d bytes: %w", kv.ModRevision, len(kv.Key), errLongKey)
+	if err := CheckImportedKey(kv); err != nil {
+		return fmt.Errorf("the key of revision %d %w", kv.ModRevision, err)
 	}
 	if kv.Lease != 0 && !i.leases[kv.Lease] {
 		return fmt.Errorf("the key of revision %d has lease %x, which was not imported", kv.ModRevision, kv.Lease)

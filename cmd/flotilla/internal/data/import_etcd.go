@@ -57,7 +57,7 @@ func (im *importer) fromEtcd() error {
 	}
 	defer reader.Close()
 	if im.keepRevisions {
-		return im.moveEtcd(ctx, reader, reader.Revision, func(ctx context.Context, m *etcdMove) error {
+		return im.moveEtcd(ctx, reader, reader.Revision, im.newSizeCheck(), func(ctx context.Context, m *etcdMove) error {
 			return m.checkSource(ctx, reader)
 		})
 	}

@@ -3,7 +3,6 @@ package data
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -47,6 +46,7 @@ type etcdMove struct {
 	end      moveEnd
 	target   *etcdstore.Import // nil for --dry-run
 	progress *command.Progress
+	sizes    *sizeCheck
 
 	copiedLeases map[int64]bool
 	keysOfLeases map[int64]int // counts the copied keys; 0 stands for no lease
@@ -54,17 +54,18 @@ type etcdMove struct {
 	result       movedJSON
 }
 
-func (im *importer) moveEtcd(ctx context.Context, source moveSource, revision int64, end moveEnd) error {
+func (im *importer) moveEtcd(ctx context.Context, source moveSource, revision int64, sizes *sizeCheck, end moveEnd) error {
 	defer command.LimitMemory(0)()
 
 	m := &etcdMove{
-		importer: im, source: source, end: end,
+		importer: im, source: source, end: end, sizes: sizes,
 		copiedLeases: make(map[int64]bool), keysOfLeases: make(map[int64]int),
 	}
 	m.result.Revision = revision
 	if err := m.run(ctx); err != nil {
 		return err
 	}
+	sizes.warn(im.con)
 
 	verb := "imported"
 	if im.dryRun {
@@ -89,17 +90,23 @@ func (m *etcdMove) run(ctx context.Context) error {
 	return m.AllowingEtcd().WithClients(m.Timeout, client.Options{}, m.write)
 }
 
+// prepareKeyspace creates the keyspace if it is missing. A dry run makes the same checks, and those of
+// the import's first step.
 func (m *etcdMove) prepareKeyspace() error {
 	k, err := m.LookUpKeyspace()
 	switch missing := errors.Is(err, client.ErrKeyspaceNotFound); {
 	case missing && m.dryRun:
-		return nil
+		return keyspaces.CheckCreateForImport(m.Flags)
 	case missing:
 		return keyspaces.CreateForImport(m.con, m.Flags)
-	case err == nil && !k.Etcd:
+	case err != nil:
+		return err
+	case !k.Etcd:
 		return command.NotForEtcd(k.Name)
+	case m.dryRun:
+		return m.AllowingEtcd().WithClient(client.Options{}, etcdstore.CheckImport)
 	}
-	return err
+	return nil
 }
 
 func (m *etcdMove) write(ctx context.Context, pd *scheduler.Client, c *client.Client) (err error) {
@@ -189,9 +196,8 @@ func (m *etcdMove) copyKeys(ctx context.Context) error {
 }
 
 func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
-	if len(kv.Key) > etcdstore.MaxKey {
-		text := fmt.Sprintf("key number %d has %d bytes, but the limit is %d", m.result.Rows+1, len(kv.Key), etcdstore.MaxKey)
-		return command.Advise(command.NotMet(text), "a --prefix that leaves it out, or remove it from etcd")
+	if err := m.sizes.check(kv); err != nil {
+		return err
 	}
 
 	if err := m.copyLease(ctx, kv.Lease); err != nil || m.dryRun {

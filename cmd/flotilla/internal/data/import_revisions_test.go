@@ -80,7 +80,7 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	long := strings.Repeat("x", etcdstore.MaxKey+1)
 	must(etcd.Put(ctx, long, ""))
 	require.Contains(t, w.run(0, from+" --dry-run --prefix /app/"), "would import 50 keys and 2 leases")
-	require.Contains(t, w.run(command.ExitPrecondition, from+" --dry-run"), "key number 52 has 8001 bytes")
+	require.Contains(t, w.run(command.ExitPrecondition, from+" --dry-run"), ") has 8001 bytes")
 	must(store.Sync(ctx))
 	require.Contains(t, w.run(command.ExitPrecondition, from), "the same command starts over")
 	_, err := store.Sync(ctx)
@@ -88,7 +88,9 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 
 	must(etcd.Delete(ctx, long))
 	require.Equal(t, "imported 51 keys and 2 leases as of etcd's revision 74\n", w.run(0, from))
-	require.Contains(t, w.run(command.ExitPrecondition, from), "flotilla keyspace drop NAME --now")
+	for _, flag := range []string{"", " --dry-run"} {
+		require.Contains(t, w.run(command.ExitPrecondition, from+flag), "flotilla keyspace drop NAME --now")
+	}
 
 	all := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 	want, err := server.Server.Range(ctx, all)

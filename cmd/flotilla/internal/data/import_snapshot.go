@@ -33,7 +33,11 @@ func (im *importer) fromSnapshot(ctx context.Context, prefix []byte) error {
 	source := etcdsource.NewSnapshot(ctx, file, prefix)
 	defer source.Close()
 	if im.keepRevisions {
-		return im.moveEtcd(ctx, source, file.Revision, endSnapshotMove)
+		sizes := im.newSizeCheck()
+		if err := sizes.checkFile(ctx, file, prefix); err != nil {
+			return err
+		}
+		return im.moveEtcd(ctx, source, file.Revision, sizes, endSnapshotMove)
 	}
 
 	source.NoExpiry = im.table.NoExpiry

@@ -41,7 +41,7 @@ type etcdUser struct {
 }
 
 func connectEtcd(t *testing.T, addr string) etcdUser {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{addr}, Logger: zap.NewNop()})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{addr}, Logger: zap.NewNop(), MaxCallSendMsgSize: 8 << 20})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 
@@ -58,6 +58,7 @@ func memberDB(dir string) string { return filepath.Join(dir, "member", "snap", "
 func runEtcd(t *testing.T, dir string) (_ etcdUser, stop func()) {
 	config := embed.NewConfig()
 	config.Dir, config.UnsafeNoFsync, config.BcryptCost = dir, true, 4
+	config.MaxRequestBytes = 8 << 20
 	config.TickMs, config.ElectionMs, config.EnableGRPCGateway = 10, 50, false
 	config.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zap.NewNop())
 	config.ListenPeerUrls, config.ListenClientUrls = nil, []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
@@ -239,6 +240,26 @@ func TestRandomHistoriesMoveFromEtcdAndBack(t *testing.T) {
 			w.run(0, "import --keep-revisions --keyspace "+name+"-again --from-etcd-snapshot again.db")
 			w.serveEtcd(name+"-again").requireContinues(back.contents(), back.revision()+revisionGap)
 		})
+	}
+}
+
+func TestADryRunAndAMoveAgreeOnLargeValues(t *testing.T) {
+	testlength.SkipIfShort(t)
+	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1)))
+	store := w.addEtcd("kube")
+	etcd, _ := runEtcd(t, t.TempDir())
+	etcd.must(etcd.Put(t.Context(), "a/large", strings.Repeat("x", 2<<20)))
+	etcd.must(etcd.Put(t.Context(), "b/too-large", strings.Repeat("x", 6<<20)))
+	etcd.save("etcd.db")
+
+	const move = "import --keep-revisions --keyspace kube --from-etcd-snapshot etcd.db"
+	for _, flag := range []string{" --dry-run", ""} {
+		require.Contains(t, w.run(command.ExitPrecondition, move+flag), "key number 2 (b/too-large) has a value of 6291456 bytes")
+		_, err := store.Sync(t.Context())
+		require.NoError(t, err, "the keyspace is still served")
+	}
+	for _, flag := range []string{" --dry-run", ""} {
+		require.Contains(t, w.run(0, move+" --prefix a/"+flag), "not write again 1 key of up to 2")
 	}
 }
 

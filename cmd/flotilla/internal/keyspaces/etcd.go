@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -61,6 +62,26 @@ func CreateForImport(con *command.Console, f command.Flags) error {
 
 		con.Notef("created keyspace %s without grants or a quota", req.Name)
 		return nil
+	})
+}
+
+// CheckCreateForImport returns the error with which CreateForImport would most likely fail.
+func CheckCreateForImport(f command.Flags) error {
+	if err := keyspace.CheckName(f.Keyspace); err != nil {
+		return command.Usage(err)
+	}
+
+	f.Timeout = min(f.Timeout, changeTimeout)
+	return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		if _, _, err := accessadmin.New(api).Show(ctx); err != nil { // only administrators may ask
+			return fmt.Errorf("keyspace %s is missing, and an administrator must create it: %w", f.Keyspace, err)
+		}
+
+		list, _, err := keyspaceadmin.New(api).List(ctx)
+		if err == nil && kind.Kind(list.Kind) == kind.Raw {
+			return command.NotMet("the cluster holds raw keys, and a keyspace of etcd's API needs a transactional cluster")
+		}
+		return err
 	})
 }
 
