@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +62,19 @@ func SerialOfSecret(secret string) (serial string, ok bool) {
 	}
 	return serial, true
 }
+
+// secretPattern also matches a secret that is cut off, or has changed its case.
+var secretPattern = regexp.MustCompile(fmt.Sprintf(`(?i)(%s[0-9a-f]{%d}_)[0-9a-f]{16,}`, secretPrefix, TokenSerialDigits))
+
+// ErrSecretAsName rejects a name without quoting it, because names are stored, logged and backed up.
+var ErrSecretAsName = errcode.New(errcode.InvalidRequest, "the name of the user is the secret of a token: "+
+	"give the name that flotilla access token list shows, or end the token with flotilla access token revoke")
+
+// HasSecret reports whether a text contains the secret of a token.
+func HasSecret(text string) bool { return secretPattern.MatchString(text) }
+
+// HideSecrets leaves only the serial number of each secret in a text.
+func HideSecrets(text string) string { return secretPattern.ReplaceAllString(text, "${1}...") }
 
 // hashOf needs no salt and no slow function, because nobody chooses a secret.
 func hashOf(secret string) string {

@@ -108,6 +108,29 @@ func (d Dir) Add(name string, role Role, hosts []string, life time.Duration) err
 	return d.issueFirst(a, name, r, life)
 }
 
+// Reissue gives an existing folder a key and a certificate as Add would. Unlike a renewal, the
+// certificate counts as that of a new folder, so earlier revocations of its user do not apply to it.
+func (d Dir) Reissue(name string, life time.Duration) error {
+	a, err := d.signer()
+	if err != nil {
+		return err
+	}
+	c, err := d.Certificate(name)
+	if err != nil {
+		return err
+	}
+
+	role := Role(c.Subject.CommonName)
+	if role.Serves() {
+		return refuse("%s is the certificate of a server: renew it", d.join(name))
+	}
+	r, err := request(d.withoutHost(name), role, nil)
+	if err != nil {
+		return err
+	}
+	return d.issueFirst(a, name, r, life)
+}
+
 // Renew replaces the named certificates and their keys. Each keeps its role and hosts. The
 // renewed certificate of a revoked user is revoked too.
 func (d Dir) Renew(names []string, life time.Duration) error {

@@ -68,7 +68,8 @@ func (c *Connection) RestoreRights(ctx context.Context, catalog *keyspace.Catalo
 }
 
 func (c *Connection) restoreRevokedUsers(ctx context.Context, access *keyspace.Access) error {
-	for users := range slices.Chunk(access.RevokedUsers, grantsAtOnce/2) { // an entry is longer than a grant
+	revoked := slices.DeleteFunc(slices.Clone(access.RevokedUsers), func(r keyspace.RevokedUser) bool { return isSecret(r.User) })
+	for users := range slices.Chunk(revoked, grantsAtOnce/2) { // an entry is longer than a grant
 		req := accessadmin.Request{Restored: true}
 		for _, r := range users {
 			req.Users = append(req.Users, accessadmin.RevokedUser{
@@ -112,5 +113,9 @@ func grantsIn(c *keyspace.Catalog) (all []accessadmin.Grant) {
 	for _, user := range c.Access.Backup {
 		all = append(all, accessadmin.Grant{User: user, Right: accessadmin.Backup})
 	}
-	return all
+	return slices.DeleteFunc(all, func(g accessadmin.Grant) bool { return isSecret(g.User) })
 }
+
+// isSecret recognizes a token's secret that an earlier release has accepted as a user's name. No such
+// user exists, and the scheduler would reject the name.
+func isSecret(user string) bool { return keyspace.HasSecret(user) }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -126,6 +127,8 @@ func TestRehearsal(t *testing.T) {
 	r.until("flotilla app show kube", fmt.Sprintf("https://%s.1:8380,https://%[1]s.2:8380,https://%[1]s.3:8380", network))
 	r.run("flotilla app list --client-dir prod/reports | wc -l", 0, "^2\n$")
 	r.replaceAndRemoveApps()
+	r.replaceCredentials()
+	r.addOneNameTwice()
 
 	r.until("flotilla backup list backups", " complete")
 	r.until("cat prod/*/backup.log", "a second replica has the same")
@@ -159,6 +162,44 @@ func (r rehearsal) replaceAndRemoveApps() {
 	r.run("mv prod/monitor earlier; flotilla app add monitor --keyspace shop", 0, "may read and write")
 	r.until("flotilla kv get order --client-dir prod/monitor", "paid")
 	r.run("! flotilla kv get order --client-dir earlier --keyspace shop", 0, "is revoked")
+}
+
+// replaceCredentials continues TestRehearsal.
+func (r rehearsal) replaceCredentials() {
+	r.run("flotilla access token enable; flotilla access token add scraper", 0, "has no grant")
+	r.run("flotilla app add scraper", 4, "user scraper has a token")
+	r.run("flotilla access token list scraper; ! flotilla keyspace show scraper", 0, "valid")
+
+	r.run("cp -r prod/shop stolen; flotilla access token add shop; flotilla app rekey shop", 2, "add --yes")
+	r.run("flotilla app rekey nobody --yes", 3, "not found")
+	r.run("flotilla app rekey shop --yes; ! flotilla access token list | grep shop", 0, "its tokens are revoked too")
+	r.run("! flotilla kv get order --client-dir stolen", 0, "is revoked")
+	r.run("flotilla kv get order --client-dir prod/shop", 0, "paid")
+
+	// Both commands repair the folder of flotilla cert add, which names neither keyspace nor port.
+	const stolen = "flotilla access revoke --user kube --yes; "
+	r.run(stolen+"rm -r prod/kube; flotilla cert add kube --role client --dir prod; flotilla app rekey kube --yes --token", 0, ":8380")
+	r.run("grep :8380 prod/kube/client.toml; flotilla access token list kube", 0, "valid")
+	r.run(stolen+"flotilla app add kube --keyspace kube; grep :8380 prod/kube/client.toml", 0, "replacing prod/kube")
+}
+
+// addOneNameTwice continues TestRehearsal, with two operators who each have a copy of the folders.
+func (r rehearsal) addOneNameTwice() {
+	r.run("cp -r prod second", 0, "")
+	for i := range 3 {
+		name, commands := fmt.Sprint("race-", i), make(map[string]*exec.Cmd)
+		for _, dir := range []string{"prod", "second"} {
+			commands[dir] = r.shell(fmt.Sprintf("flotilla app add %s --keyspace shop --client-dir %s/admin", name, dir))
+			require.NoError(r.t, commands[dir].Start())
+		}
+
+		maps.DeleteFunc(commands, func(_ string, c *exec.Cmd) bool { return c.Wait() != nil })
+		for dir := range commands {
+			r.run(fmt.Sprintf("flotilla kv get order --client-dir %s/%s", dir, name), 0, "paid")
+		}
+		require.NotEmpty(r.t, commands)
+	}
+	r.run("flotilla events --kind access", 0, `the name "race-0" is given to certificate`)
 }
 
 func TestFolderOnTheWrongHost(t *testing.T) {

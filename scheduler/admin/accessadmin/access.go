@@ -33,6 +33,9 @@ type Grant struct {
 
 // Access describes the users and their rights.
 type Access struct {
+	// Revision grows with each change of the users or the keyspaces. Earlier releases report none.
+	Revision uint64 `json:"revision,omitempty"`
+
 	Enabled bool     `json:"enabled"` // otherwise every user has every right on all keys
 	Grants  []Grant  `json:"grants"`  // sorted by user
 	Revoked []string `json:"revoked"` // the serial numbers of certificates, in hexadecimal
@@ -84,6 +87,9 @@ type Request struct {
 
 	// Restored means that Users come from a backup, and keep their times.
 	Restored bool `json:"restored,omitempty"`
+
+	// IfRevision, unless it is 0, lets the request fail if Access.Revision has another value by now.
+	IfRevision uint64 `json:"if_revision,omitempty"`
 }
 
 // Client changes the rights through one scheduler. Its methods return the decoded response and its

@@ -32,6 +32,8 @@ func notMet(format string, args ...any) error {
 // CheckUser returns an error unless a user can have the name.
 func CheckUser(name string) error {
 	switch {
+	case keyspace.HasSecret(name):
+		return keyspace.ErrSecretAsName
 	case name == "" || len(name) > maxUserBytes:
 		return invalid("the name of a user has 1 to %d bytes, not %d", maxUserBytes, len(name))
 	case strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) || name != strings.TrimSpace(name):
@@ -64,6 +66,10 @@ func forEach(
 		if len(req.Grants)+len(req.Serials)+len(req.Users) == 0 {
 			return nil, invalid("the request names no grant and no serial number, and no user")
 		}
+		if req.IfRevision != 0 && req.IfRevision != c.Revision {
+			return nil, notMet("the users or the keyspaces have changed since revision %d", req.IfRevision)
+		}
+
 		for _, u := range req.Users {
 			text, err := onUser(c, u)
 			if err != nil {
@@ -106,10 +112,6 @@ func usersWith(c *keyspace.Catalog, permission string) *[]string {
 
 // locate checks a grant, and returns the table that it belongs in, or nil if it names no keys.
 func locate(c *keyspace.Catalog, g accessadmin.Grant) (table *keyspace.Grants, keys string, err error) {
-	if err := CheckUser(g.User); err != nil {
-		return nil, "", err
-	}
-
 	switch {
 	case usersWith(c, g.Right) != nil && (g.Outside || g.Keyspace != ""):
 		return nil, "", invalid("the right %s concerns the whole cluster: name no keys", g.Right)
@@ -130,6 +132,10 @@ func locate(c *keyspace.Catalog, g accessadmin.Grant) (table *keyspace.Grants, k
 }
 
 func grant(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
+	if err := CheckUser(g.User); err != nil {
+		return "", err
+	}
+
 	table, keys, err := locate(c, g)
 	switch {
 	case err != nil:
@@ -147,6 +153,11 @@ func grant(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
 
 // revoke fails if there is no such grant, so that a mistyped name does not look like a success.
 func revoke(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
+	// Earlier releases have accepted a secret as a name, and such a grant must be removable.
+	if err := CheckUser(keyspace.HideSecrets(g.User)); err != nil {
+		return "", err
+	}
+
 	g.Right = cmp.Or(g.Right, accessadmin.Read)
 	table, keys, err := locate(c, g)
 	switch {

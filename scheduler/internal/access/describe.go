@@ -13,7 +13,7 @@ import (
 // Gateways need no grants, so they are never locked out.
 func describe(c *keyspace.Catalog, members []member, sightings []sighting, unsecured, unconfirmed []uint64, gateways []string) *accessadmin.Access {
 	a := &accessadmin.Access{
-		Enabled: c.Access.Enabled, Revoked: append([]string{}, c.Access.Revoked...), Seen: seenBy(members),
+		Revision: c.Revision, Enabled: c.Access.Enabled, Revoked: append([]string{}, c.Access.Revoked...), Seen: seenBy(members),
 		LockedOut: []string{}, Unsecured: storeNames(unsecured), Unconfirmed: storeNames(unconfirmed),
 	}
 	a.Grants, a.Ungranted = grantsOf(c)

@@ -60,6 +60,8 @@ func (u userRevoker) revoke(c *keyspace.Catalog, given accessadmin.RevokedUser) 
 	switch {
 	case !c.Access.RevokeUser(r) && tokens == 0:
 		return "", nil
+	case r.Precaution && tokens == 0:
+		return fmt.Sprintf("the name %q is given to certificate %s, and to no earlier one", r.User, r.ExceptSerial), nil
 	case r.ExceptSerial != "":
 		return fmt.Sprintf("all %s of user %q are revoked, except %s", what, r.User, r.ExceptSerial), nil
 	}

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -129,9 +130,9 @@ func (l *Log) enqueue(by admin.Caller, event admin.Event) *entry {
 }
 
 func (l *Log) newEntry(by admin.Caller, e admin.Event) *entry {
-	e.Time, e.Caller, e.Text = l.o.Env.Now().UTC(), by, oneLine(e.Text, maxTextBytes)
+	e.Time, e.Caller, e.Text = l.o.Env.Now().UTC(), by, oneLine(keyspace.HideSecrets(e.Text), maxTextBytes)
 	for _, name := range []*string{&e.Kind, &e.Request, &e.Certificate, &e.User, &e.Address, &e.Via} {
-		*name = oneLine(*name, maxNameBytes)
+		*name = oneLine(keyspace.HideSecrets(*name), maxNameBytes)
 	}
 	return &entry{event: e}
 }

@@ -93,8 +93,9 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 	}
 
 	name := command.AsTyped(user)
-	if !yes && !g.Confirm(g.con, fmt.Sprintf("Revoke all certificates of user %s%s?", name, spared)) {
-		return command.NotMet("nothing was changed")
+	warning := fmt.Sprintf("every program that uses a certificate or a token of user %s will be locked out%s", name, spared)
+	if err := g.warnAndConfirm(yes, warning, "Revoke the user?"); err != nil {
+		return err
 	}
 	a, err := g.changeAndShow((*accessadmin.Client).Revoke, req, "all certificates of user %s are revoked%s", name, spared)
 	if err != nil {

@@ -56,8 +56,9 @@ The grants are kept, and revoked certificates stay revoked. Tokens stop working 
 are on again.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if !yes && !g.Confirm(g.con, "Let every user read and write all keys?") {
-				return command.NotMet("nothing was changed")
+			const warning = "every user with a certificate will be able to read and write all keys, and no token will work"
+			if err := g.warnAndConfirm(yes, warning, "Turn permissions off?"); err != nil {
+				return err
 			}
 			return g.run((*accessadmin.Client).Disable, func(a *accessadmin.Access) {
 				g.printState(a)
@@ -67,6 +68,6 @@ are on again.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/certinfo"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
@@ -62,6 +63,8 @@ func (s *selection) request(usage string) (req accessadmin.Request, err error) {
 	switch certificate := s.file != "" || s.serial != "" || s.user != ""; {
 	case objects != 1 || certificate == (s.grant.User != ""):
 		return req, command.Usage(errors.New(usage))
+	case keyspace.HasSecret(s.user + " " + s.serial):
+		return req, command.Usage(keyspace.ErrSecretAsName)
 	case !utf8.ValidString(s.grant.User + s.user): // JSON would change it
 		return req, command.Usage(fmt.Errorf("the name %q is not UTF-8 text", s.grant.User+s.user))
 	case s.user != "":
@@ -102,6 +105,9 @@ Its tokens do not.`,
 				return command.Usage(errors.New(usage))
 			} else if len(args) == 2 {
 				s.grant.User, s.grant.Right = args[0], args[1]
+			}
+			if keyspace.HasSecret(s.grant.User) {
+				return command.Usage(keyspace.ErrSecretAsName)
 			}
 			req, err := s.request(usage)
 			if err != nil {
@@ -198,7 +204,7 @@ ones. Every port rejects a revoked certificate, even while permissions are off.`
 	c.Flags().BoolVar(&backup, "backup", false, "select the permission backup")
 	c.Flags().BoolVar(&force, "force", false, "revoke even if that cuts off servers or the backup job")
 	c.Flags().Var((*single)(&except), "except", "with --user: PEM file of a new certificate that stays valid")
-	c.Flags().BoolVar(&yes, "yes", false, "with --user: skip the confirmation")
+	c.Flags().BoolVar(&yes, "yes", false, "with --user: skip the warning and the confirmation")
 	return c
 }
 

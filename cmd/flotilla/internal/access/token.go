@@ -61,13 +61,13 @@ func (g *commands) disableTokens() *cobra.Command {
 The tokens are kept, and work again after flotilla access token enable.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if !yes && !g.Confirm(g.con, "Lock out every program that uses a token?") {
-				return command.NotMet("nothing was changed")
+			if err := g.warnAndConfirm(yes, "every program that uses a token will be locked out", "Turn tokens off?"); err != nil {
+				return err
 			}
 			return g.run((*accessadmin.Client).DisableTokens, g.printTokenState)
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	return c
 }
 

@@ -1,16 +1,21 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/atomicfile"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -41,17 +46,44 @@ func (s *seconds) Set(text string) error {
 	return nil
 }
 
-// serialOf also accepts a whole secret, which someone who has found one is likely to paste. Only
-// its serial number is sent and printed.
-func serialOf(arg string) string {
-	if serial, isSecret := keyspace.SerialOfSecret(arg); isSecret {
-		return serial
+// serialOf returns the serial number of the token that an argument names. That may be a whole secret,
+// which someone who has found one is likely to paste, or a user who has one token. Only the serial
+// number is sent and printed.
+func (g *commands) serialOf(arg string) (string, error) {
+	if serial, isSecret := keyspace.SerialOfSecret(strings.TrimSpace(arg)); isSecret {
+		return serial, nil
 	}
-	return arg
+
+	a, _, err := g.send((*accessadmin.Client).Show)
+	if err != nil {
+		return "", err
+	}
+	var serials []string
+	for _, t := range a.Tokens {
+		if strings.EqualFold(t.Serial, arg) {
+			return t.Serial, nil
+		}
+		if t.User == arg && t.State != "expired" {
+			serials = append(serials, t.Serial)
+		}
+	}
+
+	switch len(serials) {
+	case 0:
+		return arg, nil // the scheduler says what is wrong with it
+	case 1:
+		return serials[0], nil
+	}
+	return "", command.NotMet(fmt.Sprintf("user %s has the tokens %s: name one of them", command.AsTyped(arg), strings.Join(serials, ", ")))
+}
+
+func addSecretFileFlag(c *cobra.Command, path *string) {
+	c.Flags().StringVar(path, "secret-file", "", "write the secret to this `file`, which is replaced only if the command succeeds")
 }
 
 func (g *commands) addToken() *cobra.Command {
 	var o accessadmin.TokenOptions
+	var file string
 	c := &cobra.Command{
 		Use:   "add USER",
 		Short: "Create a token for a user",
@@ -60,14 +92,18 @@ cannot be shown again. Nothing else goes to standard output.
 
 A token is never an administrator, whatever its user is called. For a new application, use
 flotilla app add NAME --token.`,
-		Example: `  flotilla access token add shop --keyspace shop > shop.token
+		Example: `  flotilla access token add shop --keyspace shop --secret-file shop.token
   flotilla access token add prometheus --expires-in 90d`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if keyspace.HasSecret(args[0]) {
+				return command.Usage(keyspace.ErrSecretAsName)
+			}
 			o.User = args[0]
-			return g.createToken(o)
+			return g.createToken(o, file)
 		},
 	}
+	addSecretFileFlag(c, &file)
 	c.Flags().Var((*command.KeyspaceName)(&o.Keyspace), "keyspace", "`name` of the keyspace for requests that name none")
 	c.Flags().Var((*seconds)(&o.LifeSeconds), "expires-in", "let the token expire after this time, such as 90d")
 	return c
@@ -75,25 +111,36 @@ flotilla app add NAME --token.`,
 
 func (g *commands) rotateToken() *cobra.Command {
 	o := accessadmin.TokenOptions{GraceSeconds: 24 * 60 * 60}
+	var file string
 	c := &cobra.Command{
-		Use:   "rotate SERIAL",
+		Use:   "rotate TOKEN",
 		Short: "Replace a token by a new one",
 		Long: `Create a token with the user, the keyspace and the length of life of an existing one, and print its
-secret. The old token expires after the grace period, in which you give its programs the new one.`,
-		Example: `  flotilla access token rotate 9f2c41d07be35a68 > shop.token
+secret. The old token expires after the grace period, in which you give its programs the new one.
+
+TOKEN is a serial number, a secret, or the name of a user who has one token.`,
+		Example: `  flotilla access token rotate shop --secret-file shop.token
   flotilla access token rotate 9f2c41d07be35a68 --grace 0`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			o.Replaces = serialOf(args[0])
-			return g.createToken(o)
+		RunE: func(_ *cobra.Command, args []string) (err error) {
+			if o.Replaces, err = g.serialOf(args[0]); err != nil {
+				return err
+			}
+			return g.createToken(o, file)
 		},
 	}
+	addSecretFileFlag(c, &file)
 	c.Flags().Var((*seconds)(&o.GraceSeconds), "grace", "how long the old token stays valid; 0 revokes it at once")
 	c.Flags().Var((*seconds)(&o.LifeSeconds), "expires-in", "let the new token expire after this time, such as 90d")
 	return c
 }
 
-func (g *commands) createToken(o accessadmin.TokenOptions) error {
+// createToken prints the secret, or writes it to a file if one is named.
+func (g *commands) createToken(o accessadmin.TokenOptions, file string) error {
+	if err := checkWritable(file); err != nil {
+		return err
+	}
+
 	var created *accessadmin.NewToken
 	a, _, err := g.send(func(c *accessadmin.Client, ctx context.Context) (a *accessadmin.Access, _ json.RawMessage, err error) {
 		created, a, err = c.AddToken(ctx, o)
@@ -105,7 +152,7 @@ func (g *commands) createToken(o accessadmin.TokenOptions) error {
 		return err
 	}
 
-	if err := g.con.PrintResult(&g.Format, created, func() { g.con.Printf("%s\n", created.Secret) }); err != nil {
+	if err := g.deliver(*created, file); err != nil {
 		return err
 	}
 	user := command.AsTyped(created.User)
@@ -121,18 +168,54 @@ func (g *commands) createToken(o accessadmin.TokenOptions) error {
 	return nil
 }
 
+// checkWritable precedes the creation of a token, whose secret must not be lost.
+func checkWritable(file string) error {
+	if file == "" {
+		return nil
+	}
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return command.Usage(fmt.Errorf("--secret-file %s is not a regular file", file))
+	}
+
+	temp, err := atomicfile.CreateTemp(file)
+	if err != nil {
+		return command.Usage(fmt.Errorf("--secret-file: %w", err))
+	}
+	return errors.Join(temp.Close(), os.Remove(temp.Name()))
+}
+
+// deliver prints the secret also if its file cannot be written, because the token exists by now.
+func (g *commands) deliver(created accessadmin.NewToken, file string) error {
+	var failure error
+	if file != "" {
+		failure = atomicfile.Write(file, []byte(created.Secret+"\n"), 0o600)
+		if failure == nil {
+			created.Secret = ""
+		}
+	}
+
+	return cmp.Or(g.con.PrintResult(&g.Format, created, func() {
+		if created.Secret != "" {
+			g.con.Printf("%s\n", created.Secret)
+		}
+	}), failure)
+}
+
 func (g *commands) revokeToken() *cobra.Command {
 	return &cobra.Command{
-		Use:   "revoke SERIAL",
+		Use:   "revoke TOKEN",
 		Short: "Revoke a token",
 		Long: `Revoke a token, and end the streams that were opened with it. That cannot be undone.
 
-flotilla access token list shows the serial numbers, and a secret has its own between its two
-underscores. flotilla access revoke --user revokes all tokens and certificates of a user.`,
+TOKEN is a serial number, a secret, or the name of a user who has one token. flotilla access revoke
+--user revokes all tokens and certificates of a user.`,
 		Example: "  flotilla access token revoke 9f2c41d07be35a68",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			serial := serialOf(args[0])
+			serial, err := g.serialOf(args[0])
+			if err != nil {
+				return err
+			}
 			revoke := func(c *accessadmin.Client, ctx context.Context, _ accessadmin.Request) (*accessadmin.Access, json.RawMessage, error) {
 				return c.RevokeToken(ctx, serial)
 			}

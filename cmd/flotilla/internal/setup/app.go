@@ -30,7 +30,7 @@ See docs/run/applications.md.`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(appAddCommand(con), appListCommand(con), appShowCommand(con), appRemoveCommand(con), appFoldersCommand(con))
-	c.AddCommand(appEnsureCommand(con))
+	c.AddCommand(appRekeyCommand(con), appEnsureCommand(con))
 	return c
 }
 

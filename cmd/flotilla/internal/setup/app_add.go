@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
+	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -30,6 +30,8 @@ type appAdd struct {
 
 	dir    cluster // the zero value for a cluster without TLS, whose applications need no folder
 	result appJSON
+
+	claimed bool // this run has revoked the earlier certificates of the name
 }
 
 // appJSON is the result of flotilla app add.
@@ -50,7 +52,7 @@ func appAddCommand(con *command.Console) *cobra.Command {
 		Short: "Create the keyspace, user and folder of an application",
 		Long: `Create a transactional keyspace and a user of the given name, permit the user to read and write
 that keyspace, and write the user's client folder beside the administrator's. Earlier certificates
-of that name are revoked.
+of that name are revoked, and a folder that has one is replaced.
 
 The command needs the administrator's folder, because it signs a certificate with the authority's
 key. In a cluster without TLS, such as flotilla dev, it needs and writes no folder.
@@ -123,20 +125,44 @@ func (a *appAdd) writeFolder(name string) (err error) {
 	if a.dir, err = a.readCluster(); err != nil {
 		return err
 	}
-	if a.dir.has(name) && a.token {
-		return notMet("%s exists, and is not overwritten: choose another name, or give that application a token with "+
-			"flotilla access token add %s --keyspace %s", a.dir.path(name), name, a.result.Keyspace)
-	}
 	if a.dir.has(name) {
-		return notMet("%s exists, and is not overwritten: choose another name", a.dir.path(name))
+		if err := a.removeRevokedFolder(name); err != nil {
+			return err
+		}
 	}
 
 	a.result.ClientDir = filepath.Join(a.dir.abs, name)
 	return a.dir.addClient(name, a.result.Keyspace)
 }
 
-// register changes the cluster. The checks come first, so that a mistake revokes nothing. The grant
-// comes last, so that earlier certificates never have it.
+// removeRevokedFolder fails unless the folder of a name has a client's certificate that is revoked.
+func (a *appAdd) removeRevokedFolder(name string) error {
+	var revoked bool
+	if certificate, err := a.dir.clientCertificate(name); err == nil {
+		if err := a.withAPI(func(ctx context.Context, api *admin.Client) error {
+			access, _, err := accessadmin.New(api).Show(ctx)
+			revoked = err == nil && revokes(access, certificate)
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+
+	switch path := a.dir.path(name); {
+	case revoked:
+		a.con.Notef("replacing %s, whose certificate is revoked", path)
+		return clientdir.Remove(path)
+	case a.token:
+		return notMet("%s exists, and is not overwritten: choose another name, or give that application a token with "+
+			"flotilla access token add %s --keyspace %s", path, name, a.result.Keyspace)
+	default:
+		return notMet("%s exists, and is not overwritten: choose another name, or replace that application's key with "+
+			"flotilla app rekey %s", path, name)
+	}
+}
+
+// register changes the cluster. The checks come first, and then the keyspace, so that a command that
+// fails revokes nothing. The grant comes last, so that earlier certificates never have it.
 func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
 	initialize := a.etcd // also with --keyspace, which is how an interrupted run is completed
 	list, _, err := keyspaceadmin.New(api).List(ctx)
@@ -149,10 +175,10 @@ func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
 	if err := a.checkTokens(ctx, accessadmin.New(api)); err != nil {
 		return err
 	}
-	if err := a.preparePort(ctx, api); err != nil {
+	if _, _, err := a.examineName(ctx, accessadmin.New(api), list); err != nil {
 		return err
 	}
-	if err := a.claimName(ctx, accessadmin.New(api), list); err != nil {
+	if err := a.preparePort(ctx, api); err != nil {
 		return err
 	}
 
@@ -167,7 +193,7 @@ func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
 	if err := a.openPort(ctx, api); err != nil {
 		return err
 	}
-	if err := a.grant(ctx, accessadmin.New(api)); err != nil {
+	if err := a.claimAndGrant(ctx, accessadmin.New(api), list); err != nil {
 		return err
 	}
 	if err := a.addToken(ctx, accessadmin.New(api)); err != nil {
@@ -210,61 +236,6 @@ func (a *appAdd) checkKeyspace(list *keyspaceadmin.List) error {
 	return nil
 }
 
-// claimName makes sure that no earlier certificate of the name gains a permission.
-func (a *appAdd) claimName(ctx context.Context, api *accessadmin.Client, list *keyspaceadmin.List) error {
-	access, _, err := api.Show(ctx)
-	if err != nil {
-		return err
-	}
-
-	user := a.result.User
-	var held string // the user's permission on this keyspace
-	var hasOthers bool
-	for _, g := range access.Grants {
-		switch {
-		case g.User != user || isDropped(findKeyspace(list, g.Keyspace)):
-		case g.Keyspace == a.result.Keyspace:
-			held = g.Right
-		case g.Right != accessadmin.Hold: // that alone reads no key
-			hasOthers = true
-		}
-	}
-
-	if held == accessadmin.Read && !a.readOnly {
-		a.result.Right = held
-		a.con.Notef("user %s stays read-only; flotilla access grant changes that", user)
-	}
-
-	isAdministrator := func(c accessadmin.Certificate) bool { return c.User == user && c.Administrator && !c.Revoked }
-	switch {
-	case !a.hasFolder():
-		return nil
-	case isRevoked(access, user):
-	case held != "":
-		return nil
-	case slices.ContainsFunc(access.Certificates, isAdministrator):
-		return notMet("an administrator has the name %s, and would be revoked: choose another", user)
-	case hasOthers: // a revocation would stop an application that may be running
-		return notMet("user %s exists, and has other keys: choose another name, give it a further keyspace with "+
-			"flotilla access grant, or revoke its certificates with flotilla app remove", user)
-	}
-	return a.revokeEarlier(ctx, api)
-}
-
-func (a *appAdd) revokeEarlier(ctx context.Context, api *accessadmin.Client) error {
-	certificate, err := a.dir.authority().Certificate(a.result.User)
-	if err != nil {
-		return err
-	}
-
-	access, _, err := api.AdmitOnly(ctx, certificate)
-	if err == nil && len(access.Older) > 0 {
-		a.con.Notef("if the name %s was used before, these processes of an earlier release admit its old certificates: %s",
-			a.result.User, strings.Join(access.Older, ", "))
-	}
-	return err
-}
-
 func (a *appAdd) createKeyspace(ctx context.Context, api *keyspaceadmin.Client) error {
 	if a.existing != "" {
 		return nil
@@ -278,27 +249,11 @@ func (a *appAdd) createKeyspace(ctx context.Context, api *keyspaceadmin.Client) 
 	return command.StoppedWaiting(ctx, err, "the keyspace is not ready yet", "flotilla status")
 }
 
-func (a *appAdd) grant(ctx context.Context, api *accessadmin.Client) error {
-	grant := a.result.Grant
-	access, _, err := api.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{grant}})
-	if err != nil {
-		return err
-	}
-
-	if slices.ContainsFunc(access.Grants, func(g accessadmin.Grant) bool { return g.User == grant.User && g != grant }) {
-		a.con.Notef("user %s also has earlier permissions, which flotilla access show lists", grant.User)
-	}
-	if !a.usesTLS() {
-		a.con.Notef("the cluster has no TLS, so the application needs no folder, and every client can read and write all keys")
-	} else if !access.Enabled {
-		a.con.Notef("permissions are off, so every user can read and write all keys until you run flotilla access enable")
-	}
-	a.noteUnconfirmed(access, "grant")
-	return nil
-}
-
 func (a *appAdd) print() {
 	r := a.result
+	if a.claimed {
+		a.con.Printf("The name %s now belongs to a new certificate. Any earlier one of that name is revoked.\n", r.User)
+	}
 	a.con.Printf("User %s may %s keyspace %s", r.User, may(r.Right), r.Keyspace)
 	switch {
 	case a.token:

@@ -160,7 +160,7 @@ func (a appAdd) ensure(ctx context.Context, api *admin.Client) error {
 	if err := a.openPort(ctx, api); err != nil {
 		return err
 	}
-	if err := a.grant(ctx, accessadmin.New(api)); err != nil {
+	if err := a.grant(ctx, accessadmin.New(api), 0); err != nil {
 		return err
 	}
 

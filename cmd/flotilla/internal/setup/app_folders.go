@@ -71,8 +71,8 @@ func (a *appFolders) writeAll(ctx context.Context, api *admin.Client) error {
 			a.con.Notef("user %q gets no folder, because an application cannot have that name: use flotilla cert add", app.Name)
 			continue
 		case isRevoked(access, app.Name) && !a.dir.has(app.Name):
-			a.con.Notef("user %s gets no folder, because it was revoked: run flotilla app remove %[1]s, "+
-				"or flotilla app add %[1]s --keyspace %s", app.Name, app.Keyspace)
+			a.con.Notef("user %s gets no folder, because it was revoked: if only its key was replaced, run "+
+				"flotilla app rekey %[1]s, and otherwise flotilla app remove %[1]s", app.Name)
 			continue
 		case app.Etcd && app.Port == 0:
 			opened, _, err := api.OpenEtcdPort(ctx, a.dir.portRequest(app.Keyspace, 0))

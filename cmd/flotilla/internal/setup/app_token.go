@@ -30,7 +30,7 @@ func (a *appAdd) addToken(ctx context.Context, api *accessadmin.Client) error {
 	r := &a.result
 	created, access, err := api.AddToken(ctx, accessadmin.TokenOptions{User: r.User, Keyspace: r.Keyspace})
 	if err != nil {
-		return fmt.Errorf("the application exists, but has no token; flotilla app add %s --keyspace %s --token completes it: %w",
+		return fmt.Errorf("the application exists, but has no token; flotilla access token add %s --keyspace %s creates one: %w",
 			r.User, r.Keyspace, err)
 	}
 	r.Token, r.TokenSerial = created.Secret, created.Serial

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/textfile"
 	"github.com/flotillakv/flotilla/security/authority"
@@ -181,6 +183,15 @@ func (c cluster) addClient(name, keyspace string) error {
 		return err
 	}
 	return clientdir.Write(c.path(name), c.clientSettings(keyspace))
+}
+
+// clientCertificate returns the certificate in the folder of a name, if it is that client's.
+func (c cluster) clientCertificate(name string) (*x509.Certificate, error) {
+	certificate, err := c.authority().Certificate(name)
+	if err == nil && (certinfo.Of(certificate).Holder != name || certificate.Subject.CommonName != string(authority.Client)) {
+		return nil, notMet("%s is not the folder of application %s: move it away", c.path(name), name)
+	}
+	return certificate, err
 }
 
 func usage(format string, args ...any) error  { return command.Usage(fmt.Errorf(format, args...)) }
