@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -111,7 +112,7 @@ func (g Guard) Handler(next http.Handler) http.Handler {
 		case strings.HasPrefix(r.URL.Path, "/debug/") && g.Restricts(who):
 			Refuse(w, ErrAdministrators)
 		default:
-			next.ServeHTTP(&guardedResponse{w, g, who}, r)
+			next.ServeHTTP(&guardedResponse{ResponseWriter: w, guard: g, who: who}, r)
 		}
 	})
 }
@@ -126,16 +127,38 @@ func Refuse(w http.ResponseWriter, err error) {
 	_ = json.NewEncoder(w).Encode(map[string]string{"error": err.Error()}) // or the caller has gone
 }
 
+// guardedResponse ends a response when its caller is revoked.
 type guardedResponse struct {
 	http.ResponseWriter
 	guard Guard
 	who   keyspace.Caller
+
+	started bool  // the status has been chosen
+	refusal error // has taken the place of the handler's response
+}
+
+// WriteHeader tells a caller that was revoked while its request waited, which would otherwise get
+// the status 200 without a body.
+func (w *guardedResponse) WriteHeader(code int) {
+	if w.started {
+		return
+	}
+	w.started = true
+
+	if w.refusal = w.guard.Check(w.who); w.refusal != nil {
+		clear(w.Header())
+		Refuse(w.ResponseWriter, w.refusal)
+		return
+	}
+	w.ResponseWriter.WriteHeader(code)
 }
 
 func (w *guardedResponse) Write(p []byte) (int, error) {
-	if err := w.guard.Check(w.who); err != nil {
+	if err := cmp.Or(w.refusal, w.guard.Check(w.who)); err != nil {
+		w.WriteHeader(http.StatusOK)
 		return 0, err
 	}
+	w.started = true
 	return w.ResponseWriter.Write(p)
 }
 
@@ -143,6 +166,7 @@ func (w *guardedResponse) Write(p []byte) (int, error) {
 func (w *guardedResponse) Flush() { _ = w.FlushError() } // the next write fails too
 
 func (w *guardedResponse) FlushError() error {
+	w.started = true
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
