@@ -77,6 +77,17 @@ func (d Dir) create(name string) (*Authority, error) {
 		return nil, err
 	}
 
+	// Of two commands at once, only one creates the file. Both would otherwise sign certificates.
+	file, err := os.OpenFile(d.join(name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return nil, refuse("another command is creating an authority in %s", d)
+	} else if err != nil {
+		return nil, err
+	}
+	if err := file.Close(); err != nil {
+		return nil, err
+	}
+
 	a, err := newAuthority()
 	if err != nil {
 		return nil, err

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,6 +38,23 @@ func TestOnlyTheOwnerReadsKeysAndOnlyServersServe(t *testing.T) {
 		info, err := os.Stat(key)
 		require.NoError(t, err)
 		require.True(t, runtime.GOOS == "windows" || info.Mode() == 0o600, "%s has mode %v", key, info.Mode())
+	}
+}
+
+func TestOnlyOneOfSeveralCommandsCreatesTheAuthority(t *testing.T) {
+	for range 20 {
+		dir := Dir(t.TempDir())
+		var created atomic.Int32
+		var commands sync.WaitGroup
+		for range 4 {
+			commands.Go(func() {
+				if dir.InitForHosts(time.Hour) == nil {
+					created.Add(1)
+				}
+			})
+		}
+		commands.Wait()
+		require.EqualValues(t, 1, created.Load())
 	}
 }
 
