@@ -53,6 +53,10 @@ func TestRemoval(t *testing.T) {
 		{"running, without a successor", 3, func(r *Removal) { r.Force = true }, "its store runs"},
 		{"the successor is staged", 4, func(r *Removal) { r.Cluster[3].Stores[0].Staged = true }, "its store runs"},
 		{"another host leaves", 4, func(r *Removal) { r.Cluster[3].Stores[0].Leaving = true }, "its store runs"},
+		{"another host with a scheduler leaves", 5, func(r *Removal) {
+			r.Cluster[3].Stores[0].Leaving, r.Cluster[4].Schedulers = true, nil
+		}, "another host is being removed"},
+		{"two hosts may leave", 5, func(r *Removal) { r.Cluster[3].Stores[0].Leaving = true }, "store, drain, scheduler, done"},
 		{"the successor joins", 4, func(r *Removal) { r.Cluster[3].Schedulers[0].State = Joining }, "fewer than 3"},
 		{"two schedulers by force", 4, func(r *Removal) { r.Cluster[3].Schedulers, r.Force = nil, true }, "store, drain"},
 		{"the wrong host", 3, func(r *Removal) { lose(r.Cluster[1]); r.Force = true }, "only 1 of the 2"},

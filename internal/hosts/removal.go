@@ -103,6 +103,10 @@ func (r *Removal) obstacle() (reason, advice string) {
 	case ownUp > 0 && len(voters) < SafeSchedulers:
 		return "fewer than 3 schedulers would remain, so the loss of one would stop the cluster",
 			replace + "; or add --force"
+	case ownUp > 0 && !r.Host.isLeaving() && len(voters)-r.leavingSchedulers() < SafeSchedulers:
+		// Without this, both removals would drain their stores, and the later one would then stop.
+		return "another host is being removed, after which fewer than 3 schedulers would remain",
+			"wait for that removal, and " + replace + "; or add --force"
 	}
 	return r.Cluster.CheckGateways(r.Host).Reason, "start a gateway on another host, or add --force"
 }
@@ -110,6 +114,21 @@ func (r *Removal) obstacle() (reason, advice string) {
 // RemainingSchedulers returns the voters on the other hosts.
 func (r *Removal) RemainingSchedulers() []Scheduler {
 	return filter(r.Cluster.without(r.Host).Schedulers, func(s Scheduler) bool { return s.State != Joining })
+}
+
+// isLeaving reports whether the removal of a host has begun.
+func (h *Host) isLeaving() bool {
+	return len(h.Stores) > 0 && !slices.ContainsFunc(h.PresentStores(), func(s Store) bool { return !s.Leaving })
+}
+
+// leavingSchedulers counts the voters on the other hosts whose stores are being drained.
+func (r *Removal) leavingSchedulers() (n int) {
+	for _, h := range r.Cluster {
+		if h != r.Host && h.isLeaving() && len(h.PresentStores()) > 0 {
+			n += len(filter(h.Schedulers, func(s Scheduler) bool { return s.State != Joining }))
+		}
+	}
+	return n
 }
 
 // otherStores counts the stores that can hold the host's replicas.

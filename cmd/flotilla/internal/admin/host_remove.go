@@ -27,6 +27,8 @@ type hostRemoval struct {
 	state  hosts.Removal // as it was last read
 	result removedHost
 
+	advanced bool // this run has changed the cluster
+
 	said   string // the last line of progress
 	saidAt time.Time
 }

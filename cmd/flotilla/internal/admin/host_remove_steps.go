@@ -87,6 +87,10 @@ func (r *hostRemoval) repeat(ctx context.Context, s *scheduler.Client, phase rem
 		r.con.Notef("host %s is not removed yet: %s", r.name, repeatRemoval)
 		return ctx.Err()
 	}
+	if obstacle != nil && r.advanced {
+		text := "host " + r.name + " is removed only in part: " + obstacle.reason
+		return command.Advise(command.NotMet(text), obstacle.advice+"; then "+repeatRemoval)
+	}
 	if obstacle != nil {
 		return command.Advise(command.NotMet("host "+r.name+" cannot be removed: "+obstacle.reason), obstacle.advice)
 	}
@@ -136,6 +140,7 @@ func (r *hostRemoval) afterStep(err error, done string) error {
 		return err
 	}
 	r.say(done)
+	r.advanced = true
 	return errAdvancing
 }
 
