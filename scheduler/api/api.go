@@ -50,6 +50,9 @@ type Options struct {
 	Backups  func(context.Context) (*admin.Backups, error)
 	Gateways func() *admin.Gateways
 
+	// FeedsSince returns the time from which range deletions are recorded, or 0. It may be nil.
+	FeedsSince func(context.Context) (uint64, error)
+
 	// ForgetGateway drops the last report of a gateway. It may be nil.
 	ForgetGateway func(address string)
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
 )
 
 // listEvents responds with a page of the audit log.
@@ -24,6 +25,29 @@ func (h *handler) listEvents(w http.ResponseWriter, r *http.Request) {
 		}
 		return h.Events(r.Context(), q)
 	}, r.URL.Query())
+}
+
+// recordUndo stores an event for a command that works on the stores alone. The prefix is a key, so
+// the request does not name it.
+func recordUndo(w http.ResponseWriter, r *http.Request) {
+	var req struct {
+		Keyspace string    `json:"keyspace"`
+		Prefix   bool      `json:"prefix"`
+		At       time.Time `json:"at"`
+	}
+	if err := readBody(r, "an object with a keyspace and a time", &req); err != nil {
+		fail(w, err)
+		return
+	}
+
+	keys := fmt.Sprintf("keyspace %.80q", req.Keyspace)
+	if req.Keyspace == "" {
+		keys = "a prefix"
+	} else if req.Prefix {
+		keys = "a prefix in " + keys
+	}
+	events.Record(r.Context(), "keyspace", "an undo puts %s back to %s", keys, req.At.UTC().Format(time.RFC3339Nano))
+	reply(w, http.StatusOK, "The undo is recorded.")
 }
 
 func parseEventQuery(values url.Values) (q admin.EventQuery, err error) {

@@ -59,6 +59,9 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
 	// `?certificate=` and `?since=` select events, and `?text=` searches their texts and callers.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/events", h.listEvents)
+	// Records in the audit log that an undo begins, as in `{"keyspace": "shop", "at": "2026-01-31T09:30:00Z"}`.
+	// `"prefix": true` says that it concerns only some keys. `flotilla undo` sends this request.
+	mux.HandleFunc("POST /pd/api/v1/flotilla/events/undo", recordUndo)
 	// Lists the stores' newest `?limit=` slow requests, by default 1,000, with the time of each phase.
 	// `?store=` and `?region=` select requests.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/slow", h.slowRequests)
@@ -79,6 +82,8 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/cluster", h.cluster)
 	// Reports whether the first region has been created.
 	mux.HandleFunc("GET /pd/api/v1/cluster/status", h.clusterStatus)
+	// Returns the timestamp `since` which the cluster has recorded range deletions for watches, or 0.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/feeds", h.feeds)
 	// Returns a timestamp at or before which no transaction will commit any more, or 0. `?scope=` adds
 	// the times of all stores (`cluster`), or selects stores (`1,2`).
 	mux.HandleFunc("GET /pd/api/v1/min-resolved-ts", h.minResolvedTime)

@@ -36,6 +36,16 @@ func (s schedulerService) EnableFeeds(ctx context.Context, req *pdpb.GetClusterC
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: meta}, nil
 }
 
+// storedFeedsSince implements api.Options.FeedsSince. Unlike EnableFeeds it changes nothing, so every
+// client may ask.
+func (s *Server) storedFeedsSince(ctx context.Context) (uint64, error) {
+	item, err := s.member.KV().Get(ctx, storage.FeedsSincePath)
+	if err != nil || item == nil {
+		return 0, err
+	}
+	return storage.DecodeNumber(item)
+}
+
 // feedsSince returns the stored time from which watches may continue, and stores a new timestamp if
 // there is none. A later time is always safe, so a scheduler that replaces a lost one takes its own.
 // REQUIRES: the level is in force. kv/txn/reset_time.go has the reason.

@@ -103,6 +103,8 @@ func (s *Server) statusHandler() http.Handler {
 
 		Catalog: s.keeper, CatalogIndex: s.catalogIndex,
 
+		FeedsSince: s.storedFeedsSince,
+
 		Topology: s.topology,
 		Keys:     s.keys,
 		Access:   s.newAccessService(),

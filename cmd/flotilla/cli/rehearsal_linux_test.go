@@ -99,6 +99,7 @@ func TestRehearsal(t *testing.T) {
 	require.NoError(t, err)
 	r.run("flotilla kv get order --keyspace shop", 0, "paid")
 	r.run("! flotilla kv get order --client-dir moved --keyspace DEFAULT", 0, "permission denied")
+	r.run("flotilla kv watch --since 10m --until now --client-dir moved 2>/dev/null | cut -f 2", 0, "^put\n$")
 	r.run("flotilla lock job --client-dir moved -- flotilla kv get order", 0, "paid")
 
 	// Mistakes leave no folder behind.

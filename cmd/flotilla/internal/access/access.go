@@ -61,18 +61,6 @@ func (g *commands) run(do request, text func(*accessadmin.Access)) error {
 	return err
 }
 
-// warnAndConfirm prints a warning and asks an interactive user, unless yes is set. Scripts continue.
-func (g *commands) warnAndConfirm(yes bool, warning, question string) error {
-	if yes {
-		return nil
-	}
-	g.con.Notef("%s", warning)
-	if !g.Confirm(g.con, question) {
-		return command.NotMet("nothing was changed")
-	}
-	return nil
-}
-
 // note prints a remark about some names, if there are any.
 func (g *commands) note(remark string, names []string) {
 	if len(names) == 0 {

@@ -94,7 +94,7 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 
 	name := command.AsTyped(user)
 	warning := fmt.Sprintf("every program that uses a certificate or a token of user %s will be locked out%s", name, spared)
-	if err := g.warnAndConfirm(yes, warning, "Revoke the user?"); err != nil {
+	if err := g.WarnAndConfirm(g.con, yes, warning, "Revoke the user?"); err != nil {
 		return err
 	}
 	a, err := g.changeAndShow((*accessadmin.Client).Revoke, req, "all certificates of user %s are revoked%s", name, spared)

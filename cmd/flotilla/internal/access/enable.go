@@ -57,7 +57,7 @@ are on again.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			const warning = "every user with a certificate will be able to read and write all keys, and no token will work"
-			if err := g.warnAndConfirm(yes, warning, "Turn permissions off?"); err != nil {
+			if err := g.WarnAndConfirm(g.con, yes, warning, "Turn permissions off?"); err != nil {
 				return err
 			}
 			return g.run((*accessadmin.Client).Disable, func(a *accessadmin.Access) {

@@ -193,6 +193,10 @@ ones. Every port rejects a revoked certificate, even while permissions are off.`
 			if s.serial != "" {
 				return g.revokeCertificate(req, s.holder)
 			}
+			warning := "the user's programs will lose that permission at once"
+			if err := g.WarnAndConfirm(g.con, yes, warning, "Revoke the permission?"); err != nil {
+				return err
+			}
 			if backup {
 				return g.change((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", s.grant.User)
 			}
@@ -204,7 +208,7 @@ ones. Every port rejects a revoked certificate, even while permissions are off.`
 	c.Flags().BoolVar(&backup, "backup", false, "select the permission backup")
 	c.Flags().BoolVar(&force, "force", false, "revoke even if that cuts off servers or the backup job")
 	c.Flags().Var((*single)(&except), "except", "with --user: PEM file of a new certificate that stays valid")
-	c.Flags().BoolVar(&yes, "yes", false, "with --user: skip the warning and the confirmation")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
 	return c
 }
 

@@ -61,7 +61,7 @@ func (g *commands) disableTokens() *cobra.Command {
 The tokens are kept, and work again after flotilla access token enable.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if err := g.warnAndConfirm(yes, "every program that uses a token will be locked out", "Turn tokens off?"); err != nil {
+			if err := g.WarnAndConfirm(g.con, yes, "every program that uses a token will be locked out", "Turn tokens off?"); err != nil {
 				return err
 			}
 			return g.run((*accessadmin.Client).DisableTokens, g.printTokenState)

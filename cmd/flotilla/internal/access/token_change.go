@@ -1,13 +1,11 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/atomicfile"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -49,7 +46,7 @@ func (s *seconds) Set(text string) error {
 // serialOf returns the serial number of the token that an argument names. That may be a whole secret,
 // which someone who has found one is likely to paste, or a user who has one token. Only the serial
 // number is sent and printed.
-func (g *commands) serialOf(arg string) (string, error) {
+func (g *commands) serialOf(arg string, yes bool) (string, error) {
 	if serial, isSecret := keyspace.SerialOfSecret(strings.TrimSpace(arg)); isSecret {
 		return serial, nil
 	}
@@ -71,14 +68,11 @@ func (g *commands) serialOf(arg string) (string, error) {
 	switch len(serials) {
 	case 0:
 		return arg, nil // the scheduler says what is wrong with it
-	case 1:
-		return serials[0], nil
+	case 1: // unlike a serial number, a name can exist in several clusters
+		warning := fmt.Sprintf("token %s of user %s will stop working", serials[0], command.AsTyped(arg))
+		return serials[0], g.WarnAndConfirm(g.con, yes, warning, "End that token?")
 	}
 	return "", command.NotMet(fmt.Sprintf("user %s has the tokens %s: name one of them", command.AsTyped(arg), strings.Join(serials, ", ")))
-}
-
-func addSecretFileFlag(c *cobra.Command, path *string) {
-	c.Flags().StringVar(path, "secret-file", "", "write the secret to this `file`, which is replaced only if the command succeeds")
 }
 
 func (g *commands) addToken() *cobra.Command {
@@ -112,6 +106,7 @@ flotilla app add NAME --token.`,
 func (g *commands) rotateToken() *cobra.Command {
 	o := accessadmin.TokenOptions{GraceSeconds: 24 * 60 * 60}
 	var file string
+	var yes bool
 	c := &cobra.Command{
 		Use:   "rotate TOKEN",
 		Short: "Replace a token by a new one",
@@ -123,7 +118,7 @@ TOKEN is a serial number, a secret, or the name of a user who has one token.`,
   flotilla access token rotate 9f2c41d07be35a68 --grace 0`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) (err error) {
-			if o.Replaces, err = g.serialOf(args[0]); err != nil {
+			if o.Replaces, err = g.serialOf(args[0], yes); err != nil {
 				return err
 			}
 			return g.createToken(o, file)
@@ -132,7 +127,7 @@ TOKEN is a serial number, a secret, or the name of a user who has one token.`,
 	addSecretFileFlag(c, &file)
 	c.Flags().Var((*seconds)(&o.GraceSeconds), "grace", "how long the old token stays valid; 0 revokes it at once")
 	c.Flags().Var((*seconds)(&o.LifeSeconds), "expires-in", "let the new token expire after this time, such as 90d")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 // createToken prints the secret, or writes it to a file if one is named.
@@ -168,41 +163,9 @@ func (g *commands) createToken(o accessadmin.TokenOptions, file string) error {
 	return nil
 }
 
-// checkWritable precedes the creation of a token, whose secret must not be lost.
-func checkWritable(file string) error {
-	if file == "" {
-		return nil
-	}
-	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
-		return command.Usage(fmt.Errorf("--secret-file %s is not a regular file", file))
-	}
-
-	temp, err := atomicfile.CreateTemp(file)
-	if err != nil {
-		return command.Usage(fmt.Errorf("--secret-file: %w", err))
-	}
-	return errors.Join(temp.Close(), os.Remove(temp.Name()))
-}
-
-// deliver prints the secret also if its file cannot be written, because the token exists by now.
-func (g *commands) deliver(created accessadmin.NewToken, file string) error {
-	var failure error
-	if file != "" {
-		failure = atomicfile.Write(file, []byte(created.Secret+"\n"), 0o600)
-		if failure == nil {
-			created.Secret = ""
-		}
-	}
-
-	return cmp.Or(g.con.PrintResult(&g.Format, created, func() {
-		if created.Secret != "" {
-			g.con.Printf("%s\n", created.Secret)
-		}
-	}), failure)
-}
-
 func (g *commands) revokeToken() *cobra.Command {
-	return &cobra.Command{
+	var yes bool
+	c := &cobra.Command{
 		Use:   "revoke TOKEN",
 		Short: "Revoke a token",
 		Long: `Revoke a token, and end the streams that were opened with it. That cannot be undone.
@@ -212,7 +175,7 @@ TOKEN is a serial number, a secret, or the name of a user who has one token. flo
 		Example: "  flotilla access token revoke 9f2c41d07be35a68",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			serial, err := g.serialOf(args[0])
+			serial, err := g.serialOf(args[0], yes)
 			if err != nil {
 				return err
 			}
@@ -222,4 +185,5 @@ TOKEN is a serial number, a secret, or the name of a user who has one token. flo
 			return g.change(revoke, accessadmin.Request{}, "token %s is revoked", serial)
 		},
 	}
+	return command.AddYes(c, &yes)
 }

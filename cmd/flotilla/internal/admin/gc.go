@@ -132,11 +132,16 @@ func heldAt(state *admin.GC, name string) uint64 {
 }
 
 func gcRelease(con *command.Console, f *clusterFlags) *cobra.Command {
-	return &cobra.Command{
+	var yes bool
+	c := &cobra.Command{
 		Use:   "release NAME",
 		Short: "Remove a GC barrier or a service safe point",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			warning := fmt.Sprintf("garbage collection will delete the versions that only %s keeps", command.AsTyped(args[0]))
+			if err := f.WarnAndConfirm(con, yes, warning, "Release the barrier?"); err != nil {
+				return err
+			}
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				h, raw, err := api.Release(ctx, args[0])
 				if err != nil {
@@ -146,4 +151,5 @@ func gcRelease(con *command.Console, f *clusterFlags) *cobra.Command {
 			})
 		},
 	}
+	return command.AddYes(c, &yes)
 }

@@ -19,7 +19,7 @@ import (
 
 // Member returns the command member.
 func Member(con *command.Console) *cobra.Command {
-	f := &clusterFlags{}
+	f, yes := &clusterFlags{}, false
 	c := &cobra.Command{
 		Use:   "member",
 		Short: "Manage the members of the scheduler cluster",
@@ -59,12 +59,16 @@ To add a member, start it with flotilla scheduler --join. See docs/reference/han
 			Args:  cobra.NoArgs,
 		}, nil),
 		memberCanStop(con, f),
-		sub(&cobra.Command{
+		sub(command.AddYes(&cobra.Command{
 			Use:   "remove NAME|ID",
 			Short: "Remove a member permanently",
 			Long:  `Remove a member permanently. If its process is running, it exits.`,
 			Args:  cobra.ExactArgs(1),
-		}, removeMember),
+			PreRunE: func(_ *cobra.Command, args []string) error {
+				warning := fmt.Sprintf("scheduler %s will exit, and can return only with an empty data directory", command.AsTyped(args[0]))
+				return f.WarnAndConfirm(con, yes, warning, "Remove the member?")
+			},
+		}, &yes), removeMember),
 		sub(&cobra.Command{
 			Use:   "transfer [NAME]",
 			Short: "Transfer the leadership to another member",

@@ -17,7 +17,7 @@ import (
 )
 
 func storeRemove(con *command.Console) *cobra.Command {
-	f, wait := &clusterFlags{}, false
+	f, wait, yes := &clusterFlags{}, false, false
 	c := &cobra.Command{
 		Use:   "remove ID|ADDRESS",
 		Short: "Drain a store and remove it permanently",
@@ -35,6 +35,12 @@ start at the same address. See docs/repair/lost-store.md.`,
 		if err != nil {
 			return err
 		}
+		if !yes {
+			if err := confirmStoreRemoval(con, f, id); err != nil {
+				return err
+			}
+		}
+
 		var raw json.RawMessage
 		var s *admin.Store
 		err = f.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
@@ -59,7 +65,26 @@ start at the same address. See docs/repair/lost-store.md.`,
 	}
 	f.Add(c)
 	c.Flags().BoolVar(&wait, "wait", false, "wait until the store is removed, and report progress")
-	return c
+	return command.AddYes(c, &yes)
+}
+
+// confirmStoreRemoval shows which store an id names, because every cluster has the same small ids.
+func confirmStoreRemoval(con *command.Console, f *clusterFlags, id uint64) error {
+	var s *admin.Store
+	err := f.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
+		s, _, err = api.Store(ctx, id)
+		return err
+	})
+	if command.ExitCode(err) == command.ExitNotFound {
+		return nil // the removal reports that, or first that the caller is no administrator
+	} else if err != nil {
+		return err
+	}
+
+	begun := s.Leaving != nil || s.Store.StateName == "Tombstone"
+	warning := fmt.Sprintf("store %d at %s will lose its %s, and can then never return",
+		id, s.Store.Address, command.Count(s.Status.RegionCount, "replica"))
+	return f.WarnAndConfirm(con, begun, warning, "Remove the store?")
 }
 
 // storeID returns the id of the store that an argument names by its id, or by its address.

@@ -3,6 +3,8 @@ package backups
 import (
 	"context"
 	"errors"
+	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,8 +14,11 @@ import (
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
+
+const eventTimeout = 10 * time.Second
 
 // undoCommand holds the flags and the result of undo.
 type undoCommand struct {
@@ -167,9 +172,26 @@ func (u *undoCommand) previewAndApply(ctx context.Context, j *undo.Job) error {
 		}
 	}
 
+	u.recordEvent(j)
 	done, err := j.Apply(ctx, u.addKept)
 	u.result.Done = &done
 	return err
+}
+
+// recordEvent tells the audit log of the undo, which must go on without that. Only administrators can
+// add events, and the undo of another user is only writes that the user could make anyway.
+func (u *undoCommand) recordEvent(j *undo.Job) {
+	event := map[string]any{"keyspace": u.Keyspace, "prefix": len(u.options.Prefix) > 0, "at": j.At.Time()}
+
+	brief := u.Cluster
+	brief.Timeout = eventTimeout
+	err := brief.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		_, err := api.Do(ctx, http.MethodPost, "/pd/api/v1/flotilla/events/undo", event, nil)
+		return err
+	})
+	if err != nil && command.ExitCode(err) != command.ExitDenied && !errors.As(err, new(*admin.NoRoute)) {
+		u.progress.Notef("the audit log may lack this undo: %v", err)
+	}
 }
 
 func (u *undoCommand) abandon(ctx context.Context, j *undo.Job) error {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
@@ -48,6 +50,25 @@ func (f *Cluster) Name() string {
 // yes. In a script it asks nothing, and returns true.
 func (f *Cluster) Confirm(con *Console, question string) bool {
 	return !con.CanAsk() || con.Ask(f.Name(), question)
+}
+
+// WarnAndConfirm prints a warning, and returns an error unless an interactive user agrees. A script
+// continues. With yes, it does nothing.
+func (f *Cluster) WarnAndConfirm(con *Console, yes bool, warning, question string) error {
+	if yes {
+		return nil
+	}
+	con.Notef("%s", warning)
+	if !f.Confirm(con, question) {
+		return NotMet("nothing was changed")
+	}
+	return nil
+}
+
+// AddYes adds the flag that skips WarnAndConfirm.
+func AddYes(c *cobra.Command, yes *bool) *cobra.Command {
+	c.Flags().BoolVar(yes, "yes", false, "skip the warning and the confirmation")
+	return c
 }
 
 // RequireConsent returns an error unless an interactive user agrees. A script gets the advice to add

@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -115,10 +117,10 @@ func (w *watcher) run(ctx context.Context, s *scheduler.Client, c *client.Client
 
 // follow prints the events of transactional keys.
 func (w *watcher) follow(ctx context.Context, s *scheduler.Client, c *client.Client) error {
-	w.out = eventPrinter{con: w.con, watch: w.watch, json: w.JSON(), keysOnly: w.keysOnly, recordedSince: func() client.Timestamp {
-		since, _ := s.EnableFeeds(ctx) // without it, the reset is printed like any other
-		return client.Timestamp(since)
-	}}
+	w.out = eventPrinter{
+		con: w.con, watch: w.watch, json: w.JSON(), keysOnly: w.keysOnly,
+		recordedSince: func() client.Timestamp { return w.recordedSince(ctx, s) },
+	}
 	for e, err := range c.Watch(ctx, w.watch) {
 		if err != nil {
 			return err
@@ -128,6 +130,21 @@ func (w *watcher) follow(ctx context.Context, s *scheduler.Client, c *client.Cli
 		}
 	}
 	return nil
+}
+
+// recordedSince returns 0 if the scheduler does not tell. The reset is then printed like any other.
+func (w *watcher) recordedSince(ctx context.Context, s *scheduler.Client) client.Timestamp {
+	var feeds struct {
+		Since uint64 `json:"since,string"`
+	}
+	err := w.AtLeader(ctx, s, func(api *admin.Client) error {
+		_, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/flotilla/feeds", nil, &feeds)
+		return err
+	})
+	if errors.As(err, new(*admin.NoRoute)) {
+		feeds.Since, _ = s.EnableFeeds(ctx) // an earlier release has only this, which needs a store's role with TLS
+	}
+	return client.Timestamp(feeds.Since)
 }
 
 // errNowTransactional ends the raw watch of a new cluster whose first write is a transaction.

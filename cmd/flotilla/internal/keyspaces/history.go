@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
 
@@ -39,11 +41,30 @@ See docs/run/disk-space.md#shorten-the-history-of-a-keyspace.`,
 		}
 
 		p.WaitLong(c, changeTimeout)
+		warning := func(k *keyspaceadmin.Keyspace) string { return historyWarning(k, *life, *follow) }
+		if err := p.confirmChange(args[0], "Delete the older versions?", warning); err != nil {
+			return err
+		}
 		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
 			return api.SetHistory(ctx, args[0], req)
 		}, p.printHistory)
 	}
-	return c
+	return p.withYes(c)
+}
+
+// historyWarning says which versions a change deletes. It returns "" for a longer life, and for one
+// that the scheduler will reject.
+func historyWarning(k *keyspaceadmin.Keyspace, life string, followCompaction bool) string {
+	from, _ := quantity.ParseDuration(k.History.LifeTime) // 0 stands for the cluster's, which is the longest
+	to, _ := quantity.ParseDuration(life)
+
+	switch {
+	case to > 0 && (from == 0 || to < from):
+		return fmt.Sprintf("keyspace %s will lose its versions after %v, and flotilla undo then needs a backup", k.Name, to)
+	case followCompaction && !k.History.FollowCompaction:
+		return fmt.Sprintf("keyspace %s will lose its versions when they are compacted, and flotilla undo then needs a backup", k.Name)
+	}
+	return ""
 }
 
 func (p *commands) printHistory(k *keyspaceadmin.Keyspace) {

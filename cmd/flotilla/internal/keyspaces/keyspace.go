@@ -82,9 +82,23 @@ func (p *commands) completeName(c *cobra.Command, args []string, typed string) (
 }
 
 // withYes adds the flag --yes to a command.
-func (p *commands) withYes(c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&p.yes, "yes", false, "skip the warning and the confirmation")
-	return c
+func (p *commands) withYes(c *cobra.Command) *cobra.Command { return command.AddYes(c, &p.yes) }
+
+// confirmChange shows a keyspace to harm, which returns a warning or "". An interactive user must
+// agree to a warning, and a script continues.
+func (p *commands) confirmChange(name, question string, harm func(*keyspaceadmin.Keyspace) string) error {
+	if p.yes {
+		return nil
+	}
+	k, _, err := call(p, named(name, (*keyspaceadmin.Client).Show))
+	if command.ExitCode(err) == command.ExitNotFound {
+		return nil // the change reports that, or first that the caller is no administrator
+	} else if err != nil {
+		return err
+	}
+
+	warning := harm(k)
+	return p.WarnAndConfirm(p.con, warning == "", warning, question)
 }
 
 // request is a call of the scheduler.

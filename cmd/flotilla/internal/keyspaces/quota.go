@@ -39,6 +39,14 @@ are delayed. See docs/reference/keyspaces.md#what-a-quota-counts.`,
 			return p.send(named(args[0], (*keyspaceadmin.Client).Show), p.printQuota)
 		}
 		p.WaitLong(c, changeTimeout)
+		if err := p.confirmChange(args[0], "Set the quota?", func(k *keyspaceadmin.Keyspace) string {
+			if quota.Bytes == 0 || k.Usage.Bytes <= quota.Bytes || k.Full {
+				return ""
+			}
+			return fmt.Sprintf("keyspace %s holds about %s, so it will reject puts", k.Name, size(k.Usage.Bytes))
+		}); err != nil {
+			return err
+		}
 		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
 			if starvesEtcd(quota) {
 				switch k, _, err := api.Show(ctx, args[0]); {
@@ -51,7 +59,7 @@ are delayed. See docs/reference/keyspaces.md#what-a-quota-counts.`,
 			return api.SetQuota(ctx, args[0], req)
 		}, p.printQuota)
 	}
-	return c
+	return p.withYes(c)
 }
 
 func (p *commands) printQuota(k *keyspaceadmin.Keyspace) {

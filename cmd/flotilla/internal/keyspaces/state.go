@@ -3,6 +3,7 @@ package keyspaces
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +12,7 @@ import (
 )
 
 func (p *commands) disable() *cobra.Command {
-	return &cobra.Command{
+	return p.withYes(&cobra.Command{
 		Use:   "disable NAME",
 		Short: "Reject the requests to a keyspace, and keep its data",
 		Long: `Make the stores reject reads and writes of a keyspace. Transactions that are committing can still
@@ -19,9 +20,19 @@ end. The data is kept, and flotilla keyspace enable serves it again. Only enable
 		Example: "  flotilla keyspace disable orders",
 		RunE: func(c *cobra.Command, args []string) error {
 			p.WaitLong(c, changeTimeout)
+			if err := p.confirmChange(args[0], "Disable the keyspace?", disableWarning); err != nil {
+				return err
+			}
 			return p.send(named(args[0], (*keyspaceadmin.Client).Disable), p.printState)
 		},
+	})
+}
+
+func disableWarning(k *keyspaceadmin.Keyspace) string {
+	if k.State != keyspaceadmin.Enabled {
+		return ""
 	}
+	return fmt.Sprintf("all requests to keyspace %s will fail until you run flotilla keyspace enable %[1]s", k.Name)
 }
 
 func (p *commands) enable() *cobra.Command {
