@@ -68,10 +68,12 @@ func (l backupList) add(ctx context.Context, report extpb.BackupReport, details 
 		for _, b := range old {
 			switch {
 			case b.ID == added.ID:
-			case b.Destination != d.Destination || len(d.Present) == 0:
-				kept = append(kept, b)
 			case slices.Contains(d.Present, b.ID):
-				b.Doubted = false
+				// A directory may be mounted at another path now, and only reports from there
+				// will show that the backup was pruned.
+				b.Destination, b.Doubted = d.Destination, false
+				kept = append(kept, b)
+			case b.Destination != d.Destination || len(d.Present) == 0:
 				kept = append(kept, b)
 			}
 		}

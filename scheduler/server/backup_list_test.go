@@ -47,6 +47,16 @@ func TestBackupListFollowsEachDestination(t *testing.T) {
 	require.Equal(t, []string{"plain", "d", "b", "far"}, listedIDs(t, l, &health.Backup{ID: "plain"}))
 }
 
+func TestBackupListFollowsADirectoryToAnotherPath(t *testing.T) {
+	l := load(t, storage.NewMemory()).list(false)
+	addListed(t, l, "a", extpb.BackupDetails{Destination: "old"})
+	addListed(t, l, "b", extpb.BackupDetails{Destination: "new", Present: []string{"a", "b"}})
+	require.Equal(t, []string{"b", "a"}, listedIDs(t, l, nil))
+
+	addListed(t, l, "b", extpb.BackupDetails{Destination: "new", Present: []string{"b"}})
+	require.Equal(t, []string{"b"}, listedIDs(t, l, nil), "a was pruned")
+}
+
 func TestBackupListIsLimited(t *testing.T) {
 	l := load(t, storage.NewMemory()).list(false)
 	for _, details := range []string{"{", "{}", `{"destination":"a","restorable":[["noon"]]}`} {
