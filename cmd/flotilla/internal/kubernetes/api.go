@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -115,7 +116,7 @@ func (a *apiServer) statefulSet(ctx context.Context, name string) (set statefulS
 // pods returns all pods of the chart.
 func (a *apiServer) pods(ctx context.Context) ([]pod, error) {
 	var list struct{ Items []pod }
-	query := url.Values{"labelSelector": {"app.kubernetes.io/name=flotilla"}}
+	query := url.Values{"labelSelector": {chartSelector}}
 	err := a.call(ctx, http.MethodGet, "/api/v1", "pods?"+query.Encode(), nil, &list)
 	return list.Items, err
 }
@@ -136,4 +137,11 @@ func (a *apiServer) claims(ctx context.Context) (names []string, _ error) {
 		names = append(names, claim.Metadata.Name)
 	}
 	return names, err
+}
+
+// deleteJobs deletes the chart's Jobs with the given roles. Their pods follow in the background.
+func (a *apiServer) deleteJobs(ctx context.Context, roles ...string) error {
+	query := url.Values{"labelSelector": {fmt.Sprintf("%s,%s in (%s)", chartSelector, componentLabel, strings.Join(roles, ","))}}
+	options := map[string]string{"propagationPolicy": "Background"} // by default the pods would stay
+	return a.call(ctx, http.MethodDelete, "/apis/batch/v1", "jobs?"+query.Encode(), options, new(json.RawMessage))
 }

@@ -64,7 +64,7 @@ func checkStoresCommand(con *command.Console) *cobra.Command {
 	var f command.Cluster
 	c := &cobra.Command{
 		Use:    "check-stores --replicas N",
-		Short:  "Check that every store keeps its pod",
+		Short:  "Check that every store keeps its pod, and delete earlier Jobs",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 	}
@@ -99,7 +99,7 @@ func checkStoresCommand(con *command.Console) *cobra.Command {
 				return err
 			}
 			con.Printf("every store keeps its pod\n")
-			return nil
+			return deleteEarlierJobs(ctx, api)
 		})
 	}
 	return c

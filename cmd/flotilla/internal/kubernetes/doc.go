@@ -10,7 +10,11 @@
 //     would count toward a majority.
 //
 // flotilla kubernetes check-stores runs before Helm changes anything. It fails if the new number of
-// pods would stop a store that is still part of the cluster.
+// pods would stop a store that is still part of the cluster. Otherwise it deletes the Jobs of
+// earlier revisions.
+//
+// A chart may run with the image of another release. So the commands get no new flags or names, which
+// an older image would reject.
 //
 // The names of the objects are those in deploy/helm/templates.
 package kubernetes

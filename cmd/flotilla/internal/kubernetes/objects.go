@@ -7,10 +7,12 @@ import (
 
 // The roles are the names of the StatefulSets, and the values of componentLabel.
 const (
-	schedulerRole = "scheduler"
-	storeRole     = "store"
-	rolloutRole   = "rollout"
+	schedulerRole    = "scheduler"
+	storeRole        = "store"
+	rolloutRole      = "rollout"
+	applicationsRole = "applications"
 
+	chartSelector  = "app.kubernetes.io/name=flotilla"
 	componentLabel = "app.kubernetes.io/component"
 	revisionLabel  = "controller-revision-hash"
 )

@@ -32,15 +32,18 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(out).Encode(response) // the client reports a failure
 }
 
-// roll runs a rollout that gives up as soon as it has to wait.
-func roll(t *testing.T, kubernetes http.Handler, canStop func(role, pod string) (canstop.Verdict, error)) (string, error) {
+func serveAPI(t *testing.T, kubernetes http.Handler) *apiServer {
 	server := httptest.NewServer(kubernetes)
-	defer server.Close()
+	t.Cleanup(server.Close)
 	api := &apiServer{url: server.URL, namespace: "kv", tokenPath: filepath.Join(t.TempDir(), "token"), client: server.Client()}
 	require.NoError(t, os.WriteFile(api.tokenPath, nil, 0o600))
+	return api
+}
 
+// roll runs a rollout that gives up as soon as it has to wait.
+func roll(t *testing.T, kubernetes http.Handler, canStop func(role, pod string) (canstop.Verdict, error)) (string, error) {
 	var printed strings.Builder
-	r := &rollout{con: &command.Console{Out: &printed}, api: api, self: "self", canStop: canStop}
+	r := &rollout{con: &command.Console{Out: &printed}, api: serveAPI(t, kubernetes), self: "self", canStop: canStop}
 	err := r.run(t.Context())
 	return printed.String(), err
 }
