@@ -247,7 +247,7 @@ containers: build ## validates the container file, Compose file and manifests, a
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -C tests/containers -count=1 -timeout 10m -parallel 6 -v -skip '^TestChart' $(CONTAINERS_FLAGS)
 
 .PHONY: chart
-chart: build ## helm installs and upgrades the chart on a real kube-apiserver, and as root its pods run in namespaces (needs helm, kubectl, kube-apiserver, etcd and curl; 5 minutes)
+chart: build ## helm installs and upgrades the chart on a real kube-apiserver, and as root its pods run in namespaces (needs helm, kubectl, Kubernetes's servers, etcd, curl and the history; 10 minutes)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -C tests/containers -count=1 -timeout 30m -parallel 1 -v -run '^TestChart' $(CHART_FLAGS)
 
 .PHONY: alerts

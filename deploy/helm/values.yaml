@@ -1,5 +1,11 @@
 # One cluster, in a namespace of its own. See docs/run/kubernetes.md.
 
+# The name that flotilla status, the console and the commands' questions show. It has up to 128 letters,
+# digits and the characters ._-/. Empty means the namespace.
+clusterName: ""
+# For a parent chart, whose dependency on this one has "condition: flotilla.enabled".
+enabled: true
+
 # The image that you have built from deploy/Containerfile, with a tag or a digest.
 image: ""
 # The names of Secrets for its registry.
@@ -23,13 +29,19 @@ certManager:
   gatewayNames: []
 
 # Where schedulers and stores run:
-#   zones     on different nodes, spread over zones; needs Kubernetes 1.35
+#   zones     on different nodes, spread over zones as far as they have capacity; needs Kubernetes 1.35
 #   nodes     on different nodes
 #   anywhere  also on one node, which is only for a trial
 placement: zones
 # These apply to all pods.
 nodeSelector: {}
 tolerations: []
+podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+# The pods run with the user, group and fsGroup 65532. Set this to false on a platform that assigns a
+# user and an fsGroup itself, as OpenShift does.
+fixedUser: true
 
 # A rollout waits this long after each pod, until DNS caches have dropped its old address.
 minReadySeconds: 35
@@ -55,6 +67,7 @@ store:
   engine: pebble
   cpu: "1"
   # The store gets half of this as its storage.memory-limit. The rest is for the page cache.
+  # It needs at least 560Mi with pebble, and 960Mi with Badger.
   memory: 4Gi
   storage: 100Gi
   storageClass: ""
@@ -83,8 +96,25 @@ backup:
   # When the backups are pruned and verified, and how many chains stay. A chain begins every week.
   checkSchedule: "30 3 * * *"
   keep: 3
+  # A check that has not ended after this long is stopped, so that the next one can start.
+  checkDeadlineHours: 23
   cpu: 100m
   memory: 1Gi
   # The volume for the state of an interrupted backup.
   storage: 1Gi
   storageClass: ""
+
+# With url or claim, a Job loads a backup into the new cluster. Remove the value when that is done.
+# The Job has the cpu, memory and storageClass of backup.
+restore:
+  # These four are as under backup, and describe the backups of the earlier cluster.
+  url: ""
+  claim: ""
+  envSecret: ""
+  serviceAccount: ""
+  # A Secret whose entry backup.key has the secret keys of an encrypted backup.
+  identitySecret: ""
+  # Further flags of flotilla restore, such as --at=2026-01-31T09:30:00Z.
+  flags: []
+  # The volume for the state of the restore. It needs twice the size of a chain's changes.
+  storage: 10Gi

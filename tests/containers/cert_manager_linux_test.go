@@ -9,7 +9,6 @@ import (
 	"encoding/pem"
 	"net"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
@@ -32,19 +31,20 @@ func TestChartWithCertManager(t *testing.T) {
 	needPrograms(t)
 	module := downloadModule(t, certManagerModule, certManagerSum) // first outside the test's network
 
-	withKubernetes(t, "kv", func(r *release) {
+	withKubernetes(t, "kv", threeZones, func(r *release) {
 		r.run("kubectl create namespace kv && kubectl create -f " + module + "/deploy/crds/cert-manager.io_certificates.yaml")
 		r.run("kubectl wait --for condition=established crd/certificates.cert-manager.io")
 		r.restrict()
 		r.startIssuer()
 
+		delete(r.values, "minReadySeconds") // this test has no rollout that the default would slow down
 		r.addValues(installing)
 		r.addValues("Use cert-manager")
 		r.backUpToClaim()
 		r.follow(installing)
 		r.admin("(transactional) is healthy: 3 stores up", "status", "--check")
 		r.admin(":8380", "app", "show", "kube")
-		r.until("a complete backup", func() bool { return strings.Contains(r.logOf("backup"), "created backup") })
+		r.awaitFullBackup()
 	})
 }
 

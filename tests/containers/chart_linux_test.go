@@ -15,13 +15,10 @@ const (
 	installing = "Install the chart"
 	upgrading  = "Upgrade, or change the values"
 	orderPath  = "/v1/kv/order/1?keyspace=shop"
-
-	backupClaim = `{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"},
-		"spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}}`
 )
 
 func TestChart(t *testing.T) {
-	withKubernetes(t, "kv", func(r *release) {
+	withKubernetes(t, "kv", threeZones, func(r *release) {
 		r.follow("Create the certificates")
 		r.restrict()
 		r.addValues(installing)
@@ -29,7 +26,9 @@ func TestChart(t *testing.T) {
 		require.Contains(t, r.follow(installing), "kube: https://gateway.kv.svc:8380")
 		require.Empty(t, r.replaced)
 
-		r.admin("(transactional) is healthy: 3 stores up", "status", "--check")
+		require.Contains(t, r.admin("(transactional) is healthy: 3 stores up", "status", "--check"), "cluster kv, id")
+		r.requireZones("a", "b", "c")
+		r.admin("zone=c", "store", "list")
 		r.requireEngine("pebble")
 		r.checkApplications()
 		r.checkRoles()
@@ -40,26 +39,32 @@ func TestChart(t *testing.T) {
 }
 
 func TestChartMaintenance(t *testing.T) {
-	withKubernetes(t, "kv", func(r *release) {
+	withKubernetes(t, "kv", threeZones, func(r *release) {
 		r.follow("Create the certificates")
-		r.values["applications"] = []fields{{"name": "shop"}}
-		r.follow(installing)
-		r.run("flotilla cert add shop --role client")
-		_, err := r.clientOf("shop", 8379).call(http.MethodPut, orderPath, "paid")
-		require.NoError(t, err)
+		r.installShop()
 
 		r.upgradeBesideLostStore()
 		r.mendBrokenUpgrade()
+		r.rollBackRejectedUpgrade()
 		r.replaceSchedulersVolume()
 		r.scale()
 		r.reinstall()
 	})
 }
 
-func (r *release) backUpToClaim() {
-	r.run("kubectl -n kv create secret generic s3 --from-literal AWS_REGION=eu-west-1")
-	r.run("echo '" + backupClaim + "' | kubectl -n kv create -f -")
-	r.values["backup"] = fields{"claim": "backups", "envSecret": "s3"}
+// installShop installs the chart with the application shop, and writes its order.
+func (r *release) installShop() {
+	r.values["applications"] = []fields{{"name": "shop"}}
+	r.follow(installing)
+	r.run("flotilla cert add shop --role client")
+	_, err := r.clientOf("shop", 8379).call(http.MethodPut, orderPath, "paid")
+	require.NoError(r.t, err)
+}
+
+func (r *release) requireOrder() {
+	out, err := r.clientOf("shop", 8379).call(http.MethodGet, orderPath, "")
+	require.NoError(r.t, err)
+	require.Equal(r.t, "paid", out)
 }
 
 // requireEngine looks for a file that only one of the engines has.
@@ -153,19 +158,6 @@ func (r *release) upgradeBesideLostStore() {
 	require.Equal(r.t, "store-0", r.replaced[0])
 }
 
-// checkBackup waits until the backup, which has outlasted the rollout, copies changes. It then runs the nightly check.
-func (r *release) checkBackup() {
-	before := len(r.logOf("backup"))
-	_, err := r.clientOf("shop", 8379).call(http.MethodPut, "/v1/kv/latest?keyspace=shop", "yes")
-	require.NoError(r.t, err)
-	layer := regexp.MustCompile(`added layer .*: [1-9]\S* change`)
-	r.until("a layer with changes", func() bool { return layer.MatchString(r.logOf("backup")[before:]) })
-
-	r.follow("Check the backup")
-	require.Contains(r.t, r.logOf("backup-check"), "is intact")
-	r.admin("the last check of /backups passed", "status", "--check")
-}
-
 // mendBrokenUpgrade gives the stores a setting with which they cannot start, and takes that back
 // while the first rollout still waits.
 func (r *release) mendBrokenUpgrade() {
@@ -182,12 +174,34 @@ func (r *release) mendBrokenUpgrade() {
 	r.requireEngine("pebble")
 }
 
+// rollBackRejectedUpgrade changes the schedulers, and also a field of the stores that Kubernetes
+// rejects. Helm applies the other objects, and so the rollback must replace the schedulers again.
+func (r *release) rollBackRejectedUpgrade() {
+	const changed = "--set=log.level=error"
+	countChanged := func() (n int) {
+		for _, p := range r.withRole("scheduler") {
+			if slices.Contains(p.args, changed) {
+				n++
+			}
+		}
+		return n
+	}
+
+	out, err := r.try(`helm upgrade flotilla deploy/helm -n kv -f kv.yaml --set 'store.storage=200Gi,scheduler.settings.log\.level=error'`)
+	require.Error(r.t, err)
+	require.Contains(r.t, out, `"store" is invalid`)
+	r.until("a changed scheduler", func() bool { return countChanged() > 0 })
+
+	r.run("helm rollback flotilla -n kv --wait --wait-for-jobs --timeout 10m")
+	require.Zero(r.t, countChanged())
+}
+
 // replaceSchedulersVolume shows that a member with an empty volume joins without the key join.
 func (r *release) replaceSchedulersVolume() {
 	lost := r.lose("scheduler-2")
 	r.admin("", "member", "remove", "scheduler-2")
 	r.run("kubectl -n kv delete pvc/data-scheduler-2 pod/scheduler-2")
-	r.admin("loss of 1 store or 1 scheduler", "status", "--check")
+	r.admin("loss of 1 store or 1 zone or 1 scheduler", "status", "--check")
 	require.NotEqual(r.t, lost.mounts[0].source, r.containers["scheduler-2"].mounts[0].source)
 }
 
@@ -228,13 +242,36 @@ func (r *release) reinstall() {
 	r.run("helm uninstall flotilla -n kv && kubectl -n kv delete pvc/data-store-3")
 
 	r.follow(installing)
-	out, err := r.clientOf("shop", 8379).call(http.MethodGet, orderPath, "")
-	require.NoError(r.t, err)
-	require.Equal(r.t, "paid", out)
+	r.requireOrder()
+}
+
+// TestChartRecoversTheSchedulers loses the volumes of two schedulers.
+func TestChartRecoversTheSchedulers(t *testing.T) {
+	withKubernetes(t, "kv", threeZones, func(r *release) {
+		r.follow("Create the certificates")
+		r.installShop()
+		r.admin("", "config", "set", "gc.life-time=5h")
+		r.lose("scheduler-1")
+		r.lose("scheduler-2")
+
+		id := regexp.MustCompile(`store started.*cluster=(\d+)`).FindStringSubmatch(readFile(t, r.containers["store-0"].logPath()))[1]
+		r.deleting = func(pod, []pod) {}
+		r.run("id=" + id + "\n" + r.block("Recover from two lost schedulers", "sh"))
+		r.until("the new schedulers", func() bool { return len(r.withRole("scheduler")) == 3 })
+		r.admin(id+" (transactional) is healthy: 3 stores up", "status", "--check")
+
+		r.replaced, r.deleting = nil, r.requireAlone
+		r.follow(upgrading)
+		require.Len(t, r.replaced, 3)
+		r.admin("5h", "config", "show")
+		r.requireOrder()
+		_, err := r.clientOf("client", 8379).call(http.MethodGet, orderPath, "")
+		require.ErrorContains(t, err, "403")
+	})
 }
 
 func TestChartTakesOverTheManifests(t *testing.T) {
-	withKubernetes(t, "flotilla", func(r *release) {
+	withKubernetes(t, "flotilla", threeZones, func(r *release) {
 		r.run(blockOf(t, "containers.md", "Create the secrets", "sh"))
 		r.run("kubectl apply -f deploy/kubernetes && kubectl -n flotilla rollout status deployment/gateway")
 		r.run("deploy/kubernetes/rollout.sh scheduler && deploy/kubernetes/rollout.sh store")

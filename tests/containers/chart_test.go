@@ -2,6 +2,8 @@ package containers
 
 import (
 	"flag"
+	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -83,6 +85,11 @@ image: "registry.example.com:5000/flotilla@sha256:0123"
 imagePullSecrets: ["123"]
 nodeSelector: {pool: "true"}
 tolerations: [{key: "a: b", operator: Exists}]
+podAnnotations: {a: "x\ny: #"}
+podLabels: {team: "1"}
+priorityClassName: "null"
+clusterName: "123"
+restore: {claim: "1", identitySecret: "true", flags: ["--prefix=$(POD): #"]}
 placement: anywhere
 applications: [{name: "123", etcdPort: 65535}, {name: "true", keyspace: "123", readOnly: true}]
 store: {replicas: 12, cpu: 1.5, memory: 3Gi, storageClass: "1e3", settings: {a: "x\ny: $(POD) #", b: 10000000, c: false}}
@@ -103,7 +110,7 @@ func TestChartKeepsTextAsText(t *testing.T) {
 	}
 	require.Subset(t, args, []string{
 		"--set=a=x\ny: $$(POD) #", "--set=b=10000000", "--set=c=false", "--set=storage.memory-limit=1536MiB",
-		"s3://b/p?endpoint=https://h&x=$$(POD)", "--recipient=age1abc", "--replicas=12",
+		"s3://b/p?endpoint=https://h&x=$$(POD)", "--recipient=age1abc", "--replicas=12", "--prefix=$$(POD): #",
 		"--set=etcd.advertise-client-urls=123=https://gateway.123.svc:65535",
 	})
 }
@@ -119,6 +126,12 @@ func TestChartRejectsBadValues(t *testing.T) {
 		`backup: {url: /mnt/backups}`:                                                       "s3://",
 		`backup: {url: "s3://b", claim: c}`:                                                 "choose one place",
 		`backup: {recipients: [AGE-SECRET-KEY-1SECRET]}`:                                    "public keys",
+		`restore: {url: "s3://b", claim: c}`:                                                "choose one place",
+		`{restore: {url: "s3://b/p/"}, backup: {url: "s3://b/p"}}`:                          "give backup a new url",
+		`{restore: {claim: c}, backup: {claim: c}}`:                                         "give backup a new url",
+		`podLabels: {app.kubernetes.io/name: x}`:                                            "the chart itself sets",
+		`clusterName: a b`:                                                                  "/clusterName",
+		`enabled: false`:                                                                    "condition: flotilla.enabled",
 		`certManager: {issuerRef: {kind: Issuer}}`:                                          "'name'",
 		`applications: [{name: "a b"}]`:                                                     "/applications/0/name",
 		`applications: [{name: a, etcd: true}]`:                                             "'etcd' not allowed",
@@ -151,4 +164,74 @@ func TestChartRenamesTheRolloutForEachChangeOfAServer(t *testing.T) {
 		names[job.FindString(out)] = true
 	}
 	require.Len(t, names, 3)
+}
+
+// podTemplates returns the template of each workload, by the role of its pods.
+func podTemplates(t *testing.T, values string) map[string]podTemplate {
+	all := make(map[string]podTemplate)
+	for _, document := range renderDocuments(t, values, "--set=image=flotilla") {
+		var o object
+		require.NoError(t, yaml.Unmarshal([]byte(document), &o))
+		for _, template := range []podTemplate{o.Spec.Template, o.Spec.JobTemplate.Spec.Template} {
+			if role, is := template.Metadata.Labels["app.kubernetes.io/component"].(string); is {
+				all[role] = template
+			}
+		}
+	}
+	return all
+}
+
+func TestChartGivesEveryPodTheSharedValues(t *testing.T) {
+	const shared = "podAnnotations: {a: b}\npodLabels: {c: d}\npriorityClassName: high\nfixedUser: false\nbackup: {claim: new}\n"
+	all := podTemplates(t, shared+"applications: [{name: shop}]")
+	maps.Copy(all, podTemplates(t, shared+"restore: {claim: old}"))
+
+	require.Len(t, all, 9)
+	for role, template := range all {
+		require.Equal(t, map[string]string{"a": "b"}, template.Metadata.Annotations, role)
+		require.Equal(t, "d", template.Metadata.Labels["c"], role)
+		require.Equal(t, "high", template.Spec.PriorityClassName, role)
+		require.Zero(t, template.Spec.SecurityContext.RunAsUser, role)
+	}
+}
+
+// A check whose pod cannot start must end before the next night's check is due.
+func TestChartEndsAStuckCheck(t *testing.T) {
+	var check object
+	document := renderDocuments(t, "{image: flotilla, backup: {claim: c}}", "--show-only=templates/backup.yaml")[1]
+	require.NoError(t, yaml.Unmarshal([]byte(document), &check))
+	require.Equal(t, 23*60*60, check.Spec.JobTemplate.Spec.ActiveDeadlineSeconds)
+}
+
+func TestChartRejectsExactlyTheMemoryThatAStoreRejects(t *testing.T) {
+	for _, engine := range []string{"pebble", "badger"} {
+		for _, mib := range []int{559, 560, 959, 960} {
+			check := exec.Command(os.Getenv("FLOTILLA_BIN"), "store", "--check-config", "--data-dir", t.TempDir(),
+				"--engine", engine, fmt.Sprintf("--set=storage.memory-limit=%dMiB", mib/2))
+			out, err := render(t, fmt.Sprintf("{image: flotilla, store: {engine: %s, memory: %dMi}}", engine, mib))
+			require.Equal(t, check.Run() == nil, err == nil, "%s with %d MiB: %.200s", engine, mib, out)
+		}
+	}
+
+	// The released chart let these stores run.
+	for _, store := range []string{`engine: ""`, `settings: {storage.memory-limit: 480MiB}, engine: badger`} {
+		out, err := render(t, "{image: flotilla, store: {memory: 600Mi, "+store+"}}")
+		require.NoError(t, err, out)
+	}
+}
+
+func TestChartIsASubchart(t *testing.T) {
+	needPrograms(t, "helm")
+	parent := t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(parent, "charts/flotilla"), os.DirFS(filepath.Join(repository, "deploy/helm"))))
+	const chart = "{apiVersion: v2, name: parent, version: 1.0.0, dependencies: [{name: flotilla, version: '*', condition: flotilla.enabled}]}"
+	require.NoError(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(chart), 0o600))
+
+	for _, enabled := range []bool{true, false} {
+		helm := exec.Command("helm", "template", parent, "--kube-version=1.35.0", fmt.Sprint("--set=flotilla.image=flotilla,flotilla.enabled=", enabled))
+		helm.Env = []string{"HOME=" + t.TempDir()}
+		out, err := helm.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		require.Equal(t, enabled, strings.Contains(string(out), "kind: StatefulSet"))
+	}
 }

@@ -8,7 +8,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
+	"net"
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,7 +31,7 @@ users: [{name: test, user: {token: %q}}]
 `
 )
 
-// controlPlane is a real etcd, API server and controller manager, in the test's own network.
+// controlPlane is a real etcd, API server, controller manager and scheduler of pods, in the test's own network.
 type controlPlane struct {
 	*site
 	url, token string
@@ -43,23 +47,48 @@ func startControlPlane(s *site) *controlPlane {
 
 	p := &controlPlane{site: s, url: "https://" + ip + ":" + apiPort, token: rand.Text(), authority: dir + "/certs/store/ca.pem"}
 	p.web = &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.readRoots(p.authority)}}}
-	s.write(p.kubeconfig(), fmt.Sprintf(kubeconfig, p.url, p.authority, p.token), 0o600)
+	direct := s.write(dir+"/kubeconfig", fmt.Sprintf(kubeconfig, p.url, p.authority, p.token), 0o600)
+	s.write(p.kubeconfig(), fmt.Sprintf(kubeconfig, p.startVersionProxy(cert, key), p.authority, p.token), 0o600)
 
 	p.startProgram("etcd", "--data-dir="+dir+"/etcd", "--unsafe-no-fsync")
 	p.startProgram("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
 		"--bind-address="+ip, "--advertise-address="+ip, "--secure-port="+apiPort, "--service-cluster-ip-range=198.51.100.0/24",
 		"--tls-cert-file="+cert, "--tls-private-key-file="+key, "--cert-dir="+dir,
+		"--disable-admission-plugins=TaintNodesByCondition", // no kubelet reports a node as ready
 		"--authorization-mode=RBAC", "--token-auth-file="+s.write(dir+"/tokens", p.token+",test,test,system:masters\n", 0o600),
 		"--service-account-issuer="+p.url, "--service-account-key-file="+cert, "--service-account-signing-key-file="+key)
 	s.await("the API server", func() error {
 		_, err := p.send(http.MethodGet, "/readyz", nil, nil)
 		return err
 	})
-	p.startProgram("kube-controller-manager", "--kubeconfig="+p.kubeconfig(), "--secure-port=0", "--leader-elect=false",
+	p.startProgram("kube-controller-manager", "--kubeconfig="+direct, "--secure-port=0", "--leader-elect=false",
 		"--root-ca-file="+p.authority,
-		"--controllers=statefulset,deployment,replicaset,job,cronjob,disruption,serviceaccount,root-ca-cert-publisher,garbagecollector,pvc-protection")
+		"--controllers=statefulset,deployment,replicaset,job,cronjob,disruption,serviceaccount,root-ca-cert-publisher,garbagecollector,"+
+			"pvc-protection,persistentvolume-binder")
+	p.startProgram("kube-scheduler", "--kubeconfig="+direct, "--secure-port=0", "--leader-elect=false")
 	s.logf("the control plane runs")
 	return p
+}
+
+// startVersionProxy returns a URL of the API server at which its version is 1.35. The chart's default
+// placement needs that version, and conda-forge has only 1.34. The difference that matters is that
+// 1.35 tells a pod its zone, which the test's kubelet does instead.
+func (p *controlPlane) startVersionProxy(cert, key string) string {
+	target, err := url.Parse(p.url)
+	require.NoError(p.t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport, proxy.ErrorLog = p.web.Transport, log.New(io.Discard, "", 0) // clients cancel their watches
+
+	routes := http.NewServeMux()
+	routes.Handle("/", proxy)
+	routes.HandleFunc("/version", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"major": "1", "minor": "35", "gitVersion": "v1.35.0"}`)
+	})
+
+	port, err := net.Listen("tcp", net.JoinHostPort(target.Hostname(), "0"))
+	require.NoError(p.t, err)
+	go func() { _ = http.ServeTLS(port, routes, cert, key) }() // until the process ends
+	return "https://" + port.Addr().String()
 }
 
 func (s *site) readRoots(path string) *x509.CertPool {

@@ -18,6 +18,7 @@ type fields = map[string]any
 type pod struct {
 	Metadata metadata
 	Spec     podSpec
+	Status   struct{ Conditions []struct{ Message string } }
 }
 
 func (p pod) role() string { return fmt.Sprint(p.Metadata.Labels["app.kubernetes.io/component"]) }
@@ -26,6 +27,7 @@ func (p pod) role() string { return fmt.Sprint(p.Metadata.Labels["app.kubernetes
 type running struct {
 	pod
 	*container
+	step              int // the number of init containers that have succeeded
 	isReady, hasEnded bool
 	stopAt            time.Time // after its deletion and its preStop hook
 	signaled          bool
@@ -34,9 +36,15 @@ type running struct {
 
 // kubelet runs the pods of a namespace. It works only during sync, in the test's goroutine.
 type kubelet struct {
-	*controlPlane
+	*nodes
 	namespace string
 	pods      map[string]*running // by UID
+
+	// programs has the directory that replaces /usr/bin, for each image that is not the present one.
+	programs map[string]string
+
+	// assignedUser is the user and the fsGroup that each pod gets, as on OpenShift, unless it is zero.
+	assignedUser int
 
 	// deleting is called when the kubelet learns of a deletion. all has the pods at that moment.
 	deleting func(p pod, all []pod)
@@ -54,6 +62,8 @@ func (k *kubelet) path(resource string) string {
 
 // sync brings the containers and the pods' states one step closer.
 func (k *kubelet) sync() {
+	k.provision()
+
 	var list struct{ Items []pod }
 	k.call(http.MethodGet, k.path("pods"), nil, &list)
 	for _, p := range list.Items {
@@ -61,10 +71,8 @@ func (k *kubelet) sync() {
 		case p.Metadata.DeletionTimestamp != "":
 			k.terminate(p, list.Items)
 		case p.Spec.NodeName == "":
-			binding := fields{"metadata": fields{"name": p.Metadata.Name}, "target": fields{"name": "node"}}
-			k.call(http.MethodPost, k.path("pods/"+p.Metadata.Name+"/binding"), binding, nil)
 		case r == nil:
-			k.startPod(p)
+			k.startPod(k.assignUser(p), 0)
 		case !r.unreported && !r.hasEnded:
 			k.observe(r)
 		}
@@ -81,14 +89,29 @@ func (k *kubelet) sync() {
 	k.updateEndpoints()
 }
 
-func (k *kubelet) startPod(p pod) {
+// assignUser does what OpenShift's constraint restricted-v2 does to a new pod.
+func (k *kubelet) assignUser(p pod) pod {
+	if ids := &p.Spec.SecurityContext; k.assignedUser != 0 {
+		require.Equal(k.t, []int{0, 0, 0}, []int{ids.RunAsUser, ids.RunAsGroup, ids.FSGroup}, "%s has fixed ids", p.Metadata.Name)
+		ids.RunAsUser, ids.FSGroup = k.assignedUser, k.assignedUser
+	}
+	return p
+}
+
+// startPod starts the init container with the number step, or after the last of those the pod's own.
+func (k *kubelet) startPod(p pod, step int) {
 	variables, haveVariables := k.variablesOf(p)
 	volumes, haveVolumes := k.volumesOf(p)
 	if !haveVariables || !haveVolumes {
 		return
 	}
 
-	plan := k.planOf(p.Metadata.Name, k.namespace, p.Spec, variables, volumes)
+	spec := p.Spec
+	spec.Containers = slices.Concat(spec.InitContainers, spec.Containers)[step:]
+	plan := k.planOf(p.Metadata.Name, k.namespace, k.zones[spec.NodeName], spec, variables, volumes)
+	if dir := k.programs[spec.Containers[0].Image]; dir != "" {
+		plan.mounts = append(plan.mounts, mount{dir, "/usr/bin", true})
+	}
 	plan.mayExit = len(plan.ready) == 0
 	if slices.Contains(plan.args, k.crashing) {
 		plan.mayExit, plan.live = true, nil
@@ -97,7 +120,7 @@ func (k *kubelet) startPod(p pod) {
 		plan.nameAfter(service)
 	}
 
-	r := &running{pod: p, container: k.start(plan, k.newHost())}
+	r := &running{pod: p, step: step, container: k.start(plan, k.newHost())}
 	k.pods[p.Metadata.UID] = r
 	if !plan.namedWhenReady {
 		r.publish()
@@ -114,7 +137,10 @@ func (k *kubelet) observe(r *running) {
 		k.report(r, "Running", fields{"waiting": fields{"reason": "CrashLoopBackOff"}})
 	case !r.running() && r.Spec.RestartPolicy == "Always":
 		r.kill()
-		k.startPod(r.pod)
+		k.startPod(r.pod, r.step)
+	case !r.running() && r.step < len(r.Spec.InitContainers) && r.process.ProcessState.Success():
+		r.kill()
+		k.startPod(r.pod, r.step+1)
 	case !r.running():
 		k.reportExit(r)
 	case !r.isReady:

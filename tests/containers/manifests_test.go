@@ -33,16 +33,26 @@ type object struct {
 			Metadata metadata
 			Spec     map[string]any
 		}
-		Template struct {
-			Metadata metadata
-			Spec     podSpec
+		Template podTemplate
+
+		JobTemplate struct {
+			Spec struct {
+				ActiveDeadlineSeconds int
+				Template              podTemplate
+			}
 		}
 	}
+}
+
+type podTemplate struct {
+	Metadata metadata
+	Spec     podSpec
 }
 
 type metadata struct {
 	Name, Namespace string
 	Labels          map[string]any
+	Annotations     map[string]string
 
 	UID, DeletionTimestamp string
 }
@@ -56,13 +66,13 @@ type podSpec struct {
 		SeccompProfile                 struct{ Type string }
 	}
 	TopologySpreadConstraints []struct {
-		TopologyKey   string
-		LabelSelector map[string]any
+		TopologyKey, WhenUnsatisfiable string
+		LabelSelector                  map[string]any
 	}
-	Containers []containerSpec
-	Volumes    []volume
+	InitContainers, Containers []containerSpec
+	Volumes                    []volume
 
-	NodeName, Subdomain, RestartPolicy, ServiceAccountName string
+	NodeName, Subdomain, RestartPolicy, ServiceAccountName, PriorityClassName string
 }
 
 type volume struct {
@@ -78,7 +88,7 @@ type volume struct {
 }
 
 type containerSpec struct {
-	Name          string
+	Name, Image   string
 	Command, Args []string
 	EnvFrom       []struct{ ConfigMapRef, SecretRef struct{ Name string } }
 	Env           []struct {
@@ -166,6 +176,7 @@ func TestWorkloadsAreSelectedAndRestricted(t *testing.T) {
 			require.Equal(t, w.Kind == "StatefulSet", w.Spec.UpdateStrategy.Type == "OnDelete")
 			require.Equal(t, zoneLabel, pod.TopologySpreadConstraints[0].TopologyKey)
 			require.Equal(t, w.Spec.Selector, pod.TopologySpreadConstraints[0].LabelSelector)
+			require.Equal(t, "ScheduleAnyway", pod.TopologySpreadConstraints[0].WhenUnsatisfiable, "a pod must follow its volume")
 
 			require.Equal(t, new(false), pod.EnableServiceLinks)
 			require.True(t, pod.SecurityContext.RunAsNonRoot)

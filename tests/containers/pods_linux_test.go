@@ -40,7 +40,7 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 		volumes[v.Name] = k.project(name, v, k.readDir(k.secrets[v.Secret.SecretName]), group)
 	}
 
-	p := k.planOf(name, w.Metadata.Namespace, pod, variables, volumes)
+	p := k.planOf(name, w.Metadata.Namespace, fmt.Sprint("zone-", ordinal%3), pod, variables, volumes)
 	p.nameAfter(k.objects["service/"+w.Spec.ServiceName])
 	return p
 }
@@ -48,7 +48,7 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 func podName(w *object, ordinal int) string { return fmt.Sprint(w.Metadata.Name, "-", ordinal) }
 
 // planOf takes the variables that the container does not list itself, and the directory of each volume.
-func (s *site) planOf(name, namespace string, pod podSpec, variables, volumes map[string]string) plan {
+func (s *site) planOf(name, namespace, zone string, pod podSpec, variables, volumes map[string]string) plan {
 	c, ids := pod.Containers[0], pod.SecurityContext
 	p := plan{
 		name:     name,
@@ -62,7 +62,6 @@ func (s *site) planOf(name, namespace string, pod podSpec, variables, volumes ma
 		p.user.Groups = []uint32{uint32(ids.FSGroup)}
 	}
 
-	zone := fmt.Sprint("zone-", name[len(name)-1]%3) // the digit 0 gives zone-0
 	fields := map[string]string{"metadata.name": name, "metadata.labels['" + zoneLabel + "']": zone}
 	for _, v := range c.Env {
 		variables[v.Name] = expand(v.Value, variables)

@@ -2,6 +2,7 @@ package containers
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,6 +18,8 @@ import (
 // commandPatience limits a command that waits for a whole rollout.
 const commandPatience = 5 * time.Minute
 
+const presentImage = "localhost/flotilla:dev"
+
 // release is a user with helm and kubectl, who follows docs/run/kubernetes.md.
 type release struct {
 	*kubelet
@@ -25,15 +28,22 @@ type release struct {
 	issue    func()   // stands in for cert-manager, if set
 }
 
-// withKubernetes runs a test beside a control plane that has no objects yet.
-func withKubernetes(t *testing.T, namespace string, test func(*release)) {
-	needPrograms(t, "helm", "kubectl", "etcd", "etcdctl", "kube-apiserver", "kube-controller-manager", "curl")
-	isolated(t, func(s *site) {
-		r := &release{kubelet: &kubelet{controlPlane: startControlPlane(s), namespace: namespace, pods: map[string]*running{}}}
-		r.deleting = r.requireAlone
+// threeZones has the zone of each node. A fourth store has a node, but the first three must avoid
+// sharing zone a. No store may use the node without a zone.
+var threeZones = []string{"a", "a", "b", "c", ""}
 
-		// The test's pods have their addresses at once, and its API server may be older than 1.35.
-		r.values = fields{"image": "localhost/flotilla:dev", "minReadySeconds": 1, "placement": "nodes"}
+// withKubernetes runs a test beside a control plane that has only nodes, one for each entry of zones.
+func withKubernetes(t *testing.T, namespace string, zones []string, test func(*release)) {
+	needPrograms(t, "helm", "kubectl", "etcd", "etcdctl", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "curl")
+	isolated(t, func(s *site) {
+		r := &release{kubelet: &kubelet{nodes: newNodes(startControlPlane(s)), namespace: namespace, pods: map[string]*running{}}}
+		r.deleting = r.requireAlone
+		for i, zone := range zones {
+			r.addNode(fmt.Sprint("node-", i), zone)
+		}
+
+		// The test's pods have their addresses at once, so a rollout need not wait for DNS caches.
+		r.values = fields{"image": presentImage, "minReadySeconds": 1}
 
 		deploy, err := filepath.Abs(filepath.Join(repository, "deploy"))
 		require.NoError(t, err)
@@ -156,6 +166,17 @@ func (r *release) requireAlone(p pod, all []pod) {
 		}
 	}
 	require.GreaterOrEqual(r.t, working, 2, "%s is deleted, although its role needs it", p.Metadata.Name)
+}
+
+// requireZones compares the zones of the schedulers and of the stores with a list.
+func (r *release) requireZones(want ...string) {
+	for _, role := range []string{"scheduler", "store"} {
+		var zones []string
+		for _, p := range r.withRole(role) {
+			zones = append(zones, r.zones[p.Spec.NodeName])
+		}
+		require.ElementsMatch(r.t, want, zones, role)
+	}
 }
 
 // servicePorts returns the ports of the service gateway.

@@ -3,8 +3,7 @@ The template of a Job's pod, which runs one command as the administrator. It tak
 args, and may take isHook. With account, the pod gets the service account of its name.
 */}}
 {{- define "flotilla.jobPod" -}}
-metadata:
-  labels: {{ include "flotilla.labels" .name }}
+{{ include "flotilla.podMetadata" (list .root .name) }}
 spec:
   restartPolicy: Never
   {{- if .account }}
@@ -38,6 +37,7 @@ spec:
 {{/*
 A Job cannot change, and runs once. So its name ends with a hash of all that should start it again.
 The revision does that at each helm upgrade. Argo CD has no revisions, and relies on the rest.
+A rollback returns to an earlier name, so the hook in check-stores.yaml deletes the earlier Jobs.
 */}}
 {{- define "flotilla.jobSuffix" -}}
 {{ append (rest .) (first .).Release.Revision | toJson | sha256sum | trunc 8 }}

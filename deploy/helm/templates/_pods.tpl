@@ -1,7 +1,25 @@
-{{/* The parts that the pods share. A template that takes a list names its elements first. */}}
+{{/*
+The parts that the pods share. A template that takes a list names its elements first.
+
+helm upgrade --reuse-values keeps the defaults of the earlier chart. So all templates must work
+without the values that were added after 0.5.0.
+*/}}
 
 {{- define "flotilla.labels" -}}
 {app.kubernetes.io/name: flotilla, app.kubernetes.io/component: {{ . }}}
+{{- end }}
+
+{{- define "flotilla.podMetadata" -}}
+{{- $values := (index . 0).Values }}{{ $labels := include "flotilla.labels" (index . 1) -}}
+metadata:
+  {{- with $values.podLabels }}
+  labels: {{ merge (fromYaml $labels) . | toJson }}
+  {{- else }}
+  labels: {{ $labels }}
+  {{- end }}
+  {{- with $values.podAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 {{- end }}
 
 {{- define "flotilla.schedulers" -}}
@@ -37,11 +55,16 @@ nodeSelector: {{ toJson . }}
 {{- with .Values.tolerations }}
 tolerations: {{ toJson . }}
 {{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ toJson . }}
+{{- end }}
 securityContext:
   runAsNonRoot: true
+  {{- if ne (toString .Values.fixedUser) "false" }}
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- end }}

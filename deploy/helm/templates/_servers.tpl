@@ -27,12 +27,20 @@ minReadySeconds: {{ .Values.minReadySeconds }}
 topologySpreadConstraints:
   - topologyKey: topology.kubernetes.io/zone
     maxSkew: 1
-    whenUnsatisfiable: DoNotSchedule
+    # A pod must return to the zone of its volume, even if a zone with fewer pods has appeared since.
+    whenUnsatisfiable: ScheduleAnyway
     labelSelector:
       matchLabels: {{ $labels }}
 {{- end }}
 {{- if ne $placement "anywhere" }}
 affinity:
+  {{- if eq $placement "zones" }}
+  nodeAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      nodeSelectorTerms:
+        - matchExpressions:
+            - {key: topology.kubernetes.io/zone, operator: Exists}
+  {{- end }}
   podAntiAffinity:
     requiredDuringSchedulingIgnoredDuringExecution:
       - topologyKey: kubernetes.io/hostname
@@ -56,8 +64,13 @@ livenessProbe:
   failureThreshold: 6
 {{- end }}
 
-{{/* Half of a quantity such as 4Gi, in the notation of Flotilla's settings. */}}
+{{/* The number of MiB in a quantity such as 4Gi. */}}
+{{- define "flotilla.mebibytes" -}}
+{{ mul (regexFind "[0-9]+" .) (hasSuffix "Gi" . | ternary 1024 1) }}
+{{- end }}
+
+{{/* Half of such a quantity, in the notation of Flotilla's settings. */}}
 {{- define "flotilla.half" -}}
-{{- $mib := div (mul (regexFind "[0-9]+" .) (hasSuffix "Gi" . | ternary 1024 1)) 2 -}}
+{{- $mib := div (include "flotilla.mebibytes" .) 2 -}}
 {{ if mod $mib 1024 }}{{ $mib }}MiB{{ else }}{{ div $mib 1024 }}GiB{{ end }}
 {{- end }}

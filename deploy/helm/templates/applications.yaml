@@ -1,4 +1,5 @@
-{{- if .Values.applications }}
+{{- /* A restore brings the applications back, and must find their keyspaces unused. */}}
+{{- if and .Values.applications (not (include "flotilla.restoreSource" .)) }}
 {{- $args := list "app" "ensure" }}
 {{- range .Values.applications }}
   {{- $args = append $args (toJson .) }}

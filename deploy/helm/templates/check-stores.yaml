@@ -10,8 +10,10 @@ kind: Role
 metadata: {{- toYaml $metadata | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [deletecollection]}
 ---
 # It fails, and Helm changes nothing, if store.replicas would leave a store without its pod.
+# Otherwise it deletes the Jobs of earlier revisions, so that those of this revision are sure to run.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,5 +1,10 @@
 {{- /* The rules that values.schema.json cannot state, or not with a useful message. */}}
 
+{{- /* Helm evaluates no template of a subchart whose condition is false. */}}
+{{- if eq (toString .Values.enabled) "false" }}
+  {{- fail (printf "enabled is false, which works only in a subchart: add \"condition: %s.enabled\" to the dependency in the parent's Chart.yaml" .Chart.Name) }}
+{{- end }}
+
 {{- if not .Values.image }}
   {{- fail "image is not set: build one from deploy/Containerfile, push it to your registry, and add --set image=NAME" }}
 {{- end }}
@@ -8,8 +13,34 @@
   {{- fail (printf "placement is zones, but Kubernetes %s does not tell pods their zone: use 1.35 or later, or add --set placement=nodes" .Capabilities.KubeVersion.Version) }}
 {{- end }}
 
-{{- if and .Values.backup.url .Values.backup.claim }}
-  {{- fail "backup.url and backup.claim are both set: choose one place for the backups" }}
+{{- range $label, $_ := include "flotilla.labels" "any" | fromYaml }}
+  {{- if hasKey ($.Values.podLabels | default dict) $label }}
+    {{- fail (printf "podLabels: the chart itself sets %s, and selects its pods by it: leave it out" $label) }}
+  {{- end }}
+{{- end }}
+
+{{- /*
+These are twice the limits with which a store starts. Some settings can lower the need, and then only
+the store knows it. A store without a named engine may have pebble.
+*/}}
+{{- $store := .Values.store }}
+{{- $least := eq (toString $store.engine) "badger" | ternary 960 560 }}
+{{- $sizes := pick ($store.settings | default dict) "storage.memory-limit" "storage.engine" "storage.memtable-size" "storage.cache-size" "raft-engine.cache-size" "raftstore.store-pending-size" }}
+{{- if and (not $sizes) (lt (include "flotilla.mebibytes" $store.memory | int) $least) }}
+  {{- fail (printf "store.memory is %s, and a store cannot start with half of that as its limit: give it at least %dMi" $store.memory $least) }}
+{{- end }}
+
+{{- range $name := list "backup" "restore" }}
+  {{- $place := get $.Values $name | default dict }}
+  {{- if and $place.url $place.claim }}
+    {{- fail (printf "%s.url and %s.claim are both set: choose one place for the backups" $name $name) }}
+  {{- end }}
+{{- end }}
+
+{{- with include "flotilla.restoreSource" . }}
+  {{- if eq (trimSuffix "/" .) (or $.Values.backup.url $.Values.backup.claim "" | trimSuffix "/") }}
+    {{- fail "backup and restore name the same place, whose backups belong to the earlier cluster: give backup a new url or claim" }}
+  {{- end }}
 {{- end }}
 
 {{- /* The message does not repeat the key, which may be a secret one. */}}

@@ -29,8 +29,7 @@ spec:
   selector:
     matchLabels: {{ include "flotilla.labels" "gateway" }}
   template:
-    metadata:
-      labels: {{ include "flotilla.labels" "gateway" }}
+    {{- include "flotilla.podMetadata" (list . "gateway") | nindent 4 }}
     spec:
       automountServiceAccountToken: false
       {{- include "flotilla.pod" . | nindent 6 }}

@@ -25,8 +25,7 @@ spec:
   selector:
     matchLabels: {{ include "flotilla.labels" "scheduler" }}
   template:
-    metadata:
-      labels: {{ include "flotilla.labels" "scheduler" }}
+    {{- include "flotilla.podMetadata" (list . "scheduler") | nindent 4 }}
     spec:
       automountServiceAccountToken: false
       {{- include "flotilla.pod" . | nindent 6 }}
@@ -59,7 +58,8 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
-            # An older image ignores this variable, but would reject a flag.
+            # An older image ignores the next two variables, but would reject flags.
+            - {name: FLOTILLA_CLUSTER_NAME, value: {{ .Values.clusterName | default .Release.Namespace | toJson }}}
             - name: FLOTILLA_ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}

@@ -22,8 +22,7 @@ spec:
   selector:
     matchLabels: {{ include "flotilla.labels" "store" }}
   template:
-    metadata:
-      labels: {{ include "flotilla.labels" "store" }}
+    {{- include "flotilla.podMetadata" (list . "store") | nindent 4 }}
     spec:
       automountServiceAccountToken: false
       {{- include "flotilla.pod" . | nindent 6 }}

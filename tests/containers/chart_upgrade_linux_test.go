@@ -1,0 +1,114 @@
+package containers
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	releasedCommit = "c5fdef9" // 0.5.0, the first release with a chart
+	releasedImage  = "localhost/flotilla:0.5.0"
+
+	// releasedVariable names the binary of that release. Without it, the test builds one.
+	releasedVariable = "FLOTILLA_RELEASED_BIN"
+)
+
+// unpackRelease returns a directory with some paths of the released source, or with all.
+func unpackRelease(t *testing.T, paths ...string) string {
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+	for _, c := range []*exec.Cmd{
+		exec.Command("git", append([]string{"-C", repository, "archive", "-o", archive, releasedCommit}, paths...)...),
+		exec.Command("tar", "-xf", archive, "-C", dir),
+	} {
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	return dir
+}
+
+// buildRelease must run outside the test's network, because it may download modules.
+func buildRelease(t *testing.T) {
+	if os.Getenv(releasedVariable) != "" {
+		return
+	}
+	binary := filepath.Join(t.TempDir(), "flotilla")
+	out, err := exec.Command("go", "-C", unpackRelease(t), "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/flotilla").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	// t.Setenv rejects a parallel test. The process with the test's network inherits the variable.
+	require.NoError(t, os.Setenv(releasedVariable, binary))
+	t.Cleanup(func() { require.NoError(t, os.Unsetenv(releasedVariable)) })
+}
+
+// TestChartUpgradesTheRelease begins with the chart and the image of 0.5.0, in only two zones.
+func TestChartUpgradesTheRelease(t *testing.T) {
+	needPrograms(t, "git")
+	buildRelease(t)
+
+	withKubernetes(t, "kv", []string{"a", "a", "b"}, func(r *release) {
+		program := r.write(filepath.Join(r.dir, "released/flotilla"), readFile(t, os.Getenv(releasedVariable)), 0o755)
+		r.programs = map[string]string{releasedImage: filepath.Dir(program)}
+		r.values["image"] = releasedImage
+		r.follow("Create the certificates")
+		r.backUpToClaim()
+
+		present := r.useChart(filepath.Join(unpackRelease(t, "deploy/helm"), "deploy"))
+		r.installShop()
+		r.awaitFullBackup()
+		claims, chains := r.claims(), r.chainsIn("backups")
+		r.strandStore()
+
+		// The new chart must also work with the old image, and without its own defaults.
+		r.useChart(present)
+		r.run("helm upgrade flotilla deploy/helm -n kv --reuse-values --wait --wait-for-jobs --timeout 10m")
+		r.requireZones("a", "a", "b")
+
+		r.replaced, r.values["image"] = nil, presentImage
+		stop := r.startLoad(r.clientOf("shop", 8379), "shop")
+		r.follow(upgrading)
+		require.Empty(t, stop())
+		require.Len(t, r.replaced, 6)
+
+		require.Equal(t, claims, r.claims())
+		r.requireOrder()
+		r.checkBackup()
+		require.Equal(t, chains, r.chainsIn("backups"), "the backup must continue its chain")
+
+		r.useNewClaim("larger")
+		r.follow(upgrading)
+		r.awaitFullBackup()
+	})
+}
+
+// useChart lets the manual's commands find another directory deploy, and returns the earlier one.
+func (r *release) useChart(deploy string) string {
+	link := filepath.Join(r.dir, "deploy")
+	earlier, err := os.Readlink(link)
+	require.NoError(r.t, err)
+	require.NoError(r.t, os.Remove(link))
+	require.NoError(r.t, os.Symlink(deploy, link))
+	return earlier
+}
+
+// strandStore adds a zone that no pod may use, and restarts a store in the zone that has two. The
+// placement of 0.5.0 then keeps that store from its node.
+func (r *release) strandStore() {
+	r.addNode("foreign", "c", fields{"key": "gpu", "effect": "NoSchedule"})
+	stores := r.withRole("store")
+	name := stores[slices.IndexFunc(stores, func(p *running) bool { return r.zones[p.Spec.NodeName] == "a" })].name
+	r.run("kubectl -n kv delete pod " + name)
+
+	r.until(name+" is stranded", func() bool {
+		var p pod
+		r.call(http.MethodGet, r.path("pods/"+name), nil, &p)
+		return len(p.Status.Conditions) > 0 && strings.Contains(p.Status.Conditions[0].Message, "topology spread constraints")
+	})
+}
