@@ -78,10 +78,9 @@ func TestChartRestores(t *testing.T) {
 		r.loseClusterAfterBackup()
 
 		r.useNewClaim("later")
-		r.run("kubectl -n kv create secret generic backup-key --from-file backup.key")
 		restore := strings.Replace(r.block("Restore a backup", "yaml"), "url: s3://my-bucket/kv", "claim: complete", 1)
 		r.write(filepath.Join(r.dir, "restore.yaml"), restore, 0o600)
-		require.Contains(t, r.follow("Restore a backup"), "upgrade without the value restore")
+		r.restoreAfterWrongKey()
 		require.Contains(t, r.logOf("restore"), "the cluster matches it")
 		require.Empty(t, r.withRole("applications"))
 		r.checkRestored()
@@ -116,6 +115,18 @@ func (r *release) loseClusterAfterBackup() {
 	r.follow("Uninstall the chart")
 	r.run("kubectl -n kv delete pvc --selector app.kubernetes.io/name=flotilla")
 	r.deleting = r.requireAlone
+}
+
+// restoreAfterWrongKey shows that Helm reports a failed restore, and that an upgrade repeats it.
+func (r *release) restoreAfterWrongKey() {
+	install := r.block("Restore a backup", "sh")
+	r.run("flotilla backup keygen wrong.key && kubectl -n kv create secret generic backup-key --from-file backup.key=wrong.key")
+	out, err := r.try(install)
+	require.Error(r.t, err)
+	require.Contains(r.t, out, "restore-")
+
+	r.run("kubectl -n kv delete secret backup-key && kubectl -n kv create secret generic backup-key --from-file backup.key")
+	require.Contains(r.t, r.run(strings.Replace(install, "install", "upgrade", 1)), "upgrade without the value restore")
 }
 
 func (r *release) checkRestored() {
