@@ -136,20 +136,22 @@ func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
 
 // regionFaults counts the regions with each fault that at least one region has.
 func (c *Counts) regionFaults() string {
-	var faults []string
-	add := func(regions int, fault string) {
-		if regions > 0 {
-			faults = append(faults, fmt.Sprint(regions, " ", fault))
+	text := ""
+	add := func(regions int, ofOne, ofSeveral string) {
+		switch {
+		case regions == 0:
+		case c.Regions == 1:
+			text += "; the only region " + ofOne
+		case regions == 1:
+			text += fmt.Sprintf("; 1 of %d regions %s", c.Regions, ofOne)
+		default:
+			text += fmt.Sprintf("; %d of %d regions %s", regions, c.Regions, ofSeveral)
 		}
 	}
-	add(c.WithoutLeader, "without a leader")
-	add(c.Short, "short of replicas")
-	add(c.WithoutMajority, "without a majority")
-
-	if len(faults) == 0 {
-		return ""
-	}
-	return "; of " + count(c.Regions, "region") + " " + strings.Join(faults, ", ")
+	add(c.WithoutLeader, "has no leader", "have no leader")
+	add(c.Short, "is short of replicas", "are short of replicas")
+	add(c.WithoutMajority, "has no majority", "have no majority")
+	return text
 }
 
 func (r *Report) countSilent() (n int) {
@@ -176,16 +178,16 @@ func (r *Report) noAnswer() string {
 func (r *Report) alsoWrong() string {
 	text := r.noAnswer()
 	if r.Counts.StoresFull > 0 {
-		text += "; writes rejected, disk full: " + r.named(func(s *Store) bool { return s.DiskFull && s.State == Up })
+		text += "; a full disk rejects writes on " + r.named(func(s *Store) bool { return s.DiskFull && s.State == Up })
 	}
 	if stalled := r.named(func(s *Store) bool { return s.DiskStalled && s.State == Up }); stalled != "" {
-		text += "; disk stalled: " + stalled
+		text += "; the disk has stalled on " + stalled
 	}
 	if alone := r.named(func(s *Store) bool { return s.NoScheduler }); alone != "" {
 		text += "; " + alone + " cannot reach the scheduler"
 	}
 	if n := r.Counts.BrokenLinks; n > 0 {
-		text += "; " + count(n, "broken link") + " between stores"
+		text += "; the stores have " + count(n, "broken link")
 	}
 	if n := r.Counts.Gaps; n > 0 {
 		text += fmt.Sprintf("; no region is known for %s of keys", count(n, "range"))
@@ -198,13 +200,16 @@ func (r *Report) leaving() string {
 	if r.Counts.StoresLeaving == 0 {
 		return ""
 	}
-	left := 0
+	left, verb := 0, "are"
+	if r.Counts.StoresLeaving == 1 {
+		verb = "is"
+	}
 	for i := range r.Stores {
 		if r.Stores[i].Leaving {
 			left += r.Stores[i].Regions
 		}
 	}
-	return fmt.Sprintf("; leaving: %s with %s to move", r.named(func(s *Store) bool { return s.Leaving }), count(left, "replica"))
+	return fmt.Sprintf("; %s %s leaving, with %s to move", r.named(func(s *Store) bool { return s.Leaving }), verb, count(left, "replica"))
 }
 
 // maxNamed is how many stores a sentence names.

@@ -111,7 +111,7 @@ func TestRollingRestartDuringADrain(t *testing.T) {
 		o.healthy()
 	}
 	t.Logf("all restarted %v after the start of the test", time.Since(began).Round(time.Second))
-	if j := o.judged(); j.Counts.Leaving != 1 || !strings.Contains(j.Summary, fmt.Sprintf("leaving: store %d", leaves)) {
+	if j := o.judged(); j.Counts.Leaving != 1 || !strings.Contains(j.Summary, fmt.Sprintf("store %d is leaving", leaves)) {
 		t.Errorf("a drain is told as %q", j.Summary)
 	}
 

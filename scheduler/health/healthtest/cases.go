@@ -131,17 +131,17 @@ func Cases() []Case {
 	}, {
 		Name:    "a store that is leaving counts until its replicas have moved",
 		State:   with3("1 2 3 4o 5", region(7, "", "m", "1 2 4"), region(8, "m", "", "4 1 3 5Lp")),
-		Summary: fmt.Sprintf(healthy, "5 stores up, 2 regions") + "; leaving: store 4 with 2 replicas to move", Healthy: true,
+		Summary: fmt.Sprintf(healthy, "5 stores up, 2 regions") + "; store 4 is leaving, with 2 replicas to move", Healthy: true,
 		Counts: health.Counts{Stores: 5, StoresLeaving: 1, Regions: 2},
 	}, {
 		Name:    "two sets of voters while members change",
 		State:   with3("1 2 3 4o 5", region(7, "", "", "1 2 4D 5I")),
-		Summary: fmt.Sprintf(healthy, "5 stores up, 1 region") + "; leaving: store 4 with 1 replica to move", Healthy: true,
+		Summary: fmt.Sprintf(healthy, "5 stores up, 1 region") + "; store 4 is leaving, with 1 replica to move", Healthy: true,
 		Counts: health.Counts{Stores: 5, StoresLeaving: 1, Regions: 1},
 	}, {
 		Name:    "each set of voters needs its majority",
 		State:   with3("1 2 3x 4x 5", region(7, "", "", "1 2 5I 3D 4D")),
-		Summary: "not well: 3 of 5 stores up; of 1 region 1 without a leader, 1 without a majority",
+		Summary: "not well: 3 of 5 stores up; the only region has no leader; the only region has no majority",
 		Counts:  health.Counts{Stores: 5, StoresDown: 2, Regions: 1, WithoutLeader: 1, WithoutMajority: 1},
 		Marked:  []string{"7 no majority, led by 0: 3 of 3 replicas well, store 3 is down, store 4 is down"},
 	}, {
@@ -152,13 +152,13 @@ func Cases() []Case {
 	}, {
 		Name:    "nor do they make up for a voter",
 		State:   with3("1 2 3x 4", region(7, "", "", "1 2 3 4L")),
-		Summary: "not well: 3 of 4 stores up; of 1 region 1 short of replicas",
+		Summary: "not well: 3 of 4 stores up; the only region is short of replicas",
 		Counts:  health.Counts{Stores: 4, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 is down"},
 	}, {
 		Name:    "two dead stores lead nothing",
 		State:   with3("1 2 3 4x 5x", region(7, "", "g", "4 1 5"), region(8, "g", "m", "4 1 2"), region(9, "m", "", "1 4 5")),
-		Summary: "not well: 3 of 5 stores up; of 3 regions 3 without a leader, 1 short of replicas, 2 without a majority",
+		Summary: "not well: 3 of 5 stores up; 3 of 3 regions have no leader; 1 of 3 regions is short of replicas; 2 of 3 regions have no majority",
 		Counts:  health.Counts{Stores: 5, StoresDown: 2, Regions: 3, WithoutLeader: 3, Short: 1, WithoutMajority: 2},
 		Marked: []string{
 			"7 no majority, led by 0: 1 of 3 replicas well, store 4 is down, store 5 is down",
@@ -168,7 +168,7 @@ func Cases() []Case {
 	}, {
 		Name:    "a store has just died",
 		State:   with3("1 2 3s", region(7, "", "m", "1 2 3p"), region(8, "m", "", "3 1 2")),
-		Summary: "not well: 2 of 3 stores up; of 2 regions 1 without a leader, 2 short of replicas; store 3 does not answer",
+		Summary: "not well: 2 of 3 stores up; 1 of 2 regions has no leader; 2 of 2 regions are short of replicas; store 3 does not answer",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 2, WithoutLeader: 1, Short: 2},
 		Marked: []string{
 			"8 no leader, led by 0: 2 of 3 replicas well, store 3 does not answer",
@@ -177,29 +177,29 @@ func Cases() []Case {
 	}, {
 		Name:    "a store has died together with the scheduler's leader",
 		State:   early(with3("1 2 3ns", region(7, "", "", "1 2 3"))),
-		Summary: "not well: 2 of 3 stores up; of 1 region 1 short of replicas; store 3 does not answer",
+		Summary: "not well: 2 of 3 stores up; the only region is short of replicas; store 3 does not answer",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 does not answer"},
 	}, {
 		Name:    "full disks",
 		State:   with3("1f 2f 3f", region(7, "", "", "1 2 3")),
-		Summary: "not well: 3 of 3 stores up; writes rejected, disk full: stores 1, 2, 3",
+		Summary: "not well: 3 of 3 stores up; a full disk rejects writes on stores 1, 2, 3",
 		Counts:  health.Counts{Stores: 3, StoresFull: 3, Regions: 1},
 	}, {
 		Name:    "2,000 regions",
 		State:   with3("1 2 3x 4", many(2000, "1 2 3")...),
-		Summary: "not well: 3 of 4 stores up; of 2000 regions 2000 short of replicas",
+		Summary: "not well: 3 of 4 stores up; 2000 of 2000 regions are short of replicas",
 		Counts:  health.Counts{Stores: 4, StoresDown: 1, Regions: 2000, Short: 2000},
 	}, {
 		Name:    "the last of 2,000 regions",
 		State:   with3("1 2 3 4", many(2000, "1 2d 3d")...),
-		Summary: "not well: 4 of 4 stores up; of 2000 regions 1 without a leader, 1 without a majority",
+		Summary: "not well: 4 of 4 stores up; 1 of 2000 regions has no leader; 1 of 2000 regions has no majority",
 		Counts:  health.Counts{Stores: 4, Regions: 2000, WithoutLeader: 1, WithoutMajority: 1},
 		Marked:  []string{"2099 no majority, led by 0: 1 of 3 replicas well, store 2 does not answer the leader, store 3 does not answer the leader"},
 	}, {
 		Name:    "damaged, and waiting for a snapshot",
 		State:   with3("1 2g 3", region(7, "", "m", "1 2 3"), region(8, "m", "", "1 2 3p")),
-		Summary: "not well: 3 of 3 stores up; of 2 regions 2 short of replicas",
+		Summary: "not well: 3 of 3 stores up; 2 of 2 regions are short of replicas",
 		Counts:  health.Counts{Stores: 3, Regions: 2, Short: 2},
 		Marked: []string{
 			"7 short of replicas, led by 1: 2 of 3 replicas well, store 2 has a damaged replica",
@@ -217,13 +217,13 @@ func Cases() []Case {
 	}, {
 		Name:    "a region that never reported",
 		State:   with3("1 2 3", region(7, "", "", "- 1 2 3")),
-		Summary: "not well: 3 of 3 stores up; of 1 region 1 without a leader",
+		Summary: "not well: 3 of 3 stores up; the only region has no leader",
 		Counts:  health.Counts{Stores: 3, Regions: 1, WithoutLeader: 1},
 		Marked:  []string{"7 no leader, led by 0: 3 of 3 replicas well, no leader has reported"},
 	}, {
 		Name:    "the stores are up, and do not reach each other",
 		State:   with3("1 2 3", seen(20*time.Minute, region(7, "", "", "1 2 3"))),
-		Summary: "not well: 3 of 3 stores up; of 1 region 1 without a leader",
+		Summary: "not well: 3 of 3 stores up; the only region has no leader",
 		Counts:  health.Counts{Stores: 3, Regions: 1, WithoutLeader: 1},
 		Marked:  []string{"7 no leader, led by 0: 3 of 3 replicas well, no leader has reported for 20m0s"},
 	}, {
@@ -232,19 +232,19 @@ func Cases() []Case {
 	}, {
 		Name:    "a split has made a region that elects no leader",
 		State:   with3("1 2 3", region(7, "", "m", "1 2 3"), seen(time.Minute, region(8, "m", "", "- 1 2 3"))),
-		Summary: "not well: 3 of 3 stores up; of 2 regions 1 without a leader",
+		Summary: "not well: 3 of 3 stores up; 1 of 2 regions has no leader",
 		Counts:  health.Counts{Stores: 3, Regions: 2, WithoutLeader: 1},
 		Marked:  []string{"8 no leader, led by 0: 3 of 3 replicas well, no leader has reported"},
 	}, {
 		Name:    "a store that is being restarted",
 		State:   with3("1 2 3e", region(7, "", "", "1 2 3")),
-		Summary: "not well: 2 of 3 stores up; of 1 region 1 short of replicas",
+		Summary: "not well: 2 of 3 stores up; the only region is short of replicas",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 3 is down"},
 	}, {
 		Name:    "a stopping store still leads the regions that it has not transferred",
 		State:   with3("1e 2 3", region(7, "", "", "1 2 3")),
-		Summary: "not well: 2 of 3 stores up; of 1 region 1 short of replicas",
+		Summary: "not well: 2 of 3 stores up; the only region is short of replicas",
 		Counts:  health.Counts{Stores: 3, StoresDown: 1, Regions: 1, Short: 1},
 		Marked:  []string{"7 short of replicas, led by 1: 2 of 3 replicas well, store 1 is down"},
 	}, {
