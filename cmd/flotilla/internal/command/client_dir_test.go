@@ -44,3 +44,19 @@ func TestPrecedenceOfTheClientFolder(t *testing.T) {
 		})
 	}
 }
+
+func TestArgumentsNameTheClientFolderAndWhatOverridesIt(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, clientdir.Write(dir, clientdir.Settings{Schedulers: []string{"a:1", "b:1"}}))
+
+	for _, overrides := range [][]string{nil, {"--scheduler", "f:1"}} {
+		var f Cluster
+		root := func(*Console) *cobra.Command {
+			c := &cobra.Command{Run: func(*cobra.Command, []string) {}}
+			f.Add(c)
+			return c
+		}
+		require.Zero(t, Run(root, append(overrides, "--client-dir", dir), io.Discard, t.Output()))
+		require.Equal(t, strings.Join(append([]string{"--client-dir", ShellQuote(dir)}, overrides...), " "), f.Arguments())
+	}
+}

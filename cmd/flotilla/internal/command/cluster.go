@@ -140,12 +140,32 @@ func (f *Cluster) KeyspaceArgument() string {
 // quoted for a shell.
 func (f *Cluster) Arguments() string {
 	var words []string
-	if f.Scheduler != defaultScheduler {
+	addPath := func(flag, file string) {
+		if path, err := filepath.Abs(file); file != "" && err == nil {
+			words = append(words, flag, ShellQuote(path))
+		}
+	}
+
+	// A client folder supplies all settings, so only those that override it need a flag.
+	implied := Cluster{Scheduler: defaultScheduler}
+	if folder, err := clientdir.Read(f.ClientDir); f.ClientDir != "" && err == nil {
+		addPath("--client-dir", f.ClientDir)
+		implied.tls = clientdir.TLS(f.ClientDir)
+		if len(folder.Schedulers) > 0 {
+			implied.Scheduler = strings.Join(folder.Schedulers, ",")
+		}
+	}
+
+	if f.Scheduler != implied.Scheduler {
 		words = append(words, "--scheduler", ShellQuote(f.Scheduler))
 	}
-	for _, file := range [][2]string{{"--ca-path", f.tls.CAPath}, {"--cert-path", f.tls.CertPath}, {"--key-path", f.tls.KeyPath}} {
-		if path, err := filepath.Abs(file[1]); file[1] != "" && err == nil {
-			words = append(words, file[0], ShellQuote(path))
+	for _, file := range []struct{ flag, used, implied string }{
+		{"--ca-path", f.tls.CAPath, implied.tls.CAPath},
+		{"--cert-path", f.tls.CertPath, implied.tls.CertPath},
+		{"--key-path", f.tls.KeyPath, implied.tls.KeyPath},
+	} {
+		if file.used != file.implied {
+			addPath(file.flag, file.used)
 		}
 	}
 	return strings.Join(words, " ")
