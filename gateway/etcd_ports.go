@@ -87,7 +87,8 @@ func (p *clusterPorts) follow(server *etcdapi.Server, c *keyspace.Catalog) {
 			failures[name] = strings.ToValidUTF8(text[:min(len(text), linkcheck.MaxErrorBytes)], "")
 		}
 	}
-	p.publish(failures, server.StoppedKeyspaces())
+	stopped, undoing := server.StoppedKeyspaces()
+	p.publish(failures, stopped, undoing)
 }
 
 // add opens one port. REQUIRES: p.mu.
@@ -120,7 +121,7 @@ func (p *clusterPorts) add(server *etcdapi.Server, name string, number int) erro
 }
 
 // publish logs new failures, and replaces the state if it has changed. REQUIRES: p.mu.
-func (p *clusterPorts) publish(failures map[string]string, stopped []string) {
+func (p *clusterPorts) publish(failures map[string]string, stopped, undoing []string) {
 	last := p.state.Load()
 	for name, text := range failures {
 		if text != last.ClusterPorts[name] {
@@ -128,11 +129,15 @@ func (p *clusterPorts) publish(failures map[string]string, stopped []string) {
 		}
 	}
 
-	next := &scheduler.EtcdState{Addrs: maps.Clone(p.configured), ClusterPorts: failures, PortOffset: last.PortOffset, Stopped: stopped}
+	next := &scheduler.EtcdState{
+		Addrs: maps.Clone(p.configured), ClusterPorts: failures, PortOffset: last.PortOffset, Stopped: stopped, Undoing: undoing,
+	}
 	for name, port := range p.open {
 		next.Addrs[name], next.ClusterPorts[name] = port.Advertised, ""
 	}
-	if !maps.Equal(next.Addrs, last.Addrs) || !maps.Equal(next.ClusterPorts, last.ClusterPorts) || !slices.Equal(stopped, last.Stopped) {
+
+	samePorts := maps.Equal(next.Addrs, last.Addrs) && maps.Equal(next.ClusterPorts, last.ClusterPorts)
+	if !samePorts || !slices.Equal(stopped, last.Stopped) || !slices.Equal(undoing, last.Undoing) {
 		p.state.Store(next)
 	}
 }

@@ -64,6 +64,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdupgrade.Format
 	source.MetricsAddr, source.Config = s.advertised, s.report()
 	source.ReachedLimits = s.reached.recent
+	source.Usage, source.Stopping = func() []byte { return s.service.Usage().Encode() }, s.orderly.Load
 	s.tasks.Go(func() { s.scheduler.ReportLinks(ctx, source) })
 
 	var state reach

@@ -79,11 +79,12 @@ type Server struct {
 	advertised string // the result of peerAddr
 	config     []byte // as in Options
 
-	checks atomic.Pointer[[]probe.Check] // the conditions of readiness
-	failed chan error
-	cancel context.CancelFunc
-	tasks  sync.WaitGroup
-	stop   sync.Once
+	checks  atomic.Pointer[[]probe.Check] // the conditions of readiness
+	orderly atomic.Bool                   // set by Shutdown, but not by Close
+	failed  chan error
+	cancel  context.CancelFunc
+	tasks   sync.WaitGroup
+	stop    sync.Once
 }
 
 // Start opens the port and serves until Shutdown or Close, even if ctx ends before.
@@ -203,6 +204,7 @@ func (s *Server) Done() <-chan error { return s.failed }
 func (s *Server) Shutdown(ctx context.Context) {
 	s.stop.Do(func() {
 		s.log.Info("gateway stopping")
+		s.orderly.Store(ctx.Err() == nil)
 		s.cancel()
 		s.closePorts()
 		s.clusterPorts.close()

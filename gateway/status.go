@@ -45,8 +45,9 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 			conn, deadline := http.NewResponseController(w), time.Now().Add(statusTimeout)
 			_, _ = conn.SetReadDeadline(deadline), conn.SetWriteDeadline(deadline) // or the client has gone
 
-			switch _, err := httpapi.Identify(s.service, r); {
+			switch who, err := httpapi.Identify(s.service, r); {
 			case err == nil:
+				s.service.NoteScrape(who)
 				status.ServeHTTP(w, r)
 			case errors.Is(err, core.ErrNoCredential) && r.URL.Path != "/metrics":
 				verdicts.ServeHTTP(w, r)

@@ -215,6 +215,17 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#waiting-for-stores
 
+      - alert: FlotillaHostDown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="host-down"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A host is down.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#host-down
+
       - alert: FlotillaStoreDown
         expr: max by (job, code) (flotilla_scheduler_findings{code="store-down"}) > 0
         for: 10m
@@ -236,6 +247,39 @@ groups:
           summary: A process cannot reach another one.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#link-broken
+
+      - alert: FlotillaGatewaysDown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="gateways-down"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No gateway is running.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#gateways-down
+
+      - alert: FlotillaGatewayDown
+        expr: max by (job, code) (flotilla_scheduler_findings{code="gateway-down"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A gateway is down.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#gateway-down
+
+      - alert: FlotillaSingleReplica
+        expr: max by (job, code) (flotilla_scheduler_findings{code="single-replica"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Each region has only one replica.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#single-replica
 
       - alert: FlotillaSchedulerDown
         expr: max by (job, code) (flotilla_scheduler_findings{code="scheduler-down"}) > 0
@@ -490,7 +534,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A keyspace has exceeded its quota, and refuses puts.
+          summary: A keyspace has exceeded its quota, and rejects puts.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#keyspace-full
 
@@ -526,6 +570,39 @@ groups:
           summary: An application asks for more keys than fit into one response.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#response-too-large
+
+      - alert: FlotillaApplicationLockedOut
+        expr: max by (job, code) (flotilla_scheduler_findings{code="application-locked-out"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: All requests of an application are rejected.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#application-locked-out
+
+      - alert: FlotillaApplicationRejected
+        expr: max by (job, code) (flotilla_scheduler_findings{code="application-rejected"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Requests of an application are rejected.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#application-rejected
+
+      - alert: FlotillaTokenExpiring
+        expr: max by (job, code) (flotilla_scheduler_findings{code="token-expiring"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A token that is in use expires soon.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#token-expiring
 
       - alert: FlotillaApplicationLimited
         expr: max by (job, code) (flotilla_scheduler_findings{code="application-limited"}) > 0

@@ -56,12 +56,18 @@ func (id Identity) CheckIn(c *keyspace.Catalog) error {
 	if err := id.CheckExpiry(c); err != nil {
 		return err
 	}
+	return c.CheckCertificates(id.callerIn(c))
+}
 
+// IsRevokedIn is like CheckIn, but ignores that a token has expired.
+func (id Identity) IsRevokedIn(c *keyspace.Catalog) bool { return c.Revokes(id.callerIn(c)) }
+
+func (id Identity) callerIn(c *keyspace.Catalog) keyspace.Caller {
 	var lists security.TLS
 	if c.Roles != nil {
 		lists.PeerCN, lists.GatewayCN = c.Roles.Servers, c.Roles.Gateways
 	}
-	return c.CheckCertificates(id.caller(&lists))
+	return id.caller(&lists)
 }
 
 // IsServer reports whether t lists a common name as that of a store, a scheduler or a gateway.

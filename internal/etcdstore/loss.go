@@ -68,10 +68,13 @@ func (s *Store) Stopped() bool {
 	return errors.Is(err, errWentBack) || errors.Is(err, errCopied) || errors.Is(err, errDamaged) || errors.Is(err, errUndoing)
 }
 
+// AwaitsUndo reports whether the Store has stopped because an Undo has not finished.
+func (s *Store) AwaitsUndo() bool { return errors.Is(s.Head().Err, errUndoing) }
+
 // NeedsRepair is like Stopped, but gives an Undo that has just begun the time to finish.
 func (s *Store) NeedsRepair() bool {
 	last := s.lastResult.Load()
-	if errors.Is(s.Head().Err, errUndoing) && last != nil && time.Since(last.ended) < usualUndo {
+	if s.AwaitsUndo() && last != nil && time.Since(last.ended) < usualUndo {
 		return false
 	}
 	return s.Stopped()

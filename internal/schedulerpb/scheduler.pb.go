@@ -52,8 +52,15 @@ type ReportLinksRequest struct {
 	EtcdPortOffset int32             `protobuf:"varint,21,opt,name=etcd_port_offset,json=etcdPortOffset,proto3" json:"etcd_port_offset,omitempty"`
 	// The keyspaces that a gateway does not serve until they are restored or rebuilt.
 	StoppedKeyspaces []string `protobuf:"bytes,50,rep,name=stopped_keyspaces,json=stoppedKeyspaces,proto3" json:"stopped_keyspaces,omitempty"`
+	// Those among them that wait for the end of an undo. 0.5.0 does not send them.
+	UndoingKeyspaces []string `protobuf:"bytes,51,rep,name=undoing_keyspaces,json=undoingKeyspaces,proto3" json:"undoing_keyspaces,omitempty"`
 	// The limits of a gateway that applications have reached lately.
 	ReachedLimits []*ReachedLimit `protobuf:"bytes,60,rep,name=reached_limits,json=reachedLimits,proto3" json:"reached_limits,omitempty"`
+	// What a gateway has served and rejected: a usage.Report, in JSON. 0.5.0 does not send it.
+	Usage []byte `protobuf:"bytes,61,opt,name=usage,proto3" json:"usage,omitempty"`
+	// Set in the last report of a gateway that shuts down in order. Every release that sends usage
+	// does so.
+	Stopping      bool `protobuf:"varint,62,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -207,11 +214,32 @@ func (x *ReportLinksRequest) GetStoppedKeyspaces() []string {
 	return nil
 }
 
+func (x *ReportLinksRequest) GetUndoingKeyspaces() []string {
+	if x != nil {
+		return x.UndoingKeyspaces
+	}
+	return nil
+}
+
 func (x *ReportLinksRequest) GetReachedLimits() []*ReachedLimit {
 	if x != nil {
 		return x.ReachedLimits
 	}
 	return nil
+}
+
+func (x *ReportLinksRequest) GetUsage() []byte {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
+func (x *ReportLinksRequest) GetStopping() bool {
+	if x != nil {
+		return x.Stopping
+	}
+	return false
 }
 
 type ReachedLimit struct {
@@ -582,7 +610,7 @@ var File_internal_schedulerpb_scheduler_proto protoreflect.FileDescriptor
 const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"\n" +
 	"$internal/schedulerpb/scheduler.proto\x12\bflotilla\x1a\n" +
-	"pdpb.proto\"\xe3\x06\n" +
+	"pdpb.proto\"\xc2\a\n" +
 	"\x12ReportLinksRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\x04R\tclusterId\x12\x1d\n" +
@@ -604,8 +632,11 @@ const file_internal_schedulerpb_scheduler_proto_rawDesc = "" +
 	"etcdFormat\x12S\n" +
 	"\rcluster_ports\x18\x14 \x03(\v2..flotilla.ReportLinksRequest.ClusterPortsEntryR\fclusterPorts\x12(\n" +
 	"\x10etcd_port_offset\x18\x15 \x01(\x05R\x0eetcdPortOffset\x12+\n" +
-	"\x11stopped_keyspaces\x182 \x03(\tR\x10stoppedKeyspaces\x12=\n" +
-	"\x0ereached_limits\x18< \x03(\v2\x16.flotilla.ReachedLimitR\rreachedLimits\x1a7\n" +
+	"\x11stopped_keyspaces\x182 \x03(\tR\x10stoppedKeyspaces\x12+\n" +
+	"\x11undoing_keyspaces\x183 \x03(\tR\x10undoingKeyspaces\x12=\n" +
+	"\x0ereached_limits\x18< \x03(\v2\x16.flotilla.ReachedLimitR\rreachedLimits\x12\x14\n" +
+	"\x05usage\x18= \x01(\fR\x05usage\x12\x1a\n" +
+	"\bstopping\x18> \x01(\bR\bstopping\x1a7\n" +
 	"\tEtcdEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +

@@ -25,6 +25,10 @@ type App struct {
 	// Endpoints has the URL at which each running gateway serves the application.
 	Endpoints []string `json:"endpoints"`
 
+	// OutOfService means that the gateways reject all requests of the keyspace, until it is repaired
+	// or an undo has finished.
+	OutOfService bool `json:"out_of_service,omitempty"`
+
 	// Unopened lists the running gateways that should listen on Port, and do not.
 	Unopened []UnopenedPort `json:"unopened,omitempty"`
 }

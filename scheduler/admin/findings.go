@@ -39,11 +39,16 @@ type Finding struct {
 	Text     string    `json:"text"`    // one sentence, which may change between releases
 	Command  string    `json:"command"` // what to run next; words in capitals are placeholders
 	Manual   string    `json:"manual"`  // a page in the repository, often with an anchor
+
+	// PartOf is the subject of the finding host-down that explains this one, if there is any. A
+	// display should show only that finding.
+	PartOf Subject `json:"part_of,omitzero"`
 }
 
 // The kinds of a Subject.
 const (
 	SubjectCluster   = "cluster"
+	SubjectHost      = "host"
 	SubjectStore     = "store"
 	SubjectScheduler = "scheduler"
 	SubjectGateway   = "gateway"
@@ -55,7 +60,7 @@ const (
 // Subject is what a Finding concerns.
 type Subject struct {
 	Kind string `json:"kind"`
-	ID   string `json:"id,omitempty"` // of a store or a region, or the name of a scheduler, a keyspace or a user
+	ID   string `json:"id,omitempty"` // of a store or a region, or the name of anything else
 }
 
 // Findings returns the cluster's findings. It returns a *NoRoute for a scheduler that is too old.

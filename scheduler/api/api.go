@@ -53,6 +53,10 @@ type Options struct {
 	// FeedsSince returns the time from which range deletions are recorded, or 0. It may be nil.
 	FeedsSince func(context.Context) (uint64, error)
 
+	// Usage describes the users for whom visible is true. It returns nil when this member does not
+	// lead, and may be nil.
+	Usage func(visible func(user string) bool) *admin.Usage
+
 	// ForgetGateway drops the last report of a gateway. It may be nil.
 	ForgetGateway func(address string)
 

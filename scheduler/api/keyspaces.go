@@ -3,10 +3,12 @@ package api
 import (
 	"context"
 	"net/http"
+	"sync"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/apps"
 	"github.com/flotillakv/flotilla/scheduler/internal/keyspaceapi"
 )
 
@@ -20,11 +22,20 @@ func (h *handler) withKeyspaces(do keyspaceRoute) http.HandlerFunc {
 		h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 			if h.Catalog != nil {
 				if keeper := h.Catalog(); keeper != nil {
-					return do(keyspaces{Keeper: keeper, Cluster: c}, r)
+					return do(keyspaces{Keeper: keeper, Cluster: c, OutOfService: h.outOfService()}, r)
 				}
 			}
 			return nil, errNotLeading
 		})
+	}
+}
+
+// outOfService returns a function for one request, which reads the gateways' reports only once.
+func (h *handler) outOfService() func(name string) bool {
+	gateways := sync.OnceValue(h.knownGateways)
+	return func(name string) bool {
+		stopped, _ := apps.OutOfService(name, gateways())
+		return stopped
 	}
 }
 

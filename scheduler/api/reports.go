@@ -1,6 +1,10 @@
 package api
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/flotillakv/flotilla/internal/caller"
+)
 
 // backups serves what the backup jobs have reported.
 func (h *handler) backups(w http.ResponseWriter, r *http.Request) {
@@ -27,6 +31,20 @@ func (h *handler) gateways(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	reply(w, http.StatusOK, list)
+}
+
+// usage serves what the gateways have served. A user whom permissions restrict sees only itself.
+func (h *handler) usage(w http.ResponseWriter, r *http.Request) {
+	who := caller.From(r.Context())
+	restricted := h.Access != nil && h.Access.Port.Guard.Restricts(who)
+
+	if h.Usage != nil {
+		if list := h.Usage(func(user string) bool { return !restricted || user == who.User }); list != nil {
+			reply(w, http.StatusOK, list)
+			return
+		}
+	}
+	refuse(w, errNotLeading)
 }
 
 // forgetGateway responds with the remaining gateways.

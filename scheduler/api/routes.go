@@ -51,10 +51,15 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/backups", h.backups)
 	// Lists the hosts with their schedulers, stores and gateways. A gateway is up if it has reported recently.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/hosts", h.withMembers(h.listHosts))
-	// Lists the gateways that have reported to the leader within ten minutes, and what they cannot reach.
+	// Lists the gateways that have reported to the leader within ten minutes or are missing, with their
+	// state and what they cannot reach.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/gateways", h.gateways)
-	// Drops a gateway from that list, until it reports again. `flotilla host remove` sends this request.
+	// Drops a gateway from that list, until it reports again. `flotilla host forget-gateway` and
+	// `flotilla host remove` send this request.
 	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gateways/{address}", h.forgetGateway)
+	// Returns the requests, errors and rejections of each user at the running gateways. While permissions
+	// are on, a client sees only itself.
+	mux.HandleFunc("GET /pd/api/v1/flotilla/usage", h.usage)
 	// Returns up to `?limit=` events of the audit log: the newest, those before the id `?before=`, or
 	// the oldest after the id `?after=`. With `?wait=30s` it waits for one. `?kind=`, `?store=`,
 	// `?certificate=` and `?since=` select events, and `?text=` searches their texts and callers.

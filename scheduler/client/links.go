@@ -3,13 +3,18 @@ package client
 import (
 	"cmp"
 	"context"
+	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/security"
 )
+
+// lastReportTimeout is how long a scheduler that does not respond delays a gateway's shutdown.
+const lastReportTimeout = time.Second
 
 // LinkSource is the process whose links ReportLinks reports. Either Store or Gateway is set.
 type LinkSource struct {
@@ -39,6 +44,14 @@ type LinkSource struct {
 	// ReachedLimits, if set, returns the limits of a gateway that applications have reached lately. It
 	// must not block.
 	ReachedLimits func() []ReachedLimit
+
+	// Usage, if set, returns what a gateway has served and rejected, in a form that only Flotilla's
+	// gateway writes. It must not block.
+	Usage func() []byte
+
+	// Stopping, if set, is called when ReportLinks' context has ended. If it returns true, a last
+	// report says that the gateway stops in order. That takes up to a second.
+	Stopping func() bool
 }
 
 // ReachedLimit says that a gateway has rejected or ended something of an application.
@@ -57,6 +70,7 @@ type EtcdState struct {
 	PortOffset   int // added to each of those ports
 
 	Stopped []string // the keyspaces that must be restored or rebuilt
+	Undoing []string // those among them that only wait for the end of an undo
 }
 
 // ReportLinks checks the links of a store or a gateway to all schedulers, and tells the leader
@@ -75,12 +89,15 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 		if from.EtcdState != nil {
 			sent = from.EtcdState()
 			from.Etcd, r.ClusterPorts, r.EtcdPortOffset = sent.Addrs, sent.ClusterPorts, int32(sent.PortOffset)
-			r.StoppedKeyspaces = sent.Stopped
+			r.StoppedKeyspaces, r.UndoingKeyspaces = sent.Stopped, sent.Undoing
 		}
 		if from.ReachedLimits != nil {
 			for _, l := range from.ReachedLimits() {
 				r.ReachedLimits = append(r.ReachedLimits, &schedulerpb.ReachedLimit{Application: l.Application, Limit: l.Limit})
 			}
+		}
+		if from.Usage != nil {
+			r.Usage = from.Usage()
 		}
 		if from.Gateway != "" { // a store says all this in its registration and its heartbeats
 			own, authority := expiresSoon(c.o.Env.Now())
@@ -101,6 +118,12 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 		AtOnce:  len(from.Etcd) > 0 || from.EtcdState != nil,
 		Env:     c.o.Env,
 	}.Run(ctx)
+
+	if from.Stopping != nil && from.Stopping() {
+		limited, cancel := env.WithTimeout(c.ctx, c.o.Env, lastReportTimeout)
+		defer cancel()
+		send(limited, &schedulerpb.ReportLinksRequest{Stopping: true})
+	}
 }
 
 // sendLinks makes one attempt. A leader of an earlier release rejects the report.

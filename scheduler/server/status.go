@@ -90,7 +90,7 @@ func (s *Server) statusHandler() http.Handler {
 		Health:   s.Health,
 		Findings: s.findings,
 		Backups:  s.listBackups,
-		Gateways: s.gateways, ForgetGateway: s.forgetGateway,
+		Gateways: s.gateways, ForgetGateway: s.forgetGateway, Usage: s.usage,
 		Checks:  s.checks,
 		Config:  s.configPage,
 		Change:  s.changeSettings,

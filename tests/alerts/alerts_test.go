@@ -29,6 +29,7 @@ var stories = []struct {
 }{
 	{"processes fail", processesFail},
 	{"a gateway is cut off", aGatewayIsCutOff},
+	{"gateways fail", gatewaysFail},
 	{"a drain stalls", aDrainStalls},
 	{"a plan is paused", aPlanIsPaused},
 	{"a region is hot", aRegionIsHot},

@@ -42,3 +42,28 @@ func aGatewayIsCutOff(t *testing.T) {
 	require.NoError(t, c.Gateways[1].Kill())
 	c.awaitFiring("NoGatewayReady")
 }
+
+func gatewaysFail(t *testing.T) {
+	c := startWithGateways(t, process.ClusterOptions{}, 2)
+	await(t, func() error {
+		list, _, err := c.api().Gateways(t.Context())
+		if err == nil && len(list.Gateways) < 2 {
+			err = fmt.Errorf("only %v have reported", list.Gateways)
+		}
+		return err
+	})
+	c.requireSilent(aMoment)
+
+	require.NoError(t, c.Gateways[0].Kill())
+	c.awaitFiring("GatewayDown")
+	c.run("status", "--check")
+
+	require.NoError(t, c.Gateways[1].Kill())
+	c.awaitFiring("GatewaysDown")
+	out, err := c.command("status", "--check").CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "; all gateways are down")
+
+	c.run("host", "forget-gateway", c.Gateways[0].Address, c.Gateways[1].Address)
+	c.run("status", "--check")
+}

@@ -54,6 +54,7 @@ type Catalog struct {
 type catalogState struct {
 	catalog *keyspace.Catalog // of the last successful fetch, or nil
 	byName  map[string]*keyspace.Keyspace
+	deleted deletedTokens
 
 	// checked is when the last fetch began. After a failure it is when that fetch ended, so that
 	// requests get a pause between two timeouts.
@@ -223,7 +224,10 @@ func (c *Catalog) fetchAfter(last *catalogState) *catalogState {
 			byName[k.Name] = k
 		}
 	}
-	return &catalogState{catalog: fetched, byName: byName, checked: began, fetches: last.fetches + 1}
+	return &catalogState{
+		catalog: fetched, byName: byName, deleted: last.deleted.after(last.catalog, fetched),
+		checked: began, fetches: last.fetches + 1,
+	}
 }
 
 func (s *catalogState) afterFailure(err error) *catalogState {

@@ -70,7 +70,7 @@ func (s *Service) Identify(ctx context.Context, certificate caller.Identity, sec
 		return caller.Identity{}, ErrNoCredential
 	}
 
-	t, err := s.catalog.token(ctx, secret)
+	t, err := s.token(ctx, secret)
 	if err != nil {
 		return caller.Identity{}, err
 	}
@@ -88,14 +88,29 @@ func (s *Service) CheckCertificate(who caller.Identity) error {
 
 // LogIn is like Identify for a user's name and password.
 func (s *Service) LogIn(ctx context.Context, user, password string) error {
-	t, err := s.catalog.token(ctx, password)
+	t, err := s.token(ctx, password)
 	if err == nil && t.User != user {
 		return ErrBadToken
 	}
 	return err
 }
 
-// token returns the valid token that has a secret.
+// token returns the valid token that has a secret. It counts a rejection only if the secret is right,
+// so that nobody can raise findings about another user.
+func (s *Service) token(ctx context.Context, secret string) (*keyspace.Token, error) {
+	t, err := s.catalog.token(ctx, secret)
+	if err == nil {
+		return t, nil
+	}
+
+	if t != nil {
+		s.countRejection(caller.OfToken(t))
+	}
+	return nil, err
+}
+
+// token returns the token that has a secret. If that token is no longer valid, it also returns
+// ErrBadToken.
 func (c *Catalog) token(ctx context.Context, secret string) (*keyspace.Token, error) {
 	serial, ok := keyspace.SerialOfSecret(secret)
 	if !ok {
@@ -114,9 +129,16 @@ func (c *Catalog) token(ctx context.Context, secret string) (*keyspace.Token, er
 		return nil, errUnlistedGateway
 	}
 
-	t, now := known.Access.Token(serial), known.ClusterTime(time.Now())
-	if t == nil || !t.Matches(secret) || t.ExpiredAt(now) || known.Revokes(keyspace.Caller{Serial: serial, Token: true}) {
+	t := known.Access.Token(serial)
+	if t == nil {
+		t = c.state.Load().deleted.find(serial) // Revokes is true for it
+	}
+
+	switch {
+	case t == nil || !t.Matches(secret):
 		return nil, ErrBadToken
+	case t.ExpiredAt(known.ClusterTime(time.Now())) || known.Revokes(keyspace.Caller{Serial: serial, Token: true}):
+		return t, ErrBadToken
 	}
 	return t, nil
 }

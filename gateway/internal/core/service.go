@@ -3,12 +3,14 @@ package core
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"runtime"
 	"time"
 
 	"github.com/flotillakv/flotilla/gateway/internal/fair"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
+	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -38,6 +40,7 @@ type Service struct {
 	cluster   *cluster
 	catalog   *Catalog
 	clients   *clients
+	usage     *usage.Meter
 
 	connections *Connections // may be nil
 	reached     func(application, limit string)
@@ -60,6 +63,7 @@ func New(o Options) *Service {
 		secured:   o.Secured,
 		cluster:   &cluster{scheduler: o.Scheduler},
 		catalog:   NewCatalog(o.Scheduler.Catalog),
+		usage:     usage.NewMeter(cmp.Or(o.Client.Logger, slog.New(slog.DiscardHandler))),
 	}
 	o.Client.AtomicWrites = true
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome

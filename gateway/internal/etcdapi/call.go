@@ -8,9 +8,12 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
@@ -63,6 +66,22 @@ func (c *call) end(err error) {
 		c.admitted.End()
 	}
 	c.count(err)
+
+	// Probes and logins are not admitted. Their success would hide that an application is locked out.
+	if c.admitted != nil || err != nil {
+		c.endpoint.server.o.Service.Count(c.who, c.endpoint.Keyspace, outcomeOf(err))
+	}
+}
+
+// outcomeOf returns as much of a translated error's code as core.Service.Count needs.
+func outcomeOf(err error) string {
+	switch status.Code(err) {
+	case codes.PermissionDenied:
+		return errcode.PermissionDenied
+	case codes.Unavailable, codes.Unknown, codes.Internal, codes.ResourceExhausted:
+		return errcode.Unavailable
+	}
+	return "ok"
 }
 
 // authorize binds the call to the store of the view that allows it.

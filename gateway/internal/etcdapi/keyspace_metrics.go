@@ -30,6 +30,7 @@ func (x *jsonExchange) serveMetrics(ctx context.Context) error {
 		}
 	}
 
+	e.server.o.Service.NoteScrape(x.call.who)
 	promhttp.HandlerFor(own, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(x, x.request)
 	return nil
 }

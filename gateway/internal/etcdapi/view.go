@@ -164,14 +164,18 @@ func (e *endpoint) bind(ctx context.Context, key bindingKey) (*binding, error) {
 	return &binding{bindingKey: key, store: store, retire: func() { time.AfterFunc(retireDelay, end) }}, nil
 }
 
-// StoppedKeyspaces returns the keyspaces that are not served until they are restored or rebuilt.
-func (s *Server) StoppedKeyspaces() (names []string) {
+// StoppedKeyspaces returns the keyspaces that are not served until they are restored or rebuilt, or
+// until an undo has finished. It also returns the latter alone.
+func (s *Server) StoppedKeyspaces() (names, undoing []string) {
 	for _, e := range s.endpoints() {
 		if b := e.view.Load().binding; b != nil && b.store.NeedsRepair() {
 			names = append(names, e.Keyspace)
+			if b.store.AwaitsUndo() {
+				undoing = append(undoing, e.Keyspace)
+			}
 		}
 	}
-	return names
+	return names, undoing
 }
 
 // cacheShare returns the bytes that each endpoint may cache. REQUIRES: there is an endpoint.

@@ -61,6 +61,7 @@ func (s *Server) method(name string, serve func(context.Context, *exchange) erro
 			code, err = failure.Code, status.Error(failure.GRPC, failure.Message)
 			rpc.SetTrailer(metadata.Pairs(errcode.Header, code))
 		}
+		s.service.Count(e.who, "", code)
 		s.o.Observe(label, code, time.Since(began))
 		return err
 	}}

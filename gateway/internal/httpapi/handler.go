@@ -72,6 +72,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		code = failure.Code
 		x.fail(failure)
 	}
+	h.service.Count(x.who, "", code)
 	if h.Observe != nil {
 		h.Observe(found.call, code, time.Since(began))
 	}

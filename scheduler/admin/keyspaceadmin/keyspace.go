@@ -26,6 +26,10 @@ type Keyspace struct {
 
 	WaitsFor string `json:"waits_for,omitempty"` // what delays its creation or deletion
 
+	// OutOfService means that the gateways reject all requests of etcd's API, until the keyspace is
+	// repaired or an undo has finished.
+	OutOfService bool `json:"out_of_service,omitempty"`
+
 	CreatedAt      time.Time `json:"created_at,omitzero"`
 	StateChangedAt time.Time `json:"state_changed_at,omitzero"`
 	DropAt         time.Time `json:"drop_at,omitzero"` // when the deletion of a dropped keyspace begins

@@ -77,6 +77,7 @@ func (s *Service) members(ctx context.Context, revision uint64) ([]member, error
 			} else if len(listed.ClientUrls) > 0 {
 				all[i] = s.ask(ctx, listed.ClientUrls[0], revision)
 				s.Port.seen.learn(all[i].Sightings)
+				s.Port.seen.learn(tokenSightings(all[i].Seen))
 			}
 			all[i].name = "scheduler " + listed.Name
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/security"
@@ -41,6 +42,9 @@ type Port struct {
 
 	seen         seenTable
 	storeCallers sync.Map // of keyspace.Caller, by the id of the store
+
+	meterOnce  sync.Once
+	rejections *usage.Meter // use meter
 }
 
 // Unsecured reports whether rights are on, and this member cannot enforce them.
@@ -63,6 +67,9 @@ func (p *Port) admitCall(ctx context.Context) (keyspace.Caller, error) {
 	err := cmp.Or(p.Guard.Check(direct), p.admit(who))
 	if errors.Is(err, errUnknown) {
 		return who, status.Error(codes.Unavailable, err.Error())
+	}
+	if err != nil && p.Guard.Check(who) != nil {
+		p.noteRevoked(who)
 	}
 	return who, caller.Status(err)
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -108,7 +109,12 @@ func (s sighting) holder() string {
 }
 
 // sightings returns the recent certificates of users, in no order.
-func (t *seenTable) sightings(now time.Time) (all []sighting) {
+func (t *seenTable) sightings(now time.Time) []sighting {
+	return slices.DeleteFunc(t.recent(now), func(s sighting) bool { return s.holder() == "" })
+}
+
+// recent returns all recent certificates and tokens, in no order.
+func (t *seenTable) recent(now time.Time) (all []sighting) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
@@ -116,8 +122,18 @@ func (t *seenTable) sightings(now time.Time) (all []sighting) {
 		s := sighting{who, v.first, v.seenAt(now)}
 		if now.Sub(s.Last) >= seenFor {
 			delete(t.callers, who)
-		} else if s.holder() != "" {
+		} else {
 			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// tokenSightings returns the tokens in another member's list, whose sightings have only certificates.
+func tokenSightings(list []accessadmin.SeenCertificate) (all []sighting) {
+	for _, s := range list {
+		if s.Token {
+			all = append(all, sighting{keyspace.Caller{User: s.User, Serial: s.Serial, Token: true}, s.Time, s.Time})
 		}
 	}
 	return all

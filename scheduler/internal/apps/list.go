@@ -25,6 +25,7 @@ func List(c *keyspace.Catalog, gateways []admin.Gateway, scheme string) *admin.A
 			}
 		}
 
+		app.OutOfService, _ = OutOfService(k.Name, gateways)
 		var addrs []string
 		addrs, app.Unopened = Serving(k, open[k.Name] != 0, gateways)
 		for _, addr := range addrs {
@@ -41,6 +42,18 @@ func List(c *keyspace.Catalog, gateways []admin.Gateway, scheme string) *admin.A
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Keyspace, b.Keyspace))
 	})
 	return list
+}
+
+// OutOfService reports whether a running gateway has stopped serving a keyspace of etcd's API, and
+// whether the cause is an undo that has not finished.
+func OutOfService(name string, gateways []admin.Gateway) (stopped, undoing bool) {
+	for _, g := range gateways {
+		if !g.Silent {
+			stopped = stopped || slices.Contains(g.StoppedKeyspaces, name)
+			undoing = undoing || slices.Contains(g.UndoingKeyspaces, name)
+		}
+	}
+	return stopped, undoing
 }
 
 // Serving returns the addresses at which running gateways serve a keyspace. If its port is open, it

@@ -36,7 +36,7 @@ func TestTheSafePointHasTwoRoundsToFollowAChain(t *testing.T) {
 		require.Empty(t, w.wait(19*time.Minute).Findings)
 		found := w.wait(2 * time.Minute).Findings
 		require.Len(t, found, 1)
-		require.Contains(t, found[0].Text, "it does not advance")
+		require.Contains(t, found[0].Text, "does not advance")
 	}
 }
 

@@ -10,9 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 )
 
-// maxNamedServers limits the servers that a finding names for one value.
-const maxNamedServers = 3
-
 // Config is the part of a server's own configuration that should be the same on all hosts.
 type Config struct {
 	Role   string
@@ -52,7 +49,7 @@ func (o *observer) outdatedEndpoints() {
 			found := o.add(settingsDiffer, theCluster, "flotilla host list",
 				"%s %s was started with the former schedulers %s in %s, and with at most one present one: "+
 					"copy its host's folder again, and restart it",
-				c.Role, c.Server, strings.Join(c.OutdatedEndpoints, " and "), clusterconfig.EndpointsKey)
+				c.Role, c.Server, enumerate(c.OutdatedEndpoints), clusterconfig.EndpointsKey)
 			found.detail = c.Role + " " + c.Server
 		}
 	}
@@ -71,11 +68,7 @@ func describeValues(configs []Config, key string) (texts []string) {
 	values := slices.Sorted(maps.Keys(servers))
 	slices.SortStableFunc(values, func(a, b string) int { return len(servers[a]) - len(servers[b]) })
 	for _, value := range values {
-		names := servers[value]
-		if more := len(names) - maxNamedServers; more > 0 {
-			names = append(names[:maxNamedServers], fmt.Sprintf("%d more", more))
-		}
-		texts = append(texts, clusterconfig.Text([]byte(value))+" on "+strings.Join(names, " and "))
+		texts = append(texts, clusterconfig.Text([]byte(value))+" on "+enumerate(servers[value]))
 	}
 	return texts
 }

@@ -9,6 +9,7 @@ type EtcdKeyspace struct {
 	Addrs    []string // at which running gateways serve it
 	Unopened []admin.UnopenedPort
 	Stopped  bool // until it is restored or rebuilt
+	Undoing  bool // it is stopped only until an undo has finished
 }
 
 // etcdKeyspaces observes the ports that gateways lack, and the keyspaces that none of them serves.
@@ -19,6 +20,11 @@ func (o *observer) etcdKeyspaces() {
 		}
 
 		switch subject := (admin.Subject{Kind: admin.SubjectKeyspace, ID: k.Name}); {
+		case k.Undoing:
+			found := o.add(etcdUnserved, subject, "flotilla undo --keyspace "+k.Name+" --at TIME",
+				"gateways do not serve keyspace %s, because an undo has not finished; "+
+					"if it was interrupted, run the same command again, or run it with --abandon", k.Name)
+			found.after = -1 // the gateway has waited already
 		case k.Stopped:
 			found := o.add(etcdUnserved, subject, "flotilla keyspace restart-history "+k.Name,
 				"gateways have stopped serving keyspace %s, which is damaged or may have lost writes; "+

@@ -21,10 +21,10 @@ func (o *observer) catalog() {
 	case !o.CatalogUnknown:
 	case o.CatalogLost:
 		o.add(keyspacesUnknown, theCluster, "flotilla keyspace accept-loss",
-			"all clients are refused, because no running store has a copy of the keyspaces and rights; start a store that has one, or accept their loss")
+			"all clients are rejected, because no running store has a copy of the keyspaces and permissions; start a store that has one, or accept their loss")
 	default:
 		o.add(keyspacesUnknown, theCluster, "flotilla store list",
-			"the scheduler waits for the stores' copies of the keyspaces and rights, and clients cannot connect; start the stores that are down")
+			"the scheduler waits for the stores' copies of the keyspaces and permissions, and clients cannot connect; start the stores that are down")
 	}
 }
 
@@ -32,9 +32,9 @@ func (o *observer) catalog() {
 func (o *observer) keyspaces() {
 	size := func(bytes uint64) string { return quantity.Size(min(bytes, math.MaxInt64)).Rounded() }
 	for _, k := range o.Keyspaces {
-		kind, effect := keyspaceFull, "refuses puts"
+		kind, effect := keyspaceFull, "rejects puts"
 		if !k.Full {
-			kind, effect = keyspaceNearlyFull, "will refuse puts above it"
+			kind, effect = keyspaceNearlyFull, "will reject puts when it exceeds that quota"
 		}
 		word := k.Name
 		if strings.HasPrefix(word, "-") { // it would be read as a flag

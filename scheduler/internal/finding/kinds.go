@@ -48,6 +48,11 @@ var (
 	inconsistent = newKind("replicas-differ", admin.SeverityCritical, 0, 0)
 	unsecured    = newKind("process-unsecured", admin.SeverityCritical, 0, 0)
 
+	gatewaysDown  = newKind("gateways-down", admin.SeverityCritical, 0, 0)
+	hostDown      = newKind("host-down", admin.SeverityWarning, twoProbes, 0)
+	gatewayDown   = newKind("gateway-down", admin.SeverityWarning, 0, 0)
+	singleReplica = newKind("single-replica", admin.SeverityWarning, 0, 0)
+
 	noStores      = newKind("waiting-for-stores", admin.SeverityWarning, anElection, 0)
 	storeDown     = newKind("store-down", admin.SeverityWarning, 0, 0)
 	schedulerDown = newKind("scheduler-down", admin.SeverityWarning, twoProbes, 0)
@@ -88,6 +93,11 @@ var (
 	etcdPortUnopened = newKind("etcd-port-unopened", admin.SeverityWarning, twoHeartbeats, 0)
 	etcdUnserved     = newKind("etcd-keyspace-unserved", admin.SeverityWarning, twoHeartbeats, 0)
 
+	applicationLockedOut = newKind("application-locked-out", admin.SeverityCritical, 0, 0)
+	applicationRejected  = newKind("application-rejected", admin.SeverityWarning, 0, 0)
+	tokenExpiring        = newKind("token-expiring", admin.SeverityWarning, 0, 0)
+	revokedUsed          = newKind("revoked-credential-used", admin.SeverityInfo, 0, 0)
+
 	applicationLimited = newKind("application-limited", admin.SeverityWarning, 0, 0)
 	responseTooLarge   = newKind("response-too-large", admin.SeverityWarning, 0, 0)
 
@@ -100,10 +110,12 @@ var (
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
-	noStores, storeDown, schedulerDown, linkBroken, short, quarantined, storeSlow, unconfirmed, settingsDiffer,
+	gatewaysDown, applicationLockedOut,
+	noStores, hostDown, storeDown, schedulerDown, gatewayDown, linkBroken, short, singleReplica,
+	quarantined, storeSlow, unconfirmed, settingsDiffer,
 	drainStalled, paused, gcFailing,
-	safePointHeld, certificate, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
+	safePointHeld, certificate, tokenExpiring, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, checkFailed, checkOverdue, diskFilling, keyspaceNearlyFull,
-	etcdPortUnopened, etcdUnserved, responseTooLarge, applicationLimited,
-	noReports, diskLow, noBackup, settingTemporary,
+	etcdPortUnopened, etcdUnserved, responseTooLarge, applicationLimited, applicationRejected,
+	noReports, diskLow, noBackup, settingTemporary, revokedUsed,
 }

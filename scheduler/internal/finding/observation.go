@@ -35,6 +35,7 @@ type observation struct {
 	text, command string
 	after         time.Duration // replaces that of the kind, unless it is 0
 	link          Link          // of linkBroken
+	host          string        // whose loss would explain the observation
 }
 
 // observer applies the rules to one state.
@@ -44,14 +45,19 @@ type observer struct {
 	moves  map[string]move      // as in Tracker
 	disks  map[uint64]diskTrend // as in Tracker
 	seen   []observation
+
+	tokensLastOn time.Time // as in Tracker
 }
 
 func observe(s *State, t *Tracker) []observation {
-	o := &observer{State: s, fewest: t.fewest, moves: t.moves, disks: t.disks}
+	o := &observer{State: s, fewest: t.fewest, moves: t.moves, disks: t.disks, tokensLastOn: t.tokensLastOn}
 	o.regions()
 	o.stores()
 	o.drains()
 	o.members()
+	o.gateways()
+	o.lostHosts()
+	o.singleReplicas()
 	o.links()
 	o.certificates()
 	o.rights()
@@ -70,6 +76,7 @@ func observe(s *State, t *Tracker) []observation {
 	o.keyspaces()
 	o.etcdKeyspaces()
 	o.reachedLimits()
+	o.users()
 	return o.seen
 }
 
@@ -120,6 +127,20 @@ func count[N int | uint64](n N, one, several string) string {
 		return "1 " + one
 	}
 	return fmt.Sprintf("%d %s", n, several)
+}
+
+// enumerate returns names as in "a, b and c", and counts those after the third. REQUIRES: there is a name.
+func enumerate(names []string) string {
+	const named = 3
+	if len(names) > named+1 {
+		names = append(names[:named:named], fmt.Sprint(len(names)-named, " more"))
+	}
+
+	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
 // span returns a duration in its largest unit that gives at least 2.

@@ -21,6 +21,7 @@ func (o *observer) members() {
 		}
 
 		found := o.add(schedulerDown, theScheduler(m.Name), "flotilla member list", "scheduler %s is down or cannot reach the others, so start it or replace it", m.Name)
+		found.host = m.Host
 		if m.Leaderless {
 			found.after = linksReported
 		}
@@ -80,7 +81,7 @@ func (o *observer) processes() (all []process) {
 // rights observes the processes that cannot enforce them.
 func (o *observer) rights() {
 	add := func(p admin.Subject) {
-		o.add(unsecured, p, "flotilla access show", "rights are on, but %s %s lacks TLS or a list of names, so complete its section [security] and restart it", p.Kind, p.ID)
+		o.add(unsecured, p, "flotilla access show", "permissions are on, but %s %s lacks TLS or a list of names, so complete its [security] section and restart it", p.Kind, p.ID)
 	}
 	for _, id := range o.Unsecured {
 		add(theStore(id))

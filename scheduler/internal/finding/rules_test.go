@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -216,6 +217,33 @@ var faults = []struct {
 	}},
 	{"a disk is nearly full", func(w *world) { w.stores[0].stats.Available = 4 << 30 }},
 	{"the name of a stalled chain is a command", func(w *world) { w.holdChain(true, time.Hour, day).Name += ";reboot" }},
+	{"a host is lost", (*world).loseHost},
+	{"a gateway is down, and one has stopped", func(w *world) {
+		g := w.addGateways()
+		g[0].State, g[0].Silence, g[1].State, g[1].Silence = admin.GatewayDown, time.Minute, admin.GatewayStopped, time.Minute
+	}},
+	{"all gateways are down", func(w *world) { w.endGateways(admin.GatewayDown, admin.GatewayDown, admin.GatewayDown) }},
+	{"an undo was interrupted", func(w *world) { w.state.EtcdKeyspaces = []EtcdKeyspace{{Name: "kube", Stopped: true, Undoing: true}} }},
+	{"three hosts keep one replica", func(w *world) { w.judged.Replicas = 1 }},
+	{"applications are rejected", func(w *world) {
+		for _, why := range usage.Reasons {
+			w.state.Users = append(w.state.Users, rejectedUser(string(why), why, dawn.Add(2*time.Minute)))
+		}
+		partly, robbed := rejectedUser("partly", usage.NoPermission, dawn), rejectedUser("robbed", usage.Revoked, dawn)
+		partly.LastServed, robbed.LastServed = dawn, dawn
+		w.state.Users = append(w.state.Users, partly, robbed)
+	}},
+	{"credentials in use end", func(w *world) {
+		old := Credential{Credential: oldToken, First: dawn.Add(-day), Last: dawn, Created: dawn.Add(-80 * day), Expires: dawn.Add(10 * day)}
+		replaced, certificate := old, old
+		replaced.Replaced, replaced.Expires = true, dawn.Add(time.Hour)
+		certificate.Token, certificate.Expires = false, dawn
+		w.state.Users = []User{
+			{Name: "a", Credentials: []Credential{old}},
+			{Name: "b", Credentials: []Credential{replaced}},
+			{Name: "c", Credentials: []Credential{certificate}, Application: true},
+		}
+	}},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }
 

@@ -40,6 +40,10 @@ type State struct {
 	LeaderAhead     time.Duration
 	TimestampsAhead time.Duration // of the cluster's time
 
+	Gateways  []Gateway // sorted by name
+	Users     []User    // sorted by name
+	TokensOff bool      // the gateways accept no tokens
+
 	EtcdKeyspaces []EtcdKeyspace
 	ReachedLimits []ReachedLimit // in the order of their gateways
 
@@ -53,6 +57,7 @@ func (s *State) clusterTime() time.Time { return s.View.Now.Add(-s.LeaderAhead) 
 // Member is the result of the last probe of a scheduler.
 type Member struct {
 	Name   string
+	Host   string
 	Leads  bool
 	Up     bool
 	Vitals extpb.Vitals

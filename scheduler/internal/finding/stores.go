@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/fitness"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
@@ -39,7 +40,7 @@ func (o *observer) stores() {
 	o.lowOnSpace(low)
 	if worst.Inconsistent > 0 {
 		o.add(inconsistent, theCluster, fmt.Sprintf("flotilla region show %d", worst.InconsistentRegion),
-			"the replicas of at least %s differ and no majority agrees, so you must choose the right one, first for region %d",
+			"the replicas of at least %s differ and no majority agrees, so you must choose the right replica; begin with region %d",
 			count(worst.Inconsistent, "region", "regions"), worst.InconsistentRegion)
 	}
 }
@@ -62,7 +63,7 @@ func (o *observer) down(s *health.Store) {
 	if s.Repair != "" {
 		text += "; " + s.Repair
 	}
-	o.add(storeDown, theStore(s.ID), showStore(s.ID), "%s", text)
+	o.add(storeDown, theStore(s.ID), showStore(s.ID), "%s", text).host = hosts.NameOf(s.Addr)
 }
 
 // disk observes the space, the speed and the damage of a store that is up.
@@ -82,8 +83,12 @@ func (o *observer) disk(judged *health.Store, s *cluster.Store) {
 		o.add(storeSlow, theStore(id), showStore(id), "store %d is slow: its syncs have taken much longer than those of other stores, so check the disk", id)
 	}
 	if damaged := Damaged(s); len(damaged) > 0 {
+		replicas := fmt.Sprint("its damaged replica of region ", damaged[0])
+		if len(damaged) > 1 {
+			replicas = fmt.Sprintf("%d damaged replicas, including that of region %d", len(damaged), damaged[0])
+		}
 		o.add(quarantined, theStore(id), fmt.Sprintf("flotilla explain region %d", damaged[0]),
-			"store %d has quarantined %s region %d, so check its disk", id, count(len(damaged), "damaged replica, of", "damaged replicas, including that of"), damaged[0])
+			"store %d has quarantined %s, so check its disk", id, replicas)
 	}
 }
 

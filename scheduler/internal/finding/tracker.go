@@ -3,6 +3,7 @@ package finding
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +22,8 @@ type Tracker struct {
 	moves   map[string]move // the last move of each hold, by its key
 
 	disks map[uint64]diskTrend // by store
+
+	tokensLastOn time.Time // the last state in which tokens were accepted; zero if there was none
 }
 
 // An entry is an observation with its history.
@@ -35,6 +38,9 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 	t.followDrains(s.Drains)
 	t.followHolds(s)
 	t.followDisks(s.View)
+	if !s.TokensOff {
+		t.tokensLastOn = s.View.Now
+	}
 	t.merge(s.View.Now, observe(s, t))
 	list := &admin.Findings{
 		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
@@ -53,7 +59,11 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 		}
 	}
 	noteStoppedKeyspaces(list, s.EtcdKeyspaces)
+	noteGatewayOutage(list, s.Gateways)
+	t.noteLockouts(list)
+
 	counts := make(map[*Kind]int)
+	lostHosts := make(map[string]admin.Subject) // they are listed before their parts
 	for i := range t.entries {
 		e := &t.entries[i]
 		if !e.listed {
@@ -66,12 +76,33 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 			list.Omitted++
 			continue
 		}
+		if e.kind == hostDown {
+			lostHosts[e.subject.ID] = e.subject
+		}
 		list.Findings = append(list.Findings, admin.Finding{
 			Code: e.kind.Code, Severity: e.kind.Severity, Since: e.since.UTC(), Subject: e.subject,
-			Text: e.text, Command: e.command, Manual: e.kind.Manual,
+			Text: e.text, Command: e.command, Manual: e.kind.Manual, PartOf: lostHosts[e.host],
 		})
 	}
 	return list
+}
+
+// noteLockouts makes the cluster unhealthy while all requests of an application are rejected.
+func (t *Tracker) noteLockouts(list *admin.Findings) {
+	var names []string
+	for i := range t.entries {
+		if e := &t.entries[i]; e.listed && e.kind == applicationLockedOut {
+			names = append(names, strconv.Quote(e.subject.ID))
+		}
+	}
+
+	switch names = slices.Compact(names); len(names) {
+	case 0:
+	case 1:
+		list.Healthy, list.Summary = false, withFault(list.Summary, "application "+names[0]+" is locked out")
+	default:
+		list.Healthy, list.Summary = false, withFault(list.Summary, "applications "+enumerate(names)+" are locked out")
+	}
 }
 
 // Count returns the number of findings of a kind after the last Update, including omitted ones.

@@ -49,20 +49,20 @@ func (o *observer) garbage() {
 	if b == nil && (o.Health.GCFailure != "" || o.Health.Unconfirmed != "") {
 		return // the cause has a finding of its own
 	}
-	cause, command := "it does not advance", "flotilla gc show"
+	cause, command := "does not advance", "flotilla gc show"
 	switch {
 	case b == nil && p.Manual:
 		cause, command = "moves only on request, because gc.enable is false", "flotilla gc run"
 	case b == nil:
 	case b.Kind == safepoint.Transaction:
-		cause = fmt.Sprintf("the transaction %d holds it", b.At)
+		cause = fmt.Sprintf("is held by the transaction %d", b.At)
 	default:
-		cause = fmt.Sprintf("the %s %q holds it", b.Kind, b.Name)
+		cause = fmt.Sprintf("is held by the %s %q", b.Kind, b.Name)
 	}
 	if b != nil && p.Manual {
-		cause += ", and gc.enable is false"
+		cause += "; gc.enable is also false"
 	}
-	held := o.add(safePointHeld, theCluster, command, "the safe point is %s old and %s, so old versions fill the disks", span(o.clusterTime().Sub(p.At)), cause)
+	held := o.add(safePointHeld, theCluster, command, "old versions fill the disks: the safe point is %s old, and %s", span(o.clusterTime().Sub(p.At)), cause)
 	if b == nil && slices.ContainsFunc(o.Holds, o.keepsChain) {
 		held.after = twoHeartbeats + 2*p.Interval // a hold may just have moved by a day
 	}

@@ -69,6 +69,23 @@ func (w *world) label(key string, values ...string) {
 	}
 }
 
+// addGateways puts a running gateway beside each store.
+func (w *world) addGateways() []Gateway {
+	for i := range w.stores {
+		host := fmt.Sprint("10.0.0.", i+1)
+		w.state.Gateways = append(w.state.Gateways, Gateway{Name: host + ":8379", Host: host, State: admin.GatewayUp, BesideStore: true})
+	}
+	return w.state.Gateways
+}
+
+// loseHost kills the third store, scheduler and gateway, which share a host.
+func (w *world) loseHost() {
+	w.stores[2].dead, w.regions[2].Leader = true, w.regions[2].Meta.Peers[0]
+	w.state.Members[2].Up, w.state.Members[2].Host = false, "10.0.0.3"
+	g := &w.addGateways()[2]
+	g.State, g.Silence = admin.GatewayDown, time.Minute
+}
+
 // serve gives each region, in order, so many reads a second.
 func (w *world) serve(rates ...uint64) {
 	for i, rate := range rates {

@@ -26,7 +26,7 @@ func (in *Inspector) GatewaysWithout(f feature.Feature) (names []string) {
 	defer in.gateways.mu.Unlock()
 
 	for address, report := range in.gateways.byAddress {
-		if in.o.Env.Now().Sub(report.received) <= gatewaySilentAfter && !f.In(report.security.level) {
+		if !report.silent(in.o.Env.Now()) && !f.In(report.security.level) {
 			names = append(names, "gateway "+address)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/apps"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )
@@ -51,18 +50,16 @@ func (in *Inspector) etcdKeyspaces(c *keyspace.Catalog) (all []finding.EtcdKeysp
 			e.Port = p.Number
 		}
 		e.Addrs, e.Unopened = apps.Serving(k, e.Port != 0, gateways)
-		e.Stopped = slices.ContainsFunc(gateways, func(g admin.Gateway) bool {
-			return !g.Silent && slices.Contains(g.StoppedKeyspaces, k.Name)
-		})
+		e.Stopped, e.Undoing = apps.OutOfService(k.Name, gateways)
 		all = append(all, e)
 	}
 	return all
 }
 
-// stoppedKeyspaces keeps only the keyspaces with an endpoint, whose names and number are checked.
-func stoppedKeyspaces(r *schedulerpb.ReportLinksRequest) []string {
+// withEndpoints keeps only the keyspaces with an endpoint, whose names and number are checked.
+func withEndpoints(r *schedulerpb.ReportLinksRequest, keyspaces []string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Etcd)), func(name string) bool {
-		return !slices.Contains(r.StoppedKeyspaces, name)
+		return !slices.Contains(keyspaces, name)
 	})
 }
 

@@ -9,17 +9,13 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
+	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )
 
-const (
-	// gatewaySilentAfter is longer than three of a gateway's pauses between its reports.
-	gatewaySilentAfter = 15 * time.Second
-
-	// gatewayForgottenAfter lets a gateway leave the list that was only switched off.
-	gatewayForgottenAfter = 10 * time.Minute
-)
+// gatewayForgottenAfter is how long the last report of a silent gateway is kept.
+const gatewayForgottenAfter = 10 * time.Minute
 
 // gatewayReports holds the last report of up to maxLinkReports gateways.
 type gatewayReports struct {
@@ -36,12 +32,43 @@ type gatewayReport struct {
 
 	clusterPorts map[string]string
 	stopped      []string
+	undoing      []string
 	portOffset   int
 	reached      []finding.ReachedLimit
+	users        usage.Report // nil if the gateway's release sends none
+	stopping     bool
 }
 
-// Gateways returns the gateways that have reported recently, sorted by address.
+func (r gatewayReport) silent(now time.Time) bool {
+	return r.stopping || now.Sub(r.received) > finding.GatewaySilentAfter
+}
+
+// Gateways returns the gateways that have reported recently or are missing, sorted by address.
 func (in *Inspector) Gateways() *admin.Gateways {
+	byAddress := in.reportedGateways()
+	if in.o.Inventory != nil {
+		known := in.o.Inventory.Gateways()
+		for _, g := range finding.MissingGateways(known) {
+			if byAddress[g.Name] == nil {
+				byAddress[g.Name] = &admin.Gateway{Address: g.Name, AgeSeconds: g.Silence.Seconds(), Silent: true}
+			}
+		}
+		for _, g := range known {
+			if shown := byAddress[g.Name]; shown != nil {
+				shown.State, shown.Host = g.State, g.Host
+			}
+		}
+	}
+
+	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: in.o.Cluster.InitialEtcdFormat()}
+	for _, address := range slices.Sorted(maps.Keys(byAddress)) {
+		list.Gateways = append(list.Gateways, *byAddress[address])
+	}
+	return list
+}
+
+// reportedGateways describes the gateways that have reported to this leader recently, by address.
+func (in *Inspector) reportedGateways() map[string]*admin.Gateway {
 	g := &in.gateways
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -49,25 +76,29 @@ func (in *Inspector) Gateways() *admin.Gateways {
 	now := in.o.Env.Now()
 	g.forgetOld(now)
 
-	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: in.o.Cluster.InitialEtcdFormat()}
-	for _, address := range slices.Sorted(maps.Keys(g.byAddress)) {
-		report := g.byAddress[address]
-		age := now.Sub(report.received)
-		shown := admin.Gateway{Address: address, AgeSeconds: age.Seconds(), Silent: age > gatewaySilentAfter}
+	byAddress := make(map[string]*admin.Gateway, len(g.byAddress))
+	for address, report := range g.byAddress {
+		shown := &admin.Gateway{Address: address, AgeSeconds: now.Sub(report.received).Seconds(), State: admin.GatewayUp}
+		if report.silent(now) {
+			shown.Silent, shown.State = true, admin.GatewayStopped // the inventory knows better, unless it was replaced
+		}
 		shown.Etcd, shown.EtcdFormat = report.etcd, report.etcdFormat
 		shown.ClusterPorts, shown.EtcdPortOffset = report.clusterPorts, report.portOffset
-		shown.StoppedKeyspaces = report.stopped
+		shown.StoppedKeyspaces, shown.UndoingKeyspaces = report.stopped, report.undoing
 		for _, l := range report.broken {
 			shown.Unreachable = append(shown.Unreachable, l.To)
 		}
-		list.Gateways = append(list.Gateways, shown)
+		byAddress[address] = shown
 	}
-	return list
+	return byAddress
 }
 
 // ForgetGateway drops all that a gateway has reported.
 func (in *Inspector) ForgetGateway(address string) {
 	in.reported.put(in.o.Env.Now(), admin.Subject{Kind: admin.SubjectGateway, ID: address}, nil)
+	if in.o.Inventory != nil {
+		in.o.Inventory.ForgetGateway(address)
+	}
 
 	in.gateways.mu.Lock()
 	defer in.gateways.mu.Unlock()

@@ -57,6 +57,8 @@ type Options struct {
 	ExpiringUsers func(now time.Time) map[string]time.Time
 	FollowUsers   func(context.Context)
 
+	Callers Callers // may be nil
+
 	BackupChecks func() []admin.BackupCheck // may be nil
 
 	Self    uint64 // this member's id
@@ -160,6 +162,7 @@ func (in *Inspector) Findings(ctx context.Context) *admin.Findings {
 	in.addCertificates(s)
 	if servers := in.o.Inventory; servers != nil {
 		s.Configs, s.Stored, s.History = servers.Configs(), set.Values, servers.History().Values()
+		s.Gateways = servers.Gateways()
 	}
 	if in.o.BackupChecks != nil {
 		s.BackupChecks = in.o.BackupChecks()
@@ -180,7 +183,7 @@ func (in *Inspector) leaderAhead() time.Duration {
 	return in.o.LeaderAhead()
 }
 
-// addKeyspaces adds the keyspaces that findings may concern, or that the catalog is unknown.
+// addKeyspaces adds the keyspaces and users that findings may concern, or that the catalog is unknown.
 func (in *Inspector) addKeyspaces(s *finding.State) {
 	if in.o.Catalog == nil {
 		return
@@ -191,6 +194,7 @@ func (in *Inspector) addKeyspaces(s *finding.State) {
 		return
 	}
 	s.EtcdKeyspaces = in.etcdKeyspaces(x.Catalog)
+	in.addUsers(s, x.Catalog)
 
 	usage := sync.OnceValue(in.o.Catalog.Usage) // it takes a pass over the regions
 	for i := range x.Keyspaces {

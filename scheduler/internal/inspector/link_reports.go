@@ -14,8 +14,10 @@ import (
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
+	"github.com/flotillakv/flotilla/scheduler/internal/inventory"
 )
 
 // maxLinkReports is the number of reports from which on those of further gateways are dropped. The
@@ -68,7 +70,8 @@ func (in *Inspector) ReportLinks(r *schedulerpb.ReportLinksRequest) error {
 		in.gateways.put(from.ID, gatewayReport{
 			received: in.o.Env.Now(), broken: links, etcd: r.Etcd, etcdFormat: r.EtcdFormat,
 			clusterPorts: r.ClusterPorts, portOffset: int(r.EtcdPortOffset), security: securityOf(r),
-			stopped: stoppedKeyspaces(r), reached: reachedLimitsOf(r),
+			stopped: withEndpoints(r, r.StoppedKeyspaces), undoing: withEndpoints(r, r.UndoingKeyspaces),
+			reached: reachedLimitsOf(r), users: usage.Decode(r.Usage), stopping: r.Stopping,
 		})
 	}
 	return nil
@@ -83,7 +86,9 @@ func (in *Inspector) noteInInventory(r *schedulerpb.ReportLinksRequest) {
 	if !gatewayAddress.MatchString(addr) { // an earlier release sends none
 		addr = r.FromGateway
 	}
-	in.o.Inventory.NoteGateway(r.FromGateway, addr, clusterconfig.Decode(r.Config))
+	in.o.Inventory.NoteGateway(r.FromGateway, inventory.GatewayReport{
+		Addr: addr, Config: clusterconfig.Decode(r.Config), AnnouncesStop: len(r.Usage) > 0, Stopping: r.Stopping,
+	})
 }
 
 func (in *Inspector) senderOf(r *schedulerpb.ReportLinksRequest) (admin.Subject, error) {

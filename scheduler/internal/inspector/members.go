@@ -5,7 +5,9 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
 // followMembers probes the schedulers until ctx ends. Requests never wait for a member that is down.
@@ -30,7 +32,7 @@ func (in *Inspector) probeMembers(ctx context.Context) []finding.Member {
 			continue
 		}
 		now := in.o.Env.Now()
-		members = append(members, finding.Member{Name: x.Name, Asked: now, Answered: now})
+		members = append(members, finding.Member{Name: x.Name, Host: hostOf(x), Asked: now, Answered: now})
 		switch m := &members[len(members)-1]; {
 		case x.ID == in.o.Self:
 			m.Leads, m.Up, m.Vitals = true, true, in.o.Vitals(now)
@@ -46,4 +48,11 @@ func (in *Inspector) probeMembers(ctx context.Context) []finding.Member {
 	}
 	probes.Wait()
 	return members
+}
+
+func hostOf(x member.Info) string {
+	if len(x.ClientURLs) == 0 {
+		return ""
+	}
+	return hosts.NameOf(x.ClientURLs[0])
 }

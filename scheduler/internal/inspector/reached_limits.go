@@ -28,7 +28,7 @@ func (in *Inspector) reachedLimits() (all []finding.ReachedLimit) {
 
 	now := in.o.Env.Now()
 	for _, report := range in.gateways.byAddress {
-		if now.Sub(report.received) <= gatewaySilentAfter {
+		if !report.silent(now) {
 			all = append(all, report.reached...)
 		}
 	}

@@ -5,10 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/hosts"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -16,40 +19,105 @@ const (
 	// maxGateways keeps their record below etcd's limit for one write.
 	maxGateways = 1024
 
-	// silentAfter is longer than three of a gateway's pauses between its reports.
-	silentAfter = 15 * time.Second
+	// startAllowance is how long a gateway may take to report to a new leader before it counts as
+	// down. The whole cluster may be starting, and scripts start the gateways last.
+	startAllowance = 5 * time.Minute
 
-	// forgottenAfter is how long a silent gateway raises an alert, as no command removes one.
-	forgottenAfter = 24 * time.Hour
+	// lateReport is how long after a gateway's last report an earlier one may still arrive.
+	lateReport = time.Second
 )
 
 type gateway struct {
 	Addr        string `json:"addr"`
 	BesideStore bool   `json:"beside_store,omitempty"` // a store has run on the same host
 
-	heard    time.Time // its last report, or the beginning of the term
+	// A leader of 0.5.0 drops these fields.
+	Since         time.Time `json:"since,omitzero"`           // its first report ever
+	AnnouncesStop bool      `json:"announces_stop,omitempty"` // its release says when it stops in order
+	HasReplaced   bool      `json:"has_replaced,omitempty"`   // another gateway was forgotten in its favor
+	Ended         string    `json:"ended,omitempty"`          // GatewayDown or GatewayStopped, once a leader has seen that
+	EndedAt       time.Time `json:"ended_at,omitzero"`
+
+	heard    time.Time // its last report, or the beginning of the term if that is not known
 	config   clusterconfig.Values
 	reported bool // in this term
 }
 
-func (g gateway) silent(now time.Time) bool { return now.Sub(g.heard) > silentAfter }
+func (g gateway) silent(now time.Time) bool { return now.Sub(g.heard) > finding.GatewaySilentAfter }
 
-// NoteGateway records the report of a gateway, which other machines reach at addr.
-func (in *Inventory) NoteGateway(name, addr string, config clusterconfig.Values) {
+func (g gateway) host() string { return hosts.NameOf(g.Addr) }
+
+// state returns one of the states of admin.Gateway.
+func (g gateway) state(now time.Time) string {
+	switch {
+	case g.Ended != "":
+		return g.Ended
+	case g.reported && !g.silent(now):
+		return admin.GatewayUp
+	case !g.reported && now.Sub(g.heard) <= startAllowance:
+		return admin.GatewayUnknown
+	case g.AnnouncesStop:
+		return admin.GatewayDown
+	}
+	return admin.GatewayStopped
+}
+
+// GatewayReport is the part of a gateway's report that the inventory keeps.
+type GatewayReport struct {
+	Addr          string // at which other machines reach the gateway
+	Config        clusterconfig.Values
+	AnnouncesStop bool // its release sets Stopping
+	Stopping      bool
+}
+
+// NoteGateway records the report of a gateway.
+func (in *Inventory) NoteGateway(name string, r GatewayReport) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 
-	if g, known := in.gateways[name]; known || len(in.gateways) < maxGateways {
-		g.Addr, g.heard, g.config, g.reported = addr, in.o.Env.Now(), config, true
-		in.gateways[name] = g
+	now := in.o.Env.Now()
+	g, known := in.gateways[name]
+	switch {
+	case !known && (r.Stopping || len(in.gateways) >= maxGateways):
+		return
+	case !known:
+		g.Since = now
+	case g.Ended == admin.GatewayStopped && now.Sub(g.EndedAt).Abs() < lateReport:
+		return
 	}
+
+	g.Addr, g.AnnouncesStop, g.heard, g.config, g.reported = r.Addr, r.AnnouncesStop, now, r.Config, true
+	g.Ended, g.EndedAt = "", time.Time{}
+	if r.Stopping {
+		g.Ended, g.EndedAt = admin.GatewayStopped, now
+	}
+	in.gateways[name] = g
+}
+
+// ForgetGateway drops a gateway until it reports again.
+func (in *Inventory) ForgetGateway(name string) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	delete(in.gateways, name)
+}
+
+// Gateways returns all known gateways, sorted by name.
+func (in *Inventory) Gateways() (all []finding.Gateway) {
+	now, gateways := in.o.Env.Now(), in.currentGateways()
+	for _, name := range slices.Sorted(maps.Keys(gateways)) {
+		g := gateways[name]
+		all = append(all, finding.Gateway{
+			Name: name, Host: g.host(), State: g.state(now), Silence: now.Sub(g.heard), BesideStore: g.BesideStore,
+		})
+	}
+	return all
 }
 
 // GatewayWithout returns the address of a running gateway whose release lacks a key, or "".
 func (in *Inventory) GatewayWithout(key string) string {
 	now := in.o.Env.Now()
 	for _, g := range in.currentGateways() {
-		if g.reported && !g.silent(now) && g.config[key] == nil {
+		if g.state(now) == admin.GatewayUp && g.config[key] == nil {
 			return g.Addr
 		}
 	}
@@ -76,6 +144,9 @@ func (in *Inventory) loadGateways(ctx context.Context) error {
 	}
 	for name, g := range stored {
 		g.heard = in.o.Env.Now()
+		if g.Ended != "" && g.EndedAt.Before(g.heard) {
+			g.heard = g.EndedAt
+		}
 		in.gateways[name] = g
 	}
 	return nil
@@ -83,7 +154,7 @@ func (in *Inventory) loadGateways(ctx context.Context) error {
 
 // saveGateways writes only if the list has changed.
 func (in *Inventory) saveGateways(ctx context.Context) error {
-	in.forgetGateways()
+	in.reviewGateways()
 	text, err := json.Marshal(in.currentGateways())
 	if err != nil || bytes.Equal(text, in.saved) {
 		return err
@@ -95,33 +166,4 @@ func (in *Inventory) saveGateways(ctx context.Context) error {
 	}
 	in.saved = text
 	return nil
-}
-
-// forgetGateways drops the gateways that have been silent for long, and the silent ones whose host
-// has left the cluster.
-func (in *Inventory) forgetGateways() {
-	hasStore := make(map[string]bool)
-	for _, s := range in.o.Stores() {
-		if !s.Removed() {
-			hasStore[hostOf(s.Meta.Address)] = true
-		}
-	}
-
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	now := in.o.Env.Now()
-	for name, g := range in.gateways {
-		switch besideStore := hasStore[hostOf(g.Addr)]; {
-		case now.Sub(g.heard) > forgottenAfter, g.BesideStore && !besideStore && g.silent(now):
-			delete(in.gateways, name)
-		case besideStore:
-			g.BesideStore = true
-			in.gateways[name] = g
-		}
-	}
-}
-
-func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr) // a store that has not registered has no address
-	return host
 }

@@ -99,7 +99,7 @@ func (in *Inventory) Configs() (all []finding.Config) {
 
 	gateways := in.currentGateways()
 	for _, name := range slices.Sorted(maps.Keys(gateways)) {
-		if g := gateways[name]; !g.silent(now) {
+		if g := gateways[name]; !g.silent(now) && g.Ended == "" {
 			all = append(all, finding.Config{Role: clusterconfig.Gateway, Server: g.Addr, Values: g.config})
 		}
 	}

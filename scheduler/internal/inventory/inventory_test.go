@@ -114,7 +114,7 @@ func TestAFileIsOutdatedWhenOnlyOneOfItsSchedulersIsLeft(t *testing.T) {
 		}
 		w.newTerm(0)
 		w.pass(0)
-		w.NoteGateway("g", "g:8379", clusterconfig.Values{clusterconfig.EndpointsKey: clusterconfig.Encode(listed)})
+		w.NoteGateway("g", GatewayReport{Addr: "g:8379", Config: clusterconfig.Values{clusterconfig.EndpointsKey: clusterconfig.Encode(listed)}})
 		return w.Configs()[0].OutdatedEndpoints
 	}
 
@@ -129,8 +129,8 @@ func TestASilentGatewayStaysUntilItsHostLeavesOrADayPasses(t *testing.T) {
 	w := newWorld(t)
 	store := &metapb.Store{Id: 1, Address: "h1:20160", StatusAddress: "h1:20180"}
 	w.stores = []*cluster.Store{{Meta: store}}
-	w.NoteGateway("one:8379", "h1:8379", nil)
-	w.NoteGateway("nine:8379", "h9:8379", nil)
+	w.NoteGateway("one:8379", GatewayReport{Addr: "h1:8379"})
+	w.NoteGateway("nine:8379", GatewayReport{Addr: "h9:8379"})
 	w.pass(0)
 
 	w.newTerm(0)
@@ -152,11 +152,11 @@ func TestASilentGatewayStaysUntilItsHostLeavesOrADayPasses(t *testing.T) {
 
 func TestAGatewayOfAnEarlierReleaseLacksAKey(t *testing.T) {
 	w, key := newWorld(t), clusterconfig.EtcdTxnOps
-	w.NoteGateway("new:8379", "h1:8379", clusterconfig.Values{key.Name: key.Default})
+	w.NoteGateway("new:8379", GatewayReport{Addr: "h1:8379", Config: clusterconfig.Values{key.Name: key.Default}})
 	w.pass(0)
 	w.newTerm(0) // which has no report yet
 	require.Empty(t, w.GatewayWithout(key.Name))
 
-	w.NoteGateway("old:8379", "h3:8379", nil)
+	w.NoteGateway("old:8379", GatewayReport{Addr: "h3:8379"})
 	require.Equal(t, "h3:8379", w.GatewayWithout(key.Name))
 }

@@ -18,6 +18,9 @@ import (
 type Service struct {
 	Keeper  *catalog.Keeper
 	Cluster *cluster.Cluster
+
+	// OutOfService reports whether gateways have stopped serving a keyspace. It may be nil.
+	OutOfService func(name string) bool
 }
 
 // List returns all keyspaces but the tombstones.
@@ -141,6 +144,7 @@ func (s Service) describe(k *keyspace.Keyspace, u catalog.Usage, unconfirmed []u
 		CreatedAt: timeOf(k.CreatedAt), StateChangedAt: timeOf(k.StateChangedAt), DropAt: timeOf(k.DropAt),
 		Quota: keyspaceadmin.Quota(k.Quota), Full: k.Full, Config: k.Config, Unconfirmed: unconfirmed,
 		History: showHistory(k.History()), DivideDeletions: k.DividesDeletions(),
+		OutOfService: s.OutOfService != nil && s.OutOfService(k.Name),
 		Usage: keyspaceadmin.Usage{
 			Regions: u.Regions, Bytes: u.Bytes, Reads: u.Load[load.ReadQueries], Writes: u.Load[load.WriteQueries],
 			BytesRead: u.Load[load.ReadBytes], BytesWritten: u.Load[load.WriteBytes],

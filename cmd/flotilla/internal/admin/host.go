@@ -29,7 +29,7 @@ advertise. To add one, use flotilla init. See docs/run/hosts.md.`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.Add(c)
-	c.AddCommand(hostList(con, f), hostCanStop(con, f), hostRemove(con, f))
+	c.AddCommand(hostList(con, f), hostCanStop(con, f), hostRemove(con, f), hostForgetGateway(con, f))
 	return c
 }
 

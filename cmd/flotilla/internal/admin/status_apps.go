@@ -40,6 +40,10 @@ func printApps(w io.Writer, apps []admin.App) {
 }
 
 func describeEndpoints(a *admin.App) string {
+	if a.OutOfService {
+		return "out of service"
+	}
+
 	text := "no gateway serves it"
 	if len(a.Endpoints) > 0 {
 		text = command.Printable([]byte(strings.Join(a.Endpoints, ",")))

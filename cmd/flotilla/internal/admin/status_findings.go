@@ -10,14 +10,14 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// addFaultsOfFindings adopts the verdict of the findings for the faults that the health report lacks:
-// a broken link between schedulers, and a keyspace that gateways have stopped serving.
+// faultsOfFindings are the codes of the faults that the health report lacks.
+var faultsOfFindings = []string{"link-broken", "etcd-keyspace-unserved", "gateways-down", "application-locked-out"}
+
+// addFaultsOfFindings adopts the verdict of the findings if they know more than the health report.
 func (s *clusterStatus) addFaultsOfFindings() {
-	relevant := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool {
-		return f.Code == "link-broken" || f.Code == "etcd-keyspace-unserved"
-	})
-	if s.Healthy && relevant && !s.list.Healthy {
-		s.Healthy, s.Summary = false, s.list.Summary
+	relevant := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return slices.Contains(faultsOfFindings, f.Code) })
+	if s.Healthy && relevant {
+		s.Healthy, s.Summary = s.list.Healthy, s.list.Summary
 	}
 }
 
@@ -44,16 +44,33 @@ func printSurvives(w io.Writer, survives []admin.Survival) {
 	}
 }
 
-// printFindings prints each finding with its next command and its page of the manual.
+// printFindings prints each finding with its next command and its page of the manual. Of the findings
+// that a lost host explains, it prints only the codes.
 func printFindings(w io.Writer, list *admin.Findings) {
 	for i := range list.Findings {
 		f := &list.Findings[i]
+		if f.PartOf != (admin.Subject{}) {
+			continue
+		}
+
 		fmt.Fprintf(w, "\n%s: %s\n  next: %s\n  %s for %v, see %s\n",
 			f.Severity, lowerFirst(f.Text), f.Command, f.Code, max(0, list.Now.Sub(f.Since)).Round(time.Second), f.Manual)
+		if parts := codesOfParts(list, f.Subject); len(parts) > 0 {
+			fmt.Fprintf(w, "  this includes %s\n", strings.Join(parts, ", "))
+		}
 	}
 	if list.Omitted > 0 {
 		fmt.Fprintf(w, "\n(%d more with these codes)\n", list.Omitted)
 	}
+}
+
+func codesOfParts(list *admin.Findings, whole admin.Subject) (codes []string) {
+	for i := range list.Findings {
+		if f := &list.Findings[i]; f.PartOf == whole && whole.Kind == admin.SubjectHost {
+			codes = append(codes, f.Code)
+		}
+	}
+	return slices.Compact(codes)
 }
 
 // lowerFirst lets a sentence follow a colon. Scripts match warnings in this form.

@@ -32,6 +32,21 @@ func TestCheckFailsForAStoppedKeyspace(t *testing.T) {
 	}
 }
 
+func TestALostHostIsPrintedAsOneProblem(t *testing.T) {
+	host := admin.Subject{Kind: admin.SubjectHost, ID: "h3"}
+	var text strings.Builder
+	printFindings(&text, &admin.Findings{Findings: []admin.Finding{
+		{Code: "host-down", Severity: "warning", Subject: host, Text: "Host h3 is down.", Command: "flotilla host list", Manual: "docs/a.md"},
+		{Code: "store-down", PartOf: host}, {Code: "store-down", PartOf: host}, {Code: "scheduler-down", PartOf: host},
+	}})
+	require.Equal(t, `
+warning: host h3 is down.
+  next: flotilla host list
+  host-down for 0s, see docs/a.md
+  this includes store-down, scheduler-down
+`, text.String())
+}
+
 func TestFindings(t *testing.T) {
 	now := time.Unix(1000, 0)
 	var text strings.Builder

@@ -94,6 +94,8 @@ func stateOf(k *keyspaceadmin.Keyspace) string {
 		return "archived, being deleted"
 	case k.State == keyspaceadmin.Disabled && !k.DropAt.IsZero():
 		return "disabled, to be deleted at " + command.WallTime(k.DropAt)
+	case k.State == keyspaceadmin.Enabled && k.OutOfService:
+		return "enabled, out of service"
 	case k.State == keyspaceadmin.Enabled && k.Full:
 		return "enabled, full"
 	}

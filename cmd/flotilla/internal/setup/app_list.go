@@ -113,4 +113,9 @@ func apiOf(app admin.App) string {
 	return "flotilla"
 }
 
-func endpointsOf(app admin.App) string { return cmp.Or(strings.Join(app.Endpoints, ","), "none") }
+func endpointsOf(app admin.App) string {
+	if app.OutOfService {
+		return "out of service: see flotilla status"
+	}
+	return cmp.Or(strings.Join(app.Endpoints, ","), "none")
+}

@@ -1,0 +1,61 @@
+package finding
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/scheduler/admin"
+)
+
+// endGateways adds three silent gateways, of which the last has reported most recently.
+func (w *world) endGateways(states ...string) {
+	gateways := w.addGateways()
+	for i, state := range states {
+		gateways[i].State, gateways[i].Silence = state, time.Duration(len(states)-i)*time.Minute
+	}
+}
+
+func TestOnlyTheFailureOfTheLastGatewayMakesTheClusterUnhealthy(t *testing.T) {
+	const down, stopped, unknown = admin.GatewayDown, admin.GatewayStopped, admin.GatewayUnknown
+	for last, healthy := range map[string]bool{down: false, stopped: true, unknown: true} {
+		w := newWorld(t, 3)
+		w.endGateways(down, stopped, last)
+
+		list := w.look(0)
+		require.Equal(t, []string{"gateways-down:"}, named(list), last)
+		require.Equal(t, healthy, list.Healthy, last)
+		require.Contains(t, list.Summary, "gateway", last)
+	}
+}
+
+func TestAGatewayThatWasScaledAwayIsNotMissing(t *testing.T) {
+	w := newWorld(t, 3)
+	w.endGateways(admin.GatewayDown, admin.GatewayStopped)
+	w.state.Gateways[0].BesideStore, w.state.Gateways[1].BesideStore = false, false
+
+	list := w.look(0)
+	require.Equal(t, []string{"gateway-down:10.0.0.1:8379"}, named(list))
+	require.True(t, list.Healthy)
+}
+
+func TestALostHostIsOneProblem(t *testing.T) {
+	w := newWorld(t, 3)
+	w.loseHost()
+
+	list := w.wait(time.Minute)
+	require.Equal(t, []string{
+		"host-down:10.0.0.3", "store-down:3", "scheduler-down:c", "gateway-down:10.0.0.3:8379", "regions-short-of-replicas:",
+	}, named(list))
+	require.Zero(t, list.Findings[0].PartOf)
+	for _, f := range list.Findings[1:] {
+		require.Equal(t, list.Findings[0].Subject, f.PartOf, f.Code)
+	}
+
+	w.state.Gateways[2].State, w.state.Gateways[2].Silence = admin.GatewayUp, time.Second
+	for _, f := range w.look(time.Second).Findings {
+		require.NotEqual(t, hostDown.Code, f.Code, "a server of the host runs")
+		require.Zero(t, f.PartOf)
+	}
+}
