@@ -87,7 +87,7 @@ func (o *opening) decide(patience time.Duration) (rpc bool, _ error) {
 		switch f.Name {
 		case "content-type":
 			rpc = IsGRPC(f.Value)
-		case "x-forwarded-proto", "forwarded", "via":
+		case "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "forwarded", "via":
 			return false, nil // a proxy, whose next request may be another client's
 		}
 	}

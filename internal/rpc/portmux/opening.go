@@ -2,6 +2,7 @@ package portmux
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"net"
@@ -15,11 +16,14 @@ import (
 const (
 	frameHeaderBytes = 9
 	pingBytes        = 8
+	settingBytes     = 6 // an identifier of two bytes, and a value
 	// headerTableBytes is HTTP/2's default, which holds until a server announces another size.
 	headerTableBytes = 4096
 
 	// maxOpeningBytes limits what is read up to the end of the first request's headers.
 	maxOpeningBytes = 32 << 10
+	// maxSettings limits the settings before the first request. net/http allows as many in a frame.
+	maxSettings = 100
 )
 
 var errUnusual = errors.New("the first frames of HTTP/2 are too long, or malformed")
@@ -32,6 +36,9 @@ type opening struct {
 	headers int  // where the first HEADERS frame begins, or 0
 	total   int  // bytes that were read, including those that are not kept
 	greeted bool // the client has a preface that its server has not sent
+
+	acknowledged bool // the port has acknowledged the client's settings, the first frame in kept
+	settings     int  // how many the client has sent; an empty frame counts as one
 }
 
 func newOpening(conn net.Conn, head []byte) *opening {
@@ -45,7 +52,8 @@ func (o *opening) greet() error {
 		return err
 	}
 
-	o.greeted = true
+	// Frames that were read before the greeting are looked at again, because they may need a response.
+	o.greeted, o.next, o.headers = true, len(http2.ClientPreface), 0
 	return http2.NewFramer(o.conn, nil).WriteSettings()
 }
 
@@ -73,10 +81,70 @@ func (o *opening) firstRequest() ([]hpack.HeaderField, error) {
 				return nil, err
 			}
 			o.kept = slices.Delete(o.kept, o.next, end)
+		case o.headers == 0 && o.greeted && h.Type == http2.FrameSettings && !h.Flags.Has(http2.FlagSettingsAck):
+			if err := o.acknowledge(end); err != nil {
+				return nil, err
+			}
 		default:
 			o.next = end
 		}
 	}
+}
+
+// acknowledge responds to the settings that end at end. A client may close a connection on which
+// that takes long (RFC 9113, section 6.5.3). The settings count as applied, because the server
+// reads them before any request.
+//
+// Later settings are merged into the first frame, so that the server owes exactly one
+// acknowledgement. net/http may send only one for several frames that arrive together.
+func (o *opening) acknowledge(end int) error {
+	const first = len(http2.ClientPreface)
+	frame := o.kept[o.next:end]
+	outOfPlace := !o.acknowledged && o.next != first // a client must begin with its settings
+	if outOfPlace || !validSettings(frame) {
+		return errUnusual
+	}
+
+	// The limit keeps the work of merging small.
+	o.settings += max((len(frame)-frameHeaderBytes)/settingBytes, 1)
+	if o.settings > maxSettings {
+		return errUnusual
+	}
+	if err := http2.NewFramer(o.conn, nil).WriteSettingsAck(); err != nil {
+		return err
+	}
+
+	if !o.acknowledged {
+		o.acknowledged, o.next = true, end
+		return nil
+	}
+
+	firstEnd := first + frameHeaderBytes + int(frameHeader(o.kept[first:]).Length)
+	merged := mergeSettings(o.kept[first:firstEnd], frame)
+	o.kept = slices.Concat(o.kept[:first], merged, o.kept[firstEnd:o.next], o.kept[end:])
+	o.next += first + len(merged) - firstEnd
+	return nil
+}
+
+func validSettings(frame []byte) bool {
+	parsed, err := http2.NewFramer(io.Discard, bytes.NewReader(frame)).ReadFrame()
+	settings, is := parsed.(*http2.SettingsFrame)
+	return err == nil && is && settings.ForeachSetting(http2.Setting.Valid) == nil
+}
+
+// mergeSettings returns a frame with the effect of two valid ones. It names no setting twice, which
+// net/http would reject.
+func mergeSettings(earlier, later []byte) []byte {
+	var all []http2.Setting
+	for raw := range slices.Chunk(slices.Concat(earlier[frameHeaderBytes:], later[frameHeaderBytes:]), settingBytes) {
+		s := http2.Setting{ID: http2.SettingID(binary.BigEndian.Uint16(raw)), Val: binary.BigEndian.Uint32(raw[2:])}
+		all = slices.DeleteFunc(all, func(old http2.Setting) bool { return old.ID == s.ID })
+		all = append(all, s)
+	}
+
+	var frame bytes.Buffer
+	_ = http2.NewFramer(&frame, nil).WriteSettings(all...) // a buffer does not fail
+	return frame.Bytes()
 }
 
 // fill reads until size bytes are kept.
@@ -116,57 +184,12 @@ func decodeHeaders(frames []byte) ([]hpack.HeaderField, error) {
 
 // replay returns the connection as it would be if only its server had used it.
 func (o *opening) replay() net.Conn {
-	again := &rewound{Conn: o.conn, head: o.kept}
-	if !o.greeted {
-		return again
+	var again net.Conn = &rewound{Conn: o.conn, head: o.kept}
+	if o.greeted {
+		again = &withoutClientAck{Conn: again, passing: len(http2.ClientPreface)}
 	}
-	return &withoutFirstAck{Conn: again, passing: len(http2.ClientPreface)}
-}
-
-// withoutFirstAck drops the client's acknowledgement of greet, which may come after any number of
-// other frames. A server may end a connection that acknowledges more settings than it has sent.
-type withoutFirstAck struct {
-	net.Conn
-	dropped bool
-	header  [frameHeaderBytes]byte
-	filled  int    // bytes of header, if a read has ended within it
-	unread  []byte // the part of header that is still to be returned
-	passing int    // bytes that follow before the next header
-}
-
-func (c *withoutFirstAck) Read(p []byte) (int, error) {
-	if !c.dropped && len(c.unread) == 0 && c.passing == 0 {
-		if err := c.readHeader(); err != nil {
-			return 0, err
-		}
+	if o.acknowledged {
+		again = &withoutServerAck{Conn: again}
 	}
-
-	switch {
-	case c.dropped:
-		return c.Conn.Read(p)
-	case len(c.unread) > 0:
-		n := copy(p, c.unread)
-		c.unread = c.unread[n:]
-		return n, nil
-	}
-	n, err := c.Conn.Read(p[:min(len(p), c.passing)])
-	c.passing -= n
-	return n, err
-}
-
-func (c *withoutFirstAck) readHeader() error {
-	n, err := io.ReadFull(c.Conn, c.header[c.filled:])
-	if err != nil {
-		c.filled += n
-		return err
-	}
-	c.filled = 0
-
-	h := frameHeader(c.header[:])
-	if h.Type == http2.FrameSettings && h.Flags.Has(http2.FlagSettingsAck) && h.Length == 0 {
-		c.dropped = true
-	} else {
-		c.unread, c.passing = c.header[:], int(h.Length)
-	}
-	return nil
+	return again
 }
