@@ -3,16 +3,16 @@ package gateway
 import (
 	"errors"
 	"fmt"
-	"syscall"
 
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
+	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/network"
 )
 
 // listen opens a port. key is the setting that has its address.
 func listen(o Options, key, addr string) (*portmux.Mux, error) {
 	l, err := network.Listen(addr, o.Logger)
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errors.Is(err, socketerr.AddrInUse) {
 		return nil, &portmux.InUse{Key: key, Addr: addr}
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %v", key, err) // wrapped, it would count as a server that does not respond

@@ -55,6 +55,19 @@ func checkDials(name string, fset *token.FileSet, file *ast.File) (findings []st
 	return findings
 }
 
+// socketErrors are the errors for which Winsock has numbers of its own.
+var socketErrors = []string{
+	"EADDRINUSE", "EADDRNOTAVAIL", "EAFNOSUPPORT", "ECONNABORTED", "ECONNREFUSED", "ECONNRESET", "EHOSTDOWN", "EHOSTUNREACH",
+	"ENETDOWN", "ENETUNREACH", "ENOBUFS", "ENOTCONN", "ETIMEDOUT",
+}
+
+// checkSocketErrors finds errors of package syscall that a socket never returns on Windows.
+func checkSocketErrors(fset *token.FileSet, file *ast.File) (findings []string) {
+	return selectors(file, "syscall", socketErrors, func(sel *ast.SelectorExpr) string {
+		return fmt.Sprintf("%s: Windows never returns syscall.%s; use internal/rpc/socketerr", fset.Position(sel.Pos()), sel.Sel.Name)
+	})
+}
+
 // checkStdout finds printing to standard output. It belongs to commands; a
 // server that prints breaks those who read the command's output.
 func checkStdout(name string, fset *token.FileSet, file *ast.File) (findings []string) {

@@ -131,6 +131,9 @@ func TestSourceRules(t *testing.T) {
 		if !slices.Contains(sentenceReaders, filepath.ToSlash(name)) && !matchesAny([]string{"tests/..."}, pkg) {
 			reportAll(t, checkSentences(fset, file))
 		}
+		if !matchesAny([]string{"internal/rpc/socketerr", "tests/..."}, pkg) {
+			reportAll(t, checkSocketErrors(fset, file))
+		}
 		if !matchesAny(dialers, pkg) {
 			reportAll(t, checkDials(pkg, fset, file))
 		}

@@ -85,6 +85,8 @@ func TestSourceOffendersAreFound(t *testing.T) {
 	check(`import "net/http"; var c *http.Client`, dials, "")
 	check(`import "net/http"; var c = &http.Client{}`, dials, "net/http.Client")
 	check(`import "net/http"; var c = *http.DefaultClient`, dials, "net/http.DefaultClient")
+	check(`import "syscall"; var e = syscall.EADDRINUSE`, checkSocketErrors, "internal/rpc/socketerr")
+	check(`import "syscall"; var e = syscall.ENOSPC`, checkSocketErrors, "")
 	check(`var b = m.XXX_unrecognized`, checkUnknownFields, "ext.proto")
 	check(`var m = Store{XXX_unrecognized: b}`, checkUnknownFields, "ext.proto")
 	check(`var n = extpb.Store(m).Level()`, checkUnknownFields, "")

@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/network"
@@ -225,7 +225,7 @@ func (h *survivingHost) checkSilent(ctx context.Context, addrs []string, advice 
 		switch {
 		case err == nil:
 			return command.Advise(command.NotMet(fmt.Sprintf("%s is not lost, because it responds at %s", hostIn(addrs[i]), addrs[i])), advice)
-		case errors.Is(err, syscall.ECONNREFUSED):
+		case errors.Is(err, socketerr.ConnRefused):
 			rejecting = append(rejecting, addrs[i])
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -22,6 +21,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -152,7 +152,7 @@ func judgePeer(peer setting, got contact) check {
 	const tlsAdvice = "use TLS on all servers or on none, and compare their [security] sections; see docs/run/security.md"
 	var (
 		c         = check{Name: "peer", Subject: peer.value}
-		timedOut  = errors.Is(got.err, context.DeadlineExceeded) || errors.Is(got.err, syscall.ETIMEDOUT)
+		timedOut  = errors.Is(got.err, context.DeadlineExceeded) || errors.Is(got.err, socketerr.TimedOut)
 		handshake *security.HandshakeError
 		alert     *net.OpError
 	)
@@ -165,7 +165,7 @@ func judgePeer(peer setting, got contact) check {
 		return c.is(skipped, "unknown", "it cannot be called without this server's certificate")
 	case !got.resolved:
 		return c.is(failed, "unresolved", "the name does not resolve: %v", rootCause(got.err)).try(resolveAdvice, peer.key)
-	case errors.Is(got.err, syscall.ECONNREFUSED), errors.Is(got.err, windowsConnRefused):
+	case errors.Is(got.err, socketerr.ConnRefused):
 		return c.is(warning, "refused", "the connection is refused, which is normal if that server has not started yet").
 			try("if it is running, check %s, the address that it listens on, and the firewall", peer.key)
 	case errors.As(got.err, &handshake):

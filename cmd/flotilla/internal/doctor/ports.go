@@ -7,15 +7,9 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"syscall"
 
+	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/network"
-)
-
-// Windows has its own numbers for the errors of sockets.
-const (
-	windowsAddrInUse   = syscall.Errno(10048)
-	windowsConnRefused = syscall.Errno(10061)
 )
 
 const resolveAdvice = "correct %s, or add the name to DNS or /etc/hosts"
@@ -33,7 +27,7 @@ func judgePort(port setting, err error) check {
 	switch {
 	case err == nil:
 		return c.ok("the port is free")
-	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, windowsAddrInUse):
+	case errors.Is(err, socketerr.AddrInUse):
 		return c.is(failed, "in_use", "the port is in use, perhaps because the server is already running").try("stop the process that uses it, or change %s", port.key)
 	case errors.As(err, new(*net.DNSError)):
 		return c.is(failed, "unresolved", "%v", err).try(resolveAdvice, port.key)

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/kv/node"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -63,7 +64,7 @@ func allCauses(err error, test func(error) bool) bool {
 // lacksAddress reports whether this machine does not have the server's address, or cannot resolve it.
 func lacksAddress(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "listen" {
-		return errors.Is(op, syscall.EADDRNOTAVAIL) || errors.As(op, new(*net.DNSError))
+		return errors.Is(op, socketerr.AddrNotAvailable) || errors.As(op, new(*net.DNSError))
 	}
 	return errors.As(err, new(*otherHost))
 }
@@ -73,7 +74,7 @@ func lacksAddress(err error) bool {
 // node.RunsAlready is left out on purpose: a copy of a store that kept trying would take over as
 // soon as the original restarts.
 func canPass(err error) bool {
-	if lacksAddress(err) || errors.Is(err, syscall.EADDRINUSE) || errors.As(err, new(*datadir.Locked)) {
+	if lacksAddress(err) || errors.Is(err, socketerr.AddrInUse) || errors.As(err, new(*datadir.Locked)) {
 		return true
 	}
 	if bad, ok := errors.AsType[*config.Error](err); ok {

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
 )
@@ -71,7 +71,7 @@ func listen(addr string) (net.Listener, error) {
 	}
 	l, err := net.Listen("tcp", addr)
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errors.Is(err, socketerr.AddrInUse):
 		return nil, command.Advise(errcode.New(errcode.PortInUse, "--addr "+addr+" is in use"), "another port, or port 0")
 	case err != nil:
 		return nil, command.Usage(fmt.Errorf("--addr %s: %v", addr, err))
