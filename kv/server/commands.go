@@ -36,6 +36,9 @@ type command[Q message, A any] struct {
 	// call, as if the answer were lost: client-go takes every region error for "no effect".
 	decides bool
 
+	// probesLeader means that clients also send the command to find a region's leader.
+	probesLeader bool
+
 	// unwrap returns nil for requests of other kinds. The field is nil for a command that streams do
 	// not carry.
 	unwrap func(*fromClient) Q
@@ -214,7 +217,7 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		err = s.admit(c.txn)
 	}
 	if err != nil {
-		return none, err
+		return none, c.unlessFollower(ctx, s, opened, err)
 	}
 	ctx, cancel := opened.limit(ctx)
 	defer cancel()
@@ -225,7 +228,7 @@ func (c *command[Q, A]) run(ctx context.Context, s *Server, req Q) (none A, _ er
 		if err == gate.ErrEmpty {
 			return c.nothing(), nil
 		} else if err != nil {
-			return none, err
+			return none, c.unlessFollower(ctx, s, opened, err)
 		}
 		readerKeys = seat.Reader
 	}

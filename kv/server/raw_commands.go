@@ -15,7 +15,7 @@ import (
 )
 
 var rawGet = register(&command[*kvrpcpb.RawGetRequest, *kvrpcpb.RawGetResponse]{
-	method: "RawGet", name: "raw_get", query: traffic.Get, access: security.Client,
+	method: "RawGet", name: "raw_get", query: traffic.Get, access: security.Client, probesLeader: true,
 	unwrap: (*fromClient).GetRawGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetRequest) (*kvrpcpb.RawGetResponse, error) {
 		value, found, err := s.rawOf(req.Context).Get(ctx, ref, req.Cf, req.Key)
