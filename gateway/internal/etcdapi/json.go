@@ -195,8 +195,11 @@ func (x *jsonExchange) fail(s *status.Status) {
 	x.dropBody()
 
 	code := runtime.HTTPStatusFromCode(s.Code())
-	if s.Code() == codes.PermissionDenied {
+	switch s.Code() {
+	case codes.PermissionDenied:
 		x.Header().Set("Connection", "close") // the next connection may have a new certificate
+	case codes.Unauthenticated:
+		httpapi.Challenge(x.Header(), x.request)
 	}
 
 	body := map[string]any{"code": s.Code(), "message": s.Message()}

@@ -10,12 +10,25 @@ import (
 
 // Identify returns the caller of a request, unless its certificate or token is rejected.
 func Identify(service *core.Service, r *http.Request) (caller.Identity, error) {
-	secret := core.Secret(r.Header.Get("Authorization"), r.Header.Get("Grpc-Metadata-Token")) // the latter is etcd's
-	who, err := service.Identify(r.Context(), caller.Identify(security.HTTPCertificate(r)), secret)
+	who, err := service.Identify(r.Context(), caller.Identify(security.HTTPCertificate(r)), secretOf(r))
 	if err != nil {
 		return who, err
 	}
 	return who, service.CheckCertificate(who)
+}
+
+func secretOf(r *http.Request) string {
+	return core.Secret(r.Header.Get("Authorization"), r.Header.Get("Grpc-Metadata-Token")) // the latter is etcd's
+}
+
+// Challenge adds the header that the status 401 needs. RFC 6750, section 3.1, names an error only if
+// the request has a token.
+func Challenge(response http.Header, r *http.Request) {
+	challenge := `Bearer realm="flotilla"`
+	if secretOf(r) != "" {
+		challenge += `, error="invalid_token"`
+	}
+	response.Set("WWW-Authenticate", challenge)
 }
 
 // Refuse responds with an error of Identify, on a route that New does not serve.

@@ -44,7 +44,7 @@ func (x *exchange) fail(f core.Failure) {
 		h.Set("Retry-After", "1")
 	}
 	if f.HTTP == http.StatusUnauthorized {
-		h.Set("WWW-Authenticate", `Bearer realm="flotilla"`)
+		Challenge(h, x.r)
 	}
 	if x.unread && x.r.ProtoMajor == 1 {
 		h.Set("Connection", "close") // or net/http would wait for the body before it responds
