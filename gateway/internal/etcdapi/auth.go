@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -35,7 +36,9 @@ func (a *auth) Authenticate(ctx context.Context, req *pb.AuthenticateRequest) (*
 		return &pb.AuthenticateResponse{Header: e.currentHeader(ctx), Token: ignoredToken}, nil
 	}
 
-	switch err := service.LogIn(ctx, req.Name, req.Password); {
+	// A password that was read from a file often ends with its newline, which no header could carry.
+	secret := strings.TrimSpace(req.Password)
+	switch err := service.LogIn(ctx, req.Name, secret); {
 	case errors.Is(err, core.ErrBadToken):
 		// The name stays out of the log, because a mistaken configuration may have the secret there.
 		e.denials.Do(func() {
@@ -47,7 +50,7 @@ func (a *auth) Authenticate(ctx context.Context, req *pb.AuthenticateRequest) (*
 	}
 
 	// The header has no revision, because the user may lack the permission to read.
-	return &pb.AuthenticateResponse{Header: e.header(0), Token: req.Password}, nil
+	return &pb.AuthenticateResponse{Header: e.header(0), Token: secret}, nil
 }
 
 // AuthStatus says whether this caller needs its password.
