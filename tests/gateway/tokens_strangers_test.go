@@ -11,10 +11,48 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
+
+// jetcd logs in for each call until it has a token, and a proxy sends the logins of all its clients.
+func (c tokenCluster) loginsThatComeTogetherAreServed(t *testing.T) {
+	login := &etcdpb.AuthenticateRequest{Name: "shop", Password: c.tokens["shop"].Secret}
+	for _, options := range [][]grpc.DialOption{nil, {asProxy}} {
+		auth := etcdpb.NewAuthClient(c.bearer(t, "").Dial(c.etcd, options...))
+		var logins errgroup.Group
+		for range 500 {
+			logins.Go(func() error { return errorOnly(auth.Authenticate(c.ctx, login)) })
+		}
+		assert.NoError(t, logins.Wait())
+	}
+}
+
+// The first requests of a connection keep their slots, so the others must not wait for those.
+func (c tokenCluster) aProxysFirstRequestsMayLast(t *testing.T) {
+	// The gateway does not know the token yet, so all watches arrive before the first is admitted.
+	token, _, err := c.access.AddToken(c.ctx, accessadmin.TokenOptions{User: "shop"})
+	require.NoError(t, err)
+	health := healthpb.NewHealthClient(c.bearer(t, token.Secret).Dial(c.etcd, asProxy))
+
+	var watches errgroup.Group
+	for range 100 {
+		watches.Go(func() error {
+			stream, err := health.Watch(c.ctx, new(healthpb.HealthCheckRequest))
+			if err != nil {
+				return err
+			}
+			return errorOnly(stream.Recv())
+		})
+	}
+	assert.NoError(t, watches.Wait())
+}
 
 // No limit of an application counts these calls, so they must not last.
 func (c tokenCluster) aStrangerThatStallsIsDisconnected(t *testing.T) {

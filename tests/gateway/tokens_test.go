@@ -55,6 +55,8 @@ func TestTokens(t *testing.T) {
 	t.Run("other ports", c.onlyGatewaysAcceptTokens)
 	t.Run("wrong secret", c.aWrongSecretIsRejected)
 	t.Run("login", c.theSecretIsThePassword)
+	t.Run("many logins", c.loginsThatComeTogetherAreServed)
+	t.Run("many watches", c.aProxysFirstRequestsMayLast)
 	t.Run("certificate first", c.aCertificateAlwaysDecides)
 	t.Run("default keyspace", c.aTokenSelectsItsKeyspace)
 	t.Run("no hashes", c.onlyServersSeeHashes)
@@ -86,7 +88,7 @@ func (c tokenCluster) aStrangerReachesOnlyTheProbes(t *testing.T) {
 	for _, path := range []string{"/metrics", "/v1/openapi.yaml", "/debug/pprof/", "/"} {
 		own.expectJSON("GET "+path, "", 401, "no credential")
 	}
-	assert.Contains(t, own.open("GET", "/v1/scan", nil).Header.Get("WWW-Authenticate"), "Bearer")
+	assert.Equal(t, `Bearer realm="flotilla"`, own.open("GET", "/v1/scan", nil).Header.Get("WWW-Authenticate"))
 	reflection, err := reflectionpb.NewServerReflectionClient(own.conn).ServerReflectionInfo(c.ctx)
 	require.NoError(t, err)
 	expectStatus(t, errorOnly(reflection.Recv()), codes.Unauthenticated, "no credential")
@@ -173,6 +175,12 @@ func (c tokenCluster) aWrongSecretIsRejected(t *testing.T) {
 		c.userWith(t, c.gateway, c.bearer(t, wrong), "orders").expect("token is wrong", "token is wrong")
 		assert.ErrorIs(t, c.at(t, c.etcd, c.bearer(t, wrong)).getFromMemory("a"), rpctypes.ErrGRPCInvalidAuthToken)
 	}
+
+	for addr, path := range map[string]string{c.gateway: "/v1/txn", c.etcd: "/v3/kv/range"} {
+		resp := c.at(t, addr, c.bearer(t, "wrong")).open("POST", path, nil)
+		assert.Equal(t, 401, resp.StatusCode, path)
+		assert.Equal(t, `Bearer realm="flotilla", error="invalid_token"`, resp.Header.Get("WWW-Authenticate"), path)
+	}
 }
 
 func (c tokenCluster) theSecretIsThePassword(t *testing.T) {
@@ -186,6 +194,12 @@ func (c tokenCluster) theSecretIsThePassword(t *testing.T) {
 	assert.ErrorIs(t, errorOnly(logIn(u, "auditor", secret)), rpctypes.ErrGRPCAuthFailed)
 	token, err := logIn(u, "shop", secret)
 	require.NoError(t, err)
+
+	for _, newline := range []string{"\n", "\r\n"} {
+		fromFile, err := logIn(u, "shop", secret+newline)
+		require.NoError(t, err)
+		assert.Equal(t, token, fromFile)
+	}
 
 	// The login does not open the connection for later calls, which may be those of a proxy's other clients.
 	assert.NoError(t, errorOnly(u.Range(metadata.AppendToOutgoingContext(c.ctx, "token", token), prefixRange("a"))))

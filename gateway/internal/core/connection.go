@@ -23,6 +23,8 @@ type connection struct {
 	keyspace string // of an etcd port
 	secure   bool
 
+	identified chan struct{} // closed when the connection gets a share
+
 	mu      sync.Mutex
 	spare   *fair.Hold
 	share   *share // nil while it has only the spare place
@@ -64,6 +66,7 @@ func (c *connection) claim(who caller.Identity) error {
 
 	c.spare.Release()
 	c.share = s
+	close(c.identified)
 	s.offer(0, c.revoke)
 	return nil
 }

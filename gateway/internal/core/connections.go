@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/peer"
@@ -38,6 +39,8 @@ type Connections struct {
 	// open maps the local address of a connection to its *connection. The address is a pointer, and
 	// the only thing of a connection that both gRPC and net/http pass to their handlers.
 	open sync.Map
+
+	anonymousWaiting atomic.Int32 // calls in AwaitSlot
 }
 
 // ConnectionOptions configure Connections. All are required.
@@ -84,7 +87,7 @@ func (l *countingListener) Accept() (net.Conn, error) {
 	}
 
 	// Each port has its own share of the spare places, so a flood at one delays no other.
-	c := &connection{Conn: conn, all: l.all, local: new(*conn.LocalAddr().(*net.TCPAddr))}
+	c := &connection{Conn: conn, all: l.all, local: new(*conn.LocalAddr().(*net.TCPAddr)), identified: make(chan struct{})}
 	c.spare = new(l.all.spares.For("the port " + l.Addr().String()))
 	if c.spare.Wait(l.open, 1) != nil {
 		_ = conn.Close() // nothing was served

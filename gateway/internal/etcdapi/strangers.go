@@ -39,7 +39,7 @@ func (c *call) identifyGRPC(ctx context.Context, rpc grpc.ServerStream) (served 
 	c.who, err = grpcapi.Caller(ctx, service)
 	if name == healthpb.Health_Check_FullMethodName && errors.Is(err, core.ErrNoCredential) {
 		if c.endpoint.isClosed() {
-			return true, grpcapi.ServeStranger(rpc, func(func(any) error) (any, error) {
+			return true, grpcapi.ServeStranger(service.Connections(), rpc, func(func(any) error) (any, error) {
 				return &healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}, nil
 			})
 		}
@@ -53,7 +53,7 @@ func (c *call) identifyGRPC(ctx context.Context, rpc grpc.ServerStream) (served 
 func (e *endpoint) isClosed() bool { return e.view.Load().err != nil }
 
 func (c *call) serveStrangerGRPC(ctx context.Context, rpc grpc.ServerStream) error {
-	return grpcapi.ServeStranger(rpc, func(decode func(any) error) (any, error) {
+	return grpcapi.ServeStranger(c.endpoint.server.o.Service.Connections(), rpc, func(decode func(any) error) (any, error) {
 		return c.method.unary(c.method.service, ctx, decode, nil)
 	})
 }

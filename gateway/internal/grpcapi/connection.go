@@ -6,7 +6,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -24,7 +23,7 @@ type Connection struct {
 	Who        caller.Identity // of its certificate, if it has one; Caller identifies a call
 	Disconnect func()          // for a client that has stalled
 
-	strangerCalls *atomic.Int32 // shared by the copies that net/http's calls get
+	strangerCalls core.Slots // shared by the copies that net/http's calls get
 }
 
 // Caller returns the caller of a call. Each call has its own token, because a proxy may send those
@@ -62,7 +61,7 @@ type identifier struct {
 func (i identifier) Clone() credentials.TransportCredentials { return i }
 
 func (i identifier) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c := &Connection{strangerCalls: new(atomic.Int32), Disconnect: sync.OnceFunc(func() {
+	c := &Connection{strangerCalls: make(core.Slots, maxStrangerCalls), Disconnect: sync.OnceFunc(func() {
 		i.log.Warn("a client has stalled within a message, closing its connection", "client", conn.RemoteAddr().String())
 		_ = conn.Close() // it may be closed already
 	})}

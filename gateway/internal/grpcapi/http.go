@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -72,7 +71,7 @@ type concealed struct {
 	state *tls.ConnectionState // nil without TLS
 
 	identify func() (Connection, error) // returns a copy, whose Disconnect the call replaces
-	requests atomic.Int32               // in progress, over HTTP/2
+	unknown  core.Slots                 // for the requests of HTTP/2, until the connection has a share
 }
 
 type connKey struct{}
@@ -85,7 +84,7 @@ func (l concealing) Accept() (net.Conn, error) {
 		return nil, err
 	}
 
-	c := &concealed{Conn: conn}
+	c := &concealed{Conn: conn, unknown: make(core.Slots, maxUnknownRequests)}
 	c.identify = sync.OnceValues(func() (Connection, error) {
 		_, info, err := identifier{}.ServerHandshake(conn)
 		if err != nil {

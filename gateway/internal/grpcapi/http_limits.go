@@ -9,19 +9,22 @@ import (
 )
 
 // maxUnknownRequests limits the requests of a connection that has no share of an application. No other
-// limit counts them, and each keeps a goroutine until the client has read its response.
+// limit counts them, and each keeps a goroutine until the client has read its response. Further
+// requests wait.
 const maxUnknownRequests = 32
 
 // serveHTTP2 serves one of the many requests that a connection of HTTP/2 can have.
 func (h mixedHandler) serveHTTP2(w http.ResponseWriter, r *http.Request, conn *concealed, isCall bool) {
-	defer conn.requests.Add(-1)
-	if conn.requests.Add(1) > maxUnknownRequests && !h.o.Connections.HasShare(r.Context()) {
+	ctx, all := r.Context(), h.o.Connections
+	if all.AwaitSlot(ctx, conn.unknown, all.Identified(ctx)) {
+		defer conn.unknown.Release()
+	} else if !all.HasShare(ctx) {
 		panic(http.ErrAbortHandler) // it resets the stream, for which flow control does not wait
 	}
 
 	s := &resettable{control: http.NewResponseController(w), conn: conn}
 	defer s.finish()
-	r = r.WithContext(core.WithInterrupt(r.Context(), func() { go s.reset() }))
+	r = r.WithContext(core.WithInterrupt(ctx, func() { go s.reset() }))
 	if isCall {
 		serveCall(w, r, conn, h.o)
 		return
@@ -29,7 +32,7 @@ func (h mixedHandler) serveHTTP2(w http.ResponseWriter, r *http.Request, conn *c
 	h.web.ServeHTTP(w, r)
 
 	// net/http would otherwise wait for the client after the request has ceased to count.
-	if !h.o.Connections.HasShare(r.Context()) {
+	if !all.HasShare(ctx) {
 		_ = s.control.Flush() // or the client has gone
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 )
 
 type oneConn struct {
@@ -24,6 +26,10 @@ type oneConn struct {
 func (l oneConn) Accept() (net.Conn, error) { return l.conn, nil }
 
 func TestCallsThroughNetHTTPShareTheLimitOfTheirConnection(t *testing.T) {
+	synctest.Test(t, testCallsThroughNetHTTPShareTheLimitOfTheirConnection)
+}
+
+func testCallsThroughNetHTTPShareTheLimitOfTheirConnection(t *testing.T) {
 	raw, _ := net.Pipe()
 	conn, err := concealing{oneConn{conn: raw}}.Accept()
 	require.NoError(t, err)
@@ -35,7 +41,7 @@ func TestCallsThroughNetHTTPShareTheLimitOfTheirConnection(t *testing.T) {
 		serveCall(httptest.NewRecorder(), httptest.NewRequest("POST", "/service/Method", nil), conn.(*concealed), o)
 	}
 	o.Handler = func(_ any, stream grpc.ServerStream) error {
-		return ServeStranger(stream, func(func(any) error) (any, error) {
+		return ServeStranger(new(core.Connections), stream, func(func(any) error) (any, error) {
 			if begun++; begun <= maxStrangerCalls {
 				serve()
 			}

@@ -42,7 +42,7 @@ func (s *Server) guardUnary(prefix string, m grpc.MethodDesc) grpc.StreamDesc {
 		handle := func(decode func(any) error) (any, error) { return m.Handler(service, rpc.Context(), decode, nil) }
 		switch _, err := s.checkCaller(rpc.Context()); {
 		case isProbe && errors.Is(err, core.ErrNoCredential):
-			return ServeStranger(rpc, handle)
+			return ServeStranger(s.service.Connections(), rpc, handle)
 		case err != nil:
 			return statusOf(err)
 		}

@@ -8,10 +8,13 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 )
 
 const (
 	// maxStrangerCalls limits the calls of one connection that are served without a credential.
+	// Further calls wait.
 	maxStrangerCalls = 16
 
 	// StrangerPatience is how long such a caller may take to send a request, or to receive a response.
@@ -22,13 +25,13 @@ var errCrowdedConnection = status.Error(codes.Unavailable, "flotilla: the connec
 
 // ServeStranger serves a unary call that has no credential, and so counts toward no application. It
 // counts toward its connection until the response is written, because gRPC keeps the call that long.
-func ServeStranger(rpc grpc.ServerStream, handle func(decode func(any) error) (any, error)) error {
+func ServeStranger(all *core.Connections, rpc grpc.ServerStream, handle func(decode func(any) error) (any, error)) error {
 	ctx := rpc.Context()
 	from := ConnectionOf(ctx)
-	defer from.strangerCalls.Add(-1)
-	if from.strangerCalls.Add(1) > maxStrangerCalls {
+	if !all.AwaitSlot(ctx, from.strangerCalls, nil) {
 		return errCrowdedConnection
 	}
+	defer from.strangerCalls.Release()
 
 	// SendLarge cannot follow a compressed copy of the response. This fails for the calls that come
 	// through net/http, whose responses are never compressed.
