@@ -289,8 +289,12 @@ examples: console/node_modules ## lint, type-check and run the examples in Pytho
 	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestExamples -examples
 
 .PHONY: nginx
-nginx: ## a real nginx runs the files in deploy/nginx in front of gateways (5 seconds)
-	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestNginx -nginx nginx
+nginx: ## a real nginx runs the files in deploy/nginx in front of gateways, also through a rolling restart (20 seconds)
+	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run 'TestNginx|TestProxies' -nginx nginx
+
+.PHONY: haproxy
+haproxy: ## the same for HAProxy and the file in deploy/haproxy (10 seconds)
+	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run 'TestHAProxy|TestProxies' -haproxy haproxy
 
 .PHONY: transfers
 transfers: ## how closely moves of small regions keep to a limit of bandwidth (2 minutes)

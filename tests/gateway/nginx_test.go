@@ -66,7 +66,7 @@ func TestNginxNeverRepeatsAWrite(t *testing.T) {
 	// nginx handles the failure of a connection that it has used before in another way.
 	for _, earlierRequests := range []int{0, 2} {
 		lost := func(method, path, body string, headers ...string) int {
-			n := startNginx(t, "http", first, second)
+			n := startNginx(t, nginxHTTP, first, second)
 			for range earlierRequests {
 				n.expect(200, "GET", "/livez", "")
 			}
@@ -98,7 +98,7 @@ func TestNginxPassesRequestsOnUnchanged(t *testing.T) {
 		"a/b": "1", "a//b": "2", "a%2F%2F%2Fb": "3", "a%252Fb": "4", "a/%2E%2E/b": "5", "..%2Fwatch": "6", "a+b%20%3F%23%FF/": "7",
 		strings.Repeat("%FE", 8<<10): strings.Repeat("v", maxValue),
 	} {
-		n := startNginx(t, "http", refusingAddr(t), g.Addr())
+		n := startNginx(t, nginxHTTP, refusingAddr(t), g.Addr())
 		key, err := url.PathUnescape(path)
 		require.NoError(t, err)
 
@@ -107,7 +107,7 @@ func TestNginxPassesRequestsOnUnchanged(t *testing.T) {
 		require.True(t, value == n.expect(200, "GET", "/v1/kv/"+path, ""), "%.80s", path)
 	}
 
-	n := startNginx(t, "http", g.Addr(), g.Addr())
+	n := startNginx(t, nginxHTTP, g.Addr(), g.Addr())
 	for _, key := range []string{"%00", "..%2F..%2F..%2Fa"} {
 		n.expect(400, "PUT", "/v1/kv/"+key, "")
 		n.expect(204, "PUT", "/v1/kv?key="+key, "")
@@ -127,7 +127,7 @@ func TestNginxKeepsAnEventSourceConnected(t *testing.T) {
 	scheduler := testcluster.Start(t, testcluster.Stores(1)).Endpoint()
 	first, second := startGateway(t, scheduler), startGateway(t, scheduler)
 	second.expect(204, "PUT", "/v1/kv/a?txn=true", "before")
-	n := startNginx(t, "http", first.Addr(), second.Addr())
+	n := startNginx(t, nginxHTTP, first.Addr(), second.Addr())
 
 	connect := func(id string) *bufio.Reader {
 		resp := n.send("GET", "/v1/watch?prefix=a", "", "Accept", "text/event-stream", "Last-Event-ID", id)
@@ -172,7 +172,7 @@ func TestNginxPassesTLSThrough(t *testing.T) {
 }
 
 func testNginxPassesTLSThrough(t *testing.T, c *securedCluster) {
-	n := startNginx(t, "stream", refusingAddr(t), c.gateway)
+	n := startNginx(t, nginxStream, refusingAddr(t), c.gateway)
 
 	shop := c.user(t, n.addr, "shop", "orders")
 	for _, txn := range []bool{false, true} {
