@@ -1,13 +1,17 @@
 package gateway
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/textproto"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/gateway"
@@ -37,4 +41,37 @@ func (c etcdCase) jsonChunks(t *testing.T) {
 		require.NoError(t, u.put("a", 1<<20))
 	}
 	g.awaitMetric(`flotilla_gateway_etcd_requests_total{call="watch"`)
+}
+
+// Patroni parses the response to a renewal as one object, and gives up its lock if that fails.
+func (c etcdCase) renewalsDuringAShutdown(t *testing.T) {
+	const renewers = 16
+	_, u := c.start(t)
+	renewal := fmt.Sprintf(`{"ID": "%d"}`, u.grant())
+
+	for range 10 {
+		g, u := c.start(t)
+		var started, ended sync.WaitGroup
+		started.Add(renewers)
+		for range renewers {
+			ended.Go(func() {
+				served := sync.OnceFunc(started.Done)
+				defer served()
+				for {
+					resp, err := u.web.Post(u.url+"/v3/lease/keepalive", "application/json", strings.NewReader(renewal))
+					if err != nil {
+						return
+					}
+					body, err := io.ReadAll(resp.Body)
+					assert.NoError(t, cmp.Or(err, resp.Body.Close()))
+					assert.True(t, json.Valid(body), "%s", body)
+					served()
+				}
+			})
+		}
+
+		started.Wait()
+		g.Shutdown(u.ctx)
+		ended.Wait()
+	}
 }

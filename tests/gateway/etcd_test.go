@@ -47,6 +47,7 @@ func TestEtcdEndpoints(t *testing.T) {
 		"members":           etcdCase.members,
 		"json":              etcdCase.json,
 		"json-chunks":       etcdCase.jsonChunks,
+		"json-renewals":     etcdCase.renewalsDuringAShutdown,
 		"own-api":           etcdCase.ownAPIIsSeparate,
 		"states":            etcdCase.statesOfTheKeyspace,
 		"shutdown":          etcdCase.shutdown,

@@ -10,7 +10,9 @@ import (
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
@@ -57,6 +59,13 @@ func (x *jsonExchange) serveStream(ctx context.Context, name string) error {
 	}
 	s.finish()
 	_ = x.conn.SetWriteDeadline(time.Now().Add(x.patience)) // for the end of the response
+
+	// A gateway that stops may end the stream just after its last renewal. Clients such as Patroni
+	// parse the response as one object, so an error after the result would cost them their lock.
+	isShortRenewal := !duplex && x.call.method.name == keepAliveName
+	if isShortRenewal && status.Code(err) == codes.Unavailable && s.respondedToAll() {
+		return nil
+	}
 	return err
 }
 
@@ -71,6 +80,8 @@ type jsonStream struct {
 	// busy is held for reading during SendMsg and RecvMsg, which may outlast the service's handler.
 	busy     sync.RWMutex
 	finished bool
+
+	received, sent int // messages
 }
 
 func (s *jsonStream) Context() context.Context   { return s.ctx }
@@ -84,6 +95,12 @@ func (s *jsonStream) finish() {
 	defer s.busy.Unlock()
 
 	s.finished = true
+}
+
+// respondedToAll reports whether each request has had a response. REQUIRES: the stream has finished,
+// and its body is in memory.
+func (s *jsonStream) respondedToAll() bool {
+	return s.sent > 0 && s.sent == s.received && !s.decoder.More()
 }
 
 func (s *jsonStream) RecvMsg(m any) error {
@@ -111,6 +128,7 @@ func (s *jsonStream) RecvMsg(m any) error {
 		return unreadable(err)
 	}
 
+	s.received++
 	if err := jsonFormat.UnmarshalOptions.Unmarshal(object, m.(proto.Message)); err != nil {
 		return unreadable(err)
 	}
@@ -143,6 +161,7 @@ func (s *jsonStream) SendMsg(m any) error {
 	if _, err := s.exchange.Write(append(line, "}\n"...)); err != nil {
 		return err
 	}
+	s.sent++
 
 	// In HTTP/2, the deadline would also end a stream that has nothing to write.
 	defer func() { _ = s.exchange.conn.SetWriteDeadline(time.Time{}) }()
