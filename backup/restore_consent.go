@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -103,18 +104,19 @@ func (r *restoration) settingChanges(ctx context.Context) (changes []string, _ e
 }
 
 // catalogChanges describes what finishCatalog does to the users of a cluster, and to the keyspaces
-// that it has already.
+// that they use. It leaves out the new users who only get permissions on the restored keys.
 func catalogChanges(backup, cluster *keyspace.Catalog, applySettings bool) (changes []string) {
 	addf := func(format string, args ...any) { changes = append(changes, fmt.Sprintf(format, args...)) }
+	known := usersOf(cluster)
 
 	if applySettings && backup.Access.Enabled && !cluster.Access.Enabled {
 		addf("permissions are turned on")
 	}
 	for _, r := range newRevocations(backup, cluster) {
-		if r.Precaution {
-			addf("user %q can connect only with the certificate of the backup's cluster, or with a later one", r.User)
-		} else {
+		if !r.Precaution {
 			addf("the certificates and tokens of user %q are revoked", r.User)
+		} else if known[r.User] || !cluster.Access.Enabled { // without permissions, the catalog need not name a user
+			addf("the earlier certificates and tokens of user %q are revoked, except the one of the backup's cluster", r.User)
 		}
 	}
 	for _, serial := range backup.Access.Revoked {
@@ -125,38 +127,53 @@ func catalogChanges(backup, cluster *keyspace.Catalog, applySettings bool) (chan
 
 	addGrants := func(keys string, wanted, present keyspace.Grants) {
 		for _, user := range slices.Sorted(maps.Keys(wanted)) {
-			if wanted[user] != present[user] {
+			if wanted[user] != present[user] && (known[user] || len(present) > 0) {
 				addf("user %q gets the permission %s on %s", user, wanted[user], keys)
 			}
 		}
 	}
-	addUsers := func(permission string, wanted, present []string) {
-		for _, user := range wanted {
-			if !slices.Contains(present, user) {
-				addf("user %q gets the permission %s", user, permission)
-			}
+	addGrants("the keys outside all keyspaces", backup.Access.Outside, cluster.Access.Outside)
+	for _, user := range backup.Access.Hold {
+		if known[user] && !slices.Contains(cluster.Access.Hold, user) {
+			addf("user %q gets the permission hold", user)
 		}
 	}
-	addGrants("the keys outside all keyspaces", backup.Access.Outside, cluster.Access.Outside)
-	addUsers("hold", backup.Access.Hold, cluster.Access.Hold)
-	addUsers("backup", backup.Access.Backup, cluster.Access.Backup)
+	for _, user := range backup.Access.Backup {
+		if !slices.Contains(cluster.Access.Backup, user) {
+			addf("user %q gets the permission backup, and can read all keys", user)
+		}
+	}
 
 	for _, k := range backup.Keyspaces {
-		present := cluster.Named(k.Name)
-		if present == nil {
-			addGrants("keyspace "+k.Name, k.Grants, nil)
-			continue
-		}
-
+		present := cmp.Or(cluster.Named(k.Name), new(keyspace.Keyspace))
 		addGrants("keyspace "+k.Name, k.Grants, present.Grants)
-		if present.Quota != k.Quota {
+
+		hasUsers := len(present.Grants) > 0
+		if hasUsers && present.Quota != k.Quota {
 			addf("keyspace %s gets the backup's quota", k.Name)
 		}
-		if present.State == keyspace.Enabled && k.State == keyspace.Disabled {
+		if hasUsers && present.State == keyspace.Enabled && k.State == keyspace.Disabled {
 			addf("keyspace %s is disabled", k.Name)
 		}
 	}
 	return changes
+}
+
+// usersOf returns the users who have a permission or a token.
+func usersOf(c *keyspace.Catalog) map[string]bool {
+	users := slices.AppendSeq(slices.Concat(c.Access.Hold, c.Access.Backup), maps.Keys(c.Access.Outside))
+	for _, k := range c.Keyspaces {
+		users = slices.AppendSeq(users, maps.Keys(k.Grants))
+	}
+	for _, t := range c.Access.Tokens {
+		users = append(users, t.User)
+	}
+
+	known := make(map[string]bool)
+	for _, user := range users {
+		known[user] = true
+	}
+	return known
 }
 
 // newRevocations returns the backup's revoked users that would change a cluster. As in the scheduler,

@@ -11,6 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
 
+func agree([]string) error { return nil }
+
 func TestAClusterInUseChangesOnlyWithConsent(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -55,9 +57,18 @@ func TestAClusterInUseChangesOnlyWithConsent(t *testing.T) {
 	one.ApplySettings = false
 	live.mustRestore(dir, one)
 
-	live.mustRestore(dir, RestoreOptions{Confirm: func([]string) error { return nil }})
+	live.mustRestore(dir, RestoreOptions{Confirm: agree})
 	live.requireNote(`these users are revoked, as in the backup's cluster: "reports"`)
 	require.Equal(t, keyspace.Read, live.catalog().Named("shop").Grants["reports"])
+
+	// A whole backup needs no consent if it only brings new users with their own keys.
+	other, otherDir := newSite(t, true), t.TempDir()
+	other.add("wiki", "")
+	other.fill("wiki", 3)
+	grant := accessadmin.Grant{User: "wiki", Right: accessadmin.Write, Keyspace: "wiki"}
+	other.must(accessadmin.New(other.api()).Grant(t.Context(), accessadmin.Request{Grants: []accessadmin.Grant{grant}}))
+	other.create(otherDir, CreateOptions{})
+	live.mustRestore(otherDir, RestoreOptions{})
 
 	// A cluster without keys is new, even if it has keyspaces.
 	fresh := newSite(t, true)

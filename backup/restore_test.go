@@ -199,7 +199,7 @@ func TestSettingsAreAppliedOnRequest(t *testing.T) {
 	stored := from.create(dir, CreateOptions{}).Settings
 	require.Len(t, stored, len(settings))
 	for _, apply := range []bool{false, true} {
-		restored, err := to.restore(dir, RestoreOptions{ApplySettings: apply, ToPrefix: []byte(map[bool]string{false: "a", true: "b"}[apply])})
+		restored, err := to.restore(dir, RestoreOptions{ApplySettings: apply, Confirm: agree, ToPrefix: []byte(map[bool]string{false: "a", true: "b"}[apply])})
 		require.NoError(t, err)
 		require.Equal(t, stored, restored.Backup.Settings)
 		now, err := to.conn.StoredSettings(t.Context())
