@@ -27,6 +27,12 @@ var ErrCannotCheckUsers = Denied.Errorf("the cluster has revoked users, and the 
 
 // Covers reports whether r revokes the caller's certificate.
 func (r RevokedUser) Covers(who Caller) bool {
+	// A precaution keeps a name's grants from its earlier holders. An administrator needs no grant,
+	// and may have the name without the knowledge of whoever has given it out.
+	if r.Precaution && who.Privileged {
+		return false
+	}
+
 	created := who.Certificate.Created
 	excepted := who.Serial == r.ExceptSerial || created != 0 && created == r.ExceptCreated
 	return who.Certificate.Holder == r.User && created <= r.Until && !excepted

@@ -153,6 +153,8 @@ func (r rehearsal) replaceAndRemoveApps() {
 
 	r.run("flotilla cert add alice --role admin --dir prod; mv prod/alice .; flotilla status --client-dir alice", 0, "stores up")
 	r.run("flotilla app add alice", 4, "an administrator has the name")
+	r.run("flotilla cert add bob --role admin --dir prod; mv prod/bob .; flotilla app add bob", 0, "If a client had the name bob")
+	r.run("flotilla access show --client-dir bob", 0, "bob") // the cluster could not know of this administrator
 	r.run("flotilla access grant offsite backup && flotilla app add offsite", 4, "user offsite exists")
 
 	// A user whose key was replaced is no longer revoked.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 // ErrCannotRevokeUsers is returned for a scheduler of an earlier release. Nothing was changed.
@@ -34,7 +35,8 @@ type RevokedUser struct {
 	ExceptCreated time.Time `json:"except_created,omitzero"`
 
 	// Precaution means that the name seems to be new. That needs no feature level, and the processes
-	// in Access.Older ignore it. The scheduler clears it if it knows of an earlier holder.
+	// in Access.Older ignore it. It spares administrators. The scheduler clears it if it knows of an
+	// earlier holder.
 	Precaution bool `json:"precaution,omitempty"`
 }
 
@@ -77,14 +79,15 @@ func (c *Client) RevokeUser(ctx context.Context, user string) (*Access, json.Raw
 // AdmitOnly revokes all certificates of a user but a new one and its renewals. Call it before the
 // user gets a grant, because a grant is a sign of an earlier holder.
 //
-// With such a sign it needs an upgraded cluster, like RevokeUser. Otherwise it works in any
-// cluster, and Access.Older names the processes that would still admit an earlier certificate.
+// With such a sign, or for an administrator, it needs an upgraded cluster, like RevokeUser.
+// Otherwise it works in any cluster, and Access.Older names the processes that would still admit an
+// earlier certificate.
 func (c *Client) AdmitOnly(ctx context.Context, certificate *x509.Certificate) (*Access, json.RawMessage, error) {
 	r, err := AllExcept(certificate)
 	if err != nil {
 		return nil, nil, err
 	}
-	r.Precaution = true
+	r.Precaution = certificate.Subject.CommonName != string(authority.Admin) // a precaution spares administrators
 
 	a, raw, err := c.Revoke(ctx, Request{Users: []RevokedUser{r}})
 	if !errors.Is(err, ErrCannotRevokeUsers) {
@@ -96,7 +99,7 @@ func (c *Client) AdmitOnly(ctx context.Context, certificate *x509.Certificate) (
 	}
 	granted := slices.ContainsFunc(a.Grants, func(g Grant) bool { return g.User == r.User })
 	seen := slices.ContainsFunc(a.Seen, func(s SeenCertificate) bool { return s.User == r.User && s.Serial != r.ExceptSerial })
-	if granted || seen {
+	if granted || seen || !r.Precaution {
 		return nil, nil, fmt.Errorf("the name %q was in use before, and %w", r.User, ErrCannotRevokeUsers)
 	}
 	a.Older = []string{"the leading scheduler"}

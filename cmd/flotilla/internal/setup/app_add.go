@@ -252,7 +252,7 @@ func (a *appAdd) createKeyspace(ctx context.Context, api *keyspaceadmin.Client) 
 func (a *appAdd) print() {
 	r := a.result
 	if a.claimed {
-		a.con.Printf("The name %s now belongs to a new certificate. Any earlier one of that name is revoked.\n", r.User)
+		a.con.Printf("If a client had the name %s before, its certificates are now revoked.\n", r.User)
 	}
 	a.con.Printf("User %s may %s keyspace %s", r.User, may(r.Right), r.Keyspace)
 	switch {
