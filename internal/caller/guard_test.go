@@ -15,6 +15,19 @@ import (
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
+func TestAPrecautionSparesAnAdministratorAtAGateway(t *testing.T) {
+	dir := authority.Dir(t.TempDir())
+	require.NoError(t, dir.InitForHosts(time.Hour))
+	certificate, err := dir.Certificate("admin")
+	require.NoError(t, err)
+
+	for _, precaution := range []bool{false, true} {
+		catalog := &keyspace.Catalog{Roles: &keyspace.Roles{Admins: []string{"admin"}}}
+		catalog.Access.RevokeUser(keyspace.RevokedUser{User: "admin", Until: time.Now().UnixNano(), Precaution: precaution})
+		require.Equal(t, !precaution, caller.Identify(certificate).IsRevokedIn(catalog))
+	}
+}
+
 func TestACallerThatIsRevokedWhileItWaitsIsToldSo(t *testing.T) {
 	dir := authority.Dir(t.TempDir())
 	require.NoError(t, dir.InitForHosts(time.Hour))

@@ -65,7 +65,7 @@ func (id Identity) IsRevokedIn(c *keyspace.Catalog) bool { return c.Revokes(id.c
 func (id Identity) callerIn(c *keyspace.Catalog) keyspace.Caller {
 	var lists security.TLS
 	if c.Roles != nil {
-		lists.PeerCN, lists.GatewayCN = c.Roles.Servers, c.Roles.Gateways
+		lists.AdminCN, lists.PeerCN, lists.GatewayCN = c.Roles.Admins, c.Roles.Servers, c.Roles.Gateways
 	}
 	return id.caller(&lists)
 }
