@@ -26,7 +26,7 @@ func (y *year) upgrade() {
 }
 
 // hostDown are the findings that the restart or the loss of a host may cause.
-var hostDown = []string{"store-down", "scheduler-down", "regions-short-of-replicas"}
+var hostDown = []string{"host-down", "store-down", "scheduler-down", "gateway-down", "regions-short-of-replicas"}
 
 func (y *year) restartHosts() { y.planned("restart all hosts", y.restartEachHost, hostDown...) }
 

@@ -63,7 +63,7 @@ func (s status) problems() []admin.Finding {
 func (s status) hostOf(f admin.Finding) string {
 	name := ""
 	switch f.Subject.Kind {
-	case admin.SubjectScheduler, admin.SubjectGateway:
+	case admin.SubjectHost, admin.SubjectScheduler, admin.SubjectGateway:
 		name = f.Subject.ID
 	case admin.SubjectStore:
 		for _, store := range s.Stores {
