@@ -62,7 +62,7 @@ func gatewaysFail(t *testing.T) {
 	c.awaitFiring("GatewaysDown")
 	out, err := c.command("status", "--check").CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), "; all gateways are down")
+	require.Contains(t, string(out), "is not well: all gateways are down; 3 stores up")
 
 	c.run("host", "forget-gateway", c.Gateways[0].Address, c.Gateways[1].Address)
 	c.run("status", "--check")

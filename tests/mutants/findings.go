@@ -26,4 +26,8 @@ var Findings = []Mutant{
 		"!s.Down()", "s.State != health.Disconnected"},
 	{"findings-survives-pending-peer", "a replica that waits for a snapshot counts as a spare one", "scheduler/internal/plan/survives.go",
 		"replica.Judge(v.Now, r, p, s.Damaged, links) != replica.Well", "!replica.Judge(v.Now, r, p, s.Damaged, links).Alive()"},
+	{"findings-thief-locks-out", "a thief with a revoked credential keeps a served application locked out", "scheduler/internal/finding/rejections.go",
+		"(servedLately || !needsCredential) {", "!u.Application {"},
+	{"findings-stopped-gateways-unhealthy", "a script that starts the gateways last waits for ever", "scheduler/internal/finding/gateways.go",
+		"if last.State == admin.GatewayDown {", "if last.State != admin.GatewayUp {"},
 }

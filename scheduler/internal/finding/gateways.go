@@ -73,7 +73,7 @@ func noteGatewayOutage(list *admin.Findings, gateways []Gateway) {
 
 	last := slices.MinFunc(gateways, func(a, b Gateway) int { return cmp.Compare(a.Silence, b.Silence) })
 	if last.State == admin.GatewayDown {
-		list.Healthy, list.Summary = false, withFault(list.Summary, "all gateways are down")
+		list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "all gateways are down")
 	} else {
 		list.Summary += "; no gateway is running"
 	}

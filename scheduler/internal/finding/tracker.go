@@ -99,9 +99,9 @@ func (t *Tracker) noteLockouts(list *admin.Findings) {
 	switch names = slices.Compact(names); len(names) {
 	case 0:
 	case 1:
-		list.Healthy, list.Summary = false, withFault(list.Summary, "application "+names[0]+" is locked out")
+		list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "application "+names[0]+" is locked out")
 	default:
-		list.Healthy, list.Summary = false, withFault(list.Summary, "applications "+enumerate(names)+" are locked out")
+		list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "applications "+enumerate(names)+" are locked out")
 	}
 }
 
@@ -201,6 +201,15 @@ func withFault(summary, fault string) string {
 		summary = phrase.NotWell + rest
 	}
 	return summary + "; " + fault
+}
+
+// withFaultFirst is like withFault for a fault that matters more to applications than the stores' state.
+func withFaultFirst(summary, fault string) string {
+	verdict, rest, _ := strings.Cut(summary, ": ")
+	if verdict != phrase.Healthy && verdict != phrase.NotWell { // the cluster is starting
+		return withFault(summary, fault)
+	}
+	return phrase.NotWell + ": " + fault + "; " + rest
 }
 
 func withMemberDown(summary, name string) string {
