@@ -18,6 +18,7 @@ func TestTheCommandsOfFindingsParse(t *testing.T) {
 		if !is {
 			continue
 		}
+		args = strings.Replace(args, "--at TIME", "--at 10m", 1) // the flag checks its value, unlike those of other placeholders
 		c, rest, err := allCommands()[0].Find(strings.Fields(args))
 		require.NoError(t, err, line)
 		isServer := c.Flags().Lookup("print-config") != nil // flotilla store is also a group
