@@ -83,7 +83,7 @@ type Heat struct {
 	Rows  []HeatRow `json:"rows"`  // in key order
 	End   string    `json:"end"`   // of the last row, like HeatRow.Start; empty at the end of all keys
 
-	// Unused counts the regions that are left out, because they are empty and have no traffic.
+	// Unused counts the regions that are left out, because they are empty and idle.
 	Unused int `json:"unused_regions,omitempty"`
 
 	// Columns has a list for every step, oldest first, and nil for a step without data. The list has

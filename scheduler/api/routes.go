@@ -402,8 +402,8 @@ func (h *handler) addFigureRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/history", h.withFigures(showHistory))
 	// Returns the traffic of key ranges in the last `?minutes=`. `?measure=` is `requests` or `bytes`,
 	// and `?traffic=` is `all`, `read` or `write`. The hexadecimal `?start=` and `?end=` select
-	// regions, as do the id `?first=` and the number `?regions=`. `?unused=skip` leaves out empty
-	// regions without traffic.
+	// regions, as do the id `?first=` and the number `?regions=`. `?unused=skip` leaves out the
+	// regions that are empty and idle.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/heat", h.withFigures(showHeat))
 }
 

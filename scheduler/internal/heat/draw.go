@@ -23,8 +23,9 @@ const (
 	standsOut = 4
 )
 
-// noise is far below one request in a step, and above the rounding errors of a cell's total.
-const noise = 1e-3
+// idleRate is the mean number of requests per second below which an empty region is unused. It is not
+// 0, because a backup reads every region.
+const idleRate = 1
 
 // maxKeyBytes is how much of a key a map shows.
 const maxKeyBytes = 256
@@ -40,7 +41,7 @@ type Query struct {
 	Start, End []byte
 	Regions    int
 
-	// SkipUnused leaves out the regions that are empty and have no traffic in the selected steps, such
+	// SkipUnused leaves out the regions that are empty and idle in the selected steps, such
 	// as the unused half of each keyspace. They do not count as Regions.
 	SkipUnused bool
 }
@@ -104,8 +105,13 @@ func (d *drawing) choose(cells []cell) extent {
 	whole := drawing{Query: d.Query, m: d.m, moved: d.moved}
 	whole.Measures = []Measure{Reads, Writes}
 	whole.show(cells, within, 0, func(int32) bool { return true })
-	totals := whole.totals()
-	return d.show(cells, within, d.Regions, func(i int32) bool { return !cells[i].empty || totals[i-within.from] > noise })
+	totals, idleTotal := whole.totals(), 0.0
+	for range d.columns() {
+		idleTotal += idleRate
+	}
+
+	used := func(i int32) bool { return !cells[i].empty || totals[i-within.from] > idleTotal }
+	return d.show(cells, within, d.Regions, used)
 }
 
 // show shows the wanted cells of a range, and returns the part of the range in which it has found
@@ -200,6 +206,7 @@ func (d *drawing) totals() []float64 {
 
 // outstanding returns the cells that get their own rows, the busiest first.
 func outstanding(totals []float64, cuts []int32) (cells []int32) {
+	const noise = 1e-3 // far below one request in a step, and above the rounding errors of totals
 	for i, from := range cuts[:len(cuts)-1] {
 		row := totals[from:cuts[i+1]]
 		usual := slices.Sorted(slices.Values(row))[(len(row)-1)/2]

@@ -229,7 +229,7 @@ func TestRound(t *testing.T) {
 func TestUnusedRegionsGetNoRows(t *testing.T) {
 	k, m := newKeySpace(6), New(1)
 	k.empty = []uint64{1, 2, 4, 6}
-	m.Record(0, k.view(t), []Traffic{{2, Rates{Writes: 1}}, reads(5, 7)}, true)
+	m.Record(0, k.view(t), []Traffic{{2, Rates{Writes: 2}}, reads(4, 0.1), reads(5, 7)}, true)
 	regionsOf := func(heat *admin.Heat) (ids []uint64) {
 		for _, row := range heat.Rows {
 			ids = append(ids, row.Region)
@@ -242,7 +242,7 @@ func TestUnusedRegionsGetNoRows(t *testing.T) {
 
 	q.SkipUnused = true
 	heat := m.Draw(k.view(t), q)
-	require.Equal(t, []uint64{2, 3, 5}, regionsOf(heat), "an empty region with any traffic stays")
+	require.Equal(t, []uint64{2, 3, 5}, regionsOf(heat), "an empty region stays if it is busy in any way")
 	require.Equal(t, [][]float64{{0, 0, 7}}, heat.Columns)
 	require.Equal(t, 3, heat.Unused)
 
