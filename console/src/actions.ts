@@ -6,7 +6,7 @@ import type { Figures, Id, PlanChange, PlanPreview, PlanWork, Region, Store } fr
 import { type Area, storedPrefix } from "./areas";
 import { argument, readKey, storedKey } from "./text/keys";
 import { bytes, count } from "./text/numbers";
-import { hidden } from "./text/words";
+import { hidden, withArticle } from "./text/words";
 import { zoneOf } from "./zones";
 
 export interface Action {
@@ -39,7 +39,7 @@ export function describeChange(c: PlanChange): string {
     case "drain":
       return `Drain and remove store ${c.store}`;
     case "replace":
-      return `Replace store ${c.store} by store ${c.new_store}`;
+      return `Replace store ${c.store} with store ${c.new_store}`;
     case "relabel": {
       const labels = Object.entries(c.labels ?? {}).map(([key, value]) => `${key}=${value}`);
       return `Label store ${c.store} with ${labels.join(" ")}`;
@@ -81,7 +81,7 @@ export const replace = (old: Store, staged: Store[]): Action => ({
       .map((s) => ({ value: s.id, text: `Store ${s.id} at ${s.address}${zoneOf(s) && `, zone ${zoneOf(s)}`}` })),
   },
   prepare(by) {
-    if (!by) throw new Error("no store waits to be admitted: start one with flotilla store --staged");
+    if (!by) throw new Error("no store is waiting to be admitted: start one with flotilla store --staged");
     return {
       command: ["plan", "replace", old.id, by],
       request: stage({ kind: "replace", store: BigInt(old.id), new_store: BigInt(by) }),
@@ -90,7 +90,7 @@ export const replace = (old: Store, staged: Store[]): Action => ({
 });
 
 export const relabel = ({ id }: Store): Action => ({
-  ...staging(`Label store ${id}`, "Replicas will move if the new labels call for it."),
+  ...staging(`Label store ${id}`, "Replicas will move if the new labels require it."),
   field: { label: "Labels", hint: "For example zone=b rack=2. An empty value deletes a label." },
   prepare(typed) {
     const words = typed.split(/[\s,]+/).filter(Boolean);
@@ -133,7 +133,7 @@ export const kill = ({ id }: Store): Action => ({
   effect: "It stops without a warning. Watch its regions elect new leaders, and then replace their lost replicas.",
   verb: "Kill",
   harmful: true,
-  done: `Store ${id} is killed.`,
+  done: `Store ${id} was killed.`,
   prepare: () => ({ request: post(`demo/stores/${id}/kill`) }),
 });
 
@@ -174,7 +174,7 @@ export const split = ({ id }: Region, kind: Figures["kind"], area?: Area): Actio
 
 export const scatter = ({ id }: Region): Action => ({
   title: `Scatter region ${id}`,
-  effect: "The scheduler chooses stores and a leader for the region anew. That may copy all its data.",
+  effect: "The scheduler chooses the region's stores and its leader again. That may copy all its data.",
   verb: "Scatter",
   harmful: true,
   done: `Region ${id} is being scattered.`,
@@ -197,7 +197,7 @@ export const moveLeader = ({ id, peers, leader }: Region): Action => ({
       .map((p) => ({ value: p.store_id, text: `Store ${p.store_id}` })),
   },
   prepare(store) {
-    if (!store) throw new Error("the region has no other replica with a vote");
+    if (!store) throw new Error("the region has no other replica that can become its leader");
     return {
       command: ["region", "transfer", id, store],
       request: post(pd("operators"), { name: "transfer-leader", region_id: BigInt(id), to_store_id: BigInt(store) }),
@@ -207,12 +207,12 @@ export const moveLeader = ({ id, peers, leader }: Region): Action => ({
 
 export const commit = ({ changes, work, tolerance, fingerprint }: PlanPreview): Action => ({
   warnings: tolerance.flatMap(({ of, before, during, after }) => {
-    const [when, left] = after < before ? ["afterwards", after] : ["meanwhile", during];
-    if (left === 0 && before > 0) return `${when}, the cluster no longer survives the loss of a ${of}`;
+    const [when, left] = after < before ? ["after the plan", after] : ["while the plan runs", during];
+    if (left === 0 && before > 0) return `${when}, the cluster no longer survives the loss of ${withArticle(of)}`;
     return left < before ? `${when}, the cluster survives the loss of ${count(left, of)} instead of ${before}` : [];
   }),
   title: "Commit the plan",
-  effect: `${changes.map(describeChange).join(". ")}. That copies ${describeWork(work)}.`,
+  effect: `${changes.map(describeChange).join(". ")}. ${describeWork(work)}`,
   verb: "Commit",
   harmful: true,
   done: "The plan is committed.",
@@ -244,13 +244,14 @@ export const resumePlan: Action = {
   title: "Resume the plan",
   effect: "Its remaining moves begin.",
   verb: "Resume",
-  done: "The plan runs again.",
+  done: "The plan is running again.",
   prepare: steer("resume"),
 };
 
 export const cancelPlan: Action = {
   title: "Cancel the plan",
-  effect: "Stores that are not removed yet stay, and labels and the number of replicas return to what they were.",
+  effect:
+    "Stores that have not been removed yet stay in the cluster. Labels and the number of replicas return to their earlier values.",
   verb: "Cancel the plan",
   harmful: true,
   done: "The plan is canceled.",
@@ -269,5 +270,6 @@ export const cancelTransfer = (region: Id): Action => ({
 });
 
 function describeWork(work: PlanWork): string {
-  return work.replicas > 0 ? `${count(work.replicas, "replica")} with ${bytes(work.bytes)}` : "nothing";
+  if (work.replicas === 0) return "No data will be copied.";
+  return `The cluster will copy ${count(work.replicas, "replica")}, with ${bytes(work.bytes)} of data.`;
 }

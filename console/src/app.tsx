@@ -5,23 +5,29 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Action } from "./actions";
 import { own } from "./api/client";
 import { usePoll } from "./api/poll";
-import type { Figures, Findings, Info } from "./api/types";
+import type { Figures, Findings, Health, Info } from "./api/types";
 import { ClusterContext } from "./cluster";
 import { ActionDialog } from "./parts/action-dialog";
 import { Connection } from "./parts/connection";
 import { Icon } from "./parts/icon";
 import { Status, verdict } from "./parts/status";
+import { Name } from "./parts/text";
 import { type Route, useRoute } from "./route";
 import { addSample, type Sample } from "./series";
 import { secondsOf } from "./text/numbers";
+import { visible } from "./text/words";
 import { chooseTheme, useTheme } from "./theme";
+import { Apps } from "./views/apps";
+import { AuditLog } from "./views/audit";
 import { Backups } from "./views/backups";
 import { Changes } from "./views/changes";
+import { Hosts } from "./views/hosts";
 import { Keys } from "./views/keys";
 import { Keyspaces } from "./views/keyspaces";
 import { Locks } from "./views/locks";
 import { Manual } from "./views/manual";
 import { Overview } from "./views/overview";
+import { Settings } from "./views/settings";
 import { SlowRequests } from "./views/slow";
 import { Stores } from "./views/stores";
 
@@ -34,17 +40,27 @@ interface View {
 const overview: View = { path: "", name: "Overview", Content: Overview };
 const views: View[] = [
   overview,
+  { path: "hosts", name: "Hosts", Content: Hosts },
   { path: "stores", name: "Stores", Content: Stores },
+  { path: "apps", name: "Applications", Content: Apps },
   { path: "keyspaces", name: "Keyspaces", Content: Keyspaces },
   { path: "keys", name: "Keys", Content: Keys },
   { path: "changes", name: "Changes", Content: Changes },
   { path: "backups", name: "Backups", Content: Backups },
   { path: "locks", name: "Locks", Content: Locks },
   { path: "slow", name: "Slow requests", Content: SlowRequests },
+  { path: "settings", name: "Settings", Content: Settings },
+  { path: "audit", name: "Audit log", Content: AuditLog },
 ];
 
 /** Findings and the footer lead here, and the navigation does not. */
 const manual: View = { path: "manual", name: "Manual", Content: Manual };
+
+const kinds: Record<Figures["kind"], string> = {
+  raw: "has raw keys",
+  transactional: "has transactional keys",
+  undecided: "has not been written to yet",
+};
 
 const noticeLasts = 5000;
 
@@ -54,6 +70,8 @@ export function App() {
   const info = usePoll<Info>("info", 60_000).data;
   const findings = usePoll<Findings>(own("findings"), 1000);
   const { data: figures, at, failure } = usePoll<Figures>(own("figures"), 1000);
+  const health = useHealth(figures?.cluster_id);
+  const name = health?.cluster_name ?? figures?.cluster_id;
   const outdatedBy = failure && at ? (Date.now() - at) / 1000 : 0;
   const samples = useSamples(figures);
   const [action, propose] = useState<Action>();
@@ -62,8 +80,8 @@ export function App() {
   const state = verdict(findings.failure ? undefined : findings.data);
 
   useEffect(() => {
-    document.title = `${view.name} · ${state.text} · Flotilla`;
-  }, [view, state.text]);
+    document.title = [name && visible(name), view.name, state.text, "Flotilla"].filter(Boolean).join(" · ");
+  }, [name, view, state.text]);
   useEffect(() => {
     const timer = setTimeout(() => setNotice(undefined), noticeLasts);
     return () => clearTimeout(timer);
@@ -87,7 +105,9 @@ export function App() {
   };
 
   return (
-    <ClusterContext.Provider value={{ info, findings: findings.data, figures, outdatedBy, samples, propose }}>
+    <ClusterContext.Provider
+      value={{ name, info, health, findings: findings.data, figures, outdatedBy, samples, propose }}
+    >
       <header class="top">
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
           Skip to the content
@@ -96,6 +116,16 @@ export function App() {
           <img src="icon.svg" alt="" width="24" height="24" />
           Flotilla
         </span>
+        {name && (
+          <span class="top-cluster">
+            <span class="muted">Cluster</span>
+            <Name text={name} />
+          </span>
+        )}
+        <span class="top-state" role="status">
+          {(findings.data || findings.failure) && <Status tone={state.tone}>{state.text}</Status>}
+        </span>
+        <ThemeSwitch />
         <nav aria-label="Views">
           {views.map((v) => (
             <a key={v.path} href={`#/${v.path}`} aria-current={v === view ? "page" : undefined}>
@@ -103,10 +133,6 @@ export function App() {
             </a>
           ))}
         </nav>
-        <span class="top-state" role="status">
-          {(findings.data || findings.failure) && <Status tone={state.tone}>{state.text}</Status>}
-        </span>
-        <ThemeSwitch />
       </header>
       <Connection answer={findings} />
       <main ref={main} tabIndex={-1} class={findings.failure && view !== manual ? "outdated" : undefined}>
@@ -114,9 +140,9 @@ export function App() {
         <view.Content route={route} />
       </main>
       <footer>
-        {figures && <span>{`Cluster ${figures.cluster_id} (${figures.kind})`}</span>}
+        {figures && <span>{`Cluster ${figures.cluster_id} ${kinds[figures.kind]}`}</span>}
         {info && <span>{`Served by ${info.member}, release ${info.release}`}</span>}
-        {info && !info.admin && <span>Your certificate may look, but not change anything</span>}
+        {info && !info.admin && <span>Your certificate lets you view the cluster, but not change it</span>}
         <a href="#/manual">Manual</a>
       </footer>
       {action && <ActionDialog action={action} onClose={closed} />}
@@ -125,6 +151,11 @@ export function App() {
       </div>
     </ClusterContext.Provider>
   );
+}
+
+/** Starts afresh for another cluster at the same address, so that no dialog has the name of the earlier cluster. */
+function useHealth(clusterID: string | undefined): Health | undefined {
+  return usePoll<Health>(clusterID && own(`health#${clusterID}`), 10_000).data;
 }
 
 function useSamples(figures: Figures | undefined): Sample[] {

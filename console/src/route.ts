@@ -30,6 +30,10 @@ export function regionAddress(id: string): string {
 
 export const keyspaceAddress = (name: string): string => `#/keyspaces?name=${encodeURIComponent(name)}`;
 
+export const userAddress = (name: string): string => `#/apps?name=${encodeURIComponent(name)}`;
+
+export const auditAddress = (text: string): string => `#/audit?text=${encodeURIComponent(text)}`;
+
 /** Returns the address of the keys in an area of a keyspace, or of all keys for an empty name. */
 export const keysAddress = (area: string): string => (area ? `#/keys?keyspace=${encodeURIComponent(area)}` : "#/keys");
 

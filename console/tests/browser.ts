@@ -6,7 +6,20 @@ import { delimiter, join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from "playwright-core";
 
-export const views = ["", "stores", "keyspaces", "keys", "changes", "backups", "locks", "slow"];
+export const views = [
+  "",
+  "hosts",
+  "stores",
+  "apps",
+  "keyspaces",
+  "keys",
+  "changes",
+  "backups",
+  "locks",
+  "slow",
+  "settings",
+  "audit",
+];
 
 export const looks = {
   light: { colorScheme: "light", width: 1280 },
@@ -29,7 +42,7 @@ export class Tab {
 
   private constructor(
     readonly page: Page,
-    private readonly base: string,
+    private base: string,
   ) {
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => this.faults.push(`exception: ${error.message}`));
@@ -48,6 +61,15 @@ export class Tab {
   static async open(browser: Browser, base: string, options: BrowserContextOptions = {}): Promise<Tab> {
     const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce", ...options });
     return new Tab(page, base);
+  }
+
+  /** Opens the link that flotilla console has printed, which leads to the page's secret address. */
+  static async follow(browser: Browser, link: string): Promise<Tab> {
+    const tab = await Tab.open(browser, link);
+    await tab.page.goto(link);
+    await tab.card("Health").waitFor();
+    tab.base = tab.page.url().replace(/#.*/, "");
+    return tab;
   }
 
   /** Opens a view, and waits until it has loaded. */
@@ -94,11 +116,17 @@ export class Tab {
     }
   }
 
-  /** Checks the present view in every look: it fits its width, and axe finds nothing serious. */
-  async audit(): Promise<void> {
+  /**
+   * Checks the present view in every look: it fits its width, and axe finds nothing serious. With a title, it
+   * also writes screenshots into the directory $CONSOLE_SHOTS, if that is set.
+   */
+  async audit(title?: string): Promise<void> {
     if (!(await this.page.evaluate("'axe' in window"))) await this.page.evaluate(axe.source);
     for (const [name, look] of [...Object.entries(looks), ["tablet", { ...looks.light, width: 1060 }] as const]) {
       await this.look(look);
+      const directory = process.env.CONSOLE_SHOTS;
+      if (title && directory)
+        await this.page.screenshot({ path: join(directory, `${title}-${name}.png`), fullPage: true });
       const where = `${this.page.url()}, ${name}`;
       assert.deepEqual(await this.page.evaluate(overflowing), [], where);
       if (name === "tablet") continue;

@@ -28,9 +28,8 @@ test("a link works once, an administrator may change the cluster, and a client m
     await until("a healthy cluster", () => cluster.run("status", "--check", ...flags));
     const proxy = cluster.spawn(["console", ...flags]);
     const link = await until("the link", () => /http:\S+token=\S+(?=\n)/.exec(proxy.output)?.[0]);
-    const tab = await Tab.open(browser, link);
-    await tab.page.goto(link);
-    await tab.card("Health").getByText("1 store up").waitFor();
+    const tab = await Tab.follow(browser, link);
+    await tab.card("Health").getByText("The only store is up.").waitFor();
 
     const stranger = await browser.newPage();
     assert.equal((await stranger.goto(link))?.status(), 403);

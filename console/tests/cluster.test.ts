@@ -4,11 +4,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { after, before, type TestContext, test } from "node:test";
+import { after, before } from "node:test";
 import type { Browser } from "playwright-core";
 import type { Figures, Heat, Plans, Region, Store } from "../src/api/types";
 import { launch, Tab } from "./browser";
 import { Cluster, until } from "./cluster";
+import { steps } from "./steps";
 
 const cluster = new Cluster();
 let browser: Browser;
@@ -42,18 +43,7 @@ before(async () => {
   tab = await Tab.open(browser, `http://${cluster.address}/console/`);
 });
 
-let failed = false;
-
-/** Adds a test that needs the cluster as the earlier ones have left it. */
-function step(name: string, run: (t: TestContext) => Promise<void>): void {
-  test(name, async (t) => {
-    if (failed) return t.skip("an earlier test has failed");
-    failed = true;
-    await run(t);
-    assert.deepEqual(tab.faults, []);
-    failed = false;
-  });
-}
+const step = steps(() => tab);
 
 after(async () => {
   await browser?.close();
@@ -64,11 +54,12 @@ step("every member leads from / to the console", async () => {
   for (const [name, { address }] of cluster.schedulers) {
     await tab.page.goto(`http://${address}/`);
     await tab.page.getByText(`Served by ${name}`).waitFor();
-    await tab.card("Health").getByText("4 stores up").waitFor();
+    await tab.card("Health").getByText("All 4 stores are up.").waitFor();
   }
   const { cluster_id: id } = await cluster.get<Figures>("flotilla/figures");
   assert.match(await cluster.run("status"), new RegExp(`cluster ${id} `));
-  await tab.page.getByText(`Cluster ${id} `).waitFor();
+  await tab.page.locator("footer").getByText(`Cluster ${id} `).waitFor();
+  await tab.page.locator("header").getByText(id, { exact: true }).waitFor(); // it has no name
 });
 
 step("the page and its command lines split at troublesome keys", async () => {
@@ -328,7 +319,7 @@ step("a store of the same zone is offered as a replacement, and the commit names
 
 step("the page survives the loss of the scheduler's leader, and then of its own member", async () => {
   await until("the first member to lead", () => cluster.run("member", "transfer", "scheduler-1"));
-  await tab.go("stores");
+  await tab.go("hosts");
   await tab.page.evaluate("window.sameDocument = true");
   const scheduler = (name: string) => tab.card("Schedulers").getByRole("row").filter({ hasText: name });
   await scheduler("scheduler-1").getByText("Leader").waitFor();
@@ -350,7 +341,7 @@ step("the page survives the loss of the scheduler's leader, and then of its own 
   cluster.schedulers.get("scheduler-1")?.start();
   await cluster.healthy();
   await cluster.schedulers.get("scheduler-3")?.kill();
-  await tab.page.getByRole("alert").getByText("The page shows the state of").waitFor();
+  await tab.page.getByRole("alert").getByText("The page shows the cluster as it was at").waitFor();
   await tab.page.getByRole("link", { name: "Open scheduler-2" }).click();
   await tab.page.getByText("Served by scheduler-2").waitFor();
   await tab.card("Staged plan").getByText("rack=1").waitFor();

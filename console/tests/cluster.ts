@@ -151,8 +151,13 @@ export class Cluster {
 
   /** Runs a command against the cluster, and returns its output. */
   async run(...args: string[]): Promise<string> {
-    const env = { ...process.env, FLOTILLA_SCHEDULER: this.endpoints() };
+    const env = { ...process.env, ...this.variables() };
     return (await execute(binary, args, { env, cwd: this.directory })).stdout;
+  }
+
+  /** Returns the variables by which a command finds the cluster. */
+  protected variables(): Record<string, string> {
+    return { FLOTILLA_SCHEDULER: this.endpoints() };
   }
 
   /** Runs a command line as a user who has pasted it into a shell. */

@@ -122,7 +122,7 @@ test("a backup shows times that can be restored, and leaves when it is pruned", 
 });
 
 test("a gateway is listed with its state", async () => {
-  await tab.go("stores");
+  await tab.go("hosts");
   await tab.card("Gateways").getByText("Up", { exact: true }).waitFor();
 
   const gateways: Gateway[] = [
@@ -139,7 +139,7 @@ test("a gateway is listed with its state", async () => {
 test("the summary has no count of zero", async () => {
   for (const store of cluster.stores.values()) await store.kill();
   await tab.go("");
-  await tab.card("Health").getByText("without a majority").waitFor();
+  await tab.card("Health").getByText("no majority").waitFor();
   await tab.card("Health").getByText("Does not survive the loss of").waitFor();
   assert.doesNotMatch(await tab.card("Health").innerText(), /\b0 (?!of)/);
 });

@@ -4,13 +4,15 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { parse, stringify } from "../src/api/json";
-import type { Heat, History, Load } from "../src/api/types";
+import type { Access, Heat, History, Load } from "../src/api/types";
 import { areasOf, describeBound } from "../src/areas";
 import { around, busiest, pixels } from "../src/heat";
 import { series } from "../src/series";
 import { argument, readKey, show, storedKey, userKey } from "../src/text/keys";
-import { bytes, latency, rate } from "../src/text/numbers";
+import { bytes, howManyUp, latency, rate } from "../src/text/numbers";
+import { summarySentences } from "../src/text/summary";
 import { hidden, sentence, shellWord } from "../src/text/words";
+import { lastUse, nextExpiry, usersOf } from "../src/users";
 
 /** Returns keys that are made of troublesome pieces, the same for each run. */
 function* keys(count: number): Generator<string> {
@@ -133,4 +135,70 @@ test("a bound is named after the keyspace of its region", () => {
   ] as const;
   for (const [key, side, want] of bounds) assert.equal(describeBound(key, side, { all, reserved: true }), want, key);
   assert.equal(describeBound("78000007", "start", { all: [], reserved: false }), undefined);
+});
+
+test("a count of servers is a sentence for every number", () => {
+  const counts = [
+    [1, 1],
+    [0, 1],
+    [2, 2],
+    [1, 3],
+    [2, 3],
+    [0, 3],
+  ] as const;
+  assert.deepEqual(
+    counts.map(([up, total]) => howManyUp(up, total, "host")),
+    [
+      "The only host is up",
+      "The only host is down",
+      "Both hosts are up",
+      "1 of 3 hosts is up",
+      "2 of 3 hosts are up",
+      "All 3 hosts are down",
+    ],
+  );
+});
+
+test("only credentials that work count for a user's next expiry, and all count for its last use", () => {
+  const day = (n: number) => `2030-01-0${n}T00:00:00Z`;
+  const certificate = { user: "shop", administrator: false, revoked: false };
+  const access: Access = {
+    enabled: true,
+    grants: [],
+    revoked: [],
+    certificates: [
+      { ...certificate, serial: "a", expires: day(2), last_seen: day(1) },
+      { ...certificate, serial: "b", expires: day(5), last_seen: day(3), revoked: true },
+      { ...certificate, serial: "c", expires: day(9), last_seen: day(2) },
+    ],
+    tokens: [{ user: "shop", serial: "d", created: day(1), expires: day(7), state: "replaced" }],
+    revoked_users: [
+      { user: "new", until: day(1), except_serial: "e", precaution: true },
+      { user: "shop", until: day(1), except_serial: "renewed-since" },
+    ],
+  };
+  const [fresh, shop] = usersOf([], access, undefined, Date.parse(day(4)) / 1000);
+  assert.ok(fresh && shop);
+  assert.deepEqual(
+    shop.credentials.map((c) => `${c.serial} ${c.state}`),
+    ["d replaced", "a expired", "b revoked", "c valid"],
+  );
+  assert.deepEqual([nextExpiry(shop), lastUse(shop)], [day(7), day(3)]);
+  assert.deepEqual(
+    [fresh.revocation, fresh.credentials],
+    [undefined, [{ kind: "certificate", serial: "e", state: "valid" }]],
+  );
+});
+
+test("the scheduler's summary becomes ordinary sentences", () => {
+  const summaries = {
+    "healthy: 3 stores up, 1200 regions, each with 3 replicas and a leader":
+      "All 3 stores are up. Each of the 1,200 regions has 3 replicas and a leader.",
+    "healthy: 1 store up, 1 region, each with 1 replica and a leader":
+      "The only store is up. The only region has 1 replica and a leader.",
+    "not well: 2 of 3 stores up; 15 of 15 regions are short of replicas; all gateways are down":
+      "2 of 3 stores are up. 15 of 15 regions are short of replicas. All gateways are down.",
+    "a later release says this": "A later release says this.",
+  };
+  for (const [summary, want] of Object.entries(summaries)) assert.equal(summarySentences(summary), want);
 });

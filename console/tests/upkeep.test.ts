@@ -115,15 +115,16 @@ test("a keyspace of etcd's API shows its keys, revision and leases", async () =>
 test("applications are listed with their endpoints", async () => {
   await cluster.run("app", "add", "reports", "--keyspace", "shop", "--read-only");
   await cluster.run("app", "add", "apiserver", "--keyspace", "kube");
-  await tab.go("keyspaces");
-  await row("Applications", "reports").getByText(`http://${gateway}`).waitFor();
-  await row("Applications", "apiserver").getByText(`http://${etcdAddress}`).waitFor();
+  await tab.go("apps?name=reports");
+  await row("Permissions", "shop").getByText(`http://${gateway}`).waitFor();
+  await tab.go("apps?name=apiserver");
+  await row("Permissions", "kube").getByText(`http://${etcdAddress}`).waitFor();
   assert.match(await cluster.run("status"), new RegExp(`apiserver +kube +write +etcd +http://${etcdAddress}`));
 
   const { apps } = await cluster.get<{ apps: App[] }>("flotilla/apps");
-  const json = { apps: apps.map((a) => ({ ...a, name: markup, unopened: [{ gateway: "b:8379" }] })) };
+  const json = { apps: apps.map((a) => ({ ...a, keyspace: markup, unopened: [{ gateway: "b:8379" }] })) };
   await tab.page.route("**/flotilla/apps", (route) => route.fulfill({ json }));
-  await row("Applications", "kube").getByText("Not open on b:8379").waitFor();
+  await row("Permissions", markup).getByText("The port is not open on b:8379").waitFor();
   await tab.audit();
 });
 

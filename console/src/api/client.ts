@@ -21,6 +21,11 @@ export class Failure extends Error {
   get unanswered(): boolean {
     return this.status === 0 || this.status === 503;
   }
+
+  /** The viewer's certificate does not permit the request. */
+  get forbidden(): boolean {
+    return this.status === 403;
+  }
 }
 
 export const asFailure = (error: unknown): Failure =>
@@ -46,7 +51,7 @@ export async function call<T>({ method = "GET", path, body }: Request, signal: A
     text = await response.text();
   } catch {
     const outcome = method === "GET" ? "" : ", so the change may or may not have been made";
-    throw new Failure(`the scheduler does not answer${outcome}`, 0);
+    throw new Failure(`the scheduler does not respond${outcome}`, 0);
   }
   if (!response.ok) throw new Failure(reason(text) || `HTTP status ${response.status}`, response.status);
   return (text ? parse(text) : undefined) as T;

@@ -13,6 +13,7 @@ export interface Answer<T> {
 
 const patience = 5000;
 const retryAfter = 2000;
+const retryForbiddenAfter = 30_000;
 const refreshes = new EventTarget();
 
 /** Makes every poll ask again at once. */
@@ -45,9 +46,9 @@ export function usePoll<T>(path: string | undefined, every: number): Answer<T> {
         const data = await call<T>({ path }, AbortSignal.any([signal, AbortSignal.timeout(patience)]));
         if (!signal.aborted) setAnswer({ path, data, at: Date.now() });
       } catch (error) {
-        if (!signal.aborted)
-          setAnswer((last) => ({ ...(last.path === path && last), path, failure: asFailure(error) }));
-        pause = Math.min(every, retryAfter);
+        const failure = asFailure(error);
+        if (!signal.aborted) setAnswer((last) => ({ ...(last.path === path && last), path, failure }));
+        pause = failure.forbidden ? retryForbiddenAfter : Math.min(every, retryAfter);
       }
       if (!signal.aborted) timer = setTimeout(ask, Math.max(pause - (performance.now() - began), pause / 4));
     };

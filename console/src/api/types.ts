@@ -19,9 +19,14 @@ export interface Finding {
   code: string;
   severity: Severity;
   since: Time;
-  subject: { kind: "cluster" | "store" | "scheduler" | "gateway" | "region" | "keyspace" | "user"; id?: string };
+  subject: {
+    kind: "cluster" | "host" | "store" | "scheduler" | "gateway" | "region" | "keyspace" | "user";
+    id?: string;
+  };
   text: string;
   command: string;
+  /** The lost host whose finding explains this one. */
+  part_of?: Finding["subject"];
 }
 
 export interface Findings {
@@ -31,6 +36,11 @@ export interface Findings {
   survives: { of: string; failures: number }[];
   findings: Finding[];
   omitted: number;
+}
+
+export interface Health {
+  cluster_name?: string;
+  backups?: { whole?: Backup; partial?: Backup };
 }
 
 export interface Load {
@@ -86,11 +96,46 @@ export interface Heat {
   start: number;
   step: number;
   rows: HeatRow[];
+  unused_regions?: number;
   columns: (number[] | null)[];
 }
 
+export interface AuditEvent {
+  id: Id;
+  time: Time;
+  kind: string;
+  text: string;
+  cause: "request" | "store" | "scheduler";
+  request?: string;
+  certificate?: string;
+  user?: string;
+  address?: string;
+}
+
 export interface Events {
-  events: { id: Id; time: Time; kind: string; text: string; certificate?: string }[];
+  /** The oldest comes first. */
+  events: AuditEvent[];
+  /** More events follow in the direction of the request. */
+  more: boolean;
+  oldest: number;
+}
+
+export interface Setting {
+  key: string;
+  value: unknown;
+  changed: boolean;
+  default?: unknown;
+  configured?: unknown;
+  source?: string;
+  place?: string;
+}
+
+export interface Host {
+  name: string;
+  zone?: string;
+  schedulers: { name: string; state: "up" | "down" | "joining"; leader: boolean; release?: string }[];
+  stores: { id: Id; state: "up" | "down"; replicas: number; release?: string }[];
+  gateways: { address: string; state: "up" | "down" }[];
 }
 
 export interface Member {
@@ -379,5 +424,67 @@ export interface Gateway {
   address: string;
   age_seconds: number;
   silent: boolean;
+  state?: "up" | "down" | "stopped" | "unknown";
   unreachable?: Finding["subject"][];
+}
+
+export interface Grant {
+  user: string;
+  right: "read" | "write" | "hold" | "backup";
+  keyspace?: string;
+  outside?: boolean;
+}
+
+export interface Certificate {
+  user: string;
+  serial: string;
+  administrator: boolean;
+  revoked: boolean;
+  expires?: Time;
+  last_seen: Time;
+}
+
+/** The scheduler sends neither the secret of a token nor its hash. */
+export interface Token {
+  serial: string;
+  user: string;
+  created: Time;
+  expires?: Time;
+  last_seen?: Time;
+  state: "valid" | "replaced" | "expired" | "revoked";
+}
+
+export interface RevokedUser {
+  user: string;
+  until: Time;
+  except_serial?: string;
+  /** The name was new, so there was nothing to revoke. */
+  precaution?: boolean;
+}
+
+/** The lists that may be null are unknown to earlier releases. */
+export interface Access {
+  enabled: boolean;
+  tokens_enabled?: boolean;
+  grants: Grant[];
+  revoked: string[];
+  revoked_users?: RevokedUser[] | null;
+  certificates?: Certificate[] | null;
+  tokens?: Token[] | null;
+}
+
+/** The requests include those that have failed and those that were rejected. */
+export type RequestCounts = Record<"per_second" | "last_hour", { requests: number; errors: number; rejected: number }>;
+
+export interface UserUsage extends RequestCounts {
+  user: string;
+  last_served?: Time;
+  last_rejected?: Time;
+  rejected_because?: string;
+}
+
+export interface Usage {
+  total: RequestCounts;
+  users: UserUsage[];
+  unreported_gateways?: number;
 }

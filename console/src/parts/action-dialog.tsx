@@ -10,6 +10,7 @@ import { useCluster } from "../cluster";
 import { commandLine, visible } from "../text/words";
 import { Command } from "./command";
 import { Message } from "./layout";
+import { Name } from "./text";
 
 const patience = 120_000;
 const followFor = 20_000;
@@ -51,12 +52,13 @@ async function follow(region: Id, operator: Operator): Promise<void> {
   if (operator.status === "RUNNING") {
     throw new Error(`${operator.name} has begun and is still running${operator.hitch ? `: ${operator.hitch}` : ""}`);
   }
-  if (operator.status !== "SUCCESS") throw new Error(`${operator.name} has not succeeded: ${operator.end_reason}`);
+  if (operator.status !== "SUCCESS") throw new Error(`${operator.name} did not succeed: ${operator.end_reason}`);
 }
 
 export function ActionDialog({ action, onClose }: { action: Action; onClose(succeeded: boolean): void }) {
   const { field } = action;
-  const allowed = useCluster().info?.admin ?? true;
+  const { info, name } = useCluster();
+  const allowed = info?.admin ?? true;
   const dialog = useRef<HTMLDialogElement>(null);
   const [value, setValue] = useState(field?.options?.[0]?.value ?? "");
   const [failure, setFailure] = useState<string>();
@@ -91,12 +93,17 @@ export function ActionDialog({ action, onClose }: { action: Action; onClose(succ
     <dialog
       ref={dialog}
       aria-labelledby="action-title"
-      aria-describedby="action-effect"
+      aria-describedby="action-cluster action-effect"
       onCancel={(event) => running && event.preventDefault()}
       onClose={() => onClose(dialog.current?.returnValue === "succeeded")}
     >
       <form onSubmit={submit}>
-        <h2 id="action-title">{action.title}</h2>
+        <div>
+          <h2 id="action-title">{action.title}</h2>
+          <p id="action-cluster" class="muted">
+            This changes the cluster <strong class="cluster-name">{name && <Name text={name} />}</strong>.
+          </p>
+        </div>
         <p id="action-effect">{visible(action.effect)}</p>
         {action.warnings?.map((text) => (
           <Message key={text} tone="warning" text={text} />
@@ -104,7 +111,7 @@ export function ActionDialog({ action, onClose }: { action: Action; onClose(succ
         {field && <Field field={field} value={value} onChange={setValue} />}
         {command && (
           <div class="field">
-            <span class="muted">The same in a terminal</span>
+            <span class="muted">This command does the same in a terminal:</span>
             <Command line={commandLine(command)} />
           </div>
         )}

@@ -88,8 +88,8 @@ export function Chart(props: ChartProps) {
 
 function describe({ name, points }: Line, format: (value: number) => string): string {
   const values = points.flatMap(([, value]) => value ?? []);
-  if (values.length === 0) return `No figures ${name}.`;
-  return `From ${format(Math.min(...values))} to ${format(Math.max(...values))} ${name}.`;
+  if (values.length === 0) return `The line "${name}" has no data.`;
+  return `The line "${name}" ranges from ${format(Math.min(...values))} to ${format(Math.max(...values))}.`;
 }
 
 const data = (lines: Line[]): uPlot.AlignedData => [

@@ -19,7 +19,8 @@ export function Connection({ answer: { failure, at } }: { answer: Answer<unknown
         <p class="connection">
           <Status tone="warning">
             <span>
-              {sentence(failure.message)} {at && `The page shows the state of ${clock(at / 1000)}.`} It keeps trying.
+              {sentence(failure.message)} The page {at && `shows the cluster as it was at ${clock(at / 1000)}, and `}
+              keeps trying to connect.
             </span>
           </Status>
           {failure.status === 0 &&

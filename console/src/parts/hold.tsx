@@ -1,4 +1,4 @@
-// A list that changes too often to be read can be held still.
+// A list that changes too often to be read can be paused.
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -10,7 +10,7 @@ export function useHoldablePoll<T>(path: string, every: number): { answer: Answe
   const live = usePoll<T>(held ? undefined : path, every);
   const button = (
     <button type="button" onClick={() => setHeld(held ? undefined : live.data)}>
-      {held ? "Follow" : "Hold still"}
+      {held ? "Resume updates" : "Pause updates"}
     </button>
   );
   return { answer: held ? { data: held } : live, button };

@@ -45,9 +45,18 @@ export function Message({ tone, text, details }: { tone: Tone; text: string; det
   );
 }
 
+interface LoadedProps<T> {
+  answer: Answer<T>;
+  /** What a viewer reads who may not see the answer. */
+  forbidden?: string;
+  children(data: T): ComponentChildren;
+}
+
 /** Shows an answer, or why there is none. An answer that could not be renewed stays, with the reason. */
-export function Loaded<T>({ answer, children }: { answer: Answer<T>; children: (data: T) => ComponentChildren }) {
+export function Loaded<T>({ answer, forbidden, children }: LoadedProps<T>) {
   const { data, failure } = answer;
+  if (forbidden && failure?.forbidden && data === undefined) return <Empty>{forbidden}</Empty>;
+
   // Connection reports the absence of a scheduler once for the whole page.
   const reported = data !== undefined && failure?.unanswered;
   return (
@@ -55,6 +64,19 @@ export function Loaded<T>({ answer, children }: { answer: Answer<T>; children: (
       {failure && !reported && <Message tone="warning" text={failure.message} />}
       {data !== undefined ? children(data) : !failure && <Empty>Loading…</Empty>}
     </>
+  );
+}
+
+/** A field that narrows a list while the user types. */
+export function Filter({ label, value, onChange }: { label: string; value: string; onChange(value: string): void }) {
+  return (
+    <input
+      type="search"
+      aria-label={label}
+      placeholder="Filter"
+      value={value}
+      onInput={(e) => onChange(e.currentTarget.value)}
+    />
   );
 }
 

@@ -1,7 +1,7 @@
 // States as a shape, a color and a word.
 
 import type { ComponentChildren } from "preact";
-import type { Findings, Severity, Store } from "../api/types";
+import type { Findings, Host, Severity, Store } from "../api/types";
 import { Icon } from "./icon";
 
 export type Tone = Severity | "good" | "idle";
@@ -33,7 +33,7 @@ export const isDown = (s: Store): boolean => s.state !== "up" && s.state !== "un
 
 export function storeState(s: Store): State {
   if (s.state === "unknown") return { tone: "idle", text: "No report yet" };
-  if (s.state === "silent") return { tone: "critical", text: "No answer" };
+  if (s.state === "silent") return { tone: "critical", text: "No response" };
   if (s.state === "disconnected") return { tone: "critical", text: "Disconnected" };
   if (s.state === "stopping") return { tone: "warning", text: "Stopping" };
   if (s.disk_full) return { tone: "critical", text: "Disk full" };
@@ -42,4 +42,11 @@ export function storeState(s: Store): State {
   if (s.leaving) return { tone: "info", text: "Draining" };
   if (s.staged) return { tone: "idle", text: "Staged" };
   return s.evicted ? { tone: "info", text: "Evicted" } : { tone: "good", text: "Up" };
+}
+
+export function hostState({ schedulers, stores, gateways }: Host): State {
+  const servers = [...schedulers, ...stores, ...gateways];
+  const down = servers.filter((s) => s.state === "down").length;
+  if (down === servers.length) return { tone: "critical", text: "Down" };
+  return down > 0 ? { tone: "warning", text: "Partly down" } : { tone: "good", text: "Up" };
 }

@@ -18,13 +18,15 @@ export interface Group<Row> {
 type TableProps<Row> = {
   label: string;
   columns: Column<Row>[];
+  /** It becomes a list of records even though it has few columns. */
+  records?: boolean;
   rowKey(row: Row, index: number): string | number;
 } & ({ rows: Row[] } | { groups: Group<Row>[] });
 
-export function Table<Row>({ label, columns, rowKey, ...content }: TableProps<Row>) {
+export function Table<Row>({ label, columns, records, rowKey, ...content }: TableProps<Row>) {
   const groups: Group<Row>[] = "rows" in content ? [{ key: "", rows: content.rows }] : content.groups;
   return (
-    <table aria-label={label} class={columns.length > 4 ? "records" : undefined}>
+    <table aria-label={label} class={records || columns.length > 4 ? "records" : undefined}>
       <thead>
         <tr>
           {columns.map((c) => (

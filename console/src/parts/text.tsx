@@ -20,6 +20,11 @@ export function Name({ text }: { text: string }) {
   );
 }
 
+/** Shows text that may take several lines. */
+export function Prose({ text }: { text: string }) {
+  return <bdi>{visible(text)}</bdi>;
+}
+
 /** Shows the beginning of a key or a value on one line. */
 export function Bytes({ hex, cut }: { hex: Hex; cut?: boolean }) {
   const shown = show(hex.slice(0, 2 * lineLength)) + (cut || hex.length > 2 * lineLength ? "…" : "");

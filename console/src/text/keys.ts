@@ -49,16 +49,18 @@ export function readKey(typed: string): Hex {
   const rest = typed.slice(prefix.length);
   switch (prefix) {
     case "hex:":
-      if (!/^([0-9a-f]{2})*$/i.test(rest)) throw new Error("after hex: come pairs of hexadecimal digits");
+      if (!/^([0-9a-f]{2})*$/i.test(rest))
+        throw new Error("the prefix hex: must be followed by pairs of hexadecimal digits");
       return rest.toLowerCase();
     case "b64:":
       if (!/^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(rest)) {
-        throw new Error("after b64: comes Base64 with its padding");
+        throw new Error("the prefix b64: must be followed by Base64 with its padding");
       }
       return toHex(Array.from(atob(rest), (c) => c.charCodeAt(0)));
     case "esc:":
       return Array.from(rest.matchAll(/\\x([0-9a-fA-F]{2})|\\(\\)|([^\\]+)|\\/g), ([, byte, backslash, text]) => {
-        if (!(byte || backslash || text)) throw new Error("after esc: a backslash begins \\xNN or \\\\");
+        if (!(byte || backslash || text))
+          throw new Error("after the prefix esc:, each backslash must begin \\xNN or \\\\");
         return byte?.toLowerCase() ?? textToHex(backslash ?? text ?? "");
       }).join("");
     default:

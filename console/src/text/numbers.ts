@@ -10,6 +10,18 @@ export const integer = (n: number): string => String(Math.round(n)).replace(/\B(
 
 export const count = (n: number, noun: string): string => `${integer(n)} ${noun}${n === 1 ? "" : "s"}`;
 
+/** Returns a subject and its verb, as in "1 store is" and "2 stores are". */
+export const counted = (n: number, noun: string, singular: string, plural: string): string =>
+  `${count(n, noun)} ${n === 1 ? singular : plural}`;
+
+/** Says how many of some servers are up. */
+export function howManyUp(up: number, total: number, noun: string): string {
+  if (total === 1) return `The only ${noun} is ${up ? "up" : "down"}`;
+  if (up === total || up === 0)
+    return `${total === 2 ? "Both" : `All ${integer(total)}`} ${noun}s are ${up ? "up" : "down"}`;
+  return `${integer(up)} of ${count(total, noun)} ${up === 1 ? "is" : "are"} up`;
+}
+
 export function rate(n: number): string {
   if (n >= 999_500) return `${threeDigits(n / 1e6)}M`;
   if (n >= 10_000) return `${threeDigits(n / 1e3)}K`;

@@ -17,6 +17,8 @@ export const sentence = (message: string): string =>
   visible(message.replace(/^[a-z](?=[a-z']*[,:]?(?: |$))/, (first) => first.toUpperCase())) +
   (/[.!?]$/.test(message) ? "" : ".");
 
+export const withArticle = (noun: string): string => `${/^[aeio]/i.test(noun) ? "an" : "a"} ${noun}`;
+
 /** Quotes an argument for a POSIX shell. */
 export const shellWord = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

@@ -3,26 +3,24 @@
 import { own } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Backup, BackupCheck, BackupList, Time } from "../api/types";
-import { useCluster } from "../cluster";
 import { Command } from "../parts/command";
 import { Card, Empty, Loaded } from "../parts/layout";
 import { Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Name } from "../parts/text";
+import { Ago } from "../parts/time";
 import { manualAddress } from "../route";
-import { bytes, count, duration, integer, secondsOf, unknown } from "../text/numbers";
+import { bytes, counted, integer, unknown } from "../text/numbers";
 import { sentence } from "../text/words";
 import { FindingList } from "./findings";
 
 export function Backups() {
   const answer = usePoll<BackupList>(own("backups"), 5000);
-  const { findings } = useCluster();
-  const faults = findings?.findings.filter((f) => f.code.startsWith("backup-")) ?? [];
   const partial = answer.data?.partial ?? [];
 
   return (
     <>
-      {findings && faults.length > 0 && <FindingList list={{ ...findings, findings: faults, omitted: 0 }} />}
+      <FindingList matches={(f) => f.code.startsWith("backup-")} />
       <Card title="Backups of all keys" tools={<a href={manualAddress("run/restore.md")}>How to restore</a>}>
         <Loaded answer={answer}>
           {({ whole }) =>
@@ -45,7 +43,7 @@ export function Backups() {
       </Card>
       {answer.data?.checks && <Checks checks={answer.data.checks} />}
       {partial.length > 0 && (
-        <Card title="Partial backups" about="of a keyspace or a prefix, or without the changes of raw keys">
+        <Card title="Partial backups" about="These cover one keyspace or prefix, or lack the changes of raw keys.">
           <Table label="Partial backups" columns={columns} rows={partial} rowKey={(b) => b.id} />
         </Card>
       )}
@@ -71,7 +69,7 @@ const columns: Column<Backup>[] = [
     ),
   },
   { name: "Restorable times", kind: "wide", cell: (b) => <Periods of={b} /> },
-  { name: "Newest data", cell: (b) => <Age of={b.time} /> },
+  { name: "Newest data", cell: (b) => <Ago time={b.time} /> },
   { name: "Keys at start", kind: "number", cell: (b) => integer(b.keys) },
   { name: "Size at start", kind: "number", cell: (b) => bytes(b.bytes) },
   { name: "Changes since", kind: "number", cell: (b) => (b.changes === undefined ? unknown : integer(b.changes)) },
@@ -102,7 +100,7 @@ const checkColumns: Column<BackupCheck>[] = [
       </>
     ),
   },
-  { name: "Checked", cell: (c) => <Age of={c.time} /> },
+  { name: "Checked", cell: (c) => <Ago time={c.time} /> },
 ];
 
 function Checks({ checks }: { checks: BackupCheck[] }) {
@@ -127,7 +125,7 @@ function Periods({ of: { restorable, omitted_periods: omitted, time } }: { of: B
     );
   return (
     <ul class="periods">
-      {omitted && <li class="muted">{count(omitted, "earlier period")}, and</li>}
+      {omitted && <li class="muted">{counted(omitted, "earlier period", "is", "are")} not shown.</li>}
       {restorable.map(([from, to]) => (
         <li key={from}>
           <Instant at={from} />
@@ -151,9 +149,4 @@ function Instant({ at }: { at: Time }) {
       {date.toISOString()}
     </time>
   );
-}
-
-function Age({ of }: { of: Time }) {
-  const { figures, outdatedBy } = useCluster();
-  return <>{figures ? `${duration(secondsOf(figures.now) + outdatedBy - secondsOf(of))} ago` : unknown}</>;
 }

@@ -26,8 +26,8 @@ export function Changes() {
             <Loaded answer={plans}>
               {() => (
                 <Empty>
-                  Nothing is staged. Drain, replace or label one of the <a href="#/stores">stores</a>, and you see here
-                  what would move before anything does.
+                  Nothing is staged. When you drain, replace or label one of the <a href="#/stores">stores</a>, this
+                  page first shows you which data would move.
                 </Empty>
               )}
             </Loaded>
@@ -75,7 +75,7 @@ function Committed({ plan }: { plan: CommittedPlan }) {
         </p>
       </div>
       {plan.waits_for && <Message tone={plan.state === "stopped" ? "warning" : "info"} text={plan.waits_for} />}
-      {plan.adapted && <Message tone="info" text={`its moves were computed again: ${plan.adapted}`} />}
+      {plan.adapted && <Message tone="info" text={`the plan's moves were computed again: ${plan.adapted}`} />}
     </Card>
   );
 }

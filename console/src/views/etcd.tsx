@@ -71,7 +71,7 @@ function Contents({ of: { revision, compacted_revision: compacted, keys, leases,
       {page.length > 0 ? (
         <Table label="Leases" columns={columns} rows={page} rowKey={(l) => l.id} />
       ) : (
-        <Empty>No leases.</Empty>
+        <Empty>The keyspace has no leases.</Empty>
       )}
     </>
   );

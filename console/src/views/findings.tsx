@@ -1,12 +1,13 @@
 // What is wrong, and the next command.
 
 import { useState } from "preact/hooks";
-import type { Finding, Findings } from "../api/types";
+import type { Finding } from "../api/types";
+import { useCluster, useNow } from "../cluster";
 import { Command } from "../parts/command";
 import { Card } from "../parts/layout";
 import { Status } from "../parts/status";
 import { Name } from "../parts/text";
-import { keyspaceAddress, regionAddress, remedyAddress } from "../route";
+import { keyspaceAddress, regionAddress, remedyAddress, userAddress } from "../route";
 import { duration, moment, secondsOf } from "../text/numbers";
 import { sentence } from "../text/words";
 
@@ -14,13 +15,24 @@ const severities = { critical: "Critical", warning: "Warning", info: "Note" };
 
 const kindOf = (f: Finding): string => `${f.severity} ${f.code}`;
 
-export function FindingList({ list: { findings, omitted, now } }: { list: Findings }) {
-  const total = findings.length + omitted;
+const isPartOf = ({ part_of: whole }: Finding, { subject }: Finding): boolean =>
+  whole?.kind === subject.kind && whole.id === subject.id;
+
+/** Shows the findings that match, if there are any. Those that a lost host explains are details of its finding. */
+export function FindingList({ matches }: { matches?(f: Finding): boolean }) {
+  const { findings: all = [], omitted = 0 } = useCluster().findings ?? {};
+  const problems = all.filter((f) => !f.part_of && (matches?.(f) ?? true));
+  if (problems.length === 0) return null;
+
+  const about =
+    omitted > 0 && !matches
+      ? `These are the worst ${problems.length} of ${problems.length + omitted}.`
+      : problems.length;
   return (
-    <Card title="Findings" about={omitted > 0 ? `the worst ${findings.length} of ${total}` : total}>
+    <Card title="Findings" about={about}>
       <ul class="findings">
-        {[...new Set(findings.map(kindOf))].map((kind) => (
-          <Kind key={kind} findings={findings.filter((f) => kindOf(f) === kind)} now={secondsOf(now)} />
+        {[...new Set(problems.map(kindOf))].map((kind) => (
+          <Kind key={kind} findings={problems.filter((f) => kindOf(f) === kind)} />
         ))}
       </ul>
     </Card>
@@ -28,7 +40,8 @@ export function FindingList({ list: { findings, omitted, now } }: { list: Findin
 }
 
 /** Shows the first findings of one kind, so that many stores with one fault do not hide other faults. */
-function Kind({ findings, now }: { findings: Finding[]; now: number }) {
+function Kind({ findings }: { findings: Finding[] }) {
+  const now = useNow();
   const [all, setAll] = useState(false);
   const first = findings[0]?.severity === "info" ? 1 : 3;
   const more = findings.length > first && (
@@ -50,6 +63,7 @@ function Kind({ findings, now }: { findings: Finding[]; now: number }) {
               <a href={remedyAddress(f.code)}>How to fix it</a>
               {i === first - 1 && more}
             </p>
+            <Parts of={f} />
           </div>
           <Command line={f.command} />
         </li>
@@ -58,10 +72,37 @@ function Kind({ findings, now }: { findings: Finding[]; now: number }) {
   );
 }
 
-function Subject({ of: { kind, id } }: { of: Finding["subject"] }) {
-  if (!id || kind === "user") return null;
+function Parts({ of: whole }: { of: Finding }) {
+  const parts = useCluster().findings?.findings.filter((f) => isPartOf(f, whole)) ?? [];
+  if (parts.length === 0) return null;
   return (
-    <a href={kind === "region" ? regionAddress(id) : kind === "keyspace" ? keyspaceAddress(id) : "#/stores"}>
+    <details class="parts">
+      <summary>What this affects</summary>
+      <ul>
+        {parts.map((f, i) => (
+          <li key={i}>{sentence(f.text)}</li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
+const addresses: Record<Finding["subject"]["kind"], (id: string) => string> = {
+  cluster: () => "#/",
+  host: () => "#/hosts",
+  scheduler: () => "#/hosts",
+  gateway: () => "#/hosts",
+  store: () => "#/stores",
+  region: regionAddress,
+  keyspace: keyspaceAddress,
+  user: userAddress,
+};
+
+function Subject({ of: { kind, id } }: { of: Finding["subject"] }) {
+  // A leader of a later release may know more kinds.
+  if (!id || !(kind in addresses)) return null;
+  return (
+    <a href={addresses[kind](id)}>
       <Name text={`${kind} ${id}`} />
     </a>
   );

@@ -10,14 +10,18 @@ import { Name } from "../parts/text";
 import { duration } from "../text/numbers";
 import { visible } from "../text/words";
 
-function stateOf({ silent, age_seconds: age, unreachable }: Gateway): State {
+export const useGateways = () => usePoll<{ gateways: Gateway[] }>(own("gateways"), 3000);
+
+function stateOf({ state, silent, age_seconds: age, unreachable }: Gateway): State {
+  if (state === "unknown") return { tone: "idle", text: "No report yet" };
+  if (state === "stopped") return { tone: "idle", text: "Stopped" };
   if (silent) return { tone: "warning", text: `No report for ${duration(age)}` };
   if (!unreachable) return { tone: "good", text: "Up" };
   return { tone: "warning", text: visible(`Cannot reach ${unreachable.map((s) => `${s.kind} ${s.id}`).join(", ")}`) };
 }
 
 export function Gateways() {
-  const answer = usePoll<{ gateways: Gateway[] }>(own("gateways"), 3000);
+  const answer = useGateways();
   const state = (g: Gateway): State => (answer.failure ? { tone: "idle", text: "Unknown" } : stateOf(g));
   const columns: Column<Gateway>[] = [
     {
@@ -33,7 +37,7 @@ export function Gateways() {
   ];
 
   return (
-    <Card title="Gateways" about={answer.data?.gateways.length || undefined}>
+    <Card title="Gateways">
       <Loaded answer={answer}>
         {({ gateways }) =>
           gateways.length > 0 ? (

@@ -47,11 +47,13 @@ export function HeatMap({ heat, format, region, zoomIn, zoomOut }: HeatMapProps)
   const peak = useMemo(() => peakOf(heat), [heat]);
 
   useLayoutEffect(() => {
+    if (heat.rows.length === 0) return;
     const stops = color("heat").split(/,\s*/);
     const context = canvas.current?.getContext("2d");
     context?.putImageData(new ImageData(pixels(heat, stops), heat.columns.length), 0, 0);
   }, [heat, theme]);
 
+  if (rows.length === 0 && heat.unused_regions) return <Empty>No region has keys or traffic yet.</Empty>;
   if (rows.length === 0 || columns.length === 0) return <Empty>The cluster has no region yet.</Empty>;
 
   const place = ({ x, y }: Cell): Cell => ({ x: within(x, columns.length), y: within(y, rows.length) });
@@ -131,7 +133,7 @@ export function HeatMap({ heat, format, region, zoomIn, zoomOut }: HeatMapProps)
         </p>
         <span class="heat-legend muted">
           <i class="gap" /> no report
-          <span>0</span> <i class="scale" /> {format(peak)} in a region
+          <span>0</span> <i class="scale" /> {format(peak)} per region
         </span>
         <span class="tools">
           <button type="button" aria-disabled={!closer} onClick={zoom}>

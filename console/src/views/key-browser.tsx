@@ -110,7 +110,7 @@ function Browser({ prefix, end }: { prefix: Hex; end: Hex }) {
         <Loaded answer={page}>
           {({ keys }) =>
             keys.length === 0 ? (
-              <Empty>{next ? "No keys on this page." : "No keys from here on."}</Empty>
+              <Empty>{next ? "This page has no keys." : "There are no further keys."}</Empty>
             ) : (
               <Table label="Keys" columns={columns} rows={keys} rowKey={({ key }) => key} />
             )
@@ -209,7 +209,7 @@ function ChosenKey({ hex, reads }: { hex: Hex; reads: number }) {
             {lock && <dt>Lock</dt>}
             {lock && (
               <dd>
-                {`A ${lock.kind} by the transaction ${lock.start_ts} of ${moment(lock.time)}, with the primary key `}
+                {`Transaction ${lock.start_ts}, which began at ${moment(lock.time)}, holds a ${lock.kind} lock. Its primary key is `}
                 <Key hex={lock.primary} />
               </dd>
             )}

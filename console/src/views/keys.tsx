@@ -12,7 +12,7 @@ import { type Column, Table } from "../parts/table";
 import { Bound, RegionLink } from "../parts/text";
 import { keysAddress, type Route, regionAddress } from "../route";
 import { readKey, storedKey } from "../text/keys";
-import { bytes, rate } from "../text/numbers";
+import { bytes, counted, rate } from "../text/numbers";
 import { visible } from "../text/words";
 import { HeatMap } from "./heat-map";
 import { KeyBrowser } from "./key-browser";
@@ -79,7 +79,10 @@ function KeysOf({ area, route }: { area?: Area; route: Route }) {
   const [traffic, setTraffic] = useState<"all" | "read" | "write">("all");
   const [minutes, setMinutes] = useState(5);
   const [zooms, setZooms] = useState<Zoom[]>([]);
-  const query = new URLSearchParams({ measure, traffic, minutes: String(minutes), ...(zooms.at(-1) ?? range) });
+  // Keyspaces divide the keys into many ranges that nobody uses, and each of them is a region.
+  const unused = useAreas().all.length > 0 && !area ? "skip" : "show";
+  const part = zooms.at(-1) ?? range;
+  const query = new URLSearchParams({ measure, traffic, minutes: String(minutes), unused, ...part });
   const heat = useLast(usePoll<Heat>(own(`heat?${query}`), 10_000), measure);
   // The first region of a zoom may have been merged.
   useEffect(() => {
@@ -87,6 +90,8 @@ function KeysOf({ area, route }: { area?: Area; route: Route }) {
   }, [heat.failure]);
   const region = route.query.get("region")?.match(/^\d{1,20}$/)?.[0];
   const format = measure === "bytes" ? (n: number) => `${bytes(n)}/s` : (n: number) => `${rate(n)}/s`;
+  const skipped = heat.data?.unused_regions;
+  const about = skipped ? `${counted(skipped, "empty, idle region", "is", "are")} not shown.` : "key ranges over time";
   const tools = (
     <>
       <Choice label="Measure" options={measures} value={measure} onChange={setMeasure} />
@@ -96,7 +101,7 @@ function KeysOf({ area, route }: { area?: Area; route: Route }) {
   );
   return (
     <>
-      <Card title="Heat map" about="key ranges over time" tools={tools}>
+      <Card title="Heat map" about={about} tools={tools}>
         <Loaded answer={heat}>
           {(data) => (
             <HeatMap
@@ -118,7 +123,7 @@ function KeysOf({ area, route }: { area?: Area; route: Route }) {
           <RegionCard key={region} id={region} />
         ) : (
           <Card title="Region">
-            <Empty>Choose a range to see its replicas, their Raft state, and why it is where it is.</Empty>
+            <Empty>Choose a range to see its replicas, their Raft state, and the scheduler's decisions about it.</Empty>
           </Card>
         )}
       </div>
@@ -143,14 +148,18 @@ function Busiest({ heat, format }: { heat: Heat; format(value: number): string }
       name: "Traffic",
       cell: ({ mean, row }) => (
         <>
-          {format(mean)} {row.regions > 1 && <span class="muted">in each of {row.regions}</span>}
+          {format(mean)} {row.regions > 1 && <span class="muted">in each of {row.regions} regions</span>}
           <Bar part={mean / (rows[0]?.mean ?? mean)} />
         </>
       ),
     },
   ];
   if (rows.length === 0)
-    return <Empty>{heat.columns.some(Boolean) ? "No traffic in this period." : "No report in this period."}</Empty>;
+    return (
+      <Empty>
+        {heat.columns.some(Boolean) ? "There was no traffic in this period." : "No store has reported in this period."}
+      </Empty>
+    );
   return <Table label="Busiest ranges" columns={columns} rows={rows} rowKey={(_, i) => i} />;
 }
 

@@ -1,4 +1,4 @@
-// The size and the load of each application.
+// The size and the load of each keyspace.
 
 import { useMemo, useState } from "preact/hooks";
 import { own } from "../api/client";
@@ -6,13 +6,12 @@ import type { Keyspace, KeyspaceList } from "../api/types";
 import { areasOf, isEtcd } from "../areas";
 import { Command } from "../parts/command";
 import { useHoldablePoll } from "../parts/hold";
-import { Bar, Card, Choice, Empty, Loaded, Message } from "../parts/layout";
+import { Bar, Card, Choice, Empty, Filter, Loaded, Message } from "../parts/layout";
 import { type State, Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Bytes, Name } from "../parts/text";
 import { keysAddress, type Route } from "../route";
-import { bytes, count, integer, moment, rate } from "../text/numbers";
-import { Apps } from "./apps";
+import { bytes, counted, integer, moment, rate } from "../text/numbers";
 
 const requests = (k: Keyspace): number => k.usage.reads_per_second + k.usage.writes_per_second;
 
@@ -37,12 +36,7 @@ const pageSize = 50;
 
 export function Keyspaces({ route }: { route: Route }) {
   const name = route.query.get("name") ?? "";
-  return (
-    <>
-      <Searchable key={name} name={name} />
-      <Apps />
-    </>
-  );
+  return <Searchable key={name} name={name} />;
 }
 
 function Searchable({ name }: { name: string }) {
@@ -52,18 +46,13 @@ function Searchable({ name }: { name: string }) {
   const all = answer.data?.keyspaces ?? [];
   const tools = (
     <>
-      <input
-        type="search"
-        aria-label="Filter by name or state"
-        placeholder="Filter"
-        value={filter}
-        onInput={(e) => setFilter(e.currentTarget.value)}
-      />
+      <Filter label="Filter by name or state" value={filter} onChange={setFilter} />
       <Choice label="Order" options={orders} value={order} onChange={setOrder} />
       {button}
     </>
   );
-  const about = `${integer(all.length)} with ${bytes(all.reduce((sum, k) => sum + k.usage.bytes, 0))}`;
+  const size = all.reduce((sum, k) => sum + k.usage.bytes, 0);
+  const about = `${counted(all.length, "keyspace", "holds", "hold")} ${bytes(size)}.`;
   return (
     <Card title="Keyspaces" about={all.length > 0 && about} tools={all.length > 0 && tools}>
       <Loaded answer={answer}>
@@ -100,7 +89,9 @@ function List({ list, order, filter }: { list: KeyspaceList; order: Order; filte
   const late = list.unconfirmed_stores?.length ?? 0;
   return (
     <>
-      {late > 0 && <Message tone="warning" text={`the newest change is not confirmed by ${count(late, "store")}`} />}
+      {late > 0 && (
+        <Message tone="warning" text={`${counted(late, "store", "has", "have")} not confirmed the newest change yet`} />
+      )}
       {matching.length > 0 ? table : <Empty>No keyspace matches the filter.</Empty>}
       {matching.length > limit && (
         <button type="button" class="quiet more" onClick={() => setLimit(limit + 4 * pageSize)}>
@@ -173,7 +164,7 @@ function Quota({ of: k }: { of: Keyspace }) {
   return (
     <>
       {k.quota.bytes > 0 && `${integer(100 * used(k))} % of ${bytes(k.quota.bytes)}`}
-      {k.quota.requests > 0 && <span class="facts">{rate(k.quota.requests)}/s per store</span>}
+      {k.quota.requests > 0 && <span class="facts">{rate(k.quota.requests)} requests/s per store</span>}
     </>
   );
 }

@@ -8,13 +8,13 @@ import { useHoldablePoll } from "../parts/hold";
 import { Card, Empty, Loaded, Message } from "../parts/layout";
 import { type Column, Table } from "../parts/table";
 import { RegionLink } from "../parts/text";
-import { count, integer, latency, moment, unknown } from "../text/numbers";
+import { count, counted, integer, latency, moment, unknown } from "../text/numbers";
 
 export function Locks() {
   const { answer, button } = useHoldablePoll<LockWaits>(own("lock-waits"), 2000);
   const waits = answer.data;
   const about = waits?.waiting
-    ? `${count(waits.waiting, "request")} for ${count(waits.locks.length + waits.omitted_locks, "lock")}`
+    ? `${counted(waits.waiting, "request", "is", "are")} waiting for ${count(waits.locks.length + waits.omitted_locks, "lock")}.`
     : undefined;
   return (
     <Card title="Who waits for whom" about={about} tools={button}>
@@ -28,16 +28,19 @@ export function Locks() {
 
 function List({ waits: { locks, missing } }: { waits: LockWaits }) {
   const [first] = missing;
-  const others = missing.length > 1 ? ` and of ${count(missing.length - 1, "other store")}` : "";
+  const others = missing.length > 1 ? ` and on ${count(missing.length - 1, "other store")}` : "";
   return (
     <>
       {first && (
-        <Message tone="warning" text={`the waiters of store ${first.store}${others} are missing: ${first.why}`} />
+        <Message
+          tone="warning"
+          text={`the list lacks the transactions that wait on store ${first.store}${others}: ${first.why}`}
+        />
       )}
       {locks.length > 0 ? (
         <Table label="Awaited locks" columns={columns} rows={locks} rowKey={(_, i) => i} />
       ) : (
-        <Empty>No transaction waits for a lock.</Empty>
+        <Empty>No transaction is waiting for a lock.</Empty>
       )}
     </>
   );
@@ -57,7 +60,7 @@ function Holder({ lock: { holder, holder_waits_for: waitsFor } }: { lock: Awaite
       <span class="line bytes">{holder.timestamp}</span>
       <span class="facts">
         <span>began {moment(holder.time)}</span>
-        {waitsFor !== "0" && <span>itself waits for {waitsFor}</span>}
+        {waitsFor !== "0" && <span>is itself waiting for {waitsFor}</span>}
       </span>
     </>
   );

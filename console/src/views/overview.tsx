@@ -4,16 +4,19 @@ import { useState } from "preact/hooks";
 import { own } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Events, Findings, History, Load, Store } from "../api/types";
-import { useCluster } from "../cluster";
+import { useCluster, useNow } from "../cluster";
 import { Chart, type Line } from "../parts/chart";
 import { Icon } from "../parts/icon";
 import { Bar, Card, Choice, Empty, fullBar, Loaded, periods } from "../parts/layout";
 import { isDown, Status, storeState, verdict } from "../parts/status";
 import { Name } from "../parts/text";
 import { sampledSeconds, series } from "../series";
-import { count, latency, moment, rate, secondsOf } from "../text/numbers";
-import { sentence, visible } from "../text/words";
+import { count, latency, moment, rate } from "../text/numbers";
+import { summarySentences } from "../text/summary";
+import { sentence, visible, withArticle } from "../text/words";
+import { auditForbidden, authorOf } from "./audit";
 import { FindingList } from "./findings";
+import { Summary } from "./summary";
 
 export function Overview() {
   const { findings, figures } = useCluster();
@@ -21,7 +24,8 @@ export function Overview() {
   return (
     <>
       <Health list={findings} />
-      {findings.findings.length > 0 && <FindingList list={findings} />}
+      <FindingList />
+      <Summary />
       <Traffic />
       <div class="columns">
         {figures && <Leaders stores={figures.stores} />}
@@ -40,7 +44,7 @@ function Health({ list }: { list: Findings }) {
       </span>
       <div class="health-words">
         <h2>{text}</h2>
-        <p>{sentence(list.summary.replace(/^(healthy|not well): /, ""))}</p>
+        <p>{summarySentences(list.summary)}</p>
       </div>
       <Survives title="Survives the loss of" units={list.survives.filter((s) => s.failures > 0)} />
       <Survives title="Does not survive the loss of" units={list.survives.filter((s) => s.failures === 0)} />
@@ -57,7 +61,7 @@ function Survives({ title, units }: { title: string; units: Findings["survives"]
         {units.map(({ of, failures }) => (
           <li key={of}>
             <Status tone={failures > 0 ? "good" : "idle"}>
-              <Name text={failures > 0 ? count(failures, of) : `a ${of}`} />
+              <Name text={failures > 0 ? count(failures, of) : withArticle(of)} />
             </Status>
           </li>
         ))}
@@ -68,9 +72,9 @@ function Survives({ title, units }: { title: string; units: Findings["survives"]
 
 function Traffic() {
   const { figures, samples, outdatedBy } = useCluster();
+  const to = useNow();
   const [minutes, setMinutes] = useState(5);
   const history = usePoll<History>(own("history"), 10_000).data;
-  const to = figures ? secondsOf(figures.now) + outdatedBy : Date.now() / 1000;
   const period = { from: to - 60 * minutes, to };
   const line = (figure: keyof Load, name: string, color: string): Line => ({
     name,
@@ -81,7 +85,7 @@ function Traffic() {
   return (
     <div>
       <div class="section-head">
-        <h2>Traffic</h2>
+        <h2>Traffic at the stores</h2>
         <Choice label="Period" options={periods} value={minutes} onChange={setMinutes} />
       </div>
       <div class="charts">
@@ -143,15 +147,16 @@ function Leaders({ stores }: { stores: Store[] }) {
 function RecentEvents() {
   const answer = usePoll<Events>(own("events?limit=8"), 3000);
   return (
-    <Card title="Recent events">
-      <Loaded answer={answer}>
+    <Card title="Recent events" tools={<a href="#/audit">All events</a>}>
+      <Loaded answer={answer} forbidden={auditForbidden}>
         {({ events }) => (
           <ol class="events">
             {events.toReversed().map((e) => (
               <li key={e.id}>
                 <time dateTime={e.time}>{moment(e.time)}</time>
                 <span>
-                  {sentence(e.text)} {e.certificate && <span class="muted">By {visible(e.certificate)}.</span>}
+                  {sentence(e.text)}{" "}
+                  {authorOf(e) && <span class="muted">{visible(`Requested by ${authorOf(e)}.`)}</span>}
                 </span>
               </li>
             ))}

@@ -57,7 +57,7 @@ function Role({ replica: { role, hibernating, error } }: { replica: Replica }) {
   if (error)
     return (
       <span title={sentence(error)}>
-        <Status tone="critical">No answer</Status>
+        <Status tone="critical">No response</Status>
         <span class="unseen">{sentence(error)}</span>
       </span>
     );
@@ -93,7 +93,7 @@ function Details({ region }: { region: Region }) {
         {({ replicas }) => <Table label="Replicas" columns={replicaColumns} rows={replicas} rowKey={(r) => r.store} />}
       </Loaded>
       <div class="card-foot">
-        <h3>Why it is as it is</h3>
+        <h3>The scheduler's decisions</h3>
         <Loaded answer={explanation}>{(data) => <Reasons explanation={data} />}</Loaded>
         <Command line={commandLine(["explain", "region", region.id])} />
       </div>

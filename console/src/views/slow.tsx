@@ -5,10 +5,10 @@ import { own } from "../api/client";
 import type { Slow, SlowRequest } from "../api/types";
 import { Command } from "../parts/command";
 import { useHoldablePoll } from "../parts/hold";
-import { Card, Choice, Empty, Loaded, Message } from "../parts/layout";
+import { Card, Choice, Empty, Filter, Loaded, Message } from "../parts/layout";
 import { type Column, Table } from "../parts/table";
 import { Name, RegionLink } from "../parts/text";
-import { integer, latency, moment, unknown } from "../text/numbers";
+import { count, latency, moment, unknown } from "../text/numbers";
 
 const orders = [
   ["newest", "Newest"],
@@ -30,20 +30,15 @@ export function SlowRequests() {
   const [filter, setFilter] = useState("");
   const tools = (
     <>
-      <input
-        type="search"
-        aria-label="Filter by method, client, store or region"
-        placeholder="Filter"
-        value={filter}
-        onInput={(e) => setFilter(e.currentTarget.value)}
-      />
+      <Filter label="Filter by method, client, store or region" value={filter} onChange={setFilter} />
       <Choice label="Order" options={orders} value={order} onChange={setOrder} />
       {button}
     </>
   );
   const threshold = answer.data?.threshold_seconds;
   const found = answer.data?.requests.length;
-  const about = threshold ? `${found ? `${integer(found)} ` : ""}over ${latency(threshold)}` : undefined;
+  const subject = found ? `${count(found, "request")} took` : "A request is slow if it takes";
+  const about = threshold ? `${subject} longer than ${latency(threshold)}.` : undefined;
   return (
     <Card title="Slow requests" about={about} tools={tools}>
       <Loaded answer={answer}>
@@ -77,7 +72,10 @@ function List({ slow, order, filter }: { slow: Slow; order: string; filter: stri
         <Message key={store} tone="warning" text={`the newest requests of store ${store} are missing: ${why}`} />
       ))}
       {slow.missing.length > 5 && (
-        <Message tone="warning" text={`so are those of ${slow.missing.length - 5} more stores`} />
+        <Message
+          tone="warning"
+          text={`the newest requests of ${count(slow.missing.length - 5, "other store")} are missing too`}
+        />
       )}
       {matching.length > 0 ? table : <Empty>{whyEmpty(slow)}</Empty>}
       {matching.length > limit && (
@@ -93,7 +91,7 @@ function whyEmpty({ requests, threshold_seconds: threshold }: Slow): string {
   if (requests.length > 0) return "No request matches the filter.";
   return threshold > 0
     ? "No request has been slow."
-    : "No store records slow requests. See server.slow-request-threshold.";
+    : "No store records slow requests. To turn that on, set server.slow-request-threshold.";
 }
 
 const columns = (longest: number): Column<SlowRequest>[] => [

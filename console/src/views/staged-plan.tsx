@@ -10,7 +10,7 @@ import { Card, Empty, Message } from "../parts/layout";
 import { Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
 import { Name } from "../parts/text";
-import { bytes, clock, count, duration, integer, unknown } from "../text/numbers";
+import { bytes, clock, counted, duration, integer, unknown } from "../text/numbers";
 import { visible } from "../text/words";
 
 export function ChangeList({ changes }: { changes: PlanChange[] }) {
@@ -118,7 +118,7 @@ const survived = (name: string, when: "before" | "during" | "after"): Column<Tol
 });
 
 const toleranceColumns: Column<Tolerance>[] = [
-  { name: "Failures survived", cell: (t) => <Name text={`of a ${t.of}`} /> },
+  { name: "Failures survived", cell: (t) => <Name text={`Loss of ${t.of}s`} /> },
   survived("Before", "before"),
   survived("During", "during"),
   survived("After", "after"),
@@ -146,7 +146,9 @@ function Effects({ preview: { stores, tolerance, pairs } }: { preview: PlanPrevi
         {pairs?.length ? (
           <Table label="Moves" columns={pairColumns} rows={pairs.slice(0, firstPairs)} rowKey={describePair} />
         ) : null}
-        {pairs && pairs.length > firstPairs && <Empty>And {count(pairs.length - firstPairs, "smaller move")}.</Empty>}
+        {pairs && pairs.length > firstPairs && (
+          <Empty>{counted(pairs.length - firstPairs, "smaller move", "is", "are")} not shown.</Empty>
+        )}
       </div>
     </div>
   );

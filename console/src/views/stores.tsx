@@ -1,19 +1,16 @@
-// The stores by zone, the schedulers and the gateways.
+// The stores by zone.
 
 import * as actions from "../actions";
-import { pd } from "../api/client";
-import { usePoll } from "../api/poll";
-import type { Member, Store } from "../api/types";
+import type { Store } from "../api/types";
 import { useCluster } from "../cluster";
 import { ActionButton } from "../parts/action-dialog";
 import { Bar, Card, Empty, fullBar, Loaded } from "../parts/layout";
-import { isDown, type State, Status, storeState } from "../parts/status";
+import { isDown, Status, storeState } from "../parts/status";
 import { type Column, type Group, Table } from "../parts/table";
 import { Name } from "../parts/text";
-import { bytes, count, duration, integer, latency, rate, unknown } from "../text/numbers";
+import { bytes, count, counted, duration, howManyUp, integer, latency, rate, unknown } from "../text/numbers";
 import { sentence } from "../text/words";
 import { isZone, zoneOf } from "../zones";
-import { Gateways } from "./gateways";
 
 /** The age in seconds from which a store's figures are shown as old. */
 const oldAfter = 3;
@@ -24,24 +21,24 @@ const littleRoom = 0.2;
 export function Stores() {
   const { figures } = useCluster();
   return (
-    <>
-      <Card
-        title="Stores"
-        about={figures && figures.regions > 0 && `${figures.stores.length}, with ${count(figures.regions, "region")}`}
-      >
-        <Loaded answer={{ data: figures?.stores }}>
-          {(stores) =>
-            stores.length === 0 ? (
-              <Empty>No store has registered yet. Start one with flotilla store.</Empty>
-            ) : (
-              <Table label="Stores" columns={storeColumns(stores)} groups={byZone(stores)} rowKey={(s) => s.id} />
-            )
-          }
-        </Loaded>
-      </Card>
-      <Schedulers />
-      <Gateways />
-    </>
+    <Card
+      title="Stores"
+      about={
+        figures &&
+        figures.regions > 0 &&
+        `${counted(figures.stores.length, "store", "holds", "hold")} ${count(figures.regions, "region")}.`
+      }
+    >
+      <Loaded answer={{ data: figures?.stores }}>
+        {(stores) =>
+          stores.length === 0 ? (
+            <Empty>No store has registered yet. Start one with flotilla store.</Empty>
+          ) : (
+            <Table label="Stores" columns={storeColumns(stores)} groups={byZone(stores)} rowKey={(s) => s.id} />
+          )
+        }
+      </Loaded>
+    </Card>
   );
 }
 
@@ -52,7 +49,7 @@ function byZone(stores: Store[]): Group<Store>[] {
     const heading = (
       <>
         <Name text={zone ? `Zone ${zone}` : "Without a zone"} />
-        <span class="muted">{`${rows.filter((s) => s.state === "up").length} of ${rows.length} up`}</span>
+        <span class="muted">{howManyUp(rows.filter((s) => !isDown(s)).length, rows.length, "store")}.</span>
       </>
     );
     return { key: zone, rows, heading: zones.some(Boolean) && heading };
@@ -73,12 +70,12 @@ function storeColumns(stores: Store[]): Column<Store>[] {
   return [
     { name: "Store", kind: "wide", cell: (s) => <Identity store={s} /> },
     { name: "State", cell: (s) => <Status tone={storeState(s).tone}>{storeState(s).text}</Status> },
-    { name: "Room", cell: (s) => <Room store={s} /> },
+    { name: "Disk", cell: (s) => <Room store={s} /> },
     { name: "Leaders", cell: share("leaders") },
     { name: "Regions", cell: share("regions") },
     { name: "Load", cell: (s) => <StoreLoad store={s} /> },
     { name: "Version", cell: (s) => <Name text={s.release || unknown} /> },
-    { name: "Report", cell: (s) => <Age store={s} /> },
+    { name: "Last report", cell: (s) => <Age store={s} /> },
     { name: "Actions", kind: "tools", cell: (s) => <StoreActions store={s} staged={staged} /> },
   ];
 }
@@ -161,42 +158,5 @@ function StoreActions({ store, staged }: { store: Store; staged: Store[] }) {
           ),
       )}
     </span>
-  );
-}
-
-function Schedulers() {
-  const members = usePoll<Member[]>(pd("health"), 3000);
-  const leader = usePoll<{ name: string }>(pd("leader"), 3000);
-  const state = (m: Member): State => {
-    if (members.failure) return { tone: "idle", text: "Unknown" };
-    if (!m.health) return { tone: "critical", text: "Down" };
-    return { tone: "good", text: !leader.failure && m.name === leader.data?.name ? "Leader" : "Up" };
-  };
-  const columns: Column<Member>[] = [
-    {
-      name: "Scheduler",
-      cell: (m) => (
-        <>
-          <strong>
-            <Name text={m.name} />
-          </strong>
-          <span class="facts">
-            <Name text={m.client_urls?.join(", ") ?? ""} />
-          </span>
-        </>
-      ),
-    },
-    {
-      name: "State",
-      cell: (m) => <Status tone={state(m).tone}>{state(m).text}</Status>,
-    },
-    { name: "Version", cell: (m) => <Name text={m.release ?? unknown} /> },
-  ];
-  return (
-    <Card title="Schedulers" about={members.data?.length}>
-      <Loaded answer={members}>
-        {(rows) => <Table label="Schedulers" columns={columns} rows={rows} rowKey={(m) => m.name} />}
-      </Loaded>
-    </Card>
   );
 }

@@ -8,7 +8,7 @@ import { ActionButton } from "../parts/action-dialog";
 import { Bar, Card, Empty, Loaded, Message } from "../parts/layout";
 import { type Column, Table } from "../parts/table";
 import { RegionLink } from "../parts/text";
-import { bytes, count, duration, integer, unknown } from "../text/numbers";
+import { bytes, counted, duration, unknown } from "../text/numbers";
 import { visible } from "../text/words";
 
 const shown = 50;
@@ -54,11 +54,13 @@ const columns: Column<Transfer>[] = [
 ];
 
 function summary(total: Transfers["total"]): string {
-  const parts = [`${count(total.replicas, "replica")} with ${bytes(total.total_bytes)}`];
-  if (total.waiting > 0) parts.push(`${integer(total.waiting)} waiting`);
-  if (total.bytes_per_second > 0) parts.push(speed(total));
-  if (total.seconds_left) parts.push(`${timeLeft(total)} left`);
-  return parts.join(" · ");
+  const sentences = [
+    `${counted(total.replicas, "replica", "has", "have")} to be copied, with ${bytes(total.total_bytes)} of data.`,
+  ];
+  if (total.waiting > 0) sentences.push(`${counted(total.waiting, "replica", "is", "are")} waiting.`);
+  if (total.bytes_per_second > 0) sentences.push(`The rate is ${speed(total)}.`);
+  if (total.seconds_left) sentences.push(`That will take about ${timeLeft(total)}.`);
+  return sentences.join(" ");
 }
 
 export function TransferList() {
@@ -72,7 +74,7 @@ export function TransferList() {
               <Message key={note} tone="info" text={note} />
             ))}
             {transfers.length === 0 ? (
-              <Empty>No replica is on its way.</Empty>
+              <Empty>No replica is being copied.</Empty>
             ) : (
               <Table
                 label="Transfers"
@@ -81,7 +83,9 @@ export function TransferList() {
                 rowKey={(t) => `${t.region_id} ${t.to_store_id}`}
               />
             )}
-            {total.replicas > transfers.length && <Empty>And {integer(total.replicas - transfers.length)} more.</Empty>}
+            {total.replicas > transfers.length && (
+              <Empty>{counted(total.replicas - transfers.length, "more transfer", "is", "are")} not shown.</Empty>
+            )}
           </>
         )}
       </Loaded>
