@@ -44,6 +44,7 @@ try {
   await tab.look(looks.light);
   await tab.page.locator(".notice p").waitFor({ state: "detached" });
   await tab.page.locator("[data-code=store-down]").waitFor();
+  await tab.card("Hosts").getByText("is down").waitFor();
   await compose(await tab.page.screenshot({ fullPage: true }), keys, picture);
   await tab.go("changes");
   await tab.page.getByRole("table", { name: "Transfers" }).waitFor();
@@ -75,10 +76,10 @@ async function compose(behind: Buffer, before: Buffer, path: string): Promise<vo
   const image = (png: Buffer, place: string) =>
     `<img src="data:image/png;base64,${png.toString("base64")}"
       style="position: absolute; ${place}; border-radius: 10px; outline: 1px solid #8886; object-fit: none; object-position: top">`;
-  const page = await browser.newPage({ viewport: { width: 1560, height: 1232 } });
+  const page = await browser.newPage({ viewport: { width: 1560, height: 1412 } });
   await page.setContent(
-    image(behind, "left: 2px; top: 2px; width: 1280px; height: 890px") +
-      image(before, "right: 2px; bottom: 2px; width: 1280px; height: 606px"),
+    image(behind, "left: 2px; top: 2px; width: 1280px; height: 1040px") +
+      image(before, "right: 2px; bottom: 2px; width: 1280px; height: 636px"),
   );
   await page.screenshot({ path, omitBackground: true });
 }

@@ -190,6 +190,7 @@ step("a lost host is one problem with one short command", async () => {
   await row("Hosts", lost)
     .filter({ hasText: /Down\s*c\s*Down.*Down.*Down/s })
     .waitFor();
+  assert.equal(await row("Gateways", "Cannot reach").count(), 0);
   await tab.audit("hosts-lost-host");
 });
 

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/hosts"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
@@ -23,17 +24,7 @@ func (h *handler) listHosts(r *http.Request, members *pdpb.GetMembersResponse) (
 	list := hosts.Cluster{}
 	addSchedulers(&list, members, h.Roster.Seats(r.Context(), true))
 	addStores(&list, c.View(), report)
-	for _, g := range h.knownGateways() {
-		list.AddReportedGateway(g.Address, g.Etcd, g.Silent)
-	}
-
-	for _, host := range list {
-		for i := range host.Gateways {
-			if g := &host.Gateways[i]; g.State == hosts.Unreachable { // it reports, and nobody has probed it
-				g.State = hosts.Up
-			}
-		}
-	}
+	addGateways(&list, h.knownGateways())
 	return map[string]hosts.Cluster{"hosts": list}, nil
 }
 
@@ -78,5 +69,20 @@ func addStores(list *hosts.Cluster, v *cluster.View, report *health.Report) {
 
 		host := list.Add(hosts.NameOf(judged.Addr))
 		host.Zone, host.Stores = cmp.Or(host.Zone, known.Label("zone")), append(host.Stores, s)
+	}
+}
+
+// addGateways gives each gateway the state that it has in the list of gateways, because nobody probes it.
+func addGateways(list *hosts.Cluster, gateways []admin.Gateway) {
+	states := make(map[string]string)
+	for _, g := range gateways {
+		list.AddReportedGateway(g.Address, g.Etcd, g.Silent)
+		states[g.Address] = g.State
+	}
+
+	for _, host := range *list {
+		for i := range host.Gateways {
+			host.Gateways[i].State = states[host.Gateways[i].ReportedAs]
+		}
 	}
 }

@@ -135,7 +135,7 @@ export interface Host {
   zone?: string;
   schedulers: { name: string; state: "up" | "down" | "joining"; leader: boolean; release?: string }[];
   stores: { id: Id; state: "up" | "down"; replicas: number; release?: string }[];
-  gateways: { address: string; state: "up" | "down" }[];
+  gateways: { address: string; state: GatewayState }[];
 }
 
 export interface Member {
@@ -420,11 +420,13 @@ export interface App {
   unopened?: { gateway: string; error?: string }[];
 }
 
+export type GatewayState = "up" | "down" | "stopped" | "unknown";
+
 export interface Gateway {
   address: string;
   age_seconds: number;
   silent: boolean;
-  state?: "up" | "down" | "stopped" | "unknown";
+  state?: GatewayState;
   unreachable?: Finding["subject"][];
 }
 

@@ -2,7 +2,8 @@
 
 import { own } from "../api/client";
 import { usePoll } from "../api/poll";
-import type { Gateway } from "../api/types";
+import type { Finding, Gateway } from "../api/types";
+import { useCluster } from "../cluster";
 import { Card, Empty, Loaded } from "../parts/layout";
 import { type State, Status } from "../parts/status";
 import { type Column, Table } from "../parts/table";
@@ -12,17 +13,23 @@ import { visible } from "../text/words";
 
 export const useGateways = () => usePoll<{ gateways: Gateway[] }>(own("gateways"), 3000);
 
-function stateOf({ state, silent, age_seconds: age, unreachable }: Gateway): State {
+function stateOf({ state, silent, age_seconds: age, unreachable = [] }: Gateway, findings: Finding[]): State {
   if (state === "unknown") return { tone: "idle", text: "No report yet" };
   if (state === "stopped") return { tone: "idle", text: "Stopped" };
   if (silent) return { tone: "warning", text: `No report for ${duration(age)}` };
-  if (!unreachable) return { tone: "good", text: "Up" };
-  return { tone: "warning", text: visible(`Cannot reach ${unreachable.map((s) => `${s.kind} ${s.id}`).join(", ")}`) };
+
+  // It is no fault of a gateway that it cannot reach a server that is down.
+  const running = unreachable.filter(
+    (s) => !findings.some((f) => f.code === `${s.kind}-down` && f.subject.id === s.id),
+  );
+  if (running.length === 0) return { tone: "good", text: "Up" };
+  return { tone: "warning", text: visible(`Cannot reach ${running.map((s) => `${s.kind} ${s.id}`).join(", ")}`) };
 }
 
 export function Gateways() {
   const answer = useGateways();
-  const state = (g: Gateway): State => (answer.failure ? { tone: "idle", text: "Unknown" } : stateOf(g));
+  const findings = useCluster().findings?.findings ?? [];
+  const state = (g: Gateway): State => (answer.failure ? { tone: "idle", text: "Unknown" } : stateOf(g, findings));
   const columns: Column<Gateway>[] = [
     {
       name: "Gateway",

@@ -2,7 +2,7 @@
 
 import { own } from "../api/client";
 import { usePoll } from "../api/poll";
-import type { Host } from "../api/types";
+import type { GatewayState, Host } from "../api/types";
 import { useCluster } from "../cluster";
 import { Command } from "../parts/command";
 import { Card, Loaded } from "../parts/layout";
@@ -46,10 +46,12 @@ export function Hosts() {
   );
 }
 
-const serverStates: Record<Host["schedulers"][number]["state"], State> = {
+const serverStates: Record<Host["schedulers"][number]["state"] | GatewayState, State> = {
   up: { tone: "good", text: "Up" },
   down: { tone: "critical", text: "Down" },
   joining: { tone: "info", text: "Joining" },
+  stopped: { tone: "idle", text: "Stopped" },
+  unknown: { tone: "idle", text: "No report yet" },
 };
 
 const columns: Column<Host>[] = [

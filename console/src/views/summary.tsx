@@ -85,7 +85,8 @@ function gatewaysFact(gateways: Gateway[]): Fact {
 
 function usageFact({ total: { per_second: present, last_hour: hour } }: Usage): Fact {
   const figure = `${rate(present.requests)} per second`;
-  if (hour.requests === 0) return { tone: "idle", figure, text: "there was no request in the last hour" };
+  if (hour.requests === 0)
+    return { tone: "idle", figure, text: "no running gateway has had a request in the last hour" };
   if (hour.errors + hour.rejected === 0) return { tone: "good", figure, text: "no request failed in the last hour" };
 
   const faults = [

@@ -99,7 +99,7 @@ function Requests({ usage }: { usage?: UserUsage }) {
   if (!usage)
     return (
       <Card title="Requests">
-        <Empty>No gateway has had a request from this user in the last hour.</Empty>
+        <Empty>No running gateway has had a request from this user in the last hour.</Empty>
       </Card>
     );
 
