@@ -453,11 +453,11 @@ gateway-memory: build ## measure a gateway's memory with 300 clients and values 
 CONSOLE_RUN = cd console && FLOTILLA_BIN=$(abspath $(BIN)) node
 
 .PHONY: console-test
-console-test: build console-scripts ## test the console in Chromium against real processes (2 minutes)
+console-test: build console-scripts ## test the console in Chromium against real processes (6 minutes)
 	$(CONSOLE_RUN) --test --test-concurrency=1 --test-reporter=spec $(CONSOLE_FLAGS) out/*.test.js
 
 .PHONY: console-mutants
-console-mutants: console-scripts ## plant bugs in the console's page, and see that its tests fail (6 minutes)
+console-mutants: console-scripts ## plant bugs in the console's page, and see that its tests fail (15 minutes)
 	cd console && node out/mutants.js
 
 .PHONY: console-figures

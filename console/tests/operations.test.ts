@@ -105,9 +105,9 @@ test("a backup shows times that can be restored, and leaves when it is pruned", 
   await cluster.run("backup", "create", "mail", "--state-dir", "state", "--keyspace", "mail");
   await tab.page.reload();
   await tab.card("Partial backups").getByText("in keyspace mail").waitFor();
-  assert.deepEqual([await rows.count(), await rows.locator("time").count()], [2, 3]);
+  assert.deepEqual([await rows.count(), await rows.locator(".periods time").count()], [2, 3]);
 
-  const [from = "", to = ""] = await rows.first().locator("time").allInnerTexts();
+  const [from = "", to = ""] = await rows.first().locator(".periods time").allInnerTexts();
   for (const [at, value] of [
     [from, "v"],
     [to, "paid"],
