@@ -132,9 +132,9 @@ func TestAWholeClusterComesBackWithItsKeyspaces(t *testing.T) {
 	to.add("volume", "v/")  // lacks the history
 	to.fill("neighbour", 2)
 	stopping, o := to.stoppingAt("loading", 250<<10)
-	_, err := Restore(stopping, to.address, dir, RestoreOptions{Options: o, Confirm: agree})
+	_, err := Restore(stopping, to.address, dir, RestoreOptions{Options: o})
 	require.ErrorIs(t, err, context.Canceled)
-	require.Equal(t, info.Keys, to.mustRestore(dir, RestoreOptions{Confirm: agree}).Keys)
+	require.Equal(t, info.Keys, to.mustRestore(dir, RestoreOptions{}).Keys)
 	to.requireNote("continuing the restore")
 	to.requireNote(`"leaving" was waiting for its deletion`)
 

@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/overlay"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -262,6 +263,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 		return err
 	}
 	r.leaveOutTokens()
+	delete(r.backup.Settings, clusterconfig.ClusterName.Name) // the backups of earlier releases have it
 	if err := r.addRevocations(ctx, b); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
 
 // A restore into a new cluster takes the backup's settings and users without a question. A cluster
@@ -33,7 +34,11 @@ func (r *restoration) checkConsent(ctx context.Context) error {
 		return err
 	}
 	if r.withCatalog {
-		changes = append(changes, catalogChanges(&r.backup.Catalog, r.catalog, r.ApplySettings)...)
+		users, err := r.userChanges(ctx)
+		if err != nil {
+			return err
+		}
+		changes = slices.Concat(changes, users, keyspaceChanges(&r.backup.Catalog, r.catalog))
 	}
 	if len(changes) == 0 {
 		return nil
@@ -103,24 +108,31 @@ func (r *restoration) settingChanges(ctx context.Context) (changes []string, _ e
 	return changes, nil
 }
 
-// catalogChanges describes what finishCatalog does to the users of a cluster, and to the keyspaces
-// that they use. It leaves out the new users who only get permissions on the restored keys.
-func catalogChanges(backup, cluster *keyspace.Catalog, applySettings bool) (changes []string) {
+// userChanges describes what finishCatalog does to the users of the cluster. It leaves out the new
+// users who only get permissions on the restored keys.
+func (r *restoration) userChanges(ctx context.Context) (changes []string, _ error) {
+	backup, cluster := &r.backup.Catalog, r.catalog
 	addf := func(format string, args ...any) { changes = append(changes, fmt.Sprintf(format, args...)) }
-	known := usersOf(cluster)
 
-	if applySettings && backup.Access.Enabled && !cluster.Access.Enabled {
+	// Without TLS nobody has a certificate, so only the users that the catalog names can be affected.
+	secured := r.cluster.HasTLS()
+	known, err := r.knownUsers(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	if secured && r.ApplySettings && backup.Access.Enabled && !cluster.Access.Enabled {
 		addf("permissions are turned on")
 	}
-	for _, r := range newRevocations(backup, cluster) {
-		if !r.Precaution {
-			addf("the certificates and tokens of user %q are revoked", r.User)
-		} else if known[r.User] || !cluster.Access.Enabled { // without permissions, the catalog need not name a user
-			addf("the earlier certificates and tokens of user %q are revoked, except the one of the backup's cluster", r.User)
+	for _, revoked := range newRevocations(backup, cluster) {
+		if revoked.Precaution && known[revoked.User] {
+			addf("the earlier certificates and tokens of user %q are revoked, except the one of the backup's cluster", revoked.User)
+		} else if !revoked.Precaution && (secured || known[revoked.User]) {
+			addf("the certificates and tokens of user %q are revoked", revoked.User)
 		}
 	}
 	for _, serial := range backup.Access.Revoked {
-		if !slices.Contains(cluster.Access.Revoked, serial) {
+		if secured && !slices.Contains(cluster.Access.Revoked, serial) {
 			addf("certificate %s is revoked", serial)
 		}
 	}
@@ -133,47 +145,63 @@ func catalogChanges(backup, cluster *keyspace.Catalog, applySettings bool) (chan
 		}
 	}
 	addGrants("the keys outside all keyspaces", backup.Access.Outside, cluster.Access.Outside)
+	for _, k := range backup.Keyspaces {
+		addGrants("keyspace "+k.Name, k.Grants, cmp.Or(cluster.Named(k.Name), new(keyspace.Keyspace)).Grants)
+	}
+
 	for _, user := range backup.Access.Hold {
 		if known[user] && !slices.Contains(cluster.Access.Hold, user) {
 			addf("user %q gets the permission hold", user)
 		}
 	}
 	for _, user := range backup.Access.Backup {
-		if !slices.Contains(cluster.Access.Backup, user) {
+		if (secured || known[user]) && !slices.Contains(cluster.Access.Backup, user) {
 			addf("user %q gets the permission backup, and can read all keys", user)
 		}
 	}
+	return changes, nil
+}
 
+// keyspaceChanges describes what finishCatalog does to the keyspaces that a cluster has already. It
+// leaves out those that are still as an earlier run would have created them.
+func keyspaceChanges(backup, cluster *keyspace.Catalog) (changes []string) {
 	for _, k := range backup.Keyspaces {
-		present := cmp.Or(cluster.Named(k.Name), new(keyspace.Keyspace))
-		addGrants("keyspace "+k.Name, k.Grants, present.Grants)
-
-		hasUsers := len(present.Grants) > 0
-		if hasUsers && present.Quota != k.Quota {
-			addf("keyspace %s gets the backup's quota", k.Name)
+		present := cluster.Named(k.Name)
+		if present == nil || len(present.Grants) == 0 && present.Quota == (keyspace.Quota{}) && present.State != keyspace.Disabled {
+			continue
 		}
-		if hasUsers && present.State == keyspace.Enabled && k.State == keyspace.Disabled {
-			addf("keyspace %s is disabled", k.Name)
+
+		if present.Quota != k.Quota {
+			changes = append(changes, fmt.Sprintf("keyspace %s gets the backup's quota", k.Name))
+		}
+		if present.State != k.State {
+			changes = append(changes, fmt.Sprintf("keyspace %s gets the backup's state, which is %s", k.Name, k.State))
 		}
 	}
 	return changes
 }
 
-// usersOf returns the users who have a permission or a token.
-func usersOf(c *keyspace.Catalog) map[string]bool {
-	users := slices.AppendSeq(slices.Concat(c.Access.Hold, c.Access.Backup), maps.Keys(c.Access.Outside))
-	for _, k := range c.Keyspaces {
-		users = slices.AppendSeq(users, maps.Keys(k.Grants))
-	}
-	for _, t := range c.Access.Tokens {
-		users = append(users, t.User)
+// knownUsers returns the cluster's users who have a permission or a token, or have connected recently.
+func (r *restoration) knownUsers(ctx context.Context) (map[string]bool, error) {
+	var access *accessadmin.Access
+	if err := r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
+		access, _, err = accessadmin.New(api).Show(ctx)
+		return err
+	}); err != nil {
+		return nil, err
 	}
 
 	known := make(map[string]bool)
-	for _, user := range users {
-		known[user] = true
+	for _, g := range access.Grants {
+		known[g.User] = true
 	}
-	return known
+	for _, t := range access.Tokens {
+		known[t.User] = true
+	}
+	for _, seen := range access.Seen {
+		known[seen.User] = true
+	}
+	return known, nil
 }
 
 // newRevocations returns the backup's revoked users that would change a cluster. As in the scheduler,

@@ -61,13 +61,19 @@ func TestAClusterInUseChangesOnlyWithConsent(t *testing.T) {
 	live.requireNote(`these users are revoked, as in the backup's cluster: "reports"`)
 	require.Equal(t, keyspace.Read, live.catalog().Named("shop").Grants["reports"])
 
-	// A whole backup needs no consent if it only brings new users with their own keys.
+	// A whole backup needs no consent if it only brings new users with their own keys, and leaves
+	// the keyspaces as they are.
 	other, otherDir := newSite(t, true), t.TempDir()
 	other.add("wiki", "")
 	other.fill("wiki", 3)
 	grant := accessadmin.Grant{User: "wiki", Right: accessadmin.Write, Keyspace: "wiki"}
 	other.must(accessadmin.New(other.api()).Grant(t.Context(), accessadmin.Request{Grants: []accessadmin.Grant{grant}}))
 	other.create(otherDir, CreateOptions{})
+	live.add("wiki", "")
+	live.must(live.keyspaces().Disable(t.Context(), "wiki"))
+	_, err = live.restore(otherDir, RestoreOptions{})
+	require.ErrorContains(t, err, "keyspace wiki gets the backup's state")
+	live.must(live.keyspaces().Enable(t.Context(), "wiki"))
 	live.mustRestore(otherDir, RestoreOptions{})
 
 	// A cluster without keys is new, even if it has keyspaces.

@@ -8,6 +8,6 @@ var KeyspaceRoutes = []Mutant{
 		"case k.State == keyspace.Creating:", "case false:"},
 	{"drop-ignores-the-id", "a drop hits a newer keyspace of the same name", "scheduler/internal/keyspaceapi/own.go",
 		"req.ID != nil && *req.ID != k.ID", "false"},
-	{"drop-needs-no-consent", "a script drops a keyspace without --yes", "cmd/flotilla/internal/keyspaces/keyspace.go",
-		"case !p.con.CanAsk():", "case false:"},
+	{"drop-needs-no-consent", "a script drops a keyspace without --yes", "cmd/flotilla/internal/command/question.go",
+		"case !con.CanAsk():", "case false:"},
 }

@@ -93,6 +93,9 @@ func (c *Connection) Keys(transactional bool) bulk.Cluster {
 	return bulk.Cluster{Scheduler: c.Scheduler, KV: c.KV, Transactional: transactional}
 }
 
+// HasTLS reports whether the cluster's users have certificates.
+func (c *Connection) HasTLS() bool { return c.scheme == "https" }
+
 // AreEmpty reports whether none of the areas has a key.
 func (c *Connection) AreEmpty(ctx context.Context, all []area.Area) (bool, error) {
 	for _, a := range all {

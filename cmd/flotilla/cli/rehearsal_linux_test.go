@@ -183,7 +183,7 @@ func (r rehearsal) replaceCredentials() {
 	const stolen = "flotilla access revoke --user kube --yes; "
 	r.run(stolen+"rm -r prod/kube; flotilla cert add kube --role client --dir prod; flotilla app rekey kube --yes --token", 0, ":8380")
 	r.run("grep :8380 prod/kube/client.toml; flotilla access token list kube", 0, "valid")
-	r.run(stolen+"flotilla app add kube --keyspace kube; grep :8380 prod/kube/client.toml", 0, "replacing prod/kube")
+	r.run(stolen+"flotilla app add kube --keyspace kube; grep :8380 prod/kube/client.toml", 0, "revoked too\n.*replacing prod/kube")
 }
 
 // addOneNameTwice continues TestRehearsal, with two operators who each have a copy of the folders.

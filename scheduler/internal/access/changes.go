@@ -154,7 +154,8 @@ func grant(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
 // revoke fails if there is no such grant, so that a mistyped name does not look like a success.
 func revoke(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
 	// Earlier releases have accepted a secret as a name, and such a grant must be removable.
-	if err := CheckUser(keyspace.HideSecrets(g.User)); err != nil {
+	shown := keyspace.HideSecrets(g.User)
+	if err := CheckUser(shown); err != nil {
 		return "", err
 	}
 
@@ -166,9 +167,9 @@ func revoke(c *keyspace.Catalog, g accessadmin.Grant) (string, error) {
 	case table == nil && remove(usersWith(c, g.Right), g.User):
 		return fmt.Sprintf("user %q loses %s", g.User, g.Right), nil
 	case table == nil:
-		return "", notFound("user %q does not have the right %s", g.User, g.Right)
+		return "", notFound("user %q does not have the right %s", shown, g.Right)
 	case (*table)[g.User] == "":
-		return "", notFound("user %q has no right on %s", g.User, keys)
+		return "", notFound("user %q has no right on %s", shown, keys)
 	}
 	delete(*table, g.User)
 	return fmt.Sprintf("user %q loses its right on %s", g.User, keys), nil

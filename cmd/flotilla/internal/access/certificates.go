@@ -121,12 +121,12 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 	return nil
 }
 
-func (g *commands) admitUser(req accessadmin.Request, user string) error {
+func (g *commands) admitUser(req accessadmin.Request, user string, yes bool) error {
 	name := command.AsTyped(user)
-	g.con.Notef("this undoes every revocation of the name, also for stolen keys and earlier holders; " +
-		"a new folder from flotilla cert add needs no such step")
-	if !g.Confirm(g.con, "Admit all certificates of user "+name+"?") {
-		return command.NotMet("nothing was changed")
+	const warning = "this undoes every revocation of the name, also for stolen keys and earlier holders; " +
+		"a new folder from flotilla cert add needs no such step"
+	if err := g.WarnAndConfirm(g.con, yes, warning, "Admit all certificates of user "+name+"?"); err != nil {
+		return err
 	}
 	return g.change((*accessadmin.Client).Grant, req, "the certificates of user %s are admitted again", name)
 }

@@ -85,6 +85,7 @@ func (g *commands) grant() *cobra.Command {
 	const usage = "give a user and read or write with --keyspace or --outside, or a user and hold or backup, " +
 		"or only --user, --certificate or --serial"
 	var s selection
+	var yes bool
 	c := &cobra.Command{
 		Use:   "grant [USER PERMISSION]",
 		Short: "Grant a permission, or admit a revoked certificate again",
@@ -114,7 +115,7 @@ Its tokens do not.`,
 				return err
 			}
 			if s.user != "" {
-				return g.admitUser(req, s.user)
+				return g.admitUser(req, s.user, yes)
 			}
 			if s.serial != "" {
 				return g.change((*accessadmin.Client).Grant, req, "certificate %s is admitted again", s.serial)
@@ -122,11 +123,29 @@ Its tokens do not.`,
 			if s.grant.Right == accessadmin.Backup {
 				return g.change(g.grantTyped, req, "user %s may back up the cluster", s.grant.User)
 			}
+			if err := g.confirmReadOnly(s.grant, yes); err != nil {
+				return err
+			}
 			return g.change(g.grantTyped, req, "user %s may %s %s", s.grant.User, s.grant.Right, object(s.grant))
 		},
 	}
 	s.addFlags(c)
-	return c
+	return command.AddYes(c, &yes)
+}
+
+// confirmReadOnly warns if a grant of read takes the permission write away.
+func (g *commands) confirmReadOnly(grant accessadmin.Grant, yes bool) error {
+	if yes || grant.Right != accessadmin.Read {
+		return nil
+	}
+	a, _, err := g.send((*accessadmin.Client).Show)
+	if err != nil {
+		return err
+	}
+
+	grant.Right = accessadmin.Write
+	warning := fmt.Sprintf("user %s will no longer be able to write %s", command.AsTyped(grant.User), object(grant))
+	return g.WarnAndConfirm(g.con, !slices.Contains(a.Grants, grant), warning, "Make the user read-only?")
 }
 
 // grantTyped grants a permission, and warns if the name may be mistyped. That cannot be an error,
@@ -191,16 +210,22 @@ ones. Every port rejects a revoked certificate, even while permissions are off.`
 				return g.revokeUser(req, except, yes)
 			}
 			if s.serial != "" {
+				warning := fmt.Sprintf("every program that uses certificate %s will be locked out", command.AsTyped(s.serial))
+				if err := g.WarnAndConfirm(g.con, yes, warning, "Revoke the certificate?"); err != nil {
+					return err
+				}
 				return g.revokeCertificate(req, s.holder)
 			}
-			warning := "the user's programs will lose that permission at once"
+
+			user := command.AsTyped(keyspace.HideSecrets(s.grant.User))
+			warning := fmt.Sprintf("user %s will lose its permission on %s", user, object(s.grant))
 			if err := g.WarnAndConfirm(g.con, yes, warning, "Revoke the permission?"); err != nil {
 				return err
 			}
 			if backup {
-				return g.change((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", s.grant.User)
+				return g.change((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", user)
 			}
-			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", s.grant.User, object(s.grant))
+			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", user, object(s.grant))
 		},
 	}
 	s.addFlags(c)

@@ -135,6 +135,9 @@ func (g *commands) createToken(o accessadmin.TokenOptions, file string) error {
 	if err := checkWritable(file); err != nil {
 		return err
 	}
+	if err := g.checkReplaceable(file, o); err != nil {
+		return err
+	}
 
 	var created *accessadmin.NewToken
 	a, _, err := g.send(func(c *accessadmin.Client, ctx context.Context) (a *accessadmin.Access, _ json.RawMessage, err error) {

@@ -19,6 +19,7 @@ func noteHold(con *command.Console, a backup.Added) {
 func release(con *command.Console) *cobra.Command {
 	var f command.Flags
 	var o backup.ReleaseOptions
+	var yes bool
 	c := &cobra.Command{
 		Use:   "release [URL]",
 		Short: "End the holds of incremental and continuous backups",
@@ -40,6 +41,11 @@ flotilla gc show has it in the name of the hold.`,
 			return command.Usage(errors.New("give the URL of the backups, or --id"))
 		}
 
+		const warning = "a chain whose hold is released can get no further layer once garbage collection has passed it"
+		if err := f.WarnAndConfirm(con, yes, warning, "Release the holds?"); err != nil {
+			return err
+		}
+
 		var ids []string
 		if err := f.WithTarget(func(ctx context.Context, t command.Target) (err error) {
 			ids, err = backup.Release(ctx, clusterAt(t), url, o)
@@ -56,5 +62,5 @@ flotilla gc show has it in the name of the hold.`,
 			}
 		})
 	}
-	return c
+	return command.AddYes(c, &yes)
 }

@@ -72,12 +72,19 @@ func Command(con *command.Console) *cobra.Command {
 
 // newCommand adds the shared flags to c, and makes it run a workload.
 func newCommand(con *command.Console, c *cobra.Command, o *options, check func() error, newWorkload func(*run) workload) *cobra.Command {
-	f := &command.Flags{}
+	f, yes := &command.Flags{}, false
 	c.Args = cobra.NoArgs
 	c.RunE = func(*cobra.Command, []string) error {
 		if err := cmp.Or(o.check(), check()); err != nil {
 			return command.Usage(err)
 		}
+
+		// A cluster with a name is one of flotilla init or of the chart, and so may be in production.
+		warning := fmt.Sprintf("the benchmark will slow other clients down, and may leave %d keys with the prefix %q", o.keys, o.prefix)
+		if err := f.WarnAndConfirm(con, yes || f.GivenName() == "", warning, "Run the benchmark?"); err != nil {
+			return err
+		}
+
 		var result *report
 		limit := max(o.duration, o.duration+extraTime) // the sum may overflow
 		err := f.WithClientFor(limit, client.Options{Connections: o.connections}, func(ctx context.Context, c *client.Client) (err error) {
@@ -111,7 +118,7 @@ func newCommand(con *command.Console, c *cobra.Command, o *options, check func()
 	flags.StringVar(&o.prefix, "prefix", "bench/", "prefix of the keys")
 	flags.BoolVar(&o.fill, "fill", true, "write all keys before a run that reads them")
 	flags.BoolVar(&o.verify, "verify", false, "verify the written values after the run")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 func (o *options) check() error {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,19 +32,21 @@ func NameOrID(name string, id uint64) string {
 // Name returns how messages call the cluster: by its name, or else by the address of a scheduler,
 // which tells a person more than the cluster's id.
 func (f *Cluster) Name() string {
+	first, _, _ := strings.Cut(f.Scheduler, ",")
+	return cmp.Or(f.GivenName(), "at "+strings.TrimSpace(first))
+}
+
+// GivenName returns the cluster's name, or "" if it has none or does not respond.
+func (f *Cluster) GivenName() string {
 	brief := *f
-	brief.Timeout, brief.connect = nameTimeout, 0
+	brief.Timeout, brief.connect = min(f.Timeout, nameTimeout), 0
 
 	var report health.Report
-	err := brief.WithAPI(func(ctx context.Context, api *admin.Client) error {
+	_ = brief.WithAPI(func(ctx context.Context, api *admin.Client) error { // the command itself reports a failure
 		_, err := api.Health(ctx, &report)
 		return err
 	})
-	if err == nil && report.ClusterName != "" {
-		return report.ClusterName
-	}
-	first, _, _ := strings.Cut(f.Scheduler, ",")
-	return "at " + strings.TrimSpace(first)
+	return report.ClusterName
 }
 
 // Confirm asks an interactive user a question about the cluster, and reports whether the answer is
@@ -58,8 +61,10 @@ func (f *Cluster) WarnAndConfirm(con *Console, yes bool, warning, question strin
 	if yes {
 		return nil
 	}
-	con.Notef("%s", warning)
-	if !f.Confirm(con, question) {
+
+	name := f.Name()
+	con.Notef("in cluster %s, %s", name, warning)
+	if con.CanAsk() && !con.Ask(name, question) {
 		return NotMet("nothing was changed")
 	}
 	return nil

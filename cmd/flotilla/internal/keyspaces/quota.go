@@ -39,12 +39,8 @@ are delayed. See docs/reference/keyspaces.md#what-a-quota-counts.`,
 			return p.send(named(args[0], (*keyspaceadmin.Client).Show), p.printQuota)
 		}
 		p.WaitLong(c, changeTimeout)
-		if err := p.confirmChange(args[0], "Set the quota?", func(k *keyspaceadmin.Keyspace) string {
-			if quota.Bytes == 0 || k.Usage.Bytes <= quota.Bytes || k.Full {
-				return ""
-			}
-			return fmt.Sprintf("keyspace %s holds about %s, so it will reject puts", k.Name, size(k.Usage.Bytes))
-		}); err != nil {
+		warning := func(k *keyspaceadmin.Keyspace) string { return quotaWarning(k, quota) }
+		if err := p.confirmChange(args[0], "Set the quota?", warning); err != nil {
 			return err
 		}
 		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
@@ -60,6 +56,17 @@ are delayed. See docs/reference/keyspaces.md#what-a-quota-counts.`,
 		}, p.printQuota)
 	}
 	return p.withYes(c)
+}
+
+// quotaWarning returns "" unless the keyspace exceeds a new limit now.
+func quotaWarning(k *keyspaceadmin.Keyspace, quota keyspaceadmin.Quota) string {
+	switch rate := k.Usage.Reads + k.Usage.Writes; {
+	case quota.Bytes > 0 && k.Usage.Bytes > quota.Bytes && !k.Full:
+		return fmt.Sprintf("keyspace %s holds about %s, so it will reject puts", k.Name, size(k.Usage.Bytes))
+	case quota.Requests > 0 && float64(rate) > float64(quota.Requests):
+		return fmt.Sprintf("keyspace %s gets about %.0f requests a second, so some may be delayed", k.Name, float64(rate))
+	}
+	return ""
 }
 
 func (p *commands) printQuota(k *keyspaceadmin.Keyspace) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,7 @@ type appAdd struct {
 	etcd     bool
 	token    bool
 	port     uint16
+	yes      bool
 
 	dir    cluster // the zero value for a cluster without TLS, whose applications need no folder
 	result appJSON
@@ -79,7 +81,7 @@ flotilla access token enable once before. See docs/run/applications.md.`,
 	c.Flags().BoolVar(&a.etcd, "etcd", false, "add an application that uses etcd's API")
 	c.Flags().BoolVar(&a.token, "token", false, "also create a token, which needs no client certificate")
 	c.Flags().Uint16Var(&a.port, "etcd-port", 0, "`port` of etcd's API, instead of the next one from 8380")
-	return c
+	return command.AddYes(c, &a.yes)
 }
 
 func (a *appAdd) run(name string) error {
@@ -125,8 +127,27 @@ func (a *appAdd) writeFolder(name string) (err error) {
 	if a.dir, err = a.readCluster(); err != nil {
 		return err
 	}
-	if a.dir.has(name) {
-		if err := a.removeRevokedFolder(name); err != nil {
+
+	var access *accessadmin.Access
+	if err := a.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+		access, _, err = accessadmin.New(api).Show(ctx)
+		return err
+	}); err != nil {
+		return err
+	}
+
+	replaces := a.dir.has(name)
+	if replaces {
+		if err := a.checkFolderRevoked(name, access); err != nil {
+			return err
+		}
+	}
+	if err := a.confirmRevokedUser(name, access); err != nil {
+		return err
+	}
+	if replaces {
+		a.con.Notef("replacing %s, whose certificate is revoked", a.dir.path(name))
+		if err := clientdir.Remove(a.dir.path(name)); err != nil {
 			return err
 		}
 	}
@@ -135,23 +156,23 @@ func (a *appAdd) writeFolder(name string) (err error) {
 	return a.dir.addClient(name, a.result.Keyspace)
 }
 
-// removeRevokedFolder fails unless the folder of a name has a client's certificate that is revoked.
-func (a *appAdd) removeRevokedFolder(name string) error {
-	var revoked bool
-	if certificate, err := a.dir.clientCertificate(name); err == nil {
-		if err := a.withAPI(func(ctx context.Context, api *admin.Client) error {
-			access, _, err := accessadmin.New(api).Show(ctx)
-			revoked = err == nil && revokes(access, certificate)
-			return err
-		}); err != nil {
-			return err
-		}
+// confirmRevokedUser warns if a revoked user still has permissions. Another copy of the folders may have
+// its new key, of which the cluster knows nothing until that key connects.
+func (a *appAdd) confirmRevokedUser(name string, access *accessadmin.Access) error {
+	granted := slices.ContainsFunc(access.Grants, func(g accessadmin.Grant) bool { return g.User == name })
+	if !granted || !isRevoked(access, name) {
+		return nil
 	}
+	warning := fmt.Sprintf("user %s was revoked, and any folder that was created for it since will be revoked too", name)
+	return a.WarnAndConfirm(a.con, a.yes, warning, "Give the user a new folder?")
+}
 
+// checkFolderRevoked fails unless the folder of a name has a client's certificate that is revoked.
+func (a *appAdd) checkFolderRevoked(name string, access *accessadmin.Access) error {
+	certificate, err := a.dir.clientCertificate(name)
 	switch path := a.dir.path(name); {
-	case revoked:
-		a.con.Notef("replacing %s, whose certificate is revoked", path)
-		return clientdir.Remove(path)
+	case err == nil && revokes(access, certificate):
+		return nil
 	case a.token:
 		return notMet("%s exists, and is not overwritten: choose another name, or give that application a token with "+
 			"flotilla access token add %s --keyspace %s", path, name, a.result.Keyspace)
