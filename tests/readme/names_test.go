@@ -28,6 +28,9 @@ func TestNamedCommandsAndFlagsExist(t *testing.T) {
 	for _, page := range pages {
 		for _, m := range namedCommand.FindAllStringSubmatch(page.Text, -1) {
 			command := m[1]
+			if strings.HasPrefix(m[2], "=") { // the last word is the key of a setting
+				command = command[:strings.LastIndex(command, " ")]
+			}
 			if helps[command] == "" {
 				out, err := exec.Command(binary, append(strings.Fields(command)[1:], "--help")...).CombinedOutput()
 				if err != nil || !strings.Contains(string(out), "  "+command) {
