@@ -11,9 +11,13 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )
 
+// Callers implements inspector.Callers. Its methods are not those of Port, because the exported
+// options of package api reach that type.
+type Callers struct{ Port *Port }
+
 // Credentials returns the certificates and tokens that were accepted recently, by user.
-func (p *Port) Credentials(c *keyspace.Catalog, now time.Time) map[string][]finding.Credential {
-	all := p.seen.recent(now)
+func (callers Callers) Credentials(c *keyspace.Catalog, now time.Time) map[string][]finding.Credential {
+	all := callers.Port.seen.recent(now)
 	slices.SortFunc(all, func(a, b sighting) int {
 		return cmp.Or(cmp.Compare(a.Who.Serial, b.Who.Serial), b.Last.Compare(a.Last))
 	})
@@ -49,7 +53,7 @@ func credentialOf(c *keyspace.Catalog, s sighting) finding.Credential {
 
 // Rejections returns the users whose revoked certificates this member has rejected. These are clients
 // that use no gateway.
-func (p *Port) Rejections() usage.Report { return p.meter().Report() }
+func (callers Callers) Rejections() usage.Report { return callers.Port.meter().Report() }
 
 // noteRevoked counts a call with a revoked certificate. Servers have no holder, and are left out.
 func (p *Port) noteRevoked(who keyspace.Caller) {
