@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -77,6 +79,7 @@ a keyspace's shorter history.`,
 func gcHold(con *command.Console, f *clusterFlags) *cobra.Command {
 	var at command.Moment
 	var req admin.HoldRequest
+	var yes bool
 	c := &cobra.Command{
 		Use:   "hold NAME",
 		Short: "Set or renew a GC barrier",
@@ -87,24 +90,35 @@ all later times. Without --at, a new barrier is set at the current time, and an 
 keeps its time.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if ttl, err := quantity.ParseDuration(req.TTL); err == nil && ttl > 0 {
+			ttl, err := quantity.ParseDuration(req.TTL)
+			if err == nil && ttl > 0 {
 				req.TTL = ttl.String() // schedulers of earlier releases know no days
 			} else if req.TTL != "forever" {
 				return command.Usage(fmt.Errorf("--ttl %q is not a positive duration such as 24h or 7d, or forever", req.TTL))
 			}
+
+			var state *admin.GC
+			if err := f.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
+				state, _, err = api.GC(ctx)
+				return err
+			}); err != nil {
+				return err
+			}
+			ts, err := at.Resolve(client.Timestamp(state.Now.Timestamp))
+			if err != nil {
+				return err
+			}
+			req.Name, req.At = args[0], uint64(ts)
+			if !at.Given() {
+				req.At = heldAt(state, req.Name)
+			}
+			if warning := weakerHold(findHold(state, req.Name), req, state.Now, ttl); warning != "" {
+				if err := f.WarnAndConfirm(con, yes, warning, "Change the barrier?"); err != nil {
+					return err
+				}
+			}
+
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
-				state, _, err := api.GC(ctx)
-				if err != nil {
-					return err
-				}
-				ts, err := at.Resolve(client.Timestamp(state.Now.Timestamp))
-				if err != nil {
-					return err
-				}
-				req.Name, req.At = args[0], uint64(ts)
-				if !at.Given() {
-					req.At = heldAt(state, req.Name)
-				}
 				h, raw, err := api.Hold(ctx, req)
 				if err != nil {
 					return err
@@ -118,17 +132,50 @@ keeps its time.`,
 	}
 	c.Flags().Var(&at, "at", "time of the barrier: a timestamp, a time or a duration ago (5m)")
 	c.Flags().StringVar(&req.TTL, "ttl", "24h", "time to live of the barrier: a duration, or forever")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 // heldAt returns the time of the named hold, or the present if there is none.
 func heldAt(state *admin.GC, name string) uint64 {
-	for _, h := range state.Holds {
-		if h.Name == name && h.Kind != string(safepoint.GlobalBarrier) { // that has its own names
-			return max(h.At.Timestamp, 1) // in a request 0 is the present
-		}
+	if h := findHold(state, name); h != nil {
+		return max(h.At.Timestamp, 1) // in a request 0 is the present
 	}
 	return state.Now.Timestamp
+}
+
+// findHold returns the hold that a request with the name would replace, or nil.
+func findHold(state *admin.GC, name string) *admin.Hold {
+	for i, h := range state.Holds {
+		if h.Name == name && h.Kind != string(safepoint.GlobalBarrier) { // that has its own names
+			return &state.Holds[i]
+		}
+	}
+	return nil
+}
+
+// weakerHold describes the protection that is lost if req replaces old. It returns "" if none is lost.
+// A ttl of 0 means forever.
+func weakerHold(old *admin.Hold, req admin.HoldRequest, now admin.Moment, ttl time.Duration) string {
+	if old == nil {
+		return ""
+	}
+
+	var losses []string
+	if at := cmp.Or(req.At, now.Timestamp); at > max(old.At.Timestamp, 1) {
+		losses = append(losses, fmt.Sprintf("will no longer keep the versions between %s and %s",
+			command.WallTime(safepoint.Time(old.At.Timestamp)), command.WallTime(safepoint.Time(at))))
+	}
+	switch {
+	case ttl == 0:
+	case old.Expires.IsZero():
+		losses = append(losses, fmt.Sprintf("will expire in %s instead of never", ttl))
+	case now.Time.Add(ttl).Before(old.Expires):
+		losses = append(losses, fmt.Sprintf("will expire in %s instead of at %s", ttl, expiry(old)))
+	}
+	if len(losses) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("barrier %s %s", command.AsTyped(req.Name), strings.Join(losses, ", and "))
 }
 
 func gcRelease(con *command.Console, f *clusterFlags) *cobra.Command {
