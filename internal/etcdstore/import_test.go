@@ -38,7 +38,8 @@ func TestAnOvertakenImportAddsNoRows(t *testing.T) {
 func TestAnImportFailsAfterAnErrorInTheBackground(t *testing.T) {
 	ctx, r := t.Context(), start(t)
 	i := must(BeginImport(ctx, r.kv))
-	require.NoError(t, i.AddKey(ctx, &mvccpb.KeyValue{Key: []byte("too large"), Value: make([]byte, importBytes)}))
+	i.add(keyRow([]byte("too large")), make([]byte, importBytes)) // AddKey would reject it before a store does
+	require.NoError(t, i.flushIfFull(ctx))
 	require.ErrorAs(t, i.Finish(ctx, 5), new(*client.Refused))
 	require.ErrorIs(t, errorOf(r.manual().Sync(ctx)), errImporting)
 }

@@ -137,6 +137,7 @@ var storeLimits = map[string]limits{
 var schedulerLimits = map[string]limits{
 	"only-on-host":          {least: "''", most: "'127.0.0.1'", bad: bad("1")},
 	"name":                  {least: "'a'", most: "'Scheduler-1.example.org'", bad: bad("''", "'a b'", "'a=b'", "'a,b'")},
+	"cluster-name":          {least: "''", most: "'team_1/prod-eu.2'", bad: bad("'a b'", "'a,b'")},
 	"data-dir":              {least: "'a'", most: "'b/c'", bad: bad("''")},
 	"recover-cluster-id":    countsFrom0,
 	"client-urls":           {least: "'http://127.0.0.1:0'", most: "'http://localhost:0'", bad: bad("''", "'127.0.0.1:2379'", "'http://127.0.0.1:65536'", "'https://127.0.0.1:1'", "'http://0.0.0.0:1'")},
