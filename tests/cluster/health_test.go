@@ -165,7 +165,7 @@ func TestHealthIsToldTruly(t *testing.T) {
 		check(t, s.WaitReady(within(t, 20*time.Second)))
 	}
 	wait.NoError(t, "told of full disks", func() error {
-		if j := o.judged(); j.Healthy || j.Counts.Full != 3 || !strings.Contains(j.Summary, "disk full") {
+		if j := o.judged(); j.Healthy || j.Counts.Full != 3 || !strings.Contains(j.Summary, "a full disk rejects writes") {
 			return errors.New(j.Summary)
 		}
 		return nil

@@ -34,7 +34,7 @@ func TestClusterHoldsOneKindOfData(t *testing.T) {
 		why          string
 	}{
 		"raw":           {put, commit, []request{prewrite, kvGet}, "this cluster holds raw keys"},
-		"transactional": {commit, put, []request{rawPut, rawGet}, "this cluster is transactional"},
+		"transactional": {commit, put, []request{rawPut, rawBatchGet}, "this cluster is transactional"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,8 +135,10 @@ func rawPut(ctx context.Context, store tikvpb.TikvClient, c *kvrpcpb.Context) (s
 	return fmt.Sprint(answer), err
 }
 
-func rawGet(ctx context.Context, store tikvpb.TikvClient, c *kvrpcpb.Context) (string, error) {
-	answer, err := store.RawGet(ctx, &kvrpcpb.RawGetRequest{Context: c, Key: []byte("k")})
+// rawBatchGet stands for the raw reads. To a single raw get, a follower responds with NotLeader,
+// because client-java looks for the leader with that request.
+func rawBatchGet(ctx context.Context, store tikvpb.TikvClient, c *kvrpcpb.Context) (string, error) {
+	answer, err := store.RawBatchGet(ctx, &kvrpcpb.RawBatchGetRequest{Context: c, Keys: [][]byte{[]byte("k")}})
 	return fmt.Sprint(answer), err
 }
 
