@@ -23,6 +23,7 @@ func (y *year) upgrade() {
 		// With these, the hour has as many rounds of garbage collection as a day has by default.
 		y.run("flotilla config set gc.life-time=3m gc.run-interval=25s")
 	}, hostDown...)
+	y.status.awaitNuisance()
 }
 
 // hostDown are the findings that the restart or the loss of a host may cause.

@@ -54,9 +54,15 @@ func (s status) leader() string {
 	return ""
 }
 
-// problems returns the findings that ask for an administrator.
+// problems returns the findings that ask for an administrator. The nuisance is rejected all year.
 func (s status) problems() []admin.Finding {
-	return slices.DeleteFunc(slices.Clone(s.Findings.Findings), func(f admin.Finding) bool { return f.Severity == admin.SeverityInfo })
+	return slices.DeleteFunc(slices.Clone(s.Findings.Findings), func(f admin.Finding) bool {
+		return f.Severity == admin.SeverityInfo || namesNuisance(f)
+	})
+}
+
+func namesNuisance(f admin.Finding) bool {
+	return f.Code == "application-rejected" && f.Subject.ID == "nuisance"
 }
 
 // hostOf returns the host that a finding blames, or "" if it concerns none.
@@ -150,6 +156,17 @@ func (l *statusLog) awaitFinding(host, codes string, began time.Time) {
 	if took := first.began.Sub(began); took > namingTime {
 		l.t.Errorf("the status has reported %s only after %.0f s", codes, took.Seconds())
 	}
+}
+
+// awaitNuisance requires that the status reports the nuisance's attempts at another keyspace.
+func (l *statusLog) awaitNuisance() {
+	l.await("the status reports the nuisance", func() error {
+		s, err := fetchStatus()
+		if err == nil && !slices.ContainsFunc(s.Findings.Findings, namesNuisance) {
+			err = fmt.Errorf("it says: %s", s)
+		}
+		return err
+	})
 }
 
 // judge checks the samples of an event. It reports each kind of error once.
