@@ -348,7 +348,7 @@ var suites = []suite{
 		mutants: Forwarding,
 		rigs: []rig{
 			{name: "names", pkg: "./internal/caller"},
-			{name: "stories", pkg: "./tests/gateway", run: "TestRightsThroughAGateway", args: brief},
+			{name: "stories", pkg: "./tests/gateway", run: "TestRightsThroughAGateway", args: []string{"-test.timeout=3m"}}, // longer than the tests wait
 		},
 	},
 	{
