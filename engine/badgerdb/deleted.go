@@ -12,7 +12,8 @@ import (
 // anchor, so it survives a restart.
 type deletions struct {
 	bytes atomic.Int64
-	rows  int // under Engine.writing
+	seq   atomic.Uint64 // of the last batch that was counted, which may not be visible yet
+	rows  int           // under Engine.writing
 }
 
 const (
@@ -42,8 +43,12 @@ func (e *Engine) countDeletions(b *engine.Batch) bool {
 			bytes += every * size
 		}
 	}
+	if bytes == 0 {
+		return false
+	}
+	e.deleted.seq.Store(e.last.Load() + 1)
 	e.deleted.bytes.Add(int64(bytes))
-	return bytes > 0
+	return true
 }
 
 // sizeInTables returns the bytes that the value of a row takes in the tables.

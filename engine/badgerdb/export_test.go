@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb/blob"
 )
 
@@ -217,6 +218,14 @@ func (e *Engine) DropDeadTables(ctx context.Context) error {
 
 // DeletedBytes returns the estimate of the bytes that deleted rows take in the tables.
 func (e *Engine) DeletedBytes() int64 { return e.deleted.bytes.Load() }
+
+// CountDeletions does the part of a write that comes before the batch is visible. It returns the
+// estimate of deleted bytes as the reclaimer sees it then.
+func (e *Engine) CountDeletions(b *engine.Batch) (seq uint64, bytes int64) {
+	e.Hold(func() { e.countDeletions(b) })
+	now := e.deletedNow()
+	return now.seq, now.bytes
+}
 
 // WriteMemtables makes all batches durable without a compaction.
 func (e *Engine) WriteMemtables(ctx context.Context) error {

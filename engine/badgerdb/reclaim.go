@@ -126,15 +126,15 @@ func (e *Engine) reclaimDue() error {
 	if (tight || !flattens) && deleted-r.searched >= least {
 		// Requests wait while a drop compacts level 0. Unless the disk is tight, it must free
 		// more than it rewrites, and with busy writers a tenth of all tables.
-		worth := least
+		worth, quiet := least, e.isQuiet()
 		if !tight {
 			worth = max(worth, sizeOf(e.level0Input(tables)))
 		}
-		if !tight && !e.isQuiet() {
+		if !tight && !quiet {
 			worth = max(worth, size/10)
 		}
 		var found int64
-		if found, err = e.dropTables(context.Background(), worth); err == nil && found < worth && (found < least || e.isQuiet()) {
+		if found, err = e.dropTables(context.Background(), worth); err == nil && found < worth && (found < least || quiet) {
 			r.searched = deleted
 		}
 	}
@@ -146,8 +146,8 @@ func (e *Engine) reclaimDue() error {
 }
 
 func (e *Engine) deletedNow() deletedAt {
-	bytes := e.deleted.bytes.Load() // a batch is counted before it is visible
-	return deletedAt{seq: e.last.Load(), bytes: bytes}
+	bytes := e.deleted.bytes.Load() // first, so that the sequence number covers every batch in it
+	return deletedAt{seq: max(e.last.Load(), e.deleted.seq.Load()), bytes: bytes}
 }
 
 // dropTables drops the tables without a live row, if they have at least worth bytes. It returns

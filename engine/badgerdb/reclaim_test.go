@@ -135,6 +135,19 @@ func TestASmallDeletedRangeIsDropped(t *testing.T) {
 	require.Equal(t, rows, contents(t, e))
 }
 
+// With an earlier sequence number, the reclaimer would not wait for the view of a range deletion. It
+// would drop the part that is deleted so far, and the rest may be too small for another drop.
+func TestTheEstimateHasTheSequenceNumberOfTheLastBatchThatItCounts(t *testing.T) {
+	e := open(t, t.TempDir(), lazy)
+	defer func() { require.NoError(t, e.Close()) }()
+	put(t, e, "k", "v")
+	var b engine.Batch
+	b.Delete(engine.Raw, []byte("k"))
+	seq, bytes := e.(*badgerdb.Engine).CountDeletions(&b)
+	require.Positive(t, bytes)
+	require.Equal(t, e.LastSeq()+1, seq)
+}
+
 func TestAnOpenViewKeepsItsRowsUntilItIsClosed(t *testing.T) {
 	testlength.SkipIfShort(t)
 	e := open(t, t.TempDir(), lazy)
