@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -158,10 +160,30 @@ func shareBuildCache(t *testing.T, dir string) {
 func packaged(t *testing.T) (dir string) {
 	version, scratch := gomodule.Version{Path: product, Version: "v0.1.0"}, t.TempDir()
 	var archive bytes.Buffer
-	require.NoError(t, zip.CreateFromDir(&archive, version, root))
+	require.NoError(t, zip.CreateFromDir(&archive, version, withoutIgnored(t)))
 	file, dir := filepath.Join(scratch, "source.zip"), filepath.Join(scratch, "source")
 	require.NoError(t, os.WriteFile(file, archive.Bytes(), 0o600))
 	require.NoError(t, zip.Unzip(dir, version, file))
+	return dir
+}
+
+// withoutIgnored returns the source without the files that git ignores. The output of builds and
+// tests can exceed the largest size of a module.
+func withoutIgnored(t *testing.T) (dir string) {
+	names, err := command(root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+	if err != nil || names == "" {
+		return root // the source came without git
+	}
+	dir = t.TempDir()
+	for name := range strings.SplitSeq(strings.TrimSuffix(names, "\x00"), "\x00") {
+		data, err := os.ReadFile(filepath.Join(root, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // deleted, but not committed yet
+		}
+		require.NoError(t, err)
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+	}
 	return dir
 }
 
