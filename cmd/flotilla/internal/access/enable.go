@@ -33,8 +33,7 @@ and cert-scheduler-cn.`,
 			return g.run((*accessadmin.Client).Enable, g.printState)
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 func (g *commands) noteLockedOut(a *accessadmin.Access) {
@@ -68,6 +67,5 @@ are on again.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
-	return c
+	return command.AddYes(c, &yes)
 }

@@ -233,8 +233,7 @@ ones. Every port rejects a revoked certificate, even while permissions are off.`
 	c.Flags().BoolVar(&backup, "backup", false, "select the permission backup")
 	c.Flags().BoolVar(&force, "force", false, "revoke even if that cuts off servers or the backup job")
 	c.Flags().Var((*single)(&except), "except", "with --user: PEM file of a new certificate that stays valid")
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 type changeMethod func(*accessadmin.Client, context.Context, accessadmin.Request) (*accessadmin.Access, json.RawMessage, error)

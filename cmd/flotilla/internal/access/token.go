@@ -67,8 +67,7 @@ The tokens are kept, and work again after flotilla access token enable.`,
 			return g.run((*accessadmin.Client).DisableTokens, g.printTokenState)
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 func (g *commands) printTokenState(a *accessadmin.Access) {

@@ -49,8 +49,7 @@ flotilla status shows the reason. See docs/repair/lost-scheduler.md#recover-the-
 			})
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
-	return c
+	return command.AddYes(c, &yes)
 }
 
 // confirmationWarning says what the scheduler deletes once its settings are confirmed.

@@ -70,7 +70,7 @@ func (f *Cluster) WarnAndConfirm(con *Console, yes bool, warning, question strin
 	return nil
 }
 
-// AddYes adds the flag that skips WarnAndConfirm.
+// AddYes adds the flag that skips a command's warning and its question.
 func AddYes(c *cobra.Command, yes *bool) *cobra.Command {
 	c.Flags().BoolVar(yes, "yes", false, "skip the warning and the confirmation")
 	return c

@@ -82,7 +82,7 @@ The default timeout is five minutes. After an error, run the command again.`,
 			return printEnded(con, f, done)
 		},
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the warning and the confirmation")
+	command.AddYes(c, &yes)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "only print what would be committed or rolled back")
 	return c
 }
