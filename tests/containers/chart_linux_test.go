@@ -201,6 +201,13 @@ func (r *release) replaceSchedulersVolume() {
 	lost := r.lose("scheduler-2")
 	r.admin("", "member", "remove", "scheduler-2")
 	r.run("kubectl -n kv delete pvc/data-scheduler-2 pod/scheduler-2")
+
+	// Until the leader has probed the members again, the status is that from before the loss.
+	r.until("the new scheduler-2", func() bool {
+		return slices.ContainsFunc(r.withRole("scheduler"), func(p *running) bool {
+			return p.name == lost.name && p.container != lost && p.isReady
+		})
+	})
 	r.admin("loss of 1 store or 1 zone or 1 scheduler", "status", "--check")
 	require.NotEqual(r.t, lost.mounts[0].source, r.containers["scheduler-2"].mounts[0].source)
 }
@@ -256,11 +263,12 @@ func TestChartRecoversTheSchedulers(t *testing.T) {
 
 		id := regexp.MustCompile(`store started.*cluster=(\d+)`).FindStringSubmatch(readFile(t, r.containers["store-0"].logPath()))[1]
 		r.deleting = func(pod, []pod) {}
+		r.restarting = "scheduler" // a new scheduler exits while the old scheduler-0 still has data
 		r.run("id=" + id + "\n" + r.block("Recover from two lost schedulers", "sh"))
 		r.until("the new schedulers", func() bool { return len(r.withRole("scheduler")) == 3 })
 		r.admin(id+" (transactional) is healthy: 3 stores up", "status", "--check")
 
-		r.replaced, r.deleting = nil, r.requireAlone
+		r.replaced, r.deleting, r.restarting = nil, r.requireAlone, ""
 		r.follow(upgrading)
 		require.Len(t, r.replaced, 3)
 		r.admin("5h", "config", "show")

@@ -52,6 +52,9 @@ type kubelet struct {
 	// crashing is an argument with which a server is expected to exit. It is then not restarted.
 	crashing string
 
+	// restarting is a role whose new containers may exit. They are then restarted.
+	restarting string
+
 	// endpoints has the address of each ready pod of the service gateway.
 	endpoints atomic.Pointer[[]string]
 }
@@ -113,7 +116,7 @@ func (k *kubelet) startPod(p pod, step int) {
 		plan.mounts = append(plan.mounts, mount{dir, "/usr/bin", true})
 	}
 	plan.mayExit = len(plan.ready) == 0
-	if slices.Contains(plan.args, k.crashing) {
+	if slices.Contains(plan.args, k.crashing) || p.role() == k.restarting {
 		plan.mayExit, plan.live = true, nil
 	}
 	if service := new(object); p.Spec.Subdomain != "" && k.call(http.MethodGet, k.path("services/"+p.Spec.Subdomain), nil, service) {
