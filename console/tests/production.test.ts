@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before } from "node:test";
 import type { Browser } from "playwright-core";
+import type { Host } from "../src/api/types";
 import { launch, type Tab } from "./browser";
 import { until } from "./cluster";
 import { Production } from "./production";
@@ -170,6 +171,13 @@ step("a client is told what it may not see", async () => {
 
 step("a lost host is one problem with one short command", async () => {
   const [, , lost = ""] = cluster.hosts;
+  // A new leader has never heard from the lost host's gateway, which is the harder case.
+  const list = async () => JSON.parse(await cluster.run("host", "list", "-o", "json")) as Host[];
+  const scheduler = (await list()).find((h) => h.name === lost)?.schedulers[0];
+  if (scheduler && !scheduler.leader) await cluster.run("member", "transfer", scheduler.name);
+  await until("the leader on that host", async () =>
+    (await list()).some((h) => h.name === lost && h.schedulers[0]?.leader),
+  );
   await tab.go("");
   await cluster.kill(lost);
   const finding = tab.page.locator("[data-code=host-down]", { hasText: lost });

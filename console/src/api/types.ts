@@ -420,6 +420,7 @@ export interface App {
   unopened?: { gateway: string; error?: string }[];
 }
 
+/** A gateway is listed as unknown only once the findings report it as missing, so it counts as down. */
 export type GatewayState = "up" | "down" | "stopped" | "unknown";
 
 export interface Gateway {

@@ -46,7 +46,7 @@ export function storeState(s: Store): State {
 
 export function hostState({ schedulers, stores, gateways }: Host): State {
   const servers = [...schedulers, ...stores, ...gateways];
-  const down = servers.filter((s) => s.state === "down" || s.state === "stopped").length;
+  const down = servers.filter((s) => s.state !== "up" && s.state !== "joining").length;
   if (down === servers.length) return { tone: "critical", text: "Down" };
   return down > 0 ? { tone: "warning", text: "Partly down" } : { tone: "good", text: "Up" };
 }

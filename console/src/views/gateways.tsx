@@ -14,7 +14,6 @@ import { visible } from "../text/words";
 export const useGateways = () => usePoll<{ gateways: Gateway[] }>(own("gateways"), 3000);
 
 function stateOf({ state, silent, age_seconds: age, unreachable = [] }: Gateway, findings: Finding[]): State {
-  if (state === "unknown") return { tone: "idle", text: "No report yet" };
   if (state === "stopped") return { tone: "idle", text: "Stopped" };
   if (silent) return { tone: "warning", text: `No report for ${duration(age)}` };
 

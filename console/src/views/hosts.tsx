@@ -51,7 +51,7 @@ const serverStates: Record<Host["schedulers"][number]["state"] | GatewayState, S
   down: { tone: "critical", text: "Down" },
   joining: { tone: "info", text: "Joining" },
   stopped: { tone: "idle", text: "Stopped" },
-  unknown: { tone: "idle", text: "No report yet" },
+  unknown: { tone: "critical", text: "Down" },
 };
 
 const columns: Column<Host>[] = [

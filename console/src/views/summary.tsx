@@ -74,12 +74,9 @@ function gatewaysFact(gateways: Gateway[]): Fact {
 
   const up = gateways.filter((g) => !g.silent).length;
   const figure = `${integer(up)} of ${integer(gateways.length)} up`;
-  const awaited = gateways.filter((g) => g.state === "unknown").length;
-  const down = gateways.length - up - awaited;
+  const down = gateways.length - up;
   if (down === gateways.length) return { tone: "critical", figure, text: howManyUp(0, down, "gateway") };
   if (down > 0) return { tone: "warning", figure, text: `${counted(down, "gateway", "is", "are")} down` };
-  if (awaited > 0)
-    return { tone: "idle", figure, text: `${counted(awaited, "gateway", "has", "have")} not reported yet` };
   return { tone: "good", figure, text: "every gateway is reporting" };
 }
 
