@@ -1709,6 +1709,23 @@ func (f *PessimisticLockKeyResultFields) AddDeadline(v uint64) {
 	addUint64(f, fieldPessimisticLockKeyResultDeadline, v)
 }
 
+const fieldPessimisticLockKeyResultCommitTs = 51900
+
+// CommitTs returns the field "optional uint64 PessimisticLockKeyResult.commit_ts = 51900".
+func (f *PessimisticLockKeyResultFields) CommitTs() uint64 {
+	return getUint64(f, fieldPessimisticLockKeyResultCommitTs)
+}
+
+// HasCommitTs reports whether the field is present.
+func (f *PessimisticLockKeyResultFields) HasCommitTs() bool {
+	return has(f, fieldPessimisticLockKeyResultCommitTs)
+}
+
+// AddCommitTs appends a value of the field.
+func (f *PessimisticLockKeyResultFields) AddCommitTs(v uint64) {
+	addUint64(f, fieldPessimisticLockKeyResultCommitTs, v)
+}
+
 // ScanRequestFields are the encoded fields of the schema's message ScanRequest.
 type ScanRequestFields []byte
 
@@ -1763,6 +1780,17 @@ func (f *ScanRequestFields) HasSkip() bool { return has(f, fieldScanRequestSkip)
 
 // AddSkip appends a value of the field.
 func (f *ScanRequestFields) AddSkip(v uint64) { addUint64(f, fieldScanRequestSkip, v) }
+
+const fieldScanRequestNeedCommitTs = 51901
+
+// NeedCommitTs returns the field "optional bool ScanRequest.need_commit_ts = 51901".
+func (f *ScanRequestFields) NeedCommitTs() bool { return getBool(f, fieldScanRequestNeedCommitTs) }
+
+// HasNeedCommitTs reports whether the field is present.
+func (f *ScanRequestFields) HasNeedCommitTs() bool { return has(f, fieldScanRequestNeedCommitTs) }
+
+// AddNeedCommitTs appends a value of the field.
+func (f *ScanRequestFields) AddNeedCommitTs(v bool) { addBool(f, fieldScanRequestNeedCommitTs, v) }
 
 // ScanResponseFields are the encoded fields of the schema's message ScanResponse.
 type ScanResponseFields []byte

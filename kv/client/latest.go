@@ -19,7 +19,8 @@ func (k TxnKeys) GetLatest(ctx context.Context, key []byte) (value []byte, found
 	return e.Value, found, err
 }
 
-// GetLatestEntry is like [TxnKeys.GetLatest], and also returns the key's deadline.
+// GetLatestEntry is like [TxnKeys.GetLatest], and also returns when the key was committed, and its
+// deadline.
 func (k TxnKeys) GetLatestEntry(ctx context.Context, key []byte) (e Entry, found bool, err error) {
 	c := k.client
 	in, err := c.txnKeys(ctx)

@@ -20,7 +20,7 @@ func (c *Client) Peek(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
 	return peek(ctx, c, s, (*Tx).Range)
 }
 
-// PeekEntries is like [Client.Peek], and also returns the deadlines.
+// PeekEntries is like [Client.Peek], and also returns the commit timestamps and the deadlines.
 func (c *Client) PeekEntries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
 	return peek(ctx, c, s, (*Tx).Entries)
 }

@@ -59,10 +59,11 @@ type pager struct {
 	most     int // pairs in one request
 	atEnd    bool
 
-	askTTL    bool
-	hints     *scanhint.Hints          // may be nil
-	rawAnswer *kvrpcpb.RawScanResponse // of the last page
-	txnAnswer *kvrpcpb.ScanResponse    // likewise
+	askTTL     bool
+	askCommits bool
+	hints      *scanhint.Hints          // may be nil
+	rawAnswer  *kvrpcpb.RawScanResponse // of the last page
+	txnAnswer  *kvrpcpb.ScanResponse    // likewise
 }
 
 // newPager takes a scan whose bounds are whole keys. So are the keys of its pages.
@@ -199,7 +200,7 @@ func (p *pager) command(r *region, limit int) command {
 		return &cmd
 	}
 
-	scan := &wire.Scan{RawScan: cmd, At: p.tx.start, Passed: p.tx.passing(), IgnoresLocks: p.tx.ignoresLocks}
+	scan := &wire.Scan{RawScan: cmd, At: p.tx.start, Passed: p.tx.passing(), IgnoresLocks: p.tx.ignoresLocks, Commits: p.askCommits}
 	if p.hints != nil {
 		scan.Hints = *p.hints
 	}

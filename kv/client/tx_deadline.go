@@ -11,9 +11,15 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
-// Entry is a transactional key with its value and its deadline.
+// Entry is a transactional key with its value, the time of its commit, and its deadline.
 type Entry struct {
 	Key, Value []byte
+
+	// Commit is the timestamp at which the value was committed. Every put of the key raises it, even
+	// one of the same value, so it serves as the key's version, like etcd's ModRevision. It is 0 for
+	// a missing key and for the transaction's own write. A store of release 0.5.0 or earlier reports
+	// it neither to a scan nor for a key that a pessimistic transaction has locked.
+	Commit Timestamp
 
 	// Deadline is zero if the key does not expire. It may have passed, because a key remains visible
 	// until the cluster has deleted it. For the transaction's own [Tx.PutTTL] it is an estimate.
@@ -55,11 +61,12 @@ type lifetime struct {
 type row struct {
 	Pair
 	lifetime
+	commit uint64 // when a stored value was committed; 0 for the transaction's own write
 }
 
 // storedRow returns the row of a value in a store's response.
-func storedRow(key, value []byte, deadline uint64) row {
-	return row{Pair{Key: key, Value: present(value)}, lifetime{deadline: deadline}}
+func storedRow(key, value []byte, commit, deadline uint64) row {
+	return row{Pair{Key: key, Value: present(value)}, lifetime{deadline: deadline}, commit}
 }
 
 // deadlineOf rounds a time up to Unix milliseconds. It never returns 0.
@@ -69,7 +76,7 @@ func deadlineOf(t time.Time) uint64 {
 
 // entry converts a row. key is the row's key as the caller knows it.
 func (c *Client) entry(key []byte, r row) Entry {
-	e := Entry{Key: key, Value: r.Value}
+	e := Entry{Key: key, Value: r.Value, Commit: Timestamp(r.commit)}
 	if r.ttl != 0 {
 		e.Deadline = c.options.Env.Now().Add(r.ttl)
 	} else if r.deadline != 0 {

@@ -17,7 +17,7 @@ func (tx *Tx) Get(ctx context.Context, key []byte) (value []byte, found bool, er
 	return r.Value, r.Value != nil, err
 }
 
-// GetEntry is like [Tx.Get], and also returns the key's deadline.
+// GetEntry is like [Tx.Get], and also returns when the key was committed, and its deadline.
 func (tx *Tx) GetEntry(ctx context.Context, key []byte) (e Entry, found bool, err error) {
 	r, err := tx.get(ctx, key)
 	return tx.client.entry(key, r), r.Value != nil, err
@@ -46,7 +46,7 @@ func rowOf(key []byte, get *kvrpcpb.GetResponse) row {
 	if get.NotFound {
 		return row{}
 	}
-	return storedRow(key, get.Value, extpb.GetResponse(get).Deadline())
+	return storedRow(key, get.Value, get.CommitTs, extpb.GetResponse(get).Deadline())
 }
 
 // BatchGet returns the values in the order of the keys, nil for a missing key.
@@ -63,7 +63,7 @@ func (tx *Tx) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 	return values, nil
 }
 
-// BatchGetEntries is like [Tx.BatchGet], and also returns the deadlines. A missing key has a nil Value.
+// BatchGetEntries is like [Tx.BatchGet], but returns entries. A missing key has a nil Value.
 func (tx *Tx) BatchGetEntries(ctx context.Context, keys [][]byte) ([]Entry, error) {
 	found, err := tx.batchGet(ctx, keys)
 	if err != nil {
@@ -98,7 +98,7 @@ func (tx *Tx) batchGet(ctx context.Context, keys [][]byte) (map[string]row, erro
 		tx.mu.Lock()
 		defer tx.mu.Unlock()
 		for _, pair := range a.(*kvrpcpb.BatchGetResponse).Pairs {
-			found[string(tx.keys.Strip(pair.Key))] = storedRow(pair.Key, pair.Value, extpb.KvPair(pair).Deadline())
+			found[string(tx.keys.Strip(pair.Key))] = storedRow(pair.Key, pair.Value, pair.CommitTs, extpb.KvPair(pair).Deadline())
 		}
 		return taken, nil
 	}))

@@ -62,8 +62,8 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
 		page := scanPage{limit: extpb.PageLimit(extpb.ScanRequest(req).PageBytes())}
-		verify := extpb.ScanRequest(req).Verify()
-		found, err := s.o.Txn.ScanPage(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, false), txn.Scan{
+		verify, commits := extpb.ScanRequest(req).Verify(), extpb.ScanRequest(req).NeedCommitTs()
+		found, err := s.o.Txn.ScanPage(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, commits), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
 			Bytes: page.limit, Verify: verify, Heads: extpb.ScanRequest(req).Heads(), Skip: extpb.ScanRequest(req).Skip(),
 		})
@@ -71,7 +71,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 			page.add(found.Pairs[i].Key, found.Pairs[i].Value)
 		}
 
-		response := &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(found.Pairs, false)}
+		response := &kvrpcpb.ScanResponse{Pairs: txnwire.Rows(found.Pairs, commits)}
 		if page.full() {
 			extpb.ScanResponse(response).AddPageFull(true)
 		}

@@ -31,6 +31,9 @@ const (
 	// Adds delta to a transactional key, and keeps its deadline. The value is a signed 64-bit
 	// integer in decimal text, and a missing key counts as 0.
 	Operation_INCREMENT Operation_Op = 4
+	// Deletes the transactional keys in range, which must have a prefix or a bound. No key that
+	// another transaction inserts before the commit remains.
+	Operation_DELETE_RANGE Operation_Op = 5
 )
 
 // Enum value maps for Operation_Op.
@@ -41,6 +44,7 @@ var (
 		2: "PUT",
 		3: "DELETE",
 		4: "INCREMENT",
+		5: "DELETE_RANGE",
 	}
 	Operation_Op_value = map[string]int32{
 		"OP_UNSPECIFIED": 0,
@@ -48,6 +52,7 @@ var (
 		"PUT":            2,
 		"DELETE":         3,
 		"INCREMENT":      4,
+		"DELETE_RANGE":   5,
 	}
 )
 
@@ -75,7 +80,7 @@ func (x Operation_Op) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Operation_Op.Descriptor instead.
 func (Operation_Op) EnumDescriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{10, 0}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{11, 0}
 }
 
 type WatchResponse_Event int32
@@ -133,7 +138,7 @@ func (x WatchResponse_Event) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchResponse_Event.Descriptor instead.
 func (WatchResponse_Event) EnumDescriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{18, 0}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{19, 0}
 }
 
 // A missing key is the error "not_found".
@@ -275,6 +280,7 @@ type GetResponse struct {
 	// Only for transactional keys.
 	TtlSeconds    uint64 `protobuf:"varint,3,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
 	Deadline      string `protobuf:"bytes,4,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	CommitTs      uint64 `protobuf:"varint,5,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // when the value was committed; 0 from an earlier release
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -335,6 +341,13 @@ func (x *GetResponse) GetDeadline() string {
 		return x.Deadline
 	}
 	return ""
+}
+
+func (x *GetResponse) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
 }
 
 // If a condition does not hold, the error is "failed_precondition". "*" matches every value.
@@ -800,6 +813,7 @@ type Pair struct {
 	Etag          string                 `protobuf:"bytes,3,opt,name=etag,proto3" json:"etag,omitempty"`
 	TtlSeconds    uint64                 `protobuf:"varint,4,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
 	Deadline      string                 `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	CommitTs      uint64                 `protobuf:"varint,6,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // as in GetResponse
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -869,6 +883,74 @@ func (x *Pair) GetDeadline() string {
 	return ""
 }
 
+func (x *Pair) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
+}
+
+// The keys in [start, end) that begin with prefix. Each of the three may be empty.
+type Range struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Start         []byte                 `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"`
+	End           []byte                 `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Range) Reset() {
+	*x = Range{}
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Range) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Range) ProtoMessage() {}
+
+func (x *Range) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Range.ProtoReflect.Descriptor instead.
+func (*Range) Descriptor() ([]byte, []int) {
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Range) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *Range) GetStart() []byte {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *Range) GetEnd() []byte {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
 type Operation struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Op         Operation_Op           `protobuf:"varint,1,opt,name=op,proto3,enum=flotilla.v1.Operation_Op" json:"op,omitempty"`
@@ -879,13 +961,14 @@ type Operation struct {
 	//
 	//	*Operation_Delta
 	Amount        isOperation_Amount `protobuf_oneof:"amount"`
+	Range         *Range             `protobuf:"bytes,6,opt,name=range,proto3" json:"range,omitempty"` // of DELETE_RANGE, instead of key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +980,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[10]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +993,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{10}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Operation) GetOp() Operation_Op {
@@ -957,6 +1040,13 @@ func (x *Operation) GetDelta() int64 {
 	return 0
 }
 
+func (x *Operation) GetRange() *Range {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
 type isOperation_Amount interface {
 	isOperation_Amount()
 }
@@ -976,13 +1066,15 @@ type Result struct {
 	// live, the deadline is an estimate, because that time counts from the commit.
 	TtlSeconds    uint64 `protobuf:"varint,4,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
 	Deadline      string `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	CommitTs      uint64 `protobuf:"varint,6,opt,name=commit_ts,json=commitTs,proto3" json:"commit_ts,omitempty"` // of a get, as in GetResponse; 0 if the request itself has written the key
+	Deleted       uint64 `protobuf:"varint,7,opt,name=deleted,proto3" json:"deleted,omitempty"`                   // the number of keys that DELETE_RANGE has deleted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1086,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[11]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1099,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{11}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Result) GetFound() bool {
@@ -1045,6 +1137,20 @@ func (x *Result) GetDeadline() string {
 	return ""
 }
 
+func (x *Result) GetCommitTs() uint64 {
+	if x != nil {
+		return x.CommitTs
+	}
+	return 0
+}
+
+func (x *Result) GetDeleted() uint64 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
 // A get sees the writes that precede it in the batch. On transactional keys a batch is one
 // transaction. On raw keys it is not atomic, and only the last write of each key is sent.
 type BatchRequest struct {
@@ -1058,7 +1164,7 @@ type BatchRequest struct {
 
 func (x *BatchRequest) Reset() {
 	*x = BatchRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1176,7 @@ func (x *BatchRequest) String() string {
 func (*BatchRequest) ProtoMessage() {}
 
 func (x *BatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[12]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1189,7 @@ func (x *BatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchRequest.ProtoReflect.Descriptor instead.
 func (*BatchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{12}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BatchRequest) GetKeyspace() string {
@@ -1117,7 +1223,7 @@ type BatchResponse struct {
 
 func (x *BatchResponse) Reset() {
 	*x = BatchResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1235,7 @@ func (x *BatchResponse) String() string {
 func (*BatchResponse) ProtoMessage() {}
 
 func (x *BatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[13]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1248,7 @@ func (x *BatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchResponse.ProtoReflect.Descriptor instead.
 func (*BatchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{13}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BatchResponse) GetResults() []*Result {
@@ -1167,14 +1273,17 @@ type Condition struct {
 	//	*Condition_Exists
 	//	*Condition_Value
 	//	*Condition_Etag
+	//	*Condition_CommitTs
+	//	*Condition_UnchangedSince
 	Test          isCondition_Test `protobuf_oneof:"test"`
+	Range         *Range           `protobuf:"bytes,7,opt,name=range,proto3" json:"range,omitempty"` // of unchanged_since, instead of key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Condition) Reset() {
 	*x = Condition{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1295,7 @@ func (x *Condition) String() string {
 func (*Condition) ProtoMessage() {}
 
 func (x *Condition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[14]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1308,7 @@ func (x *Condition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Condition.ProtoReflect.Descriptor instead.
 func (*Condition) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{14}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Condition) GetKey() []byte {
@@ -1243,6 +1352,31 @@ func (x *Condition) GetEtag() string {
 	return ""
 }
 
+func (x *Condition) GetCommitTs() uint64 {
+	if x != nil {
+		if x, ok := x.Test.(*Condition_CommitTs); ok {
+			return x.CommitTs
+		}
+	}
+	return 0
+}
+
+func (x *Condition) GetUnchangedSince() string {
+	if x != nil {
+		if x, ok := x.Test.(*Condition_UnchangedSince); ok {
+			return x.UnchangedSince
+		}
+	}
+	return ""
+}
+
+func (x *Condition) GetRange() *Range {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
 type isCondition_Test interface {
 	isCondition_Test()
 }
@@ -1259,11 +1393,27 @@ type Condition_Etag struct {
 	Etag string `protobuf:"bytes,4,opt,name=etag,proto3,oneof"`
 }
 
+type Condition_CommitTs struct {
+	// The key's value was committed at this time, or the key is missing and this is 0. Unlike an
+	// ETag, it does not match again after the value has changed back.
+	CommitTs uint64 `protobuf:"varint,5,opt,name=commit_ts,json=commitTs,proto3,oneof"`
+}
+
+type Condition_UnchangedSince struct {
+	// The key, or the range, has the same keys with the same commit_ts as it had at this time,
+	// which is given as in PastKey.
+	UnchangedSince string `protobuf:"bytes,6,opt,name=unchanged_since,json=unchangedSince,proto3,oneof"`
+}
+
 func (*Condition_Exists) isCondition_Test() {}
 
 func (*Condition_Value) isCondition_Test() {}
 
 func (*Condition_Etag) isCondition_Test() {}
+
+func (*Condition_CommitTs) isCondition_Test() {}
+
+func (*Condition_UnchangedSince) isCondition_Test() {}
 
 // One serializable transaction checks the conditions, and runs success if all hold and failure
 // otherwise. Raw keys have no transactions. On a new cluster, txn is implied.
@@ -1280,7 +1430,7 @@ type TxnRequest struct {
 
 func (x *TxnRequest) Reset() {
 	*x = TxnRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1442,7 @@ func (x *TxnRequest) String() string {
 func (*TxnRequest) ProtoMessage() {}
 
 func (x *TxnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[15]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1455,7 @@ func (x *TxnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnRequest.ProtoReflect.Descriptor instead.
 func (*TxnRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{15}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TxnRequest) GetKeyspace() string {
@@ -1355,7 +1505,7 @@ type TxnResponse struct {
 
 func (x *TxnResponse) Reset() {
 	*x = TxnResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1517,7 @@ func (x *TxnResponse) String() string {
 func (*TxnResponse) ProtoMessage() {}
 
 func (x *TxnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[16]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1530,7 @@ func (x *TxnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnResponse.ProtoReflect.Descriptor instead.
 func (*TxnResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{16}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TxnResponse) GetSucceeded() bool {
@@ -1429,7 +1579,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1591,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[17]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1604,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{17}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchRequest) GetKeyspace() string {
@@ -1531,7 +1681,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[18]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1543,7 +1693,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[18]
+	mi := &file_proto_gatewaypb_gateway_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1556,7 +1706,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{18}
+	return file_proto_gatewaypb_gateway_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchResponse) GetEvent() WatchResponse_Event {
@@ -1643,13 +1793,14 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\x06latest\x18\x05 \x01(\bR\x06latest\"+\n" +
 	"\aPastKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x0e\n" +
-	"\x02at\x18\x02 \x01(\tR\x02at\"t\n" +
+	"\x02at\x18\x02 \x01(\tR\x02at\"\x91\x01\n" +
 	"\vGetResponse\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x12\n" +
 	"\x04etag\x18\x02 \x01(\tR\x04etag\x12\x1f\n" +
 	"\vttl_seconds\x18\x03 \x01(\x04R\n" +
 	"ttlSeconds\x12\x1a\n" +
-	"\bdeadline\x18\x04 \x01(\tR\bdeadline\"\xc2\x01\n" +
+	"\bdeadline\x18\x04 \x01(\tR\bdeadline\x12\x1b\n" +
+	"\tcommit_ts\x18\x05 \x01(\x04R\bcommitTs\"\xc2\x01\n" +
 	"\n" +
 	"PutRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
@@ -1687,36 +1838,45 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"\fScanResponse\x12'\n" +
 	"\x05pairs\x18\x01 \x03(\v2\x11.flotilla.v1.PairR\x05pairs\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
-	"\bposition\x18\x03 \x01(\tR\bposition\"\x7f\n" +
+	"\bposition\x18\x03 \x01(\tR\bposition\"\x9c\x01\n" +
 	"\x04Pair\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +
 	"\x04etag\x18\x03 \x01(\tR\x04etag\x12\x1f\n" +
 	"\vttl_seconds\x18\x04 \x01(\x04R\n" +
 	"ttlSeconds\x12\x1a\n" +
-	"\bdeadline\x18\x05 \x01(\tR\bdeadline\"\xe8\x01\n" +
+	"\bdeadline\x18\x05 \x01(\tR\bdeadline\x12\x1b\n" +
+	"\tcommit_ts\x18\x06 \x01(\x04R\bcommitTs\"G\n" +
+	"\x05Range\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
+	"\x03end\x18\x03 \x01(\fR\x03end\"\xa4\x02\n" +
 	"\tOperation\x12)\n" +
 	"\x02op\x18\x01 \x01(\x0e2\x19.flotilla.v1.Operation.OpR\x02op\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x1f\n" +
 	"\vttl_seconds\x18\x04 \x01(\x04R\n" +
 	"ttlSeconds\x12\x16\n" +
-	"\x05delta\x18\x05 \x01(\x12H\x00R\x05delta\"E\n" +
+	"\x05delta\x18\x05 \x01(\x12H\x00R\x05delta\x12(\n" +
+	"\x05range\x18\x06 \x01(\v2\x12.flotilla.v1.RangeR\x05range\"W\n" +
 	"\x02Op\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03GET\x10\x01\x12\a\n" +
 	"\x03PUT\x10\x02\x12\n" +
 	"\n" +
 	"\x06DELETE\x10\x03\x12\r\n" +
-	"\tINCREMENT\x10\x04B\b\n" +
-	"\x06amount\"\x85\x01\n" +
+	"\tINCREMENT\x10\x04\x12\x10\n" +
+	"\fDELETE_RANGE\x10\x05B\b\n" +
+	"\x06amount\"\xbc\x01\n" +
 	"\x06Result\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +
 	"\x04etag\x18\x03 \x01(\tR\x04etag\x12\x1f\n" +
 	"\vttl_seconds\x18\x04 \x01(\x04R\n" +
 	"ttlSeconds\x12\x1a\n" +
-	"\bdeadline\x18\x05 \x01(\tR\bdeadline\"t\n" +
+	"\bdeadline\x18\x05 \x01(\tR\bdeadline\x12\x1b\n" +
+	"\tcommit_ts\x18\x06 \x01(\x04R\bcommitTs\x12\x18\n" +
+	"\adeleted\x18\a \x01(\x04R\adeleted\"t\n" +
 	"\fBatchRequest\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x10\n" +
 	"\x03txn\x18\x02 \x01(\bR\x03txn\x126\n" +
@@ -1725,12 +1885,15 @@ const file_proto_gatewaypb_gateway_proto_rawDesc = "" +
 	"operations\"[\n" +
 	"\rBatchResponse\x12-\n" +
 	"\aresults\x18\x01 \x03(\v2\x13.flotilla.v1.ResultR\aresults\x12\x1b\n" +
-	"\tcommit_ts\x18\x02 \x01(\x04R\bcommitTs\"m\n" +
+	"\tcommit_ts\x18\x02 \x01(\x04R\bcommitTs\"\xe1\x01\n" +
 	"\tCondition\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\x06exists\x18\x02 \x01(\bH\x00R\x06exists\x12\x16\n" +
 	"\x05value\x18\x03 \x01(\fH\x00R\x05value\x12\x14\n" +
-	"\x04etag\x18\x04 \x01(\tH\x00R\x04etagB\x06\n" +
+	"\x04etag\x18\x04 \x01(\tH\x00R\x04etag\x12\x1d\n" +
+	"\tcommit_ts\x18\x05 \x01(\x04H\x00R\bcommitTs\x12)\n" +
+	"\x0funchanged_since\x18\x06 \x01(\tH\x00R\x0eunchangedSince\x12(\n" +
+	"\x05range\x18\a \x01(\v2\x12.flotilla.v1.RangeR\x05rangeB\x06\n" +
 	"\x04test\"\xd6\x01\n" +
 	"\n" +
 	"TxnRequest\x12\x1a\n" +
@@ -1798,7 +1961,7 @@ func file_proto_gatewaypb_gateway_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_gatewaypb_gateway_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_gatewaypb_gateway_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_proto_gatewaypb_gateway_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_proto_gatewaypb_gateway_proto_goTypes = []any{
 	(Operation_Op)(0),        // 0: flotilla.v1.Operation.Op
 	(WatchResponse_Event)(0), // 1: flotilla.v1.WatchResponse.Event
@@ -1812,46 +1975,49 @@ var file_proto_gatewaypb_gateway_proto_goTypes = []any{
 	(*ScanRequest)(nil),      // 9: flotilla.v1.ScanRequest
 	(*ScanResponse)(nil),     // 10: flotilla.v1.ScanResponse
 	(*Pair)(nil),             // 11: flotilla.v1.Pair
-	(*Operation)(nil),        // 12: flotilla.v1.Operation
-	(*Result)(nil),           // 13: flotilla.v1.Result
-	(*BatchRequest)(nil),     // 14: flotilla.v1.BatchRequest
-	(*BatchResponse)(nil),    // 15: flotilla.v1.BatchResponse
-	(*Condition)(nil),        // 16: flotilla.v1.Condition
-	(*TxnRequest)(nil),       // 17: flotilla.v1.TxnRequest
-	(*TxnResponse)(nil),      // 18: flotilla.v1.TxnResponse
-	(*WatchRequest)(nil),     // 19: flotilla.v1.WatchRequest
-	(*WatchResponse)(nil),    // 20: flotilla.v1.WatchResponse
+	(*Range)(nil),            // 12: flotilla.v1.Range
+	(*Operation)(nil),        // 13: flotilla.v1.Operation
+	(*Result)(nil),           // 14: flotilla.v1.Result
+	(*BatchRequest)(nil),     // 15: flotilla.v1.BatchRequest
+	(*BatchResponse)(nil),    // 16: flotilla.v1.BatchResponse
+	(*Condition)(nil),        // 17: flotilla.v1.Condition
+	(*TxnRequest)(nil),       // 18: flotilla.v1.TxnRequest
+	(*TxnResponse)(nil),      // 19: flotilla.v1.TxnResponse
+	(*WatchRequest)(nil),     // 20: flotilla.v1.WatchRequest
+	(*WatchResponse)(nil),    // 21: flotilla.v1.WatchResponse
 }
 var file_proto_gatewaypb_gateway_proto_depIdxs = []int32{
 	3,  // 0: flotilla.v1.GetRequest.past:type_name -> flotilla.v1.PastKey
 	11, // 1: flotilla.v1.ScanResponse.pairs:type_name -> flotilla.v1.Pair
 	0,  // 2: flotilla.v1.Operation.op:type_name -> flotilla.v1.Operation.Op
-	12, // 3: flotilla.v1.BatchRequest.operations:type_name -> flotilla.v1.Operation
-	13, // 4: flotilla.v1.BatchResponse.results:type_name -> flotilla.v1.Result
-	16, // 5: flotilla.v1.TxnRequest.conditions:type_name -> flotilla.v1.Condition
-	12, // 6: flotilla.v1.TxnRequest.success:type_name -> flotilla.v1.Operation
-	12, // 7: flotilla.v1.TxnRequest.failure:type_name -> flotilla.v1.Operation
-	13, // 8: flotilla.v1.TxnResponse.results:type_name -> flotilla.v1.Result
-	1,  // 9: flotilla.v1.WatchResponse.event:type_name -> flotilla.v1.WatchResponse.Event
-	2,  // 10: flotilla.v1.KV.Get:input_type -> flotilla.v1.GetRequest
-	5,  // 11: flotilla.v1.KV.Put:input_type -> flotilla.v1.PutRequest
-	7,  // 12: flotilla.v1.KV.Delete:input_type -> flotilla.v1.DeleteRequest
-	9,  // 13: flotilla.v1.KV.Scan:input_type -> flotilla.v1.ScanRequest
-	14, // 14: flotilla.v1.KV.Batch:input_type -> flotilla.v1.BatchRequest
-	17, // 15: flotilla.v1.KV.Txn:input_type -> flotilla.v1.TxnRequest
-	19, // 16: flotilla.v1.KV.Watch:input_type -> flotilla.v1.WatchRequest
-	4,  // 17: flotilla.v1.KV.Get:output_type -> flotilla.v1.GetResponse
-	6,  // 18: flotilla.v1.KV.Put:output_type -> flotilla.v1.PutResponse
-	8,  // 19: flotilla.v1.KV.Delete:output_type -> flotilla.v1.DeleteResponse
-	10, // 20: flotilla.v1.KV.Scan:output_type -> flotilla.v1.ScanResponse
-	15, // 21: flotilla.v1.KV.Batch:output_type -> flotilla.v1.BatchResponse
-	18, // 22: flotilla.v1.KV.Txn:output_type -> flotilla.v1.TxnResponse
-	20, // 23: flotilla.v1.KV.Watch:output_type -> flotilla.v1.WatchResponse
-	17, // [17:24] is the sub-list for method output_type
-	10, // [10:17] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	12, // 3: flotilla.v1.Operation.range:type_name -> flotilla.v1.Range
+	13, // 4: flotilla.v1.BatchRequest.operations:type_name -> flotilla.v1.Operation
+	14, // 5: flotilla.v1.BatchResponse.results:type_name -> flotilla.v1.Result
+	12, // 6: flotilla.v1.Condition.range:type_name -> flotilla.v1.Range
+	17, // 7: flotilla.v1.TxnRequest.conditions:type_name -> flotilla.v1.Condition
+	13, // 8: flotilla.v1.TxnRequest.success:type_name -> flotilla.v1.Operation
+	13, // 9: flotilla.v1.TxnRequest.failure:type_name -> flotilla.v1.Operation
+	14, // 10: flotilla.v1.TxnResponse.results:type_name -> flotilla.v1.Result
+	1,  // 11: flotilla.v1.WatchResponse.event:type_name -> flotilla.v1.WatchResponse.Event
+	2,  // 12: flotilla.v1.KV.Get:input_type -> flotilla.v1.GetRequest
+	5,  // 13: flotilla.v1.KV.Put:input_type -> flotilla.v1.PutRequest
+	7,  // 14: flotilla.v1.KV.Delete:input_type -> flotilla.v1.DeleteRequest
+	9,  // 15: flotilla.v1.KV.Scan:input_type -> flotilla.v1.ScanRequest
+	15, // 16: flotilla.v1.KV.Batch:input_type -> flotilla.v1.BatchRequest
+	18, // 17: flotilla.v1.KV.Txn:input_type -> flotilla.v1.TxnRequest
+	20, // 18: flotilla.v1.KV.Watch:input_type -> flotilla.v1.WatchRequest
+	4,  // 19: flotilla.v1.KV.Get:output_type -> flotilla.v1.GetResponse
+	6,  // 20: flotilla.v1.KV.Put:output_type -> flotilla.v1.PutResponse
+	8,  // 21: flotilla.v1.KV.Delete:output_type -> flotilla.v1.DeleteResponse
+	10, // 22: flotilla.v1.KV.Scan:output_type -> flotilla.v1.ScanResponse
+	16, // 23: flotilla.v1.KV.Batch:output_type -> flotilla.v1.BatchResponse
+	19, // 24: flotilla.v1.KV.Txn:output_type -> flotilla.v1.TxnResponse
+	21, // 25: flotilla.v1.KV.Watch:output_type -> flotilla.v1.WatchResponse
+	19, // [19:26] is the sub-list for method output_type
+	12, // [12:19] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_proto_gatewaypb_gateway_proto_init() }
@@ -1859,13 +2025,15 @@ func file_proto_gatewaypb_gateway_proto_init() {
 	if File_proto_gatewaypb_gateway_proto != nil {
 		return
 	}
-	file_proto_gatewaypb_gateway_proto_msgTypes[10].OneofWrappers = []any{
+	file_proto_gatewaypb_gateway_proto_msgTypes[11].OneofWrappers = []any{
 		(*Operation_Delta)(nil),
 	}
-	file_proto_gatewaypb_gateway_proto_msgTypes[14].OneofWrappers = []any{
+	file_proto_gatewaypb_gateway_proto_msgTypes[15].OneofWrappers = []any{
 		(*Condition_Exists)(nil),
 		(*Condition_Value)(nil),
 		(*Condition_Etag)(nil),
+		(*Condition_CommitTs)(nil),
+		(*Condition_UnchangedSince)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1873,7 +2041,7 @@ func file_proto_gatewaypb_gateway_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_gatewaypb_gateway_proto_rawDesc), len(file_proto_gatewaypb_gateway_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

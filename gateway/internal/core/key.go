@@ -47,7 +47,7 @@ func (c *Call) Get(ctx context.Context, req *gatewaypb.GetRequest) (*gatewaypb.G
 			return nil, cmp.Or(err, errNotFound)
 		}
 
-		resp := &gatewaypb.GetResponse{Value: e.Value, Etag: etagOf(e.Value)}
+		resp := &gatewaypb.GetResponse{Value: e.Value, Etag: etagOf(e.Value), CommitTs: uint64(e.Commit)}
 		resp.TtlSeconds, resp.Deadline = describeDeadline(e.Deadline)
 		return resp, nil
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -15,6 +16,7 @@ const (
 	MaxRequest    = 7 << 20  // the keys and values of a batch or transaction
 	MaxRead       = 16 << 20 // the values that a batch or transaction reads
 	MaxOperations = 10_000   // including conditions
+	MaxRangeKeys  = 100_000  // in the ranges that a transaction checks or deletes
 	MaxETags      = 100      // in one list
 	MaxPage       = 10_000   // pairs
 )
@@ -42,8 +44,8 @@ func checkValue(value []byte, ttlSeconds uint64) error {
 func (t target) checkOperation(op *gatewaypb.Operation) error {
 	isPut := op.GetOp() == gatewaypb.Operation_PUT
 	switch {
-	case op.GetOp() < gatewaypb.Operation_GET || op.Op > gatewaypb.Operation_INCREMENT:
-		return Invalid("op must be get, put, delete or increment")
+	case op.GetOp() < gatewaypb.Operation_GET || op.Op > gatewaypb.Operation_DELETE_RANGE:
+		return Invalid("op must be get, put, delete, increment or delete_range")
 	case len(op.Value) > 0 && !isPut:
 		return Invalid("only a put takes a value")
 	case op.Amount != nil && !isIncrement(op):
@@ -52,14 +54,39 @@ func (t target) checkOperation(op *gatewaypb.Operation) error {
 		return Invalid("only a put and an increment take ttl_seconds")
 	case isIncrement(op) && !t.txn:
 		return t.rejectIncrement()
+	case isRangeDeletion(op):
+		return t.checkRangeDeletion(op)
+	case op.Range != nil:
+		return Invalid("only delete_range takes a range: give a key")
 	}
 	return cmp.Or(t.checkKey(op.Key), checkValue(op.Value, op.TtlSeconds))
 }
 
+func (t target) checkRangeDeletion(op *gatewaypb.Operation) error {
+	switch {
+	case !t.txn:
+		return errcode.New(errcode.WrongDataKind, "raw keys have no delete_range: delete a prefix, or use transactional keys")
+	case len(op.Key) > 0:
+		return Invalid("delete_range takes no key: give prefix, start or end")
+	case rangeBytes(op.Range) == 0:
+		return Invalid("the range of delete_range is empty, which would delete all keys: give prefix, start or end")
+	}
+	_, err := rangeIn(op.Range)
+	return err
+}
+
 func (t target) checkCondition(c *gatewaypb.Condition) error {
+	if c.GetRange() != nil {
+		if len(c.Key) > 0 || !comparesSnapshots(c) {
+			return Invalid("a condition on a range takes unchanged_since, and no key")
+		}
+		_, err := rangeIn(c.Range)
+		return err
+	}
+
 	switch test := c.GetTest().(type) {
 	case nil:
-		return Invalid("give one of exists, value and etag")
+		return Invalid("give one of exists, value, etag, commit_ts and unchanged_since")
 	case *gatewaypb.Condition_Etag:
 		return cmp.Or(t.checkKey(c.Key), checkETags(test.Etag))
 	}
@@ -72,6 +99,7 @@ type totals struct{ items, bytes int }
 type item interface {
 	GetKey() []byte
 	GetValue() []byte
+	GetRange() *gatewaypb.Range
 }
 
 // checkList checks the items of a request's field, and adds them to the totals.
@@ -85,7 +113,8 @@ func checkList[I item](sum *totals, field string, list []I, check func(I) error)
 			f.Message = fmt.Sprintf("%s[%d]: %s", field, i, f.Message)
 			return &refusal{f}
 		}
-		if sum.bytes += len(it.GetKey()) + len(it.GetValue()); sum.bytes > MaxRequest {
+		sum.bytes += len(it.GetKey()) + len(it.GetValue()) + rangeBytes(it.GetRange())
+		if sum.bytes > MaxRequest {
 			return TooLarge("the request's keys and values exceed the limit of %d MiB: divide it", MaxRequest>>20)
 		}
 	}

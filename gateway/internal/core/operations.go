@@ -9,6 +9,16 @@ import (
 
 func isWrite(op *gatewaypb.Operation) bool { return op.Op != gatewaypb.Operation_GET }
 
+// haveWritten reports whether operations have written a key, given their results.
+func haveWritten(ops []*gatewaypb.Operation, results []*gatewaypb.Result) bool {
+	for i, result := range results {
+		if isWrite(ops[i]) && (!isRangeDeletion(ops[i]) || result.Deleted > 0) {
+			return true
+		}
+	}
+	return false
+}
+
 // evaluate returns the results of operations. Their writes stay in the source's buffer.
 func (r *reader) evaluate(ctx context.Context, ops []*gatewaypb.Operation) ([]*gatewaypb.Result, error) {
 	results, err := r.readAhead(ctx, ops)
@@ -27,10 +37,13 @@ func (r *reader) evaluate(ctx context.Context, ops []*gatewaypb.Operation) ([]*g
 	return results, nil
 }
 
-// firstGets returns the gets that follow no write of their key.
+// firstGets returns the gets that follow no write of their key, and no deletion of a range.
 func firstGets(ops []*gatewaypb.Operation) (keys [][]byte, indexes []int) {
 	written := map[string]bool{}
 	for i, op := range ops {
+		if isRangeDeletion(op) {
+			break
+		}
 		if isWrite(op) {
 			written[string(op.Key)] = true
 		} else if !written[string(op.Key)] {
@@ -57,6 +70,8 @@ func (r *reader) apply(ctx context.Context, op *gatewaypb.Operation) (*gatewaypb
 		return &gatewaypb.Result{Etag: etagOf(op.Value)}, put(op.Key, op.Value, op.TtlSeconds).addTo(r.from)
 	case gatewaypb.Operation_DELETE:
 		return &gatewaypb.Result{}, r.from.Delete(op.Key)
+	case gatewaypb.Operation_DELETE_RANGE:
+		return r.deleteRange(ctx, op.Range)
 	case gatewaypb.Operation_INCREMENT:
 		if err := increment(ctx, r.from, op); err != nil {
 			return nil, err
@@ -67,7 +82,7 @@ func (r *reader) apply(ctx context.Context, op *gatewaypb.Operation) (*gatewaypb
 	if err != nil {
 		return nil, err
 	}
-	return resultOf(e), r.count(e.Value)
+	return resultOf(e), r.count(len(e.Value))
 }
 
 func resultOf(e client.Entry) *gatewaypb.Result {
@@ -75,7 +90,7 @@ func resultOf(e client.Entry) *gatewaypb.Result {
 		return &gatewaypb.Result{}
 	}
 
-	result := &gatewaypb.Result{Found: true, Value: e.Value, Etag: etagOf(e.Value)}
+	result := &gatewaypb.Result{Found: true, Value: e.Value, Etag: etagOf(e.Value), CommitTs: uint64(e.Commit)}
 	result.TtlSeconds, result.Deadline = describeDeadline(e.Deadline)
 	return result
 }

@@ -26,14 +26,17 @@ func nextGroup(n, bytes int) int {
 
 // reader reads the values for one attempt at a batch or transaction, within MaxRead.
 type reader struct {
-	call  *Call
-	from  source
-	bytes int
-	known map[string]client.Entry // as they were before the attempt's writes
+	call      *Call
+	from      source
+	tx        *client.Tx // the same as from; nil for raw keys, which have no operations on ranges
+	bytes     int
+	rangeKeys int                     // the keys that the attempt has found in ranges
+	known     map[string]client.Entry // as they were before the attempt's writes
 }
 
-func (r *reader) count(value []byte) error {
-	if r.bytes += len(value); r.bytes > MaxRead {
+func (r *reader) count(bytes int) error {
+	r.bytes += bytes
+	if r.bytes > MaxRead {
 		return TooLarge("the values that the request reads exceed the limit of %d MiB: read fewer keys, or scan them", MaxRead>>20)
 	}
 	return r.call.hold(r.bytes)
@@ -49,7 +52,7 @@ func (r *reader) read(ctx context.Context, keys [][]byte) (entries []client.Entr
 
 		for _, key := range group {
 			e := r.known[string(key)]
-			if err := r.count(e.Value); err != nil {
+			if err := r.count(len(e.Value)); err != nil {
 				return nil, err
 			}
 			entries = append(entries, e)

@@ -129,7 +129,7 @@ func (p *page) fill(pairs iter.Seq2[client.Entry, error]) error {
 		if p.call.hold(size) != nil {
 			return noRoom(size + pageBytes)
 		}
-		found := &gatewaypb.Pair{Key: pair.Key}
+		found := &gatewaypb.Pair{Key: pair.Key, CommitTs: uint64(pair.Commit)}
 		found.TtlSeconds, found.Deadline = describeDeadline(pair.Deadline)
 		if !p.keysOnly {
 			found.Value, found.Etag = pair.Value, etagOf(pair.Value)

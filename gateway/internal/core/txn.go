@@ -1,7 +1,6 @@
 package core
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -21,16 +20,43 @@ func (c *Call) Txn(ctx context.Context, req *gatewaypb.TxnRequest) (*gatewaypb.T
 		if err := t.needTransactions(); err != nil {
 			return nil, err
 		}
-		var sum totals
-		if err := cmp.Or(
-			checkList(&sum, "conditions", req.Conditions, t.checkCondition),
-			checkList(&sum, "success", req.Success, t.checkOperation),
-			checkList(&sum, "failure", req.Failure, t.checkOperation),
-		); err != nil {
+		if err := t.checkTxn(req); err != nil {
 			return nil, err
 		}
 		return c.transact(ctx, t, req)
 	})
+}
+
+// TxnAt runs gets on the snapshot of an earlier time, so that several requests can read one snapshot.
+func (c *Call) TxnAt(ctx context.Context, req *gatewaypb.TxnRequest, at string) (*gatewaypb.TxnResponse, error) {
+	return serve(ctx, c, req, func(ctx context.Context, t target) (*gatewaypb.TxnResponse, error) {
+		if len(req.Conditions)+len(req.Failure) > 0 || slices.ContainsFunc(req.Success, isWrite) {
+			return nil, Invalid("a transaction with at can only read: give gets in success, and nothing else")
+		}
+		when, err := c.past(ctx, &t, at)
+		if err != nil {
+			return nil, err
+		}
+		if err := t.checkTxn(req); err != nil {
+			return nil, err
+		}
+
+		resp := &gatewaypb.TxnResponse{Succeeded: true, Position: c.service.position(t, when.at)}
+		err = t.view(ctx, when.at, func(tx *client.Tx) (err error) {
+			resp.Results, err = (&reader{call: c, from: tx, tx: tx}).evaluate(ctx, req.Success)
+			return err
+		})
+		return resp, err
+	})
+}
+
+func (t target) checkTxn(req *gatewaypb.TxnRequest) error {
+	var sum totals
+	return cmp.Or(
+		checkList(&sum, "conditions", req.Conditions, t.checkCondition),
+		checkList(&sum, "success", req.Success, t.checkOperation),
+		checkList(&sum, "failure", req.Failure, t.checkOperation),
+	)
 }
 
 // needTransactions selects transactional keys, unless a get with the same fields would read others.
@@ -51,8 +77,8 @@ func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest
 	resp := &gatewaypb.TxnResponse{}
 	var ran []*gatewaypb.Operation
 	at, err := c.update(ctx, t, planLocks(req), func(tx *client.Tx) (err error) {
-		r := &reader{call: c, from: tx}
-		if resp.Succeeded, err = r.allHold(ctx, req.Conditions); err != nil {
+		r := &reader{call: c, from: tx, tx: tx}
+		if resp.Succeeded, err = r.allHold(ctx, t, req.Conditions); err != nil {
 			return err
 		}
 
@@ -65,34 +91,8 @@ func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest
 	})
 
 	resp.Position = c.service.position(t, at)
-	if slices.ContainsFunc(ran, isWrite) {
+	if err == nil && haveWritten(ran, resp.Results) {
 		resp.CommitTs = uint64(at)
 	}
 	return resp, err
-}
-
-func conditionKeys(conditions []*gatewaypb.Condition) [][]byte {
-	keys := make([][]byte, len(conditions))
-	for i, c := range conditions {
-		keys[i] = c.Key
-	}
-	return keys
-}
-
-func (r *reader) allHold(ctx context.Context, conditions []*gatewaypb.Condition) (bool, error) {
-	entries, err := r.read(ctx, conditionKeys(conditions))
-	if err != nil {
-		return false, err
-	}
-	return slices.EqualFunc(conditions, entries, holds), nil
-}
-
-func holds(c *gatewaypb.Condition, e client.Entry) bool {
-	switch test := c.Test.(type) {
-	case *gatewaypb.Condition_Exists:
-		return test.Exists == (e.Value != nil)
-	case *gatewaypb.Condition_Etag:
-		return matches(e.Value, test.Etag)
-	}
-	return e.Value != nil && bytes.Equal(e.Value, c.GetValue())
 }

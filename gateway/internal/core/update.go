@@ -29,17 +29,20 @@ func planLocks(req *gatewaypb.TxnRequest) lockPlan {
 	deciding := conditionKeys(req.Conditions)
 
 	var others [][]byte
-	var increments, gets bool
+	increments, reads := false, len(req.Conditions) > 0
 	for _, op := range slices.Concat(req.Success, req.Failure) {
-		if isIncrement(op) {
-			increments = true
+		switch {
+		case isIncrement(op):
+			increments, reads = true, true
 			deciding = append(deciding, op.Key)
-		} else {
-			gets = gets || op.Op == gatewaypb.Operation_GET
+		case isRangeDeletion(op):
+			reads = true
+		default:
+			reads = reads || op.Op == gatewaypb.Operation_GET
 			others = append(others, op.Key)
 		}
 	}
-	if len(deciding) == 0 && !gets {
+	if !reads {
 		return lockPlan{writeOnly: len(req.Success) > 0} // the commit also locks in key order
 	}
 

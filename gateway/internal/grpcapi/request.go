@@ -30,7 +30,7 @@ const (
 	maxInflation = 1032
 	// An operation or a condition takes elementBytes of memory besides its key and value. A valid one
 	// takes at least leastElement bytes on the wire, and the service rejects the others.
-	elementBytes, leastElement = 128, 7
+	elementBytes, leastElement = 240, 7
 )
 
 var (

@@ -69,6 +69,7 @@ func (x *exchange) get() error {
 	}
 	x.setETag(resp.Etag)
 	x.setExpiry(resp.TtlSeconds, resp.Deadline)
+	x.setCommit(resp.CommitTs)
 	if matches(t.noneMatch, resp.Etag) {
 		x.writeHeader(http.StatusNotModified, "")
 	} else {

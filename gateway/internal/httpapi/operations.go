@@ -20,15 +20,23 @@ func (x *exchange) batch() error {
 
 func (x *exchange) txn() error {
 	var req gatewaypb.TxnRequest
-	err := x.admitJSON(scope(&req.Keyspace, &req.Txn),
+	var at []byte
+	err := x.admitJSON(scope(&req.Keyspace, &req.Txn, bind("at", &at)),
 		bind("conditions", &req.Conditions), bind("success", &req.Success), bind("failure", &req.Failure))
 	if err != nil {
 		return err
 	}
-	resp, err := x.call.Txn(x.r.Context(), &req)
+
+	var resp *gatewaypb.TxnResponse
+	if at == nil {
+		resp, err = x.call.Txn(x.r.Context(), &req)
+	} else {
+		resp, err = x.call.TxnAt(x.r.Context(), &req, string(at))
+	}
 	if err != nil {
 		return err
 	}
+
 	ran := req.Failure
 	if resp.Succeeded {
 		ran = req.Success
@@ -65,5 +73,9 @@ func (e *encoder) results(ran []*gatewaypb.Operation, results []*gatewaypb.Resul
 		}
 		e.text("etag", results[i].Etag)
 		e.expiry(results[i].TtlSeconds, results[i].Deadline)
+		e.commit(results[i].CommitTs)
+		if ran[i].Op == gatewaypb.Operation_DELETE_RANGE {
+			e.number("deleted", results[i].Deleted)
+		}
 	})
 }

@@ -33,6 +33,7 @@ func (x *exchange) scan() (err error) {
 				e.text("etag", resp.Pairs[i].Etag)
 			}
 			e.expiry(resp.Pairs[i].TtlSeconds, resp.Pairs[i].Deadline)
+			e.commit(resp.Pairs[i].CommitTs)
 		})
 		e.text("next_page_token", resp.NextPageToken)
 		e.text("position", resp.Position)

@@ -62,6 +62,9 @@ func forcedResult(r txn.LockResult) *kvrpcpb.PessimisticLockKeyResult {
 	if r.Conflict != 0 {
 		result.Type = kvrpcpb.PessimisticLockKeyResultType_LockResultLockedWithConflict
 	}
+	if r.Exists {
+		extpb.PessimisticLockKeyResult(result).AddCommitTs(r.Commit)
+	}
 	if r.Deadline != 0 {
 		extpb.PessimisticLockKeyResult(result).AddDeadline(r.Deadline)
 	}

@@ -33,6 +33,7 @@ func (c *Get) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request
 		body    kvrpcpb.GetRequest
 	})
 	m.body.Context, m.body.Key, m.body.Version = passing(ctx, c.Passed), c.Key, c.At
+	m.body.NeedCommitTs = true
 	m.kind.Get = &m.body
 	m.wrapper.Cmd = &m.kind
 	return &m.wrapper
@@ -51,7 +52,7 @@ func (*BatchGet) writes() bool { return false }
 func (c *BatchGet) bytes() int { return c.Size }
 
 func (c *BatchGet) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.BatchGetRequest{Context: passing(ctx, c.Passed), Keys: c.Keys, Version: c.At}
+	body := &kvrpcpb.BatchGetRequest{Context: passing(ctx, c.Passed), Keys: c.Keys, Version: c.At, NeedCommitTs: true}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_BatchGet{BatchGet: body}}
 }
 
@@ -61,6 +62,7 @@ type Scan struct {
 	At           uint64
 	Passed       []uint64
 	IgnoresLocks bool
+	Commits      bool // the pairs get their commit timestamps
 	Hints        scanhint.Hints
 }
 
@@ -75,6 +77,9 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 	}
 	fields := extpb.ScanRequest(body)
 	*fields = c.fields()
+	if c.Commits {
+		extpb.Unshare(fields).AddNeedCommitTs(true)
+	}
 	if c.Hints.Heads {
 		extpb.Unshare(fields).AddHeads(true)
 	}

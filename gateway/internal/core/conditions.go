@@ -1,0 +1,113 @@
+package core
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/gatewaypb"
+)
+
+// errNoCommitTs ends when the upgrade does, so its code lets clients try again.
+var errNoCommitTs = unavailable("a store of an earlier release has not reported when a key was committed: finish the upgrade")
+
+// comparesSnapshots reports whether a condition is an unchanged_since. Only those may have a range.
+func comparesSnapshots(c *gatewaypb.Condition) bool {
+	_, ok := c.GetTest().(*gatewaypb.Condition_UnchangedSince)
+	return ok
+}
+
+// conditionKeys returns the keys of the conditions that have no range.
+func conditionKeys(conditions []*gatewaypb.Condition) (keys [][]byte) {
+	for _, c := range conditions {
+		if c.Range == nil {
+			keys = append(keys, c.Key)
+		}
+	}
+	return keys
+}
+
+// allHold checks the conditions. It begins with those that need no scan, because they are cheaper.
+func (r *reader) allHold(ctx context.Context, t target, conditions []*gatewaypb.Condition) (bool, error) {
+	onKeys := slices.DeleteFunc(slices.Clone(conditions), comparesSnapshots)
+	entries, err := r.read(ctx, conditionKeys(onKeys))
+	if err != nil {
+		return false, err
+	}
+	for i, c := range onKeys {
+		if ok, err := holds(c, entries[i]); !ok {
+			return false, err
+		}
+	}
+
+	for _, c := range conditions {
+		if !comparesSnapshots(c) {
+			continue
+		}
+		if ok, err := r.isUnchanged(ctx, t, c); !ok {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func holds(c *gatewaypb.Condition, e client.Entry) (bool, error) {
+	switch test := c.Test.(type) {
+	case *gatewaypb.Condition_Exists:
+		return test.Exists == (e.Value != nil), nil
+	case *gatewaypb.Condition_Etag:
+		return matches(e.Value, test.Etag), nil
+	case *gatewaypb.Condition_CommitTs:
+		if e.Value != nil && e.Commit == 0 {
+			return false, errNoCommitTs
+		}
+		return uint64(e.Commit) == test.CommitTs, nil
+	}
+	return e.Value != nil && bytes.Equal(e.Value, c.GetValue()), nil
+}
+
+// isUnchanged compares the keys of a condition with those of an earlier snapshot. The transaction is
+// serializable, so its commit fails if the keys change after this comparison.
+//
+// A key that was created and deleted in between goes unnoticed. That does no harm, because a program
+// that read the range now would see what it saw then.
+func (r *reader) isUnchanged(ctx context.Context, t target, c *gatewaypb.Condition) (bool, error) {
+	since, err := r.call.past(ctx, &t, c.GetUnchangedSince())
+	if err != nil {
+		return false, err
+	}
+	var keys keyRange
+	if c.Range == nil {
+		keys.start, keys.end = client.KeyRange(c.Key)
+	} else if keys, err = rangeIn(c.Range); err != nil {
+		return false, err
+	}
+
+	present, err := r.list(ctx, keys)
+	if err != nil {
+		return false, err
+	}
+	for _, e := range present {
+		if e.Commit == 0 {
+			return false, errNoCommitTs
+		}
+		if e.Commit > since.at {
+			return false, nil
+		}
+	}
+
+	// Every present key was there at that time, so only a deleted key can make a difference.
+	earlier := 0
+	scan := client.Scan{From: keys.start, To: keys.end, KeyOnly: true, Limit: len(present) + 1}
+	err = t.kv.ViewAt(ctx, since.at, func(tx *client.Tx) error {
+		for _, err := range tx.Range(ctx, scan) {
+			if err != nil {
+				return err
+			}
+			earlier++
+		}
+		return nil
+	})
+	return err == nil && earlier == len(present), err
+}
