@@ -1,0 +1,84 @@
+import { ConflictError, FlotillaError, InvalidRequestError, OutcomeUnknownError, outcomeUnknown } from "./errors.js";
+import type { Call, Gateways } from "./gateways.js";
+import { checkOptions } from "./input.js";
+import { sendTxn, type TxnRequest } from "./protocol.js";
+import { BufferedTransaction, type Transaction } from "./transaction.js";
+import { backoffMs, sleep, throwIfAborted } from "./waiting.js";
+
+export interface UpdateOptions {
+  /**
+   * Runs the function again after an unknown outcome too. The function must then be safe to commit
+   * twice, for example because it first looks for a receipt that it writes.
+   */
+  idempotent?: boolean | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export type UpdateFunction<T> = (tx: Transaction) => T | Promise<T>;
+
+/** What a lock adds to an update. */
+export interface Guard {
+  /** Throws if the lock has ended. */
+  check(): void;
+  /** Sends the commit with the lock's condition, and reports whether the other conditions held. */
+  commit(txn: TxnRequest, call: Call): Promise<boolean>;
+}
+
+export async function update<T>(
+  gateways: Gateways,
+  fn: UpdateFunction<T>,
+  options: UpdateOptions,
+  guard?: Guard,
+): Promise<T> {
+  if (typeof fn !== "function") throw new InvalidRequestError("update needs a function");
+  checkOptions(options, "idempotent", "signal");
+  const signals = [options.signal, gateways.closed];
+  const commitCall = { signals, impatient: Boolean(options.idempotent) };
+
+  /** Returns undefined after a conflict. */
+  async function runOnce(): Promise<{ result: T } | undefined> {
+    throwIfAborted(signals);
+    guard?.check();
+
+    const tx = new BufferedTransaction(gateways, { signals });
+    let result: T;
+    try {
+      result = await fn(tx);
+    } finally {
+      tx.end();
+    }
+    guard?.check();
+
+    const txn = { conditions: tx.conditions(), success: tx.operations() };
+    if (txn.success.length === 0) return { result };
+    try {
+      const committed = guard
+        ? await guard.commit(txn, commitCall)
+        : (await sendTxn(gateways, txn, commitCall)).succeeded;
+      return committed ? { result } : undefined;
+    } catch (error) {
+      if (!(options.idempotent && error instanceof OutcomeUnknownError)) throw error;
+      mayHaveCommitted = true;
+      return undefined;
+    }
+  }
+
+  // The deadline limits only the reruns. Each request has its own timeout, so a slow function does
+  // not leave its commit too little time.
+  const deadline = performance.now() + gateways.timeoutMs;
+  let mayHaveCommitted = false;
+  try {
+    for (let runs = 1; ; runs++) {
+      const done = await runOnce();
+      if (done) return done.result;
+      if (performance.now() >= deadline) {
+        throw new ConflictError(`the update has not committed in ${runs} runs and ${gateways.timeoutMs} ms`);
+      }
+      await sleep(backoffMs(runs, 250), signals);
+    }
+  } catch (error) {
+    // The other errors of the client promise that nothing was written, which an earlier run may have done.
+    const isFromClient = error instanceof FlotillaError || (options.signal?.aborted && error === options.signal.reason);
+    throw mayHaveCommitted && isFromClient ? outcomeUnknown(error) : error;
+  }
+}

@@ -1,0 +1,124 @@
+import type { IncomingMessage } from "node:http";
+import { FlotillaError, gatewayError, InvalidRequestError, UnavailableError } from "./errors.js";
+import { maxMessageBytes, parseJson } from "./exchange.js";
+import type { Gateways } from "./gateways.js";
+import { checkOptions, type Data, toKey } from "./input.js";
+import { commitTsOf, decode, type Entry, type JsonData, type JsonValue, toEntry } from "./protocol.js";
+import { type RangeOptions, toRange } from "./range.js";
+import { backoffMs, onAbort, type Signals, sleep, throwIfAborted } from "./waiting.js";
+import { WatchProgress } from "./watch-progress.js";
+
+const maxSilenceMs = 35_000; // a gateway sends a comment every 25 seconds
+
+export interface WatchOptions extends RangeOptions {
+  /** Selects one key, instead of a range. */
+  key?: Data | undefined;
+  /** The position of a resolved event, after which the changes begin. The default is now. */
+  since?: string | undefined;
+  /** Begins with a reset and the keys that exist. */
+  contents?: boolean | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export type WatchEvent =
+  /** The key has this value. With contents, the event belongs to a reset, and is not a change. */
+  | (Entry & { type: "put"; contents: boolean })
+  | { type: "delete"; key: Buffer; commitTs: bigint }
+  /** Forget the keys in [start, end), whose contents follow. An empty end is no bound. */
+  | { type: "reset"; start: Buffer; end: Buffer }
+  /** All changes up to the position have arrived. */
+  | { type: "resolved"; position: string };
+
+type JsonEvent = JsonValue & { event: string; contents?: boolean } & Record<"key" | "start" | "end", JsonData> &
+  Record<"position" | "code" | "error", string>;
+
+export async function* watch(gateways: Gateways, options: WatchOptions): AsyncGenerator<WatchEvent> {
+  checkOptions(options, "prefix", "start", "end", "key", "since", "contents", "signal");
+  const keys = selectKeys(options);
+  const signals = [options.signal, gateways.closed];
+  const progress = new WatchProgress(options.since, Boolean(options.contents));
+  let hasBegun = false;
+
+  for (let failures = 0; ; failures++) {
+    let gateway: number | undefined;
+    try {
+      if (hasBegun) await sleep(backoffMs(failures, 1_000), signals);
+      const query = { ...keys, ...progress.resumeQuery() };
+      const opened = await gateways.send(
+        { path: "/v1/watch", query, writes: false, read: acceptStream },
+        { signals, ownConnection: true },
+      );
+      gateway = opened.gateway;
+      hasBegun = true;
+
+      for await (const line of lines(opened.result, signals)) {
+        throwIfAborted(signals);
+        const event = line.startsWith("data:") ? toEvent(parseJson(line.slice("data:".length), "event")) : undefined;
+        if (event?.type === "resolved") failures = 0;
+        if (event && progress.accept(event)) yield event;
+      }
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      if (gateways.closed.aborted) return;
+
+      // A watch that has begun waits through any outage. Before that, the address may be wrong.
+      const isFinal = error instanceof FlotillaError && !(error instanceof UnavailableError);
+      if (isFinal || !hasBegun) throw error;
+    }
+    if (gateway !== undefined) gateways.leave(gateway);
+  }
+}
+
+function selectKeys({ key, prefix, start, end }: WatchOptions): Record<string, Buffer> {
+  if (key === undefined) return toRange({ prefix, start, end });
+  if ((prefix ?? start ?? end) !== undefined) {
+    throw new InvalidRequestError("key selects one key: leave out prefix, start and end");
+  }
+  return { key: toKey(key) };
+}
+
+async function acceptStream(response: IncomingMessage): Promise<IncomingMessage> {
+  if (response.headers["content-type"]?.startsWith("text/event-stream")) return response;
+  throw new Error("the response is not a gateway's: check the URL, and any proxy");
+}
+
+/** Yields the complete lines of a response, and closes its connection at the end. */
+async function* lines(response: IncomingMessage, signals: Signals): AsyncGenerator<string> {
+  const close = () => response.destroy();
+  const stopListening = onAbort(signals, close);
+  let silence = setTimeout(close, maxSilenceMs);
+  try {
+    throwIfAborted(signals);
+    let unfinished = "";
+    for await (const chunk of response.setEncoding("utf8")) {
+      clearTimeout(silence); // the time that the caller takes is not the gateway's silence
+      const parts: string[] = chunk.split("\n");
+      parts[0] = unfinished + parts[0];
+      unfinished = parts.pop() ?? "";
+      if (unfinished.length > maxMessageBytes) throw new FlotillaError("failed", "an event is too large");
+      yield* parts;
+      silence = setTimeout(close, maxSilenceMs);
+    }
+  } finally {
+    clearTimeout(silence);
+    stopListening();
+    close();
+  }
+}
+
+function toEvent(json: JsonEvent): WatchEvent | undefined {
+  switch (json.event) {
+    case "put":
+      return Object.assign(toEntry(decode(json.key), json), { type: "put" as const, contents: Boolean(json.contents) });
+    case "delete":
+      return { type: "delete", key: decode(json.key), commitTs: commitTsOf(json) };
+    case "reset":
+      return { type: "reset", start: decode(json.start), end: decode(json.end) };
+    case "resolved":
+      return { type: "resolved", position: json.position };
+    case "error":
+      throw gatewayError(json.code, json.error);
+    default:
+      return undefined; // a later release may add events
+  }
+}
