@@ -1,0 +1,128 @@
+"""Creates a client from URLs or from a client folder."""
+
+import codecs
+import ipaddress
+import os
+import re
+import ssl
+import tomllib
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from ._client import Client
+from ._errors import FlotillaError
+from ._gateways import Gateways
+from ._pool import Pool
+from ._wire import Duration, Json, to_seconds
+
+FilePath = str | os.PathLike[str]
+
+
+def connect(*urls: str, token: str | None = None, ca_file: FilePath | None = None, keyspace: str | None = None,
+            timeout: Duration = 30) -> Client:
+    """Return a client of the gateways at the URLs, such as "https://10.0.0.1:8379". The first call connects.
+
+    `ca_file` replaces the system's certificate authorities. The default keyspace is that of the token. A call gives up
+    after `timeout`, which should exceed the 20 seconds for which a gateway may work on a request.
+    """
+    if not urls or not all(isinstance(url, str) for url in urls):
+        raise _invalid('give the URL of each gateway as an argument, such as connect("http://127.0.0.1:8379")')
+
+    uses_tls = any(url.strip().lower().startswith("https:") for url in urls)
+    if ca_file is not None and not uses_tls:
+        raise _invalid("ca_file needs URLs that begin with https://")
+    tls = _trust(ca_file) if uses_tls else None
+    pools = [_pool(url, tls) for url in urls]
+
+    if token is not None:
+        token = token.strip()
+        if not re.fullmatch(r"[!-~]+", token):
+            raise _invalid("the token is empty, or has a space or a character that is not ASCII: copy it again")
+        for pool in pools:
+            if pool.tls is None and not _is_loopback(pool.host):
+                raise _invalid(f"the token would reach {pool.address} unencrypted: use https://")
+    return _client(pools, token, keyspace, timeout)
+
+
+def connect_dir(path: FilePath | None = None, *, keyspace: str | None = None, timeout: Duration = 30) -> Client:
+    """Return a client for a folder of `flotilla app add`, by default the folder in FLOTILLA_CLIENT_DIR.
+
+    `keyspace` overrides the folder's keyspace. `timeout` works as in `connect`.
+    """
+    path = path or os.environ.get("FLOTILLA_CLIENT_DIR")
+    if not path:
+        raise _invalid("no client folder is given: name one, or set FLOTILLA_CLIENT_DIR")
+    folder = Path(path)
+    settings = _read_settings(folder / "client.toml")
+
+    tls = _trust(folder / "ca.pem")
+    try:
+        # Without a password, OpenSSL would wait for one on the terminal if the key is encrypted.
+        tls.load_cert_chain(folder / "cert.pem", folder / "key.pem", password="")
+    except OSError as error:
+        raise _invalid(f"cannot use cert.pem and key.pem in {folder}: {error}; copy the folder again") from None
+
+    pools = [_pool(address if "://" in address else f"https://{address}", tls) for address in settings["gateways"]]
+    if any(pool.tls is None for pool in pools):
+        raise _invalid(f"a gateway in {folder / 'client.toml'} begins with http://: give only its host and port")
+    return _client(pools, None, (settings.get("keyspace") or None) if keyspace is None else keyspace, timeout)
+
+
+def _client(pools: list[Pool], token: str | None, keyspace: str | None, timeout: Duration) -> Client:
+    if keyspace is not None and not (isinstance(keyspace, str) and keyspace):
+        raise _invalid("the keyspace must be a name: give one, or leave the keyspace out")
+    return Client(Gateways(pools, token, keyspace, to_seconds(timeout, "timeout")))
+
+
+def _read_settings(file: Path) -> Json:
+    try:
+        data = file.read_bytes()
+        is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        settings = tomllib.loads(data.decode("utf-16" if is_utf16 else "utf-8-sig"))
+    except OSError as error:
+        raise _invalid(f"cannot read {file}: {error.strerror}; name a folder of flotilla app add") from None
+    except ValueError as error:
+        raise _invalid(f"{file} is not TOML in UTF-8: {error}") from None
+
+    # A misspelled "keyspace" would otherwise send the keys elsewhere.
+    for name in settings:
+        if name not in ("schedulers", "gateways", "keyspace"):
+            raise _invalid(f"{file} has the unknown setting {name!r}: use schedulers, gateways and keyspace")
+
+    gateways = settings.get("gateways")
+    if not gateways or not isinstance(gateways, list) or not all(isinstance(address, str) for address in gateways):
+        raise _invalid(f'{file} has no list of gateways: add a line such as gateways = ["10.0.0.1:8379"]')
+    return settings
+
+
+def _trust(ca_file: FilePath | None) -> ssl.SSLContext:
+    try:
+        return ssl.create_default_context(cafile=None if ca_file is None else Path(ca_file))
+    except OSError as error:
+        raise _invalid(f"cannot use the CA file {ca_file}: {error}; give the cluster's ca.pem") from None
+
+
+def _pool(url: str, tls: ssl.SSLContext | None) -> Pool:
+    # The message does not repeat the URL, which may contain a password.
+    invalid = _invalid("a gateway's URL must be http:// or https://, a host and a port, such as https://10.0.0.1:8379")
+    try:
+        parts = urlsplit(url.strip())
+        host, port = (parts.hostname or "").encode("idna").decode(), parts.port
+    except ValueError:
+        raise invalid from None
+
+    has_extras = "@" in parts.netloc or parts.path not in ("", "/") or parts.query or parts.fragment
+    if parts.scheme not in ("http", "https") or not re.fullmatch(r"[\w.:%-]+", host) or port == 0 or has_extras:
+        raise invalid
+    return Pool(host, port or 443, tls) if parts.scheme == "https" else Pool(host, port or 80, None)
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+def _invalid(message: str) -> FlotillaError:
+    return FlotillaError(message, "invalid_config")
