@@ -1,30 +1,35 @@
 // Package testcluster runs a real cluster inside a Go test.
 //
 //	func TestSurvivesALostLeader(t *testing.T) {
-//		c := testcluster.Start(t)
-//		key := []byte("greeting")
-//		if err := c.Client().Put(t.Context(), key, []byte("hello")); err != nil {
+//		cluster := testcluster.Start(t)
+//		app := cluster.App("shop")
+//		c, key := app.Client(), []byte("greeting")
+//		if err := c.Put(t.Context(), key, []byte("hello")); err != nil {
 //			t.Fatal(err)
 //		}
-//		c.Kill(c.Leader(key))
-//		value, _, err := c.Client().Get(t.Context(), key)
+//		cluster.Kill(app.Leader(key))
+//		value, _, err := c.Get(t.Context(), key)
 //		if err != nil || string(value) != "hello" {
 //			t.Fatalf("got %q, %v", value, err)
 //		}
 //	}
 //
-// [Start] runs the production scheduler and stores on free ports of 127.0.0.1, without TLS. Any
-// TiKV client can connect to [Cluster.Endpoint]. The first write decides whether the cluster is raw
-// or transactional. Clusters are independent of each other, so their tests may be parallel. When
-// the test ends, the cluster's goroutines, ports and files are gone.
+// [Start] runs the production scheduler and stores on free ports of 127.0.0.1, without TLS.
+// [Cluster.App] adds a keyspace that behaves like an application's in production. Clusters are
+// independent of each other, so their tests may be parallel. When the test ends, the cluster's
+// goroutines, ports and files are gone.
+//
+// [Cluster.Client] works outside keyspaces, and any TiKV client can connect to [Cluster.Endpoint].
+// There the first write decides whether the cluster is raw or transactional.
 //
 // # Faults
 //
 // [Cluster.Kill] and [Cluster.Restart] stop and start a store or the scheduler.
 // [Cluster.Partition] and [Cluster.Heal] cut and restore the connections between them.
-// [Cluster.Advance] moves the clock. To aim a fault, [Cluster.SplitTxn] and [Cluster.SplitRaw]
-// put keys into different regions, and [Cluster.Leader] finds the store that serves a key. The
-// scheduler does not balance, so a leader changes only after a fault.
+// [Cluster.Advance] moves the clock. To aim a fault, [App.Split] puts keys into different regions,
+// and [App.Leader] finds the store that serves a key. Outside keyspaces, [Cluster.SplitTxn],
+// [Cluster.SplitRaw] and [Cluster.Leader] do that. The scheduler does not balance, so a leader
+// changes only after a fault.
 //
 // # Garbage collection
 //

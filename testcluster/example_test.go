@@ -17,7 +17,7 @@ func TestExamples(test *testing.T) {
 
 func ExampleStart() {
 	cluster := testcluster.Start(t, testcluster.Stores(1)) // t is the *testing.T of your test
-	if err := cluster.Client().Put(t.Context(), []byte("greeting"), []byte("hello")); err != nil {
+	if err := cluster.App("shop").Client().Put(t.Context(), []byte("greeting"), []byte("hello")); err != nil {
 		t.Fatal(err)
 	}
 }

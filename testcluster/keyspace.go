@@ -9,8 +9,9 @@ import (
 // Keyspace creates a keyspace of API V2 unless it exists, and returns a new client of it, which is
 // closed with the cluster. A cluster without data becomes transactional.
 //
-// [Cluster.Leader] and [Cluster.SplitTxn] take its raw and transactional keys with the prefixes from
-// [client.Client.Keyspace].
+// The keyspace has no kind, so the client's Get and Put work on raw keys, which transactions do not
+// see. To test an application, use [Cluster.App] instead. [Cluster.Leader] and [Cluster.SplitTxn] take
+// this keyspace's keys with the prefixes from [client.Client.Keyspace].
 func (c *Cluster) Keyspace(name string) *client.Client {
 	c.t.Helper()
 	return c.PrefixKeyspace(name, nil)

@@ -14,9 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
-// BatchGet returns the values in the order of the keys, nil for a missing key. It is not
-// atomic: different keys may be read at different times.
-func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
+func (c *Client) rawBatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) {
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return nil, err
@@ -57,7 +55,7 @@ func (c *Client) BatchGet(ctx context.Context, keys [][]byte) ([][]byte, error) 
 	return values, nil
 }
 
-// BatchPut sets all pairs, with a time to live as in [Client.PutTTL]. If a key occurs more
+// BatchPut sets raw keys, with a time to live as in [Client.PutTTL]. If a key occurs more
 // than once, the last value wins. BatchPut is not atomic: after an error any of the pairs
 // may have been set, and after [*OutcomeUnknown] some may still be set later.
 func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) error {
@@ -86,7 +84,7 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.
 		return err
 	}
 	b := newBatch(in, keys, values)
-	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+	err = c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch put", from, to, &taken, func(items []item, size int) command {
 			cmd := &wire.RawBatchPut{Pairs: pairsOf(items), Size: size, Atomic: c.options.AtomicWrites}
@@ -98,16 +96,17 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.
 		}
 		return taken, refused("batch put", a.(*kvrpcpb.RawBatchPutResponse).Error)
 	})
+	return c.advise(err, "Tx.Put in Client.Update")
 }
 
-// BatchDelete removes the keys. Like [Client.BatchPut], it is not atomic.
+// BatchDelete removes raw keys. Like [Client.BatchPut], it is not atomic.
 func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return err
 	}
 	b := newBatch(in, keys, nil)
-	return c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
+	err = c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch delete", from, to, &taken, func(items []item, size int) command {
 			return &wire.RawBatchDelete{Keys: keysOf(items), Size: size, Atomic: c.options.AtomicWrites}
@@ -117,6 +116,7 @@ func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 		}
 		return taken, refused("batch delete", a.(*kvrpcpb.RawBatchDeleteResponse).Error)
 	})
+	return c.advise(err, "Tx.Delete in Client.Update")
 }
 
 // batch holds the items of a batch operation, sorted by key and without duplicates.

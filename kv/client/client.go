@@ -12,9 +12,12 @@ import (
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 )
 
-// Client reads and writes a cluster's keys. [Client.Txn], [Client.Update] and [Client.View] run
-// transactions; the other operations work on raw keys. A Client is safe for concurrent
-// use. The package comment explains its errors.
+// Client reads and writes a cluster's keys. It is safe for concurrent use, and should be shared.
+//
+// An application needs [Client.Get], [Client.Put], [Client.Delete], [Client.Scan], [Client.Update],
+// [Client.View] and [Client.Watch]; the package comment introduces them. BatchPut, BatchPutTTL,
+// BatchDelete, CompareAndSwap, CompareAndDelete, DeleteRange, GetKeyTTL and Checksum are only for raw
+// keys. The methods about locks and histories, and Peek, are for tools that inspect or repair a cluster.
 type Client struct {
 	options    Options
 	locator    closing
@@ -29,6 +32,8 @@ type Client struct {
 	recent     staleClock
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 	abandoned  atomic.Uint64             // see commithook.AbandonLocks
+
+	transactionalCluster atomic.Bool // a store has rejected a raw request; see kind.go
 
 	ctx       context.Context // of streams, look-ups and pauses; ends with Close
 	cancel    context.CancelFunc

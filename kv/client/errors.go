@@ -21,6 +21,10 @@ var ErrClosed = errcode.New(errcode.Canceled, "client: closed")
 // cause only when its budget is spent.
 var ErrConflict = errcode.New(errcode.WriteConflict, "write conflict")
 
+// ErrChanged means that the condition of [TxnKeys.PutIf] or [TxnKeys.DeleteIf] does not hold. The
+// write had no effect.
+var ErrChanged = errcode.New(errcode.FailedPrecondition, "the key has changed since it was read")
+
 // ErrDeadlock matches a [*Deadlock].
 var ErrDeadlock = errcode.New(errcode.Deadlock, "deadlock")
 

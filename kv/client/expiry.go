@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"sync/atomic"
 	"time"
 
@@ -54,6 +53,16 @@ func rawTimeLeft(seconds uint64) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
+// withDeadline converts the entry of a transactional key, and rounds its times like those of a raw key.
+func withDeadline(e Entry, now time.Time) PairTTL {
+	p := PairTTL{Pair: Pair{Key: e.Key, Value: e.Value}}
+	if !e.Deadline.IsZero() {
+		p.TTL = max(e.Deadline.Sub(now).Truncate(time.Second), time.Second)
+		p.Expires = e.Deadline.Add(time.Second - 1).Unix()
+	}
+	return p
+}
+
 // expiring adds the seconds that a store has reported at the Unix time now.
 func expiring(p Pair, seconds uint64, now int64) PairTTL {
 	if seconds == 0 {
@@ -100,49 +109,34 @@ func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
 	})
 }
 
-// ScanTTL is like [Client.Scan], and also returns each pair's time to live. It is much slower with
-// TiKV and with stores of earlier releases, which need a request for each key. There a concurrent
-// write can change a key between the reads of its value and of its time to live.
-func (c *Client) ScanTTL(ctx context.Context, s Scan) (pairs []PairTTL, err error) {
-	for p, err := range c.RangeTTL(ctx, s) {
-		if err != nil {
-			return nil, err
-		}
-		pairs = append(pairs, p)
+// rawRangeTTL visits the raw pairs that s selects, a page at a time.
+func (c *Client) rawRangeTTL(ctx context.Context, s Scan, visit func(PairTTL) (more bool)) error {
+	in, err := c.rawKeys(ctx)
+	if err != nil {
+		return err
 	}
-	return pairs, nil
-}
+	s.From, s.To = in.Range(s.From, s.To)
+	p := newPager(c, in, nil, s)
+	p.askTTL = true
 
-// RangeTTL is like [Client.ScanTTL], but returns an iterator that reads one page at a time, so a
-// range may be larger than memory. An error is the iterator's last element.
-func (c *Client) RangeTTL(ctx context.Context, s Scan) iter.Seq2[PairTTL, error] {
-	return func(yield func(PairTTL, error) bool) {
-		in, err := c.rawKeys(ctx)
+	for read := 0; !p.done() && (s.Limit <= 0 || read < s.Limit); {
+		page, err := p.next(ctx, p.wanted(read))
+		var pairs []PairTTL
+		if err == nil && len(page) > 0 {
+			pairs, err = c.withTTLs(ctx, p.strip(page), p.rawAnswer)
+		}
 		if err != nil {
-			yield(PairTTL{}, err)
-			return
+			return err
 		}
-		s := s // the iterator may run again
-		s.From, s.To = in.Range(s.From, s.To)
-		p := newPager(c, in, nil, s)
-		p.askTTL = true
-		for read := 0; !p.done() && (s.Limit <= 0 || read < s.Limit); {
-			page, err := p.next(ctx, p.wanted(read))
-			var pairs []PairTTL
-			if err == nil && len(page) > 0 {
-				pairs, err = c.withTTLs(ctx, p.strip(page), p.rawAnswer)
-			}
-			if err != nil {
-				yield(PairTTL{}, err)
-				return
-			}
-			for _, pair := range pairs {
-				if read++; !yield(pair, nil) {
-					return
-				}
+
+		for _, pair := range pairs {
+			if !visit(pair) {
+				return nil
 			}
 		}
+		read += len(pairs)
 	}
+	return nil
 }
 
 func (c *Client) withTTLs(ctx context.Context, page []Pair, answer *kvrpcpb.RawScanResponse) ([]PairTTL, error) {

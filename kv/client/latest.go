@@ -47,9 +47,5 @@ func (k TxnKeys) GetLatestEntry(ctx context.Context, key []byte) (e Entry, found
 	// one that writes nothing, and the primary lock of a two-phase commit. Any other may belong to
 	// an acknowledged transaction. Resolving it needs a real timestamp, because at endOfTime every
 	// lock has expired, and no commit can be pushed past the read.
-	err = c.View(ctx, func(tx *Tx) (err error) {
-		e, found, err = tx.GetEntry(ctx, key)
-		return err
-	})
-	return e, found, err
+	return k.GetEntry(ctx, key)
 }

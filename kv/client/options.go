@@ -32,6 +32,10 @@ type Options struct {
 	// are those of its V2 keyspaces.
 	AllKeyspaces bool
 
+	// RawOnly keeps [Client.Get], [Client.Put] and the related methods on raw keys, so that they return
+	// [*Refused] in a transactional cluster or keyspace. AllKeyspaces implies it.
+	RawOnly bool
+
 	// AtomicWrites makes raw puts and deletes wait for a compare-and-swap of their keys, which could
 	// otherwise overwrite them. It sets for_cas in the requests. [Client.DeleteRange] always waits.
 	AtomicWrites bool

@@ -9,12 +9,14 @@ import (
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
-// DeleteRange removes the keys in [from, to), region by region. An empty to means no upper
-// bound. After an error any of the keys may have been removed.
+// DeleteRange removes the raw keys in [from, to), region by region. An empty to means no upper
+// bound. After an error any of the keys may have been removed. For transactional keys, use
+// [Tx.DeleteRange] or [TxnKeys.DeletePrefix].
 func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
-	return c.overRange(ctx, "delete range", from, to,
+	err := c.overRange(ctx, "delete range", from, to,
 		func(start, end []byte) command { return &wire.RawDeleteRange{Start: start, End: end} },
 		func(a answer) error { return refused("delete range", a.(*kvrpcpb.RawDeleteRangeResponse).Error) })
+	return c.advise(err, "Tx.DeleteRange in Client.Update, or Client.Txn().DeletePrefix")
 }
 
 // Checksum summarizes a range: the CRC-64 of each key and value, combined by XOR. In a keyspace, as
@@ -25,7 +27,7 @@ type Checksum struct {
 	Bytes    uint64 // of keys and values
 }
 
-// Checksum returns the checksum of the pairs in [from, to), which the stores compute
+// Checksum returns the checksum of the raw pairs in [from, to), which the stores compute
 // region by region. An empty to means no upper bound.
 func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, err error) {
 	err = c.overRange(ctx, "checksum", from, to,
@@ -37,7 +39,7 @@ func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, e
 			sum.Bytes += part.TotalBytes
 			return refused("checksum", part.Error)
 		})
-	return sum, err
+	return sum, c.advise(err, "Tx.Range in Client.View")
 }
 
 // overRange runs one command in each region of the range, in order.

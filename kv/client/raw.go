@@ -16,9 +16,7 @@ import (
 // Pair is a key and its value.
 type Pair struct{ Key, Value []byte }
 
-// Get returns the value of key and reports whether the key exists. An existing key may
-// have an empty value.
-func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool, err error) {
+func (c *Client) rawGet(ctx context.Context, key []byte) (value []byte, found bool, err error) {
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return nil, false, err
@@ -35,14 +33,7 @@ func (c *Client) Get(ctx context.Context, key []byte) (value []byte, found bool,
 	return present(get.Value), true, nil
 }
 
-// Put sets the value of key. The value does not expire.
-func (c *Client) Put(ctx context.Context, key, value []byte) error {
-	return c.PutTTL(ctx, key, value, 0)
-}
-
-// PutTTL sets the value of key. The value expires after ttl, rounded up to whole seconds: never
-// earlier, and up to a second later. A ttl of 0 means no expiry.
-func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duration) error {
+func (c *Client) rawPut(ctx context.Context, key, value []byte, ttl time.Duration) error {
 	seconds, err := ttlSeconds("put", ttl)
 	if err != nil {
 		return err
@@ -63,8 +54,7 @@ func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duratio
 	return refused(cmd.Name(), a.(*kvrpcpb.RawPutResponse).Error)
 }
 
-// Delete removes key. Deleting a missing key is not an error.
-func (c *Client) Delete(ctx context.Context, key []byte) error {
+func (c *Client) rawDelete(ctx context.Context, key []byte) error {
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return err
@@ -77,11 +67,11 @@ func (c *Client) Delete(ctx context.Context, key []byte) error {
 	return refused(cmd.Name(), a.(*kvrpcpb.RawDeleteResponse).Error)
 }
 
-// GetKeyTTL returns the remaining time to live of key, or 0 if it does not expire. It is rounded
-// down to whole seconds, but is at least one second.
+// GetKeyTTL returns the remaining time to live of a raw key, or 0 if the key does not expire. The
+// time is rounded down to whole seconds, but is at least one second.
 func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, found bool, err error) {
 	seconds, found, err := c.secondsLeft(ctx, key)
-	return rawTimeLeft(seconds), found, err
+	return rawTimeLeft(seconds), found, c.advise(err, "Tx.GetEntry in Client.View")
 }
 
 // secondsLeft returns the time to live of key as its store reports it.
@@ -109,20 +99,22 @@ type Swap struct {
 	Previous []byte
 }
 
-// CompareAndSwap sets key to value if its current value equals previous. A nil previous
+// CompareAndSwap sets a raw key to value if its current value equals previous. A nil previous
 // requires that the key does not exist. The ttl works as in [Client.PutTTL].
 func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte, ttl time.Duration) (Swap, error) {
 	seconds, err := ttlSeconds("compare and swap", ttl)
 	if err != nil {
 		return Swap{}, err
 	}
-	return c.swap(ctx, &wire.RawSwap{TTL: seconds}, key, previous, value)
+	swap, err := c.swap(ctx, &wire.RawSwap{TTL: seconds}, key, previous, value)
+	return swap, c.advise(err, "Client.Txn().CompareAndSwap")
 }
 
-// CompareAndDelete removes key if its current value equals previous. A nil previous requires that
-// the key does not exist. It returns [*Refused] if the store runs the first release, which lacks it.
+// CompareAndDelete removes a raw key if its current value equals previous. A nil previous requires
+// that the key does not exist. It returns [*Refused] if the store runs the first release, which lacks it.
 func (c *Client) CompareAndDelete(ctx context.Context, key, previous []byte) (Swap, error) {
-	return c.swap(ctx, &wire.RawSwap{Delete: true}, key, previous, nil)
+	swap, err := c.swap(ctx, &wire.RawSwap{Delete: true}, key, previous, nil)
+	return swap, c.advise(err, "Client.Txn().CompareAndDelete")
 }
 
 func (c *Client) swap(ctx context.Context, cmd *wire.RawSwap, key, previous, value []byte) (Swap, error) {

@@ -30,9 +30,7 @@ type Scan struct {
 	Verify bool
 }
 
-// Scan returns the pairs that s selects, in order. It is not atomic: it reads one page at
-// a time, so later pages may show later writes.
-func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
+func (c *Client) rawScan(ctx context.Context, s Scan) (pairs []Pair, err error) {
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return nil, err

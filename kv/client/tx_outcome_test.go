@@ -69,6 +69,62 @@ func TestSettle(t *testing.T) {
 	}
 }
 
+// The stores are busy for several budgets after the commit was sent. The transaction takes effect once.
+func TestUpdateSettlesByItself(t *testing.T) {
+	for name, arrives := range map[string]bool{"the commit arrived": true, "the commit was lost": false} {
+		t.Run(name, func(t *testing.T) {
+			ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
+			var outageEnds time.Time
+			f.before = func(command any) *errorpb.Error {
+				_, isCommit := command.(*kvrpcpb.CommitRequest)
+				if isCommit && outageEnds.IsZero() && !arrives || time.Now().Before(outageEnds) {
+					return busy(command)
+				}
+				return nil
+			}
+			f.after = func(command any) bool {
+				_, isCommit := command.(*kvrpcpb.CommitRequest)
+				if !isCommit || !outageEnds.IsZero() {
+					return false
+				}
+				outageEnds = time.Now().Add(time.Second)
+				return true
+			}
+
+			kv := f.client(client.Options{Protocol: client.TwoPhases, Patience: 100 * time.Millisecond, Budget: 100 * time.Millisecond})
+			var attempts []*client.Tx
+			require.NoError(t, kv.UpdateWith(ctx, client.TxOptions{Settle: true}, func(tx *client.Tx) error {
+				attempts = append(attempts, tx)
+				return putBoth(tx)
+			}))
+			require.Len(t, attempts, map[bool]int{true: 1, false: 2}[arrives])
+			require.NotZero(t, attempts[len(attempts)-1].CommitTS())
+			require.Equal(t, []string{"1", "2"}, values(ctx, t, f.client(client.Options{}), "a", "z"))
+		})
+	}
+}
+
+func TestUpdateSettlesOnlyItsOwnCommitAndWithinItsContext(t *testing.T) {
+	ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
+	caller, leave := context.WithCancel(ctx)
+	defer leave()
+	f.after = func(command any) bool {
+		_, isCommit := command.(*kvrpcpb.CommitRequest)
+		if isCommit {
+			leave()
+			f.after = nil
+		}
+		return isCommit
+	}
+	kv, settling := f.client(client.Options{Protocol: client.TwoPhases}), client.TxOptions{Settle: true}
+	unknown := kv.UpdateWith(caller, settling, putBoth)
+	require.True(t, client.IsOutcomeUnknown(unknown), "%v", unknown)
+	require.ErrorIs(t, unknown, context.Canceled)
+
+	// The earlier transaction has committed, which says nothing about this one.
+	require.Equal(t, unknown, kv.UpdateWith(ctx, settling, func(*client.Tx) error { return unknown }))
+}
+
 // A caller leaves during a phase whose answer is lost. The client still ends all locks, the same way.
 func TestLocksGoAfterTheCallerHasLeft(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -47,6 +47,30 @@ func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, e
 	return Timestamp(version), nil
 }
 
+// isUndecided reports whether err is the unknown outcome of this transaction's commit. A function of
+// UpdateWith may also return that of another transaction.
+func (tx *Tx) isUndecided(err error) bool {
+	u, ok := errors.AsType[*undecided](err)
+	return ok && u.start == tx.start
+}
+
+// awaitOutcome settles the transaction's unknown outcome, and asks again while the cluster is
+// unavailable. Each question has been retried for a whole budget by then, so none needs a pause.
+func (tx *Tx) awaitOutcome(ctx context.Context, unknown error) (committed bool, err error) {
+	for {
+		commit, err := tx.client.Settle(ctx, unknown)
+		if err == nil {
+			tx.committed = uint64(commit)
+			return commit != 0, nil
+		}
+
+		u, ok := errors.AsType[*undecided](err)
+		if !ok || !errors.As(u.cause, new(*Unavailable)) {
+			return false, err
+		}
+	}
+}
+
 // settle decides a transaction that its own client has given up, without waiting for its locks
 // to expire. It returns the commit timestamp, or 0 for a rollback.
 func (c *Client) settle(ctx context.Context, start uint64, primary []byte) (commit uint64, err error) {

@@ -25,6 +25,15 @@ func (k TxnKeys) Get(ctx context.Context, key []byte) (value []byte, found bool,
 	return value, found, err
 }
 
+// GetEntry is like [TxnKeys.Get], and also returns when the key was committed, and its deadline.
+func (k TxnKeys) GetEntry(ctx context.Context, key []byte) (e Entry, found bool, err error) {
+	err = k.client.View(ctx, func(tx *Tx) (err error) {
+		e, found, err = tx.GetEntry(ctx, key)
+		return err
+	})
+	return e, found, err
+}
+
 // Put sets the value of key, and ends its deadline.
 func (k TxnKeys) Put(ctx context.Context, key, value []byte) (Timestamp, error) {
 	return k.PutTTL(ctx, key, value, 0)
@@ -67,17 +76,8 @@ func (k TxnKeys) CompareAndDelete(ctx context.Context, key, previous []byte) (Sw
 
 func (k TxnKeys) swap(ctx context.Context, key, previous []byte, write func(*Tx) error) (Swap, Timestamp, error) {
 	var swap Swap
-	commit, err := k.update(ctx, TxOptions{}, func(tx *Tx) error {
-		read := tx.Get
-		if tx.locker != nil {
-			read = tx.GetForUpdate
-		}
-		value, found, err := read(ctx, key)
-		if err != nil {
-			return err
-		}
-
-		swap = Swap{Swapped: found == (previous != nil) && bytes.Equal(value, previous), Previous: value}
+	commit, err := k.updateKey(ctx, key, func(tx *Tx, r row) error {
+		swap = Swap{Swapped: (r.Value != nil) == (previous != nil) && bytes.Equal(r.Value, previous), Previous: r.Value}
 		if !swap.Swapped {
 			return errDiffers
 		}
@@ -87,6 +87,47 @@ func (k TxnKeys) swap(ctx context.Context, key, previous []byte, write func(*Tx)
 		return Swap{}, 0, err
 	}
 	return swap, commit, nil
+}
+
+// PutIf is like [TxnKeys.PutTTL], on the condition that the key is unchanged since a read. commit is
+// the Commit of that read's [Entry], or 0 to demand that the key is missing. Otherwise the error is
+// [ErrChanged], even if the key has got its old value back.
+func (k TxnKeys) PutIf(ctx context.Context, key []byte, commit Timestamp, value []byte, ttl time.Duration) (Timestamp, error) {
+	return k.writeIf(ctx, key, commit, func(tx *Tx) error { return tx.PutTTL(key, value, ttl) })
+}
+
+// DeleteIf removes key, on the condition of [TxnKeys.PutIf].
+func (k TxnKeys) DeleteIf(ctx context.Context, key []byte, commit Timestamp) (Timestamp, error) {
+	return k.writeIf(ctx, key, commit, func(tx *Tx) error { return tx.Delete(key) })
+}
+
+func (k TxnKeys) writeIf(ctx context.Context, key []byte, commit Timestamp, write func(*Tx) error) (Timestamp, error) {
+	return k.updateKey(ctx, key, func(tx *Tx, r row) error {
+		switch {
+		case r.Value != nil && r.commit == 0:
+			return refused("conditional write", "the store has not reported when the key was committed: upgrade the cluster")
+		case r.commit != uint64(commit):
+			return ErrChanged
+		}
+		return write(tx)
+	})
+}
+
+// updateKey is like update for a function that decides by the present row of key, and writes that key.
+func (k TxnKeys) updateKey(ctx context.Context, key []byte, fn func(*Tx, row) error) (Timestamp, error) {
+	return k.update(ctx, TxOptions{}, func(tx *Tx) error {
+		if tx.locker != nil {
+			if err := tx.reserve(ctx, "get for update", [][]byte{key}); err != nil {
+				return err
+			}
+		}
+
+		r, err := tx.get(ctx, key)
+		if err != nil {
+			return err
+		}
+		return fn(tx, r)
+	})
 }
 
 // errDiffers rolls back the transaction of a comparison that has failed.

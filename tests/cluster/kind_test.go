@@ -39,7 +39,7 @@ func TestClusterHoldsOneKindOfData(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cluster, _ := quiet(t)
-			kv := dial(t, cluster, client.Options{})
+			kv := dial(t, cluster, client.Options{RawOnly: true})
 			check(t, kv.View(context.Background(), func(tx *client.Tx) error {
 				_, _, err := tx.Get(context.Background(), []byte("k"))
 				return err

@@ -5,9 +5,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 // Each kind of response carries a refusal in a place of its own.
@@ -44,4 +46,32 @@ func TestTheGoClientReportsMissingRights(t *testing.T) {
 		}
 		check(err)
 	}
+}
+
+// The user has a permission on one keyspace only, so the first request, which is raw, could be rejected
+// for that and not for its kind.
+func TestPlainCallsFindTheKindOfAKeyspaceWithPermissions(t *testing.T) {
+	s := startAccessStory(t)
+	ctx, key := s.ctx, []byte("key")
+	s.AddCertificate("tenant", authority.Client)
+	create := func(req keyspaceadmin.CreateRequest) *client.Client {
+		_, _, err := keyspaceadmin.New(s.api).Create(ctx, req)
+		require.NoError(t, err)
+		grant := accessadmin.Grant{User: "tenant", Right: accessadmin.Write, Keyspace: req.Name}
+		s.confirmed(s.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{grant}}))
+		return s.As("tenant").KV(client.Options{Keyspace: req.Name})
+	}
+
+	for _, req := range []keyspaceadmin.CreateRequest{{Name: "app", Kind: "transactional"}, {Name: "prefixed", Prefix: []byte("p/")}} {
+		require.NoError(t, create(req).Put(ctx, key, key), req.Name)
+		pairs, err := s.As("tenant").KV(client.Options{Keyspace: req.Name}).Scan(ctx, client.Scan{})
+		require.NoError(t, err, req.Name)
+		require.Equal(t, []client.Pair{{Key: key, Value: key}}, pairs)
+	}
+	require.NoError(t, s.As("shop").KV(client.Options{}).Put(ctx, key, key), "outside keyspaces")
+
+	etcd := create(keyspaceadmin.CreateRequest{Name: "etcd", Kind: "transactional", Config: map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd}})
+	_, _, err := etcd.Get(ctx, key)
+	require.ErrorContains(t, err, "is transactional")
+	require.ErrorContains(t, etcd.Put(ctx, key, key), "is transactional")
 }

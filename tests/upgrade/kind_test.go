@@ -74,7 +74,7 @@ func (b *bank) gainKind() {
 func (b *bank) requireKind() {
 	t, ctx := b.t, within(b.t, time.Minute)
 	t.Helper()
-	kv, err := client.Dial(ctx, b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: ordersName})
+	kv, err := client.Dial(ctx, b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: ordersName, RawOnly: true})
 	require.NoError(t, err)
 	defer kv.Close()
 

@@ -80,6 +80,7 @@ func (cs *clients) add(key clientKey, p *pooled) {
 	o := cs.options
 	o.Keyspace, o.NoWatch = key.keyspace, len(cs.open) >= watchingClients
 	o.ClusterID = key.cluster
+	o.RawOnly = true // a raw batch must not turn into transactions when a new cluster gets its kind
 	if key.who != (caller.Identity{}) {
 		o.DialOptions = append(slices.Clip(o.DialOptions), caller.Forward(key.who))
 	}

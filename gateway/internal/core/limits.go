@@ -16,7 +16,7 @@ const (
 	MaxRequest    = 7 << 20  // the keys and values of a batch or transaction
 	MaxRead       = 16 << 20 // the values that a batch or transaction reads
 	MaxOperations = 10_000   // including conditions
-	MaxRangeKeys  = 100_000  // in the ranges that a transaction checks or deletes
+	MaxRangeKeys  = 50_000   // that a transaction checks or deletes; with its other keys, below what it can lock
 	MaxETags      = 100      // in one list
 	MaxPage       = 10_000   // pairs
 )

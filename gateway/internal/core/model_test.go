@@ -18,17 +18,19 @@ type model struct {
 	*rig
 	random *rand.Rand
 	data   map[string]string
+	txn    bool
 }
 
 func TestCallsAgreeWithAMap(t *testing.T) {
 	onBothKinds(t, Options{}, func(t *testing.T, r *rig, txn bool) {
-		m := &model{rig: r, random: rand.New(rand.NewPCG(1, 2)), data: map[string]string{}}
+		m := &model{rig: r, random: rand.New(rand.NewPCG(1, 2)), data: map[string]string{}, txn: txn}
 		for range 150 {
 			m.writeOnCondition()
 			ops := m.operations()
 			m.apply(ops, must(r, (*Call).Batch, &gatewaypb.BatchRequest{Operations: ops}).Results)
 			if txn {
 				m.transact()
+				m.compareSnapshots()
 			}
 			m.scan(txn)
 		}
@@ -71,8 +73,45 @@ func (m *model) operations() (ops []*gatewaypb.Operation) {
 		key := m.text(1, 2)
 		choices := []*gatewaypb.Operation{getOp(string(key)), putOp(string(key), m.text(0, 1)), {Op: gatewaypb.Operation_DELETE, Key: key}}
 		ops = append(ops, choices[m.random.IntN(3)])
+		if m.txn && m.random.IntN(16) == 0 {
+			ops = append(ops, &gatewaypb.Operation{Op: gatewaypb.Operation_DELETE_RANGE, Range: m.keyRange(1)})
+		}
 	}
 	return ops
+}
+
+// keyRange returns a range whose start has at least so many bytes.
+func (m *model) keyRange(least int) *gatewaypb.Range {
+	r := &gatewaypb.Range{Prefix: m.text(0, 1), Start: m.text(least, 1), End: m.text(0, 2)}
+	if string(r.Start) > string(r.End) {
+		r.End = nil
+	}
+	return r
+}
+
+func covers(r *gatewaypb.Range, key string) bool {
+	return strings.HasPrefix(key, string(r.Prefix)) && key >= string(r.Start) && (r.End == nil || key < string(r.End))
+}
+
+// compareSnapshots changes one key, and checks conditions on the snapshot before that change.
+func (m *model) compareSnapshots() {
+	before := must(m.rig, (*Call).Txn, &gatewaypb.TxnRequest{}).Position
+	key := string(m.text(1, 2))
+	op := putOp(key, []byte(m.data[key])) // only the commit timestamp of an existing key changes
+	_, changed := m.data[key]
+	if m.random.IntN(2) == 0 {
+		op = &gatewaypb.Operation{Op: gatewaypb.Operation_DELETE, Key: op.Key}
+	} else {
+		changed = true
+	}
+	ops := []*gatewaypb.Operation{op}
+	m.apply(ops, must(m.rig, (*Call).Batch, &gatewaypb.BatchRequest{Operations: ops}).Results)
+
+	for range 3 {
+		c := &gatewaypb.Condition{Range: m.keyRange(0), Test: &gatewaypb.Condition_UnchangedSince{UnchangedSince: before}}
+		resp := must(m.rig, (*Call).Txn, &gatewaypb.TxnRequest{Conditions: []*gatewaypb.Condition{c}})
+		require.Equal(m.t, !changed || !covers(c.Range, key), resp.Succeeded, "%v after %v", c, op)
+	}
 }
 
 func (m *model) apply(ops []*gatewaypb.Operation, results []*gatewaypb.Result) {
@@ -83,6 +122,10 @@ func (m *model) apply(ops []*gatewaypb.Operation, results []*gatewaypb.Result) {
 			m.data[string(op.Key)] = string(op.Value)
 		case gatewaypb.Operation_DELETE:
 			delete(m.data, string(op.Key))
+		case gatewaypb.Operation_DELETE_RANGE:
+			before := len(m.data)
+			maps.DeleteFunc(m.data, func(key, _ string) bool { return covers(op.Range, key) })
+			require.EqualValues(m.t, before-len(m.data), results[i].Deleted)
 		default:
 			want, exists := m.data[string(op.Key)]
 			require.Equal(m.t, exists, results[i].Found)
@@ -114,13 +157,11 @@ func (m *model) transact() {
 
 // scan reads a range in pages. Writes between the pages must not show in a snapshot.
 func (m *model) scan(snapshot bool) {
-	req := &gatewaypb.ScanRequest{Prefix: m.text(0, 1), Start: m.text(0, 1), End: m.text(0, 2), Limit: 1 + m.random.Uint32N(2), Reverse: m.random.IntN(2) == 0}
-	if string(req.Start) > string(req.End) {
-		req.End = nil
-	}
+	r := m.keyRange(0)
+	req := &gatewaypb.ScanRequest{Prefix: r.Prefix, Start: r.Start, End: r.End, Limit: 1 + m.random.Uint32N(2), Reverse: m.random.IntN(2) == 0}
 	var want, got [][2]string
 	for _, key := range slices.Sorted(maps.Keys(m.data)) {
-		if strings.HasPrefix(key, string(req.Prefix)) && key >= string(req.Start) && (req.End == nil || key < string(req.End)) {
+		if covers(r, key) {
 			want = append(want, [2]string{key, m.data[key]})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -27,11 +28,16 @@ func TestEveryMethodIsServedAndHasFlatLists(t *testing.T) {
 		require.EqualValues(t, methods.Get(i).Name(), stream.StreamName)
 		fields := methods.Get(i).Input().Fields()
 		for j := range fields.Len() {
-			for k, inner := 0, fields.Get(j).Message(); inner != nil && k < inner.Fields().Len(); k++ {
-				field := inner.Fields().Get(k)
-				require.False(t, field.IsList() || field.Message() != nil, field.FullName())
-			}
+			requireNoLists(t, fields.Get(j).Message())
 		}
+	}
+}
+
+func requireNoLists(t *testing.T, m protoreflect.MessageDescriptor) {
+	for i := 0; m != nil && i < m.Fields().Len(); i++ {
+		field := m.Fields().Get(i)
+		require.False(t, field.IsList(), field.FullName())
+		requireNoLists(t, field.Message())
 	}
 }
 

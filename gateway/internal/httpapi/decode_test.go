@@ -37,7 +37,7 @@ var badJSON = []struct{ body, says string }{
 	{`{"success":{}}`, `"success" must be an array`},
 	{`{"success":[null]}`, `"success/0" must be a JSON object`},
 	{`{"success":[{"op":"get","key":"a"},{"ttl":1}]}`, `"success/1/ttl" is unknown`},
-	{`{"success":[{"op":"set","key":"a"}]}`, "use get, put, delete or increment"},
+	{`{"success":[{"op":"set","key":"a"}]}`, "use get, put, delete, increment or delete_range"},
 	{`{"success":[{"delta":0.5}]}`, "whole number"},
 	{`{"success":[{"delta":9223372036854775808}]}`, "fits in 64 bits"},
 	{`{"success":[{"op":"get"}]}`, `"success/0" needs the field key`},

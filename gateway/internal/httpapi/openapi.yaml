@@ -209,10 +209,13 @@ paths:
     post:
       operationId: txn
       summary: Check conditions and run operations in one serializable transaction
-      description: Runs success if all conditions hold, and failure otherwise. Raw keys have no transactions.
+      description: |
+        Runs success if all conditions hold, and failure otherwise. Raw keys have no transactions.
+        With at, the request can have only gets in success, and reads the snapshot of that time.
       parameters:
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/at"}
       requestBody:
         required: true
         content:
@@ -389,6 +392,7 @@ components:
       description: The value.
       headers:
         ETag: {$ref: "#/components/headers/ETag"}
+        Flotilla-Commit-Ts: {$ref: "#/components/headers/Flotilla-Commit-Ts"}
         Flotilla-Ttl-Seconds: {$ref: "#/components/headers/Flotilla-Ttl-Seconds"}
         Flotilla-Deadline: {$ref: "#/components/headers/Flotilla-Deadline"}
       content:
@@ -398,6 +402,7 @@ components:
       description: The value matches If-None-Match.
       headers:
         ETag: {$ref: "#/components/headers/ETag"}
+        Flotilla-Commit-Ts: {$ref: "#/components/headers/Flotilla-Commit-Ts"}
         Flotilla-Ttl-Seconds: {$ref: "#/components/headers/Flotilla-Ttl-Seconds"}
         Flotilla-Deadline: {$ref: "#/components/headers/Flotilla-Deadline"}
     Written:
@@ -482,11 +487,13 @@ components:
       type: integer
       format: int64
     CommitTS:
-      description: The timestamp of a commit. Absent for raw keys, and if nothing was written.
+      description: |
+        The timestamp of the request's commit, or of the commit of a value that was read.
+        Absent for raw keys, if nothing was written, and for a value that the request itself has written.
       type: string
       pattern: "^[0-9]+$"
     Position:
-      description: A moment in the history of transactional keys, for the parameters since and at.
+      description: A moment in the history of transactional keys, for since, at and unchanged_since.
       type: string
     Error:
       type: object
@@ -503,6 +510,7 @@ components:
         etag: {$ref: "#/components/schemas/ETag"}
         ttl_seconds: {$ref: "#/components/schemas/TimeLeft"}
         deadline: {$ref: "#/components/schemas/Deadline"}
+        commit_ts: {$ref: "#/components/schemas/CommitTS"}
     DeletePrefixResponse:
       type: object
       required: [deleted]
@@ -522,25 +530,31 @@ components:
       description: |
         A put needs value, and may have ttl_seconds. An increment needs a transactional key, and keeps its deadline.
         It may have delta, and ttl_seconds for a key that it creates.
+        delete_range deletes transactional keys, and needs at least one of prefix, start and end. The others need key.
       type: object
-      required: [op, key]
+      required: [op]
       additionalProperties: false
       properties:
-        op: {type: string, enum: [get, put, delete, increment]}
+        op: {type: string, enum: [get, put, delete, increment, delete_range]}
         key: {$ref: "#/components/schemas/Data"}
         value: {$ref: "#/components/schemas/Data"}
         ttl_seconds: {$ref: "#/components/schemas/TTL"}
         delta: {$ref: "#/components/schemas/Delta"}
+        prefix: {$ref: "#/components/schemas/Data"}
+        start: {$ref: "#/components/schemas/Data"}
+        end: {$ref: "#/components/schemas/Data"}
     Operations:
-      description: A request may have 10,000 operations and conditions, with 7 MiB of keys and values in 16 MiB of JSON.
+      description: |
+        A request may have 10,000 operations and conditions, with 7 MiB of keys and values in 16 MiB of JSON.
+        Its ranges may have 50,000 keys.
       type: array
       nullable: true
       items: {$ref: "#/components/schemas/Operation"}
     Result:
       description: |
-        A get has found, and value and etag if that is true. An increment has the new value and its etag.
+        A get has found, and value, etag and commit_ts if that is true. An increment has the new value and its etag.
         Both show when a transactional key expires, which is an estimate if the request itself has set the time to live.
-        A put has etag, and a delete has nothing.
+        A put has etag, delete_range has deleted, and a delete has nothing.
       type: object
       properties:
         found: {type: boolean}
@@ -548,6 +562,8 @@ components:
         etag: {$ref: "#/components/schemas/ETag"}
         ttl_seconds: {$ref: "#/components/schemas/TimeLeft"}
         deadline: {$ref: "#/components/schemas/Deadline"}
+        commit_ts: {$ref: "#/components/schemas/CommitTS"}
+        deleted: {type: integer, format: int64, description: The number of keys.}
     Results:
       description: One for each operation that ran.
       type: array
@@ -566,23 +582,32 @@ components:
         results: {$ref: "#/components/schemas/Results"}
         commit_ts: {$ref: "#/components/schemas/CommitTS"}
     Condition:
-      description: Has exactly one of exists, value and etag.
+      description: |
+        Has key, and exactly one of exists, value, etag, commit_ts and unchanged_since.
+        In place of key, unchanged_since can have a range, whose prefix, start and end are all optional.
       type: object
-      required: [key]
-      minProperties: 2
-      maxProperties: 2
+      minProperties: 1
+      maxProperties: 4
       additionalProperties: false
       properties:
         key: {$ref: "#/components/schemas/Data"}
         exists: {type: boolean}
         value: {$ref: "#/components/schemas/Data"}
         etag: {type: string, description: With or without quotes.}
+        commit_ts: {type: string, pattern: "^[0-9]+$", description: "The value was committed at this time. With 0, the key is missing."}
+        unchanged_since:
+          type: string
+          description: The same keys exist, with the same commit_ts, as at this time, which has the forms of the parameter at.
+        prefix: {$ref: "#/components/schemas/Data"}
+        start: {$ref: "#/components/schemas/Data"}
+        end: {$ref: "#/components/schemas/Data"}
     TxnRequest:
       type: object
       additionalProperties: false
       properties:
         keyspace: {type: string}
         txn: {type: boolean}
+        at: {type: string, minLength: 1, description: Like the parameter.}
         conditions:
           type: array
           nullable: true

@@ -141,7 +141,7 @@ func TestDeletingAPrefixSparesItsNeighbours(t *testing.T) {
 		f.expect(200, "POST /v1/batch"+in, `{"operations":[`+ops+`]}`)
 		require.Contains(t, f.expect(200, "DELETE /v1/kv"+in+"&prefix=a/", "").body, `"deleted":1100`)
 		require.JSONEq(t, `{"deleted":0}`, f.expect(200, "DELETE /v1/kv"+in+"&prefix=a/", "").body)
-		require.Contains(t, f.expect(200, "GET /v1/scan"+in+"&keys_only=true", "").body, `[{"key":"a"},{"key":"a0"}]`)
+		require.Regexp(t, `\[\{"key":"a"[^}]*\},\{"key":"a0"[^}]*\}\]`, f.expect(200, "GET /v1/scan"+in+"&keys_only=true", "").body)
 	}
 }
 

@@ -264,6 +264,7 @@ func (f *Cluster) Connect(ctx context.Context, o client.Options, do func(*schedu
 	}
 	o.ClusterID, o.DialOptions = s.ClusterID(), append(o.DialOptions, grpc.WithTransportCredentials(creds))
 	o.Keyspace = f.Keyspace
+	o.RawOnly = true // each command chooses the kind of keys itself, and some are only for raw keys
 	c := client.New(client.Scheduler(s), o)
 	defer c.Close()
 

@@ -1,0 +1,126 @@
+package client_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/testcluster"
+)
+
+func dialCluster(t *testing.T, cluster *testcluster.Cluster, o client.Options) *client.Client {
+	c, err := client.Dial(t.Context(), []string{cluster.Endpoint()}, nil, o)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
+func requireWrongKind(t *testing.T, err error) {
+	t.Helper()
+	var rejected *client.Refused
+	require.ErrorAs(t, err, &rejected)
+	require.Equal(t, errcode.WrongDataKind, rejected.Code())
+}
+
+// Each call gets a new client, because any of them may be the first, which learns the kind.
+func TestPlainCallsWorkOnTransactionalKeys(t *testing.T) {
+	t.Parallel()
+	ctx, cluster := t.Context(), testcluster.Start(t, testcluster.Stores(1))
+	cluster.App("app").Split([]byte("k/b"))
+	cluster.PrefixKeyspace("prefixed", []byte("p/"))
+	cluster.SplitTxn([]byte("k/b"), []byte("p/k/b"))
+
+	for _, keyspace := range []string{"", "app", "prefixed"} {
+		t.Run("keyspace="+keyspace, func(t *testing.T) {
+			fresh := func() *client.Client { return dialCluster(t, cluster, client.Options{Keyspace: keyspace}) }
+			require.NoError(t, fresh().Put(ctx, []byte("k/a"), []byte("1")))
+			require.NoError(t, fresh().PutTTL(ctx, []byte("k/b"), nil, time.Hour))
+			require.NoError(t, fresh().Put(ctx, []byte("k/c"), []byte("3")))
+			require.NoError(t, fresh().Delete(ctx, []byte("k/c")))
+			require.Equal(t, []string{"1", "", "-"}, values(ctx, t, fresh(), "k/a", "k/b", "k/c"), "a transaction sees the writes")
+
+			value, found, err := fresh().Get(ctx, []byte("k/a"))
+			require.NoError(t, err)
+			require.True(t, found)
+			require.Equal(t, "1", string(value))
+
+			batch, err := fresh().BatchGet(ctx, bytesOf("k/c", "k/b", "k/a"))
+			require.NoError(t, err)
+			require.Equal(t, [][]byte{nil, {}, []byte("1")}, batch)
+
+			scan := client.Prefix([]byte("k/"))
+			scan.Reverse = true
+			pairs, err := fresh().Scan(ctx, scan)
+			require.NoError(t, err)
+			require.Equal(t, []client.Pair{{Key: []byte("k/b"), Value: []byte{}}, {Key: []byte("k/a"), Value: []byte("1")}}, pairs)
+
+			expiring, err := fresh().ScanTTL(ctx, scan)
+			require.NoError(t, err)
+			require.Equal(t, client.PairTTL{Pair: pairs[1]}, expiring[1])
+			require.InDelta(t, time.Hour, expiring[0].TTL, float64(time.Minute))
+			require.InDelta(t, time.Now().Add(time.Hour).Unix(), expiring[0].Expires, 60)
+
+			for call, err := range rawCalls(ctx, fresh) {
+				requireWrongKind(t, err)
+				require.ErrorContains(t, err, call)
+			}
+			require.Equal(t, []string{"1"}, values(ctx, t, fresh(), "k/a"))
+
+			strict := dialCluster(t, cluster, client.Options{Keyspace: keyspace, RawOnly: true})
+			requireWrongKind(t, strict.Put(ctx, []byte("k/a"), nil))
+		})
+	}
+}
+
+// rawCalls returns the errors of the methods that are only for raw keys, by the call that each must advise.
+func rawCalls(ctx context.Context, fresh func() *client.Client) map[string]error {
+	key := []byte("k/a")
+	errorOf := func(results ...any) error {
+		err, _ := results[len(results)-1].(error)
+		return err
+	}
+	return map[string]error{
+		"Tx.DeleteRange":         fresh().DeleteRange(ctx, []byte("k/"), []byte("k0")),
+		"Tx.Delete ":             fresh().BatchDelete(ctx, [][]byte{key}),
+		"Tx.Put":                 fresh().BatchPut(ctx, []client.Pair{{Key: key}}, 0),
+		"Tx.Put in":              fresh().BatchPutTTL(ctx, []client.PairTTL{{Pair: client.Pair{Key: key}}}),
+		"Txn().CompareAndSwap":   errorOf(fresh().CompareAndSwap(ctx, key, []byte("1"), nil, 0)),
+		"Txn().CompareAndDelete": errorOf(fresh().CompareAndDelete(ctx, key, []byte("1"))),
+		"Tx.GetEntry":            errorOf(fresh().GetKeyTTL(ctx, key)),
+		"Tx.Range":               errorOf(fresh().Checksum(ctx, []byte("k/"), []byte("k0"))),
+	}
+}
+
+func TestPlainCallsStayRawWhereRawKeysWork(t *testing.T) {
+	t.Parallel()
+	ctx, key := t.Context(), []byte("k")
+
+	t.Run("an undecided cluster", func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Stores(1)).Client()
+		require.NoError(t, c.Put(ctx, key, key))
+		_, err := c.Txn().Put(ctx, key, key)
+		requireWrongKind(t, err)
+	})
+
+	t.Run("a keyspace without a kind", func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Stores(1)).Keyspace("both")
+		require.NoError(t, c.Put(ctx, key, key))
+		require.Equal(t, []string{"-"}, values(ctx, t, c, "k"))
+	})
+
+	t.Run("until the first transaction", func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Stores(1)).Client()
+		_, found, err := c.Get(ctx, key)
+		require.NoError(t, err)
+		require.False(t, found)
+
+		put(ctx, t, c, "k", "v")
+		_, found, err = c.Get(ctx, key)
+		require.NoError(t, err)
+		require.True(t, found)
+	})
+}
