@@ -124,3 +124,16 @@ func TestPlainCallsStayRawWhereRawKeysWork(t *testing.T) {
 		require.True(t, found)
 	})
 }
+
+// Only the first leader has taken the write that decided the kind. The other stores have just
+// replicated it, and must not report a missing raw key.
+func TestPlainCallsFindTheKindAfterAFailover(t *testing.T) {
+	t.Parallel()
+	ctx, cluster, key := t.Context(), testcluster.Start(t), []byte("k")
+	put(ctx, t, cluster.Client(), "k", "v")
+	cluster.Kill(cluster.Leader(key))
+
+	_, found, err := cluster.Client().Get(ctx, key)
+	require.NoError(t, err)
+	require.True(t, found)
+}

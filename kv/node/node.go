@@ -361,7 +361,7 @@ func (n *Node) serve() error {
 	encodedOptions := rawOptions
 	encodedOptions.Encoded = true
 	values := gate.Values{
-		Raw:   raw.New(regions, rawOptions),
+		Raw:   raw.New(n.kind.RawReads(regions), rawOptions),
 		RawV2: raw.New(anyKind, encodedOptions),
 		Txn:   n.txn,
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -80,4 +81,33 @@ func kindOf(w *backend.Write) kind.Kind {
 		return kind.Raw
 	}
 	return kind.Transactional
+}
+
+// RawReads returns a backend that gives no view for raw reads once the store has a transaction's rows.
+// A new leader has only replicated those rows, so AdmitRequest may not know the kind yet. The read
+// would find nothing, and a client that learns the kind from rejections would report a missing key.
+func (g *Guard) RawReads(b backend.Backend) backend.Backend { return rawReads{b, g} }
+
+type rawReads struct {
+	backend.Backend
+	guard *Guard
+}
+
+// Snapshot implements backend.Backend. The view comes first, because taking it waits until the replica
+// has applied all acknowledged writes.
+func (b rawReads) Snapshot(ctx context.Context, ref region.Ref, o backend.Read) (backend.Snapshot, error) {
+	view, err := b.Backend.Snapshot(ctx, ref, o)
+	if err != nil {
+		return nil, err
+	}
+
+	k, err := b.guard.Learn()
+	if err == nil && k == kind.Transactional {
+		err = &request.WrongKind{Transactional: true}
+	}
+	if err != nil {
+		view.Close()
+		return nil, err
+	}
+	return view, nil
 }

@@ -90,3 +90,18 @@ func TestSubmitLeavesTheQuestionToATask(t *testing.T) {
 
 // errOf drops the commit time of a prewrite.
 func errOf(_ uint64, err error) error { return err }
+
+// The rows arrive by replication, which the guard does not see.
+func TestARawReadDoesNotMissReplicatedTransactions(t *testing.T) {
+	g := newUndecided(t, &surroundings{})
+	replica := local.New(g.o.Engine, local.WholeRange(7, 8, 1), 1)
+	rawKV := raw.New(g.RawReads(replica), raw.Options{})
+	view, err := rawKV.View(t.Context(), wholeRange)
+	require.NoError(t, err)
+	view.Close()
+	require.Equal(t, kind.Undecided, g.Known())
+
+	require.NoError(t, replica.Write(t.Context(), wholeRange, put(engine.Write, "k")))
+	_, err = rawKV.View(t.Context(), wholeRange)
+	require.Equal(t, &request.WrongKind{Transactional: true}, err)
+}
