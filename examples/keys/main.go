@@ -27,32 +27,27 @@ func run(ctx context.Context, schedulers []string) error {
 	}
 	defer c.Close()
 
-	keys := c.Txn()
-	if _, err := keys.Put(ctx, []byte("boat/ada"), []byte("sails")); err != nil {
+	if err := c.Put(ctx, []byte("boat/ada"), []byte("sails")); err != nil {
 		return err
 	}
-	if _, err := keys.PutTTL(ctx, []byte("boat/bob"), []byte("rows"), time.Hour); err != nil {
+	if err := c.PutTTL(ctx, []byte("boat/bob"), []byte("rows"), time.Hour); err != nil {
 		return err
 	}
-	value, found, err := keys.Get(ctx, []byte("boat/ada"))
+	value, found, err := c.Get(ctx, []byte("boat/ada"))
 	if err != nil {
 		return err
 	}
 	fmt.Printf("get: %s, found: %t\n", value, found)
 
-	trips, _, err := keys.Increment(ctx, []byte("trips"), 1)
+	trips, _, err := c.Txn().Increment(ctx, []byte("trips"), 1)
 	if err != nil {
 		return err
 	}
 	fmt.Println("trips:", trips)
 
-	return c.View(ctx, func(tx *client.Tx) error {
-		for pair, err := range tx.Range(ctx, client.Prefix([]byte("boat/"))) {
-			if err != nil {
-				return err
-			}
-			fmt.Printf("scan: %s=%s\n", pair.Key, pair.Value)
-		}
-		return nil
-	})
+	pairs, err := c.Scan(ctx, client.Prefix([]byte("boat/")))
+	for _, pair := range pairs {
+		fmt.Printf("scan: %s=%s\n", pair.Key, pair.Value)
+	}
+	return err
 }

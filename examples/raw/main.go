@@ -21,7 +21,7 @@ func main() {
 }
 
 func run(ctx context.Context, schedulers []string) error {
-	c, err := client.Dial(ctx, schedulers, nil, client.Options{})
+	c, err := client.Dial(ctx, schedulers, nil, client.Options{RawOnly: true})
 	if err != nil {
 		return err
 	}

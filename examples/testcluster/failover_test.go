@@ -8,14 +8,15 @@ import (
 
 func TestSurvivesALostLeader(t *testing.T) {
 	cluster := testcluster.Start(t)
-	keys, key := cluster.Client().Txn(), []byte("greeting")
-	if _, err := keys.Put(t.Context(), key, []byte("hello")); err != nil {
+	app := cluster.App("shop")
+	c, key := app.Client(), []byte("greeting")
+	if err := c.Put(t.Context(), key, []byte("hello")); err != nil {
 		t.Fatal(err)
 	}
 
-	cluster.Kill(cluster.Leader(key))
+	cluster.Kill(app.Leader(key))
 
-	value, _, err := keys.Get(t.Context(), key)
+	value, _, err := c.Get(t.Context(), key)
 	if err != nil || string(value) != "hello" {
 		t.Fatalf("got %q, %v", value, err)
 	}

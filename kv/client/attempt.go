@@ -15,6 +15,16 @@ import (
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
+// A cache maps a request's key to its region and leader. The request joins the queue of a
+// BatchCommands stream to the leader's store. The stream's sender packs the queued requests into
+// frames, and its receiver delivers each response to the calling goroutine. Commands that
+// BatchCommands lacks (compare-and-swap, checksum, time to live) are unary calls. A commit queues the
+// requests for all its regions at once, and starts goroutines for them only after a failure (queued.go).
+//
+// One second after Dial, the client starts to watch the scheduler, and updates the regions and
+// addresses that it has cached. If the scheduler has no watch, or Options.NoWatch is set, the client
+// corrects its cache only after a store has rejected a request.
+
 // The requests to a region, and their responses.
 type (
 	command = wire.Command

@@ -190,6 +190,31 @@ func ExampleClient_Settle() {
 	// Output: committed: true
 }
 
+func ExampleTxnKeys_PutIf() {
+	ctx := context.Background()
+	scheduler, stop := startExampleCluster(ctx)
+	defer stop()
+
+	c, err := client.Dial(ctx, []string{scheduler}, nil, client.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	// Two editors have read the same page. Only the first can save a change.
+	page, _, err := c.Txn().GetEntry(ctx, []byte("page"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, text := range []string{"by ada", "by bob"} {
+		_, err := c.Txn().PutIf(ctx, page.Key, page.Commit, []byte(text), 0)
+		fmt.Println(text, err)
+	}
+	// Output:
+	// by ada <nil>
+	// by bob the key has changed since it was read
+}
+
 func ExampleClient_Watch() {
 	ctx := context.Background()
 	scheduler, stop := startExampleCluster(ctx)
@@ -234,6 +259,12 @@ func startExampleCluster(ctx context.Context) (scheduler string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
+	c, err := cluster.Keyspace(ctx, "example", nil) // makes the cluster transactional, as in production
+	if err != nil {
+		log.Fatal(err)
+	}
+	c.Close()
+
 	return cluster.Endpoint(), func() {
 		defer os.RemoveAll(dir)
 		if err := cluster.Close(ctx); err != nil {

@@ -11,9 +11,10 @@ import (
 // its commit timestamp, or 0 if it has changed nothing. Errors are those of [Client.Update].
 type TxnKeys struct{ client *Client }
 
-// Txn returns the client's transactional keys:
+// Txn returns the calls for single transactional keys. They include counters and conditional writes,
+// and never work on raw keys:
 //
-//	_, err := c.Txn().Put(ctx, key, value)
+//	visits, _, err := c.Txn().Increment(ctx, key, 1)
 func (c *Client) Txn() TxnKeys { return TxnKeys{c} }
 
 // Get returns the value of key and reports whether the key exists.

@@ -43,6 +43,9 @@ type ViewOptions struct {
 
 // ViewWith is like [Client.View], but can read on followers, and read stale data.
 //
+// If a replica cannot serve a read, the leader does. A store that has failed such a read, or has not
+// responded within Options.Silence, is avoided for five seconds.
+//
 // With MaxStaleness, reads continue while a region has no leader, or the scheduler does not respond,
 // until the data is older than that. For this, and to read before a lock, ViewWith may let a read
 // fail and call fn again with an earlier timestamp, so fn must have no side effects. Such a
