@@ -16,6 +16,7 @@ from ._pool import Pool
 from ._wire import Json
 
 _SILENCE_SECONDS = 40.0  # A gateway sends a comment every 25 seconds.
+_RESUME_SECONDS = 30.0  # for one round of attempts; a watch that has begun repeats the rounds without a limit
 _RESUME_PAUSE = 0.1
 
 
@@ -72,7 +73,7 @@ class Watch(Iterator[Event]):
         buffer = EventBuffer()
         begun = False
         while True:
-            budget = Budget(_SILENCE_SECONDS if begun else self._gateways.timeout, self._closed)
+            budget = Budget(_RESUME_SECONDS if begun else self._gateways.timeout, self._closed)
             try:
                 stream = self._gateways.try_in_turn(partial(self._open, budget), budget, repeatable=True)
                 begun = True
