@@ -57,7 +57,7 @@ class Watch(Iterator[Event]):
             return next(self._events)
 
     def close(self) -> None:
-        """End the iteration. Another thread or a signal handler may call this."""
+        """End the iteration. Another thread may call this."""
         self._closed.set()
         if self._socket is not None:
             # This wakes a blocked reader. SSLSocket.shutdown would also discard the TLS state that the reader uses.

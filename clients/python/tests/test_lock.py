@@ -100,6 +100,14 @@ class LockTest(ClusterTest):
         self.assertTrue(2.25 <= time.monotonic() - began < 3)
         self.assertRaisesRegex(flotilla.LockLost, "not renewed", lock.update, self.write)
 
+    def test_renewals_keep_a_lock_even_after_a_slow_acquisition(self) -> None:
+        def respond_too_late(exchange: Exchange) -> None:
+            exchange.server.stopped.wait(1.6)
+            exchange.succeed()
+
+        with self.connect(self.serve(respond_too_late).url).lock(self.name, ttl=2, wait=0) as lock:
+            self.assertFalse(lock.lost.wait(2))
+
     def test_a_renewal_leaves_a_frozen_gateway_in_time(self) -> None:
         proxy = self.serve(Exchange.forward, then=Exchange.freeze, upstream=self.url)
         with self.connect(proxy.url, self.url, timeout=60).lock(self.name, ttl=4) as lock:
