@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { acquire, type LockOptions } from "./acquire.js";
 import { ConditionFailedError } from "./errors.js";
-import { readText } from "./exchange.js";
+import { notFromGateway, readText } from "./exchange.js";
 import type { Gateways } from "./gateways.js";
 import { checkCount, checkOptions, type Data, toBytes, toInteger, toKey } from "./input.js";
 import type { Lock } from "./lock.js";
@@ -122,6 +122,6 @@ export class Client {
 
 async function readInteger(response: IncomingMessage): Promise<bigint> {
   const text = await readText(response);
-  if (!/^-?\d+$/.test(text)) throw new Error("the response is not a gateway's: check the URL, and any proxy");
+  if (!/^-?\d+$/.test(text)) throw notFromGateway();
   return BigInt(text);
 }

@@ -77,8 +77,9 @@ export function exchange<T>(attempt: Attempt<T>): Promise<{ result: T } | Failur
     request.on("response", async (response) => {
       try {
         if (response.statusCode === 200) return settle({ result: await attempt.read(response) });
-        if (response.headers["flotilla-error-code"]) {
-          const { code, error } = await readJson<{ code: string; error: string }>(response, "code");
+        const code = response.headers["flotilla-error-code"];
+        if (typeof code === "string") {
+          const { error } = await readJson<{ error: string }>(response, "error");
           return fail("failed", gatewayError(code, error));
         }
 
@@ -122,6 +123,10 @@ function tlsRejection(cause: Error, socket: Socket | null, sent: boolean): Floti
   return undefined;
 }
 
+export function notFromGateway(): Error {
+  return new Error("the response is not a gateway's: check the URL, and any proxy");
+}
+
 export async function readText(response: http.IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
@@ -144,5 +149,5 @@ export function parseJson<T>(text: string, requiredField: keyof T): T {
   } catch {
     // The parser's message would quote the text, which may have keys and values.
   }
-  throw new Error("the response is not a gateway's: check the URL, and any proxy");
+  throw notFromGateway();
 }

@@ -2,6 +2,8 @@
 
 import { InvalidRequestError } from "./errors.js";
 
+const maxKeyBytes = 8 << 10;
+
 /** A key or a value. A string stands for its UTF-8. */
 export type Data = string | Uint8Array;
 
@@ -15,7 +17,9 @@ export function toBytes(data: Data, name: string): Buffer {
 
 export function toKey(key: Data): Buffer {
   const bytes = toBytes(key, "the key");
-  if (bytes.length === 0) throw new InvalidRequestError("the key is empty");
+  if (bytes.length === 0 || bytes.length > maxKeyBytes) {
+    throw new InvalidRequestError(`the key has ${bytes.length} bytes: give between 1 and ${maxKeyBytes}`);
+  }
   return bytes;
 }
 

@@ -3,7 +3,7 @@ import { describe, LockLostError } from "./errors.js";
 import type { Call, Gateways } from "./gateways.js";
 import type { TxnRequest } from "./protocol.js";
 import { type UpdateFunction, type UpdateOptions, update } from "./update.js";
-import { onAbort } from "./waiting.js";
+import { onAbort, waitFor } from "./waiting.js";
 
 const keyIsGone = "its key has expired, or was deleted or overwritten";
 
@@ -19,6 +19,7 @@ export class Lock {
   #renewalTimer: NodeJS.Timeout | undefined;
   #giveUpTimer: NodeJS.Timeout | undefined;
   #renewalFailure = "";
+  #earlierCommits: Promise<unknown> = Promise.resolve();
   #released: Promise<void> | undefined;
 
   constructor(gateways: Gateways, claim: Claim, token: bigint) {
@@ -69,8 +70,14 @@ export class Lock {
     if (!(await this.#claim.remove())) throw new LockLostError(`the lock is lost: ${keyIsGone}`);
   }
 
+  /** Commits run one at a time. They all lock the key, so a renewal would otherwise queue behind all of them. */
   async #commit(txn: TxnRequest, call: Call): Promise<boolean> {
-    const outcome = await this.#claim.guard(txn, { ...call, beforeAttempt: () => this.#checkHeld() });
+    const commit = waitFor(this.#earlierCommits, [...call.signals, this.signal]).then(() =>
+      this.#claim.guard(txn, { ...call, beforeAttempt: () => this.#checkHeld() }),
+    );
+    this.#earlierCommits = Promise.allSettled([this.#earlierCommits, commit]).then(() => {});
+
+    const outcome = await commit;
     if (outcome !== "gone") return outcome === "committed";
     this.#end(keyIsGone);
     throw this.signal.reason;

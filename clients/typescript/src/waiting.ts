@@ -23,20 +23,22 @@ export function onAbort(signals: Signals, listener: (reason: unknown) => void): 
   };
 }
 
-/** Waits for the time, or rejects with the reason of the signal that aborts first. */
-export function sleep(ms: number, signals: Signals): Promise<void> {
-  return new Promise((resolve, reject) => {
-    throwIfAborted(signals);
-    const timer = setTimeout(() => {
-      stopListening();
-      resolve();
-    }, ms);
-    const stopListening = onAbort(signals, (reason) => {
-      stopListening();
-      clearTimeout(timer);
-      reject(reason);
-    });
+/** Waits for the promise, or rejects with the reason of the signal that aborts first. */
+export async function waitFor(promise: Promise<unknown>, signals: Signals): Promise<void> {
+  throwIfAborted(signals);
+  let stopListening = () => {};
+  const aborted = new Promise((_, reject) => {
+    stopListening = onAbort(signals, reject);
   });
+  await Promise.race([promise, aborted]).finally(stopListening);
+}
+
+export async function sleep(ms: number, signals: Signals): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const elapsed = new Promise((resolve) => {
+    timer = setTimeout(resolve, ms);
+  });
+  await waitFor(elapsed, signals).finally(() => clearTimeout(timer));
 }
 
 /** Returns a growing pause. It is random, so that clients that have failed together retry apart. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { FlotillaError, gatewayError, InvalidRequestError, UnavailableError } from "./errors.js";
-import { maxMessageBytes, parseJson } from "./exchange.js";
+import { maxMessageBytes, notFromGateway, parseJson } from "./exchange.js";
 import type { Gateways } from "./gateways.js";
 import { checkOptions, type Data, toKey } from "./input.js";
 import { commitTsOf, decode, type Entry, type JsonData, type JsonValue, toEntry } from "./protocol.js";
@@ -79,7 +79,7 @@ function selectKeys({ key, prefix, start, end }: WatchOptions): Record<string, B
 
 async function acceptStream(response: IncomingMessage): Promise<IncomingMessage> {
   if (response.headers["content-type"]?.startsWith("text/event-stream")) return response;
-  throw new Error("the response is not a gateway's: check the URL, and any proxy");
+  throw notFromGateway();
 }
 
 /** Yields the complete lines of a response, and closes its connection at the end. */

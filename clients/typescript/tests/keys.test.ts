@@ -69,6 +69,7 @@ test("wrong arguments are rejected before anything is sent", async (t) => {
     () => db.put("a", "b", { ttlSeconds: 0 }),
     () => db.put("a", "b", { ifCommitTs: Number(2n ** 59n) as never }),
     () => db.increment("a", 0.5),
+    () => db.increment("a".repeat(8193)),
     () => db.scan("prefix" as never),
     () => db.scan({ start: "b", end: "a" }),
     () => db.update((tx) => tx.deleteRange({ prefix: "" })),

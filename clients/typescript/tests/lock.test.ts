@@ -45,6 +45,19 @@ test("renewals do not make an update run again, but a conflict does", async (t) 
   assert.equal(await db.get(name), undefined);
 });
 
+test("a holder's commits run one at a time, so that they cannot crowd out a renewal", async (t) => {
+  let running = 0;
+  let mostRunning = 0;
+  const proxy = await serve(t, (response, request) => {
+    mostRunning = Math.max(mostRunning, ++running);
+    response.on("finish", () => running--);
+    forward(response, request);
+  });
+  const lock = await open(t, proxy.url).lock(unique(), { ttlSeconds: 600 });
+  await Promise.all(Array.from({ length: 10 }, () => lock.update((tx) => tx.put(unique(), ""))));
+  assert.equal(mostRunning, 1);
+});
+
 test("a former holder neither commits nor frees the next holder's lock", async (t) => {
   const [db, name, key] = [open(t), unique(), unique()];
   const former = await db.lock(name, { ttlSeconds: 60 });
