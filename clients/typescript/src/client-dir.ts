@@ -12,7 +12,7 @@ export interface ClientDir {
 
 const quoted = String.raw`"[^"\\\n]*"|'[^'\n]*'`;
 const list = String.raw`\[\s*(?:(?:${quoted})\s*,\s*)*(?:(?:${quoted})\s*)?\]`;
-const setting = String.raw`(["']?)(?<name>[\w-]+)\1[ \t]*=[ \t]*(?<value>${quoted}|${list})[ \t\r]*(?:\n|$)`;
+const setting = String.raw`(["']?)(?<name>[\w-]+)\1[ \t]*=[ \t]*(?<value>${quoted}|${list})[ \t]*(?:\n|$)`;
 
 export async function readClientDir(dir: string | undefined): Promise<ClientDir> {
   if (!dir || typeof dir !== "string") {
@@ -37,7 +37,7 @@ export async function readClientDir(dir: string | undefined): Promise<ClientDir>
 /** Editors on Windows may save UTF-16. The decoder drops the byte order mark. */
 function decodeText(file: Buffer): string {
   const encoding = file[0] === 0xff ? "utf-16le" : file[0] === 0xfe ? "utf-16be" : "utf-8";
-  return new TextDecoder(encoding).decode(file);
+  return new TextDecoder(encoding).decode(file).replace(/\r\n?/g, "\n");
 }
 
 /** Returns the strings of each setting. */
@@ -51,7 +51,8 @@ function parseSettings(file: string, path: string): Map<string, string[]> {
     const invalid = (problem: string) => invalidConfig(`${path}, line ${line}: ${problem}`);
 
     const match = new RegExp(`^${setting}`).exec(rest);
-    if (!match) throw invalid('expected name = "text" or name = ["text", "text"], with plain quotes and no escapes');
+    if (!match)
+      throw invalid('expected name = "text" or name = ["text", "text"], with plain quotes and spaces, and no escapes');
     const { name = "", value = "" } = match.groups ?? {};
     if (!["schedulers", "gateways", "keyspace"].includes(name)) {
       throw invalid(`${name} is not one of the settings schedulers, gateways and keyspace`);

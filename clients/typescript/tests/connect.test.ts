@@ -43,7 +43,13 @@ test("client.toml may be saved and formatted in any usual way", async (t) => {
   const { dir, save } = newFolder(t);
   const text = `# it's a comment\nschedulers=[]\n gateways = [\n "a:1", # not "c:3"\n '[::1]:2',\n]\n"keyspace" = 'x#y' # z`;
   const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le");
-  for (const file of [text, `\ufeff${text}`, text.replaceAll("\n", "\r\n"), utf16(), utf16().swap16()]) {
+  for (const file of [
+    text,
+    `\ufeff${text}`,
+    ...["\r\n", "\r"].map((end) => text.replaceAll("\n", end)),
+    utf16(),
+    utf16().swap16(),
+  ]) {
     save(file);
     const { gateways, keyspace } = await readClientDir(dir);
     assert.deepEqual({ gateways, keyspace }, { gateways: ["a:1", "[::1]:2"], keyspace: "x#y" });
