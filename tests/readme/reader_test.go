@@ -162,9 +162,11 @@ func buildTool(name string) func() ([]byte, error) {
 	return sync.OnceValues(func() ([]byte, error) { return exec.Command("go", "-C", "tools", "tool", "-n", name).Output() })
 }
 
-// shell precedes every script. no_proxy keeps curl and grpcurl on loopback.
+// shell precedes every script. no_proxy keeps curl and grpcurl on loopback. PYTHONPATH stands in for
+// the installation of the Python package, which tests/clients tries.
 const shell = `set -eu
 export no_proxy='*' PATH='%[1]s':"$PATH" XDG_STATE_HOME='%[3]s/.state'
+export PYTHONPATH='%[2]s/clients/python' PYTHONDONTWRITEBYTECODE=1
 export README_SITE='%[1]s' README_MACHINE=%[4]s
 go() (cd '%[2]s' && command go "$@")
 make() (cd '%[2]s' && command make "$@")
