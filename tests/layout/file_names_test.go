@@ -16,9 +16,13 @@ var goFileName = regexp.MustCompile(`[\s(\x60]([a-z][\w/]*\.go)\b`)
 // foreignFiles are files of Badger, ristretto and client-go that our texts cite.
 var foreignFiles = []string{"levels.go", "z/mmap_windows.go", "client_batch.go"}
 
-// checkFileNames finds mentions of Go files with which no path in files ends.
+// checkFileNames finds mentions of Go files with which no path in files ends. A page may also name a
+// file that its reader saves.
 func checkFileNames(name, text string, files []string) (findings []string) {
 	for _, m := range goFileName.FindAllStringSubmatch(text, -1) {
+		if strings.Contains(text, "<!-- file: "+m[1]+" -->") {
+			continue
+		}
 		if !slices.Contains(foreignFiles, m[1]) && !slices.ContainsFunc(files, func(f string) bool { return strings.HasSuffix("/"+f, "/"+m[1]) }) {
 			findings = append(findings, fmt.Sprintf("%s names %s, which does not exist", name, m[1]))
 		}

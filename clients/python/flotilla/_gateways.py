@@ -22,6 +22,9 @@ log = logging.getLogger("flotilla")
 _CONNECT_SECONDS = 3.0
 MAX_RESPONSE = 64 << 20  # The gateway reads at most 16 MiB for a request, and JSON enlarges them.
 
+# A gateway that has just started does not know yet that the cluster allows tokens, so this failure may pass.
+_NO_TOKENS = "the gateway accepts no tokens: it is starting, or needs flotilla access token enable"
+
 
 class Gateways:
     """Uses one gateway until that gateway fails, and then the next."""
@@ -95,8 +98,7 @@ class Gateways:
 
     def try_in_turn(self, exchange: Callable[[Pool, HTTPConnection], T], budget: Budget, repeatable: bool) -> T:
         """Call `exchange` with a connection to one gateway after another, until it succeeds."""
-        rejection = None  # the error of a gateway whose TLS does not fit the client's files
-        unconnected: set[Pool] = set()
+        rejections: dict[Pool, FlotillaError] = {}  # the gateways whose TLS does not fit the client's files
         last: Exception
         while True:
             self.check_open()
@@ -111,19 +113,20 @@ class Gateways:
                 last = error
             except _NotConnected as error:
                 self.fail_over(pool, error)
-                unconnected.add(pool)
-                rejection = error.rejection or rejection
+                if error.rejection:
+                    rejections[pool] = error.rejection
                 last = error
             except Unavailable as error:
                 self.fail_over(pool, error)
                 last = error
 
-            # One gateway with a bad certificate must not stop the client, but waiting does not repair certificates.
-            if rejection and len(unconnected) == len(self._pools):
-                raise rejection
+            # Waiting does not repair certificates, but a gateway that is down may come back with a good one.
+            if len(rejections) == len(self._pools):
+                raise rejections[pool]
             if not budget.pause():
                 self.check_open()
-                raise Unavailable(f"no gateway has served the request in {budget.seconds:g} s; {pool.address}: {last}")
+                causes = "; ".join([f"{pool.address}: {last}", *map(str, rejections.values())])
+                raise Unavailable(f"no gateway has served the request in {budget.seconds:g} s; {causes}")
 
     def _attempt(self, pool: Pool, exchange: Callable[[Pool, HTTPConnection], T], budget: Budget) -> T:
         connection = None
@@ -139,6 +142,8 @@ class Gateways:
                 budget.extend_attempts()
 
             rejection = _tls_rejection(pool, error, in_handshake=connection is None)
+            if rejection and rejection.code == "certificate_rejected" and "Authorization" in self._headers:
+                raise _NotConnected(_NO_TOKENS, None) from None
             if connection is None or rejection:
                 raise _NotConnected(str(error), rejection) from None
             raise OutcomeUnknown(str(error) or type(error).__name__) from None

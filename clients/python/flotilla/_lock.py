@@ -50,6 +50,7 @@ class Lock:
         self._sent = sent  # when the last successful put was sent
         self._ended = threading.Event()
         self._mutex = threading.Lock()
+        self._committing = threading.Lock()
         self._reason = "it was released"
         self._released = False
 
@@ -66,17 +67,20 @@ class Lock:
     def update(self, fn: Callable[[Transaction], T], *, idempotent: bool = False) -> T:
         """Like `Client.update`, but commit only while the lock is held, and otherwise raise LockLost.
 
-        The function may take longer than the TTL. It must not write the lock's own key.
+        The function may take longer than the TTL. It must not write the lock's own key. Commits run one at a time.
         """
         def commit(tx: Transaction) -> bool:
-            self._check_held()
             operations = tx._operations()
             request = self._guarded(operations)
-            if operations:
-                request["conditions"] += tx._conditions(self._key)
-                reply = self._gateways.txn(request, hurried=idempotent)
-            else:
-                reply = self._gateways.repeatable_txn(request)
+
+            # Every commit locks the key, so a renewal would have to wait behind all concurrent commits.
+            with self._committing:
+                self._check_held()
+                if operations:
+                    request["conditions"] += tx._conditions(self._key)
+                    reply = self._gateways.txn(request, hurried=idempotent)
+                else:
+                    reply = self._gateways.repeatable_txn(request)
 
             if not reply["succeeded"] and _value_of(reply["results"][0]) != self._value:
                 self._lose(_GONE)

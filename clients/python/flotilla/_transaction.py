@@ -85,7 +85,7 @@ class Transaction:
         self._write(key, _Write(operation("delete", key), None))
 
     def delete_range(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"") -> None:
-        """Delete the keys of a range at the commit, which fails if there are more than 100,000."""
+        """Delete the keys of a range at the commit, which fails if there are more than 50,000."""
         keys = Range.of(prefix, start, end)
         if not keys.start and not keys.end:
             raise InvalidRequest("delete_range would delete all keys: give a prefix, a start or an end")

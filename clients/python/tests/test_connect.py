@@ -119,3 +119,15 @@ class FolderTest(ClientTest):
                 self.write_settings(server, self.gateway(self.folder, self.folder))
                 with first_gateway_first(), flotilla.connect_dir(self.folder) as db:
                     self.assertEqual(db.put("k", "v"), 7)
+
+    def test_a_client_with_a_token_waits_for_a_gateway_that_is_starting(self) -> None:
+        server = self.gateway(self.folder, self.folder)
+        with flotilla.connect(server.url, token="secret", ca_file=self.folder / "ca.pem", timeout=0.5) as db:
+            self.assertRaisesRegex(flotilla.Unavailable, "token enable", db.put, "k", "v")
+
+    def test_a_failure_of_tls_is_not_final_while_another_gateway_is_down(self) -> None:
+        down = self.gateway(self.folder, self.folder)
+        self.write_settings(self.gateway(self.new_folder(), self.folder), down)
+        down.close()
+        with flotilla.connect_dir(self.folder, timeout=0.5) as db:
+            self.assertRaisesRegex(flotilla.Unavailable, "TLS handshake", db.put, "k", "v")

@@ -58,6 +58,21 @@ class LockTest(ClusterTest):
         with self.db.lock(self.name, ttl=4) as lock:
             lock.update(outlast_a_renewal)
 
+    def test_the_commits_of_a_holder_run_one_at_a_time(self) -> None:
+        def count_overlap(exchange: Exchange) -> None:
+            active.append(exchange)
+            overlaps.append(len(active))
+            exchange.server.stopped.wait(0.02)  # a slow commit, during which the others would arrive
+            active.remove(exchange)
+            exchange.succeed()
+
+        active: list[Exchange] = []
+        overlaps: list[int] = []
+        with self.connect(self.serve(then=count_overlap).url).lock(self.name, ttl=600) as lock:
+            with ThreadPoolExecutor(8) as threads:
+                list(threads.map(lock.update, [self.write] * 8))
+        self.assertEqual(overlaps, [1] * 10)
+
     def test_a_conflict_does_not_end_the_lock(self) -> None:
         def conflict_once(tx: Transaction) -> int:
             count = len(list(tx.scan(self.prefix)))

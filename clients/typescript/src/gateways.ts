@@ -11,6 +11,9 @@ import { backoffMs, type Signals, sleep, throwIfAborted } from "./waiting.js";
 // a proxy does, because a write on a connection that is just being closed has an unknown outcome.
 const poolOptions = { keepAlive: true, maxSockets: 64, timeout: 4_000 };
 
+// A gateway that has just started does not know yet that the cluster allows tokens, so this failure may pass.
+const noTokens = "the gateway accepts no tokens: it is starting, or needs flotilla access token enable";
+
 export interface Settings {
   urls: string[];
   token: string | undefined;
@@ -78,8 +81,7 @@ export class Gateways {
     const signals = [...call.signals, this.closed];
     const timeoutMs = call.timeoutMs ?? this.timeoutMs;
     const deadline = performance.now() + timeoutMs;
-    const tried = new Set<number>();
-    let misconfigured: FlotillaError | undefined;
+    const misconfigured = new Map<number, string>();
 
     // A frozen gateway looks like a slow request. So the first attempt gets only a part of the
     // time, and each silent attempt doubles that part. A write that was sent cannot be repeated,
@@ -115,17 +117,18 @@ export class Gateways {
       if (kind === "aborted") throw error;
       if (kind === "silent") patienceMs *= 2;
 
-      const problem = `${url}: ${describe(error)}`;
-      if (kind === "misconfigured") {
-        misconfigured = new FlotillaError(error instanceof FlotillaError ? error.code : "failed", problem);
-      }
-      tried.add(gateway);
-      if (misconfigured && tried.size === urls.length) throw misconfigured;
+      // Waiting does not repair a configuration, but a gateway that is down may come back with a good one.
+      const code = error instanceof FlotillaError ? error.code : "failed";
+      const rejectsToken = code === "certificate_rejected" && this.#settings.token !== undefined;
+      const problem = `${url}: ${rejectsToken ? noTokens : describe(error)}`;
+      if (kind === "misconfigured" && !rejectsToken) misconfigured.set(gateway, problem);
+      if (misconfigured.size === urls.length) throw new FlotillaError(code, problem);
 
       // A write that began just before the deadline would end with a needless unknown outcome.
       const pauseMs = backoffMs(failures, 1_000);
       if (performance.now() + pauseMs > deadline - Math.min(1_000, timeoutMs / 10)) {
-        throw new UnavailableError(`no gateway has served the call in ${timeoutMs} ms; ${problem}`, { cause: error });
+        const causes = [...new Set([problem, ...misconfigured.values()])].join("; ");
+        throw new UnavailableError(`no gateway has served the call in ${timeoutMs} ms; ${causes}`, { cause: error });
       }
       await sleep(pauseMs, signals);
     }

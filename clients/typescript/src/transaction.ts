@@ -20,7 +20,7 @@ export interface Transaction {
   scan(options?: ScanOptions): AsyncGenerator<Entry>;
   put(key: Data, value: Data, options?: { ttlSeconds?: number | undefined }): void;
   delete(key: Data): void;
-  /** Deletes up to 100,000 keys. At least one bound must not be empty. */
+  /** Deletes up to 50,000 keys. At least one bound must not be empty. */
   deleteRange(range: RangeOptions): void;
 }
 

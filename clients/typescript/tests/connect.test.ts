@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import { readClientDir } from "../src/client-dir.js";
 import { connect, connectDir } from "../src/index.js";
 import { open, openInOrder } from "./cluster.js";
-import { serve, serveTls, succeed } from "./servers.js";
+import { fail, serve, serveTls, succeed } from "./servers.js";
 
 /** Writes a client folder whose certificate is its own CA, and also serves for a gateway. */
 function newFolder(t: TestContext) {
@@ -116,4 +116,19 @@ test("a failed handshake is reported without retries, unless another gateway wor
 
   await put(foreign.url, (await serveTls(t, ours, succeed)).url);
   assert.equal(foreign.requests.length, 0);
+});
+
+test("a failed handshake is not final while a gateway may be starting", async (t) => {
+  const [ours, theirs] = [newFolder(t).tls, newFolder(t).tls];
+  const options = { ca: ours.ca, timeoutMs: 500 };
+
+  const starting = await serveTls(t, { ...ours, requestCert: true }, succeed);
+  const withToken = open(t, starting.url, { ...options, token: "hunter2" });
+  await assert.rejects(withToken.put("a", "b"), { code: "unavailable", message: /token enable/ });
+  assert.ok(starting.connections > 1);
+
+  const foreign = await serveTls(t, theirs, succeed);
+  const busy = await serveTls(t, ours, fail("unavailable"));
+  const both = open(t, [foreign.url, busy.url], options);
+  await assert.rejects(both.put("a", "b"), { code: "unavailable", message: /cannot be verified/ });
 });
