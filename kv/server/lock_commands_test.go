@@ -5,6 +5,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
 type pessimisticAction = kvrpcpb.PrewriteRequest_PessimisticAction
@@ -69,12 +71,16 @@ func TestPessimisticLockThatIsForced(t *testing.T) {
 		req := earlyLock(ms(1), ms(2), "k")
 		require.Equal(t, kvrpcpb.WriteConflict_PessimisticRetry, ask[kvrpcpb.PessimisticLockResponse](t, call, req).Errors[0].Conflict.Reason)
 		req.WakeUpMode = kvrpcpb.PessimisticLockWakeUpMode_WakeUpModeForceLock
-		require.Equal(t, &kvrpcpb.PessimisticLockResponse{Results: []*kvrpcpb.PessimisticLockKeyResult{{
+		result := &kvrpcpb.PessimisticLockKeyResult{
 			Type: kvrpcpb.PessimisticLockKeyResultType_LockResultLockedWithConflict, Value: []byte("1"), Existence: true, LockedWithConflictTs: ms(5),
-		}}}, ask[kvrpcpb.PessimisticLockResponse](t, call, req))
+		}
+		extpb.PessimisticLockKeyResult(result).AddCommitTs(ms(5))
+		want := &kvrpcpb.PessimisticLockResponse{Results: []*kvrpcpb.PessimisticLockKeyResult{result}}
+		require.Equal(t, want, ask[kvrpcpb.PessimisticLockResponse](t, call, req))
+
 		req.ForUpdateTs, req.ReturnValues = ms(6), true
-		require.Equal(t, &kvrpcpb.PessimisticLockResponse{Results: []*kvrpcpb.PessimisticLockKeyResult{{Value: []byte("1"), Existence: true}}},
-			ask[kvrpcpb.PessimisticLockResponse](t, call, req))
+		result.Type, result.LockedWithConflictTs = kvrpcpb.PessimisticLockKeyResultType_LockResultNormal, 0
+		require.Equal(t, want, ask[kvrpcpb.PessimisticLockResponse](t, call, req))
 
 		req.StartVersion = ms(3)
 		failed := ask[kvrpcpb.PessimisticLockResponse](t, call, req)

@@ -57,6 +57,9 @@ func (m *model) pessimisticLock(p txn.PessimisticLock) (results []txn.LockResult
 			h.lock = &mvcc.Lock{Kind: mvcc.Pessimistic, Start: p.Start, Primary: p.Primary, ForUpdate: max(p.ForUpdate, h.lastCommit())}
 		}
 		result := txn.LockResult{Exists: value != nil}
+		if result.Exists {
+			result.Commit = h.version(txn.Newest).Commit
+		}
 		if l := h.lock; l != nil {
 			if p.ForUpdate > l.ForUpdate {
 				l.ForUpdate, l.Primary = p.ForUpdate, p.Primary

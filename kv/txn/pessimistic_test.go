@@ -107,7 +107,7 @@ func TestPessimisticWriteOverALaterCommit(t *testing.T) {
 
 		p := early(10, 40, "b", "a", "b")
 		p.ReturnValues, p.MinCommit = true, 0
-		require.Equal(t, []txn.LockResult{{}, {Value: []byte("a20"), Exists: true}, {}}, o.takeEarly(p))
+		require.Equal(t, []txn.LockResult{{}, {Value: []byte("a20"), Exists: true, Commit: 30}, {}}, o.takeEarly(p))
 		require.Equal(t, "a20", o.scan(txn.Read{At: 35}, false), "reads ignore the locks")
 		require.ErrorAs(t, o.tryEarly(early(11, 41, "a")), new(*txn.Locked))
 
@@ -199,7 +199,7 @@ func TestPessimisticLockThatWasTakenAgainIsFound(t *testing.T) {
 	w.Mutations[1].LockedAt = 11
 	o.rejected(w, percolator.Lost)
 	for range 2 {
-		require.Equal(t, []txn.LockResult{{Value: []byte("k20"), Exists: true, Conflict: 30}}, o.takeEarly(p))
+		require.Equal(t, []txn.LockResult{{Value: []byte("k20"), Exists: true, Conflict: 30, Commit: 30}}, o.takeEarly(p))
 	}
 	o.rejected(w, percolator.Replaced)
 	w.Mutations[1].LockedAt = 30
@@ -395,7 +395,7 @@ func TestPessimisticLockInPieces(t *testing.T) {
 		b.failing = int(before)
 		results, err := b.kv.PessimisticLock(t.Context(), b.ref, p)
 		if err == nil {
-			require.Equal(t, append(make([]txn.LockResult, 7), txn.LockResult{Value: []byte("5"), Exists: true}), results)
+			require.Equal(t, append(make([]txn.LockResult, 7), txn.LockResult{Value: []byte("5"), Exists: true, Commit: 6}), results)
 			break
 		}
 		if view := b.locks.View(); view.Len() > 0 {

@@ -44,7 +44,7 @@ type LockResult struct {
 	// Conflict is not 0 if a forced lock holds the key at this time instead of at ForUpdate.
 	Conflict uint64
 
-	Commit, Deadline uint64 // of the newest version
+	Commit, Deadline uint64 // of the newest version, if the key exists
 }
 
 // Key locks one key. It fails with Locked, WriteConflict, AlreadyExists, LockRejected or TooOld.
@@ -65,7 +65,9 @@ func (p *PessimisticLock) Key(r *mvcc.Reader, w *mvcc.Writes, k Key, notExists b
 		return result, err
 	}
 	result.Exists = found && newest.Kind == mvcc.Put
-	result.Commit, result.Deadline = newest.Commit, newest.Deadline
+	if result.Exists {
+		result.Commit, result.Deadline = newest.Commit, newest.Deadline
+	}
 	conflict := newerCommit(front, newest, p.ForUpdate)
 	if conflict != nil {
 		conflict.Start, conflict.Key, conflict.Primary, conflict.Reason = p.Start, k.User, p.Primary, PessimisticRetry
