@@ -281,12 +281,31 @@ etcd-robustness: build ## etcd's robustness checks, and leases, while servers ar
 etcd-kubernetes: build ## a real Kubernetes moves from etcd, survives faults of the sequencer, is restored and moves back; etcdctl, Patroni and npm's etcd3, also with tokens (needs the programs of tests/etcd/doc.go; 3 minutes; ETCD_FLAGS="-run Etcdctl")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/etcd -programs $(ETCD_FLAGS)
 
+# The examples and the workloads use the package's own linter and compiler.
+CLIENT_TOOLS := $(CURDIR)/clients/typescript/node_modules/.bin
+LINT_PYTHON   = flake8 --max-line-length 120 $(1) && MYPYPATH=clients/python mypy --strict --cache-dir bin/mypy $(1)
+
+clients/typescript/node_modules: clients/typescript/package-lock.json
+	npm --prefix clients/typescript --silent ci --ignore-scripts --no-audit --no-fund
+	@touch $@
+
 .PHONY: examples
-examples: console/node_modules ## lint, type-check and run the examples in Python and TypeScript (needs Node.js, mypy and flake8; 20 seconds)
-	flake8 --max-line-length 120 examples/python
-	mypy --strict --cache-dir /dev/null examples/python
-	cd examples/typescript && ../../console/node_modules/.bin/biome ci --error-on-warnings && ../../console/node_modules/.bin/tsc
+examples: console/node_modules clients/typescript/node_modules ## lint, type-check and run the examples in Python and TypeScript (needs Node.js, mypy and flake8; 20 seconds)
+	$(call LINT_PYTHON,examples/python)
+	cd examples/typescript && $(CLIENT_TOOLS)/biome ci --error-on-warnings && $(CLIENT_TOOLS)/tsc
 	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestExamples -examples
+
+# The Go test compiles the workload in TypeScript, because that needs the installed package.
+.PHONY: clients-lint
+clients-lint: clients/typescript/node_modules
+	$(call LINT_PYTHON,clients/python/flotilla clients/python/tests)
+	$(call LINT_PYTHON,tests/clients/python)
+	npm --prefix clients/typescript --silent run lint
+	cd tests/clients/typescript && $(CLIENT_TOOLS)/biome ci --error-on-warnings
+
+.PHONY: clients
+clients: build clients-lint ## lint, install and test the packages for Python and TypeScript, and run a bank and a queue with them while gateways are killed (Linux; needs Node.js, mypy, flake8 and Debian's pip; 90 seconds; CLIENTS_FLAGS="-scale 10 -plant")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 1h -v ./tests/clients -clients $(CLIENTS_FLAGS)
 
 .PHONY: nginx
 nginx: ## a real nginx runs the files in deploy/nginx in front of gateways, also through a rolling restart (20 seconds)

@@ -31,10 +31,16 @@ func TestExamples(t *testing.T) {
 	require.NoError(t, err)
 	c.change(t, c.access.Grant, accessadmin.Request{Grants: []accessadmin.Grant{{User: "app", Right: "write", Keyspace: "app"}}})
 
-	t.Run("Python", func(t *testing.T) { c.runExample(t, "python3", "../../examples/python/client.py") })
+	// The examples use the packages' source. tests/clients installs the packages.
+	t.Run("Python", func(t *testing.T) {
+		t.Setenv("PYTHONPATH", "../../clients/python")
+		t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
+		c.runExample(t, "python3", "../../examples/python/client.py")
+	})
 	t.Run("TypeScript", func(t *testing.T) {
 		script := filepath.Join(t.TempDir(), "client.mjs")
-		out, err := exec.Command("../../console/node_modules/.bin/esbuild", "../../examples/typescript/client.ts", "--outfile="+script).CombinedOutput()
+		out, err := exec.Command("../../console/node_modules/.bin/esbuild", "../../examples/typescript/client.ts",
+			"--bundle", "--platform=node", "--format=esm", "--outfile="+script).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		c.runExample(t, "node", script)
 	})
