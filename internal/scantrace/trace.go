@@ -1,5 +1,5 @@
-// Package scantrace lets a backup or an export see where the pages of its transactional scans come
-// from, and read them on another store. As in net/http/httptrace, a context carries that to the
+// Package scantrace lets a backup, an export or a gateway see where the pages of its transactional
+// scans come from, and read them on another store. As in net/http/httptrace, a context carries that to the
 // client, so it is no part of the client's API.
 package scantrace
 

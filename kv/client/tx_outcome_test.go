@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -75,10 +76,12 @@ func TestUpdateSettlesByItself(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, f := withTimeout(t), newFake(t, 1, encoded("m"))
 			var outageEnds time.Time
+			var rejected atomic.Int64
 			f.before = func(command any) *errorpb.Error {
 				_, isCommit := command.(*kvrpcpb.CommitRequest)
 				if isCommit && outageEnds.IsZero() && !arrives || time.Now().Before(outageEnds) {
-					return busy(command)
+					rejected.Add(1)
+					return &errorpb.Error{ServerIsBusy: &errorpb.ServerIsBusy{BackoffMs: 500}} // more than the budget
 				}
 				return nil
 			}
@@ -98,6 +101,7 @@ func TestUpdateSettlesByItself(t *testing.T) {
 				return putBoth(tx)
 			}))
 			require.Len(t, attempts, map[bool]int{true: 1, false: 2}[arrives])
+			require.Less(t, rejected.Load(), int64(50), "the client pauses between its questions")
 			require.NotZero(t, attempts[len(attempts)-1].CommitTS())
 			require.Equal(t, []string{"1", "2"}, values(ctx, t, f.client(client.Options{}), "a", "z"))
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -55,8 +56,10 @@ func (tx *Tx) isUndecided(err error) bool {
 }
 
 // awaitOutcome settles the transaction's unknown outcome, and asks again while the cluster is
-// unavailable. Each question has been retried for a whole budget by then, so none needs a pause.
+// unavailable.
 func (tx *Tx) awaitOutcome(ctx context.Context, unknown error) (committed bool, err error) {
+	p := tx.client.newRetrier("settle")
+	p.budget = math.MaxInt64 // only ctx limits the wait
 	for {
 		commit, err := tx.client.Settle(ctx, unknown)
 		if err == nil {
@@ -67,6 +70,11 @@ func (tx *Tx) awaitOutcome(ctx context.Context, unknown error) (committed bool, 
 		u, ok := errors.AsType[*undecided](err)
 		if !ok || !errors.As(u.cause, new(*Unavailable)) {
 			return false, err
+		}
+
+		// Settle gives up at once if a busy store asks for a pause that exceeds the budget.
+		if ended := p.pause(ctx, connection, u.cause, 0); ended != nil {
+			return false, &OutcomeUnknown{Op: "settle", Cause: &undecided{cause: ended, start: u.start, primary: u.primary}}
 		}
 	}
 }

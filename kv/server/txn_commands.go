@@ -65,7 +65,8 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		verify, commits := extpb.ScanRequest(req).Verify(), extpb.ScanRequest(req).NeedCommitTs()
 		found, err := s.o.Txn.ScanPage(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, commits), txn.Scan{
 			Start: req.StartKey, End: req.EndKey, Limit: req.Limit, Reverse: req.Reverse, KeyOnly: req.KeyOnly, Step: req.SampleStep,
-			Bytes: page.limit, Verify: verify, Heads: extpb.ScanRequest(req).Heads(), Skip: extpb.ScanRequest(req).Skip(),
+			Bytes: page.limit, Verify: verify, Deletions: commits,
+			Heads: extpb.ScanRequest(req).Heads(), Skip: extpb.ScanRequest(req).Skip(),
 		})
 		for i := range found.Pairs {
 			page.add(found.Pairs[i].Key, found.Pairs[i].Value)
@@ -78,7 +79,7 @@ var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
 		if found.Skipped > 0 {
 			extpb.ScanResponse(response).AddSkipped(found.Skipped)
 		}
-		if verify {
+		if verify || commits {
 			extpb.ScanResponse(response).AddDeletedAt(found.DeletedAt)
 		}
 		return response, err

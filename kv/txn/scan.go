@@ -23,6 +23,7 @@ type Scan struct {
 	Step       uint32 // returns every Step-th key and ignores locks; 0 and 1 return every key
 	Bytes      int    // if not 0, the scan ends with the row that brings its keys and values to this size
 	Verify     bool   // fail if damage may have hidden rows; see engine.Verify
+	Deletions  bool   // report Page.DeletedAt, as Verify does
 	Heads      bool   // values may be cut to mvcc.HeadBytes
 	Skip       uint64 // up to so many of the first rows are only counted
 }
@@ -40,7 +41,7 @@ type Page struct {
 	Skipped uint64
 
 	// DeletedAt is the time of a range deletion after the read's that may have taken rows from the
-	// page, or 0. Only a scan with Verify looks for one.
+	// page, or 0. Only a scan with Verify or Deletions looks for one.
 	DeletedAt uint64
 }
 
@@ -111,10 +112,12 @@ func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, atte
 	}
 	defer w.size.Done()
 	pairs, err := w.run(from, to)
-	if err == nil && s.Verify {
+	if err == nil && (s.Verify || s.Deletions) {
 		from, to = w.covered(from, to)
-		if err := w.verify(from, to); err != nil {
-			return Page{}, err
+		if s.Verify {
+			if err := w.verify(from, to); err != nil {
+				return Page{}, err
+			}
 		}
 		return Page{Pairs: pairs, Skipped: w.skipped, DeletedAt: kv.deletedAfter(v.view, from, to, r.At)}, nil
 	}

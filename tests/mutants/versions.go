@@ -7,6 +7,8 @@ var Versions = []Mutant{
 		"e.Commit > since.at", "e.Commit > since.at && false"},
 	{"version-ignores-deletions", "a range counts as unchanged although a key was deleted", "gateway/internal/core/conditions.go",
 		"earlier == len(present)", "earlier >= len(present)"},
+	{"version-ignores-destruction", "a range counts as unchanged although it was deleted with its history", "gateway/internal/core/conditions.go",
+		"p.DeletedAt != 0", "p.DeletedAt != 0 && false"},
 	{"version-allows-phantoms", "a key is inserted into a range between its check and the commit", "gateway/internal/core/update.go",
 		"Serializable: true", "Serializable: false"},
 	{"version-unknown-is-missing", "a key without a reported commit passes for a missing key", "gateway/internal/core/conditions.go",

@@ -35,11 +35,11 @@ class Budget:
         """Give later attempts more time, because the request may be slow at every gateway."""
         self._attempt_timeout *= 2
 
-    def pause(self) -> bool:
-        """Wait before another attempt. Return False if there is no time for one, or if the call is canceled."""
+    def pause(self, needed: float = 0) -> bool:
+        """Wait before another attempt. Return False if that would lack the needed time, or if the call is canceled."""
         seconds = jitter.uniform(self._pause / 2, self._pause)
         self._pause = min(self._pause * 2, self._max_pause)
 
         # A write that is sent just before the deadline would turn a known failure into an unknown outcome.
-        shortest_attempt = min(self.seconds / 10, 1.0)
+        shortest_attempt = needed + min(self.seconds / 10, 1.0)
         return seconds + shortest_attempt < self.remaining() and not self.canceled.wait(seconds)

@@ -64,6 +64,13 @@ class Client:
         key = to_key(key)
         return self._write(key, operation("delete", key), if_commit_ts)
 
+    def delete_prefix(self, prefix: Data) -> int:
+        """Delete any number of keys that have a prefix, and return that number.
+
+        This is not atomic, and a key that is created meanwhile may remain. After OutcomeUnknown, call it again.
+        """
+        return int(self._gateways.delete_prefix(to_key(prefix))["deleted"])
+
     def increment(self, key: Data, delta: int = 1, ttl: Duration | None = None) -> int:
         """Add to a signed 64-bit counter in decimal text, and return its new value.
 
@@ -87,6 +94,7 @@ class Client:
         If a key or range that `fn` has read changes before the commit, `fn` runs again, so it must have no side
         effects. After the timeout, Conflict is raised. With `idempotent`, `fn` also runs again after an unknown
         outcome. Set that only if committing twice is safe, for example because `fn` checks and writes a receipt.
+        If a later run then raises an exception, that becomes the cause of an OutcomeUnknown.
         """
         def commit(tx: Transaction) -> bool:
             operations = tx._operations()

@@ -4,6 +4,7 @@ import json
 import logging
 import ssl
 import threading
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse
@@ -20,6 +21,7 @@ T = TypeVar("T")
 log = logging.getLogger("flotilla")
 
 _CONNECT_SECONDS = 3.0
+_REQUIRED_FIELDS = {"/v1/scan": "pairs", "/v1/txn": "succeeded", "/v1/kv": "deleted"}  # of a gateway's response
 MAX_RESPONSE = 64 << 20  # The gateway reads at most 16 MiB for a request, and JSON enlarges them.
 
 # A gateway that has just started does not know yet that the cluster allows tokens, so this failure may pass.
@@ -50,41 +52,45 @@ class Gateways:
         return Budget(self.timeout if seconds is None else seconds, self.closed)
 
     def scan(self, query: Json) -> Json:
-        return self._request("/v1/scan", query, None, self.budget(), repeatable=True, hurried=True)
+        return self._request("GET", "/v1/scan", query, None, self.budget(), repeatable=True, hurried=True)
 
     def repeatable_txn(self, body: Json, budget: Budget | None = None) -> Json:
         """Send a transaction that only reads, or whose writes can safely be applied twice."""
-        return self._request("/v1/txn", {}, body, budget or self.budget(), repeatable=True, hurried=True)
+        return self._request("POST", "/v1/txn", {}, body, budget or self.budget(), repeatable=True, hurried=True)
 
     def txn(self, body: Json, hurried: bool = False) -> Json:
         """Send a transaction, and repeat it only if it certainly had no effect.
 
         A caller that can resolve an unknown outcome sets `hurried`, and so does not wait long for a silent gateway.
         """
-        return self._request("/v1/txn", {}, body, self.budget(), repeatable=False, hurried=hurried)
+        return self._request("POST", "/v1/txn", {}, body, self.budget(), repeatable=False, hurried=hurried)
 
-    def _request(self, path: str, query: Json, body: Json | None, budget: Budget, *,
+    def delete_prefix(self, prefix: bytes) -> Json:
+        query = {"prefix": prefix}
+        return self._request("DELETE", "/v1/kv", query, None, self.budget(), repeatable=False, hurried=False)
+
+    def _request(self, method: str, path: str, query: Json, body: Json | None, budget: Budget, *,
                  repeatable: bool, hurried: bool) -> Json:
         payload = None if body is None else json.dumps(body).encode()
 
         def exchange(pool: Pool, connection: HTTPConnection) -> Json:
             connection.sock.settimeout(budget.attempt_timeout() if hurried else budget.remaining())
-            with self.send(connection, path, query, payload, budget) as response:
+            with self.send(connection, method, path, query, payload, budget) as response:
                 reply = _read_json(response, budget)
-            if ("pairs" if body is None else "succeeded") not in reply:
+            if _REQUIRED_FIELDS[path] not in reply:
                 raise HTTPException("the response does not come from a gateway")
             pool.give_back(connection)
             return reply
 
         return self.try_in_turn(exchange, budget, repeatable)
 
-    def send(self, connection: HTTPConnection, path: str, query: Json, payload: bytes | None,
+    def send(self, connection: HTTPConnection, method: str, path: str, query: Json, payload: bytes | None,
              budget: Budget) -> HTTPResponse:
         """Send a request, and return its response if that has the status 200."""
         target = f"{path}?{urlencode(self._scope | query)}"
         # A gateway that rejects a request early closes the connection. Its reason can still be read.
         with suppress(ConnectionError, ssl.SSLEOFError):
-            connection.request("GET" if payload is None else "POST", target, payload, self._headers)
+            connection.request(method, target, payload, self._headers)
 
         response = connection.getresponse()
         if response.status == 200:
@@ -103,6 +109,8 @@ class Gateways:
         while True:
             self.check_open()
             pool = self._pools[self._current]
+            began = time.monotonic()
+            needed = 0.0  # the time that another attempt would need for a definite outcome
             try:
                 return self._attempt(pool, exchange, budget)
             except OutcomeUnknown as error:
@@ -118,12 +126,14 @@ class Gateways:
                 last = error
             except Unavailable as error:
                 self.fail_over(pool, error)
+                if not repeatable:
+                    needed = time.monotonic() - began
                 last = error
 
             # Waiting does not repair certificates, but a gateway that is down may come back with a good one.
             if len(rejections) == len(self._pools):
                 raise rejections[pool]
-            if not budget.pause():
+            if not budget.pause(needed):
                 self.check_open()
                 causes = "; ".join([f"{pool.address}: {last}", *map(str, rejections.values())])
                 raise Unavailable(f"no gateway has served the request in {budget.seconds:g} s; {causes}")

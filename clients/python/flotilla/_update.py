@@ -37,10 +37,11 @@ def update(gateways: Gateways, fn: Callable[[Transaction], T], idempotent: bool,
             if not budget.pause():
                 gateways.check_open()
                 raise Conflict(f"the update has not committed in {budget.seconds:g} s: read fewer keys that change")
-    except FlotillaError as error:
-        # Every other error promises that the update had no effect.
+    except Exception as error:
+        # Every other exception, even the function's own, promises that the update had no effect.
         if budget.outcome_unknown:
-            raise OutcomeUnknown(f"an attempt of the update may have taken effect; afterwards: {error}") from error
+            cause = error if isinstance(error, FlotillaError) else f"the function raised {type(error).__name__}"
+            raise OutcomeUnknown(f"an attempt of the update may have taken effect; afterwards: {cause}") from error
         raise
 
 

@@ -95,7 +95,7 @@ class Watch(Iterator[Event]):
         with ExitStack() as on_failure:
             try:
                 stream_socket.settimeout(budget.attempt_timeout())
-                response = self._gateways.send(connection, "/v1/watch", self._query, None, budget)
+                response = self._gateways.send(connection, "GET", "/v1/watch", self._query, None, budget)
                 on_failure.enter_context(response)
                 first = _next_event(response, budget)
             except (OSError, HTTPException):

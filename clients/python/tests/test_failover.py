@@ -40,6 +40,13 @@ class FailoverTest(ClientTest):
                 self.assertEqual(len(server.queries), 1)
                 self.assertEqual(db.get("k"), b"1")
 
+    def test_a_write_is_not_repeated_without_the_time_for_an_outcome(self) -> None:
+        def time_out(exchange: Exchange) -> None:
+            exchange.server.stopped.wait(2)
+            fail("timeout")(exchange)
+
+        self.assertRaises(flotilla.Unavailable, self.connect(self.serve(then=time_out).url, timeout=3.9).put, "k", "v")
+
     def test_a_final_error_is_not_repeated(self) -> None:
         classes = {
             "permission_denied": flotilla.PermissionDenied,

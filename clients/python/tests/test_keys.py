@@ -100,3 +100,11 @@ class KeyTest(ClusterTest):
         self.assertEqual(db.get("k"), b"1")
         self.assertRaisesRegex(flotilla.FlotillaError, "upgrade", db.entry, "k")
         self.assertRaisesRegex(flotilla.FlotillaError, "upgrade", db.update, lambda tx: tx.get("k"))
+
+
+class DeletePrefixTest(ClusterTest):
+    def test_only_the_keys_of_the_prefix_are_deleted(self) -> None:
+        self.fill("a", "a/1", "a/2", "a0")
+        self.assertEqual(self.db.delete_prefix(self.key("a/")), 2)
+        self.assertEqual([entry.value for entry in self.db.scan(self.prefix)], [b"a", b"a0"])
+        self.assertRaises(flotilla.InvalidRequest, self.db.delete_prefix, "")

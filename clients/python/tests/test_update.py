@@ -125,3 +125,13 @@ class UnknownOutcomeTest(ClusterTest):
     def test_a_later_error_does_not_promise_that_nothing_was_written(self) -> None:
         proxy = self.proxy(Exchange.forward, Exchange.lose_response, fail("permission_denied", 403))
         self.assertRaises(flotilla.OutcomeUnknown, self.connect(proxy.url).update, self.pay_once, idempotent=True)
+
+    def test_an_exception_of_a_later_run_does_not_promise_that_either(self) -> None:
+        def register(tx: Transaction) -> None:
+            if tx.get(self.key("name")) is not None:
+                raise KeyError
+            tx.put(self.key("name"), "")
+
+        with self.assertRaises(flotilla.OutcomeUnknown) as caught:
+            self.connect(self.proxy(Exchange.forward, Exchange.lose_response).url).update(register, idempotent=True)
+        self.assertIsInstance(caught.exception.__cause__, KeyError)

@@ -20,8 +20,8 @@ const removeTimeoutMs = 5_000;
 
 /** One holder's value for a lock's key. Each attempt has a new claim, so a value has only one token. */
 export class Claim {
+  readonly key: Buffer;
   readonly #gateways: Gateways;
-  readonly #key: Buffer;
   readonly #value = Buffer.from(`${hostname()}/${process.pid}@${randomBytes(16).toString("hex")}`);
   readonly #put: Operation;
   readonly #ttlMs: number;
@@ -30,7 +30,7 @@ export class Claim {
 
   constructor(gateways: Gateways, key: Buffer, ttlSeconds: number) {
     this.#gateways = gateways;
-    this.#key = key;
+    this.key = key;
     this.#put = { op: "put", key: encode(key), value: encode(this.#value), ttl_seconds: ttlSeconds };
     this.#ttlMs = ttlSeconds * 1000;
   }
@@ -49,7 +49,7 @@ export class Claim {
 
   /** Puts the value if the key is absent, and otherwise gets the key. */
   create(signals: Signals): Promise<TxnResponse> {
-    const key = encode(this.#key);
+    const key = encode(this.key);
     const txn: TxnRequest = {
       conditions: [{ key, exists: false }],
       success: [this.#put],
@@ -60,11 +60,11 @@ export class Claim {
 
   /** Runs a transaction only while the key has the value. */
   async guard(txn: TxnRequest, call: Call): Promise<"committed" | "conflict" | "gone"> {
-    const key = encode(this.#key);
+    const key = encode(this.key);
     const conditions = [{ key, value: encode(this.#value) }, ...(txn.conditions ?? [])];
     const response = await sendTxn(this.#gateways, { ...txn, conditions, failure: [{ op: "get", key }] }, call);
     if (response.succeeded) return "committed";
-    return this.owns(foundEntry(this.#key, response)) ? "conflict" : "gone";
+    return this.owns(foundEntry(this.key, response)) ? "conflict" : "gone";
   }
 
   /** Postpones the key's deadline, and reports whether the key still had the value. */
@@ -79,7 +79,7 @@ export class Claim {
 
   /** Deletes the key if it has the value. Returns false if the value was certainly gone before. */
   async remove(): Promise<boolean> {
-    const txn: TxnRequest = { success: [{ op: "delete", key: encode(this.#key) }] };
+    const txn: TxnRequest = { success: [{ op: "delete", key: encode(this.key) }] };
     const timeoutMs = Math.min(this.#gateways.timeoutMs, removeTimeoutMs);
     const deadline = performance.now() + timeoutMs;
     for (let mayHaveDeleted = false; ; mayHaveDeleted = true) {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { acquire, type LockOptions } from "./acquire.js";
 import { ConditionFailedError } from "./errors.js";
-import { notFromGateway, readText } from "./exchange.js";
+import { notFromGateway, readJson, readText } from "./exchange.js";
 import type { Gateways } from "./gateways.js";
 import { checkCount, checkOptions, type Data, toBytes, toInteger, toKey } from "./input.js";
 import type { Lock } from "./lock.js";
@@ -61,6 +61,17 @@ export class Client {
   async delete(key: Data, options: DeleteOptions = {}): Promise<bigint> {
     checkOptions(options, "ifCommitTs", "signal");
     return this.#write({ op: "delete", key: encode(toKey(key)) }, options);
+  }
+
+  /**
+   * Deletes any number of keys that have a prefix, and returns that number. This is not atomic, and a
+   * key that is created meanwhile may remain. After OutcomeUnknownError, call it again.
+   */
+  async deletePrefix(prefix: Data, options: CallOptions = {}): Promise<number> {
+    checkOptions(options, "signal");
+    const read = (response: IncomingMessage) => readJson<{ deleted: number }>(response, "deleted");
+    const request = { method: "DELETE", path: "/v1/kv", query: { prefix: toKey(prefix) }, writes: true, read };
+    return (await this.#gateways.send(request, { signals: [options.signal] })).result.deleted;
   }
 
   /** Adds to a signed 64-bit integer in decimal text, and returns the sum. A missing key counts as 0. */

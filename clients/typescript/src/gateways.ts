@@ -38,7 +38,8 @@ export interface Call {
 export interface Request<T> {
   path: string;
   query?: Record<string, string | Buffer | number | bigint | boolean | undefined>;
-  /** Makes the request a POST. */
+  /** The default is POST with a body, and GET without. */
+  method?: string;
   body?: string;
   writes: boolean;
   read: (response: http.IncomingMessage) => Promise<T>;
@@ -95,6 +96,7 @@ export class Gateways {
 
       const gateway = this.#current;
       const url = urls[gateway] as string;
+      const began = performance.now();
       const outcome = await exchange({
         url: `${url}${request.path}?${this.#query(request)}`,
         options: this.#options(url, request, call),
@@ -124,9 +126,11 @@ export class Gateways {
       if (kind === "misconfigured" && !rejectsToken) misconfigured.set(gateway, problem);
       if (misconfigured.size === urls.length) throw new FlotillaError(code, problem);
 
-      // A write that began just before the deadline would end with a needless unknown outcome.
+      // A write that began just before the deadline would end with a needless unknown outcome. If a
+      // gateway has been slow to reject the write, another attempt may take as long.
       const pauseMs = backoffMs(failures, 1_000);
-      if (performance.now() + pauseMs > deadline - Math.min(1_000, timeoutMs / 10)) {
+      const rejectionMs = request.writes && outcome.sent ? performance.now() - began : 0;
+      if (performance.now() + pauseMs + rejectionMs > deadline - Math.min(1_000, timeoutMs / 10)) {
         const causes = [...new Set([problem, ...misconfigured.values()])].join("; ");
         throw new UnavailableError(`no gateway has served the call in ${timeoutMs} ms; ${causes}`, { cause: error });
       }
@@ -146,7 +150,7 @@ export class Gateways {
     const { token, secureContext } = this.#settings;
     const pool = url.startsWith("https:") ? this.#tlsPool : this.#plainPool;
     return {
-      method: request.body === undefined ? "GET" : "POST",
+      method: request.method ?? (request.body === undefined ? "GET" : "POST"),
       headers: token === undefined ? {} : { Authorization: `Bearer ${token}` },
       agent: call.ownConnection ? false : pool,
       rejectUnauthorized: true,

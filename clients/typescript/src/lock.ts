@@ -37,10 +37,11 @@ export class Lock {
 
   /**
    * Is like the client's update, but commits only while the lock is held, and otherwise rejects with
-   * LockLostError. The function must not read or write the lock's own key.
+   * LockLostError. The function must not write the lock's own key.
    */
   update<T>(fn: UpdateFunction<T>, options: UpdateOptions = {}): Promise<T> {
     return update(this.#gateways, fn, options, {
+      key: this.#claim.key,
       check: () => this.#checkHeld(),
       commit: (txn, call) => this.#commit(txn, call),
     });

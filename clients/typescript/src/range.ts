@@ -54,6 +54,12 @@ export function splitAfter(range: Range, key: Buffer, reverse: boolean): { passe
   return reverse ? { passed: upper, rest: lower } : { passed: lower, rest: upper };
 }
 
+/** Returns the parts of a range that remain without one key. */
+export function without(range: Range, key: Buffer): Range[] {
+  if (!contains(range, key)) return [range];
+  return [{ start: range.start, end: key }, splitAfter(range, key, false).rest].filter((part) => !isEmpty(part));
+}
+
 /** Returns a string that identifies a key in a Map, which would compare buffers by identity. */
 export function keyId(key: Buffer): string {
   return key.toString("latin1");

@@ -5,7 +5,7 @@ import { InvalidRequestError } from "./errors.js";
 import type { Call, Gateways } from "./gateways.js";
 import { checkCount, checkOptions, type Data, toBytes, toKey } from "./input.js";
 import { type Condition, type Entry, encode, foundEntry, type Operation, sendTxn } from "./protocol.js";
-import { isEmpty, keyId, type Range, type RangeOptions, splitAfter, toRange } from "./range.js";
+import { isEmpty, keyId, type Range, type RangeOptions, splitAfter, toRange, without } from "./range.js";
 import { type Scan, type ScanOptions, scanPages, toScan } from "./scan.js";
 import { Snapshot } from "./snapshot.js";
 import { Writes } from "./writes.js";
@@ -13,7 +13,7 @@ import { Writes } from "./writes.js";
 /** The reads see one snapshot, together with the writes that the transaction has made before them. */
 export interface Transaction {
   get(key: Data): Promise<Buffer | undefined>;
-  /** Returns the values in the order of the keys, with one request. */
+  /** Returns the values of up to 10,000 keys in their order, with one request. */
   getMany(keys: readonly Data[]): Promise<(Buffer | undefined)[]>;
   entry(key: Data): Promise<Entry | undefined>;
   /** The commit depends only on the part of the range that the loop has reached. */
@@ -94,9 +94,13 @@ export class BufferedTransaction implements Transaction {
     return this.#writes.operations();
   }
 
-  conditions(): Condition[] {
+  /** Returns the conditions that all reads are still true, apart from those of one key. */
+  conditions(ignored: Buffer | undefined): Condition[] {
+    if (ignored) this.#keyConditions.delete(keyId(ignored));
     const conditions = [...this.#keyConditions.values()];
-    for (const { start, end } of this.#scannedParts.values()) {
+
+    const parts = [...this.#scannedParts.values()].flatMap((part) => (ignored ? without(part, ignored) : part));
+    for (const { start, end } of parts) {
       // A scan yields nothing before it has read a page, so the snapshot has its position.
       conditions.push({ start: encode(start), end: encode(end), unchanged_since: this.#snapshot.position as string });
     }

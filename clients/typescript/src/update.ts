@@ -1,4 +1,4 @@
-import { ConflictError, FlotillaError, InvalidRequestError, OutcomeUnknownError, outcomeUnknown } from "./errors.js";
+import { ConflictError, InvalidRequestError, OutcomeUnknownError, outcomeUnknown } from "./errors.js";
 import type { Call, Gateways } from "./gateways.js";
 import { checkOptions } from "./input.js";
 import { sendTxn, type TxnRequest } from "./protocol.js";
@@ -8,7 +8,8 @@ import { backoffMs, sleep, throwIfAborted } from "./waiting.js";
 export interface UpdateOptions {
   /**
    * Runs the function again after an unknown outcome too. The function must then be safe to commit
-   * twice, for example because it first looks for a receipt that it writes.
+   * twice, for example because it first looks for a receipt that it writes. If a later run throws,
+   * its error becomes the cause of an OutcomeUnknownError.
    */
   idempotent?: boolean | undefined;
   signal?: AbortSignal | undefined;
@@ -18,6 +19,8 @@ export type UpdateFunction<T> = (tx: Transaction) => T | Promise<T>;
 
 /** What a lock adds to an update. */
 export interface Guard {
+  /** The lock's key, which no other condition may cover, because renewals change it. */
+  key: Buffer;
   /** Throws if the lock has ended. */
   check(): void;
   /** Sends the commit with the lock's condition, and reports whether the other conditions held. */
@@ -49,8 +52,10 @@ export async function update<T>(
     }
     guard?.check();
 
-    const txn = { conditions: tx.conditions(), success: tx.operations() };
-    if (txn.success.length === 0) return { result };
+    // Without writes, the snapshot needs no check. Only the cluster knows whether a lock is still held.
+    const success = tx.operations();
+    if (success.length === 0 && !guard) return { result };
+    const txn = { conditions: success.length > 0 ? tx.conditions(guard?.key) : [], success };
     try {
       const committed = guard
         ? await guard.commit(txn, commitCall)
@@ -77,8 +82,7 @@ export async function update<T>(
       await sleep(backoffMs(runs, 250), signals);
     }
   } catch (error) {
-    // The other errors of the client promise that nothing was written, which an earlier run may have done.
-    const isFromClient = error instanceof FlotillaError || (options.signal?.aborted && error === options.signal.reason);
-    throw mayHaveCommitted && isFromClient ? outcomeUnknown(error) : error;
+    // Every other error, even the function's own, promises that nothing was written.
+    throw mayHaveCommitted ? outcomeUnknown(error) : error;
   }
 }

@@ -92,3 +92,8 @@ test("the pool is bounded, and close ends the calls in it and those that wait fo
   assert.deepEqual(await Promise.all(codes), [...Array(64).fill("outcome_unknown"), ...Array(6).fill("canceled")]);
   await assert.rejects(db.get("a"), { code: "canceled" });
 });
+
+test("a write is not repeated without the time for an outcome", async (t) => {
+  const slow = await serve(t, (response, request) => setTimeout(() => fail("timeout")(response, request), 2_000));
+  await assert.rejects(open(t, slow.url, { timeoutMs: 3_900 }).put("a", "b"), UnavailableError);
+});

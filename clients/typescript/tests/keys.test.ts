@@ -105,3 +105,12 @@ test("nothing keeps a process alive that does not close its client", async () =>
   assert.equal(stderr, "");
   assert.ok(Number(stdout) < 2_500, `it ended after ${stdout} ms, which may be a timer's`);
 });
+
+test("deletePrefix deletes only the keys of the prefix", async (t) => {
+  const [db, prefix] = [open(t), unique()];
+  for (const name of ["a", "a/1", "a/2", "a0"]) await db.put(prefix + name, name);
+  assert.equal(await db.deletePrefix(`${prefix}a/`), 2);
+  const left = await collect(db.scan({ prefix }));
+  assert.equal(left.map(({ value }) => value).join(), "a,a0");
+  await assert.rejects(db.deletePrefix(""), { code: "invalid_request" });
+});

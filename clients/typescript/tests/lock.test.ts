@@ -105,3 +105,27 @@ test("a holder that was paused does not commit, although its timers have not fir
   await assert.rejects(paused, LockLostError);
   assert.equal(await db.get(key), undefined);
 });
+
+test("an update without writes also notices a lost lock", async (t) => {
+  const [db, name] = [open(t), unique()];
+  const lock = await db.lock(name, { ttlSeconds: 600 });
+  await db.delete(name);
+  await assert.rejects(lock.update(Boolean), { code: "lock_lost" });
+});
+
+test("an update that reads the lock's key does not run again after a renewal", async (t) => {
+  const [db, prefix] = [open(t), unique()];
+  const name = `${prefix}lock`;
+  const lock = await db.lock(name, { ttlSeconds: 600 });
+  let runs = 0;
+  await lock.update(async (tx) => {
+    runs++;
+    for await (const { key } of tx.scan({ prefix })) {
+      const value = await tx.get(key);
+      if (value && runs === 1) await db.put(key, value, { ttlSeconds: 600 }); // as a renewal does
+    }
+    tx.put(`${prefix}work`, "done");
+  });
+  assert.equal(runs, 1);
+  await lock.release();
+});

@@ -96,3 +96,13 @@ test("after an unknown outcome, no error promises that nothing was written", asy
   const aborted = open(t, mock.url).update(abortRerun, { idempotent: true, signal: stop.signal });
   await assert.rejects(aborted, OutcomeUnknownError);
 });
+
+test("after an unknown outcome, the function's own error does not promise that either", async (t) => {
+  const [db, name] = [open(t, (await serve(t, forward, loseResponse, forward)).url), unique()];
+  const taken = new RangeError("taken");
+  const register = async (tx: Transaction) => {
+    if (await tx.get(name)) throw taken;
+    tx.put(name, "ada");
+  };
+  await assert.rejects(db.update(register, { idempotent: true }), { code: "outcome_unknown", cause: taken });
+});

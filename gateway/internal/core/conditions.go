@@ -3,8 +3,10 @@ package core
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -98,16 +100,35 @@ func (r *reader) isUnchanged(ctx context.Context, t target, c *gatewaypb.Conditi
 	}
 
 	// Every present key was there at that time, so only a deleted key can make a difference.
-	earlier := 0
-	scan := client.Scan{From: keys.start, To: keys.end, KeyOnly: true, Limit: len(present) + 1}
-	err = t.kv.ViewAt(ctx, since.at, func(tx *client.Tx) error {
-		for _, err := range tx.Range(ctx, scan) {
+	earlier, err := t.countAt(ctx, since.at, keys, len(present)+1)
+	if errors.Is(err, errHistoryDeleted) {
+		return false, nil
+	}
+	return err == nil && earlier == len(present), err
+}
+
+// errHistoryDeleted means that a range deletion of TiKV's protocol has removed keys together with
+// their versions, so that an earlier snapshot may lack keys that it once had.
+var errHistoryDeleted = errors.New("the range has been deleted with its history")
+
+// countAt returns the number of keys that a range had at an earlier time, up to a limit.
+func (t target) countAt(ctx context.Context, at client.Timestamp, keys keyRange, limit int) (n int, err error) {
+	ctx = scantrace.With(ctx, &scantrace.Trace{Page: func(p scantrace.Page) error {
+		if p.DeletedAt != 0 {
+			return errHistoryDeleted
+		}
+		return nil
+	}})
+
+	err = t.kv.ViewAt(ctx, at, func(tx *client.Tx) error {
+		// Stores report range deletions to Entries, but not to Range.
+		for _, err := range tx.Entries(ctx, client.Scan{From: keys.start, To: keys.end, KeyOnly: true, Limit: limit}) {
 			if err != nil {
 				return err
 			}
-			earlier++
+			n++
 		}
 		return nil
 	})
-	return err == nil && earlier == len(present), err
+	return n, err
 }

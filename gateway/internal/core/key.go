@@ -96,10 +96,10 @@ func (c *Call) write(ctx context.Context, t target, ch change, p precondition) (
 	case !t.txn:
 		return 0, c.swap(ctx, t.kv, ch, p)
 	case p.empty():
-		return c.update(ctx, t, lockPlan{writeOnly: true}, func(tx *client.Tx) error { return ch.addTo(tx) })
+		return c.update(ctx, t, &lockPlan{writeOnly: true}, func(tx *client.Tx) error { return ch.addTo(tx) })
 	}
 
-	return c.update(ctx, t, lockPlan{keys: [][]byte{ch.key}}, func(tx *client.Tx) error {
+	return c.update(ctx, t, &lockPlan{keys: [][]byte{ch.key}}, func(tx *client.Tx) error {
 		value, err := c.get(ctx, tx, ch.key)
 		if err := cmp.Or(err, p.check(value)); err != nil {
 			return err

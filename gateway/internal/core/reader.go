@@ -30,7 +30,7 @@ type reader struct {
 	from      source
 	tx        *client.Tx // the same as from; nil for raw keys, which have no operations on ranges
 	bytes     int
-	rangeKeys int                     // the keys that the attempt has found in ranges
+	rangeKeys map[string]bool         // the keys that the attempt has found in ranges
 	known     map[string]client.Entry // as they were before the attempt's writes
 }
 

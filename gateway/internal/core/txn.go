@@ -76,8 +76,11 @@ func (t *target) needTransactions() error {
 func (c *Call) transact(ctx context.Context, t target, req *gatewaypb.TxnRequest) (*gatewaypb.TxnResponse, error) {
 	resp := &gatewaypb.TxnResponse{}
 	var ran []*gatewaypb.Operation
-	at, err := c.update(ctx, t, planLocks(req), func(tx *client.Tx) (err error) {
+	plan := planLocks(req)
+	at, err := c.update(ctx, t, &plan, func(tx *client.Tx) (err error) {
 		r := &reader{call: c, from: tx, tx: tx}
+		defer func() { plan.addRangeKeys(r.rangeKeys) }()
+
 		if resp.Succeeded, err = r.allHold(ctx, t, req.Conditions); err != nil {
 			return err
 		}

@@ -24,13 +24,16 @@ func rangeBytes(r *gatewaypb.Range) int {
 
 // list returns the entries of a range without their values.
 func (r *reader) list(ctx context.Context, keys keyRange) (entries []client.Entry, _ error) {
+	if r.rangeKeys == nil {
+		r.rangeKeys = map[string]bool{}
+	}
 	for e, err := range r.tx.Entries(ctx, client.Scan{From: keys.start, To: keys.end, KeyOnly: true}) {
 		if err != nil {
 			return nil, err
 		}
 
-		r.rangeKeys++
-		if r.rangeKeys > MaxRangeKeys {
+		r.rangeKeys[string(e.Key)] = true
+		if len(r.rangeKeys) > MaxRangeKeys {
 			return nil, TooLarge("the request's ranges exceed the limit of %d keys: use narrower ranges", MaxRangeKeys)
 		}
 		if err := r.count(len(e.Key) + rangeKeyOverhead); err != nil {

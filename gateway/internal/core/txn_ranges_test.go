@@ -6,12 +6,23 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
+
+// unchangedNow returns the condition that a range stays as it is now.
+func unchangedNow(r *rig, keys *gatewaypb.Range) *gatewaypb.Condition {
+	position := must(r, (*Call).Txn, &gatewaypb.TxnRequest{}).Position
+	return &gatewaypb.Condition{Range: keys, Test: &gatewaypb.Condition_UnchangedSince{UnchangedSince: position}}
+}
 
 // Guests find a room free, and all try to book it. They write different keys, so only the condition on
 // the range keeps them apart. An increment makes the gateway use a pessimistic transaction.
@@ -21,10 +32,7 @@ func TestOnlyOneInsertIntoAnUnchangedRangeCommits(t *testing.T) {
 
 	for room := range 30 {
 		prefix := fmt.Sprintf("room/%d/", room)
-		free := &gatewaypb.Condition{
-			Range: &gatewaypb.Range{Prefix: []byte(prefix)},
-			Test:  &gatewaypb.Condition_UnchangedSince{UnchangedSince: must(r, (*Call).Txn, &gatewaypb.TxnRequest{}).Position},
-		}
+		free := unchangedNow(r, &gatewaypb.Range{Prefix: []byte(prefix)})
 
 		var guests sync.WaitGroup
 		for guest := range 6 {
@@ -53,7 +61,8 @@ func TestTheKeysOfRangesAreLimited(t *testing.T) {
 	}))
 	deleteFrom := func(start int) (*gatewaypb.TxnResponse, error) {
 		op := &gatewaypb.Operation{Op: gatewaypb.Operation_DELETE_RANGE, Range: &gatewaypb.Range{Start: key(start)}}
-		return do(r, (*Call).Txn, &gatewaypb.TxnRequest{Success: []*gatewaypb.Operation{op}})
+		check := unchangedNow(r, op.Range) // the same keys do not count twice
+		return do(r, (*Call).Txn, &gatewaypb.TxnRequest{Conditions: []*gatewaypb.Condition{check}, Success: []*gatewaypb.Operation{op}})
 	}
 
 	_, err := deleteFrom(0)
@@ -70,4 +79,47 @@ func TestAnUnknownCommitTimestampIsAnError(t *testing.T) {
 	missing := &gatewaypb.Condition{Test: &gatewaypb.Condition_CommitTs{}}
 	_, err := holds(missing, client.Entry{Value: []byte{}})
 	require.ErrorIs(t, err, errNoCommitTs)
+}
+
+// Each commit locks the keys of the range, and so conflicts with all others that have read them.
+func TestTransactionsThatCheckTheSameRangeAllCommit(t *testing.T) {
+	r := start(t, Options{})
+	must(r, (*Call).Txn, &gatewaypb.TxnRequest{Success: []*gatewaypb.Operation{putOp("rule/1", nil), putOp("rule/2", nil)}})
+	rules := []*gatewaypb.Condition{unchangedNow(r, &gatewaypb.Range{Prefix: []byte("rule/")})}
+
+	var workers sync.WaitGroup
+	for worker := range 16 {
+		count := []*gatewaypb.Operation{{Op: gatewaypb.Operation_INCREMENT, Key: fmt.Append(nil, "count/", worker)}}
+		workers.Go(func() {
+			for range 10 {
+				resp, err := do(r, (*Call).Txn, &gatewaypb.TxnRequest{Conditions: rules, Success: count})
+				assert.NoError(t, err)
+				assert.True(t, resp.GetSucceeded())
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// UnsafeDestroyRange also empties the earlier snapshot, so the two look the same.
+func TestARangeThatWasDestroyedHasChanged(t *testing.T) {
+	r := start(t, Options{})
+	must(r, (*Call).Txn, &gatewaypb.TxnRequest{Success: []*gatewaypb.Operation{putOp("a1", nil)}})
+	keys := &gatewaypb.Range{Prefix: []byte("a")}
+	before := unchangedNow(r, keys)
+
+	stores, err := r.service.cluster.scheduler.GetAllStores(t.Context())
+	require.NoError(t, err)
+	conn, err := grpc.NewClient(stores[0].Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	destroy := &kvrpcpb.UnsafeDestroyRangeRequest{StartKey: []byte("a"), EndKey: []byte("b")}
+	destroyed, err := tikvpb.NewTikvClient(conn).UnsafeDestroyRange(t.Context(), destroy)
+	require.NoError(t, err)
+	require.Empty(t, destroyed.Error)
+
+	require.False(t, must(r, (*Call).Txn, &gatewaypb.TxnRequest{Conditions: []*gatewaypb.Condition{before}}).Succeeded)
+	wait.Until(t, "a later snapshot counts as unchanged", func() bool {
+		return must(r, (*Call).Txn, &gatewaypb.TxnRequest{Conditions: []*gatewaypb.Condition{unchangedNow(r, keys)}}).Succeeded
+	})
 }

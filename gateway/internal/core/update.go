@@ -53,6 +53,18 @@ func planLocks(req *gatewaypb.TxnRequest) lockPlan {
 	return lockPlan{keys: deciding[:min(len(deciding), maxFirstLocks)]}
 }
 
+// addRangeKeys makes later attempts lock the keys that an attempt has found in its ranges, if they
+// are few. Transactions that check the same range would otherwise keep conflicting, even in the queue.
+func (p *lockPlan) addRangeKeys(found map[string]bool) {
+	if len(found) == 0 || len(p.keys)+len(found) > smallTxn {
+		return
+	}
+	for key := range found {
+		p.keys = append(p.keys, []byte(key))
+	}
+	p.keys = sortedSet(p.keys)
+}
+
 func sortedSet(keys [][]byte) [][]byte {
 	slices.SortFunc(keys, bytes.Compare)
 	return slices.CompactFunc(keys, bytes.Equal)
@@ -60,7 +72,7 @@ func sortedSet(keys [][]byte) [][]byte {
 
 // update runs a serializable transaction, and returns the time of its commit, or of its snapshot if
 // it only reads. The caller could not settle an unknown outcome, so the gateway tries to.
-func (c *Call) update(ctx context.Context, t target, p lockPlan, fn func(*client.Tx) error) (client.Timestamp, error) {
+func (c *Call) update(ctx context.Context, t target, p *lockPlan, fn func(*client.Tx) error) (client.Timestamp, error) {
 	tx, err := c.commit(ctx, t.kv, p, fn)
 	if err == nil {
 		return cmp.Or(tx.CommitTS(), tx.StartTS()), nil
@@ -91,7 +103,7 @@ var errKeepsLosing = errors.New("all optimistic attempts have conflicted")
 // without a lock, whereas in a queue it would delay everyone else. A transaction that keeps losing
 // queues for its keys. For example, each guarded write commits a lock on the key of its condition,
 // so a steady stream of them could keep that key from being renewed.
-func (c *Call) commit(ctx context.Context, kv *client.Client, p lockPlan,
+func (c *Call) commit(ctx context.Context, kv *client.Client, p *lockPlan,
 	fn func(*client.Tx) error) (last *client.Tx, err error) {
 	optimistic := client.TxOptions{Serializable: true, WriteOnly: p.writeOnly}
 	attempts := 0
