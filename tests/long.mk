@@ -304,7 +304,7 @@ clients-lint: clients/typescript/node_modules
 	cd tests/clients/typescript && $(CLIENT_TOOLS)/biome ci --error-on-warnings
 
 .PHONY: clients
-clients: build clients-lint ## lint, install and test the packages for Python and TypeScript, and run a bank and a queue with them while gateways are killed (Linux; needs Node.js, mypy, flake8 and Debian's pip; 90 seconds; CLIENTS_FLAGS="-scale 10 -plant")
+clients: build clients-lint ## lint, install and test the packages for Python and TypeScript, and run a bank and a queue with them while gateways are killed (Linux; needs Node.js, mypy, flake8 and Debian's pip; 90 seconds; CLIENTS_FLAGS="-scale 5 -plant")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 1h -v ./tests/clients -clients $(CLIENTS_FLAGS)
 
 .PHONY: nginx
