@@ -34,7 +34,7 @@ var plantedBugs = []plantedBug{
 	{python, "no-read-condition", "_transaction.py",
 		"if key != lock_key]", "if key in self._writes]", "^write skew:"},
 	{python, "repeated-write", "_gateways.py",
-		"if not repeatable:", "if False:", afterRepeat},
+		"if not repeatable:\n                    raise", "if False:\n                    raise", afterRepeat},
 	{python, "repeated-update", "_update.py",
 		"if not idempotent:", "if False:", afterRepeat},
 	{python, "unknown-as-conflict", "_update.py",
@@ -46,7 +46,7 @@ var plantedBugs = []plantedBug{
 		`request["conditions"] += `, `request["conditions"] = `, "^unguarded write:"},
 
 	{typescript, "no-range-condition", "transaction.js",
-		"of this.#scannedParts.values()", "of []", afterRange},
+		"...this.#scannedParts.values()", "", afterRange},
 	{typescript, "no-read-condition", "transaction.js",
 		"[...this.#keyConditions.values()]",
 		"[...this.#keyConditions.values()].filter((c) => this.operations().some((o) => JSON.stringify(o.key) === JSON.stringify(c.key)))",
