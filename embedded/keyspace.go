@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -38,11 +41,27 @@ func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte
 	if err == nil {
 		return nil
 	}
-	switch k, _, missing := api.Show(ctx, name); {
+
+	// A scheduler that loses its leadership, as on a busy machine, finishes the creation afterwards.
+	k, _, missing := api.Show(ctx, name)
+	for isUnfinished(k, missing) && env.Real().Sleep(ctx, 10*time.Millisecond) == nil {
+		k, _, missing = api.Show(ctx, name)
+	}
+
+	switch {
 	case missing != nil || k.State != keyspaceadmin.Enabled:
 		return err
 	case !bytes.Equal(k.Prefix, prefix):
 		return fmt.Errorf("keyspace %q exists with the prefix %q, not %q", name, []byte(k.Prefix), prefix)
 	}
 	return nil
+}
+
+// isUnfinished reports whether a keyspace is being created, or the scheduler cannot tell yet.
+func isUnfinished(k *keyspaceadmin.Keyspace, err error) bool {
+	if err != nil {
+		entry, _ := errcode.Of(err)
+		return entry.Code == errcode.Unavailable
+	}
+	return k.State == keyspaceadmin.Creating
 }

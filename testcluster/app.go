@@ -1,11 +1,11 @@
 package testcluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
 	flotillanet "github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -28,10 +28,12 @@ func (c *Cluster) App(name string) *App {
 	c.t.Helper()
 	app := &App{cluster: c}
 	c.control("App", func(ctx context.Context) (err error) {
-		created := c.createTransactional(ctx, name) // an error matters only if the keyspace is missing
+		if err := c.createTransactional(ctx, name); err != nil {
+			return err
+		}
 		app.client, err = client.Dial(ctx, c.cluster.Endpoints(), nil, client.Options{Keyspace: name, Logger: c.log})
 		if err != nil {
-			return cmp.Or(created, err)
+			return err
 		}
 		c.clients.inKeyspaces = append(c.clients.inKeyspaces, app.client)
 
@@ -45,13 +47,28 @@ func (c *Cluster) App(name string) *App {
 	return app
 }
 
+// createTransactional returns when the keyspace is enabled, or exists in a state that Dial explains.
 func (c *Cluster) createTransactional(ctx context.Context, name string) error {
 	web := flotillanet.HTTPClient(nil)
 	defer web.CloseIdleConnections()
 
 	api := keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), web.Do))
-	_, _, err := api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Kind: string(kind.Transactional)})
-	return err
+	return retry(ctx, func() error {
+		_, _, err := api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Kind: string(kind.Transactional)})
+		if err == nil {
+			return nil
+		}
+
+		// On a busy machine, the scheduler may lose its leadership, and finishes the creation afterwards.
+		k, _, missing := api.Show(ctx, name)
+		switch entry, _ := errcode.Of(err); {
+		case missing == nil && k.State != keyspaceadmin.Creating:
+			return nil
+		case missing == nil, entry.Code == errcode.Unavailable:
+			return err
+		}
+		return final{err}
+	})
 }
 
 // Client returns a client of the keyspace, which is closed with the cluster.

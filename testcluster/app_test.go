@@ -14,6 +14,15 @@ import (
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
+func TestAppNamesWhatIsInTheWay(t *testing.T) {
+	t.Parallel()
+	r := &recorder{TB: t}
+	cluster := testcluster.Start(r, testcluster.Stores(1))
+	cluster.Keyspace("both")
+	r.requireFatal("is not only for transactions", func() { cluster.App("both") })
+	r.requireFatal("name", func() { cluster.App("no spaces") })
+}
+
 func TestAnAppIsTransactionalAndAimsFaultsAtItsKeys(t *testing.T) {
 	t.Parallel()
 	ctx, cluster := t.Context(), testcluster.Start(t)

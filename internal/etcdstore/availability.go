@@ -59,6 +59,10 @@ func (x *expiry) noteOutage() {
 
 // noteDelay takes the time of a request to the cluster.
 func (x *expiry) noteDelay(d time.Duration) {
+	if x.ignoresDelays {
+		return
+	}
+
 	x.mu.Lock()
 	defer x.mu.Unlock()
 

@@ -32,6 +32,7 @@ func (c *stoppedClock) timeOf(client.Timestamp) int64 {
 func (c *stoppedClock) manual(r *rig, dateError time.Duration) *testStore {
 	s := r.manual()
 	s.expiry.now, s.expiry.timeOf = func() time.Time { return c.now().Add(dateError) }, c.timeOf
+	s.expiry.ignoresDelays = true
 	return s
 }
 

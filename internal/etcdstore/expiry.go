@@ -25,6 +25,7 @@ const (
 // expiry decides when leases end. Times are Unix milliseconds.
 type expiry struct {
 	leaseClock
+	ignoresDelays bool // set by tests that stop the clock, and expect exact deadlines on a slow machine
 
 	mu sync.Mutex
 	availability
