@@ -21,7 +21,7 @@ const (
 )
 
 // addedPackages lists the importable packages that the last release does not have.
-var addedPackages []string
+var addedPackages = []string{"kv/client/tuple"}
 
 // versions lists the constants whose values may change, because they name the newest version of
 // something.
