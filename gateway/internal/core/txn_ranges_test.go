@@ -81,24 +81,18 @@ func TestAnUnknownCommitTimestampIsAnError(t *testing.T) {
 	require.ErrorIs(t, err, errNoCommitTs)
 }
 
-// Each commit locks the keys of the range, and so conflicts with all others that have read them.
-func TestTransactionsThatCheckTheSameRangeAllCommit(t *testing.T) {
-	r := start(t, Options{})
-	must(r, (*Call).Txn, &gatewaypb.TxnRequest{Success: []*gatewaypb.Operation{putOp("rule/1", nil), putOp("rule/2", nil)}})
-	rules := []*gatewaypb.Condition{unchangedNow(r, &gatewaypb.Range{Prefix: []byte("rule/")})}
+func TestAQueuedAttemptLocksTheKeysOfSmallRangesInOrder(t *testing.T) {
+	plan := lockPlan{keys: [][]byte{[]byte("b")}}
+	plan.addRangeKeys(map[string]bool{"c": true, "b": true, "a": true})
+	want := [][]byte{[]byte("a"), []byte("b"), []byte("c")}
+	require.Equal(t, want, plan.keys)
 
-	var workers sync.WaitGroup
-	for worker := range 16 {
-		count := []*gatewaypb.Operation{{Op: gatewaypb.Operation_INCREMENT, Key: fmt.Append(nil, "count/", worker)}}
-		workers.Go(func() {
-			for range 10 {
-				resp, err := do(r, (*Call).Txn, &gatewaypb.TxnRequest{Conditions: rules, Success: count})
-				assert.NoError(t, err)
-				assert.True(t, resp.GetSucceeded())
-			}
-		})
+	large := map[string]bool{}
+	for i := range smallTxn {
+		large[fmt.Sprint(i)] = true
 	}
-	workers.Wait()
+	plan.addRangeKeys(large)
+	require.Equal(t, want, plan.keys, "each lock would be a request to a store")
 }
 
 // UnsafeDestroyRange also empties the earlier snapshot, so the two look the same.
