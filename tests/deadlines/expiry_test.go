@@ -77,13 +77,17 @@ func TestEveryProtocolAndEveryReadHasTheDeadline(t *testing.T) {
 
 	for _, protocol := range []client.Protocol{client.OnePhase, client.AsyncCommit, client.TwoPhases} {
 		kv := rig.Plaintext(t, c.Endpoint()).KV(client.Options{Protocol: protocol})
-		require.NoError(t, kv.Update(ctx, func(tx *client.Tx) error {
-			for _, e := range want {
-				require.NoError(t, tx.PutUntil(e.Key, e.Value, e.Deadline))
-			}
-			check(tx)
-			return nil
-		}))
+		writer, err := kv.Begin(ctx)
+		require.NoError(t, err)
+		for i, e := range want {
+			require.NoError(t, writer.PutUntil(e.Key, e.Value, e.Deadline))
+			want[i].Commit = 0
+		}
+		check(writer)
+		require.NoError(t, writer.Commit(ctx))
+		for i := range want {
+			want[i].Commit = writer.CommitTS()
+		}
 
 		// Locking a key neither hides nor ends its deadline.
 		require.NoError(t, kv.UpdateWith(ctx, client.TxOptions{Pessimistic: true}, func(tx *client.Tx) error {
@@ -126,7 +130,7 @@ func TestAnExpiryIsAnOrdinaryDeletion(t *testing.T) {
 
 	require.NoError(t, kv.ViewAt(ctx, commit, func(tx *client.Tx) error {
 		e, _, err := tx.GetEntry(ctx, key)
-		require.Equal(t, client.Entry{Key: key, Value: []byte("value"), Deadline: deadline}, e)
+		require.Equal(t, client.Entry{Key: key, Value: []byte("value"), Commit: commit, Deadline: deadline}, e)
 		return err
 	}))
 }

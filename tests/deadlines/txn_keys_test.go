@@ -23,7 +23,8 @@ func TestIncrement(t *testing.T) {
 		_, _, err := kv.Txn().Increment(ctx, key, 2)
 		return err
 	}))
-	require.Equal(t, []client.Entry{{Key: key, Value: []byte("300"), Deadline: deadline}}, entries(t, kv))
+	counted := entries(t, kv)
+	require.Equal(t, []client.Entry{{Key: key, Value: []byte("300"), Commit: counted[0].Commit, Deadline: deadline}}, counted)
 
 	for value, delta := range map[string]int64{"": 1, "1.5": 1, "1": math.MaxInt64, "-1": math.MinInt64} {
 		put(t, kv, "key", value, 0)

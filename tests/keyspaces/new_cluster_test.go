@@ -53,7 +53,7 @@ func TestTheSectionNewClusterAppliesOnce(t *testing.T) {
 	t.Parallel()
 	c, ctx := startWithPermissions(t, "backup"), rig.Context(t)
 	require.ErrorContains(t, c.As("shop").KV(client.Options{}).Update(ctx, putOne), "permission denied")
-	kv := c.As("admin").KV(client.Options{})
+	kv := c.As("admin").KV(client.Options{RawOnly: true})
 	require.ErrorContains(t, kv.Put(ctx, []byte("raw"), []byte("v")), "transaction")
 	require.NoError(t, kv.Update(ctx, putOne))
 	grant := accessadmin.Grant{User: "backup", Right: accessadmin.Backup}
