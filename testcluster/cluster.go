@@ -118,7 +118,8 @@ func (c *Cluster) watch() {
 func (c *Cluster) Endpoint() string { return c.cluster.Endpoint() }
 
 // Client returns a client that is closed with the cluster. Every call returns the same one; for
-// another, pass Endpoint to [client.Dial].
+// another, pass Endpoint to [client.Dial]. Its Get and Put always mean raw keys, unlike those of
+// [App.Client].
 func (c *Cluster) Client() *client.Client { return c.clients.shared }
 
 // control runs one call of the test, and ends the test if that fails.

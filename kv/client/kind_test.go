@@ -100,7 +100,7 @@ func TestPlainCallsStayRawWhereRawKeysWork(t *testing.T) {
 	ctx, key := t.Context(), []byte("k")
 
 	t.Run("an undecided cluster", func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Stores(1)).Client()
+		c := dialCluster(t, testcluster.Start(t, testcluster.Stores(1)), client.Options{})
 		require.NoError(t, c.Put(ctx, key, key))
 		_, err := c.Txn().Put(ctx, key, key)
 		requireWrongKind(t, err)
@@ -112,8 +112,14 @@ func TestPlainCallsStayRawWhereRawKeysWork(t *testing.T) {
 		require.Equal(t, []string{"-"}, values(ctx, t, c, "k"))
 	})
 
-	t.Run("until the first transaction", func(t *testing.T) {
+	t.Run("the client of an embedded cluster", func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Stores(1)).Client()
+		put(ctx, t, c, "k", "v")
+		requireWrongKind(t, c.Put(ctx, key, key))
+	})
+
+	t.Run("until the first transaction", func(t *testing.T) {
+		c := dialCluster(t, testcluster.Start(t, testcluster.Stores(1)), client.Options{})
 		_, found, err := c.Get(ctx, key)
 		require.NoError(t, err)
 		require.False(t, found)
@@ -133,7 +139,7 @@ func TestPlainCallsFindTheKindAfterAFailover(t *testing.T) {
 	put(ctx, t, cluster.Client(), "k", "v")
 	cluster.Kill(cluster.Leader(key))
 
-	_, found, err := cluster.Client().Get(ctx, key)
+	_, found, err := dialCluster(t, cluster, client.Options{}).Get(ctx, key)
 	require.NoError(t, err)
 	require.True(t, found)
 }

@@ -24,7 +24,8 @@ func TestATransactionDeletesARange(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, key := range bytesOf("d", "first", "n") {
-				require.NoError(t, c.Delete(ctx, key))
+				_, err := c.Txn().Delete(ctx, key)
+				require.NoError(t, err)
 			}
 			put(ctx, t, c, "a", "1", "b", "2", "x", "3", "y", "4")
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -51,7 +52,7 @@ func TestOnlyOneInsertIntoAnUnchangedRangeCommits(t *testing.T) {
 }
 
 func TestTheKeysOfRangesAreLimited(t *testing.T) {
-	r := start(t, Options{})
+	r := start(t, Options{Timeout: 5 * time.Minute}) // the race detector makes the largest range slow
 	key := func(i int) []byte { return fmt.Appendf(nil, "%06d", i) }
 	require.NoError(t, r.Client().Update(t.Context(), func(tx *client.Tx) (err error) {
 		for i := 0; i <= MaxRangeKeys && err == nil; i++ {
