@@ -168,6 +168,7 @@ func TestOneHostSurvivesAndGetsTwoNewOnes(t *testing.T) {
 	h.expectKeptOut(h.Members[1].Role, h.Members[2].Role)
 	require.NoError(t, h.Members[0].Restart())
 	require.NoError(t, h.Stores[0].Restart())
+	h.await("shop", "paid", "kv", "get", "order/1") // the store must read its file before init rewrites that
 
 	for _, old := range h.Hosts[1:] {
 		host := old + "0"
