@@ -2,7 +2,6 @@ package etcdstore
 
 import (
 	"context"
-	"errors"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -13,38 +12,9 @@ import (
 //
 // It does nothing after Restart, because clients may have attached keys since.
 func DetachLeases(ctx context.Context, kv *client.Client) error {
-	for from := rowKey(etcdrow.Bound); from != nil; {
-		var next []byte
-		err := updateHistory(ctx, kv, func(tx *client.Tx, st *state) (err error) {
-			next = nil
-			if st.revision == 0 {
-				return errNoHistory
-			}
-			if err := st.base.history.checkServable(ctx, kv); !errors.Is(err, errCopied) {
-				return err
-			}
-
-			// The rows change without an entry in the journal, so no Store may begin to serve them.
-			if err := expectHistory(ctx, tx.GetForUpdate, st.base.history.id); err != nil {
-				return err
-			}
-
-			// The entries that are not folded would attach their keys again.
-			if len(st.entries) > 0 {
-				next = from
-				entries := firstToFold(st.entries)
-				return errors.Join(putChanges(tx, entries), putFolded(tx, entries[len(entries)-1]))
-			}
-
-			next, err = detachSome(ctx, tx, from)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		from = next
-	}
-	return nil
+	return changeCopy(ctx, kv, rowKey(etcdrow.Bound), func(tx *client.Tx, from []byte) ([]byte, error) {
+		return detachSome(ctx, tx, from)
+	})
 }
 
 // detachSome goes through some of the rows that list the keys of leases, and of the keys' own rows,

@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"bytes"
 	"context"
 	"iter"
 
@@ -60,6 +61,40 @@ func remaining(entries iter.Seq2[entry, error], resets resets) iter.Seq2[bulk.Ro
 		for e, err := range entries {
 			gone := e.deleted || e.resets < resets.last(e.key)
 			if (err != nil || !gone) && !yield(bulk.Row{Key: e.key, Value: e.value, Deadline: e.deadline}, err) {
+				return
+			}
+		}
+	}
+}
+
+// Resets returns the parts of a range in which no earlier key remains, in order.
+func (o *Overlay) Resets(keys keyspace.Range) (parts []keyspace.Range) {
+	i, j := o.resets.overlapping(keys)
+	for _, r := range o.resets[i:j] {
+		if bytes.Compare(r.Start, keys.Start) < 0 {
+			r.Start = keys.Start
+		}
+		if len(keys.End) > 0 && below(keys.End, r.End) {
+			r.End = keys.End
+		}
+		parts = append(parts, r.Range)
+	}
+	return parts
+}
+
+// Change is the last change of a key. A deletion has only the key.
+type Change struct {
+	bulk.Row
+	Deleted bool
+}
+
+// Changes returns the changes of a range that are outside its Resets, in order. The caller may keep
+// them. An error is the last element.
+func (o *Overlay) Changes(ctx context.Context, keys keyspace.Range) iter.Seq2[Change, error] {
+	return func(yield func(Change, error) bool) {
+		for e, err := range o.run.entries(ctx, keys) {
+			change := Change{bulk.Row{Key: e.key, Value: e.value, Deadline: e.deadline}, e.deleted}
+			if (err != nil || o.resets.last(e.key) == 0) && !yield(change, err) {
 				return
 			}
 		}
