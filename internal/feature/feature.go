@@ -21,6 +21,7 @@ const (
 	RevokedUsers                     // revocations of all certificates of a user
 	Tokens                           // the catalog's tokens, and callers who have shown one to a gateway
 	OmittedValues                    // the format 3 of keyspaces of etcd's API, whose rows stores and schedulers read
+	Standby                          // the catalog's role, by which a cluster serves no application
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -41,6 +42,7 @@ var levels = [...]uint64{
 	RevokedUsers:      7,
 	Tokens:            7,
 	OmittedValues:     8,
+	Standby:           8,
 }
 
 // Newest is the level of this release, which is the highest in the table.

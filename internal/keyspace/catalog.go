@@ -26,6 +26,7 @@ type Catalog struct {
 	LastID      uint32      `json:"last_id,omitempty"`
 	Keyspaces   []Keyspace  `json:"keyspaces,omitempty"` // in the order of their ids
 	Access      Access      `json:"access,omitzero"`
+	Standby     Standby     `json:"standby,omitzero"`
 
 	// Roles is set only in the copy that a gateway receives, and is never stored.
 	Roles *Roles `json:"roles,omitempty"`
@@ -155,6 +156,6 @@ func (c *Catalog) Clone() *Catalog {
 		k := &next.Keyspaces[i]
 		k.Prefix, k.Config, k.Grants = slices.Clone(k.Prefix), maps.Clone(k.Config), maps.Clone(k.Grants)
 	}
-	next.Access = c.Access.clone()
+	next.Access, next.Standby = c.Access.clone(), c.Standby.clone()
 	return &next
 }

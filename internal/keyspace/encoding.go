@@ -43,6 +43,8 @@ func (c *Catalog) Validate() error {
 		return errors.New("API V2 needs a transactional cluster")
 	case len(c.Keyspaces) > 0 && c.Kind != kind.Raw && c.Kind != kind.Transactional:
 		return errors.New("keyspaces need a cluster whose kind of data is decided")
+	case !slices.Contains([]Role{Serving, Demoted, Following, Promoting}, c.Standby.Role):
+		return errors.Errorf("unknown role %q", c.Standby.Role)
 	case !slices.IsSorted(c.Access.Revoked) || !slices.IsSorted(c.Access.Hold) || !slices.IsSorted(c.Access.Backup):
 		return errors.New("a list of users or certificates is not sorted")
 	case !slices.IsSortedFunc(c.Access.RevokedUsers, byUser):

@@ -21,6 +21,9 @@ func (k *Keyspace) CheckMode(m Mode) error {
 
 // FeatureOf returns the newest feature that a server needs to enforce a catalog.
 func FeatureOf(c *Catalog) feature.Feature {
+	if c.Standby.Role != Serving {
+		return feature.Standby
+	}
 	if c.Access.TokensEnabled || len(c.Access.Tokens) > 0 {
 		return feature.Tokens
 	}

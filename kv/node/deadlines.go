@@ -22,7 +22,8 @@ func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
 		Index: n.deadlines, Engine: n.engine, Replicas: n.store, KV: n.txn, Timestamp: n.timestamp, Resolve: resolve,
 		Kept: func(user []byte) bool {
 			catalog := n.catalog.Index()
-			if catalog == nil { // until it arrives, any keyspace may be disabled
+			// Until the catalog arrives, any keyspace may be disabled.
+			if catalog == nil || catalog.Standby.Role != keyspace.Serving {
 				return true
 			}
 			k := catalog.OfKey(user).Keyspace

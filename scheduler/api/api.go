@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
+	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
@@ -71,6 +72,9 @@ type Options struct {
 	// Catalog returns nil when this member does not lead. CatalogIndex works on any member. Both may be nil.
 	Catalog      func() *catalog.Keeper
 	CatalogIndex func() (*keyspace.Index, error)
+
+	// Standby returns nil when this member does not lead, and may be nil.
+	Standby func() *standby.Service
 
 	// Keys is nil if the key browser is turned off.
 	Keys *keybrowser.Browser

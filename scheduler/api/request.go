@@ -15,7 +15,11 @@ const maxBodyBytes = 1 << 20
 
 // readBody decodes a request's JSON into v, and rejects unknown fields. what names the expected body.
 func readBody(r *http.Request, what string, v any) error {
-	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
+	return readBodyUpTo(r, maxBodyBytes, what, v)
+}
+
+func readBodyUpTo(r *http.Request, limit int64, what string, v any) error {
+	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, limit))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
 		return badRequest("the body is not %s: %v", what, err)

@@ -5,21 +5,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unicode"
 
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/display"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-const (
-	maxBackupChecks   = 16
-	maxCheckTextRunes = 1024
-)
+const maxBackupChecks = 16
 
 // backupChecks keeps the last result of flotilla backup check for each location, so that the success
 // of one job does not hide the failure of another. Each term of a leader loads them again.
@@ -77,8 +73,8 @@ func (c *backupChecks) add(ctx context.Context, encoded []byte, now time.Time) e
 // withCheck returns a new list, in which a report replaces the result of its location.
 func withCheck(old []admin.BackupCheck, report extpb.BackupCheck, now time.Time) []admin.BackupCheck {
 	added := admin.BackupCheck{
-		Location: printableLine(report.Location), Host: printableLine(report.Host),
-		Fault: printableLine(report.Fault), Time: now.UTC(),
+		Location: display.Line(report.Location), Host: display.Line(report.Host),
+		Fault: display.Line(report.Fault), Time: now.UTC(),
 	}
 
 	// A URL that could not be opened has no location, so any later report replaces its result.
@@ -99,14 +95,4 @@ func withCheck(old []admin.BackupCheck, report extpb.BackupCheck, now time.Time)
 		all = slices.Delete(all, dropped, dropped+1)
 	}
 	return slices.Insert(all, 0, added)
-}
-
-// printableLine keeps a text small, and harmless on a terminal.
-func printableLine(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, fmt.Sprintf("%.*s", maxCheckTextRunes, text))
 }

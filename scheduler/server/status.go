@@ -22,6 +22,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/console"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
+	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/security"
@@ -90,6 +91,7 @@ func (s *Server) statusHandler() http.Handler {
 		Health:   s.Health,
 		Findings: s.findings,
 		Backups:  s.listBackups,
+		Standby:  ofTerm(s, func(t *term) *standby.Service { return t.standby }),
 		Gateways: s.gateways, ForgetGateway: s.forgetGateway, Usage: s.usage,
 		Checks:  s.checks,
 		Config:  s.configPage,

@@ -23,6 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/inventory"
 	"github.com/flotillakv/flotilla/scheduler/internal/localread"
 	"github.com/flotillakv/flotilla/scheduler/internal/outages"
+	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/takeover"
@@ -52,6 +53,7 @@ type term struct {
 	recoveries  *catalog.Recoveries
 	backups     *lastBackups
 	checks      *backupChecks
+	standby     *standby.Service
 	topology    *topology.Feed
 	events      *events.Log
 	stores      *storecall.Pool
@@ -144,6 +146,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if t.recoveries, err = catalog.LoadRecoveries(ctx, termKV{kv, ctx}); err != nil {
 		return nil, err
 	}
+	t.standby = s.newStandbyService(t)
 	copying := takeover.Options{
 		KV: termKV{kv, ctx}, Cluster: model, Coordinator: t.coordinator, GC: t.gc, Config: s.config.scheduling(), GCLife: t.gcLife,
 		Send: s.streams.send, Clock: s.host.Clock, Env: s.env, Logger: s.log,

@@ -100,6 +100,10 @@ func (e *endpoint) viewOf(ctx context.Context, c *keyspace.Catalog) *view {
 // checkServable returns errors that clients do not retry. A watch would otherwise wait for the next
 // keyspace of this name, and resume there at a revision that means nothing.
 func (e *endpoint) checkServable(c *keyspace.Catalog, k *keyspace.Keyspace) error {
+	if err := c.CheckServing(); err != nil {
+		return status.Errorf(codes.FailedPrecondition, "flotilla: %v", err)
+	}
+
 	var why string
 	switch {
 	case k == nil || k.State == keyspace.Creating:

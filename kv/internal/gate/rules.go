@@ -52,6 +52,10 @@ func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region
 
 // unrestricted reports whether a request is exempt from states and quotas.
 func unrestricted(x *keyspace.Index, who keyspace.Caller, r Request) bool {
+	// A gateway uses the exemption for the applications of a full keyspace of etcd's API.
+	if who.Via != "" && x.Standby.Role != keyspace.Serving {
+		return false
+	}
 	return r.All && (mayDoAll(x, who) || backsUp(x, who, r))
 }
 
@@ -130,6 +134,8 @@ func checkKeyspace(x *keyspace.Index, who keyspace.Caller, r Request, p keyspace
 			return ErrEmpty
 		}
 		return errVacant
+	case x.Standby.Role != keyspace.Serving && r.Op != Finish && r.Op != Resolve:
+		return x.CheckServing()
 	case !x.Allows(who, k, right) && !backsUp(x, who, r):
 		advice := "ask an administrator to run flotilla access grant"
 		if k == nil {

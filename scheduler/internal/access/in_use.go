@@ -54,9 +54,9 @@ func (p *Port) certificatesInUse(members []member) map[string][]string {
 	return names
 }
 
-// isServer reports whether servers have a name in their certificates. The lists of names may be
+// IsServer reports whether servers have a name in their certificates. The lists of names may be
 // empty, so it also looks at the certificates in use.
-func (p *Port) isServer(name string) bool {
+func (p *Port) IsServer(name string) bool {
 	found := caller.IsServer(p.Guard.TLS, name) || authority.Role(name).Serves()
 	if own, err := security.ReadCertificates(p.Guard.TLS.CertPath); err == nil {
 		found = found || certinfo.Of(own[0]).Holder == name

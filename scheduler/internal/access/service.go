@@ -97,7 +97,7 @@ func (s *Service) Revoke(ctx context.Context, req accessadmin.Request) (_ any, e
 	who, now := caller.From(ctx), s.Port.Env.Now()
 	users := userRevoker{
 		who: who, now: now, force: req.Force, restored: req.Restored,
-		sightings: s.Port.seen.sightings(now), olderGateways: s.OlderGateways(), isServer: s.Port.isServer,
+		sightings: s.Port.seen.sightings(now), olderGateways: s.OlderGateways(), isServer: s.Port.IsServer,
 	}
 	return s.apply(ctx, unlessRevoked(who, forEach(req, revoke, revokeCertificate(who, members, inUse), users.revoke)))
 }

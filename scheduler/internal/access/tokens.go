@@ -41,7 +41,7 @@ func (s *Service) DisableTokens(ctx context.Context) (any, error) {
 
 // AddToken stores a token.
 func (s *Service) AddToken(ctx context.Context, req accessadmin.AddTokenRequest) (any, error) {
-	return s.apply(ctx, unlessRevoked(caller.From(ctx), addToken(req, s.Port.Env.Now(), s.Port.isServer)))
+	return s.apply(ctx, unlessRevoked(caller.From(ctx), addToken(req, s.Port.Env.Now(), s.Port.IsServer)))
 }
 
 // RevokeToken deletes a token.

@@ -123,6 +123,16 @@ func (k *Keeper) KeepsBound(bound []byte) string {
 // puts the feature level of the result in force, unless nothing has changed. edit may be called again
 // with a new copy. Change records no event.
 func (k *Keeper) Change(ctx context.Context, edit func(*keyspace.Catalog) error) (*keyspace.Index, error) {
+	return k.ChangeRole(ctx, func(c *keyspace.Catalog) error {
+		if err := edit(c); err != nil {
+			return err
+		}
+		return lifecycle.CheckOwnChange(k.current.Load().index.Catalog, c)
+	})
+}
+
+// ChangeRole is like Change, and may also change the keyspaces and grants of a standby.
+func (k *Keeper) ChangeRole(ctx context.Context, edit func(*keyspace.Catalog) error) (*keyspace.Index, error) {
 	k.await(ctx, hearFor, k.upToDate)
 	if err := k.writing.Acquire(ctx); err != nil {
 		return nil, err

@@ -81,6 +81,8 @@ func heldBack(f feature.Feature, who string) error {
 		what = "revocations of a user's certificates"
 	case feature.Tokens:
 		what = "tokens"
+	case feature.Standby:
+		what = "standby clusters and demotions"
 	case feature.OmittedValues:
 		what = "upgraded keyspaces of etcd's API"
 	}

@@ -132,13 +132,14 @@ func (r *Recoveries) Latest() uint64 {
 
 // AddTo returns a catalog that has the fields HistoryFrom and RecoveredAt. It does not change c.
 func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
-	if r.Latest() == 0 {
+	promoted := c.Standby.Promoted
+	if r.Latest() == 0 && promoted == 0 {
 		return c
 	}
 
 	t := r.times.Load()
 	c = c.Clone()
-	c.HistoryFrom = max(t.All, t.Plain)
+	c.HistoryFrom = max(t.All, t.Plain, promoted)
 	for i := range c.Keyspaces {
 		k := &c.Keyspaces[i]
 		k.HistoryFrom = t.of(k.ID)
@@ -148,6 +149,7 @@ func (r *Recoveries) AddTo(c *keyspace.Catalog) *keyspace.Catalog {
 		if k.Etcd() {
 			k.RecoveredAt = k.HistoryFrom
 		}
+		k.HistoryFrom = max(k.HistoryFrom, promoted) // a promotion has restarted the histories itself
 	}
 	return c
 }

@@ -1,0 +1,105 @@
+package keyspace
+
+import (
+	"maps"
+	"slices"
+)
+
+// Role says whether a cluster serves applications. In every role but Serving, the stores treat all
+// keys like those of a disabled keyspace: they reject applications, and let nothing expire.
+type Role string
+
+// The roles.
+const (
+	Serving   Role = ""
+	Demoted   Role = "demoted"   // it keeps the keys that it had when it stopped serving
+	Following Role = "standby"   // a follower copies the backup of another cluster into it
+	Promoting Role = "promoting" // it was a standby, and flotilla standby promote has not finished
+)
+
+// Standby is the part of the catalog that lets a cluster follow the backup of another. Neither a
+// restore nor a follower copies it. Its times are timestamps of this cluster.
+type Standby struct {
+	Role  Role   `json:"role,omitempty"`
+	Since uint64 `json:"since,omitempty"` // when the role began; 0 if the cluster has always served
+
+	// Final is a time after the last write of a demoted cluster, or 0 until that is known.
+	Final uint64 `json:"final,omitempty"`
+
+	// Promoted is the time of the last promotion. The cluster's history before it has torn transactions.
+	Promoted uint64 `json:"promoted,omitempty"`
+
+	// Reload permits a follower to replace all keys with those of a backup that ends after ReloadAfter.
+	Reload      bool   `json:"reload,omitempty"`
+	ReloadAfter uint64 `json:"reload_after,omitempty"`
+
+	// Follower is the random id of the only process that may write, or 0.
+	Follower uint64 `json:"follower,omitempty"`
+	Location string `json:"location,omitempty"` // the follower's URL, without secrets
+
+	// The cluster has exactly the keys of Reached, unless Next is set. Then each key has the value of
+	// either position, or any value if Next is a load.
+	Reached Position `json:"reached,omitzero"`
+	Next    Position `json:"next,omitzero"`
+	Loaded  uint64   `json:"loaded,omitempty"` // when the last load began
+
+	// Sealed is set once a promotion begins to change rows. No position can follow then.
+	Sealed bool `json:"sealed,omitempty"`
+
+	Source Source `json:"source,omitzero"`
+}
+
+// Position is the end of a layer in a chain of backups. The zero value is no position.
+type Position struct {
+	Cluster uint64 `json:"cluster"` // the id of the source
+	Chain   string `json:"chain"`
+	Layer   int    `json:"layer"`
+	Hash    string `json:"hash"` // of the layer's manifest
+	At      uint64 `json:"at"`   // a timestamp of the source
+
+	// Replay is the first layer that has a change after At. That may be an earlier one than Layer+1.
+	Replay int `json:"replay"`
+
+	Load  bool `json:"load,omitempty"`  // the step to this position compares all keys with the backup
+	Final bool `json:"final,omitempty"` // the source is demoted, and has no later write
+}
+
+// IsSet reports whether p is a position.
+func (p Position) IsSet() bool { return p.At != 0 }
+
+// Source is what a standby remembers of the source's catalog.
+type Source struct {
+	// Keyspaces has the standby's id of each keyspace, by its id at the source.
+	Keyspaces map[uint32]uint32 `json:"keyspaces,omitempty"`
+
+	Permissions bool     `json:"permissions,omitempty"` // Access.Enabled
+	Raw         []string `json:"raw,omitempty"`         // the keyspaces that have raw keys
+	Dropping    []string `json:"dropping,omitempty"`    // the keyspaces that wait for their deletion
+
+	// The standby has other certificates and tokens, so it cannot enforce these revocations.
+	Revoked    []string          `json:"revoked,omitempty"`     // serial numbers of certificates
+	Tokens     map[string]string `json:"tokens,omitempty"`      // the user of each token, by serial number
+	LostTokens []string          `json:"lost_tokens,omitempty"` // the users of tokens that have ended, sorted
+}
+
+func (s Standby) clone() Standby {
+	from := &s.Source
+	from.Keyspaces, from.Tokens = maps.Clone(from.Keyspaces), maps.Clone(from.Tokens)
+	from.Raw, from.Dropping = slices.Clone(from.Raw), slices.Clone(from.Dropping)
+	from.Revoked, from.LostTokens = slices.Clone(from.Revoked), slices.Clone(from.LostTokens)
+	return s
+}
+
+// Follows reports whether the cluster's keys and keyspaces are those of another cluster.
+func (s *Standby) Follows() bool { return s.Role == Following || s.Role == Promoting }
+
+// CheckServing returns a *Refusal unless the cluster serves applications.
+func (c *Catalog) CheckServing() error {
+	switch c.Standby.Role {
+	case Serving:
+		return nil
+	case Demoted:
+		return NotEnabled.Errorf("this cluster is demoted, and serves no application: use the cluster that has taken its place")
+	}
+	return NotEnabled.Errorf("this cluster is a standby, and serves no application until flotilla standby promote has finished")
+}

@@ -1,0 +1,92 @@
+// Package standby defines the requests with which the commands of flotilla standby change the role
+// and the position of a cluster. scheduler/internal/standby serves them, and package backup sends them.
+package standby
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+)
+
+// Route is the scheduler's route for a Request. Only an administrator may send one.
+const Route = "/pd/api/v1/flotilla/standby"
+
+const (
+	// ReportInterval is the time between two reports of a follower.
+	ReportInterval = time.Second
+
+	// TakeoverAfter is how long a follower must be silent before another one may take its place.
+	TakeoverAfter = 5 * time.Second
+)
+
+// Action says what a Request does. Every action can be repeated.
+type Action string
+
+// The actions of an operator's commands.
+const (
+	Demote   Action = "demote"   // stop serving
+	Finalize Action = "finalize" // record that the writes of a demoted cluster have ended
+	Resume   Action = "resume"   // serve again after Demote
+	Reload   Action = "reload"   // permit the follower to replace all keys
+	Promote  Action = "promote"  // let the follower begin no further step
+)
+
+// The actions of a follower. All but Acquire fail with ErrSuperseded if another has taken its place.
+const (
+	Acquire Action = "acquire" // become the follower
+	Report  Action = "report"  // show that the follower is alive
+	Release Action = "release" // let another follower take over at once
+	Begin   Action = "begin"   // record a position before any key is written
+	Mirror  Action = "mirror"  // take over the keyspaces and grants of that position
+	Commit  Action = "commit"  // record that the cluster has all keys of a position
+	Seal    Action = "seal"    // record that a promotion changes rows from now on
+	Open    Action = "open"    // end a promotion
+)
+
+// Request is the body of a request to Route.
+type Request struct {
+	Action Action `json:"action"`
+
+	// These identify the follower. A promotion acts as the last follower, and has precedence.
+	Follower  uint64 `json:"follower,omitempty"`
+	Promotion bool   `json:"promotion,omitempty"`
+	Host      string `json:"host,omitempty"`
+	Location  string `json:"location,omitempty"`
+
+	// Problem says in a report why the follower cannot advance.
+	Problem string `json:"problem,omitempty"`
+
+	// Empty says in a reload that the cluster has no keys, so a backup of any age will do.
+	Empty bool `json:"empty,omitempty"`
+
+	// Position is for Begin, Mirror and Commit.
+	Position keyspace.Position `json:"position,omitzero"`
+
+	// Catalog and RawKeyspaces are the source's, for Mirror.
+	Catalog      *keyspace.Catalog `json:"catalog,omitempty"`
+	RawKeyspaces []string          `json:"raw_keyspaces,omitempty"`
+}
+
+// Response is the response to a Request.
+type Response struct {
+	// Waits says what the keyspaces still lack after Mirror, which the follower then repeats.
+	Waits string `json:"waits,omitempty"`
+
+	// Unconfirmed lists the stores that are not known to enforce the role after Demote, Resume or Open.
+	Unconfirmed []uint64 `json:"unconfirmed,omitempty"`
+}
+
+// The errors that a follower recognizes, by their texts.
+var (
+	ErrSuperseded = errcode.New(errcode.FailedPrecondition, "another process has taken the place of this follower")
+	ErrOccupied   = errcode.New(errcode.FailedPrecondition, "another follower is running")
+	ErrPromoting  = errcode.New(errcode.FailedPrecondition, "the standby is being promoted")
+)
+
+// Is is like errors.Is for an error that may have come from the scheduler.
+func Is(err, target error) bool {
+	return errors.Is(err, target) || err != nil && strings.Contains(err.Error(), target.Error())
+}

@@ -1,0 +1,59 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+)
+
+// The roles of a cluster. It serves applications only in the first.
+const (
+	RoleServing   = "serving"
+	RoleDemoted   = "demoted"
+	RoleStandby   = "standby"
+	RolePromoting = "promoting" // flotilla standby promote has begun, and has not finished
+)
+
+// Standby describes the role of a cluster, and how far a standby has followed its source.
+type Standby struct {
+	Role  string    `json:"role"`
+	Since time.Time `json:"since,omitzero"` // when the role began; zero if the cluster has always served
+
+	// Reached is the moment of the source whose keys a standby has, or at which it was promoted. It
+	// is zero until the first load has ended. LagSeconds is its age, and is 0 unless the role is
+	// standby or promoting.
+	Reached    Moment  `json:"reached,omitzero"`
+	LagSeconds float64 `json:"lag_seconds"`
+
+	Location string `json:"location,omitempty"` // the URL of the backups, without secrets
+	Backup   string `json:"backup,omitempty"`   // the id of the chain
+
+	// Loading means that the follower compares all keys with a full backup, or is permitted to begin.
+	Loading bool `json:"loading,omitempty"`
+
+	// SourceDemoted means that the source has stopped serving, and the standby has its last write.
+	SourceDemoted bool `json:"source_demoted,omitempty"`
+
+	// RawKeyspaces lists the source's keyspaces that have raw keys, which a standby lacks.
+	RawKeyspaces []string `json:"raw_keyspaces,omitempty"`
+
+	// Follower is nil unless the cluster is a standby, or may become one.
+	Follower *StandbyFollower `json:"follower,omitempty"`
+}
+
+// StandbyFollower describes the process of flotilla standby follow.
+type StandbyFollower struct {
+	Host string `json:"host,omitempty"` // empty if no follower has reported to this leader
+
+	// SilentSeconds is the time since its last report, or since the scheduler became the leader.
+	SilentSeconds float64 `json:"silent_seconds"`
+
+	// Problem says why it cannot advance, and what to do. It is empty if it can.
+	Problem string `json:"problem,omitempty"`
+}
+
+// Standby returns the role of the cluster.
+func (c *Client) Standby(ctx context.Context) (*Standby, json.RawMessage, error) {
+	return call[Standby](ctx, c, http.MethodGet, "flotilla/standby", nil)
+}

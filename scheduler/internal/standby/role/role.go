@@ -1,0 +1,257 @@
+package role
+
+import (
+	"fmt"
+
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/standby"
+)
+
+// World is what a decision needs besides the catalog and the request.
+type World struct {
+	Now uint64 // a new timestamp
+
+	// FollowerAlive is set unless the present follower has been silent for standby.TakeoverAfter.
+	FollowerAlive bool
+
+	// Recovered is the time of the last recovery in which the cluster may have lost writes, or 0.
+	Recovered uint64
+
+	// Mirror revokes neither the caller nor a server.
+	Caller   keyspace.Caller
+	IsServer func(user string) bool
+}
+
+var (
+	errServing    = notMet("the cluster is serving applications, and is no standby")
+	errNoPosition = notMet("the standby has not loaded a backup yet: see flotilla status")
+	errOpenStep   = notMet("the standby has only a part of a layer, so its transactions may be torn")
+	errOutOfOrder = notMet("the request does not fit the standby's position")
+
+	errRecovered = notMet("the standby may have lost keys in a recovery: run flotilla standby reload")
+)
+
+func notMet(format string, args ...any) error {
+	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(format, args...))
+}
+
+// Apply changes a catalog as a request says. After an error, c is not valid.
+func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
+	s := &c.Standby
+	switch req.Action {
+	case standby.Demote:
+		return demote(s, w)
+	case standby.Finalize:
+		return finalize(s, w)
+	case standby.Resume:
+		return resume(s, w)
+	case standby.Reload:
+		return reload(s, req)
+	case standby.Promote:
+		return promote(s, w)
+	case standby.Acquire:
+		return acquire(s, req, w)
+	case standby.Open:
+		if s.Role == keyspace.Serving && s.Promoted != 0 {
+			return nil
+		}
+	}
+
+	if err := CheckFollower(s, req); err != nil {
+		return err
+	}
+	switch req.Action {
+	case standby.Release:
+		s.Follower = 0
+		return nil
+	case standby.Begin:
+		return begin(s, req, w)
+	case standby.Mirror:
+		return mirror(c, req, w)
+	case standby.Commit:
+		return commit(s, req, w)
+	case standby.Seal:
+		return seal(s, w)
+	case standby.Open:
+		return open(s, w)
+	}
+	return errcode.New(errcode.InvalidRequest, fmt.Sprintf("the action %.40q is unknown", req.Action))
+}
+
+// CheckFollower returns an error unless the sender of a request is the cluster's follower.
+func CheckFollower(s *keyspace.Standby, req standby.Request) error {
+	if req.Follower == 0 || req.Follower != s.Follower {
+		return standby.ErrSuperseded
+	}
+	return nil
+}
+
+func demote(s *keyspace.Standby, w World) error {
+	switch s.Role {
+	case keyspace.Serving:
+		*s = keyspace.Standby{Role: keyspace.Demoted, Since: w.Now, Promoted: s.Promoted}
+	case keyspace.Following, keyspace.Promoting:
+		return notMet("the cluster is a standby, and serves no application")
+	}
+	return nil
+}
+
+func finalize(s *keyspace.Standby, w World) error {
+	if s.Role != keyspace.Demoted {
+		return notMet("the cluster is no longer demoted")
+	}
+	if s.Final == 0 {
+		s.Final = w.Now
+	}
+	return nil
+}
+
+func resume(s *keyspace.Standby, w World) error {
+	switch s.Role {
+	case keyspace.Demoted:
+		*s = keyspace.Standby{Since: w.Now, Promoted: s.Promoted}
+	case keyspace.Following, keyspace.Promoting:
+		return notMet("the cluster has become a standby, and needs a promotion")
+	}
+	return nil
+}
+
+func reload(s *keyspace.Standby, req standby.Request) error {
+	switch {
+	case s.Role == keyspace.Serving:
+		return notMet("the cluster is serving applications: if it should become a standby, run flotilla standby demote first")
+	case s.Sealed:
+		return notMet("a promotion has begun to change the keys: finish it with flotilla standby promote")
+	case s.Role == keyspace.Promoting:
+		s.Role, s.Follower = keyspace.Following, 0
+	}
+
+	// A backup from before the cluster's own keys would replace them with older ones.
+	s.Reload, s.ReloadAfter = true, s.Reached.At
+	if s.Role == keyspace.Demoted && !req.Empty {
+		s.ReloadAfter = s.Since
+	}
+	return nil
+}
+
+func promote(s *keyspace.Standby, w World) error {
+	switch {
+	case !s.Follows():
+		return errServing
+	case !s.Reached.IsSet():
+		return errNoPosition
+	case w.Recovered > s.Loaded:
+		return errRecovered
+	case s.Role == keyspace.Following:
+		s.Role, s.Since, s.Reload = keyspace.Promoting, w.Now, false
+	}
+	return nil
+}
+
+func acquire(s *keyspace.Standby, req standby.Request, w World) error {
+	switch {
+	case req.Follower == 0:
+		return errcode.New(errcode.InvalidRequest, "the request names no follower")
+	case !s.Follows() && !s.Reload:
+		return errServing
+	case req.Promotion && s.Role != keyspace.Promoting:
+		return notMet("the promotion was called off")
+	case req.Promotion:
+		s.Follower = req.Follower
+		return nil
+	case s.Role == keyspace.Promoting && !s.Next.IsSet():
+		return standby.ErrPromoting
+	case s.Follower != 0 && s.Follower != req.Follower && w.FollowerAlive:
+		return standby.ErrOccupied
+	}
+	s.Follower, s.Location = req.Follower, req.Location
+	return nil
+}
+
+// checkStep returns an error unless a new step may lead to the position of a request.
+func checkStep(s *keyspace.Standby, req standby.Request, w World) error {
+	to, from := req.Position, s.Reached
+	continues := from.IsSet() && to.Cluster == from.Cluster && to.At > from.At && !s.Next.IsSet()
+	switch {
+	case s.Sealed, s.Role == keyspace.Promoting && !req.Promotion:
+		return standby.ErrPromoting
+	case to.Load && s.Reload && to.At > s.ReloadAfter:
+		return nil
+	case to.Load && s.Next.Load && to.At > s.Next.At: // the backup of the open load is gone
+		return nil
+	case !continues:
+		return errOutOfOrder
+	case w.Recovered > s.Loaded:
+		return errRecovered
+	}
+	return nil
+}
+
+func begin(s *keyspace.Standby, req standby.Request, w World) error {
+	to := req.Position
+	if to.IsSet() && to == s.Next && !s.Reload {
+		return nil
+	}
+	if err := checkStep(s, req, w); err != nil {
+		return err
+	}
+
+	if s.Role == keyspace.Demoted {
+		s.Role, s.Since, s.Final = keyspace.Following, w.Now, 0
+	}
+	if to.Load && (s.Reload || s.Next.Load) {
+		if to.Cluster != s.Reached.Cluster {
+			s.Source = keyspace.Source{}
+		}
+		s.Reached, s.Reload, s.ReloadAfter = keyspace.Position{}, false, 0
+	}
+	if to.Load {
+		s.Loaded = w.Now
+	}
+	s.Next = to
+	return nil
+}
+
+// commit also accepts a position without Begin, for layers that change nothing.
+func commit(s *keyspace.Standby, req standby.Request, w World) error {
+	to := req.Position
+	switch {
+	case !to.IsSet():
+		return errOutOfOrder
+	case to == s.Next:
+		s.Reached, s.Next = to, keyspace.Position{}
+	case to == s.Reached:
+	case to.Load:
+		return errOutOfOrder
+	default:
+		if err := checkStep(s, req, w); err != nil {
+			return err
+		}
+		s.Reached = to
+	}
+	return nil
+}
+
+func seal(s *keyspace.Standby, w World) error {
+	switch {
+	case s.Role != keyspace.Promoting:
+		return errOutOfOrder
+	case s.Next.IsSet():
+		return errOpenStep
+	case w.Recovered > s.Loaded && !s.Sealed:
+		return errRecovered
+	}
+	s.Sealed = true
+	return nil
+}
+
+func open(s *keyspace.Standby, w World) error {
+	if !s.Sealed {
+		return errOutOfOrder
+	}
+
+	// Reached stays, so that a repeated command can still print the moment.
+	*s = keyspace.Standby{Since: w.Now, Promoted: w.Now, Reached: s.Reached}
+	return nil
+}

@@ -1,0 +1,177 @@
+// Package standby serves the requests that change the role of a cluster, and describes that role.
+//
+// The role and the position are in the catalog, so they outlive the scheduler, and package role
+// decides about them. Only the follower's last report is kept in the leader's memory.
+package standby
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/standby"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
+	"github.com/flotillakv/flotilla/scheduler/internal/events"
+	"github.com/flotillakv/flotilla/scheduler/internal/standby/role"
+)
+
+// Options connect a Service to one term.
+type Options struct {
+	Keeper     *catalog.Keeper
+	Recoveries *catalog.Recoveries
+	Timestamp  func(context.Context) (uint64, error) // fails when the term has ended
+	IsServer   func(user string) bool
+
+	// EndHistory moves the safe point to the present.
+	EndHistory func(context.Context) error
+
+	Env env.Env
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	o Options
+
+	mu      sync.Mutex
+	heard   time.Time // the follower's last request, or the beginning of the term
+	host    string
+	problem string
+}
+
+// New returns the service of a term that begins now.
+func New(o Options) *Service { return &Service{o: o, heard: o.Env.Now()} }
+
+// Do serves a request whose texts are safe to show.
+func (s *Service) Do(ctx context.Context, req standby.Request) (*standby.Response, error) {
+	events.Skip(ctx) // a follower sends several requests a second
+
+	// The timestamp shows that this member still leads, on which the writes of a follower depend.
+	now, err := s.o.Timestamp(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if req.Action == standby.Report {
+		return new(standby.Response), s.report(req)
+	}
+
+	var before keyspace.Standby
+	x, err := s.o.Keeper.ChangeRole(ctx, func(c *keyspace.Catalog) error {
+		before = c.Standby
+		err := role.Apply(c, req, role.World{
+			Now: now, FollowerAlive: s.silence() < standby.TakeoverAfter, Recovered: s.o.Recoveries.Latest(),
+			Caller: caller.From(ctx), IsServer: s.o.IsServer,
+		})
+		if err == nil && req.Action == standby.Acquire { // before a competitor has its turn
+			s.hear(req)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	if text := describeChange(&before, &x.Standby); text != "" {
+		events.Record(ctx, "cluster", "%s", text)
+	}
+	return s.finish(ctx, req, x)
+}
+
+// finish does what follows the change of the catalog, also if the request is a repetition.
+func (s *Service) finish(ctx context.Context, req standby.Request, x *keyspace.Index) (*standby.Response, error) {
+	var resp standby.Response
+	switch req.Action {
+	case standby.Mirror:
+		if k := role.Pending(x.Catalog, req.Catalog); k != nil {
+			resp.Waits = fmt.Sprintf("keyspace %s is not ready: %s", k.Name, cmp.Or(s.o.Keeper.Waits(k.ID), "the scheduler is changing it"))
+		}
+	case standby.Seal: // an earlier snapshot could show a part of a layer
+		return &resp, s.o.EndHistory(ctx)
+	case standby.Demote, standby.Resume, standby.Open:
+		resp.Unconfirmed = s.o.Keeper.AwaitStores(ctx, x.Revision)
+	}
+	return &resp, nil
+}
+
+func (s *Service) report(req standby.Request) error {
+	x, err := s.o.Keeper.Index()
+	if err == nil {
+		err = role.CheckFollower(&x.Standby, req)
+	}
+	if err == nil {
+		s.hear(req)
+	}
+	return err
+}
+
+func (s *Service) hear(req standby.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heard, s.host, s.problem = s.o.Env.Now(), req.Host, req.Problem
+}
+
+func (s *Service) silence() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(s.o.Env.Now().Sub(s.heard), 0)
+}
+
+// describeChange returns the text of an event, or "" for a change that is routine.
+func describeChange(before, after *keyspace.Standby) string {
+	switch {
+	case after.Next.Load && after.Next != before.Next:
+		return fmt.Sprintf("the cluster is a standby, and loads backup %s of cluster %d", after.Next.Chain, after.Next.Cluster)
+	case after.Reload && !before.Reload:
+		return "a follower may replace all keys with those of a backup"
+	case after.Role == before.Role:
+		return ""
+	case after.Role == keyspace.Demoted:
+		return "the cluster is demoted, and serves no application"
+	case after.Role == keyspace.Promoting:
+		return "the promotion of the standby begins"
+	case before.Role == keyspace.Promoting:
+		return "the standby is promoted with the keys of " + base.Time(after.Reached.At).UTC().Format(time.RFC3339Nano)
+	}
+	return "the demoted cluster serves applications again"
+}
+
+// Show describes the role.
+func (s *Service) Show() (*admin.Standby, error) {
+	x, err := s.o.Keeper.Index()
+	if err != nil {
+		return nil, err
+	}
+
+	stored := &x.Standby
+	shown := &admin.Standby{
+		Role: cmp.Or(string(stored.Role), admin.RoleServing), Location: stored.Location,
+		Backup: cmp.Or(stored.Next.Chain, stored.Reached.Chain), Loading: stored.Reload || stored.Next.Load,
+		SourceDemoted: stored.Reached.Final, RawKeyspaces: stored.Source.Raw,
+	}
+	if stored.Since != 0 {
+		shown.Since = base.Time(stored.Since).UTC()
+	}
+	if at := stored.Reached.At; at != 0 {
+		shown.Reached = admin.Moment{Timestamp: at, Time: base.Time(at).UTC()}
+		if stored.Follows() {
+			shown.LagSeconds = seconds(s.o.Keeper.Now().Sub(shown.Reached.Time))
+		}
+	}
+
+	if stored.Follows() || stored.Reload {
+		silent := seconds(s.silence())
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		shown.Follower = &admin.StandbyFollower{Host: s.host, SilentSeconds: silent, Problem: strings.TrimSpace(s.problem)}
+	}
+	return shown, nil
+}
+
+func seconds(d time.Duration) float64 { return max(d, 0).Round(time.Millisecond).Seconds() }
