@@ -95,6 +95,8 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 		return nil, nil
 	case e.State != Complete:
 		return j.abandon(full, fmt.Sprint("is unusable: ", e.Err))
+	case catalog.Standby.Promoted > full.Timestamp:
+		return j.abandon(full, whyPromoted)
 	case j.Keyspace != "" && catalog.Named(j.Keyspace).ID != full.KeyspaceID:
 		return j.abandon(full, "is that of an earlier keyspace with this name")
 	case full.RecipientsHash != seal.HashOfRecipients(j.Recipients):

@@ -30,6 +30,9 @@ const holdTimeout = 5 * time.Second
 // brokenChain means that a chain must not be continued. It completes a sentence about the chain.
 type brokenChain struct{ id, why string }
 
+// whyPromoted ends a chain whose next layer would have the torn snapshots of a standby.
+const whyPromoted = "is from before the cluster was a standby"
+
 func (e *brokenChain) Error() string { return "chain " + e.id + " " + e.why }
 
 func (c *chainWriter) holdName() string { return extpb.HoldName(c.full.ID, c.frequent) }

@@ -112,6 +112,10 @@ func (c *chainWriter) confirm(ctx context.Context, mark client.Timestamp) (bound
 		return boundary{}, err
 	}
 
+	if now.Standby.Promoted > c.full.Timestamp {
+		return boundary{}, &brokenChain{c.full.ID, whyPromoted}
+	}
+
 	// A job that has lost a right may see only a part of the catalog.
 	if now.Revision != c.revision {
 		if err := c.checkCatalog(ctx, now); err != nil {

@@ -10,6 +10,10 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
+// errStandby rejects the backup of a standby, whose snapshots have parts of the source's transactions.
+var errStandby = problem.NotMet("the backups of its source, or this command after flotilla standby promote",
+	"the cluster is a standby, which cannot be backed up")
+
 // whole reports whether the backup is of the whole cluster.
 func (c *creation) whole() bool { return c.Keyspace == "" && len(c.Prefix) == 0 }
 
@@ -20,6 +24,8 @@ func (c *creation) areasIn(catalog *keyspace.Catalog) area.List {
 // checkCatalog rejects a backup that cannot succeed with a catalog.
 func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) error {
 	switch {
+	case catalog.Standby.Follows():
+		return errStandby
 	case catalog.Kind == kind.Transactional && !c.Transactional:
 		return problem.NotMet("the same command again", "the cluster has become transactional since the backup began")
 	case c.Keyspace != "" && !area.Exists(catalog.Named(c.Keyspace)):

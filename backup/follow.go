@@ -42,7 +42,7 @@ type FollowOptions struct {
 //
 // Once it has a chain, it outlasts outages of the cluster and of the URL. A chain that is older than
 // FullEvery gets layers until its successor has reached the present. Of two calls that follow one
-// chain, one fails.
+// chain, one fails. In a standby it waits for the promotion, and then begins a new chain.
 func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) error {
 	j, err := openChainJob(ctx, cluster, url, o.ChainOptions)
 	if err != nil {
@@ -59,6 +59,8 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 			return ctx.Err()
 		case j.mustBeginAgain(err):
 			j.options.NewChain = true
+		case errors.Is(err, errStandby):
+			j.awaitPromotion(ctx)
 		case !j.started || isFinal(err):
 			return err
 		default:
@@ -67,6 +69,16 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 		}
 		if err := env.Real().Sleep(ctx, min(f.interval, DefaultInterval)/2); err != nil {
 			return err
+		}
+	}
+}
+
+// awaitPromotion returns when the cluster is no standby any more, or ctx has ended.
+func (j *chainJob) awaitPromotion(ctx context.Context) {
+	j.notef("the cluster is a standby, so its backups begin after its promotion")
+	for env.Real().Sleep(ctx, time.Second) == nil {
+		if catalog, err := j.ReadCatalog(ctx); err == nil && !catalog.Standby.Follows() {
+			return
 		}
 	}
 }

@@ -25,7 +25,7 @@ import (
 func TestMain(m *testing.M) {
 	fileRowBytes, regionBytes = 64<<10, 100<<10 // so that little data makes many files and regions
 	sortBytes, stallCheck = 64<<10, 200*time.Millisecond
-	checkInterval = 500 * time.Millisecond
+	checkInterval, pollInterval = 500*time.Millisecond, 20*time.Millisecond
 	if !testlength.Race {
 		// The tests mostly wait for closed times. The command line is read later, and overrides this.
 		_ = flag.Set("test.parallel", "4")

@@ -180,11 +180,14 @@ func (d folder) chain(m *manifest, identities []age.Identity) layer.Chain {
 	return layer.Chain{Folder: d, Origin: m.origin(), Identities: identities}
 }
 
+// whyMissing is the Why of a file that does not exist.
+const whyMissing = "is missing"
+
 func (d folder) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	data, err := d.bucket.Get(ctx, d.path(name), limit)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, d.Damaged(name, "is missing")
+		return nil, d.Damaged(name, "%s", whyMissing)
 	case errors.Is(err, bucket.ErrTooLarge):
 		return nil, d.Damaged(name, "has more than %d bytes", limit)
 	}

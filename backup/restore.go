@@ -263,6 +263,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 		return err
 	}
 	r.leaveOutTokens()
+	r.backup.Catalog.Standby = keyspace.Standby{}
 	delete(r.backup.Settings, clusterconfig.ClusterName.Name) // the backups of earlier releases have it
 	if err := r.addRevocations(ctx, b); err != nil {
 		return err
@@ -387,6 +388,10 @@ func (r *restoration) chooseTime(newest Entry, entries []Entry) (e Entry, err er
 }
 
 func (r *restoration) checkCluster(ctx context.Context) error {
+	if r.catalog.Standby.Role != keyspace.Serving {
+		return problem.NotMet("another cluster, or flotilla standby promote", "nothing was restored, because the cluster is demoted or a standby")
+	}
+
 	transactional := r.backup.Kind == kind.Transactional
 	switch is := r.cluster.Kind; {
 	case r.into() != "": // addInto has compared the kinds

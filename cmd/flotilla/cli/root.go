@@ -62,6 +62,7 @@ For real machines, begin with flotilla init. The manual begins at docs/README.md
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con), backups.Undo(con),
+		backups.Standby(con),
 		admin.Status(con), ready.Command(con), webconsole.Command(con), admin.Events(con), admin.Slow(con), plans.Command(con), admin.Transfers(con),
 		admin.Host(con), admin.Member(con), admin.Region(con), admin.Operator(con),
 		admin.Balance(con), admin.Explain(con), admin.Config(con), admin.GC(con), recovery,
