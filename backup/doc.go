@@ -33,6 +33,12 @@
 // has copied and such a deletion cannot be restored for the deleted keys. A store that has
 // restarted in between reports their whole regions.
 //
+// # Standbys
+//
+// [FollowAsStandby] applies a chain to a second cluster as it grows, and [Promote] lets that cluster
+// serve. [Demote] stops the first cluster for a switch without a loss, and [ReloadStandby] makes it the
+// standby in its turn.
+//
 // # Interruptions
 //
 // Create and Restore keep a small journal in [Options].StateDir. After an error, a canceled context or
