@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"time"
 
@@ -56,24 +55,15 @@ type step struct {
 }
 
 func openStandbySource(ctx context.Context, url string, o StandbyOptions) (s *standbySource, err error) {
-	s = &standbySource{tempDir: o.StateDir}
+	s = new(standbySource)
 	if s.identities, err = seal.ParseIdentities(o.Identities); err != nil {
 		return nil, err
 	}
 	if s.bucket, err = bucket.Open(ctx, url); err != nil {
 		return nil, err
 	}
-
-	if s.tempDir == "" {
-		s.tempDir, err = bulk.DefaultStateDir()
-	}
-	if err == nil {
-		err = os.MkdirAll(s.tempDir, 0o700)
-	}
-	if err != nil {
-		return nil, problem.NotMet("--state-dir with a directory that this user can write", "there is no place for temporary files: %v", err)
-	}
-	return s, nil
+	s.tempDir, err = bulk.CreateStateDir(o.StateDir)
+	return s, err
 }
 
 // open returns the full backup of a chain.

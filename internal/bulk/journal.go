@@ -37,19 +37,28 @@ func DefaultStateDir() (string, error) {
 	return filepath.Join(home, ".local", "state", "flotilla"), err
 }
 
-// OpenJournal locks the journal of a job, and returns the records of its earlier runs. An empty dir means
-// the user's default. The job is a word such as "backup". Runs with an equal identity, which is
-// compared as JSON, share a journal.
-func OpenJournal[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, err error) {
-	text, err := json.Marshal(identity)
-	if err == nil && dir == "" {
+// CreateStateDir creates a state directory if it is missing, and returns it. An empty dir means the
+// user's default.
+func CreateStateDir(dir string) (_ string, err error) {
+	if dir == "" {
 		dir, err = DefaultStateDir()
 	}
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}
+	return dir, unusable(err)
+}
+
+// OpenJournal locks the journal of a job, and returns the records of its earlier runs. An empty dir means
+// the user's default. The job is a word such as "backup". Runs with an equal identity, which is
+// compared as JSON, share a journal.
+func OpenJournal[T any](dir, job string, identity ...any) (_ *Journal[T], records []T, err error) {
+	text, err := json.Marshal(identity)
 	if err != nil {
 		return nil, nil, unusable(err)
+	}
+	if dir, err = CreateStateDir(dir); err != nil {
+		return nil, nil, err
 	}
 	path := pathOf(dir, job, text)
 	j := new(Journal[T])
