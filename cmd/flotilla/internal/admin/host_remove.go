@@ -167,6 +167,9 @@ func (r *hostRemoval) print() {
 	if r.folder != nil && r.folder.OnlyBackup {
 		lacks = append(lacks, "a backup job")
 	}
+	if r.folder != nil && r.folder.OnlyStandby {
+		lacks = append(lacks, "a follower of the other cluster's backups")
+	}
 	if len(lacks) > 0 {
 		con.Printf("Start a new host soon. The cluster lacks %s.\n", strings.Join(lacks, ", and "))
 	}

@@ -21,6 +21,9 @@ func addIdentityFlag(c *cobra.Command, files *[]string) {
 	c.Flags().StringArrayVar(files, "identity", nil, "file with the secret key of an encrypted backup; may be repeated")
 }
 
+// ReadKeys lets the commands of other groups read key files as these commands do.
+func ReadKeys(flag string, paths []string) ([]string, error) { return readKeys(flag, paths) }
+
 // readKeys returns the lines of some files, without comments and empty lines.
 func readKeys(flag string, paths []string) (keys []string, err error) {
 	for _, path := range paths {

@@ -27,10 +27,6 @@ func checkBackupKeys(keys []string) error {
 // withBackupKeys returns a backup.env whose job encrypts for the keys of --backup-key, in place of
 // any earlier ones.
 func (ch *change) withBackupKeys(text []byte) ([]byte, error) {
-	if len(ch.backupKeys) == 0 {
-		return text, nil
-	}
-
 	lines := followFlags.FindAllSubmatchIndex(text, -1)
 	if len(lines) != 1 {
 		return nil, notMet(`%s needs exactly one line of the form BACKUP_FOLLOW_FLAGS="..." for --backup-key`, backupFile)

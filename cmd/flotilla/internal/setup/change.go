@@ -17,10 +17,9 @@ type change struct {
 	renamed []host // the existing ones that get the name of --dns-name
 	retired host   // the one that --replace names
 
-	backupHost string // gets the backup job
-	backupURL  string // empty if the job moves
-	backupFrom string // the former host whose job moves
-	backupKeys []string
+	backup, standby placement
+	backupKeys      []string
+	standbyKeys     []byte // the content of sourceKeyFile; nil without --standby-key
 
 	models      []host // those whose settings the new hosts inherit
 	engineGiven bool
@@ -40,9 +39,13 @@ func decide(c cluster, o options) (*change, error) {
 	if err := checkBackupKeys(o.backupKeys); err != nil {
 		return nil, err
 	}
+	standbyKeys, err := readStandbyKeys(o.standbyKeyFiles)
+	if err != nil {
+		return nil, err
+	}
 
 	ch := &change{
-		cluster: c, isNew: len(c.hosts) == 0, added: added, backupKeys: o.backupKeys,
+		cluster: c, isNew: len(c.hosts) == 0, added: added, backupKeys: o.backupKeys, standbyKeys: standbyKeys,
 		models: slices.Concat(c.hosts, c.removed), engineGiven: o.engine != "",
 	}
 	if ch.isNew {
@@ -62,7 +65,7 @@ func decide(c cluster, o options) (*change, error) {
 	if err := checkAlike(slices.Concat(c.hosts, ch.added)); err != nil {
 		return nil, err
 	}
-	return ch, ch.placeBackup(o.backup)
+	return ch, ch.placeJobs(o)
 }
 
 // create puts the schedulers on the first hosts that are in different zones.
@@ -108,7 +111,7 @@ func (ch *change) extend(o options) error {
 		h.Cluster = ch.hosts[0].Cluster
 		if ch.has(h.Name, replacedFile) {
 			return notMet("%s belongs to a host that has left the cluster: to use its address again, "+
-				"run flotilla init %s if it had the backup job, and move that folder away", ch.path(h.Name), ch.argument())
+				"run flotilla init %s if it had the backup job or the follower, and move that folder away", ch.path(h.Name), ch.argument())
 		}
 		if ch.has(h.Name) {
 			return notMet("%s exists, and is not overwritten: name only new hosts, or a new directory for a new cluster; "+
@@ -166,48 +169,9 @@ func checkAlike(hosts []host) error {
 	return nil
 }
 
-// placeBackup chooses the host of the backup job, if the run adds or moves one.
-func (ch *change) placeBackup(url string) (err error) {
-	switch present, former := hostWithBackup(ch.hosts), hostWithBackup(ch.models); {
-	case present != "" && url != "":
-		return notMet("the cluster has a backup already: its URL is in %s", ch.path(present, backupFile))
-	case former == "" && url == "" && len(ch.backupKeys) > 0:
-		return usage("--backup-key needs a backup: add --backup")
-	case present != "" || former == "" && url == "":
-		return nil
-	case url == "":
-		ch.backupFrom = former
-	}
-
-	h := &ch.hosts[0]
-	if len(ch.added) > 0 {
-		h = &ch.added[0]
-	}
-	h.Backup, ch.backupHost = true, h.Name
-	if ch.has(h.Name, backupUser) {
-		return notMet("%s exists, and is not overwritten: move it away", ch.path(h.Name, backupUser))
-	}
-
-	if url != "" {
-		ch.backupURL, err = parseBackupURL(url, h.isLoopback())
-	}
-	return err
-}
-
-// hostWithBackup returns the name of the first host that has a backup job, if any.
-func hostWithBackup(hosts []host) string {
-	for _, h := range hosts {
-		if h.Backup {
-			return h.Name
-		}
-	}
-	return ""
-}
-
-// changed returns the hosts that get new services. Without new hosts, a backup job goes to the
-// first one.
+// changed returns the hosts that get new services. Without new hosts, a job goes to the first one.
 func (ch *change) changed() []host {
-	if len(ch.added) == 0 && ch.backupHost != "" {
+	if len(ch.added) == 0 && (ch.backup.host != "" || ch.standby.host != "") {
 		return ch.hosts[:1]
 	}
 	return ch.added

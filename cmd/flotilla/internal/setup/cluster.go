@@ -22,10 +22,14 @@ const (
 	adminFolder  = string(authority.Admin)
 	backupUser   = "backup"
 	backupFile   = "backup.env"
+	standbyUser  = "standby"
+	standbyFile  = "standby.env"
 	gatewayFile  = "gateway.toml"
 	hostFile     = "host.toml"
 	replacedFile = "replaced" // marks the folder of a host that has left the cluster
 	servicesFile = "services"
+
+	hostConfigDir = "/etc/flotilla" // where a host keeps its folder
 
 	certificateLife = 365 * 24 * time.Hour
 )
@@ -38,7 +42,8 @@ type host struct {
 	DNSName   string `toml:"dns-name" json:"dns_name,omitempty"` // the same on all hosts
 	Cluster   string `toml:"cluster-name" json:"-"`              // the same on all hosts
 	Scheduler bool   `toml:"scheduler" json:"scheduler"`
-	Backup    bool   `toml:"-" json:"backup"` // its folder has backup.env
+	Backup    bool   `toml:"-" json:"backup"`            // its folder has backup.env
+	Standby   bool   `toml:"-" json:"standby,omitempty"` // its folder has standby.env
 }
 
 // roles returns the servers that run on the host.
@@ -118,7 +123,7 @@ func readCluster(dir string) (cluster, error) {
 }
 
 func (c cluster) readHost(folder string) (host, error) {
-	h := host{Backup: c.has(folder, backupFile)}
+	h := host{Backup: c.has(folder, backupFile), Standby: c.has(folder, standbyFile)}
 	if err := textfile.ReadTOML(c.path(folder, hostFile), &h); err != nil {
 		return h, command.Usage(err)
 	}
@@ -179,7 +184,11 @@ func (c cluster) namesOf(role authority.Role) (names []string) {
 
 // addClient writes a client folder. The last element of its name is the user.
 func (c cluster) addClient(name, keyspace string) error {
-	if err := c.authority().Add(name, authority.Client, nil, certificateLife); err != nil {
+	return c.addUser(name, authority.Client, keyspace)
+}
+
+func (c cluster) addUser(name string, role authority.Role, keyspace string) error {
+	if err := c.authority().Add(name, role, nil, certificateLife); err != nil {
 		return err
 	}
 	return clientdir.Write(c.path(name), c.clientSettings(keyspace))

@@ -10,9 +10,10 @@ import (
 
 // HostFolder is what the directory of flotilla init knows about a host that leaves.
 type HostFolder struct {
-	Dir        string   // the whole directory
-	Serials    []string // of the host's certificates
-	OnlyBackup bool     // the host has the backup job, and no other has one
+	Dir         string   // the whole directory
+	Serials     []string // of the host's certificates
+	OnlyBackup  bool     // the host has the backup job, and no other has one
+	OnlyStandby bool     // the same for the follower of a standby
 }
 
 // ReadHostFolder returns the folder of a host beside a client folder, or nil if there is none.
@@ -26,9 +27,10 @@ func ReadHostFolder(clientDir, name string) (*HostFolder, error) {
 		return nil, err
 	}
 
-	otherBackup := slices.ContainsFunc(c.hosts, func(h host) bool { return h.Backup && h.Name != name })
-	folder := &HostFolder{Dir: dir, OnlyBackup: c.has(name, backupFile) && !otherBackup}
-	for _, holder := range []string{"scheduler", "store", "gateway", backupUser} {
+	others := slices.DeleteFunc(slices.Clone(c.hosts), named(name))
+	hasOnly := func(j job) bool { return c.has(name, j.file) && j.hostAmong(others) == "" }
+	folder := &HostFolder{Dir: dir, OnlyBackup: hasOnly(backupJob), OnlyStandby: hasOnly(standbyJob)}
+	for _, holder := range []string{"scheduler", "store", "gateway", backupUser, standbyUser} {
 		if !c.has(name, holder) {
 			continue
 		}

@@ -26,10 +26,14 @@ The command contacts no machine, and prints the next commands. Run it again with
 add or replace a host, or to add a backup. A new host inherits the settings of the others. Every
 run updates the addresses in all folders, and keeps your other edits.
 
+--standby gives one host a service that follows the backups of another cluster. A cluster without
+keys and keyspaces then becomes its standby. In any other, the service waits for flotilla standby reload.
+
 To rehearse on one machine, give loopback addresses as hosts. See docs/run/production.md.`,
 		Example: `  flotilla init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup s3://backups/prod
   flotilla init prod --hosts 10.0.0.4
   flotilla init prod --hosts 10.0.0.5 --replace 10.0.0.3
+  flotilla init west --hosts 10.1.0.1,10.1.0.2,10.1.0.3 --standby s3://backups/prod --backup s3://backups/west
   flotilla init rehearsal --hosts 127.0.0.1,127.0.0.2,127.0.0.3`,
 		Args: checkInitArguments,
 		RunE: func(_ *cobra.Command, args []string) error { return initialize(con, &format, args[0], o) },
@@ -41,9 +45,11 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 	flags.StringVar(&o.name, "name", "", "the `name` of a new cluster, which its status and questions show (default the name of DIR)")
 	flags.StringVar(&o.backup, "backup", "", "back up continuously to this `URL`: s3://bucket/prefix or a mounted directory")
 	flags.Var(&o.backupKeys, "backup-key", "encrypt the backups for this public `key`, in place of earlier ones; may be repeated")
+	flags.StringVar(&o.standby, "standby", "", "follow another cluster's backups at this `URL`, as its standby")
+	flags.StringArrayVar(&o.standbyKeyFiles, "standby-key", nil, "`file` with the secret key of those backups, in place of earlier ones; may be repeated")
 	flags.StringVar(&o.dnsName, "dns-name", "", "a `name` that you keep pointing to the hosts with a scheduler")
 	flags.StringVar(&o.engine, "engine", "", "storage engine: pebble or badger (default pebble, or that of the other hosts)")
-	flags.StringVar(&o.replace, "replace", "", "the `host` whose zone, scheduler and backup the new one takes over")
+	flags.StringVar(&o.replace, "replace", "", "the `host` whose zone, scheduler, backup and follower the new one takes over")
 	format.Add(c)
 	return c
 }
@@ -62,7 +68,8 @@ func initialize(con *command.Console, format *command.Format, dir string, o opti
 	}
 
 	ch.updated, err = ch.updateAddresses()
-	switch onlyAddresses := len(ch.changed()) == 0 && len(o.backupKeys) == 0 && o.dnsName == ""; {
+	newKeys := len(o.backupKeys) > 0 || len(o.standbyKeyFiles) > 0
+	switch onlyAddresses := len(ch.changed()) == 0 && !newKeys && o.dnsName == ""; {
 	case onlyAddresses && err != nil:
 		return err
 	case onlyAddresses && len(ch.updated) == 0:
@@ -97,7 +104,7 @@ func checkInitArguments(c *cobra.Command, args []string) error {
 	}
 
 	// A script's unset variable would otherwise create a cluster without zones or without a backup.
-	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "dns-name", "engine", "replace"} {
+	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "standby", "dns-name", "engine", "replace"} {
 		if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}

@@ -33,7 +33,15 @@ func (ch *change) print(con *command.Console) {
 		con.Printf("  flotilla host remove %s\n", old)
 	}
 	con.Printf("  flotilla status\n")
-	if ch.isNew {
+
+	switch {
+	case ch.standby.url != "" && ch.isNew:
+		con.Printf("\nThe cluster becomes a standby as soon as it finds a backup at the URL of --standby, unless it has keys or\n" +
+			"keyspaces by then. flotilla app folders then writes the folders of the other cluster's applications.\n")
+	case ch.standby.url != "":
+		con.Printf("\nOnly a cluster without keys and keyspaces becomes a standby by itself. Any other goes on serving, and\n" +
+			"its follower waits for flotilla standby demote and flotilla standby reload.\n")
+	case ch.isNew:
 		con.Printf("\nWhen it is healthy, flotilla app add NAME adds an application.\n")
 	}
 }
@@ -54,6 +62,9 @@ func (ch *change) printFolders(con *command.Console) {
 		if h.Backup {
 			duties = append(duties, "backup")
 		}
+		if h.Standby {
+			duties = append(duties, "standby")
+		}
 		fmt.Fprintf(table, "  %s\t%s\n", ch.path(h.Name), strings.Join(duties, ", "))
 	}
 	if ch.isNew {
@@ -68,16 +79,8 @@ func (ch *change) printFolders(con *command.Console) {
 
 // printStart prints the commands for machines that have the package.
 func (ch *change) printStart(con *command.Console) {
-	switch {
-	case ch.backupHost == "":
-	case ch.backupURL == "":
-		con.Printf("\nThe backup moves to %s, which needs the same access to its URL.\n", ch.backupHost)
-	case isS3(ch.backupURL):
-		con.Printf("\nPut the bucket's region and credentials into %s.\n", ch.path(ch.backupHost, backupFile))
-	default:
-		con.Printf("\nOn %s, mount %s from another machine, and let the user flotilla write to it.\n",
-			ch.backupHost, ch.backupURL)
-	}
+	ch.printAccess(con, ch.backup, "write to")
+	ch.printAccess(con, ch.standby, "read")
 
 	con.Printf(`
 With the package installed on each host, copy its folder and start its services:
@@ -86,6 +89,19 @@ With the package installed on each host, copy its folder and start its services:
     ssh root@$host systemctl enable --now --no-block $(cat %[2]s/$host/services)
   done
 `, joinNames(ch.changed(), " "), ch.argument())
+}
+
+// printAccess says what a new or moved job needs to reach its URL.
+func (ch *change) printAccess(con *command.Console, p placement, verb string) {
+	switch {
+	case p.host == "":
+	case p.url == "":
+		con.Printf("\nThe %s moves to %s, which needs the same access to its URL.\n", p.title, p.host)
+	case isS3(p.url):
+		con.Printf("\nPut the bucket's region and credentials into %s.\n", ch.path(p.host, p.file))
+	default:
+		con.Printf("\nOn %s, mount %s from another machine, and let the user flotilla %s it.\n", p.host, p.url, verb)
+	}
 }
 
 // printRehearsal prints the commands that run all hosts on this machine.
@@ -99,18 +115,23 @@ func (ch *change) printRehearsal(con *command.Console) {
 		}
 	}
 
-	if ch.backupHost == "" {
-		return
-	}
-	con.Printf("\nWhen the cluster is healthy, start the backup:\n")
-	if ch.backupURL != "" && !isS3(ch.backupURL) {
-		con.Printf("  mkdir -p %s\n", command.ShellQuote(ch.backupURL))
+	// The user's own shell may not split the flags into words, and no shell accepts CRLF.
+	printJob := func(p placement, script string) {
+		const readSettings = `eval "$(tr -d "\r" <"$0.env")"; `
+		con.Printf("  sh -ac '%s' %s >>%[2]s.log 2>&1 &\n", readSettings+script, ch.argument(p.host, p.name))
 	}
 
-	// The user's own shell may not split the flags into words, and no shell accepts CRLF.
-	const job = `eval "$(tr -d "\r" <"$0.env")"; ` +
-		`exec flotilla backup follow "$BACKUP_URL" --client-dir "$0" $BACKUP_FOLLOW_FLAGS`
-	con.Printf("  sh -ac '%s' %s >>%[2]s.log 2>&1 &\n", job, ch.argument(ch.backupHost, backupUser))
+	if ch.backup.host != "" {
+		con.Printf("\nWhen the cluster is healthy, start the backup:\n")
+		if ch.backup.url != "" && !isS3(ch.backup.url) {
+			con.Printf("  mkdir -p %s\n", command.ShellQuote(ch.backup.url))
+		}
+		printJob(ch.backup, `exec flotilla backup follow "$BACKUP_URL" --client-dir "$0" $BACKUP_FOLLOW_FLAGS`)
+	}
+	if ch.standby.host != "" {
+		con.Printf("\nWhen the cluster is healthy, start the follower:\n")
+		printJob(ch.standby, `cd "$0" && exec flotilla standby follow "$STANDBY_URL" --wait --client-dir . $STANDBY_FOLLOW_FLAGS`)
+	}
 }
 
 // printUpdates names the existing folders that have changed, because their copies have not.
@@ -135,8 +156,8 @@ func (ch *change) printUpdates(con *command.Console) {
 		con.Printf("\nThese folders have new addresses, so hand them out again: %s.\n", strings.Join(clients, ", "))
 	}
 
-	switch name := hostWithBackup(ch.hosts); {
-	case len(ch.backupKeys) == 0 || ch.backupHost != "":
+	switch name := backupJob.hostAmong(ch.hosts); {
+	case len(ch.backupKeys) == 0 || ch.backup.host != "":
 	case rehearsal:
 		con.Printf("\nStop the backup, which jobs -l lists, and start it again to begin an encrypted chain.\n")
 	default:
@@ -145,6 +166,18 @@ Copy the backup's settings, and restart it to begin an encrypted chain:
   scp %[1]s root@%[2]s:/etc/flotilla/
   ssh root@%[2]s systemctl restart flotilla-backup
 `, ch.argument(name, backupFile), name)
+	}
+
+	switch name := standbyJob.hostAmong(ch.hosts); {
+	case ch.standbyKeys == nil || ch.standby.host != "":
+	case rehearsal:
+		con.Printf("\nStop the follower, which jobs -l lists, and start it again to use the new keys.\n")
+	default:
+		con.Printf(`
+Copy the follower's settings and keys, and restart it:
+  scp -r %[1]s %[2]s root@%[3]s:/etc/flotilla/
+  ssh root@%[3]s systemctl restart flotilla-standby
+`, ch.argument(name, standbyFile), ch.argument(name, standbyUser), name)
 	}
 }
 

@@ -126,6 +126,13 @@ func TestWrongInputWritesNothing(t *testing.T) {
 		"edited --hosts d":                              "edited/a/host.toml is not pebble",
 		"edited --hosts d --engine pebble":              "edited/b/store.toml",
 		"prod --backup-key AGE-SECRET-KEY-hush":         "takes the public key",
+		"new --hosts a,b,c --standby=":                  "--standby is empty",
+		"new --hosts a,b,c --standby east":              "--standby east is a relative path",
+		"new --hosts a,b,c --standby /home/east":        "the follower's service cannot",
+		"prod --standby file:///mnt/backups/":           "the same URL",
+		"prod --standby-key prod/a/services":            "has no secret key",
+		"prod --standby-key AGE-SECRET-KEY-hush":        "the name of a file",
+		"prod --standby /mnt/b --standby-key missing":   "no such file",
 		"torn --hosts d":                                "is incomplete",
 	} {
 		output, exitCode := runInit(strings.Fields(args)...)

@@ -25,13 +25,15 @@ var (
 
 // options are the flags of flotilla init.
 type options struct {
-	hosts, zones list
-	name         string
-	backup       string
-	backupKeys   list
-	dnsName      string
-	engine       string
-	replace      string
+	hosts, zones    list
+	name            string
+	backup          string
+	backupKeys      list
+	standby         string
+	standbyKeyFiles []string
+	dnsName         string
+	engine          string
+	replace         string
 }
 
 // list is a flag that can be repeated. Commas or white space separate its elements, so that they
@@ -119,14 +121,14 @@ func checkHostName(name string) error {
 	return nil
 }
 
-// closedDirs are those that the backup's service cannot write to, or that do not outlast it.
+// closedDirs are those that the service of a job cannot use, or that do not outlast it.
 var closedDirs = []string{
 	"/boot", "/dev", "/etc", "/home", "/root", "/tmp", "/usr", "/var/tmp",
 	"/var/lib/flotilla/scheduler", "/var/lib/flotilla/store",
 }
 
-// parseBackupURL returns the S3 URL or the absolute directory that --backup names.
-func parseBackupURL(text string, rehearsal bool) (string, error) {
+// parseURL returns the S3 URL or the absolute directory that the job's flag names.
+func (j job) parseURL(text string, rehearsal bool) (string, error) {
 	if err := backup.CheckURL(text); err != nil {
 		return "", err
 	}
@@ -136,18 +138,18 @@ func parseBackupURL(text string, rehearsal bool) (string, error) {
 
 	switch {
 	case strings.ContainsFunc(text, unicode.IsControl):
-		return "", usage("--backup contains a control character, such as the end of a line")
+		return "", usage("--%s contains a control character, such as the end of a line", j.name)
 	case isS3(text):
 		return text, nil
 	case rehearsal:
 		return filepath.Abs(text)
 	case !path.IsAbs(text):
-		return "", usage("--backup %s is a relative path: give the directory's full path on the host, or s3://bucket/prefix", text)
+		return "", usage("--%s %s is a relative path: give the directory's full path on the host, or s3://bucket/prefix", j.name, text)
 	}
 
 	for _, dir := range closedDirs {
 		if strings.HasPrefix(path.Clean(text)+"/", dir+"/") {
-			return "", usage("the backup's service cannot keep files in %s: choose a mounted directory such as /mnt/backups", dir)
+			return "", usage("the %s's service cannot keep files in %s: choose a mounted directory such as /mnt/backups", j.title, dir)
 		}
 	}
 	return text, nil

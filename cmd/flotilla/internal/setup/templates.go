@@ -34,7 +34,7 @@ func (ch *change) valuesFor(h host) values {
 	v := values{
 		host: h, IsNew: ch.isNew, Listen: h.listen(), EtcdPorts: ch.etcdPorts(),
 		Schedulers: ch.schedulers(), Endpoints: ch.clientSettings("").Schedulers, JoinPort: ch.ports[authority.Scheduler],
-		configDir: "/etc/flotilla", dataDir: "/var/lib/flotilla",
+		configDir: hostConfigDir, dataDir: "/var/lib/flotilla",
 	}
 
 	if h.isLoopback() {
@@ -81,4 +81,12 @@ func tomlValue(v any) (string, error) {
 // envValue quotes text so that systemd and a shell both read it unchanged.
 func envValue(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(text) + `"`
+}
+
+// envText undoes envValue, and also accepts single quotes or none.
+func envText(value string) string {
+	if inner, quoted := strings.CutPrefix(value, `"`); quoted {
+		return strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\$`, "$", "\\`", "`").Replace(strings.TrimSuffix(inner, `"`))
+	}
+	return strings.Trim(value, "'")
 }

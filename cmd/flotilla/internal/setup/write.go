@@ -42,6 +42,9 @@ func (w *writer) writeAll() error {
 	if err := w.writeBackup(); err != nil {
 		return err
 	}
+	if err := w.writeStandby(); err != nil {
+		return err
+	}
 
 	for _, h := range w.renamed {
 		if err := w.addDNSName(h); err != nil {
@@ -62,11 +65,7 @@ func (w *writer) writeAll() error {
 		}
 	}
 
-	// The next move must not take this file, which may by then lack the encryption key.
-	if w.backupFrom == "" || w.backupFrom == w.retired.Name {
-		return nil
-	}
-	return os.Rename(w.path(w.backupFrom, backupFile), w.path(w.backupFrom, backupFile+".moved"))
+	return errors.Join(w.markMoved(w.backup), w.markMoved(w.standby))
 }
 
 func (w *writer) writeAdmin() error {
@@ -119,36 +118,14 @@ func (w *writer) writeTemplate(h host, name string) error {
 }
 
 func (w *writer) writeBackup() error {
-	switch {
-	case w.backupHost != "":
-		return w.addBackup()
-	case len(w.backupKeys) > 0:
-		return editFile(w.path(hostWithBackup(w.hosts), backupFile), w.withBackupKeys)
-	}
-	return nil
-}
-
-func (w *writer) addBackup() error {
-	text, err := w.backupSettings()
-	if err != nil {
-		return err
-	}
-	if text, err = w.withBackupKeys(text); err != nil {
-		return err
+	if w.backup.host != "" {
+		if err := w.addJob(w.backup); err != nil {
+			return err
+		}
 	}
 
-	if err := w.addClient(path.Join(w.backupHost, backupUser), ""); err != nil {
-		return err
+	if len(w.backupKeys) == 0 {
+		return nil
 	}
-	file := w.path(w.backupHost, backupFile)
-	w.created = append(w.created, w.path(w.backupHost, backupUser), file)
-	return atomicfile.Write(file, text, 0o600) // users add credentials
-}
-
-// backupSettings returns the content of backup.env. A job that moves keeps what the user has added.
-func (w *writer) backupSettings() ([]byte, error) {
-	if w.backupURL == "" {
-		return os.ReadFile(w.path(w.backupFrom, backupFile))
-	}
-	return render(backupFile, w.backupURL)
+	return editFile(w.path(backupJob.hostAmong(w.hosts), backupFile), w.withBackupKeys)
 }
