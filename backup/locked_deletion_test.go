@@ -16,6 +16,11 @@ import (
 
 // commitPrimaryOnly writes a value to two keys of one region, and leaves the second one locked.
 func (s *site) commitPrimaryOnly(primary, secondary, value []byte) {
+	s.prewrite(primary, secondary, value)(primary)
+}
+
+// prewrite locks two keys of one region, and returns a function that commits some of them.
+func (s *site) prewrite(primary, secondary, value []byte) (commit func(keys ...[]byte)) {
 	ctx := s.t.Context()
 	r, err := s.conn.Scheduler.GetRegion(ctx, mvcc.EncodeKey(primary))
 	require.NoError(s.t, err)
@@ -23,7 +28,7 @@ func (s *site) commitPrimaryOnly(primary, secondary, value []byte) {
 	require.NoError(s.t, err)
 	conn, err := grpc.NewClient(leader.Address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	require.NoError(s.t, err)
-	defer conn.Close()
+	s.t.Cleanup(func() { conn.Close() })
 
 	store, start := tikvpb.NewTikvClient(conn), s.now()
 	header := &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader}
@@ -33,8 +38,10 @@ func (s *site) commitPrimaryOnly(primary, secondary, value []byte) {
 	})
 	require.True(s.t, err == nil && locked.RegionError == nil && len(locked.Errors) == 0, "%v, %v", locked, err)
 
-	committed, err := store.KvCommit(ctx, &kvrpcpb.CommitRequest{Context: header, Keys: [][]byte{primary}, StartVersion: start, CommitVersion: s.now()})
-	require.True(s.t, err == nil && committed.RegionError == nil && committed.Error == nil, "%v, %v", committed, err)
+	return func(keys ...[]byte) {
+		committed, err := store.KvCommit(ctx, &kvrpcpb.CommitRequest{Context: header, Keys: keys, StartVersion: start, CommitVersion: s.now()})
+		require.True(s.t, err == nil && committed.RegionError == nil && committed.Error == nil, "%v, %v", committed, err)
+	}
 }
 
 func TestAKeyThatWasLockedAtARangeDeletionIsRestoredOrInAGap(t *testing.T) {

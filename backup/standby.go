@@ -24,8 +24,13 @@ import (
 // pollInterval is the time between two looks at a URL that has nothing new.
 var pollInterval = time.Second
 
-// errPromoted ends a follower whose standby serves applications now.
-var errPromoted = errcode.New(errcode.FailedPrecondition, "the standby was promoted")
+// The reasons for which a cluster that serves applications has nothing to follow.
+var (
+	errPromoted = errcode.New(errcode.FailedPrecondition, "the standby was promoted")
+	errInUse    = problem.Because(ErrNotEmpty,
+		"a new cluster; to replace the keys of this one, flotilla standby demote and flotilla standby reload",
+		"the cluster is in use, and so does not become a standby")
+)
 
 // StandbyOptions configure FollowAsStandby. Progress applies only to the load of a full backup, and
 // StateDir needs space for twice the changes of a chain.
@@ -103,6 +108,7 @@ type standbyJob struct {
 	identity standby.Request // has the fields that all requests share
 
 	enlisted   bool      // the cluster is known to be a standby
+	foundUsed  bool      // the cluster had keys while it served, so a waiting follower need not look again
 	acquiredAt time.Time // when the follower last took over
 	notedRaw   string    // the last remark about raw keys
 
@@ -192,6 +198,8 @@ func (f *standbyJob) setProblem(err error) {
 	case text == last:
 	case text == "":
 		f.notef("following again")
+	case errors.Is(err, errPromoted) || errors.Is(err, errInUse):
+		f.notef("the cluster serves applications, so there is nothing to follow until it is demoted and reloaded")
 	default:
 		f.notef("not following for now: %s", text)
 	}
@@ -271,21 +279,28 @@ func (f *standbyJob) loadNewest(ctx context.Context, state *keyspace.Standby) er
 // enlist makes an unused cluster a standby. It looks for keys before it demotes the cluster, so that a
 // command with the wrong cluster stops no application, and again afterwards, so that it misses none.
 func (f *standbyJob) enlist(ctx context.Context, catalog *keyspace.Catalog) error {
-	const advice = "a new cluster; to replace the keys of this one, flotilla standby demote and flotilla standby reload"
 	state := &catalog.Standby
-	switch used, err := f.isUsed(ctx, catalog); {
-	case state.Role == keyspace.Serving && state.Reached.IsSet():
+	serves := state.Role == keyspace.Serving
+	switch {
+	case serves && state.Reached.IsSet():
 		return errPromoted
+	case serves && (state.Since != 0 || f.foundUsed):
+		return errInUse
+	}
+
+	used, err := f.isUsed(ctx, catalog)
+	switch {
 	case err != nil:
 		return err
-	case state.Role == keyspace.Demoted && used:
+	case used && serves:
+		f.foundUsed = true
+		return errInUse
+	case used:
 		return problem.Because(ErrNotEmpty, "flotilla standby reload to replace them, or flotilla standby resume to serve them",
 			"the demoted cluster has keys or keyspaces of its own")
-	case state.Role == keyspace.Demoted:
+	case !serves:
 		_, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Reload, Empty: true})
 		return err
-	case used || state.Since != 0:
-		return problem.Because(ErrNotEmpty, advice, "the cluster is in use, and so does not become a standby")
 	}
 
 	if _, err := f.source.newestLoad(ctx, state, f.cluster.Scheduler.ClusterID(), 0); err != nil {

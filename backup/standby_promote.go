@@ -152,12 +152,15 @@ func (p *promoter) goal(ctx context.Context, state *keyspace.Standby) (goal keys
 		return goal, problem.NotMet("again when flotilla status shows that the load has ended", "the standby has not loaded a backup yet")
 	}
 
+	if state.Next.Load {
+		p.notef("the standby is comparing all keys with a new chain, and the promotion has to wait for that")
+	}
 	goal = cmp.Or(state.Next, state.Reached)
 	switch {
 	case p.source != nil && !state.Sealed:
 		goal, err = p.endOfBackups(ctx, goal)
 	case state.Next.IsSet():
-		err = p.checkFollowerRuns(ctx)
+		err = p.checkFollower(ctx, state)
 	}
 	if err != nil {
 		return goal, err
@@ -201,14 +204,19 @@ func (p *promoter) withoutURL(err error) error {
 		"the layers at %s cannot be applied: %v", p.source.bucket, err)
 }
 
-func (p *promoter) checkFollowerRuns(ctx context.Context) error {
+// checkFollower fails unless a follower is finishing the open step.
+func (p *promoter) checkFollower(ctx context.Context, state *keyspace.Standby) error {
 	role, err := p.cluster.Role(ctx)
-	switch {
-	case err != nil || role.Follower == nil:
+	if err != nil || role.Follower == nil {
 		return err
-	case role.Follower.SilentSeconds > 2*standby.TakeoverAfter.Seconds():
-		return problem.NotMet("the same command with the URL of the backups, or start the follower",
-			"the standby has only a part of a layer, and its follower is not running")
+	}
+
+	const advice = "the same command with the URL of the backups, or when the follower has finished that layer"
+	switch {
+	case state.Follower == 0 || role.Follower.SilentSeconds > standby.TakeoverAfter.Seconds():
+		return problem.NotMet(advice, "the standby has only a part of a layer, and its follower is not running")
+	case role.Follower.Problem != "":
+		return problem.NotMet(advice, "the standby has only a part of a layer, and its follower reports this: %s", role.Follower.Problem)
 	}
 	return nil
 }
@@ -246,7 +254,7 @@ func (p *promoter) finish(ctx context.Context, goal keyspace.Position) (Promotio
 
 // catchUp takes the follower's place, and returns the catalog once the standby has reached a goal.
 func (p *promoter) catchUp(ctx context.Context, goal keyspace.Position) (*keyspace.Catalog, error) {
-	for {
+	for began := time.Now(); ; {
 		catalog, err := p.cluster.ReadCatalog(ctx)
 		if err != nil {
 			return nil, err
@@ -255,7 +263,7 @@ func (p *promoter) catchUp(ctx context.Context, goal keyspace.Position) (*keyspa
 		state := &catalog.Standby
 		switch {
 		case p.source == nil && state.Next.IsSet():
-			err = cmp.Or(p.checkFollowerRuns(ctx), env.Real().Sleep(ctx, pollInterval/10))
+			err = p.awaitFollower(ctx, state, began)
 		case !p.active.Load():
 			err = p.acquire(ctx)
 		case !state.Next.IsSet() && state.Reached.At >= goal.At:
@@ -267,6 +275,17 @@ func (p *promoter) catchUp(ctx context.Context, goal keyspace.Position) (*keyspa
 			return nil, err
 		}
 	}
+}
+
+// awaitFollower pauses while a follower finishes the open step. At first it also allows for a follower
+// that restarts, or is replaced by a second one.
+func (p *promoter) awaitFollower(ctx context.Context, state *keyspace.Standby, began time.Time) error {
+	if time.Since(began) > 3*standby.TakeoverAfter {
+		if err := p.checkFollower(ctx, state); err != nil {
+			return err
+		}
+	}
+	return env.Real().Sleep(ctx, pollInterval/10)
 }
 
 func (p *promoter) takeNext(ctx context.Context, state *keyspace.Standby) (err error) {

@@ -306,7 +306,7 @@ func (s *standbySource) chainsAfter(ctx context.Context, p keyspace.Position) (n
 
 		m := known[id]
 		if m == nil {
-			if m, err = (folder{s.bucket, id}).manifest(ctx); isMissing(err) { // the backup is still running
+			if m, err = (folder{s.bucket, id}).manifest(ctx); isDamage(err) { // a running backup has no manifest yet
 				continue
 			} else if err != nil {
 				return nil, err

@@ -305,6 +305,16 @@ var suites = []suite{
 			{name: "unit", pkg: "./backup", run: "."},
 		},
 	},
+	{
+		name:    "standby",
+		title:   "a standby, its promotion, and the demotion of its source",
+		mutants: Standbys,
+		rigs: []rig{
+			{name: "role", pkg: "./scheduler/internal/standby/role", run: ".", below: []string{"scheduler/internal/standby/role"}},
+			{name: "tail", pkg: "./backup/internal/layer", run: "Tail|EveryListed", below: []string{"backup/internal/layer"}},
+			{name: "stories", pkg: "./backup", run: "Standby|Promotion|Demotion|PlannedSwitch"},
+		},
+	},
 
 	{
 		name:    "outcomes",

@@ -187,8 +187,59 @@ func TestEveryListedTimeEqualsTheHistory(t *testing.T) {
 				compared++
 			}
 		}
+		requireTails(t, c, s.Layers, random)
 	}
 	require.Greater(t, compared, 400)
+}
+
+// requireTails follows a chain as a standby does, in steps of any length. It repeats a part of each
+// step first, as after a crash.
+func requireTails(t *testing.T, c Chain, layers int, random *rand.Rand) {
+	state, tail := make(map[string]string), Tail{First: 1}
+	for number := 1; number <= layers; number += 1 + random.IntN(3) {
+		m, err := c.Manifest(t.Context(), number)
+		require.NoError(t, err)
+		if m.Gaps.Contains(m.UpTo) {
+			continue
+		}
+
+		tail.Last = m
+		var next int
+		for _, left := range []int{random.IntN(4), -1} {
+			next, err = c.ReplayTail(t.Context(), tail, func(change Change) error {
+				if left == 0 {
+					return nil
+				}
+				left--
+				delete(state, string(change.Key))
+				if change.Kind == Put {
+					state[string(change.Key)] = string(change.Value)
+				}
+				return nil
+			})
+			require.NoError(t, err)
+		}
+		require.Equal(t, stateAt(t, c, m.UpTo, layers), state)
+		tail = Tail{After: m.UpTo, First: next}
+	}
+}
+
+func TestATailRepeatsAResetThatFollowsALaterChange(t *testing.T) {
+	c, d := newChain()
+	w, key := NewWriter(d, c.Origin, nil, ""), []byte("k")
+	require.NoError(t, w.Add(t.Context(), Change{Kind: Put, Time: 15, Key: key, Value: []byte("lost")}))
+	require.NoError(t, w.Commit(t.Context(), 10, nil))
+	require.NoError(t, w.Add(t.Context(), Change{Kind: Reset, Time: 12, Key: key}))
+	require.NoError(t, w.Commit(t.Context(), 13, nil))
+	require.NoError(t, w.Commit(t.Context(), 20, nil))
+
+	var kinds []Kind
+	_, err := c.ReplayTail(t.Context(), Tail{After: 13, First: 1, Last: w.Last}, func(change Change) error {
+		kinds = append(kinds, change.Kind)
+		return nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, []Kind{Put, Reset}, kinds)
 }
 
 // stateAt expects that a reset covers one key.

@@ -22,6 +22,7 @@ func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
 	maps.DeleteFunc(c.Access.Outside, foreign)
 	c.Access.Hold = slices.DeleteFunc(c.Access.Hold, func(user string) bool { return user != who.User })
 	c.Access.Backup, c.Access.Revoked, c.Access.RevokedUsers, c.Access.Tokens = nil, nil, nil, nil
+	c.Standby.Source = keyspace.Source{}
 	return c
 }
 

@@ -92,7 +92,7 @@ func (p *promotion) confirm(ctx context.Context, preview backup.Promotion) error
 		age := max(time.Since(preview.Time), 0).Round(time.Second)
 		p.con.Notef("cluster %s will serve the source's keys of %s, which is %v ago", p.Name(), command.WallTime(preview.Time), age)
 		if preview.SourceDemoted {
-			p.con.Notef("the source was demoted and has no later write, so nothing is lost")
+			p.con.Notef("the source was demoted and has no later write, so no transaction is lost")
 		} else {
 			p.con.Notef("warning: later writes of the source are lost, and the source must not go on serving: " +
 				"nothing stops it, and the keys of two clusters cannot be merged")

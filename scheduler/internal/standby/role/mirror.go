@@ -91,9 +91,9 @@ func dropKeyspaces(c, source *keyspace.Catalog, now time.Time) error {
 }
 
 // canHold reports whether a keyspace has the properties of another that only its creation sets.
-// DEFAULT cannot be dropped, so it may allow more kinds of keys than the source's.
+// DEFAULT cannot be dropped, so it is enough if that keyspace takes transactional keys.
 func canHold(own, wanted *keyspace.Keyspace) bool {
-	sameKind := own.Kind == wanted.Kind || own.ID == keyspace.DefaultID && own.Kind == ""
+	sameKind := own.Kind == wanted.Kind || own.ID == keyspace.DefaultID && own.Kind != kind.Raw
 	return sameKind && !own.Dropped() && own.Etcd() == wanted.Etcd() && bytes.Equal(own.Prefix, wanted.Prefix)
 }
 
