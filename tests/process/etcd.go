@@ -18,6 +18,16 @@ func (c *Cluster) CreateEtcdKeyspace(ctx context.Context, name string) error {
 // StartEtcdGateway is like [Cluster.StartGateway], and also serves etcd's API for a keyspace, at
 // [Gateway.Etcd]. It waits until that endpoint responds to reads.
 func (c *Cluster) StartEtcdGateway(ctx context.Context, keyspace string, flags ...string) (*Gateway, error) {
+	g, err := c.LaunchEtcdGateway(ctx, keyspace, flags...)
+	if err != nil {
+		return nil, err
+	}
+	return g, g.WaitEtcd(ctx)
+}
+
+// LaunchEtcdGateway is like [Cluster.StartEtcdGateway], but does not wait for the endpoint of etcd's
+// API. A standby's endpoint rejects reads until the promotion.
+func (c *Cluster) LaunchEtcdGateway(ctx context.Context, keyspace string, flags ...string) (*Gateway, error) {
 	// A gateway has no separate status port, so that port of its number is free.
 	address := Loopback(StatusPort + c.offset + len(c.Stores) + len(c.Gateways))
 	g, err := c.StartGateway(ctx, append([]string{"--etcd", keyspace + "=" + address}, flags...)...)
@@ -26,7 +36,7 @@ func (c *Cluster) StartEtcdGateway(ctx context.Context, keyspace string, flags .
 	}
 
 	g.Etcd = address
-	return g, g.WaitEtcd(ctx)
+	return g, nil
 }
 
 // WaitEtcd waits until a linearizable read through etcd's API succeeds.
