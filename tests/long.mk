@@ -442,6 +442,10 @@ bench-backup: build ## backup, restore and import against scans and puts, and th
 bench-chains: build ## an incremental backup with 1 % changed against a full one, and the data at risk with backup follow (2 minutes; BENCH_FLAGS="-engine pebble")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/backups -run TestFigures -figures $(BENCH_FLAGS)
 
+.PHONY: bench-standby
+bench-standby: build ## a standby's lag under load, its catching up, and its promotion with 20 MiB and 2 GiB (12 minutes, 20 GB of disk; BENCH_FLAGS="-parts lag -share 0.25")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 0 -v ./tests/backups -run TestStandbyFigures -figures $(BENCH_FLAGS)
+
 .PHONY: bench-locks
 bench-locks: build ## 1,000 clients on one locked key against one, the time to report a deadlock, late time-outs, and the handover of a released lock (4 minutes; BENCH_FLAGS="-pairs 3 -duration 5s")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/lockwaits -run TestFigures -figures $(BENCH_FLAGS)

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	figures      = flag.Bool("figures", false, "measure incremental and continuous backups")
+	figures      = flag.Bool("figures", false, "measure incremental and continuous backups, and a standby")
 	figureEngine = flag.String("engine", "badger", "of the measured cluster")
 	figureKeys   = flag.Int("keys", 500_000, "of the measured cluster")
 	figurePairs  = flag.Int("pairs", 3, "incremental and full backups, in turn")
@@ -36,14 +36,7 @@ func TestFigures(t *testing.T) {
 		t.Skip("needs -figures")
 	}
 	s, chain := newMeasuredSite(t), t.TempDir()
-	var bounds [][]byte
-	for i := 1; i < 16; i++ {
-		bounds = append(bounds, key(i**figureKeys/16))
-	}
-	s.overwrite([]int{0})
-	slices.SortFunc(bounds, slices.Compare)
-	require.NoError(t, s.Split(s.ctx, bounds))
-	s.overwrite(random.Perm(*figureKeys))
+	s.fillSmallKeys()
 	s.incremental(chain, "--rate-limit=0")
 	s.measureIncrementals(chain)
 	s.measureDataAtRisk(chain)
@@ -60,6 +53,18 @@ func newMeasuredSite(t *testing.T) *site {
 	s := &site{t: t, ctx: t.Context(), binary: binary, cluster: c, env: append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "FLOTILLA_SCHEDULER="+c.Scheduler.Address)}
 	s.connect(true, nil)
 	return s
+}
+
+// fillSmallKeys writes the keys that the loads overwrite, in 16 regions.
+func (s *site) fillSmallKeys() {
+	var bounds [][]byte
+	for i := 1; i < 16; i++ {
+		bounds = append(bounds, key(i**figureKeys/16))
+	}
+	s.overwrite([]int{0})
+	slices.SortFunc(bounds, slices.Compare)
+	require.NoError(s.t, s.Split(s.ctx, bounds))
+	s.overwrite(random.Perm(*figureKeys))
 }
 
 func randomRow(i int) bulk.Row {
