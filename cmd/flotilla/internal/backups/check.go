@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
@@ -75,6 +77,12 @@ The service flotilla-backup-check runs this command every night. It needs the pe
 }
 
 func (k *checking) check(ctx context.Context, url string) error {
+	if k.awaitsPromotion(ctx, url) {
+		return k.con.PrintResult(&k.Format, checkJSON{Removed: entriesJSON(nil), Verified: []verifiedJSON{}}, func() {
+			k.con.Printf("nothing to check: the cluster is a standby, and its backups begin after its promotion\n")
+		})
+	}
+
 	// Pruning comes first, so that a damaged old backup does not fail the check on the night that it
 	// goes. It removes a backup only after it has verified those that stay.
 	var removed []backup.Entry
@@ -108,6 +116,22 @@ func (k *checking) check(ctx context.Context, url string) error {
 		printVerified(k.con, verified)
 	})
 	return cmp.Or(verifyErr, pruneErr, reportErr, printErr)
+}
+
+// awaitsPromotion reports whether the URL has no backup because the cluster is a standby. After any
+// error the check runs as usual.
+func (k *checking) awaitsPromotion(ctx context.Context, url string) (awaits bool) {
+	entries, err := backup.List(ctx, url)
+	if err != nil || slices.ContainsFunc(entries, func(e backup.Entry) bool { return e.State != backup.Incomplete }) {
+		return false
+	}
+
+	err = k.WithAPI(func(ctx context.Context, api *admin.Client) error {
+		s, _, err := api.Standby(ctx)
+		awaits = err == nil && (s.Role == admin.RoleStandby || s.Role == admin.RolePromoting)
+		return err
+	})
+	return err == nil && awaits
 }
 
 // faultOf describes a failure for the cluster. All its users can read that, so it quotes no error,
