@@ -93,6 +93,10 @@ func (a *appAdd) run(name string) error {
 		return notMet("tokens need a cluster with TLS: omit --token, since this cluster asks no client for a credential")
 	}
 
+	if err := a.checkNotFollower(name); err != nil {
+		return err
+	}
+
 	// The folder comes first, because it is the only step that can be undone at once.
 	if a.usesTLS() {
 		if err := a.writeFolder(name); err != nil {
@@ -130,6 +134,9 @@ func (a *appAdd) writeFolder(name string) (err error) {
 
 	var access *accessadmin.Access
 	if err := a.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+		if err := a.checkServing(ctx, api); err != nil { // a revoked folder is about to be replaced
+			return err
+		}
 		access, _, err = accessadmin.New(api).Show(ctx)
 		return err
 	}); err != nil {
@@ -185,6 +192,10 @@ func (a *appAdd) checkFolderRevoked(name string, access *accessadmin.Access) err
 // register changes the cluster. The checks come first, and then the keyspace, so that a command that
 // fails revokes nothing. The grant comes last, so that earlier certificates never have it.
 func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
+	if err := a.checkServing(ctx, api); err != nil {
+		return err
+	}
+
 	initialize := a.etcd // also with --keyspace, which is how an interrupted run is completed
 	list, _, err := keyspaceadmin.New(api).List(ctx)
 	if err != nil {

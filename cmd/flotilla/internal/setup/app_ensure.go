@@ -36,13 +36,15 @@ func appEnsureCommand(con *command.Console) *cobra.Command {
 		Short: "Create the applications that are missing",
 		Long: `Create the keyspaces, ports and permissions that the given applications lack. The Helm chart and
 the Compose file run this command. Unlike flotilla app add, it waits for the cluster, can be
-repeated, and neither issues nor revokes certificates.`,
+repeated, and neither issues nor revokes certificates. It changes nothing in a cluster that is
+demoted or a standby.`,
 		Example: `  flotilla app ensure '{"name": "shop"}' '{"name": "kube", "etcdPort": 8380}'`,
 		Hidden:  true,
 		Args:    cobra.MinimumNArgs(1),
 	}
 	a.addChangeFlags(c)
 	patience := c.Flags().Duration("patience", 15*time.Minute, "how long to wait for a cluster that is starting")
+	hasFollower := c.Flags().Bool("standby", false, "also change nothing in a new cluster, so that it can become a standby")
 
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		apps, err := a.parseWanted(args)
@@ -54,6 +56,20 @@ repeated, and neither issues nor revokes certificates.`,
 		return command.Interruptible(func(ctx context.Context) error {
 			if err := a.retry(ctx, deadline, a.checkStarted); err != nil {
 				return err
+			}
+
+			var why string
+			if err := a.retry(ctx, deadline, func() error {
+				return a.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+					why, err = whyNoChanges(ctx, api, *hasFollower)
+					return err
+				})
+			}); err != nil {
+				return err
+			}
+			if why != "" {
+				con.Printf("no application is created, because %s\n", why)
+				return nil
 			}
 
 			// A mistake in one application must not keep the others from being created.

@@ -27,8 +27,8 @@ func appFoldersCommand(con *command.Console) *cobra.Command {
 		Use:   "folders",
 		Short: "Write the missing folders of all applications",
 		Long: `Write a client folder for each application that has none beside the administrator's, as after a
-restore into a new cluster. Permissions and earlier certificates stay as they are. Users whose
-certificates were all revoked get no folder.
+restore into a new cluster, or on a standby. Permissions and earlier certificates stay as they are.
+Users whose certificates were all revoked get no folder.
 
 An application of etcd's API that has no port gets one. If its folder lists the gateways' own port,
 the command corrects that. It can be repeated.`,
@@ -65,8 +65,16 @@ func (a *appFolders) writeAll(ctx context.Context, api *admin.Client) error {
 		return err
 	}
 
+	role, err := readRole(ctx, api)
+	if err != nil {
+		return err
+	}
+
 	for _, app := range onePerUser(list.Apps) {
 		switch {
+		case a.checkNotFollower(app.Name) != nil:
+			a.con.Notef("user %s gets no folder, because the cluster's follower has that name", app.Name)
+			continue
 		case checkAppName(app.Name) != nil:
 			a.con.Notef("user %q gets no folder, because an application cannot have that name: use flotilla cert add", app.Name)
 			continue
@@ -86,7 +94,13 @@ func (a *appFolders) writeAll(ctx context.Context, api *admin.Client) error {
 		if err := a.write(app); err != nil {
 			return err
 		}
+
+		// A standby revokes the folder when the source replaces the application's key.
+		if certificate, err := a.dir.clientCertificate(app.Name); err == nil && revokes(access, certificate) {
+			a.con.Notef("the certificate in %s is revoked: flotilla app rekey %s replaces it", a.dir.path(app.Name), app.Name)
+		}
 	}
+	a.noteRole(role)
 	return nil
 }
 

@@ -35,7 +35,7 @@ func (a *appCommand) list(ctx context.Context, api *admin.Client) error {
 
 	return a.con.PrintResult(&a.Format, list, func() {
 		if len(list.Apps) == 0 {
-			a.con.Printf("no applications; flotilla app add creates one\n")
+			a.printNoApps(ctx, api)
 			return
 		}
 
@@ -45,6 +45,15 @@ func (a *appCommand) list(ctx context.Context, api *admin.Client) error {
 		}
 		t.Render()
 	})
+}
+
+func (a *appCommand) printNoApps(ctx context.Context, api *admin.Client) {
+	role, _ := readRole(ctx, api) // the advice is no reason to fail
+	if role.serves() {
+		a.con.Printf("no applications; flotilla app add creates one\n")
+	} else {
+		a.con.Printf("no applications\n")
+	}
 }
 
 func appShowCommand(con *command.Console) *cobra.Command {

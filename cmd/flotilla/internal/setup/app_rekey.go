@@ -21,6 +21,7 @@ type appRekey struct {
 
 	app       admin.App // the entry of the keyspace that the folder selects
 	hadTokens bool
+	role      clusterRole
 }
 
 func appRekeyCommand(con *command.Console) *cobra.Command {
@@ -50,6 +51,9 @@ func (a *appRekey) run(name string) (err error) {
 	if err := checkAppName(name); err != nil {
 		return err
 	}
+	if err := a.checkNotFollower(name); err != nil {
+		return err
+	}
 	if a.dir, err = a.readCluster(); err != nil {
 		return err
 	}
@@ -72,6 +76,7 @@ func (a *appRekey) run(name string) (err error) {
 	if err := a.withAPI(a.revokeOthers); err != nil {
 		return err
 	}
+	a.noteRole(a.role)
 	return a.con.PrintResult(&a.Format, a.result, a.print)
 }
 
@@ -85,6 +90,10 @@ func (a *appRekey) plan(ctx context.Context, api *admin.Client) error {
 	chosen := onePerUser(all)
 	if len(chosen) == 0 {
 		return noSuchApp(name)
+	}
+
+	if a.role, err = readRole(ctx, api); err != nil {
+		return err
 	}
 
 	a.app = chosen[0]
@@ -156,6 +165,17 @@ func (a *appRekey) revokeOthers(ctx context.Context, api *admin.Client) error {
 }
 
 func (a *appRekey) print() {
-	a.con.Printf("All earlier certificates and tokens of application %s are revoked.\n", a.result.User)
-	a.appAdd.print()
+	r := a.result
+	if a.role.serves() {
+		a.con.Printf("All earlier certificates and tokens of application %s are revoked.\n", r.User)
+		a.appAdd.print()
+		return
+	}
+
+	// There is nothing to try yet, and the application also has credentials of the other cluster.
+	a.con.Printf("This cluster has revoked its earlier certificates and tokens of application %s.\n", r.User)
+	a.con.Printf("Give the application the folder %s.\n", a.dir.argument(r.User))
+	if a.token {
+		a.con.Printf("Its token cannot be shown again:\n  %s\n", r.Token)
+	}
 }

@@ -57,6 +57,9 @@ func (a *appRemove) run(name string) error {
 	if err := checkNotReserved(name); err != nil {
 		return err
 	}
+	if err := a.checkNotFollower(name); err != nil {
+		return err
+	}
 
 	// Each call has its own time-out, so that the time for the user's answer does not count.
 	a.request.Name = name
@@ -82,6 +85,10 @@ func (a *appRemove) run(name string) error {
 
 // plan completes the request, and lets the scheduler check it.
 func (a *appRemove) plan(ctx context.Context, api *admin.Client) error {
+	if err := a.checkNoStandby(ctx, api); err != nil {
+		return err
+	}
+
 	name := a.request.Name
 	all, err := appsNamed(ctx, api, name)
 	if err != nil {
