@@ -48,9 +48,12 @@ groups:
           description: The engine of the store {{ $labels.instance }} of {{ $labels.job }} is behind, so writes may be slowed.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/settings.md#writes-are-slow-or-get-serverisbusy
 
-      # The range keeps a change of leader from restarting the 26 hours.
+      # The range keeps a change of leader from restarting the 26 hours. The backups of a standby
+      # begin after its promotion.
       - alert: FlotillaNoBackup
-        expr: max by (job) (max_over_time(flotilla_scheduler_last_backup_seconds[10m])) == 0
+        expr: |
+          max by (job) (max_over_time(flotilla_scheduler_last_backup_seconds[10m])) == 0
+          unless on (job) flotilla_scheduler_role{role=~"standby|promoting"} == 1
         for: 26h
         labels:
           severity: warning
@@ -108,9 +111,12 @@ groups:
           description: The gateway {{ $labels.instance }} of {{ $labels.job }} keeps reaching gateway.max-connections.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
 
-      # A gateway stays ready while it cannot serve one keyspace.
+      # A gateway stays ready while it cannot serve one keyspace. A standby and a demoted cluster serve
+      # none, and the range bridges a change of their leader.
       - alert: FlotillaEtcdNotServed
-        expr: flotilla_gateway_etcd_serving == 0 and on (job, instance) flotilla_gateway_ready == 1
+        expr: |
+          (flotilla_gateway_etcd_serving == 0 and on (job, instance) flotilla_gateway_ready == 1)
+          unless on (job) last_over_time(flotilla_scheduler_role{role!="serving"}[2m]) == 1
         for: 2m
         labels:
           severity: critical
@@ -680,3 +686,47 @@ groups:
           summary: The last backup is older than 26 hours.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#backup-old
+
+      - alert: FlotillaPromotionUnfinished
+        expr: max by (job, code) (flotilla_scheduler_findings{code="promotion-unfinished"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The promotion of a standby has not finished, so it serves no application.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#promotion-unfinished
+
+      - alert: FlotillaStandbyFollowerStopped
+        expr: max by (job, code) (flotilla_scheduler_findings{code="standby-follower-stopped"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The follower of a standby has stopped.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#standby-follower-stopped
+
+      - alert: FlotillaStandbyFollowerBlocked
+        expr: max by (job, code) (flotilla_scheduler_findings{code="standby-follower-blocked"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The follower of a standby cannot advance.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#standby-follower-blocked
+
+      - alert: FlotillaStandbyLagging
+        expr: max by (job, code) (flotilla_scheduler_findings{code="standby-lagging"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A standby is more than two minutes behind its source.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#standby-lagging

@@ -15,7 +15,7 @@ func (s *Server) newInspector(t *term) *inspector.Inspector {
 		Cluster: t.cluster, Coordinator: t.coordinator, GC: t.gc, Inventory: t.inventory, Backups: t.backups.Show, Health: t.health.report,
 		Catalog: t.catalog, Self: s.member.ID(), Vitals: s.vitals, Members: s.member.List, Ask: t.clocks.askMember, Env: s.env,
 		Callers: access.Callers{Port: s.access}, ExpiringUsers: s.access.Expiring, FollowUsers: s.newAccessService().FollowMembers,
-		TimestampsAhead: t.oracle.Ahead, LeaderAhead: t.clocks.ownAhead, BackupChecks: t.checks.show,
+		TimestampsAhead: t.oracle.Ahead, LeaderAhead: t.clocks.ownAhead, BackupChecks: t.checks.show, Standby: t.standby.Show,
 		Unsecured: func() []uint64 { return access.UnsecuredStores(t.catalog) },
 	})
 }

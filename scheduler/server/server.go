@@ -179,6 +179,7 @@ func newServer(o Options) *Server {
 	s.access = s.newAccessPort()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
 	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector), catalog.Metrics(s.keeper))
+	s.reg.MustRegister(s.roleMetrics())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

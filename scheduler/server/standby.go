@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 )
@@ -15,4 +17,8 @@ func (s *Server) newStandbyService(t *term) *standby.Service {
 			return err
 		},
 	})
+}
+
+func (s *Server) roleMetrics() prometheus.Collector {
+	return standby.Metrics(ofTerm(s, func(t *term) *standby.Service { return t.standby }))
 }

@@ -24,6 +24,7 @@ const (
 	healthy     = "flotilla_scheduler_healthy" + scheduler1
 	hasFindings = `flotilla_scheduler_findings{job="flotilla",instance="scheduler-1",code="replica-quarantined"}`
 	lastBackup  = "flotilla_scheduler_last_backup_seconds"
+	isStandby   = `flotilla_scheduler_role{job="flotilla",instance="scheduler-1",role="standby"}`
 	quarantines = "flotilla_raftstore_quarantined_total" + store1
 	debt        = "flotilla_raftstore_engine_debt" + store1
 	differing   = "flotilla_raftstore_inconsistent_regions" + store1
@@ -68,6 +69,10 @@ var histories = []struct {
 	{"a check is overdue", "15m", "BackupCheckOverdue", samples{`flotilla_scheduler_findings{job="flotilla",code="backup-check-overdue"}`: always1}},
 	{"a disk is filling", "15m", "DiskFilling", samples{`flotilla_scheduler_findings{job="flotilla",code="disk-filling"}`: always1}},
 	{"a chain of backups has stalled", "15m", "BackupStalled", samples{`flotilla_scheduler_findings{job="flotilla",code="backup-stalled"}`: always1}},
+	{"a promotion was interrupted", "5m", "PromotionUnfinished", samples{`flotilla_scheduler_findings{job="flotilla",code="promotion-unfinished"}`: always1}},
+	{"a follower has stopped", "15m", "StandbyFollowerStopped", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-follower-stopped"}`: always1}},
+	{"a follower has met a gap", "15m", "StandbyFollowerBlocked", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-follower-blocked"}`: always1}},
+	{"a standby lags", "15m", "StandbyLagging", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-lagging"}`: always1}},
 	{"a clock was ahead", "15m", "TimestampsAhead", samples{`flotilla_scheduler_findings{job="flotilla",code="timestamps-ahead"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
 
@@ -86,6 +91,12 @@ var histories = []struct {
 	}},
 	{"a ready gateway does not serve a keyspace", "5m", "EtcdNotServed", samples{
 		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always1,
+	}},
+	{"a standby serves no keyspace", "5m", "", samples{
+		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always1, isStandby: always1,
+	}},
+	{"a promoted standby does not serve a keyspace", "10m", "EtcdNotServed", samples{
+		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always1, isStandby: "1x5 0x10",
 	}},
 	{"a gateway that is not ready is one alert", "5m", "NoGatewayReady", samples{
 		etcdServing: always0, "flotilla_gateway_ready" + gateway1: always0, "up" + gateway1: always1,
@@ -121,6 +132,8 @@ var histories = []struct {
 
 	{"a new cluster has no backup", "25h", "", samples{lastBackup + scheduler1: always0}},
 	{"the first backup is late", "27h", "", samples{lastBackup + scheduler1: "0x1600 1x400"}},
+	{"a standby has no backup", "27h", "", samples{lastBackup + scheduler1: always0, isStandby: always1}},
+	{"no backup follows a promotion", "27h", "NoBackup", samples{lastBackup + scheduler1: always0, isStandby: "1x30 0x1900"}},
 	{"no backup under two leaders", "27h", "NoBackup", samples{lastBackup + scheduler1: "0x600 stale", lastBackup + scheduler2: "_x603 0x1400"}},
 }
 

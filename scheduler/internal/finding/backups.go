@@ -29,7 +29,7 @@ const (
 func (o *observer) backups() {
 	const create = "flotilla backup create URL"
 	switch b := o.Backups.Whole; {
-	case !o.Bootstrapped:
+	case !o.Bootstrapped, !o.expectsBackups():
 	case b == nil:
 		o.add(noBackup, theCluster, create, "no backup of all keys has been reported")
 	case b.Time.Sub(o.clusterTime()) > maxLead:
@@ -42,11 +42,17 @@ func (o *observer) backups() {
 // backupChecks observes the results of flotilla backup check. A check that hangs, or cannot start,
 // reports nothing, and so is noticed by the age of the last result.
 func (o *observer) backupChecks() {
+	if !o.expectsBackups() {
+		return
+	}
+
 	for i, c := range o.BackupChecks {
 		location, age := cmp.Or(c.Location, "its URL"), max(0, o.clusterTime().Sub(c.Time))
 		// A job that has a new URL no longer checks the former one.
 		superseded := slices.ContainsFunc(o.BackupChecks[:i], func(newer admin.BackupCheck) bool { return newer.Host == c.Host })
 		switch {
+		case c.Time.Before(o.Promoted) && o.clusterTime().Sub(o.Promoted) <= maxCheckAge:
+			// The result is not about the present backups, whose first check is not overdue yet.
 		case c.Fault != "":
 			o.add(checkFailed, theCluster, "flotilla backup check URL",
 				"the check of the backups at %.200s failed on %.64s %s ago: %s", location, c.Host, span(age), c.Fault).detail = c.Location
@@ -76,6 +82,10 @@ func (o *observer) keepsChain(h safepoint.Hold) bool {
 
 // chains observes the chains of backups whose holds no longer move.
 func (o *observer) chains() {
+	if !o.expectsBackups() {
+		return
+	}
+
 	for _, h := range o.Holds {
 		if !o.keepsChain(h) {
 			continue

@@ -20,6 +20,7 @@ func (o *observer) etcdKeyspaces() {
 		}
 
 		switch subject := (admin.Subject{Kind: admin.SubjectKeyspace, ID: k.Name}); {
+		case !o.serves(): // a port that is not open matters already, because a promotion needs it
 		case k.Undoing:
 			found := o.add(etcdUnserved, subject, "flotilla undo --keyspace "+k.Name+" --at TIME",
 				"gateways do not serve keyspace %s, because an undo has not finished; "+

@@ -30,6 +30,10 @@ func (o *observer) catalog() {
 
 // keyspaces observes the keyspaces that use at least nine tenths of their quota.
 func (o *observer) keyspaces() {
+	if !o.serves() { // no application puts keys, and quotas do not bind a follower
+		return
+	}
+
 	size := func(bytes uint64) string { return quantity.Size(min(bytes, math.MaxInt64)).Rounded() }
 	for _, k := range o.Keyspaces {
 		kind, effect := keyspaceFull, "rejects puts"

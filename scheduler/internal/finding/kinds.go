@@ -101,6 +101,13 @@ var (
 	applicationLimited = newKind("application-limited", admin.SeverityWarning, 0, 0)
 	responseTooLarge   = newKind("response-too-large", admin.SeverityWarning, 0, 0)
 
+	promotionUnfinished = newKind("promotion-unfinished", admin.SeverityCritical, 0, 0)
+	followerStopped     = newKind("standby-follower-stopped", admin.SeverityWarning, twoHeartbeats, 0)
+	followerBlocked     = newKind("standby-follower-blocked", admin.SeverityWarning, time.Minute, 0)
+	standbyLags         = newKind("standby-lagging", admin.SeverityWarning, twoHeartbeats, 0)
+	standbyLacksRawKeys = newKind("standby-lacks-raw-keys", admin.SeverityInfo, 0, 0)
+	demoted             = newKind("cluster-demoted", admin.SeverityInfo, 0, 0)
+
 	noReports = newKind("waiting-for-reports", admin.SeverityInfo, 0, 0)
 	diskLow   = newKind("disk-low", admin.SeverityInfo, 0, calm)
 	noBackup  = newKind("no-backup", admin.SeverityInfo, 0, 0)
@@ -110,12 +117,13 @@ var (
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
-	gatewaysDown, applicationLockedOut,
+	gatewaysDown, applicationLockedOut, promotionUnfinished,
 	noStores, hostDown, storeDown, schedulerDown, gatewayDown, linkBroken, short, singleReplica,
 	quarantined, storeSlow, unconfirmed, settingsDiffer,
 	drainStalled, paused, gcFailing,
 	safePointHeld, certificate, tokenExpiring, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, checkFailed, checkOverdue, diskFilling, keyspaceNearlyFull,
 	etcdPortUnopened, etcdUnserved, responseTooLarge, applicationLimited, applicationRejected,
-	noReports, diskLow, noBackup, settingTemporary, revokedUsed,
+	followerStopped, followerBlocked, standbyLags,
+	noReports, diskLow, noBackup, settingTemporary, revokedUsed, demoted, standbyLacksRawKeys,
 }

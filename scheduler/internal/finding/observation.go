@@ -77,6 +77,7 @@ func observe(s *State, t *Tracker) []observation {
 	o.etcdKeyspaces()
 	o.reachedLimits()
 	o.users()
+	o.role()
 	return o.seen
 }
 

@@ -65,6 +65,10 @@ const (
 
 // hotRegions observes the traffic that only a region's leader bears.
 func (o *observer) hotRegions() {
+	if o.follows() { // the follower writes in the order of the keys, and no client could spread them
+		return
+	}
+
 	for _, s := range o.View.Stores {
 		for _, busy := range o.Loads.On(s.Meta.Id) {
 			r := o.View.Region(busy.ID)

@@ -44,6 +44,11 @@ const (
 func (o *observer) users() {
 	for i := range o.Users {
 		u, before := &o.Users[i], len(o.seen)
+		if !o.serves() { // every application is rejected, whatever its credential
+			o.expiringTokens(u)
+			continue
+		}
+
 		for _, r := range u.Rejections {
 			o.rejection(u, r)
 		}

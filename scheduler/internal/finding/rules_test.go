@@ -244,6 +244,36 @@ var faults = []struct {
 			{Name: "c", Credentials: []Credential{certificate}, Application: true},
 		}
 	}},
+	{"a standby keeps up", func(w *world) { w.follow().LagSeconds = 120 }},
+	{"a standby loads a backup", func(w *world) {
+		s := w.follow()
+		s.Loading, s.LagSeconds = true, 3600
+	}},
+	{"the follower of a standby has stopped", func(w *world) {
+		s := w.follow()
+		s.LagSeconds, s.Follower.SilentSeconds, s.Follower.Problem = 610, 600, "an outdated problem"
+	}},
+	{"the follower of a standby has met a gap", func(w *world) {
+		s := w.follow()
+		s.LagSeconds, s.Follower.Problem = 600, "the backups lack some changes; try: flotilla standby reload"
+	}},
+	{"the source of a standby is lost, and had raw keys", func(w *world) {
+		s := w.follow()
+		s.LagSeconds, s.RawKeyspaces = 600, []string{"cache", "sessions"}
+	}},
+	{"the source of a standby was demoted and stopped", func(w *world) {
+		s := w.follow()
+		s.LagSeconds, s.SourceDemoted = 600, true
+	}},
+	{"a promotion is running", func(w *world) {
+		s := w.follow()
+		s.Role, s.Since, s.LagSeconds, s.Follower.SilentSeconds = admin.RolePromoting, dawn, 600, 600
+	}},
+	{"a promotion was interrupted", func(w *world) { w.follow().Role = admin.RolePromoting }},
+	{"the cluster is demoted", func(w *world) { w.state.Standby.Role = admin.RoleDemoted }},
+	{"a demoted cluster waits for a follower", func(w *world) {
+		w.state.Standby = admin.Standby{Role: admin.RoleDemoted, Loading: true, Follower: &admin.StandbyFollower{SilentSeconds: 600}}
+	}},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }
 

@@ -47,6 +47,9 @@ type State struct {
 	EtcdKeyspaces []EtcdKeyspace
 	ReachedLimits []ReachedLimit // in the order of their gateways
 
+	Standby  admin.Standby // the zero value while the role is unknown
+	Promoted time.Time     // the last promotion; zero if there was none
+
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
 	CatalogLost    bool // no running store knows them either
 }

@@ -58,7 +58,9 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 			list.Healthy, list.Summary = false, withMemberDown(list.Summary, m.Name)
 		}
 	}
-	noteStoppedKeyspaces(list, s.EtcdKeyspaces)
+	if s.serves() {
+		noteStoppedKeyspaces(list, s.EtcdKeyspaces)
+	}
 	noteGatewayOutage(list, s.Gateways)
 	t.noteLockouts(list)
 

@@ -61,6 +61,8 @@ type Options struct {
 
 	BackupChecks func() []admin.BackupCheck // may be nil
 
+	Standby func() (*admin.Standby, error) // may be nil
+
 	Self    uint64 // this member's id
 	Vitals  func(now time.Time) extpb.Vitals
 	Members func() []member.Info
@@ -183,7 +185,7 @@ func (in *Inspector) leaderAhead() time.Duration {
 	return in.o.LeaderAhead()
 }
 
-// addKeyspaces adds the keyspaces and users that findings may concern, or that the catalog is unknown.
+// addKeyspaces adds the role, keyspaces and users that findings may concern, or that the catalog is unknown.
 func (in *Inspector) addKeyspaces(s *finding.State) {
 	if in.o.Catalog == nil {
 		return
@@ -193,6 +195,7 @@ func (in *Inspector) addKeyspaces(s *finding.State) {
 		s.CatalogUnknown, s.CatalogLost = !in.o.Cluster.AwaitsStores(), in.o.Catalog.Lost()
 		return
 	}
+	in.addRole(s, x.Catalog)
 	s.EtcdKeyspaces = in.etcdKeyspaces(x.Catalog)
 	in.addUsers(s, x.Catalog)
 
@@ -201,6 +204,18 @@ func (in *Inspector) addKeyspaces(s *finding.State) {
 		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled && k.Quota.Bytes > 0 {
 			s.Keyspaces = append(s.Keyspaces, finding.Keyspace{Name: k.Name, Bytes: usage()[k.ID].Bytes, Quota: k.Quota.Bytes, Full: k.Full})
 		}
+	}
+}
+
+func (in *Inspector) addRole(s *finding.State, c *keyspace.Catalog) {
+	if at := c.Standby.Promoted; at != 0 {
+		s.Promoted = safepoint.Time(at)
+	}
+	if in.o.Standby == nil {
+		return
+	}
+	if shown, err := in.o.Standby(); err == nil { // otherwise the catalog is unknown, which is a finding
+		s.Standby = *shown
 	}
 }
 
