@@ -70,6 +70,9 @@ func (all metrics) add(t assert.TestingT, r *prometheus.Registry) {
 			if kinds[name] == "" && strings.HasPrefix(name, "flotilla_scheduler_keyspace_") { // no sample without a keyspace
 				kinds[name] = kinds["flotilla_scheduler_catalog_unconfirmed_stores"] // of the same collector
 			}
+			if kinds[name] == "" && strings.HasPrefix(name, "flotilla_scheduler_standby_") { // no sample in a serving cluster
+				kinds[name] = kinds["flotilla_scheduler_role"] // of the same collector
+			}
 			all[name] = metric{kinds[name], strings.Trim(labels, "{}"), help}
 		}
 	}
