@@ -60,6 +60,8 @@ type clusterStatus struct {
 	Checks []admin.BackupCheck `json:"backup_checks,omitzero"`
 	Apps   []admin.App         `json:"apps,omitzero"`
 
+	Standby *admin.Standby `json:"standby,omitempty"` // nil while the cluster serves applications
+
 	Unknown []string `json:"unknown,omitempty"` // which of these could not be fetched, and why
 
 	// As in admin.Findings. A scheduler of an earlier release has none.
@@ -120,7 +122,8 @@ func Status(con *command.Console) *cobra.Command {
 		Use:   "status",
 		Short: "Show the health of the cluster",
 		Long: `Show whether the cluster is healthy, and list its stores, backups, applications, findings and the
-regions that need attention. Each finding says what is wrong and what to run next.
+regions that need attention. Each finding says what is wrong and what to run next. A standby or a
+demoted cluster also shows its role, and counts as healthy although it serves no application.
 
 With --watch, the command redraws the status on a terminal. If the output is JSON, or goes to a
 file or a pipe, it prints the status only when it changes. With both --watch and --check, it
@@ -277,6 +280,9 @@ func (s *clusterStatus) print(w io.Writer) error {
 	}
 	if _, err := fmt.Fprintf(w, "cluster %s is %s.\n\n", title, s.Summary); err != nil {
 		return err
+	}
+	if s.Standby != nil {
+		printRole(w, s.Standby)
 	}
 	if len(s.Members) > 1 {
 		command.PrintMembers(w, s.Members)

@@ -24,6 +24,13 @@ func (f *statusFlags) addReports(ctx context.Context, s *scheduler.Client, statu
 		}
 	}
 
+	fetch("the role and the lag of the cluster", func(api *admin.Client) error {
+		shown, _, err := api.Standby(ctx)
+		if err == nil && shown.Role != admin.RoleServing {
+			status.Standby = shown
+		}
+		return err
+	})
 	fetch("the checks of the backups", func(api *admin.Client) error {
 		backups, _, err := api.Backups(ctx)
 		if err == nil {
