@@ -21,7 +21,7 @@ type GC struct {
 	CollectPoint Moment `json:"collect_point"` // stores delete up to it
 
 	// ShortenedTo is the age of the safe point while that is less than LifeTime, because a client
-	// has moved it or LifeTime was raised.
+	// or the promotion of a standby has moved it, or LifeTime was raised.
 	ShortenedTo string `json:"shortened_to,omitempty"`
 
 	HeldBy *Hold  `json:"held_by"` // what keeps the safe point back, if anything

@@ -23,8 +23,8 @@ func printGC(w io.Writer, s *admin.GC) {
 	}
 	fmt.Fprintf(w, "rounds:           %s\nlife of versions: %s\n", rounds, s.LifeTime)
 	if s.ShortenedTo != "" {
-		fmt.Fprintf(w, "shortened to:     %s, because a client has moved the safe point past gc.life-time, or that setting was raised; "+
-			"see flotilla events --kind gc\n", s.ShortenedTo)
+		fmt.Fprintf(w, "shortened to:     %s, because a client or the promotion of a standby has moved the safe point past gc.life-time, "+
+			"or that setting was raised; see flotilla events\n", s.ShortenedTo)
 	}
 	fmt.Fprintf(w, "safe point:       %s\nstores delete to: %s\n", momentText(s.TxnSafePoint), momentText(s.CollectPoint))
 	if h := s.HeldBy; h != nil {

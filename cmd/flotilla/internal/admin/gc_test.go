@@ -27,5 +27,5 @@ func TestRenewingAHoldKeepsItsTime(t *testing.T) {
 func TestAShortenedLifeIsShown(t *testing.T) {
 	var out strings.Builder
 	printGC(&out, &admin.GC{LifeTime: "24h0m0s", ShortenedTo: "3h0m0s"})
-	require.Contains(t, out.String(), "24h0m0s\nshortened to:     3h0m0s, because a client")
+	require.Contains(t, out.String(), "24h0m0s\nshortened to:     3h0m0s, because a client or the promotion of a standby")
 }
