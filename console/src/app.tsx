@@ -5,7 +5,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Action } from "./actions";
 import { own } from "./api/client";
 import { usePoll } from "./api/poll";
-import type { Figures, Findings, Health, Info } from "./api/types";
+import type { Figures, Findings, Health, Info, Standby } from "./api/types";
 import { ClusterContext } from "./cluster";
 import { ActionDialog } from "./parts/action-dialog";
 import { Connection } from "./parts/connection";
@@ -29,6 +29,7 @@ import { Manual } from "./views/manual";
 import { Overview } from "./views/overview";
 import { Settings } from "./views/settings";
 import { SlowRequests } from "./views/slow";
+import { RoleBanner } from "./views/standby";
 import { Stores } from "./views/stores";
 
 interface View {
@@ -71,6 +72,7 @@ export function App() {
   const findings = usePoll<Findings>(own("findings"), 1000);
   const { data: figures, at, failure } = usePoll<Figures>(own("figures"), 1000);
   const health = useHealth(figures?.cluster_id);
+  const standby = useStandby();
   const name = health?.cluster_name ?? figures?.cluster_id;
   const outdatedBy = failure && at ? (Date.now() - at) / 1000 : 0;
   const samples = useSamples(figures);
@@ -106,7 +108,7 @@ export function App() {
 
   return (
     <ClusterContext.Provider
-      value={{ name, info, health, findings: findings.data, figures, outdatedBy, samples, propose }}
+      value={{ name, info, health, findings: findings.data, figures, standby, outdatedBy, samples, propose }}
     >
       <header class="top">
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
@@ -135,6 +137,7 @@ export function App() {
         </nav>
       </header>
       <Connection answer={findings} />
+      <RoleBanner />
       <main ref={main} tabIndex={-1} class={findings.failure && view !== manual ? "outdated" : undefined}>
         <h1 class="unseen">{view.name}</h1>
         <view.Content route={route} />
@@ -156,6 +159,12 @@ export function App() {
 /** Starts afresh for another cluster at the same address, so that no dialog has the name of the earlier cluster. */
 function useHealth(clusterID: string | undefined): Health | undefined {
   return usePoll<Health>(clusterID && own(`health#${clusterID}`), 10_000).data;
+}
+
+/** Returns undefined for a cluster that serves, as one does whose leader is too old to have the route. */
+function useStandby(): Standby | undefined {
+  const { data } = usePoll<Standby>(own("standby"), 3000);
+  return data?.role === "serving" ? undefined : data;
 }
 
 function useSamples(figures: Figures | undefined): Sample[] {

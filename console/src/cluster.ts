@@ -3,7 +3,7 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Action } from "./actions";
-import type { Figures, Findings, Health, Info } from "./api/types";
+import type { Figures, Findings, Health, Info, Standby } from "./api/types";
 import { areasIn } from "./areas";
 import type { Sample } from "./series";
 import { secondsOf } from "./text/numbers";
@@ -15,6 +15,8 @@ export interface Cluster {
   health?: Health;
   findings?: Findings;
   figures?: Figures;
+  /** The role of the cluster. It is undefined while the cluster serves applications. */
+  standby?: Standby;
   /** The age of the figures in seconds while the scheduler does not answer, and otherwise 0. */
   outdatedBy: number;
   /** The load in each second since the page was opened, for some minutes. */
@@ -35,6 +37,9 @@ export function useNow(): number {
 
 /** Reports whether the bounds of regions are encoded, as they are unless the cluster is raw. */
 export const useEncodedKeys = (): boolean => (useCluster().figures?.kind ?? "raw") !== "raw";
+
+/** Reports whether the cluster follows another, and so has no backups of its own. */
+export const useFollowing = (): boolean => useCluster().standby?.follower !== undefined;
 
 /** The keyspaces by which keys are named. Only the view of the keys asks for them. */
 export const AreasContext = createContext(areasIn());

@@ -8,6 +8,13 @@ import { join, resolve } from "node:path";
 
 const mutants = [
   {
+    file: "views/standby.tsx",
+    from: "f.silent_seconds >= silentAfter",
+    to: "f.silent_seconds >= 1000 * silentAfter",
+    suite: "standby",
+    test: "the banner says that the follower has stopped",
+  },
+  {
     file: "parts/text.tsx",
     from: '<bdi class="line bytes" dir="ltr" title={shown}>\n      {shown}',
     to: '<bdi class="line bytes" dangerouslySetInnerHTML={{ __html: shown }}>',

@@ -403,6 +403,24 @@ export interface BackupList {
   checks?: BackupCheck[];
 }
 
+export interface Standby {
+  role: "serving" | "demoted" | "standby" | "promoting";
+  since?: Time;
+  reached?: { time: Time };
+  lag_seconds: number;
+  location?: string;
+  loading?: boolean;
+  source_demoted?: boolean;
+  raw_keyspaces?: string[];
+  follower?: StandbyFollower;
+}
+
+export interface StandbyFollower {
+  host?: string;
+  silent_seconds: number;
+  problem?: string;
+}
+
 export interface BackupCheck {
   location: string;
   host: string;

@@ -3,6 +3,7 @@
 import { own } from "../api/client";
 import { usePoll } from "../api/poll";
 import type { Backup, BackupCheck, BackupList, Time } from "../api/types";
+import { useFollowing } from "../cluster";
 import { Command } from "../parts/command";
 import { Card, Empty, Loaded } from "../parts/layout";
 import { Status } from "../parts/status";
@@ -13,6 +14,7 @@ import { manualAddress } from "../route";
 import { bytes, counted, integer, unknown } from "../text/numbers";
 import { sentence } from "../text/words";
 import { FindingList } from "./findings";
+import { RoleCard } from "./standby";
 
 export function Backups() {
   const answer = usePoll<BackupList>(own("backups"), 5000);
@@ -20,16 +22,15 @@ export function Backups() {
 
   return (
     <>
-      <FindingList matches={(f) => f.code.startsWith("backup-")} />
+      <FindingList matches={(f) => /^(backup|standby|promotion)-/.test(f.code)} />
+      <RoleCard />
       <Card title="Backups of all keys" tools={<a href={manualAddress("run/restore.md")}>How to restore</a>}>
         <Loaded answer={answer}>
           {({ whole }) =>
             whole.length > 0 ? (
               <Table label="Backups of all keys" columns={columns} rows={whole} rowKey={(b) => b.id} />
             ) : (
-              <Empty>
-                No backup of all keys has been reported. <a href={manualAddress("run/backup.md")}>Set one up</a>.
-              </Empty>
+              <NoBackup />
             )
           }
         </Loaded>
@@ -48,6 +49,15 @@ export function Backups() {
         </Card>
       )}
     </>
+  );
+}
+
+function NoBackup() {
+  if (useFollowing()) return <Empty>The backups of a standby begin after its promotion.</Empty>;
+  return (
+    <Empty>
+      No backup of all keys has been reported. <a href={manualAddress("run/backup.md")}>Set one up</a>.
+    </Empty>
   );
 }
 

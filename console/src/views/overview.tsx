@@ -16,6 +16,7 @@ import { summarySentences } from "../text/summary";
 import { sentence, visible, withArticle } from "../text/words";
 import { auditForbidden, authorOf } from "./audit";
 import { FindingList } from "./findings";
+import { RoleCard } from "./standby";
 import { Summary } from "./summary";
 
 export function Overview() {
@@ -25,6 +26,7 @@ export function Overview() {
     <>
       <Health list={findings} />
       <FindingList />
+      <RoleCard />
       <Summary />
       <Traffic />
       <div class="columns">

@@ -3,7 +3,7 @@
 import { own } from "../api/client";
 import { type Answer, usePoll } from "../api/poll";
 import type { Gateway, Health, Host, Usage } from "../api/types";
-import { useCluster, useNow } from "../cluster";
+import { useCluster, useFollowing, useNow } from "../cluster";
 import { hostState, Status, type Tone } from "../parts/status";
 import { count, counted, duration, howManyUp, integer, rate, secondsOf, unknown } from "../text/numbers";
 import { sentence } from "../text/words";
@@ -21,6 +21,7 @@ export function Summary() {
   const usage = usePoll<Usage>(own("usage"), 3000);
   const backupFault = findings?.findings.some((f) => f.code.startsWith("backup-") && f.severity !== "info") ?? false;
   const now = useNow();
+  const following = useFollowing();
   return (
     <div class="summary">
       <Tile title="Hosts" to="#/hosts" answer={useHosts()} describe={({ hosts }) => hostsFact(hosts)} />
@@ -30,7 +31,7 @@ export function Summary() {
         title="Last backup"
         to="#/backups"
         answer={{ data: health }}
-        describe={(h) => backupFact(h, backupFault, now)}
+        describe={(h) => (following ? standbyBackupFact : backupFact(h, backupFault, now))}
       />
     </div>
   );
@@ -93,6 +94,12 @@ function usageFact({ total: { per_second: present, last_hour: hour } }: Usage): 
   const tone = present.errors + present.rejected > 0 ? "warning" : "info";
   return { tone, figure, text: `${faults.join(" and ")} in the last hour` };
 }
+
+const standbyBackupFact: Fact = {
+  tone: "idle",
+  figure: unknown,
+  text: "the backups of a standby begin after its promotion",
+};
 
 function backupFact({ backups }: Health, fault: boolean, now: number): Fact {
   if (!backups?.whole) return { tone: "idle", figure: "None", text: "no backup of all keys has been reported" };
