@@ -69,6 +69,12 @@ func (r *hostRecovery) findStoppedKeyspaces(ctx context.Context) error {
 			return err
 		}
 
+		// A reload replaces the rows of a standby, so they need no rebuild.
+		if catalog.Standby.Follows() {
+			r.con.Notef("this standby may have lost keys, and cannot be promoted until you have run flotilla standby reload")
+			return nil
+		}
+
 		r.recoveredAt = make(map[string]client.Timestamp)
 		for _, k := range catalog.Keyspaces {
 			if k.RecoveredAt == 0 || k.State != keyspace.Enabled {
@@ -92,7 +98,11 @@ func (r *hostRecovery) findStoppedKeyspaces(ctx context.Context) error {
 
 func (r *hostRecovery) rebuildKeyspace(ctx context.Context, name string) error {
 	r.sayf("rebuilding keyspace %s", name)
-	return r.inKeyspace(ctx, name, func(_ *scheduler.Client, c *client.Client) error {
+	return r.inKeyspace(ctx, name, func(s *scheduler.Client, c *client.Client) error {
+		if err := command.CheckServing(ctx, s); err != nil {
+			return err
+		}
+
 		revision, repairs, err := etcdstore.Rebuild(ctx, c, etcdstore.RebuildOptions{RecoveredAt: r.recoveredAt[name]})
 		for _, line := range repairs.Summary() {
 			r.sayf("%s", line)

@@ -36,9 +36,12 @@ func starvesEtcd(quota keyspaceadmin.Quota) bool {
 }
 
 // InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them, and calls
-// UpgradeNew.
+// UpgradeNew. In a standby or a demoted cluster, it fails with command.ErrNotServing.
 func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string, notef func(string, ...any)) error {
 	return inEtcd(ctx, cluster, name, func(pd *scheduler.Client, c *client.Client) error {
+		if err := command.CheckServing(ctx, pd); err != nil {
+			return err
+		}
 		if err := etcdstore.Create(ctx, c); err != nil {
 			return fmt.Errorf("initialize keyspace %s: %w", name, err)
 		}
@@ -51,6 +54,9 @@ func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string, 
 func CreateForImport(con *command.Console, f command.Flags) error {
 	p, req := &commands{con: con, Flags: f}, EtcdRequest(f.Keyspace, keyspaceadmin.Quota{})
 	p.Timeout = min(p.Timeout, changeTimeout)
+	if err := p.WithScheduler(command.CheckServing); err != nil {
+		return err
+	}
 	if err := p.confirmCreation(req); err != nil {
 		return err
 	}
@@ -117,6 +123,11 @@ func (p *commands) withEtcd(name string, do func(context.Context, *scheduler.Cli
 // createEtcd accepts a keyspace that matches the request, because an earlier run may have ended
 // between the two steps.
 func (p *commands) createEtcd(req keyspaceadmin.CreateRequest) error {
+	// Otherwise a demoted cluster would be left with a keyspace that it cannot initialize.
+	if err := p.WithScheduler(command.CheckServing); err != nil {
+		return err
+	}
+
 	var existed bool
 	create := func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
 		k, raw, err := api.Show(ctx, req.Name)

@@ -54,6 +54,9 @@ func (p *commands) confirmRestart(name string, dryRun bool) error {
 	if p.yes || dryRun {
 		return nil
 	}
+	if err := p.WithScheduler(command.CheckServing); err != nil {
+		return err
+	}
 
 	k, _, err := call(p, named(name, (*keyspaceadmin.Client).Show))
 	if err != nil {
@@ -70,6 +73,11 @@ func (p *commands) confirmRestart(name string, dryRun bool) error {
 
 func (p *commands) restart(name string, o etcdstore.RebuildOptions) error {
 	return p.withEtcd(name, func(ctx context.Context, pd *scheduler.Client, c *client.Client) error {
+		// A dry run would take a layer that a standby is applying for damage.
+		if err := command.CheckServing(ctx, pd); err != nil {
+			return err
+		}
+
 		catalog, err := pd.Catalog(ctx)
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package keyspaces
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
 
@@ -23,7 +25,13 @@ func (p *commands) list() *cobra.Command {
 versions. Both follow the regions' reports, so they are some seconds old.`,
 		Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {
-			return p.sendForList((*keyspaceadmin.Client).List, p.printList)
+			if err := p.sendForList((*keyspaceadmin.Client).List, p.printList); err != nil {
+				return err
+			}
+			return p.WithAPI(func(ctx context.Context, api *admin.Client) error {
+				command.NoteRole(ctx, p.con, api)
+				return nil
+			})
 		},
 	}
 }

@@ -100,6 +100,10 @@ func (p *commands) confirmUpgrade(r *upgradeJSON, force bool) error {
 
 func (p *commands) upgradeFormat(r *upgradeJSON) error {
 	return p.withEtcd(r.Name, func(ctx context.Context, pd *scheduler.Client, c *client.Client) error {
+		if err := command.CheckServing(ctx, pd); err != nil {
+			return err
+		}
+
 		err := p.Cluster.AtLeader(ctx, pd, func(api *admin.Client) error {
 			_, _, err := keyspaceadmin.New(api).PrepareUpgrade(ctx, r.Name)
 			return err

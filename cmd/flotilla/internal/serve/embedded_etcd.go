@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
@@ -40,7 +41,11 @@ func ensureEtcdKeyspace(ctx context.Context, cluster *embedded.Cluster) (port in
 	}
 
 	// An old data directory would repeat the advice to upgrade at every start.
-	return port, keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace, func(string, ...any) {})
+	err = keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace, func(string, ...any) {})
+	if errors.Is(err, command.ErrNotServing) { // a standby or a demoted cluster must start all the same
+		return port, nil
+	}
+	return port, err
 }
 
 // createEtcdKeyspace does nothing if an earlier run has created the keyspace.

@@ -33,6 +33,7 @@ func (a *appCommand) list(ctx context.Context, api *admin.Client) error {
 		return err
 	}
 
+	defer command.NoteRole(ctx, a.con, api)
 	return a.con.PrintResult(&a.Format, list, func() {
 		if len(list.Apps) == 0 {
 			a.printNoApps(ctx, api)
@@ -86,6 +87,7 @@ func (a *appCommand) show(ctx context.Context, api *admin.Client, name string) e
 		ClientDir string      `json:"client_dir,omitempty"`
 	}{all, a.folderOf(name)}
 
+	defer command.NoteRole(ctx, a.con, api)
 	line := func(label string, value any) { a.con.Printf("%-12s %v\n", label, value) }
 	return a.con.PrintResult(&a.Format, result, func() {
 		line("application", command.AsTyped(name))

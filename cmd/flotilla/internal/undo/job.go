@@ -157,6 +157,10 @@ type Result struct {
 
 // Apply makes the changes of the preview, and passes the keys that have changed since to keep.
 func (j *Job) Apply(ctx context.Context, keep func(key []byte)) (r Result, err error) {
+	if err := j.checkServing(ctx); err != nil { // the question may have been open for long
+		return r, j.explain(ctx, err)
+	}
+
 	switch err = j.record(ctx); {
 	case err != nil:
 	case j.Etcd():
@@ -169,6 +173,10 @@ func (j *Job) Apply(ctx context.Context, keep func(key []byte)) (r Result, err e
 		return r, j.explain(ctx, err)
 	}
 	return r, j.Forget(ctx)
+}
+
+func (j *Job) checkServing(ctx context.Context) error {
+	return bulk.Retry(ctx, func() error { return command.CheckServing(ctx, j.cluster.Scheduler) })
 }
 
 // change is a key with the value that it must get, which is nil for a deletion.
@@ -201,6 +209,12 @@ func (j *Job) writeAll(ctx context.Context, write func(context.Context, []change
 			return nil
 		}
 		if err := write(ctx, batch); err != nil {
+			return err
+		}
+
+		// A demotion does not stop an undo, and its standby may lack the batch. The check follows the
+		// write, so that the batch counts only if it has preceded any demotion.
+		if err := j.checkServing(ctx); err != nil {
 			return err
 		}
 

@@ -114,6 +114,10 @@ func (r *rig) backUp(url string, recipients ...string) {
 	must(backup.CreateIncremental(r.ctx, backup.Cluster{Endpoints: []string{r.servers.Endpoint()}}, url, o))
 }
 
+func (r *rig) demote() {
+	must(backup.Demote(r.ctx, backup.Cluster{Endpoints: []string{r.servers.Endpoint()}}, backup.Options{}))
+}
+
 // attempt describes one run.
 type attempt struct {
 	afterPreview func()

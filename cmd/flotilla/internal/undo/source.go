@@ -22,10 +22,16 @@ const (
 
 var errRaw = command.NotMet("raw keys have no versions, so an undo could not tell which of them clients write meanwhile")
 
-// historyEnded is the error for a time before a recovery. It matches client.ErrTooOld.
-type historyEnded struct{ recovery client.Timestamp }
+// historyEnded is the error for a time before a recovery or a promotion. It matches client.ErrTooOld.
+type historyEnded struct {
+	recovery  client.Timestamp
+	promotion bool
+}
 
 func (e historyEnded) Error() string {
+	if e.promotion {
+		return "this cluster was a standby, so its history begins with its promotion at " + command.WallTime(e.recovery.Time())
+	}
 	return "these keys may have lost versions in a recovery, so their history begins at " + command.WallTime(e.recovery.Time())
 }
 
@@ -33,6 +39,10 @@ func (historyEnded) Unwrap() error { return client.ErrTooOld }
 
 // checkTarget sets j.keyspace, and rejects the keys that cannot be put back.
 func (j *Job) checkTarget(ctx context.Context) error {
+	if err := command.CheckServing(ctx, j.cluster.Scheduler); err != nil {
+		return err
+	}
+
 	own, err := j.cluster.KV.Keyspace(ctx)
 	if err != nil {
 		return err
@@ -118,7 +128,7 @@ func (j *Job) checkHistory(ctx context.Context) error {
 	case k.V2() && j.oldest().Time().Unix() < k.CreatedAt:
 		return command.Advise(command.NotMet("keyspace "+k.Name+" was created after that time"), backupAdvice)
 	case j.oldest() < j.recoveredAt():
-		return historyEnded{j.recoveredAt()}
+		return historyEnded{recovery: j.recoveredAt(), promotion: uint64(j.recoveredAt()) == j.catalog.Standby.Promoted}
 	}
 
 	_, points, err := j.cluster.Scheduler.CollectPoints(ctx)

@@ -139,6 +139,8 @@ func (s *Scope) find(ctx context.Context) (*keyspace.Keyspace, error) {
 	if k := catalog.Named(s.name); k != nil && k.State != keyspace.Creating {
 		switch {
 		case s.all:
+		case k.State == keyspace.Disabled && catalog.Standby.Role != keyspace.Serving: // enabling would not help
+			return nil, catalog.CheckServing()
 		case k.State == keyspace.Disabled:
 			return nil, keyspace.NotEnabled.Errorf("keyspace %q is disabled: ask an administrator to run flotilla keyspace enable", s.name)
 		case k.State == keyspace.Archived:
