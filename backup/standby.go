@@ -54,7 +54,7 @@ type Reached struct {
 	Timestamp uint64    `json:"timestamp,string"`
 	Time      time.Time `json:"time"`
 
-	// SourceDemoted means that the source has stopped serving, and has no later write.
+	// SourceDemoted means that the source was demoted at that moment, and that its writes had ended.
 	SourceDemoted bool `json:"source_demoted,omitempty"`
 }
 
@@ -160,6 +160,11 @@ func (f *standbyJob) close(ctx context.Context) {
 func (f *standbyJob) request(action standby.Action, at keyspace.Position) standby.Request {
 	req := f.identity
 	req.Action, req.Position, req.Problem = action, at, *f.problem.Load()
+	if f.source != nil {
+		if current := f.source.currentAt.Load(); current != nil {
+			req.CurrentAgo = max(time.Since(*current), 1)
+		}
+	}
 	return req
 }
 
@@ -230,8 +235,11 @@ func (f *standbyJob) advance(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	err = f.take(ctx, s)
-	if isDamage(err) && state.Next.Load {
+	switch {
+	case isDamage(err) && state.Next.Load:
 		err = f.loadNewest(ctx, state)
+	case !s.to.Load && !state.Next.IsSet() && f.source.avoidDamage(err):
+		return f.advance(ctx)
 	}
 	return err == nil, err
 }

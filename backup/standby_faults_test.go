@@ -111,9 +111,7 @@ func TestAPausedFollowerChangesNothingAfterThePromotion(t *testing.T) {
 			source.increment(dir, ChainOptions{}, 1)
 
 			j.once(pausedAfter, func() {
-				source.demote()
-				source.increment(dir, ChainOptions{}, 2)
-				copied.mustPromote(dir, PromoteOptions{Planned: true})
+				copied.mustPromote(dir, PromoteOptions{})
 				copied.requireRows("k", []bulk.Row{row("k", "second")})
 				copied.write(row("k", "new"))
 			})
@@ -181,9 +179,9 @@ func TestAnOpenStepIsFinishedBeforeThePromotion(t *testing.T) {
 
 func TestAPromotionWaitsForTheDifferenceOfTheClocks(t *testing.T) {
 	t.Parallel()
-	_, copied, _, _ := newPair(t)
+	_, copied, dir, _ := newPair(t)
 	began := client.Timestamp(copied.now()).Time()
-	_, err := Promote(t.Context(), copied.address, "", PromoteOptions{ClockDifference: time.Second})
+	_, err := Promote(t.Context(), copied.address, dir, PromoteOptions{ClockDifference: time.Second})
 	require.NoError(t, err)
 	require.Greater(t, timeOf(copied.catalog().Standby.Promoted).Sub(began), time.Second+timestampLead)
 }
@@ -204,7 +202,7 @@ func TestNothingExpiresBeforeThePromotion(t *testing.T) {
 	wait.Until(t, "the source's keys expire", func() bool { return len(source.rows("timer")) == 0 })
 	copied.requireContentsOf(source, added.Timestamp)
 
-	copied.mustPromote("", PromoteOptions{})
+	copied.mustPromote(dir, PromoteOptions{})
 	wait.Until(t, "the overdue keys expire", func() bool { return len(copied.contents(0)) == len(source.contents(0)) })
 	copied.requireContentsOf(source, 0)
 }
@@ -274,24 +272,27 @@ func TestADamagedLayerLeavesTheStandbyConsistent(t *testing.T) {
 	t.Parallel()
 	source, copied, dir, j := newPair(t)
 	source.write(row("k", "second"))
-	added := source.increment(dir, ChainOptions{}, 1)
+	good := source.increment(dir, ChainOptions{}, 1)
+	source.write(row("k", "third"))
+	added := source.increment(dir, ChainOptions{}, 2)
 
-	files, err := filepath.Glob(filepath.Join(dir, added.Backup.ID, "changes-*"))
+	files, err := filepath.Glob(filepath.Join(dir, added.Backup.ID, "changes-00000002-*"))
 	require.NoError(t, err)
 	intact, err := os.ReadFile(files[0])
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(files[0], make([]byte, len(intact)), 0o600))
 	require.ErrorContains(t, j.catchUp(), "wrong checksum")
 	require.False(t, copied.catalog().Standby.Next.IsSet())
+	copied.requireContentsOf(source, good.Timestamp)
 
 	require.NoError(t, os.WriteFile(files[0], intact, 0o600))
 	require.NoError(t, j.catchUp())
 	copied.requireContentsOf(source, 0)
 
 	// The chain goes back, and grows again with other layers.
-	require.NoError(t, os.Remove(filepath.Join(dir, added.Backup.ID, "layer-00000001")))
-	source.increment(dir, ChainOptions{}, 1)
+	require.NoError(t, os.Remove(filepath.Join(dir, added.Backup.ID, "layer-00000002")))
 	source.increment(dir, ChainOptions{}, 2)
+	source.increment(dir, ChainOptions{}, 3)
 	require.ErrorContains(t, j.catchUp(), "was replaced")
 }
 
@@ -349,8 +350,56 @@ func TestADemotionWaitsForOpenTransactions(t *testing.T) {
 func TestAPlannedPromotionNeedsADemotedSource(t *testing.T) {
 	defer func(usual time.Duration) { plannedTimeout = usual }(plannedTimeout)
 	plannedTimeout = 0
-	_, copied, dir, _ := newPair(t)
+	source, copied, dir, j := newPair(t)
 	_, err := copied.promote(dir, PromoteOptions{Planned: true})
 	require.ErrorContains(t, err, "the source was not demoted")
+
+	// The last layer shows a demotion that has been called off since.
+	source.demote()
+	require.Error(t, source.conn.Write(t.Context(), []bulk.Row{row("k", "of a running restore")}))
+	source.increment(dir, ChainOptions{}, 1)
+	require.NoError(t, j.catchUp())
+	require.NoError(t, Resume(t.Context(), source.address))
+	source.write(row("k", "acknowledged"))
+	_, err = copied.promote(dir, PromoteOptions{Planned: true})
+	require.ErrorContains(t, err, "is still demoted")
 	require.Equal(t, admin.RoleStandby, copied.role().Role)
+}
+
+func TestAPromotionWarnsIfTheFollowerIsBehind(t *testing.T) {
+	t.Parallel()
+	source, copied, dir, _ := newPair(t)
+	warnings := func() string {
+		_, err := copied.promote("", PromoteOptions{Confirm: func(p Promotion) error { return errors.New(strings.Join(p.Warnings, "\n")) }})
+		return err.Error()
+	}
+	source.write(row("k", "second"))
+	source.increment(dir, ChainOptions{}, 1)
+	require.Contains(t, warnings(), "have later layers")
+
+	copied.standBy(dir, StandbyOptions{})
+	wait.Until(t, "the next follower has caught up", func() bool { return warnings() == "" })
+	copied.requireContentsOf(source, 0)
+}
+
+func TestAStandbyWithItsOwnDefaultKeyspaceLoadsAgainWithoutANewLayer(t *testing.T) {
+	t.Parallel()
+	source, copied, dir := newSite(t, true), newSite(t, true), t.TempDir()
+	copied.add("trial", "")
+	copied.dropNow("trial")
+	source.write(row("k", "first"))
+	source.increment(dir, ChainOptions{}, 0)
+	j := copied.stepped(dir, StandbyOptions{})
+	require.NoError(t, j.catchUp())
+
+	source.add("shop", "")
+	source.in(keyspace.DefaultName, keyspace.Txn).write(row("k", "in DEFAULT"))
+	source.increment(dir, ChainOptions{}, 1)
+	require.NoError(t, j.catchUp())
+	copied.requireContentsOf(source, 0)
+
+	copied.write(row("k", "damaged"), row("foreign", "1"))
+	require.NoError(t, ReloadStandby(t.Context(), copied.address))
+	require.NoError(t, j.catchUp())
+	copied.requireContentsOf(source, 0)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // DefaultClockDifference is how far the source's clock may be ahead, unless PromoteOptions say otherwise.
@@ -29,8 +30,12 @@ const (
 	maxSourceLead = time.Minute
 )
 
-// plannedTimeout is how long a planned promotion waits for the source's last layer.
-var plannedTimeout = time.Minute
+// A planned promotion waits this long for the source's last layer, and any other for a follower that
+// is applying layers.
+var (
+	plannedTimeout  = time.Minute
+	followerTimeout = 10 * time.Second
+)
 
 // PromoteOptions configure Promote.
 type PromoteOptions struct {
@@ -39,8 +44,8 @@ type PromoteOptions struct {
 	// Identities are secret keys of age, for encrypted backups.
 	Identities []string
 
-	// Planned makes Promote wait until the source is demoted and its last write has arrived. If that takes
-	// more than a minute, Promote fails and changes nothing.
+	// Planned makes Promote wait for a layer from after its own beginning, in which the source is demoted.
+	// If that takes more than a minute, Promote fails and changes nothing.
 	Planned bool
 
 	// ClockDifference is how far the source's clock may be ahead of the standby's. Promote waits that
@@ -56,6 +61,9 @@ type PromoteOptions struct {
 type Promotion struct {
 	Reached
 
+	// Lossless means that a planned promotion has found the source's last write.
+	Lossless bool `json:"lossless,omitempty"`
+
 	// Warnings has a sentence for each thing that the standby lacks, or that needs the operator.
 	Warnings []string `json:"warnings,omitempty"`
 
@@ -69,8 +77,8 @@ type Promotion struct {
 // promoter is one run of Promote.
 type promoter struct {
 	*standbyJob
-	o   PromoteOptions
-	gap error // why the standby cannot reach the newest chain, or nil
+	o      PromoteOptions
+	behind string // why the backups may have later changes than the standby can reach, or ""
 }
 
 // Promote lets a standby serve applications, or continues a promotion that was interrupted. The
@@ -97,13 +105,16 @@ func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions)
 	if !catalog.Standby.Follows() {
 		return Promotion{Reached: reachedAt(goal), Earlier: true}, nil
 	}
+	if catalog.Standby.Next.Load {
+		p.notef("the standby is comparing all keys with a new chain, and the promotion has to wait for that")
+	}
 	if o.Confirm != nil {
 		if err := o.Confirm(p.describe(catalog, goal)); err != nil {
 			return Promotion{}, err
 		}
 	}
 
-	if err := f.send(ctx, standby.Promote, keyspace.Position{}); err != nil {
+	if _, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Promote, Planned: o.Planned}); err != nil {
 		return Promotion{}, err
 	}
 	result, err := p.finish(ctx, goal)
@@ -115,19 +126,34 @@ func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions)
 
 // preview returns the position that a promotion would reach, and rejects what cannot succeed.
 func (p *promoter) preview(ctx context.Context) (*keyspace.Catalog, keyspace.Position, error) {
+	now, err := p.cluster.Now(ctx)
+	if err != nil {
+		return nil, keyspace.Position{}, err
+	}
+	if p.source == nil && !p.o.Planned {
+		if err := p.awaitLastLayer(ctx); err != nil {
+			return nil, keyspace.Position{}, err
+		}
+	}
+
+	// An earlier layer may show a demotion that was called off, after which the source has taken writes.
+	recent := now.Time().Add(p.clockDifference())
 	for began, noted := time.Now(), false; ; noted = true {
 		catalog, err := p.cluster.ReadCatalog(ctx)
 		if err != nil {
 			return nil, keyspace.Position{}, err
 		}
-		goal, err := p.goal(ctx, &catalog.Standby)
+
+		state := &catalog.Standby
+		goal, err := p.goal(ctx, state)
+		hasLastWrite := goal.Final && (state.Planned || timeOf(goal.At).After(recent))
 		switch {
-		case err != nil || !p.o.Planned || goal.Final || !catalog.Standby.Follows():
+		case err != nil || !p.o.Planned || hasLastWrite || !state.Follows():
 			return catalog, goal, err
-		case time.Since(began) > plannedTimeout || catalog.Standby.Sealed:
+		case time.Since(began) > plannedTimeout+p.clockDifference() || state.Sealed:
 			return nil, goal, errNotFinal(goal)
 		case !noted:
-			p.notef("waiting for the last layer of the demoted source")
+			p.notef("waiting for the next layer of the demoted source")
 		}
 		if err := env.Real().Sleep(ctx, pollInterval/2); err != nil {
 			return nil, goal, err
@@ -135,9 +161,46 @@ func (p *promoter) preview(ctx context.Context) (*keyspace.Catalog, keyspace.Pos
 	}
 }
 
+func (p *promoter) clockDifference() time.Duration {
+	return cmp.Or(max(p.o.ClockDifference, 0), DefaultClockDifference)
+}
+
 func errNotFinal(at keyspace.Position) error {
-	return problem.NotMet("flotilla standby demote at the source, and flotilla status in both clusters; or no --planned, which may lose writes",
-		"the standby is not promoted, because the source was not demoted by %s, the last moment that the standby can reach", showTime(at.At))
+	const advice = "flotilla standby demote at the source, and flotilla status in both clusters; or no --planned, which may lose writes"
+	if at.Final {
+		return problem.NotMet(advice, "the standby is not promoted, because it has no layer after %s that shows that the source is still demoted", showTime(at.At))
+	}
+	return problem.NotMet(advice, "the standby is not promoted, because the source was not demoted by %s, the last moment that the standby can reach", showTime(at.At))
+}
+
+// awaitLastLayer waits briefly until the follower has looked at the URL, and has found nothing new.
+// Otherwise it sets p.behind.
+func (p *promoter) awaitLastLayer(ctx context.Context) error {
+	const advice = "; with the URL, this command applies them first"
+	for began := time.Now(); ; {
+		asked := time.Since(began)
+		role, err := p.cluster.Role(ctx)
+		if err != nil || role.Role != admin.RoleStandby || role.Reached.Timestamp == 0 {
+			return err
+		}
+
+		switch f := role.Follower; {
+		case f.CurrentSeconds != nil && *f.CurrentSeconds < asked.Seconds():
+			return nil
+		case f.SilentSeconds > standby.TakeoverAfter.Seconds():
+			p.behind = "the backups may have later layers, because the follower is not running" + advice
+		case f.Problem != "":
+			p.behind = "the backups may have later changes, because the follower reports this: " + f.Problem
+		case asked > followerTimeout:
+			p.behind = "the backups have later layers, which the follower is still applying" + advice
+		}
+		if p.behind != "" {
+			return nil
+		}
+		if err := env.Real().Sleep(ctx, pollInterval/10); err != nil {
+			return err
+		}
+	}
 }
 
 func (p *promoter) goal(ctx context.Context, state *keyspace.Standby) (goal keyspace.Position, err error) {
@@ -152,9 +215,6 @@ func (p *promoter) goal(ctx context.Context, state *keyspace.Standby) (goal keys
 		return goal, problem.NotMet("again when flotilla status shows that the load has ended", "the standby has not loaded a backup yet")
 	}
 
-	if state.Next.Load {
-		p.notef("the standby is comparing all keys with a new chain, and the promotion has to wait for that")
-	}
 	goal = cmp.Or(state.Next, state.Reached)
 	switch {
 	case p.source != nil && !state.Sealed:
@@ -184,9 +244,9 @@ func (p *promoter) endOfBackups(ctx context.Context, from keyspace.Position) (ke
 		}
 
 		// A wrong URL lacks the standby's own layer, and must not pass for one that has a gap.
-		p.gap = nil
+		p.behind = ""
 		if _, fault := p.source.openStep(ctx, end, end); fault == nil && errors.Is(err, errGap) {
-			p.gap, err = err, nil
+			p.behind, err = fmt.Sprint("the backups have later changes, but ", err), nil
 		}
 		if err != nil {
 			return end, p.withoutURL(err)
@@ -298,6 +358,9 @@ func (p *promoter) takeNext(ctx context.Context, state *keyspace.Standby) (err e
 
 	if s != nil {
 		err = p.take(ctx, s)
+		if !s.to.Load && !state.Next.IsSet() && p.source.avoidDamage(err) {
+			return nil
+		}
 	} else if err == nil {
 		err = errors.New("the last of them have vanished")
 	}
@@ -311,8 +374,8 @@ func (p *promoter) takeNext(ctx context.Context, state *keyspace.Standby) (err e
 // promotion began. Fencing tokens are timestamps, and a restarted history takes its revision from them.
 func (p *promoter) passSource(ctx context.Context, state *keyspace.Standby) error {
 	until := timeOf(state.Reached.At)
-	if !state.Reached.Final {
-		until = timeOf(max(state.Since, state.Reached.At)).Add(cmp.Or(max(p.o.ClockDifference, 0), DefaultClockDifference) + timestampLead)
+	if !p.o.Planned {
+		until = timeOf(max(state.Since, state.Reached.At)).Add(p.clockDifference() + timestampLead)
 	}
 
 	for noted := false; ; noted = true {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"filippo.io/age"
@@ -40,6 +42,12 @@ type standbySource struct {
 	manifests map[string]*manifest // of the full backups at the URL, by id
 	opened    *reader              // the full backup of the last step
 	listedAt  time.Time            // when a search for a newer chain last found none
+
+	// damage is that of a file of changes, which the next search for a step must stop before.
+	damage *Damaged
+
+	// currentAt is when the last search began that found nothing new. The follower's reports read it.
+	currentAt atomic.Pointer[time.Time]
 }
 
 // step leads from one position to the end of a later layer.
@@ -177,24 +185,71 @@ func (s *standbySource) newestLoad(ctx context.Context, state *keyspace.Standby,
 // stepAfter returns the next step after a position, or nil if the URL has nothing new. Unless the
 // search is thorough, it may take some seconds to find a new chain, or a gap.
 func (s *standbySource) stepAfter(ctx context.Context, from keyspace.Position, thorough bool) (*step, error) {
+	began := time.Now()
 	next, fault := s.stepInChain(ctx, from)
 	if next != nil || fault != nil && !isDamage(fault) {
 		return next, fault
 	}
-	if fault == nil && !thorough && time.Since(s.listedAt) < 3*pollInterval {
+	if fault == nil && !thorough && time.Since(s.listedAt) < 2*pollInterval {
 		return nil, nil
 	}
 
-	next, err := s.stepToSuccessor(ctx, from, thorough)
+	next, unreachable, err := s.stepToSuccessor(ctx, from)
+	if next == nil {
+		s.damage = nil // the file may be intact the next time
+	}
 	switch {
 	case next != nil || err != nil:
 		return next, err
+	case unreachable != nil && (thorough || fault != nil || s.isEstablished(ctx, unreachable)):
+		return nil, gapBefore(unreachable, from)
 	case fault != nil:
 		return nil, problem.Because(errGap, "the file from another copy, or flotilla standby reload",
 			"the standby stays at %s, because %v", showTime(from.At), fault)
+	case unreachable == nil:
+		s.currentAt.Store(&began)
 	}
-	s.listedAt = time.Now()
+	s.listedAt = began
 	return nil, nil
+}
+
+// isEstablished reports whether the predecessor of a chain can get no further layer.
+func (s *standbySource) isEstablished(ctx context.Context, m *manifest) bool {
+	_, err := folder{s.bucket, m.ID}.chain(m, nil).Manifest(ctx, layersOfChangeover)
+	return err == nil
+}
+
+func gapBefore(m *manifest, from keyspace.Position) error {
+	const advice = "flotilla standby reload, which replaces the standby's keys with those of the newest chain"
+	if m.ClusterID != from.Cluster {
+		return problem.Because(errGap, advice, "the standby stays at %s, because the newer chain %s belongs to another cluster than its source",
+			showTime(from.At), m.ID)
+	}
+	return problem.Because(errGap, advice, "the standby stays at %s, because the backups lack the changes from then until chain %s begins at %s",
+		showTime(from.At), m.ID, showTime(m.Timestamp))
+}
+
+// avoidDamage takes the error of a step that has not begun. It reports whether a shorter step, or one
+// into another chain, may succeed.
+func (s *standbySource) avoidDamage(err error) bool {
+	damage, is := errors.AsType[*Damaged](err)
+	if !is || s.damage != nil && s.damage.File == damage.File {
+		return false
+	}
+	s.damage = damage
+	return true
+}
+
+// damageOf returns the known damage of a layer's files, or nil.
+func (s *standbySource) damageOf(m *layer.Manifest) error {
+	if s.damage == nil {
+		return nil
+	}
+	chain, name, _ := strings.Cut(s.damage.File, "/")
+	if number, _ := layer.NumberOf(name); chain == m.Chain && number == m.Number {
+		return s.damage
+	}
+	return nil
 }
 
 func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position) (*step, error) {
@@ -207,7 +262,7 @@ func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position)
 		return nil, err
 	}
 
-	last, err := laterEnd(ctx, full, reached, from.At)
+	last, err := s.laterEnd(ctx, full, reached, from.At)
 	if last == nil {
 		return nil, err
 	}
@@ -220,15 +275,22 @@ func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position)
 
 // laterEnd returns a layer after m that ends after a time and outside all gaps, or nil. It returns
 // such a layer also if a later one is damaged.
-func laterEnd(ctx context.Context, full *reader, m *layer.Manifest, after uint64) (end *layer.Manifest, _ error) {
+func (s *standbySource) laterEnd(ctx context.Context, full *reader, m *layer.Manifest, after uint64) (end *layer.Manifest, _ error) {
 	var size uint64
 	for count := 0; end == nil || size < stepBytes && count < stepLayers; count++ {
 		next, err := full.layers().Manifest(ctx, m.Number+1)
 		if err == nil && next.Previous != m.Hash {
 			err = full.Damaged(layer.Name(next.Number), "does not continue %s", layer.Name(m.Number))
 		}
+		if isMissing(err) {
+			return end, nil
+		}
+		if err == nil {
+			err = s.damageOf(next)
+		}
+
 		switch {
-		case err != nil && (end != nil || isMissing(err)):
+		case err != nil && end != nil:
 			return end, nil
 		case err != nil:
 			return nil, err
@@ -245,34 +307,30 @@ func isMissing(err error) bool {
 	return is && damaged.Why == whyMissing
 }
 
-// stepToSuccessor returns a step into a newer chain of the source, or nil.
-func (s *standbySource) stepToSuccessor(ctx context.Context, from keyspace.Position, thorough bool) (*step, error) {
+// stepToSuccessor returns a step into a newer chain of the source. If there is none, it returns any
+// chain that begins after the position.
+func (s *standbySource) stepToSuccessor(ctx context.Context, from keyspace.Position) (_ *step, unreachable *manifest, _ error) {
 	newer, err := s.chainsAfter(ctx, from)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
-	var gap error
 	for _, m := range newer {
-		if m.Timestamp <= from.At+1 {
+		switch {
+		case m.Timestamp > from.At+1:
+			unreachable = m
+		case m.ClusterID == from.Cluster:
 			if next, err := s.stepInto(ctx, m, from); next != nil || err != nil {
-				return next, err
+				return next, nil, err
 			}
-			continue
-		}
-
-		if _, err := (folder{s.bucket, m.ID}).chain(m, nil).Manifest(ctx, layersOfChangeover); err == nil || thorough {
-			gap = problem.Because(errGap, "flotilla standby reload, which replaces the standby's keys with those of the newest chain",
-				"the standby stays at %s, because the backups lack the changes from then until chain %s begins at %s",
-				showTime(from.At), m.ID, showTime(m.Timestamp))
 		}
 	}
-	return nil, gap
+	return nil, unreachable, nil
 }
 
 // stepInto returns the first step in a chain that begins at or just after a position, or nil.
 func (s *standbySource) stepInto(ctx context.Context, m *manifest, from keyspace.Position) (*step, error) {
-	last, err := laterEnd(ctx, &reader{folder: folder{s.bucket, m.ID}, manifest: m}, m.origin(), from.At)
+	last, err := s.laterEnd(ctx, &reader{folder: folder{s.bucket, m.ID}, manifest: m}, m.origin(), from.At)
 	if last == nil {
 		return nil, err
 	}
@@ -290,7 +348,7 @@ func (s *standbySource) stepInto(ctx context.Context, m *manifest, from keyspace
 	return next, err
 }
 
-// chainsAfter returns the full backups of the source's chains after that of a position, the newest first.
+// chainsAfter returns the full backups of the chains after that of a position, the newest first.
 func (s *standbySource) chainsAfter(ctx context.Context, p keyspace.Position) (newer []*manifest, _ error) {
 	ids, err := listIDs(ctx, s.bucket)
 	if err != nil {
@@ -313,7 +371,7 @@ func (s *standbySource) chainsAfter(ctx context.Context, p keyspace.Position) (n
 			}
 		}
 		s.manifests[id] = m
-		if isWholeChain(m.Info) && m.ClusterID == p.Cluster {
+		if isWholeChain(m.Info) {
 			newer = append(newer, m)
 		}
 	}

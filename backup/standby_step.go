@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,13 +94,23 @@ func (f *standbyJob) verifyFull(ctx context.Context, full *reader) error {
 
 // apply records a step, and gives the cluster the keyspaces and the keys of its end.
 func (f *standbyJob) apply(ctx context.Context, s *step, changes *overlay.Overlay) error {
+	merged := s.full.withCatalog(s.catalog)
+	wanted := func(keys keyspace.Range) rowSeq { return changes.Apply(ctx, keys, noRows) }
+	if s.to.Load {
+		merged.merge(s.full, changes)
+		wanted = func(keys keyspace.Range) rowSeq { return merged.rowsIn(ctx, keys) }
+	}
+	if err := f.checkReserved(ctx, s.catalog, wanted); err != nil {
+		return err
+	}
+
 	if s.replaces {
 		f.notef("waiting until the writes of the unfinished step have ended")
 		if err := env.Real().Sleep(ctx, time.Until(f.acquiredAt.Add(2*batchTimeout))); err != nil {
 			return err
 		}
 	}
-	if err := f.send(ctx, standby.Begin, s.to); err != nil {
+	if _, err := f.cluster.ChangeRole(ctx, f.requestWithCatalog(standby.Begin, s)); err != nil {
 		return err
 	}
 	if s.to.Load {
@@ -111,11 +123,36 @@ func (f *standbyJob) apply(ctx context.Context, s *step, changes *overlay.Overla
 	}
 	f.setProblem(nil)
 
-	w := newStandbyWriter(f, own, s.catalog)
+	w := newStandbyWriter(f, own)
 	if s.to.Load {
-		return w.load(ctx, s.full, changes)
+		return w.load(ctx, merged)
 	}
 	return w.update(ctx, changes)
+}
+
+// checkReserved fails if the source has keys of V1 clients for which the standby has no place.
+func (f *standbyJob) checkReserved(ctx context.Context, source *keyspace.Catalog, rows func(keyspace.Range) rowSeq) error {
+	if source.Reservation == keyspace.Reserved {
+		return nil
+	}
+	own, err := f.cluster.ReadCatalog(ctx)
+	if err != nil || own.Reservation != keyspace.Reserved {
+		return err
+	}
+
+	for _, m := range []keyspace.Mode{keyspace.Raw, keyspace.Txn} {
+		for _, err := range rows(m.Reserved()) {
+			return cmp.Or(err, problem.NotMet("a new cluster without keyspaces",
+				`the source has keys that begin with r\x00 or x\x00, which this cluster keeps for keyspaces`))
+		}
+	}
+	return nil
+}
+
+func (f *standbyJob) requestWithCatalog(action standby.Action, s *step) standby.Request {
+	req := f.request(action, s.to)
+	req.Catalog, req.RawKeyspaces = s.catalog, s.rawKeyspaces()
+	return req
 }
 
 // releaseHolds ends the holds of the chains that a demoted cluster has left. No job can continue them.
@@ -132,8 +169,7 @@ func (f *standbyJob) releaseHolds(ctx context.Context) {
 func (f *standbyJob) mirror(ctx context.Context, s *step) (*keyspace.Catalog, error) {
 	const pause, usual = 100 * time.Millisecond, 30 * time.Second
 
-	req := f.request(standby.Mirror, s.to)
-	req.Catalog, req.RawKeyspaces = s.catalog, s.rawKeyspaces()
+	req := f.requestWithCatalog(standby.Mirror, s)
 	f.noteRawKeys(req.RawKeyspaces)
 
 	for began := time.Now(); ; {
@@ -144,7 +180,7 @@ func (f *standbyJob) mirror(ctx context.Context, s *step) (*keyspace.Catalog, er
 		case resp.Waits == "":
 			return f.cluster.ReadCatalog(ctx)
 		case time.Since(began) > usual:
-			f.setProblem(fmt.Errorf("%s", resp.Waits))
+			f.setProblem(errors.New(resp.Waits))
 		}
 		if err := env.Real().Sleep(ctx, pause); err != nil {
 			return nil, err

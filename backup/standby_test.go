@@ -236,7 +236,7 @@ func TestAPlannedSwitchAndTheWayBack(t *testing.T) {
 		from.demote()
 		from.requireClosed("shop", "is demoted")
 
-		require.True(t, to.mustPromote("", PromoteOptions{Planned: true}).SourceDemoted)
+		require.True(t, to.mustPromote("", PromoteOptions{Planned: true}).Lossless)
 		to.requireContentsOf(from, 0)
 		require.Equal(t, keyspace.Write, to.catalog().Named("shop").Grants["shop"])
 		to.in("shop", keyspace.Txn).write(row(key, "first"))

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,14 +12,14 @@ import (
 
 // describe returns the promotion at a position, with what the operator must know about it.
 func (p *promoter) describe(catalog *keyspace.Catalog, at keyspace.Position) Promotion {
-	result := Promotion{Reached: reachedAt(at)}
+	result := Promotion{Reached: reachedAt(at), Lossless: p.o.Planned}
 	warnf := func(format string, args ...any) {
 		result.Warnings = append(result.Warnings, fmt.Sprintf(format, args...))
 	}
 
 	source, access := &catalog.Standby.Source, &catalog.Access
-	if p.gap != nil {
-		warnf("the backups have later changes, but %v", p.gap)
+	if p.behind != "" {
+		warnf("%s", p.behind)
 	}
 	if len(source.Raw) > 0 {
 		warnf("%s", lacksRawKeys(source.Raw))
@@ -34,15 +35,22 @@ func (p *promoter) describe(catalog *keyspace.Catalog, at keyspace.Position) Pro
 		warnf("permissions are off at the source, and on here: applications need grants")
 	}
 
-	var revoked []string
-	for _, r := range access.RevokedUsers {
-		if !r.Precaution {
-			revoked = append(revoked, r.User)
+	var rekeyed, spared []string
+	for _, user := range slices.Sorted(maps.Keys(source.Users)) {
+		switch own, _ := access.RevokedUser(user); {
+		case source.Users[user].Spared:
+			spared = append(spared, user)
+		case own.ExceptSerial != "" && own.Until == source.Users[user].Applied:
+			rekeyed = append(rekeyed, user)
 		}
 	}
-	if len(revoked) > 0 {
-		warnf("the earlier folders and tokens of these users are revoked; if only a key was replaced at the source, "+
-			"flotilla app rekey replaces it here: %s", quoteAll(revoked))
+	if len(rekeyed) > 0 {
+		warnf("the source has replaced the keys of these users, so their earlier folders and tokens are revoked here too; "+
+			"flotilla app rekey writes new ones: %s", quoteAll(rekeyed))
+	}
+	if len(spared) > 0 {
+		warnf("the source has revoked these users, whose folders here stay valid because this cluster needs them; "+
+			"if their keys were stolen too, use flotilla access revoke: %s", quoteAll(spared))
 	}
 	if len(source.Revoked) > 0 {
 		warnf("the source has revoked these single certificates, which says nothing about this cluster's; if their holders have "+

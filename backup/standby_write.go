@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
-	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -38,9 +37,9 @@ var batchTimeout = 15 * time.Second
 // standbyWriter writes the keys of one step.
 type standbyWriter struct {
 	*standbyJob
-	own, source *keyspace.Catalog
-	inFlight    *semaphore.Weighted // of batches
-	meter       *meter
+	own      *keyspace.Catalog
+	inFlight *semaphore.Weighted // of batches
+	meter    *meter
 }
 
 // copiedArea is an area of the standby, with the move of keys from the source's prefix to its own.
@@ -55,8 +54,8 @@ type rowSeq = iter.Seq2[bulk.Row, error]
 
 func noRows(func(bulk.Row, error) bool) {}
 
-func newStandbyWriter(f *standbyJob, own, source *keyspace.Catalog) *standbyWriter {
-	return &standbyWriter{standbyJob: f, own: own, source: source, inFlight: semaphore.NewWeighted(int64(batchesPerFile * f.parallel()))}
+func newStandbyWriter(f *standbyJob, own *keyspace.Catalog) *standbyWriter {
+	return &standbyWriter{standbyJob: f, own: own, inFlight: semaphore.NewWeighted(int64(batchesPerFile * f.parallel()))}
 }
 
 // areas returns the standby's transactional areas.
@@ -78,27 +77,9 @@ func (w *standbyWriter) areas() (all []copiedArea) {
 	return all
 }
 
-// checkReserved fails if the source has keys of V1 clients for which the standby has no place.
-func (w *standbyWriter) checkReserved(rows func(keyspace.Range) rowSeq) error {
-	if w.own.Reservation != keyspace.Reserved || w.source.Reservation == keyspace.Reserved {
-		return nil
-	}
-	for _, m := range []keyspace.Mode{keyspace.Raw, keyspace.Txn} {
-		for _, err := range rows(m.Reserved()) {
-			return cmp.Or(err, problem.NotMet("a new cluster without keyspaces",
-				`the source has keys that begin with r\x00 or x\x00, which this cluster keeps for keyspaces`))
-		}
-	}
-	return nil
-}
-
 // update writes the changes of some layers.
 func (w *standbyWriter) update(ctx context.Context, changes *overlay.Overlay) error {
 	w.meter = Options{Rate: w.Rate}.meter(Progress{})
-	if err := w.checkReserved(func(keys keyspace.Range) rowSeq { return changes.Apply(ctx, keys, noRows) }); err != nil {
-		return err
-	}
-
 	areas := slices.DeleteFunc(w.areas(), func(a copiedArea) bool { return a.unused })
 	return w.each(ctx, len(areas), func(ctx context.Context, i int) error {
 		a := areas[i]
@@ -114,13 +95,7 @@ func (w *standbyWriter) update(ctx context.Context, changes *overlay.Overlay) er
 }
 
 // load gives all keys the values of a full backup and its changes. It writes only those that differ.
-func (w *standbyWriter) load(ctx context.Context, full *reader, changes *overlay.Overlay) error {
-	merged := full.withCatalog(w.source)
-	merged.merge(full, changes)
-	if err := w.checkReserved(func(keys keyspace.Range) rowSeq { return merged.rowsIn(ctx, keys) }); err != nil {
-		return err
-	}
-
+func (w *standbyWriter) load(ctx context.Context, merged *reader) error {
 	// Each piece has the rows of at most one part, and the pieces cover all areas.
 	type piece struct {
 		area copiedArea

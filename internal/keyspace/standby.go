@@ -43,6 +43,9 @@ type Standby struct {
 	Next    Position `json:"next,omitzero"`
 	Loaded  uint64   `json:"loaded,omitempty"` // when the last load began
 
+	// Planned is set if the promotion has made sure that the standby gets the source's last write.
+	Planned bool `json:"planned,omitempty"`
+
 	// Sealed is set once a promotion begins to change rows. No position can follow then.
 	Sealed bool `json:"sealed,omitempty"`
 
@@ -61,7 +64,7 @@ type Position struct {
 	Replay int `json:"replay"`
 
 	Load  bool `json:"load,omitempty"`  // the step to this position compares all keys with the backup
-	Final bool `json:"final,omitempty"` // the source is demoted, and has no later write
+	Final bool `json:"final,omitempty"` // the source was demoted then, and its writes had ended
 }
 
 // IsSet reports whether p is a position.
@@ -76,15 +79,25 @@ type Source struct {
 	Raw         []string `json:"raw,omitempty"`         // the keyspaces that have raw keys
 	Dropping    []string `json:"dropping,omitempty"`    // the keyspaces that wait for their deletion
 
+	// Users has the source's revocations of users that the standby has seen, by name.
+	Users map[string]CopiedRevocation `json:"users,omitempty"`
+
 	// The standby has other certificates and tokens, so it cannot enforce these revocations.
 	Revoked    []string          `json:"revoked,omitempty"`     // serial numbers of certificates
 	Tokens     map[string]string `json:"tokens,omitempty"`      // the user of each token, by serial number
 	LostTokens []string          `json:"lost_tokens,omitempty"` // the users of tokens that have ended, sorted
 }
 
+// CopiedRevocation says what a standby has done about a RevokedUser of its source.
+type CopiedRevocation struct {
+	Until   int64 `json:"until"`             // of the source's entry
+	Applied int64 `json:"applied,omitempty"` // Until of the standby's own entry, if the revocation has set that
+	Spared  bool  `json:"spared,omitempty"`  // the standby itself needs the user with this name
+}
+
 func (s Standby) clone() Standby {
 	from := &s.Source
-	from.Keyspaces, from.Tokens = maps.Clone(from.Keyspaces), maps.Clone(from.Tokens)
+	from.Keyspaces, from.Users, from.Tokens = maps.Clone(from.Keyspaces), maps.Clone(from.Users), maps.Clone(from.Tokens)
 	from.Raw, from.Dropping = slices.Clone(from.Raw), slices.Clone(from.Dropping)
 	from.Revoked, from.LostTokens = slices.Clone(from.Revoked), slices.Clone(from.LostTokens)
 	return s

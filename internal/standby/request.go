@@ -59,13 +59,20 @@ type Request struct {
 	// Problem says in a report why the follower cannot advance.
 	Problem string `json:"problem,omitempty"`
 
+	// CurrentAgo says in a report how long ago the follower last found that the URL has nothing new. It
+	// is 0 if the follower never has.
+	CurrentAgo time.Duration `json:"current_ago,omitempty"`
+
+	// Planned is for Promote. See keyspace.Standby.
+	Planned bool `json:"planned,omitempty"`
+
 	// Empty says in a reload that the cluster has no keys, so a backup of any age will do.
 	Empty bool `json:"empty,omitempty"`
 
 	// Position is for Begin, Mirror and Commit.
 	Position keyspace.Position `json:"position,omitzero"`
 
-	// Catalog and RawKeyspaces are the source's, for Mirror.
+	// Catalog and RawKeyspaces are the source's, for Begin and Mirror.
 	Catalog      *keyspace.Catalog `json:"catalog,omitempty"`
 	RawKeyspaces []string          `json:"raw_keyspaces,omitempty"`
 }

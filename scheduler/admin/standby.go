@@ -32,7 +32,7 @@ type Standby struct {
 	// Loading means that the follower compares all keys with a full backup, or is permitted to begin.
 	Loading bool `json:"loading,omitempty"`
 
-	// SourceDemoted means that the source has stopped serving, and the standby has its last write.
+	// SourceDemoted means that the source was demoted at Reached, and that its writes had ended.
 	SourceDemoted bool `json:"source_demoted,omitempty"`
 
 	// RawKeyspaces lists the source's keyspaces that have raw keys, which a standby lacks.
@@ -48,6 +48,10 @@ type StandbyFollower struct {
 
 	// SilentSeconds is the time since its last report, or since the scheduler became the leader.
 	SilentSeconds float64 `json:"silent_seconds"`
+
+	// CurrentSeconds is the time since it last found that the standby has all layers at the URL. It is
+	// nil if that has not happened.
+	CurrentSeconds *float64 `json:"current_seconds,omitempty"`
 
 	// Problem says why it cannot advance, and what to do. It is empty if it can.
 	Problem string `json:"problem,omitempty"`

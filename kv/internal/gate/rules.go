@@ -52,8 +52,10 @@ func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region
 
 // unrestricted reports whether a request is exempt from states and quotas.
 func unrestricted(x *keyspace.Index, who keyspace.Caller, r Request) bool {
-	// A gateway uses the exemption for the applications of a full keyspace of etcd's API.
-	if who.Via != "" && x.Standby.Role != keyspace.Serving {
+	switch role := x.Standby.Role; {
+	case role != keyspace.Serving && who.Via != "": // a gateway uses the exemption for a full keyspace of etcd's API
+		return false
+	case role == keyspace.Demoted && (r.Op == Put || r.Op == Change): // a restore or an undo may be running
 		return false
 	}
 	return r.All && (mayDoAll(x, who) || backsUp(x, who, r))

@@ -138,6 +138,11 @@ func (k *Keeper) AwaitStores(ctx context.Context, revision uint64) (unconfirmed 
 	return unconfirmed
 }
 
+// SilentStores returns the stores that do not answer, and for which the drop of a keyspace would wait.
+func (k *Keeper) SilentStores() []uint64 {
+	return slices.DeleteFunc(k.storesWhere(func(*cluster.Store, storeState, bool) bool { return true }), k.answers)
+}
+
 func (k *Keeper) answers(store uint64) bool {
 	s, err := k.o.Cluster.Store(store)
 	return err == nil && s.Registered() && s.Answers(k.o.Env.Now())

@@ -42,6 +42,7 @@ type Service struct {
 
 	mu      sync.Mutex
 	heard   time.Time // the follower's last request, or the beginning of the term
+	current time.Time // when the follower last found nothing new, or the zero time
 	host    string
 	problem string
 }
@@ -67,7 +68,7 @@ func (s *Service) Do(ctx context.Context, req standby.Request) (*standby.Respons
 		before = c.Standby
 		err := role.Apply(c, req, role.World{
 			Now: now, FollowerAlive: s.silence() < standby.TakeoverAfter, Recovered: s.o.Recoveries.Latest(),
-			Caller: caller.From(ctx), IsServer: s.o.IsServer,
+			SilentStores: s.o.Keeper.SilentStores(), Caller: caller.From(ctx), IsServer: s.o.IsServer,
 		})
 		if err == nil && req.Action == standby.Acquire { // before a competitor has its turn
 			s.hear(req)
@@ -92,6 +93,10 @@ func (s *Service) finish(ctx context.Context, req standby.Request, x *keyspace.I
 		if k := role.Pending(x.Catalog, req.Catalog); k != nil {
 			resp.Waits = fmt.Sprintf("keyspace %s is not ready: %s", k.Name, cmp.Or(s.o.Keeper.Waits(k.ID), "the scheduler is changing it"))
 		}
+	case standby.Begin: // the stores of a demoted cluster reject the follower too
+		if req.Position.Load {
+			s.o.Keeper.AwaitStores(ctx, x.Revision)
+		}
 	case standby.Seal: // an earlier snapshot could show a part of a layer
 		return &resp, s.o.EndHistory(ctx)
 	case standby.Demote, standby.Resume, standby.Open:
@@ -115,6 +120,10 @@ func (s *Service) hear(req standby.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.heard, s.host, s.problem = s.o.Env.Now(), req.Host, req.Problem
+	s.current = time.Time{}
+	if req.CurrentAgo > 0 {
+		s.current = s.heard.Add(-req.CurrentAgo)
+	}
 }
 
 func (s *Service) silence() time.Duration {
@@ -170,6 +179,9 @@ func (s *Service) Show() (*admin.Standby, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		shown.Follower = &admin.StandbyFollower{Host: s.host, SilentSeconds: silent, Problem: strings.TrimSpace(s.problem)}
+		if !s.current.IsZero() {
+			shown.Follower.CurrentSeconds = new(seconds(s.o.Env.Now().Sub(s.current)))
+		}
 	}
 	return shown, nil
 }

@@ -98,7 +98,7 @@ func addStandbyFlags(c *cobra.Command, j *job, identityFiles *[]string) {
 func printReached(con *command.Console, r backup.Reached) {
 	var final string
 	if r.SourceDemoted {
-		final = "; the source is demoted, and has no later write"
+		final = "; the source is demoted, and its writes have ended"
 	}
 	con.Printf("reached %s with layer %d of backup %s%s\n", command.WallTime(r.Time), r.Layer, r.Backup, final)
 }

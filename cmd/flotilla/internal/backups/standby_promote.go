@@ -34,8 +34,8 @@ func promote(con *command.Console) *cobra.Command {
 applications. It then has exactly the source's transactional keys of the moment that the command prints.
 The source must not serve any more. Only flotilla standby demote, run there, makes sure of that.
 
-With the URL, the command first applies the layers that the standby lacks. A follower that is running
-has done that, so the URL is needed only if it has stopped.
+With the URL, the command first applies the layers that the standby lacks. Without it, the command
+gives the follower ten seconds for that, and warns if the backups may have later changes.
 
 Keys keep their deadlines, and etcd's leases get their full time again. New fencing tokens and revisions
 exceed those that the source gave out before the promotion began, if its clock is at most
@@ -49,7 +49,7 @@ exceed those that the source gave out before the promotion began, if its clock i
 	p.Add(c)
 	p.RemoveTimeLimit(c)
 	addStandbyFlags(c, &p.job, &p.files)
-	c.Flags().BoolVar(&p.options.Planned, "planned", false, "wait for the last write of a demoted source, and fail instead of losing any")
+	c.Flags().BoolVar(&p.options.Planned, "planned", false, "wait for a new layer in which the source is demoted, and fail instead of losing a write")
 	c.Flags().DurationVar(&p.options.ClockDifference, "clock-difference", backup.DefaultClockDifference,
 		"how far the source's clock may be ahead; the command waits three seconds longer")
 	c.Flags().BoolVar(&p.yes, "yes", false, "do not ask")
@@ -91,9 +91,12 @@ func (p *promotion) confirm(ctx context.Context, preview backup.Promotion) error
 	p.progress.EndStep(func() {
 		age := max(time.Since(preview.Time), 0).Round(time.Second)
 		p.con.Notef("cluster %s will serve the source's keys of %s, which is %v ago", p.Name(), command.WallTime(preview.Time), age)
-		if preview.SourceDemoted {
-			p.con.Notef("the source was demoted and has no later write, so no transaction is lost")
-		} else {
+		switch {
+		case preview.Lossless:
+			p.con.Notef("the source is demoted and has no later write, so no transaction is lost")
+		case preview.SourceDemoted:
+			p.con.Notef("warning: the source was demoted at that moment; if it has served since, those writes are lost, and it must not go on serving")
+		default:
 			p.con.Notef("warning: later writes of the source are lost, and the source must not go on serving: " +
 				"nothing stops it, and the keys of two clusters cannot be merged")
 		}

@@ -15,10 +15,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog/lifecycle"
 )
 
-// backupJob is the user of the backup job that flotilla init sets up. The standby's own job keeps its
-// permission, because it must run after the promotion.
-const backupJob = "backup"
-
 // mirror brings a catalog closer to the source's. Creations and drops take the scheduler some time, so
 // the follower repeats the request until Pending finds nothing.
 func mirror(c *keyspace.Catalog, req standby.Request, w World) error {
@@ -47,7 +43,8 @@ func mirror(c *keyspace.Catalog, req standby.Request, w World) error {
 	}
 	c.SetEtcdPorts(ports)
 
-	mirrorAccess(c, &source.Access, w)
+	mirrorGrants(&c.Access, &source.Access)
+	mirrorRevocations(c, source, w)
 	remember(c, source, req.RawKeyspaces)
 	return nil
 }
@@ -66,12 +63,13 @@ func counterpart(c *keyspace.Catalog, sourceID uint32) *keyspace.Keyspace {
 //
 // A keyspace that the source has dropped and created again has a new id there, and so gets a new copy.
 // Only a load keeps a keyspace because of its name, since a load deletes the keys that the backup lacks.
+// The standby's DEFAULT is empty until the source has one.
 func dropKeyspaces(c, source *keyspace.Catalog, now time.Time) error {
 	ids, kept := make(map[uint32]uint32), map[uint32]bool{keyspace.DefaultID: true}
 	for i := range source.Keyspaces {
 		k := &source.Keyspaces[i]
 		own := counterpart(c, k.ID)
-		if c.Standby.Next.Load {
+		if c.Standby.Next.Load || k.ID == keyspace.DefaultID {
 			own = c.Named(k.Name)
 		}
 		if own != nil && canHold(own, k) {
@@ -154,16 +152,6 @@ func configure(own, wanted *keyspace.Keyspace, permissions bool, now time.Time) 
 	own.Grants = mirroredGrants(own.Grants, wanted.Grants, permissions)
 }
 
-// mirroredGrants keeps the standby's own grants only if the source needs none.
-func mirroredGrants(own, source keyspace.Grants, permissions bool) keyspace.Grants {
-	all := make(keyspace.Grants)
-	if !permissions {
-		maps.Copy(all, own)
-	}
-	maps.Copy(all, source)
-	return all
-}
-
 // mirroredPorts opens the ports that the source's gateways have only in their configuration.
 func mirroredPorts(c, source *keyspace.Catalog) keyspace.EtcdPorts {
 	ports := source.EtcdPorts()
@@ -175,62 +163,4 @@ func mirroredPorts(c, source *keyspace.Catalog) keyspace.EtcdPorts {
 	}
 	ports.Merge(c.EtcdPorts())
 	return ports
-}
-
-func mirrorAccess(c *keyspace.Catalog, source *keyspace.Access, w World) {
-	own := &c.Access
-	own.Outside = mirroredGrants(own.Outside, source.Outside, source.Enabled)
-	if source.Enabled {
-		backup := slices.Clone(source.Backup)
-		if i, found := slices.BinarySearch(backup, backupJob); !found && slices.Contains(own.Backup, backupJob) {
-			backup = slices.Insert(backup, i, backupJob)
-		}
-		own.Hold, own.Backup = slices.Clone(source.Hold), backup
-	}
-
-	for _, r := range source.RevokedUsers {
-		// As in a restore, a precaution never replaces the cluster's own entry for a name.
-		present, known := own.RevokedUser(r.User)
-		isNew := !known || !r.Precaution && (r.Until > present.Until || present.Precaution)
-		if !isNew || w.IsServer(r.User) {
-			continue
-		}
-
-		// The standby learns of a revocation some time later, and may have given the user a folder
-		// meanwhile. A load cannot tell which revocations are recent.
-		if !r.Precaution && c.Standby.Reached.IsSet() {
-			r.Until = max(r.Until, base.Time(w.Now).UnixNano())
-		}
-		if r.Covers(w.Caller) {
-			r.ExceptSerial, r.ExceptCreated = w.Caller.Serial, w.Caller.Certificate.Created
-		}
-		own.RevokeUser(r)
-		own.DeleteTokens(func(t keyspace.Token) bool { return t.User == r.User && t.Created <= time.Unix(0, r.Until).Unix() })
-	}
-}
-
-// remember records what a promotion must tell the operator.
-func remember(c, source *keyspace.Catalog, rawKeyspaces []string) {
-	s := &c.Standby.Source
-	s.Permissions, s.Raw, s.Revoked = source.Access.Enabled, rawKeyspaces, source.Access.Revoked
-
-	s.Dropping = nil
-	for i := range source.Keyspaces {
-		if k := &source.Keyspaces[i]; k.DropAt != 0 {
-			s.Dropping = append(s.Dropping, k.Name)
-		}
-	}
-
-	for _, serial := range slices.Sorted(maps.Keys(s.Tokens)) {
-		if source.Access.Token(serial) == nil {
-			s.LostTokens = append(s.LostTokens, s.Tokens[serial])
-		}
-	}
-	slices.Sort(s.LostTokens)
-	s.LostTokens = slices.Compact(s.LostTokens)
-
-	s.Tokens = make(map[string]string)
-	for _, t := range source.Access.Tokens {
-		s.Tokens[t.Serial] = t.User
-	}
 }

@@ -18,6 +18,8 @@ type World struct {
 	// Recovered is the time of the last recovery in which the cluster may have lost writes, or 0.
 	Recovered uint64
 
+	SilentStores []uint64
+
 	// Mirror revokes neither the caller nor a server.
 	Caller   keyspace.Caller
 	IsServer func(user string) bool
@@ -49,7 +51,7 @@ func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
 	case standby.Reload:
 		return reload(s, req)
 	case standby.Promote:
-		return promote(s, w)
+		return promote(s, req, w)
 	case standby.Acquire:
 		return acquire(s, req, w)
 	case standby.Open:
@@ -66,7 +68,7 @@ func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
 		s.Follower = 0
 		return nil
 	case standby.Begin:
-		return begin(s, req, w)
+		return begin(c, req, w)
 	case standby.Mirror:
 		return mirror(c, req, w)
 	case standby.Commit:
@@ -121,21 +123,24 @@ func reload(s *keyspace.Standby, req standby.Request) error {
 	switch {
 	case s.Role == keyspace.Serving:
 		return notMet("the cluster is serving applications: if it should become a standby, run flotilla standby demote first")
+	case req.Empty && s.Role != keyspace.Demoted: // a delayed request of a second follower
+		return errOutOfOrder
 	case s.Sealed:
 		return notMet("a promotion has begun to change the keys: finish it with flotilla standby promote")
 	case s.Role == keyspace.Promoting:
-		s.Role, s.Follower = keyspace.Following, 0
+		s.Role, s.Follower, s.Planned = keyspace.Following, 0, false
 	}
 
-	// A backup from before the cluster's own keys would replace them with older ones.
-	s.Reload, s.ReloadAfter = true, s.Reached.At
+	// A backup from before the cluster's own keys would replace them with older ones. A standby may load
+	// its own position again, because a lost source adds no layer.
+	s.Reload, s.ReloadAfter = true, max(s.Reached.At, 1)-1
 	if s.Role == keyspace.Demoted && !req.Empty {
 		s.ReloadAfter = s.Since
 	}
 	return nil
 }
 
-func promote(s *keyspace.Standby, w World) error {
+func promote(s *keyspace.Standby, req standby.Request, w World) error {
 	switch {
 	case !s.Follows():
 		return errServing
@@ -146,6 +151,7 @@ func promote(s *keyspace.Standby, w World) error {
 	case s.Role == keyspace.Following:
 		s.Role, s.Since, s.Reload = keyspace.Promoting, w.Now, false
 	}
+	s.Planned = s.Planned || req.Planned
 	return nil
 }
 
@@ -188,8 +194,8 @@ func checkStep(s *keyspace.Standby, req standby.Request, w World) error {
 	return nil
 }
 
-func begin(s *keyspace.Standby, req standby.Request, w World) error {
-	to := req.Position
+func begin(c *keyspace.Catalog, req standby.Request, w World) error {
+	s, to := &c.Standby, req.Position
 	if to.IsSet() && to == s.Next && !s.Reload {
 		return nil
 	}
@@ -197,6 +203,7 @@ func begin(s *keyspace.Standby, req standby.Request, w World) error {
 		return err
 	}
 
+	consistent := s.Reached.IsSet() && !s.Next.IsSet()
 	if s.Role == keyspace.Demoted {
 		s.Role, s.Since, s.Final = keyspace.Following, w.Now, 0
 	}
@@ -210,6 +217,27 @@ func begin(s *keyspace.Standby, req standby.Request, w World) error {
 		s.Loaded = w.Now
 	}
 	s.Next = to
+	if consistent && req.Catalog != nil {
+		return checkMirror(c.Clone(), req, w)
+	}
+	return nil
+}
+
+// checkMirror keeps a standby from beginning a step that it could not finish. The standby then lags, but
+// can still be promoted.
+func checkMirror(c *keyspace.Catalog, req standby.Request, w World) error {
+	reserved := c.Reservation
+	if err := mirror(c, req, w); err != nil || len(w.SilentStores) == 0 {
+		return err
+	}
+
+	needsAllStores := c.Reservation != reserved || obstacle(c, nil) != nil
+	for i := range req.Catalog.Keyspaces {
+		needsAllStores = needsAllStores || obstacle(c, &req.Catalog.Keyspaces[i]) != nil
+	}
+	if needsAllStores {
+		return notMet("the source's next change of its keyspaces needs the stores %v, which do not answer: start or remove them", w.SilentStores)
+	}
 	return nil
 }
 

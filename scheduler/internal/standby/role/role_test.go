@@ -66,6 +66,7 @@ type copyOf struct {
 	t      *testing.T
 	source *keyspace.Catalog
 	now    time.Time
+	silent []uint64
 }
 
 func newCopy(t *testing.T) *copyOf {
@@ -81,7 +82,7 @@ func (c *copyOf) apply(req standby.Request) error {
 	req.Follower = 1
 	return Apply(c.Catalog, req, World{
 		Now: base.ComposeTS(c.now.UnixMilli(), 0), IsServer: func(user string) bool { return user == "store" },
-		Caller: holder("standby", 1),
+		Caller: holder("standby", 1), SilentStores: c.silent,
 	})
 }
 
@@ -145,13 +146,13 @@ func TestRevokedUsersStayOut(t *testing.T) {
 	revoke := func(user string) {
 		c.source.Access.RevokeUser(keyspace.RevokedUser{User: user, Until: c.now.UnixNano()})
 	}
-	revoke("admin")
+	revoke("alice")
 	c.source.Access.AddToken(keyspace.Token{Serial: "a", User: "reports"})
 	c.step()
-	require.False(t, c.Revokes(holder("admin", 1005)), "an old revocation spares the new cluster's own folders")
+	require.False(t, c.Revokes(holder("alice", 1005)), "an old revocation spares the new cluster's own folders")
 
 	// The folder and the token are younger than the revocation, which the standby did not know yet.
-	for _, user := range []string{"shop", "standby", "store"} {
+	for _, user := range []string{"shop", "admin", "standby", "store"} {
 		revoke(user)
 	}
 	c.Access.AddToken(keyspace.Token{Serial: "b", User: "shop", Created: 1015})
@@ -161,14 +162,50 @@ func TestRevokedUsersStayOut(t *testing.T) {
 
 	require.True(t, c.Revokes(holder("shop", 1015)))
 	require.Empty(t, c.Access.Tokens)
-	require.False(t, c.Revokes(holder("standby", 1)) || c.Revokes(holder("store", 1)))
+	require.False(t, c.Revokes(holder("admin", 1)) || c.Revokes(holder("standby", 1)) || c.Revokes(holder("store", 1)))
 	require.False(t, c.Allows(holder("reports", 1), c.Named("shop"), keyspace.Read))
 	require.Equal(t, []string{backupJob}, c.Access.Backup)
+	require.True(t, c.Standby.Source.Users["admin"].Spared)
 	require.Equal(t, []string{"1f"}, c.Standby.Source.Revoked)
 	require.Equal(t, []string{"reports"}, c.Standby.Source.LostTokens)
 
 	c.step()
 	require.False(t, c.Revokes(holder("shop", 1025)), "a folder from after the revocation stays valid")
+}
+
+func TestAKeyThatBothSitesHaveReplacedStaysValidOnTheWayBack(t *testing.T) {
+	rekey := func(c *keyspace.Catalog, user string, second int64) {
+		at := time.Unix(second, 0).UnixNano()
+		c.Access.RevokeUser(keyspace.RevokedUser{User: user, Until: at, ExceptSerial: "a", ExceptCreated: at})
+	}
+	c := newCopy(t)
+	c.source.Standby.Promoted = base.ComposeTS(800_000, 0)
+	for user, second := range map[string]int64{"before": 700, "after": 900} {
+		rekey(c.Catalog, user, 600)
+		rekey(c.source, user, second)
+	}
+	c.step()
+	require.False(t, c.Revokes(holder("before", 600)))
+	require.True(t, c.Revokes(holder("after", 600)))
+}
+
+func TestNoStepBeginsThatWouldWaitForASilentStore(t *testing.T) {
+	c := newCopy(t)
+	c.createAtSource("shop")
+	c.step()
+	begin := func() error {
+		attempt := *c
+		attempt.Catalog = c.Clone()
+		return attempt.apply(standby.Request{Action: standby.Begin, Position: keyspace.Position{At: c.Standby.Reached.At + 1}, Catalog: c.source})
+	}
+
+	c.silent = []uint64{3}
+	c.source.Keyspaces = c.source.Keyspaces[:1]
+	require.NoError(t, begin(), "a drop can end later")
+	c.createAtSource("shop")
+	require.ErrorContains(t, begin(), "needs the stores [3]")
+
+	require.ErrorIs(t, c.apply(standby.Request{Action: standby.Reload, Empty: true}), errOutOfOrder)
 }
 
 func TestARecoveredStandbyNeedsAReload(t *testing.T) {
