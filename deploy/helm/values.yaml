@@ -118,3 +118,17 @@ restore:
   flags: []
   # The volume for the state of the restore. It needs twice the size of a chain's changes.
   storage: 10Gi
+
+# With url or claim, a Deployment follows the backups of another cluster. A cluster without keys and
+# keyspaces then becomes its standby, and the chart creates no applications in it. Any other cluster
+# goes on serving. The value can stay after a promotion. The pod has the cpu and memory of backup.
+standby:
+  # These four are as under backup, and describe the backups of the other cluster.
+  url: ""
+  claim: ""
+  envSecret: ""
+  serviceAccount: ""
+  # A Secret whose entry backup.key has the secret keys of encrypted backups.
+  identitySecret: ""
+  # Further flags of flotilla standby follow, such as --rate-limit=0.
+  flags: []

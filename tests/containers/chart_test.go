@@ -129,6 +129,10 @@ func TestChartRejectsBadValues(t *testing.T) {
 		`restore: {url: "s3://b", claim: c}`:                                                "choose one place",
 		`{restore: {url: "s3://b/p/"}, backup: {url: "s3://b/p"}}`:                          "give backup a new url",
 		`{restore: {claim: c}, backup: {claim: c}}`:                                         "give backup a new url",
+		`standby: {url: /mnt/backups}`:                                                      "s3://",
+		`standby: {url: "s3://b", claim: c}`:                                                "choose one place",
+		`{standby: {url: "s3://b/p/"}, backup: {url: "s3://b/p"}}`:                          "claim of its own",
+		`{standby: {claim: c}, restore: {claim: d}}`:                                        "remove one of them",
 		`podLabels: {app.kubernetes.io/name: x}`:                                            "the chart itself sets",
 		`clusterName: a b`:                                                                  "/clusterName",
 		`enabled: false`:                                                                    "condition: flotilla.enabled",
@@ -185,14 +189,34 @@ func TestChartGivesEveryPodTheSharedValues(t *testing.T) {
 	const shared = "podAnnotations: {a: b}\npodLabels: {c: d}\npriorityClassName: high\nfixedUser: false\nbackup: {claim: new}\n"
 	all := podTemplates(t, shared+"applications: [{name: shop}]")
 	maps.Copy(all, podTemplates(t, shared+"restore: {claim: old}"))
+	maps.Copy(all, podTemplates(t, shared+"standby: {claim: other}"))
 
-	require.Len(t, all, 9)
+	require.Len(t, all, 10)
 	for role, template := range all {
 		require.Equal(t, map[string]string{"a": "b"}, template.Metadata.Annotations, role)
 		require.Equal(t, "d", template.Metadata.Labels["c"], role)
 		require.Equal(t, "high", template.Spec.PriorityClassName, role)
 		require.Zero(t, template.Spec.SecurityContext.RunAsUser, role)
 	}
+}
+
+func TestChartRendersTheFollower(t *testing.T) {
+	const applications = "applications: [{name: shop}]\n"
+	const values = applications + `standby: {url: "s3://b/p?x=$(POD)", envSecret: "1", identitySecret: "true", flags: ["--rate-limit=0"]}`
+	schemas := kubernetesSchemas(t)
+	for _, document := range renderDocuments(t, values, "--set=image=flotilla") {
+		require.NoError(t, validate(schemas, document), document)
+	}
+
+	pods := podTemplates(t, values)
+	require.Equal(t, []string{"standby", "follow", "s3://b/p?x=$$(POD)", "--wait", "--identity=/etc/flotilla/identity/backup.key", "--rate-limit=0"},
+		pods["standby"].Spec.Containers[0].Args)
+	require.Contains(t, pods["applications"].Spec.Containers[0].Args, "--standby")
+
+	// The values of an earlier chart lack standby, and its image lacks the flag.
+	pods = podTemplates(t, applications+"standby: null")
+	require.NotContains(t, pods, "standby")
+	require.NotContains(t, pods["applications"].Spec.Containers[0].Args, "--standby")
 }
 
 // A check whose pod cannot start must end before the next night's check is due.

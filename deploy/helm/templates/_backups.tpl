@@ -1,4 +1,4 @@
-{{/* The parts that the backup, its check and the restore share. */}}
+{{/* The parts that the backup, its check, the restore and the follower of a standby share. */}}
 
 {{/*
 The pod of the backup or of its check. It takes root, name, args, the path for backup.claim, and
@@ -24,7 +24,7 @@ spec:
     {{- end }}
 {{- end }}
 
-{{/* Here and below, a place is the value backup or the value restore. */}}
+{{/* Here and below, a place is the value backup, restore or standby. */}}
 {{- define "flotilla.bucketAccount" -}}
 automountServiceAccountToken: false
 {{- with .serviceAccount }}
@@ -66,4 +66,32 @@ volumeMounts:
 {{/* The URL or the claim from which the cluster is restored. It is empty without a restore. */}}
 {{- define "flotilla.restoreSource" -}}
 {{ with .Values.restore }}{{ or .url .claim "" }}{{ end }}
+{{- end }}
+
+{{/* The URL or the claim that the cluster follows. It is empty without a follower. */}}
+{{- define "flotilla.standbySource" -}}
+{{ with .Values.standby }}{{ or .url .claim "" }}{{ end }}
+{{- end }}
+
+{{/* The flags, the mounts and the volume with which a pod reads the backups of another cluster. */}}
+{{- define "flotilla.sourceFlags" -}}
+{{ concat (empty .identitySecret | ternary list (list "--identity=/etc/flotilla/identity/backup.key")) (.flags | default list) | toJson }}
+{{- end }}
+
+{{- define "flotilla.sourceMounts" -}}
+{{- if .claim }}
+- {name: backups, mountPath: /backups, readOnly: true}
+{{- end }}
+{{- if .identitySecret }}
+- {name: identity, mountPath: /etc/flotilla/identity, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "flotilla.identityVolume" -}}
+{{- with .identitySecret }}
+- name: identity
+  secret:
+    secretName: {{ toJson . }}
+    defaultMode: 288 # 0440
+{{- end }}
 {{- end }}

@@ -30,7 +30,7 @@ the store knows it. A store without a named engine may have pebble.
   {{- fail (printf "store.memory is %s, and a store cannot start with half of that as its limit: give it at least %dMi" $store.memory $least) }}
 {{- end }}
 
-{{- range $name := list "backup" "restore" }}
+{{- range $name := list "backup" "restore" "standby" }}
   {{- $place := get $.Values $name | default dict }}
   {{- if and $place.url $place.claim }}
     {{- fail (printf "%s.url and %s.claim are both set: choose one place for the backups" $name $name) }}
@@ -40,6 +40,15 @@ the store knows it. A store without a named engine may have pebble.
 {{- with include "flotilla.restoreSource" . }}
   {{- if eq (trimSuffix "/" .) (or $.Values.backup.url $.Values.backup.claim "" | trimSuffix "/") }}
     {{- fail "backup and restore name the same place, whose backups belong to the earlier cluster: give backup a new url or claim" }}
+  {{- end }}
+{{- end }}
+
+{{- with include "flotilla.standbySource" . }}
+  {{- if include "flotilla.restoreSource" $ }}
+    {{- fail "restore and standby are both set, but a standby loads its backup itself: remove one of them" }}
+  {{- end }}
+  {{- if eq (trimSuffix "/" .) (or $.Values.backup.url $.Values.backup.claim "" | trimSuffix "/") }}
+    {{- fail "backup and standby name the same place, whose backups belong to the other cluster: give backup a url or claim of its own" }}
   {{- end }}
 {{- end }}
 

@@ -1,10 +1,7 @@
 {{- define "flotilla.restorePod" -}}
 {{- $restore := .Values.restore }}
 {{- $args := list "restore" ($restore.url | default "/backups") "--apply-settings" }}
-{{- if $restore.identitySecret }}
-  {{- $args = append $args "--identity=/etc/flotilla/identity/backup.key" }}
-{{- end }}
-{{- $args = concat $args ($restore.flags | default list) -}}
+{{- $args = concat $args (include "flotilla.sourceFlags" $restore | fromJsonArray) -}}
 {{ include "flotilla.podMetadata" (list . "restore") }}
 spec:
   restartPolicy: Never
@@ -24,22 +21,12 @@ spec:
   containers:
     - name: restore
       {{- include "flotilla.backupContainer" (list . $restore "admin" $args) | nindent 6 }}
-        {{- if $restore.claim }}
-        - {name: backups, mountPath: /backups, readOnly: true}
-        {{- end }}
-        {{- if $restore.identitySecret }}
-        - {name: identity, mountPath: /etc/flotilla/identity, readOnly: true}
-        {{- end }}
+        {{- include "flotilla.sourceMounts" $restore | trim | nindent 8 }}
   volumes:
     {{- include "flotilla.backupVolumes" (list . $restore "admin") | nindent 4 }}
     - name: data
       persistentVolumeClaim: {claimName: restore-state}
-    {{- with $restore.identitySecret }}
-    - name: identity
-      secret:
-        secretName: {{ toJson . }}
-        defaultMode: 288 # 0440
-    {{- end }}
+    {{- include "flotilla.identityVolume" $restore | trim | nindent 4 }}
 {{- end }}
 
 {{- if include "flotilla.restoreSource" . }}
