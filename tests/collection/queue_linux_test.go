@@ -5,7 +5,9 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +33,9 @@ const (
 	// not count. The last two fifths may exceed the two before them by these factors, in the mean CPU
 	// time per message and in the peak of the disk usage. A cost that grows in proportion to the
 	// messages so far would show a factor of 2 in the first, and of 1.67 in the second.
+	//
+	// On a shared host, the CPU time of the same work varies by half within a minute. The clients do
+	// the same work for every message, so the growth of their CPU time is divided out of the stores'.
 	cpuGrowth, diskGrowth = 1.25, 1.25
 )
 
@@ -40,15 +45,16 @@ func TestQueue(t *testing.T) {
 	if *queueTime == 0 {
 		t.Skip("`make queue` runs this")
 	}
+	var consumed atomic.Int64 // by the clients of all engines, which share this process
 	for _, engine := range engines {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
-			runQueue(t, engine)
+			runQueue(t, engine, &consumed)
 		})
 	}
 }
 
-func runQueue(t *testing.T, engine string) {
+func runQueue(t *testing.T, engine string, consumed *atomic.Int64) {
 	dir := t.TempDir()
 	c, db := start(t, dir, engine, "FLOTILLA_GC_LIFE_TIME=10s", "FLOTILLA_GC_RUN_INTERVAL=5s", "FLOTILLA_GC_POLL_INTERVAL=5s",
 		"FLOTILLA_RAFT_ENGINE_TARGET_FILE_SIZE=8MiB") // steps of 64 MiB would hide the engine's growth, or look like it
@@ -57,17 +63,19 @@ func runQueue(t *testing.T, engine string) {
 		require.NoError(t, q.append(t.Context()))
 	}
 	var (
-		costs []time.Duration // per message
-		peaks []int64
+		costs, clientCosts []time.Duration // per message
+		peaks              []int64
 	)
 	pacer, began := env.NewPacer(env.Real(), int64(*messageRate)), time.Now()
 	for period := 1; period <= periods; period++ {
 		end := *queueTime * time.Duration(period) / periods
 		head, cpu, peak := q.head, storesCPU(t, c), usage{}
+		allConsumed, clientCPU := consumed.Load(), ownCPU(t)
 		for sampled := (time.Time{}); q.head == head || time.Since(began) < end; {
 			require.NoError(t, pacer.Wait(t.Context(), messagesAtOnce))
 			require.NoError(t, q.append(t.Context()))
 			require.NoError(t, q.consume(t.Context()))
+			consumed.Add(messagesAtOnce)
 			if time.Since(sampled) < time.Second {
 				continue
 			}
@@ -77,13 +85,18 @@ func runQueue(t *testing.T, engine string) {
 			}
 		}
 		cost := (storesCPU(t, c) - cpu) / time.Duration(q.head-head)
-		costs, peaks = append(costs, cost), append(peaks, peak.total())
-		t.Logf("%s %v: %d messages, %v of the stores' CPU each; disk up to %v", engine, end, q.head-head, cost.Round(time.Microsecond), peak)
+		clientCost := (ownCPU(t) - clientCPU) / time.Duration(consumed.Load()-allConsumed)
+		costs, clientCosts, peaks = append(costs, cost), append(clientCosts, clientCost), append(peaks, peak.total())
+		t.Logf("%s %v: %d messages, %v of the stores' CPU each and %v of the clients'; disk up to %v",
+			engine, end, q.head-head, cost.Round(time.Microsecond), clientCost.Round(time.Microsecond), peak)
 	}
+
 	const early, late = periods / 5, periods * 3 / 5
-	cpu := float64(sum(costs[late:])) / float64(sum(costs[early:late]))
+	growth := func(all []time.Duration) float64 { return float64(sum(all[late:])) / float64(sum(all[early:late])) }
+	cpu := growth(costs) / growth(clientCosts)
 	disk := float64(slices.Max(peaks[late:])) / float64(slices.Max(peaks[early:late]))
-	t.Logf("%s: %d messages; CPU per message grew by a factor of %.2f, and the disk by %.2f", engine, q.head, cpu, disk)
+	t.Logf("%s: %d messages; CPU per message grew by a factor of %.2f (%.2f in the stores, against %.2f in the clients), and the disk by %.2f",
+		engine, q.head, cpu, growth(costs), growth(clientCosts), disk)
 	assert.LessOrEqual(t, cpu, cpuGrowth, "CPU per message is not flat")
 	assert.LessOrEqual(t, disk, diskGrowth, "disk usage is not flat")
 	assert.Greater(t, float64(q.head), 0.8*float64(*messageRate)*queueTime.Seconds(), "the queue has not kept its rate")
@@ -103,6 +116,12 @@ func storesCPU(t *testing.T, c *process.Cluster) (total time.Duration) {
 		total += used
 	}
 	return total
+}
+
+func ownCPU(t *testing.T) time.Duration {
+	used, err := process.CPU(os.Getpid())
+	require.NoError(t, err)
+	return used
 }
 
 // queue holds the messages from head up to tail.
