@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/proto/kind"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // pollInterval is the time between two looks at a URL that has nothing new.
@@ -32,6 +34,8 @@ var (
 		"the cluster is in use, and so does not become a standby")
 )
 
+var errSourceUnused = errors.New("the source has neither keys nor keyspaces yet")
+
 // StandbyOptions configure FollowAsStandby. Progress applies only to the load of a full backup, and
 // StateDir needs space for twice the changes of a chain.
 type StandbyOptions struct {
@@ -40,7 +44,8 @@ type StandbyOptions struct {
 	// Identities are secret keys of age, for encrypted backups.
 	Identities []string
 
-	// Wait lets the call outlast every error, and wait while the cluster is no standby. It suits a service.
+	// Wait suits a service. The call then also outlasts the errors before the first load, waits until the
+	// source has keys or keyspaces, and keeps running while the cluster is no standby.
 	Wait bool
 
 	// Reached is called with each moment of the source that the standby has reached. It may be nil.
@@ -73,6 +78,14 @@ func reachedAt(p keyspace.Position) Reached {
 // a gap between two chains it changes nothing, until [ReloadStandby] permits that.
 func FollowAsStandby(ctx context.Context, cluster Cluster, url string, o StandbyOptions) error {
 	f, err := openStandbyJob(ctx, cluster, url, o)
+	for noted := false; o.Wait && errors.As(err, new(*scheduler.Unavailable)); noted = true {
+		if !noted {
+			o.notef("waiting for the cluster: %v", err)
+		}
+		if err = env.Real().Sleep(ctx, pollInterval); err == nil {
+			f, err = openStandbyJob(ctx, cluster, url, o)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -311,10 +324,27 @@ func (f *standbyJob) enlist(ctx context.Context, catalog *keyspace.Catalog) erro
 		return err
 	}
 
-	if _, err := f.source.newestLoad(ctx, state, f.cluster.Scheduler.ClusterID(), 0); err != nil {
+	load, err := f.source.newestLoad(ctx, state, f.cluster.Scheduler.ClusterID(), 0)
+	if err != nil {
 		return err
 	}
+
+	// Two new clusters may each have a service that follows the other. The first to be used is the source.
+	if f.Wait && isUnusedSource(load) {
+		return errSourceUnused
+	}
 	return stopServing(ctx, f.cluster)
+}
+
+func isUnusedSource(load *step) bool {
+	changes := load.last.ChainChanges
+	return load.full.Keys == 0 && (changes == nil || *changes == 0) && !hasOwnKeyspaces(load.catalog)
+}
+
+func hasOwnKeyspaces(c *keyspace.Catalog) bool {
+	return slices.ContainsFunc(c.Keyspaces, func(k keyspace.Keyspace) bool {
+		return k.ID != keyspace.DefaultID && k.State != keyspace.Tombstone
+	})
 }
 
 // isUsed reports whether a cluster has keys, or a keyspace that somebody has created.
@@ -322,10 +352,8 @@ func (f *standbyJob) isUsed(ctx context.Context, catalog *keyspace.Catalog) (boo
 	if f.cluster.Kind == kind.Raw {
 		return true, problem.Because(ErrWrongKind, "a new cluster", "the cluster holds raw keys, and a standby is transactional")
 	}
-	for _, k := range catalog.Keyspaces {
-		if k.ID != keyspace.DefaultID && k.State != keyspace.Tombstone {
-			return true, nil
-		}
+	if hasOwnKeyspaces(catalog) {
+		return true, nil
 	}
 
 	empty, err := f.cluster.AreEmpty(ctx, area.OfCluster(catalog, true))

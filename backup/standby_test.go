@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -216,20 +217,36 @@ func TestAStandbyFollowsKeysAndKeyspaces(t *testing.T) {
 	require.True(t, standby.mustPromote("", PromoteOptions{}).Earlier)
 }
 
+func TestAServiceWaitsForItsCluster(t *testing.T) {
+	t.Parallel()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer listener.Close()
+
+	silent := &site{t: t, address: Cluster{Endpoints: []string{listener.Addr().String()}, ConnectTimeout: 50 * time.Millisecond}}
+	run := silent.standBy(t.TempDir(), StandbyOptions{Wait: true})
+	run.awaitNote("waiting for the cluster")
+	run.stop()
+	require.ErrorIs(t, run.err, context.Canceled)
+}
+
 func TestAPlannedSwitchAndTheWayBack(t *testing.T) {
 	t.Parallel()
 	east, west, eastDir, westDir := newSite(t, true), newSite(t, true), t.TempDir(), t.TempDir()
+
+	// Both sites run both services from the start, and the first to be used becomes the source.
+	east.add(keyspace.DefaultName, "")
+	west.add(keyspace.DefaultName, "")
+	eastJob, westJob := east.follow(eastDir, ChainOptions{}), west.follow(westDir, ChainOptions{})
+	first := eastJob.reach(east.now())
+	westJob.reach(west.now())
+	east.standBy(westDir, StandbyOptions{Wait: true}).awaitNote(errSourceUnused.Error())
+	west.standBy(eastDir, StandbyOptions{Wait: true}).awaitNote(errSourceUnused.Error())
+
 	east.add("shop", "")
 	east.grant("shop", "shop")
 	east.in("shop", keyspace.Txn).write(sample("order/", 500)...)
-	eastJob := east.follow(eastDir, ChainOptions{})
-	first := eastJob.reach(east.now())
-
-	// Both sites run both services all the time.
-	east.standBy(westDir, StandbyOptions{Wait: true})
-	west.standBy(eastDir, StandbyOptions{Wait: true})
 	west.reach(east.now())
-	west.follow(westDir, ChainOptions{})
 
 	switchOver := func(from, to *site, key string) {
 		from.in("shop", keyspace.Txn).write(row(key, "last"))

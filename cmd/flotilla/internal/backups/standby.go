@@ -56,7 +56,7 @@ after the first has stopped. After a gap in the backups it changes nothing: see 
 	f.Add(c)
 	f.RemoveTimeLimit(c)
 	addStandbyFlags(c, &j, &files)
-	c.Flags().BoolVar(&o.Wait, "wait", false, "keep running while the cluster is no standby, or the URL has no backup")
+	c.Flags().BoolVar(&o.Wait, "wait", false, "keep running while the cluster is no standby, or the URL has no backup with keys or keyspaces")
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if o.Identities, err = readKeys("--identity", files); err != nil {
 			return err
