@@ -13,11 +13,13 @@ const (
 )
 
 // section returns a recipe of the page on production.
-func (w *workstation) section(heading string) *recipe {
+func (w *workstation) section(heading string) *recipe { return w.sectionOf(productionPage, heading) }
+
+func (w *workstation) sectionOf(page, heading string) *recipe {
 	_, _, recipes := manual(w.T)
-	i := slices.IndexFunc(recipes, func(r *recipe) bool { return r.page == productionPage && r.heading == heading })
+	i := slices.IndexFunc(recipes, func(r *recipe) bool { return r.page == page && r.heading == heading })
 	if i < 0 {
-		w.Fatalf("%s has no section %q with commands", productionPage, heading)
+		w.Fatalf("%s has no section %q with commands", page, heading)
 	}
 	check(w.T, recipes[i].err())
 	return recipes[i]
