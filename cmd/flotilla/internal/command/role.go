@@ -13,8 +13,8 @@ import (
 var ErrNotServing = NotMet("its keys must not change")
 
 // CheckServing returns an error unless the cluster serves applications. A command must call it before
-// it writes with client.Options.AllKeyspaces, which the stores accept in every role. Such a write would
-// make a standby differ from its source, and a demoted cluster from its standby.
+// it writes with client.Options.AllKeyspaces, which the stores of a standby cannot tell from the
+// follower's. Such a write would make the standby differ from its source.
 func CheckServing(ctx context.Context, s *scheduler.Client) error {
 	catalog, err := s.Catalog(ctx)
 	if err != nil {

@@ -90,9 +90,6 @@ func (j *Job) applyEtcd(ctx context.Context, keep func([]byte)) (Result, error) 
 		err = j.verifyEtcd(ctx)
 	}
 	if err == nil {
-		err = j.checkServing(ctx)
-	}
-	if err == nil {
 		err = bulk.Retry(ctx, func() (err error) {
 			r.Revision, err = j.etcd.Finish(ctx)
 			return err

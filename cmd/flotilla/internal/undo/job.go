@@ -212,12 +212,6 @@ func (j *Job) writeAll(ctx context.Context, write func(context.Context, []change
 			return err
 		}
 
-		// A demotion does not stop an undo, and its standby may lack the batch. The check follows the
-		// write, so that the batch counts only if it has preceded any demotion.
-		if err := j.checkServing(ctx); err != nil {
-			return err
-		}
-
 		for _, c := range batch {
 			r.count(c)
 			if c.kept {

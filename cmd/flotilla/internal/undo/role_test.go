@@ -33,7 +33,7 @@ func TestADemotionDuringTheQuestionPreventsAnUndo(t *testing.T) {
 	require.ErrorIs(t, errorOf(Open(r.ctx, r.Cluster, r.o)), command.ErrNotServing)
 }
 
-func TestADemotionStopsAnUndoAfterItsBatch(t *testing.T) {
+func TestADemotionStopsARunningUndo(t *testing.T) {
 	r := startWrongKeys(t)
 	j := must(Open(r.ctx, r.Cluster, r.o))
 	defer j.Close(r.ctx)
@@ -45,6 +45,6 @@ func TestADemotionStopsAnUndoAfterItsBatch(t *testing.T) {
 			r.demote()
 		}
 	}
-	require.ErrorIs(t, errorOf(j.Apply(r.ctx, func([]byte) {})), command.ErrNotServing)
-	require.Len(t, must(r.read()), 13-j.batchKeys)
+	require.ErrorContains(t, errorOf(j.Apply(r.ctx, func([]byte) {})), "is demoted")
+	require.Len(t, must(r.read()), 13)
 }
