@@ -19,7 +19,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
-	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
@@ -73,8 +72,10 @@ type Options struct {
 	Catalog      func() *catalog.Keeper
 	CatalogIndex func() (*keyspace.Index, error)
 
-	// Standby returns nil when this member does not lead, and may be nil.
-	Standby func() *standby.Service
+	// Role describes the role of the cluster. ChangeRole serves a request of flotilla standby, whose body
+	// it reads with decode. Both may be nil.
+	Role       func() (*admin.Standby, error)
+	ChangeRole func(ctx context.Context, decode func(request any) error) (any, error)
 
 	// Keys is nil if the key browser is turned off.
 	Keys *keybrowser.Browser

@@ -50,10 +50,10 @@ func (h *handler) addClusterRoutes(mux *http.ServeMux) {
 	// and the last results of `flotilla backup check`.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/backups", h.backups)
 	// Returns the role of the cluster. For a standby, it also has the moment that it has reached, and its follower.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/standby", h.withStandby(showStandby))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/standby", h.showRole)
 	// Changes the role or the position of the cluster. Only the commands of `flotilla standby` should send
 	// this request, because they take its steps in a safe order.
-	mux.HandleFunc("POST /pd/api/v1/flotilla/standby", h.withStandby(changeStandby))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/standby", h.changeRole)
 	// Lists the hosts with their schedulers, stores and gateways. A gateway is up if it has reported recently.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/hosts", h.withMembers(h.listHosts))
 	// Lists the gateways that have reported to the leader within ten minutes or are missing, with their

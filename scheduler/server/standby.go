@@ -5,6 +5,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 )
@@ -21,4 +24,22 @@ func (s *Server) newStandbyService(t *term) *standby.Service {
 
 func (s *Server) roleMetrics() prometheus.Collector {
 	return standby.Metrics(ofTerm(s, func(t *term) *standby.Service { return t.standby }))
+}
+
+var errRoleNotLeading = errcode.New(errcode.Unavailable, phrase.NotLeader)
+
+func (s *Server) showRole() (*admin.Standby, error) {
+	t := s.term.Load()
+	if t == nil || !t.valid() {
+		return nil, errRoleNotLeading
+	}
+	return t.standby.Show()
+}
+
+func (s *Server) changeRole(ctx context.Context, decode func(request any) error) (any, error) {
+	t := s.term.Load()
+	if t == nil || !t.valid() {
+		return nil, errRoleNotLeading
+	}
+	return t.standby.Do(ctx, decode)
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/console"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
-	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
 	"github.com/flotillakv/flotilla/security"
@@ -91,7 +90,7 @@ func (s *Server) statusHandler() http.Handler {
 		Health:   s.Health,
 		Findings: s.findings,
 		Backups:  s.listBackups,
-		Standby:  ofTerm(s, func(t *term) *standby.Service { return t.standby }),
+		Role:     s.showRole, ChangeRole: s.changeRole,
 		Gateways: s.gateways, ForgetGateway: s.forgetGateway, Usage: s.usage,
 		Checks:  s.checks,
 		Config:  s.configPage,

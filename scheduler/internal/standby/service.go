@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
+	"github.com/flotillakv/flotilla/scheduler/internal/display"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/internal/standby/role"
 )
@@ -50,8 +51,13 @@ type Service struct {
 // New returns the service of a term that begins now.
 func New(o Options) *Service { return &Service{o: o, heard: o.Env.Now()} }
 
-// Do serves a request whose texts are safe to show.
-func (s *Service) Do(ctx context.Context, req standby.Request) (*standby.Response, error) {
+// Do serves the request that decode reads.
+func (s *Service) Do(ctx context.Context, decode func(request any) error) (*standby.Response, error) {
+	var req standby.Request
+	if err := decode(&req); err != nil {
+		return nil, err
+	}
+	req.Host, req.Location, req.Problem = display.Line(req.Host), display.Line(req.Location), display.Line(req.Problem)
 	events.Skip(ctx) // a follower sends several requests a second
 
 	// The timestamp shows that this member still leads, on which the writes of a follower depend.
