@@ -191,6 +191,10 @@ backup: build ## ten backups of a bank under the faults of chaos, on each engine
 	$(GO) test -count=1 -timeout 30m ./backup -run TestEtcdKeyspaceFollowsTheModel -etcd-seed $(FIRST_SEED) -etcd-layers 15
 	$(GO) test -count=1 -timeout 30m -v ./backup/internal/layer -run TestALongChain -layers 60480
 
+.PHONY: standby
+standby: build ## a bank and Kubernetes move to a standby after faults of both clusters and of S3; a planned switch and the way back (needs Linux and Kubernetes; three seeds of 2 to 4 minutes; STANDBY_FLAGS="-plant -run Planted")
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 2h -v ./tests/standby -campaign -seeds 3 $(STANDBY_FLAGS)
+
 .PHONY: chaos-long
 chaos-long: build ## five stores killed, stopped and cut off for 10 minutes
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 30m -v ./tests/cluster -run TestChaos -chaos 10m -strangers cgv207 $(CHAOS_FLAGS)

@@ -1,0 +1,39 @@
+// Package standby switches applications between two clusters of real processes. `make standby` runs
+// it, on Linux, with kube-apiserver and kube-controller-manager on PATH.
+//
+// Each cluster is the one that `flotilla init` writes, with TLS, permissions and an authority of its
+// own. The backups are encrypted, and go to an S3 service in the test's process. Their chain changes
+// every 15 seconds. A bank, a lock and a client of etcd's API work at the cluster that serves.
+//
+// # The loss of the source
+//
+// Kubernetes also runs on the source. In an order that the seed chooses, the test creates and drops
+// keyspaces, deletes ranges, revokes a user, and undoes mistakes, also in Kubernetes's keyspace. Each of
+// these changes meets two faults: a process of either cluster, the backup job or the follower is
+// killed, or S3 fails. One follower is paused until after the promotion, and another takes its place.
+//
+// The source then loses its backup job, and Kubernetes makes changes that no backup has. The seed chooses
+// whether the source is killed, whether the promotion has the URL, and whether its first attempt is killed.
+//
+// # The planned switch
+//
+// Both clusters run a backup job and a follower all the time. After some faults, the applications move
+// to the standby under load, and later back again.
+//
+// # Checks
+//
+//   - A standby equals the source's snapshot of the moment that it names, in all keyspaces and with
+//     deadlines. This is checked after each promotion, and now and then while the follower is stopped.
+//   - etcd's keys keep their revisions, and a lease gets its full time again.
+//   - The bank's balances follow from its ledger, which has every transfer that was acknowledged up to
+//     that moment. After a planned switch, the ledger has all acknowledged transfers.
+//   - Applications can neither read nor write a standby or a demoted cluster. A revoked user stays out.
+//   - Fencing tokens and revisions exceed the source's, and keys expire after the promotion.
+//   - Kubernetes's controllers are never restarted. They keep their lease, and scale a Deployment.
+//
+// Both clusters share a clock, so the test does not show that --clock-difference suffices. A seed
+// repeats the choices, but not their timing. After a failure, the test names the directory with the logs.
+//
+//	make standby STANDBY_FLAGS="-seed 7 -seeds 1 -run Lost"
+//	make standby STANDBY_FLAGS="-plant -run Planted"
+package standby
