@@ -59,7 +59,7 @@ func TestRehearsalOfAStandby(t *testing.T) {
 func (r rehearsal) prepareApplications(west, host string) {
 	const remark = "neither read nor write here until its promotion"
 	r.run(west+"flotilla app folders", 0, "(?s)"+remark+".*west/kube .* at https://"+host+":8380,.*west/shop may")
-	r.run(west+"flotilla app list", 0, "shop +shop +write")
+	r.run(west+"flotilla app list", 0, "(?s)shop +shop +write.*is a standby")
 	r.run(west+"flotilla access token enable; flotilla access token add kube --keyspace kube", 0, "user kube has the new token")
 	r.run("! flotilla kv get order --client-dir west/shop", 0, "is a standby")
 
