@@ -41,7 +41,7 @@ func TestChartStandby(t *testing.T) {
 
 		_, promote, _ := strings.Cut(r.block(runningStandby, "sh"), " -- ")
 		pod := r.withRole("standby")[0]
-		out, err := pod.run(pod.command(append(strings.Fields(promote), "--planned", "--yes")))
+		out, err := pod.run(pod.command(append(strings.Fields(promote), "--yes", "--clock-difference=1ms")))
 		require.NoError(t, err, out)
 		r.checkPromoted()
 	})
