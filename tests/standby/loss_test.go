@@ -165,7 +165,7 @@ func (l *loss) interruptPromotion(args []string) {
 	waitEnds := role.Since.Add(waitForClocks)
 	if l.random.IntN(2) == 0 {
 		time.Sleep(time.Until(waitEnds)) //sleep: the seed chooses the moment
-		l.pause(60 * time.Millisecond)
+		l.pause(25 * time.Millisecond)
 	} else {
 		l.pause(150 * time.Millisecond)
 	}
