@@ -62,7 +62,10 @@ func (p *pair) prepareChanges(k *kubernetes) []change {
 			require.Equal(p.t, s.rows("shop", before), s.rows("shop", s.now()))
 		}},
 		{"a mistake in Kubernetes is undone", func() {
+			// A commit of etcd's API may get a timestamp from before its request, unless that time has been read.
 			before := s.now()
+			s.rows(kubeApp, before)
+
 			k.await(http.MethodPost, configMaps, `{"metadata": {"name": "mistake"}}`, http.StatusCreated, http.StatusConflict)
 			s.undo(kubeApp, before)
 			k.await(http.MethodGet, configMaps+"/mistake", "", http.StatusNotFound)
