@@ -63,6 +63,8 @@ func followUntilStopped(con *command.Console, s *source, url string, interval ti
 
 	var ended, revoked error
 	err := s.copy(con, func(ctx context.Context, cluster backup.Cluster, o backup.ChainOptions) error {
+		// After most remarks the job waits, as in a standby, and a full backup that it has given up must not seem stalled.
+		o.Notify = func(text string) { s.progress.EndStep(func() { con.Notef("%s", text) }) }
 		ended = backup.Follow(ctx, cluster, url, backup.FollowOptions{ChainOptions: o, Interval: interval, Added: report})
 		revoked = caller.OwnRevocation(ended, cluster.TLS)
 		return ended
