@@ -62,7 +62,7 @@ func (p *pair) prepareChanges(k *kubernetes) []change {
 			require.Equal(p.t, s.rows("shop", before), s.rows("shop", s.now()))
 		}},
 		{"a mistake in Kubernetes is undone", func() {
-			// A commit of etcd's API may get a timestamp from before its request, unless that time has been read.
+			// The sequencer commits with a timestamp that may be 50 ms older than the request. A read forces a later one.
 			before := s.now()
 			s.rows(kubeApp, before)
 
