@@ -251,8 +251,8 @@ func (j *chainJob) hasKeysOf(m *manifest) bool {
 	return m.Chain && m.Keyspace == j.Keyspace && bytes.Equal(m.Prefix, j.Prefix)
 }
 
-// begin makes or continues the full backup of a new chain.
-func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
+// begin makes or continues the full backup of a new chain. See creation for extendPredecessor.
+func (j *chainJob) begin(ctx context.Context, extendPredecessor func(context.Context, uint64) error) (*chainWriter, error) {
 	catalog, err := j.ReadCatalog(ctx)
 	if err == nil {
 		err = j.checkCatalog(ctx, catalog)
@@ -269,7 +269,7 @@ func (j *chainJob) begin(ctx context.Context) (*chainWriter, error) {
 		break
 	}
 	run := *j.creation
-	run.watcher, run.startAt = &first, j.successorAt
+	run.watcher, run.startAt, run.extendPredecessor = &first, j.successorAt, extendPredecessor
 	m, err := run.create(ctx)
 	if err != nil {
 		return nil, err

@@ -108,6 +108,10 @@ type creation struct {
 	// startAt is the time that a new backup tries first, or 0 for the present. See chainJob.succeed.
 	startAt client.Timestamp
 
+	// extendPredecessor, if not nil, returns when the chain that this backup replaces has reached a time. The
+	// manifest waits for that, because a job that is killed continues only the newest chain.
+	extendPredecessor func(ctx context.Context, to uint64) error
+
 	// These ids are set by checkDestination.
 	predecessor string // by which it has recognized the URL
 	vanished    string // whose loss the user knows of
@@ -401,6 +405,11 @@ func (c *creation) finish(ctx context.Context) (_ *manifest, err error) {
 	}
 	if c.chain {
 		if err := c.findDeletions(ctx, m, x, omitted.Dropped); err != nil {
+			return nil, err
+		}
+	}
+	if c.extendPredecessor != nil {
+		if err := c.extendPredecessor(ctx, max(m.Timestamp, m.DeletedAt)); err != nil {
 			return nil, err
 		}
 	}

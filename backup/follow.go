@@ -111,7 +111,7 @@ type following struct {
 func (f following) attempt(ctx context.Context, last error) error {
 	c, err := f.continued(ctx)
 	if c == nil && err == nil {
-		c, err = f.beginChain(ctx)
+		c, err = f.beginChain(ctx, nil)
 	}
 	if err != nil {
 		return err
@@ -127,17 +127,14 @@ func (f following) attempt(ctx context.Context, last error) error {
 		}
 		next := f.start(ctx, c)
 		<-next.current.Done()
-		for s.end.Load() < max(c.full.Timestamp, c.full.DeletedAt) && s.running.Err() == nil { // no time may lie between the chains
-			_ = env.Real().Sleep(s.running, f.interval/10)
-		}
 		_ = s.stop() // its failure does not concern the successor
 		s = next
 		c.releaseOlder(ctx)
 	}
 }
 
-func (f following) beginChain(ctx context.Context) (*chainWriter, error) {
-	c, err := f.begin(ctx)
+func (f following) beginChain(ctx context.Context, extendPredecessor func(context.Context, uint64) error) (*chainWriter, error) {
+	c, err := f.begin(ctx, extendPredecessor)
 	if err == nil {
 		f.announce(c.added())
 	}
@@ -148,7 +145,12 @@ func (f following) beginChain(ctx context.Context) (*chainWriter, error) {
 func (f following) successor(s *stream) *chainWriter {
 	for <-s.due.Done(); s.running.Err() == nil; {
 		s.chain.noteDue()
-		c, err := f.beginChain(s.running)
+		c, err := f.beginChain(s.running, func(ctx context.Context, to uint64) (err error) {
+			for s.end.Load() < to && err == nil {
+				err = env.Real().Sleep(ctx, f.interval/10)
+			}
+			return err
+		})
 		if err == nil || s.running.Err() != nil {
 			return c
 		}
@@ -161,7 +163,7 @@ func (f following) successor(s *stream) *chainWriter {
 // stream is the goroutine that adds the layers of one chain. Its contexts end with it at the latest.
 type stream struct {
 	chain   *chainWriter
-	end     *atomic.Uint64 // of the chain, once it has added a layer
+	end     *atomic.Uint64 // the chain's last restorable time, once it has added a layer
 	running context.Context
 	current context.Context // ends when the chain has reached the time at which the stream began
 	due     context.Context // ends when the chain needs a successor
@@ -174,7 +176,9 @@ func (f following) start(ctx context.Context, c *chainWriter) *stream {
 	due, isDue := context.WithCancel(running)
 	result, end := make(chan error, 1), new(atomic.Uint64)
 	loop := &layerLoop{chainWriter: c, interval: f.interval, durable: func(caughtUp bool) {
-		end.Store(uint64(c.end()))
+		if last := c.layers.Last; !last.Gaps.Contains(last.UpTo) {
+			end.Store(last.UpTo)
+		}
 		f.announce(c.added())
 		if caughtUp {
 			isCurrent()

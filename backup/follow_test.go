@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
@@ -156,4 +157,35 @@ func TestOneOfTwoFollowersEnds(t *testing.T) {
 	winner.reach(s.now())
 	requireVerified(t, dir)
 	s.requireRestores(dir, "k/", RestoreOptions{}, row("k/a", "2"))
+}
+
+// checkForBreak fails if a job that was killed now would leave a time between two chains.
+func checkForBreak(t *testing.T, dir string) {
+	entries, err := List(t.Context(), dir)
+	if assert.NoError(t, err) && len(entries) == 2 && entries[1].State == Complete {
+		assert.GreaterOrEqual(t, entries[0].end(), entries[1].Timestamp)
+	}
+}
+
+func TestAChainReachesItsSuccessorBeforeThatIsComplete(t *testing.T) {
+	t.Parallel()
+	s, o := newSite(t, true), ChainOptions{FullEvery: time.Nanosecond}
+	s.write(row("k", "1"))
+
+	t.Run("incremental", func(t *testing.T) {
+		dir, o := t.TempDir(), o
+		s.increment(dir, o, 0)
+		o.Options = Options{StateDir: t.TempDir(), Progress: func(Progress) { checkForBreak(t, dir) }}
+		_, err := CreateIncremental(t.Context(), s.address, dir, o)
+		require.NoError(t, err)
+		checkForBreak(t, dir)
+	})
+	t.Run("follow", func(t *testing.T) {
+		dir := t.TempDir()
+		f := s.followEvery(2*time.Second, dir, o)
+		first := f.reach(0)
+		f.await(func(a Added) bool { return a.Backup.ID != first.Backup.ID })
+		checkForBreak(t, dir)
+		f.stop()
+	})
 }

@@ -64,31 +64,37 @@ func CreateIncremental(ctx context.Context, cluster Cluster, url string, o Chain
 		old.releaseOlder(ctx)
 		err = old.addLayer(ctx)
 	}
+	var extendOld func(context.Context, uint64) error
 	switch {
 	case j.mustBeginAgain(err):
-		old = nil
 	case err != nil:
 		return Added{}, err
 	case old != nil && !old.due():
 		return old.added(), nil
 	case old != nil:
 		old.noteDue()
+		extendOld = old.addLastLayer
 	}
 	beginsInThePast := j.successorAt != 0
-	c, err := j.begin(ctx)
+	c, err := j.begin(ctx, extendOld)
 	if err == nil && (beginsInThePast || c.full.DeletedAt != 0) {
 		err = c.addLayer(ctx)
 	}
 	if err != nil {
 		return Added{}, err
 	}
-	if old != nil {
-		if err := old.addLayer(ctx); err != nil {
-			j.notef("the times between chain %s and its successor cannot be restored: %v", old.full.ID, err)
-		}
-	}
 	c.releaseOlder(ctx)
 	return c.added(), nil
+}
+
+// addLastLayer extends a chain to the present, unless it cannot be continued any more.
+func (c *chainWriter) addLastLayer(ctx context.Context, _ uint64) error {
+	err := c.addLayer(ctx)
+	if errors.As(err, new(*brokenChain)) || errors.Is(err, client.ErrTooOld) {
+		c.notef("the times between chain %s and its successor cannot be restored: %v", c.full.ID, err)
+		return nil
+	}
+	return err
 }
 
 // addLayer adds one layer that ends at a restorable time.

@@ -26,8 +26,8 @@ const (
 	stepLayers = 360
 )
 
-// While a job changes over to a new chain, the old one may end before the new one begins. It gets its
-// last layer at about the same time as the new chain gets its first.
+// While a job of 0.5.0 changes over to a new chain, the old one may end before the new one begins. It
+// gets its last layer at about the same time as the new chain gets its first.
 const layersOfChangeover = 3
 
 // errGap means that the URL has a newer chain, and lacks the changes up to its beginning.
