@@ -24,11 +24,12 @@ func allCommands() []*cobra.Command {
 
 func TestEveryCommandWithAResultAcceptsJSON(t *testing.T) {
 	without := []string{
-		"flotilla app",    // only prints its help
-		"flotilla backup", // only prints its help
-		"flotilla bench",  // only prints its help
-		"flotilla demo",   // a guided tour
-		"flotilla lock",   // the output is that of another program
+		"flotilla app",     // only prints its help
+		"flotilla backup",  // only prints its help
+		"flotilla bench",   // only prints its help
+		"flotilla demo",    // a guided tour
+		"flotilla lock",    // the output is that of another program
+		"flotilla standby", // only prints its help
 	}
 	for _, c := range allCommands() {
 		if !c.Hidden && !slices.Contains(without, c.CommandPath()) {

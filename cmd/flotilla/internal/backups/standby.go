@@ -42,13 +42,14 @@ func standbyFollow(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "follow URL",
 		Short: "Make a new cluster follow the backups of another",
-		Long: `Load the newest chain at URL into a new cluster, and apply each further layer, until the command
-is stopped or the cluster is promoted. The standby gets all transactional keys, the keyspaces and the
+		Long: `Load the newest chain at URL into a new cluster, and apply each further layer, until the command is
+stopped or the cluster is promoted. The standby gets all transactional keys, the keyspaces and the
 grants. It gets no raw keys, settings, certificates or tokens.
 
 The command prints a line for each moment that the standby has reached. It outlasts outages of the
-cluster and of the URL, and continues on any machine. A second one waits, and takes over five seconds
-after the first has stopped. After a gap in the backups it changes nothing: see flotilla standby reload.`,
+cluster and of the URL, and continues on any machine. A second one waits, and takes over five
+seconds after the first has stopped. After a gap in the backups it changes nothing: see flotilla
+standby reload.`,
 		Example: `  flotilla standby follow /mnt/backups
   flotilla standby follow s3://backups/east --identity backup.key`,
 		Args: cobra.ExactArgs(1),
@@ -137,8 +138,8 @@ func demote(con *command.Console) *cobra.Command {
 		Long: `Make all stores and gateways reject the applications, and wait for the open transactions. The
 cluster keeps its keys, and none of them expires. It stays demoted after a restart.
 
-Its backup job continues, and tells a standby that it has the last write. The standby does not become
-demoted, and gets the grants as they are. flotilla standby resume undoes a demotion.`,
+Its backup job continues, and tells a standby that it has the last write. The standby does not
+become demoted, and gets the grants as they are. flotilla standby resume undoes a demotion.`,
 	}
 	const warning = "no application can read or write afterwards"
 	return roleChange(con, c, warning, "Demote the cluster?", func(ctx context.Context, cluster backup.Cluster) (string, error) {
@@ -163,7 +164,7 @@ If its standby was promoted, use flotilla standby reload instead.`,
 func reload(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reload",
-		Short: "Replace the keys of a standby or a demoted cluster with a backup's",
+		Short: "Replace the keys of a standby or a demoted cluster",
 		Long: `Permit flotilla standby follow to compare the cluster with the newest chain at its URL, and to write
 the differences. That makes a demoted cluster a standby, and lets a standby continue after a gap.
 

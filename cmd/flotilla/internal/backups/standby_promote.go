@@ -31,14 +31,15 @@ func promote(con *command.Console) *cobra.Command {
 		Use:   "promote [URL]",
 		Short: "Let a standby serve applications",
 		Long: `Show the moment of the source that the standby has reached, ask, and open the cluster to its
-applications. It then has exactly the source's transactional keys of the moment that the command prints.
-The source must not serve any more. Only flotilla standby demote, run there, makes sure of that.
+applications. It then has exactly the source's transactional keys of the moment that the command
+prints. The source must not serve any more. Only flotilla standby demote, run there, makes sure of
+that.
 
 With the URL, the command first applies the layers that the standby lacks. Without it, the command
 gives the follower ten seconds for that, and warns if the backups may have later changes.
 
-Keys keep their deadlines, and etcd's leases get their full time again. New fencing tokens and revisions
-exceed those that the source gave out before the promotion began, if its clock is at most
+Keys keep their deadlines, and etcd's leases get their full time again. New fencing tokens and
+revisions exceed those that the source gave out before the promotion began, if its clock is at most
 --clock-difference ahead. If the command is interrupted, run it again, and it continues.`,
 		Example: `  flotilla standby promote
   flotilla standby promote --planned

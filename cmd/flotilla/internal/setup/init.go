@@ -27,7 +27,8 @@ add or replace a host, or to add a backup. A new host inherits the settings of t
 run updates the addresses in all folders, and keeps your other edits.
 
 --standby gives one host a service that follows the backups of another cluster. A cluster without
-keys and keyspaces then becomes its standby. In any other, the service waits for flotilla standby reload.
+keys and keyspaces then becomes its standby. In any other, the service waits for flotilla standby
+reload.
 
 To rehearse on one machine, give loopback addresses as hosts. See docs/run/production.md.`,
 		Example: `  flotilla init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup s3://backups/prod
