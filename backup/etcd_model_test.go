@@ -19,7 +19,7 @@ var (
 	etcdLayers = flag.Int("etcd-layers", 3, "layers of its chain, each with a moment that is restored")
 )
 
-// etcdModel has the values of a keyspace of etcd's API.
+// etcdModel has the values of an etcd keyspace.
 type etcdModel map[string]string
 
 func modelKey(i int) string { return fmt.Sprintf("k%05d", i) }

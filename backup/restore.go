@@ -51,12 +51,12 @@ type RestoreOptions struct {
 	AllowFuture bool
 
 	// SkipVerify loads the full backup's files without reading them all first. A damaged one then
-	// ends the restore when a part of the keys is written. A keyspace of etcd's API then takes longer,
+	// ends the restore when a part of the keys is written. An etcd keyspace then takes longer,
 	// because its old history is loaded too.
 	SkipVerify bool
 
 	// NoExpiry restores all keys, also the overdue ones, without their deadlines or raw times to live.
-	// In a keyspace of etcd's API, it detaches the keys from their leases.
+	// In an etcd keyspace, it detaches the keys from their leases.
 	NoExpiry bool
 
 	// Identities are secret keys of age, for an encrypted backup.
@@ -65,7 +65,7 @@ type RestoreOptions struct {
 	// Keyspace is the one keyspace to restore into, which must exist. It receives all keys of a backup
 	// of one keyspace, of a prefix, or of another cluster that had no keyspaces. Of any other backup, it
 	// receives the keyspace with the same name. If it is empty, keyspaces keep their names.
-	// Only a keyspace of etcd's API may be missing.
+	// Only an etcd keyspace may be missing.
 	Keyspace string
 
 	// FromKeyspace selects one of the backup's keyspaces, and FromOutside the keys outside all of them.
@@ -98,7 +98,7 @@ type Restored struct {
 	Keyspaces   []string  // those of the cluster that were restored into
 	Missing     []Missing // empty without AllowGaps
 
-	// EtcdRevisions has the new revision of each keyspace of etcd's API, by name.
+	// EtcdRevisions has the new revision of each etcd keyspace, by name.
 	EtcdRevisions map[string]int64
 
 	// The time that was restored, and the number of layers up to it.
@@ -134,10 +134,10 @@ type restoration struct {
 	rawKeyspaces []uint32 // as in the last layer
 	fromFuture   bool     // the cluster's time is before at
 
-	newEtcd   *keyspace.Keyspace // the keyspace of etcd's API that it must create, unless it is whole
+	newEtcd   *keyspace.Keyspace // the etcd keyspace that it must create, unless it is whole
 	begunEtcd map[uint32]bool    // the ids of those in which survey has found an earlier run's rows
 
-	// intactEtcd has the backup's keyspaces of etcd's API that need no repair, by their prefixes, each
+	// intactEtcd has the backup's etcd keyspaces that need no repair, by their prefixes, each
 	// with the rows that are left out.
 	intactEtcd map[string]keyspace.Range
 	tempDir    string
@@ -158,7 +158,7 @@ type restoration struct {
 // on only with ApplySettings. It also revokes the certificates that are revoked in the newest backup
 // of that cluster at the URL.
 //
-// A keyspace of etcd's API is restored only whole, into an unused one of that API. An
+// An etcd keyspace is restored only whole, into an unused one of that API. An
 // administrator's restore creates that if it is missing. Its history then starts again, above all
 // of its earlier revisions. The rows of the old history are left out, unless a repair needs them or
 // SkipVerify is set.

@@ -17,7 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// A keyspace of etcd's API is restored in four steps, during which gateways may run:
+// An etcd keyspace is restored in four steps, during which gateways may run:
 //
 //  1. It is created without rows, so that no client sees it empty at revision 1. If it exists and
 //     is unused, its rows are deleted, so gateways stop serving it. In both cases it gets a
@@ -34,7 +34,7 @@ const newEtcdAdvice = "--keyspace with a new name, or drop the keyspace first: t
 // planEtcd sets r.newEtcd. The keyspace is created only after all checks.
 func (r *restoration) planEtcd(name string) error {
 	if keyspace.CheckName(name) != nil || name == keyspace.DefaultName {
-		return problem.Invalid("--keyspace with another name", "a keyspace of etcd's API cannot be named %.80q", name)
+		return problem.Invalid("--keyspace with another name", "an etcd keyspace cannot be named %.80q", name)
 	}
 
 	r.newEtcd = &keyspace.Keyspace{
@@ -81,7 +81,7 @@ func (r *restoration) checkEtcd(fromEtcd bool, into *keyspace.Keyspace) error {
 	return nil
 }
 
-// etcdAreas returns the cluster's keyspaces of etcd's API that are restored into.
+// etcdAreas returns the cluster's etcd keyspaces that are restored into.
 func (r *restoration) etcdAreas() (all []area.Area) {
 	for _, s := range r.sections {
 		if s.etcd {

@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
 
-// etcdSpace is a keyspace of etcd's API with an open store, as in a gateway that keeps running.
+// etcdSpace is an etcd keyspace with an open store, as in a gateway that keeps running.
 type etcdSpace struct {
 	*etcdstore.Store
 	t  *testing.T

@@ -25,7 +25,7 @@ type restoreRecord struct {
 
 	Claim uint64 `json:",omitempty"` // the id of the claim on the stores; earlier releases lack it
 
-	// Matched has the ids of keyspaces of etcd's API whose rows have matched the backup. They may have
+	// Matched has the ids of etcd keyspaces whose rows have matched the backup. They may have
 	// changed since, and must not be loaded or compared again.
 	Matched []uint32 `json:",omitempty"`
 }

@@ -12,7 +12,7 @@ import (
 
 // surveyEtcd sets r.intactEtcd, and returns the files that it has verified on the way.
 //
-// The journal of a keyspace of etcd's API can be many times as large as its keys. The restarted
+// The journal of an etcd keyspace can be many times as large as its keys. The restarted
 // history does not need the folded entries, but a repair does. So they are left out only if the
 // backup's rows need no repair. Every run of a restore comes to the same result.
 func (r *restoration) surveyEtcd(ctx context.Context) (verified map[int]bool, _ error) {

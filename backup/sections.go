@@ -17,7 +17,7 @@ import (
 type section struct {
 	move
 	transactional bool
-	etcd          bool      // it is a keyspace of etcd's API
+	etcd          bool      // it is an etcd keyspace
 	parts         []int     // those that may have its keys
 	areas         area.List // that it takes in the cluster
 }

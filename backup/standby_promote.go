@@ -67,7 +67,7 @@ type Promotion struct {
 	// Warnings has a sentence for each thing that the standby lacks, or that needs the operator.
 	Warnings []string `json:"warnings,omitempty"`
 
-	// EtcdRevisions has the new revision of each keyspace of etcd's API, by name.
+	// EtcdRevisions has the new revision of each etcd keyspace, by name.
 	EtcdRevisions map[string]int64 `json:"etcd_revisions,omitempty"`
 
 	// Earlier means that the promotion had finished before this call.
@@ -87,7 +87,7 @@ type promoter struct {
 // With a URL, Promote first applies the layers that the standby lacks. If the URL is empty, it needs
 // neither the backups nor their key, but only a running follower can finish a step that is open.
 //
-// Keys keep their deadlines. In a keyspace of etcd's API, leases get their full time again, and the
+// Keys keep their deadlines. In an etcd keyspace, leases get their full time again, and the
 // history starts again above all revisions of the source. Nothing stops the source, unless it is demoted.
 func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions) (Promotion, error) {
 	f, err := openStandbyJob(ctx, cluster, url, StandbyOptions{Options: o.Options, Identities: o.Identities})
@@ -394,7 +394,7 @@ func (p *promoter) passSource(ctx context.Context, state *keyspace.Standby) erro
 	}
 }
 
-// restartHistories prepares the keyspaces of etcd's API. It reads only their leases and last entries.
+// restartHistories prepares the etcd keyspaces. It reads only their leases and last entries.
 func (p *promoter) restartHistories(ctx context.Context, catalog *keyspace.Catalog, result *Promotion) error {
 	all := slices.DeleteFunc(slices.Clone(catalog.Keyspaces), func(k keyspace.Keyspace) bool { return !k.Etcd() || !area.Exists(&k) })
 	revisions := make([]int64, len(all))

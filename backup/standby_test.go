@@ -103,7 +103,7 @@ func (s *site) demote() {
 }
 
 // contents returns all transactional rows of a time, or of the present for 0, by keyspace and key. It
-// leaves out the keyspaces of etcd's API, whose rows a promotion changes.
+// leaves out the etcd keyspaces, whose rows a promotion changes.
 func (s *site) contents(at uint64) map[string]string {
 	s.t.Helper()
 	all, catalog := make(map[string]string), s.catalog()

@@ -92,7 +92,7 @@ test("a key shows its deadline", async () => {
   await tab.audit();
 });
 
-test("a keyspace of etcd's API shows its keys, revision and leases", async () => {
+test("an etcd keyspace shows its keys, revision and leases", async () => {
   await until("etcd's API", () => etcd("kv/put", { key: btoa("/pods/a"), value: btoa(markup) }));
   await etcd("lease/grant", { ID: "9223372036854775807", TTL: 3600 });
   const revision = await etcd("kv/put", { key: btoa("/leader"), value: btoa("b"), lease: "9223372036854775807" });

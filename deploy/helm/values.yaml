@@ -18,7 +18,7 @@ imagePullSecrets: []
 #     keyspace: shop      # shares an existing keyspace
 #     readOnly: true
 #   - name: kube
-#     etcdPort: 8380      # gets a keyspace of etcd's API, on this port of the Service
+#     etcdPort: 8380      # gets an etcd keyspace, on this port of the Service
 applications: []
 
 # Without an issuer, you create the Secrets with the certificates yourself.

@@ -131,7 +131,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A keyspace of etcd's API rejects puts.
+          summary: An etcd keyspace rejects puts.
           description: The keyspace {{ $labels.keyspace }} of {{ $labels.job }} has reached 90 % of its quota.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
 
@@ -141,7 +141,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The gateways of a keyspace of etcd's API cannot reach each other.
+          summary: The gateways of an etcd keyspace cannot reach each other.
           description: The gateways of {{ $labels.job }} compete for the writes of the keyspace {{ $labels.keyspace }}, which makes them slow.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#gateway-alerts
 
@@ -562,7 +562,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No gateway serves a keyspace of etcd's API.
+          summary: No gateway serves an etcd keyspace.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#etcd-keyspace-unserved
 

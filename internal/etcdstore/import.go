@@ -14,7 +14,7 @@ import (
 )
 
 // importBytes is the size of one transaction of an import. A store takes 8 MiB of direct writes to
-// a keyspace of etcd's API at a time, and rejects further requests only after it has received them.
+// an etcd keyspace at a time, and rejects further requests only after it has received them.
 const importBytes = 7 << 20
 
 // Import fills a keyspace with the keys and leases that an etcd has at one revision. No Store serves

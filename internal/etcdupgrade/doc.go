@@ -1,4 +1,4 @@
-// Package etcdupgrade decides when a keyspace of etcd's API may get a format that gateways of
+// Package etcdupgrade decides when an etcd keyspace may get a format that gateways of
 // earlier releases reject.
 //
 // Feature levels do not cover gateways, because a gateway needs no registration. So the decision

@@ -20,7 +20,7 @@ const (
 	ValueHeads                       // locks and versions that repeat the head of a long value
 	RevokedUsers                     // revocations of all certificates of a user
 	Tokens                           // the catalog's tokens, and callers who have shown one to a gateway
-	OmittedValues                    // the format 3 of keyspaces of etcd's API, whose rows stores and schedulers read
+	OmittedValues                    // the format 3 of etcd keyspaces, whose rows stores and schedulers read
 	Standby                          // the catalog's role, by which a cluster serves no application
 )
 

@@ -91,7 +91,7 @@ type Keyspace struct {
 	Config map[string]string `json:"config,omitempty"` // kept for PD's clients
 	Grants Grants            `json:"grants,omitempty"`
 
-	// RecoveredAt is the timestamp of the last recovery in which a keyspace of etcd's API may have
+	// RecoveredAt is the timestamp of the last recovery in which an etcd keyspace may have
 	// lost writes, or 0. It is set only in the copies that clients receive.
 	RecoveredAt uint64 `json:"recovered_at,omitempty"`
 

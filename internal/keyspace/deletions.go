@@ -16,7 +16,7 @@ func CheckDeletions(config map[string]string) error {
 	case text != "true":
 		return fmt.Errorf("%s must be true or absent, not %.40q", ConfigDivideDeletions, text)
 	case config[ConfigAPI] != APIEtcd:
-		return errors.New("only a keyspace of etcd's API has revisions among which a deletion can be divided")
+		return errors.New("only an etcd keyspace has revisions among which a deletion can be divided")
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func (c *Catalog) EtcdPorts() EtcdPorts {
 }
 
 // SetEtcdPorts replaces the cluster's ports. It does nothing in a catalog without DEFAULT, which has
-// no keyspace of etcd's API either.
+// no etcd keyspace either.
 func (c *Catalog) SetEtcdPorts(ports EtcdPorts) {
 	k := c.Named(DefaultName)
 	if k == nil || len(ports) == 0 {

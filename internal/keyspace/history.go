@@ -48,7 +48,7 @@ func ParseHistory(config map[string]string) (History, error) {
 	case text != "true":
 		return History{}, fmt.Errorf("%s must be true or absent, not %.40q", ConfigFollowCompaction, text)
 	case !etcd:
-		return History{}, errors.New("only a keyspace of etcd's API has compactions to follow: set a life time instead")
+		return History{}, errors.New("only an etcd keyspace has compactions to follow: set a life time instead")
 	default:
 		h.FollowCompaction = true
 	}

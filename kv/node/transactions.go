@@ -40,7 +40,7 @@ func (n *Node) followDeletedRuns(e engine.Engine) engine.Engine {
 	return n.deletedRuns.Follow(e)
 }
 
-// keepsHead selects the keyspaces of etcd's API, whose values begin with their revisions.
+// keepsHead selects the etcd keyspaces, whose values begin with their revisions.
 func (n *Node) keepsHead(key []byte) bool {
 	x := n.catalog.Index()
 	if x == nil {

@@ -42,7 +42,7 @@ type UnopenedPort struct {
 	Error   string `json:"error,omitempty"` // empty if the gateway has not tried
 }
 
-// EtcdPort is the port of a keyspace of etcd's API.
+// EtcdPort is the port of an etcd keyspace.
 type EtcdPort struct {
 	Keyspace string `json:"keyspace"`
 	Port     int    `json:"port"`
@@ -83,7 +83,7 @@ func (c *Client) RemoveApp(ctx context.Context, req RemoveAppRequest) (*RemovedA
 	return call[RemovedApp](ctx, c, http.MethodPost, "flotilla/apps/remove", req)
 }
 
-// OpenEtcdPort lets all gateways serve a keyspace of etcd's API, on its port or else on a new one. It
+// OpenEtcdPort lets all gateways serve an etcd keyspace, on its port or else on a new one. It
 // does not wait for them.
 func (c *Client) OpenEtcdPort(ctx context.Context, req EtcdPortRequest) (*EtcdPort, json.RawMessage, error) {
 	return call[EtcdPort](ctx, c, http.MethodPost, "flotilla/apps/open-port", req)

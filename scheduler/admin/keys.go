@@ -81,7 +81,7 @@ type EtcdKey struct {
 	Lease          string `json:"lease,omitempty"` // hexadecimal, as etcdctl shows it
 }
 
-// EtcdKeyspace describes a keyspace of etcd's API at one revision.
+// EtcdKeyspace describes an etcd keyspace at one revision.
 type EtcdKeyspace struct {
 	Revision  int64 `json:"revision,string"`           // 0 until it is set up, imported or restored
 	Compacted int64 `json:"compacted_revision,string"` // 0 until its first compaction

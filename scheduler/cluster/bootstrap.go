@@ -15,7 +15,7 @@ import (
 // which does not know that id.
 const FirstRegionLost = 0
 
-// newEtcdFormat is the format of the keyspaces of etcd's API in a cluster that this release creates.
+// newEtcdFormat is the format of the etcd keyspaces in a cluster that this release creates.
 const newEtcdFormat = 3
 
 // Bootstrap creates the cluster's first region, once. The region must have the configured
@@ -84,7 +84,7 @@ func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *me
 	return nil
 }
 
-// InitialEtcdFormat returns the format of new keyspaces of etcd's API, or 0 if the bootstrap has
+// InitialEtcdFormat returns the format of new etcd keyspaces, or 0 if the bootstrap has
 // recorded none.
 func (c *Cluster) InitialEtcdFormat() uint64 {
 	c.mu.RLock()

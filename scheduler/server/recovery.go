@@ -12,7 +12,7 @@ import (
 )
 
 // recordRecovery records that some regions may lose writes. An undo then rejects earlier times, and
-// gateways do not serve the keyspaces of etcd's API among them until their histories are restarted.
+// gateways do not serve the etcd keyspaces among them until their histories are restarted.
 func (t *term) recordRecovery(ctx context.Context, regions []*metapb.Region) error {
 	now, err := t.timestamp(ctx)
 	if err != nil {

@@ -36,7 +36,7 @@ const (
 	// without it holds raw keys, because it was created before kinds existed.
 	KindPath = root + "kind"
 
-	// EtcdFormatPath holds the format of new keyspaces of etcd's API. A cluster that 0.4.0 or an
+	// EtcdFormatPath holds the format of new etcd keyspaces. A cluster that 0.4.0 or an
 	// earlier release has bootstrapped lacks it.
 	EtcdFormatPath = root + "etcd_format"
 

@@ -55,7 +55,7 @@ var histories = []struct {
 	{"a page does not fit a gateway", "15m", "ResponseTooLarge", samples{`flotilla_scheduler_findings{job="flotilla",code="response-too-large"}`: always1}},
 	{"an application leaks connections", "15m", "ApplicationLimited", samples{`flotilla_scheduler_findings{job="flotilla",code="application-limited"}`: always1}},
 	{"a gateway has not opened a port of etcd's API", "15m", "EtcdPortUnopened", samples{`flotilla_scheduler_findings{job="flotilla",code="etcd-port-unopened"}`: always1}},
-	{"no gateway serves a keyspace of etcd's API", "15m", "EtcdKeyspaceUnserved", samples{`flotilla_scheduler_findings{job="flotilla",code="etcd-keyspace-unserved"}`: always1}},
+	{"no gateway serves an etcd keyspace", "15m", "EtcdKeyspaceUnserved", samples{`flotilla_scheduler_findings{job="flotilla",code="etcd-keyspace-unserved"}`: always1}},
 	{"a host is lost", "15m", "HostDown", samples{`flotilla_scheduler_findings{job="flotilla",code="host-down"}`: always1}},
 	{"three hosts keep one replica", "15m", "SingleReplica", samples{`flotilla_scheduler_findings{job="flotilla",code="single-replica"}`: always1}},
 	{"an application is locked out", "5m", "ApplicationLockedOut", samples{`flotilla_scheduler_findings{job="flotilla",code="application-locked-out"}`: always1}},

@@ -20,7 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// The data of a promoted standby. A tenth is in a keyspace of etcd's API, where all keys have leases.
+// The data of a promoted standby. A tenth is in an etcd keyspace, where all keys have leases.
 // The promotion renews each lease, so their number grows with the size.
 const (
 	largeValueBytes = 4 << 10

@@ -20,7 +20,7 @@ import (
 
 const onlyForEtcd = "a direct write would damage it"
 
-// addEtcdOfShop creates a keyspace of etcd's API to which the user shop may write.
+// addEtcdOfShop creates an etcd keyspace to which the user shop may write.
 func (c *securedCluster) addEtcdOfShop(t *testing.T, name string) {
 	createEtcdKeyspace(t, c.As("admin"), name)
 	c.change(t, c.access.Grant, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: "write", Keyspace: name}}})

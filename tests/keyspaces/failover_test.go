@@ -139,7 +139,7 @@ func TestProcessesLoseEveryReplica(t *testing.T) {
 	}
 	c.drop("vol")
 
-	// The keyspace of etcd's API looks like a new one, and only the scheduler knows of the loss.
+	// The etcd keyspace looks like a new one, and only the scheduler knows of the loss.
 	require.NoError(t, etcdstore.Create(t.Context(), kube))
 	pd, err := scheduler.New(t.Context(), c.endpoints, scheduler.Options{})
 	require.NoError(t, err)

@@ -150,7 +150,7 @@ func (l *loss) promoteStandby() {
 }
 
 // interruptPromotion kills a promotion while it applies the last layers, or at about the end of its
-// wait for the clocks, when it begins to change the keyspaces of etcd's API.
+// wait for the clocks, when it begins to change the etcd keyspaces.
 func (l *loss) interruptPromotion(args []string) {
 	const waitForClocks = clockDifference + 3*time.Second
 

@@ -17,7 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// Stores reject users' direct writes to a keyspace of etcd's API. The requests of released imports
+// Stores reject users' direct writes to an etcd keyspace. The requests of released imports
 // and restores have no mark that tells them from such writes.
 func TestTheFourthReleaseStillWritesEtcdKeyspaces(t *testing.T) {
 	t.Parallel()

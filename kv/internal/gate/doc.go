@@ -11,7 +11,7 @@
 // waits briefly for a newer catalog, and delays requests above a quota. A [Watch] applies them to
 // a stream of changes, for as long as it is open.
 //
-// A keyspace of etcd's API takes writes only from gateways, imports and restores (etcd.go).
+// An etcd keyspace takes writes only from gateways, imports and restores (etcd.go).
 //
 // Only locks and the waits for them name keys outside a request's region. [Gate.CheckLocks],
 // [Gate.VisibleWaits] and [Gate.Redact] check those before a client gets them.

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// One foreign row can make a keyspace of etcd's API unreadable, so only gateways write to it while
+// One foreign row can make an etcd keyspace unreadable, so only gateways write to it while
 // it is served. Any user with the right to write may also run an import or a restore, and the
 // requests of those have no mark of their own. They pass in two ways:
 //
@@ -30,7 +30,7 @@ const historyTimeout = 5 * time.Second
 var errOnlyForEtcd = keyspace.Denied.Errorf("the keyspace is for etcd's API, and a direct write would damage it: " +
 	"use an etcd client with the keyspace's endpoint on a gateway")
 
-// checkEtcd rejects a direct write to a keyspace of etcd's API. Without certificates, a store cannot
+// checkEtcd rejects a direct write to an etcd keyspace. Without certificates, a store cannot
 // tell gateways from other clients.
 func checkEtcd(who keyspace.Caller, r Request, p keyspace.Place) error {
 	writes := r.Mode == keyspace.Txn && (r.Op == Put || r.Op == Change || r.Op == DeleteRange)

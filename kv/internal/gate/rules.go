@@ -53,7 +53,7 @@ func Decide(x *keyspace.Index, who keyspace.Caller, r Request, in *metapb.Region
 // unrestricted reports whether a request is exempt from states and quotas.
 func unrestricted(x *keyspace.Index, who keyspace.Caller, r Request) bool {
 	switch role := x.Standby.Role; {
-	case role != keyspace.Serving && who.Via != "": // a gateway uses the exemption for a full keyspace of etcd's API
+	case role != keyspace.Serving && who.Via != "": // a gateway uses the exemption for a full etcd keyspace
 		return false
 	case role == keyspace.Demoted && (r.Op == Put || r.Op == Change): // a restore or an undo may be running
 		return false

@@ -59,7 +59,7 @@ func (c *Client) SetDeletions(ctx context.Context, name string, req DeletionsReq
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/deletions", req)
 }
 
-// PrepareUpgrade puts the feature level in force that the newest format of a keyspace of etcd's API
+// PrepareUpgrade puts the feature level in force that the newest format of an etcd keyspace
 // needs. It fails while a store or a scheduler has an earlier release.
 func (c *Client) PrepareUpgrade(ctx context.Context, name string) (*Keyspace, json.RawMessage, error) {
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/prepare-upgrade", nil)

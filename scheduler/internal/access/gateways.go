@@ -26,7 +26,7 @@ func (p *Port) FromGateway(ctx context.Context) bool {
 }
 
 // CatalogForGateway adds what a gateway checks itself to the visible part of a catalog: the revoked
-// certificates, the tokens, and who may use the keyspaces of etcd's API.
+// certificates, the tokens, and who may use the etcd keyspaces.
 func (p *Port) CatalogForGateway(visible, whole *keyspace.Catalog) *keyspace.Catalog {
 	c, t := *visible, p.Guard.TLS
 	c.Access.Revoked, c.Access.RevokedUsers = whole.Access.Revoked, whole.Access.RevokedUsers

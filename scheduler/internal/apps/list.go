@@ -44,7 +44,7 @@ func List(c *keyspace.Catalog, gateways []admin.Gateway, scheme string) *admin.A
 	return list
 }
 
-// OutOfService reports whether a running gateway has stopped serving a keyspace of etcd's API, and
+// OutOfService reports whether a running gateway has stopped serving an etcd keyspace, and
 // whether the cause is an undo that has not finished.
 func OutOfService(name string, gateways []admin.Gateway) (stopped, undoing bool) {
 	for _, g := range gateways {

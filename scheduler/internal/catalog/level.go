@@ -84,7 +84,7 @@ func heldBack(f feature.Feature, who string) error {
 	case feature.Standby:
 		what = "standby clusters and demotions"
 	case feature.OmittedValues:
-		what = "upgraded keyspaces of etcd's API"
+		what = "upgraded etcd keyspaces"
 	}
 	return errcode.New(errcode.FailedPrecondition, fmt.Sprintf(
 		"%s need feature level %d on every store and scheduler: upgrade or remove %s", what, f.Level(), who))

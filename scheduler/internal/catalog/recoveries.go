@@ -26,7 +26,7 @@ type Recoveries struct {
 // recoveryTimes has the timestamps of the latest recoveries.
 type recoveryTimes struct {
 	All  uint64            `json:"all,omitempty"`   // of a recovery while the catalog was unknown
-	ByID map[uint32]uint64 `json:"by_id,omitempty"` // of the keyspaces of etcd's API
+	ByID map[uint32]uint64 `json:"by_id,omitempty"` // of the etcd keyspaces
 
 	// Others is like ByID for the other keyspaces. Release 0.5.0 takes every keyspace in ByID for one of
 	// etcd's API, and offers to rebuild it, which would delete its keys.

@@ -1,4 +1,4 @@
-// Package etcdhistory finds out which old versions a keyspace of etcd's API still needs.
+// Package etcdhistory finds out which old versions an etcd keyspace still needs.
 //
 // It is all that the scheduler knows of the rows that internal/etcdstore/FORMAT.md describes.
 // Because it reads the rows themselves, it works with gateways of every release, and with none.

@@ -2,7 +2,7 @@ package finding
 
 import "github.com/flotillakv/flotilla/scheduler/admin"
 
-// EtcdKeyspace describes a keyspace of etcd's API that gateways should serve.
+// EtcdKeyspace describes an etcd keyspace that gateways should serve.
 type EtcdKeyspace struct {
 	Name     string
 	Port     int      // on which all gateways should listen, or 0

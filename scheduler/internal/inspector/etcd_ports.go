@@ -31,7 +31,7 @@ func (in *Inspector) recordEtcdPorts(ctx context.Context) {
 	}
 }
 
-// etcdKeyspaces describes the keyspaces of etcd's API that gateways should serve.
+// etcdKeyspaces describes the etcd keyspaces that gateways should serve.
 func (in *Inspector) etcdKeyspaces(c *keyspace.Catalog) (all []finding.EtcdKeyspace) {
 	gateways, ports := in.Gateways().Gateways, c.EtcdPorts()
 	for i := range c.Keyspaces {

@@ -3,7 +3,7 @@
 // It changes nothing: it resolves no lock, waits for none, and does not decide the kind of a new
 // cluster. It logs nothing, because its requests and errors may contain keys.
 //
-// A keyspace of etcd's API is the exception, if it is decoded. Its rows fit together only in a
+// An etcd keyspace is the exception, if it is decoded. Its rows fit together only in a
 // snapshot, so the browser waits for their locks as any reader does.
 //
 // The member that is asked reads the keys itself, as a client of the cluster with the member's

@@ -17,7 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// View says how the keyspaces of etcd's API appear.
+// View says how the etcd keyspaces appear.
 type View int
 
 // The views. In both, a key begins with the prefix of its keyspace.
@@ -107,7 +107,7 @@ func (r reader) addEtcdDetail(ctx context.Context, prefix []byte, d *admin.KeyDe
 	})
 }
 
-// Etcd describes a keyspace of etcd's API, with its leases from a hexadecimal id on, which may be empty.
+// Etcd describes an etcd keyspace, with its leases from a hexadecimal id on, which may be empty.
 func (b *Browser) Etcd(ctx context.Context, name, firstLease string) (*admin.EtcdKeyspace, error) {
 	first, err := strconv.ParseInt(cmp.Or(firstLease, "0"), 16, 64)
 	if err != nil {
@@ -118,7 +118,7 @@ func (b *Browser) Etcd(ctx context.Context, name, firstLease string) (*admin.Etc
 	return shown, b.read(ctx, func(ctx context.Context, r reader) error {
 		k := r.catalog.Named(name)
 		if k == nil || !k.Etcd() {
-			return errcode.New(errcode.NotFound, fmt.Sprintf("no keyspace of etcd's API has the name %.100q: see flotilla keyspace list", name))
+			return errcode.New(errcode.NotFound, fmt.Sprintf("no etcd keyspace has the name %.100q: see flotilla keyspace list", name))
 		}
 
 		return r.readEtcd(ctx, keyspace.Txn.Prefix(k.ID), func(e *etcdRows) (err error) {

@@ -15,7 +15,7 @@ import (
 // maxTailBytes limits the changes that a request holds. Gateways fold them about once a second.
 const maxTailBytes = 64 << 20
 
-var errUnreadable = errcode.New(errcode.FailedPrecondition, "a keyspace of etcd's API cannot be shown: it is damaged, has the "+
+var errUnreadable = errcode.New(errcode.FailedPrecondition, "an etcd keyspace cannot be shown: it is damaged, has the "+
 	"format of a later release, or has just had very large writes; try again, or read it with etcdctl")
 
 // etcdRows is a snapshot of a keyspace with etcd's API, as internal/etcdstore/FORMAT.md describes it.

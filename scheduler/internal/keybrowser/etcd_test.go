@@ -102,7 +102,7 @@ func TestEtcdLeasesComeInPages(t *testing.T) {
 	require.Equal(t, last, must(r.Etcd(ctx, "kube", first.Next)).Page)
 
 	_, err := r.Etcd(ctx, "DEFAULT", "")
-	require.ErrorContains(t, err, "no keyspace of etcd's API")
+	require.ErrorContains(t, err, "no etcd keyspace")
 	_, err = r.Etcd(ctx, "kube", "x")
 	require.ErrorContains(t, err, "hexadecimal")
 }

@@ -61,7 +61,7 @@ func Start(t *testing.T, seed uint64) *Cluster {
 	return c
 }
 
-// Keyspace is a keyspace of etcd's API that all three gateways serve.
+// Keyspace is an etcd keyspace that all three gateways serve.
 type Keyspace struct {
 	*process.App
 	Cluster *Cluster

@@ -17,7 +17,7 @@ import (
 // undoAfterRebuild names a time, because the backup job goes on to copy the damaged state.
 const undoAfterRebuild = "flotilla undo --keyspace NAME --from-backup URL --at TIME-BEFORE-THE-LOSS"
 
-// noteEtcdKeyspaces warns that a recovery can move keyspaces of etcd's API back in time.
+// noteEtcdKeyspaces warns that a recovery can move etcd keyspaces back in time.
 func noteEtcdKeyspaces(ctx context.Context, con *command.Console, api *admin.Client) {
 	list, _, err := keyspaceadmin.New(api).List(ctx)
 	if err != nil { // as with an older scheduler; that must not prevent a recovery
@@ -31,7 +31,7 @@ func noteEtcdKeyspaces(ctx context.Context, con *command.Console, api *admin.Cli
 		}
 	}
 	if len(names) > 0 {
-		con.Notef("lost writes can make these keyspaces of etcd's API repeat revisions: %s; gateways stop serving "+
+		con.Notef("lost writes can make these etcd keyspaces repeat revisions: %s; gateways stop serving "+
 			"those with a recovered region until you restore them, or run flotilla keyspace restart-history",
 			strings.Join(names, ", "))
 	}
@@ -45,7 +45,7 @@ func (r *hostRecovery) recoverEtcdKeyspaces() error {
 		return err
 	}
 
-	question := fmt.Sprintf("These keyspaces of etcd's API may have lost writes: %s.\n"+
+	question := fmt.Sprintf("These etcd keyspaces may have lost writes: %s.\n"+
 		"With a recent backup, keep their clients stopped until "+undoAfterRebuild+" has followed the rebuild.\n"+
 		"Rebuild them now from the keys that are left?", strings.Join(r.result.Stopped, ", "))
 	if !r.rebuildEtcd && (r.yes || !r.con.CanAsk() || !r.con.Ask(r.host.clusterName, question)) {
@@ -127,13 +127,13 @@ func (r *hostRecovery) inKeyspace(ctx context.Context, name string, do func(*sch
 	return cluster.Connect(ctx, client.Options{AllKeyspaces: true}, do)
 }
 
-// stoppedEtcdError returns nil if all keyspaces of etcd's API are served.
+// stoppedEtcdError returns nil if all etcd keyspaces are served.
 func (r *hostRecovery) stoppedEtcdError() error {
 	if len(r.result.Stopped) == 0 {
 		return nil
 	}
 	return command.Advise(
-		command.NotMet("these keyspaces of etcd's API are not served, because they may have lost writes: "+strings.Join(r.result.Stopped, ", ")),
+		command.NotMet("these etcd keyspaces are not served, because they may have lost writes: "+strings.Join(r.result.Stopped, ", ")),
 		"before you add hosts, run flotilla recover hosts "+command.ShellQuote(r.host.folder)+" --rebuild-etcd; "+
 			"with a recent backup, stop their clients first, and then run "+undoAfterRebuild)
 }

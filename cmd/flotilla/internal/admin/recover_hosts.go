@@ -59,13 +59,13 @@ Writes that only the lost hosts had are lost. The command shows what it knows of
 first. It does nothing while a lost host responds. Afterwards the cluster rejects the schedulers
 and stores of those hosts. If the command is interrupted, run it again.
 
-Keyspaces of etcd's API are served again only after you have restored or rebuilt them. The command
+The etcd keyspaces are served again only after you have restored or rebuilt them. The command
 offers to rebuild them, and exits with code 4 while one is not served.
 
 See docs/repair/lost-store.md#recover-from-two-lost-hosts.`,
 		Example: "  flotilla recover hosts\n  flotilla recover hosts rehearsal/127.0.0.1 --yes --rebuild-etcd",
 	})
-	c.Flags().BoolVar(&r.rebuildEtcd, "rebuild-etcd", false, "also rebuild the keyspaces of etcd's API from the keys that are left")
+	c.Flags().BoolVar(&r.rebuildEtcd, "rebuild-etcd", false, "also rebuild the etcd keyspaces from the keys that are left")
 	return c
 }
 
@@ -226,7 +226,7 @@ func (r *hostRecovery) previewHosts() {
 		r.sayf("That store was down or cut off before the others, and may lack ALL WRITES SINCE %s.", since.Format(time.RFC3339))
 	}
 	r.previewScheduler()
-	r.sayf("Watches start again. Keyspaces of etcd's API stop until they are rebuilt or restored.\n")
+	r.sayf("Watches start again. The etcd keyspaces stop until they are rebuilt or restored.\n")
 }
 
 func (r *hostRecovery) previewScheduler() {

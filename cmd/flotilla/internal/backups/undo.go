@@ -48,7 +48,7 @@ history, or from a backup. Grants, quotas and ports stay as they are.
 The command first shows what would change, and asks. In a script it needs --yes. It keeps every key
 that a client writes or deletes after this preview, and lists those that it would have changed.
 
-An undo is not one transaction, so clients can see a part of it. A keyspace of etcd's API is
+An undo is not one transaction, so clients can see a part of it. An etcd keyspace is
 instead out of service meanwhile. It goes back whole, and its history starts again.
 
 If the command is interrupted, run it again, and it continues with the same moment and preview.
@@ -88,7 +88,7 @@ See docs/run/restore.md.`,
 	flags.Var(&o.PreviewedAt, "previewed-at", "keep all writes since this moment, which --dry-run prints (default now)")
 	flags.UintVar(&u.show, "show", 20, "number of keys that the preview lists")
 	flags.BoolVar(&u.yes, "yes", false, "skip the confirmation")
-	flags.BoolVar(&o.Abandon, "abandon", false, "give up an unfinished undo; a keyspace of etcd's API returns to its state before")
+	flags.BoolVar(&o.Abandon, "abandon", false, "give up an unfinished undo; an etcd keyspace returns to its state before")
 	flags.StringVar(&u.stateDir, "state-dir", "", bulk.StateDirHelp)
 	return c
 }

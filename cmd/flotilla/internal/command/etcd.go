@@ -2,7 +2,7 @@ package command
 
 import "fmt"
 
-// AllowingEtcd returns a copy of the flags whose clients may enter a keyspace of etcd's API.
+// AllowingEtcd returns a copy of the flags whose clients may enter an etcd keyspace.
 // Connect otherwise rejects such a keyspace, so a new command cannot damage one by default.
 func (f *Cluster) AllowingEtcd() *Cluster {
 	allowed := *f
@@ -10,7 +10,7 @@ func (f *Cluster) AllowingEtcd() *Cluster {
 	return &allowed
 }
 
-// ErrOnlyForEtcd matches the error with which Connect rejects a keyspace of etcd's API.
+// ErrOnlyForEtcd matches the error with which Connect rejects an etcd keyspace.
 var ErrOnlyForEtcd = NotMet("this command cannot read or write its keys")
 
 func onlyForEtcd(name string) error {
@@ -18,7 +18,7 @@ func onlyForEtcd(name string) error {
 	return Advise(err, "etcdctl with the keyspace's endpoint on a gateway")
 }
 
-// NotForEtcd returns the error of a command that needs a keyspace of etcd's API.
+// NotForEtcd returns the error of a command that needs an etcd keyspace.
 func NotForEtcd(name string) error {
 	return NotMet(fmt.Sprintf("keyspace %s exists, and is not for etcd's API: name another", name))
 }

@@ -266,7 +266,7 @@ func TestADryRunAndAMoveAgreeOnLargeValues(t *testing.T) {
 func TestImportFromASnapshot(t *testing.T) {
 	testlength.SkipIfShort(t)
 	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1)))
-	w.cluster.SplitTxn() // makes the cluster transactional, as a keyspace of etcd's API needs it
+	w.cluster.SplitTxn() // makes the cluster transactional, as an etcd keyspace needs it
 	ctx, dir := t.Context(), t.TempDir()
 	etcd, stop := runEtcd(t, dir)
 	lease, err := etcd.Grant(ctx, 6000)

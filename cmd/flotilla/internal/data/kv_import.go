@@ -63,7 +63,7 @@ docs/build/import-export.md.
 --from-etcd reads a running etcd. --from-etcd-snapshot reads a file of etcdctl snapshot save, or the
 db of a stopped member, and checks all of it before the first write.
 
-With --keep-revisions, the command moves an etcd into a new keyspace of etcd's API, with its
+With --keep-revisions, the command moves an etcd into a new etcd keyspace, with its
 revisions and leases. Such an import starts over after an interruption. See
 docs/build/move-etcd.md.`,
 		Example: `  flotilla kv import pairs.csv
@@ -107,7 +107,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.etcd.Endpoint, "from-etcd", "", "copy from the etcd member at host:port or https://host:port")
 	flags.StringVar(&im.snapshotPath, "from-etcd-snapshot", "", "copy from a snapshot file of etcd, or from a stopped member's db")
 	flags.StringVar(&im.prefix, "prefix", "", "copy only etcd's keys with this prefix")
-	flags.BoolVar(&im.keepRevisions, "keep-revisions", false, "keep revisions and leases, in a keyspace of etcd's API")
+	flags.BoolVar(&im.keepRevisions, "keep-revisions", false, "keep revisions and leases, in an etcd keyspace")
 	flags.BoolVar(&im.strict, "strict", false, "with --keep-revisions, fail if a client changes etcd's keys during the import")
 	flags.BoolVar(&im.clientsStopped, "clients-stopped", false,
 		"with --keep-revisions, continue at the snapshot's revision, because no client has seen a later one")

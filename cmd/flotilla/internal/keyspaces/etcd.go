@@ -16,7 +16,7 @@ import (
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// EtcdRequest describes a keyspace of etcd's API. Gateways serve it only after InitializeEtcd, an
+// EtcdRequest describes an etcd keyspace. Gateways serve it only after InitializeEtcd, an
 // import or a restore.
 func EtcdRequest(name string, quota keyspaceadmin.Quota) keyspaceadmin.CreateRequest {
 	return keyspaceadmin.CreateRequest{
@@ -28,14 +28,14 @@ func EtcdRequest(name string, quota keyspaceadmin.Quota) keyspaceadmin.CreateReq
 // minEtcdRequests is the lowest quota that leaves room for the gateways' own requests.
 const minEtcdRequests = 1000
 
-var errEtcdStarved = command.Usage(fmt.Errorf("a keyspace of etcd's API needs --requests of at least %d, "+
+var errEtcdStarved = command.Usage(fmt.Errorf("an etcd keyspace needs --requests of at least %d, "+
 	"or 0 for no limit, because the gateways' own requests count too", minEtcdRequests))
 
 func starvesEtcd(quota keyspaceadmin.Quota) bool {
 	return quota.Requests > 0 && quota.Requests < minEtcdRequests
 }
 
-// InitializeEtcd writes the first rows of a keyspace of etcd's API, unless it has them, and calls
+// InitializeEtcd writes the first rows of an etcd keyspace, unless it has them, and calls
 // UpgradeNew. In a standby or a demoted cluster, it fails with command.ErrNotServing.
 func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string, notef func(string, ...any)) error {
 	return inEtcd(ctx, cluster, name, func(pd *scheduler.Client, c *client.Client) error {
@@ -85,7 +85,7 @@ func CheckCreateForImport(f command.Flags) error {
 
 		list, _, err := keyspaceadmin.New(api).List(ctx)
 		if err == nil && kind.Kind(list.Kind) == kind.Raw {
-			return command.NotMet("the cluster holds raw keys, and a keyspace of etcd's API needs a transactional cluster")
+			return command.NotMet("the cluster holds raw keys, and an etcd keyspace needs a transactional cluster")
 		}
 		return err
 	})

@@ -24,8 +24,8 @@ func (p *commands) restartHistory() *cobra.Command {
 	var o etcdstore.RebuildOptions
 	c := p.withYes(&cobra.Command{
 		Use:   "restart-history NAME",
-		Short: "Repair a keyspace of etcd's API, and restart its history",
-		Long: `Raise the revision of a keyspace of etcd's API above all earlier ones, and compact its history. Keys
+		Short: "Repair an etcd keyspace, and restart its history",
+		Long: `Raise the revision of an etcd keyspace above all earlier ones, and compact its history. Keys
 and leases stay. Watches end as compacted, so their clients read the keys again.
 
 The command first reads all rows. It rebuilds a damaged keyspace from the keys and the journal that

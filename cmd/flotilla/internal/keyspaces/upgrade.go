@@ -29,8 +29,8 @@ func (p *commands) upgrade() *cobra.Command {
 	var dryRun, force bool
 	c := p.withYes(&cobra.Command{
 		Use:   "upgrade NAME",
-		Short: "Upgrade the format of a keyspace of etcd's API",
-		Long: `Upgrade a keyspace of etcd's API while it is in use. The values of deleted keys then no longer
+		Short: "Upgrade the format of an etcd keyspace",
+		Long: `Upgrade an etcd keyspace while it is in use. The values of deleted keys then no longer
 count toward the limit of a write. If the keyspace has the format of 0.4.0, gateways also begin to
 renew its leases in memory, and stop polling it for changes. Keys, leases and watches stay.
 

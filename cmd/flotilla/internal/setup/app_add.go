@@ -248,7 +248,7 @@ func isDropped(k *keyspaceadmin.Keyspace) bool {
 }
 
 // checkKeyspace rejects a name that is taken, so that nobody gets another application's keys by
-// mistake. It sets a.etcd for an existing keyspace of etcd's API.
+// mistake. It sets a.etcd for an existing etcd keyspace.
 func (a *appAdd) checkKeyspace(list *keyspaceadmin.List) error {
 	name := a.result.Keyspace
 	switch k := findKeyspace(list, name); {

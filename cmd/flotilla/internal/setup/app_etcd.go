@@ -27,7 +27,7 @@ func (a *appAdd) preparePort(ctx context.Context, api *admin.Client) error {
 	return err
 }
 
-// openPort gives a keyspace of etcd's API its port, and writes the endpoints into the folder.
+// openPort gives an etcd keyspace its port, and writes the endpoints into the folder.
 func (a *appAdd) openPort(ctx context.Context, api *admin.Client) error {
 	if !a.etcd {
 		return nil

@@ -14,6 +14,6 @@
 //  3. If such a version may have vanished, through garbage collection or a range deletion, the undo
 //     fails, and needs a new preview.
 //
-// A keyspace of etcd's API follows the same rules, but is not served from the first write until all
+// An etcd keyspace follows the same rules, but is not served from the first write until all
 // keys have been read back (etcd.go).
 package undo

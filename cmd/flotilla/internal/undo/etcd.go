@@ -15,7 +15,7 @@ var errMismatch = command.NotMet("the keyspace does not have the keys that were 
 // Etcd reports whether the keyspace is for etcd's API.
 func (j *Job) Etcd() bool { return j.keyspace.Etcd() }
 
-// Suspended reports whether an earlier run has left a keyspace of etcd's API out of service.
+// Suspended reports whether an earlier run has left an etcd keyspace out of service.
 func (j *Job) Suspended() bool { return j.lastServed != 0 }
 
 func (j *Job) checkEtcd(ctx context.Context) (err error) {

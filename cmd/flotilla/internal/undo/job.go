@@ -48,7 +48,7 @@ type Job struct {
 
 	earlier, previewed func(context.Context) entries
 
-	// These are for a keyspace of etcd's API.
+	// These are for an etcd keyspace.
 	etcd       *etcdstore.Undo
 	lastServed client.Timestamp // 0 unless Open has found it suspended
 }
