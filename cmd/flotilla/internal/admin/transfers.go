@@ -39,7 +39,7 @@ func Transfers(con *command.Console) *cobra.Command {
 
 FROM is the store that loses its replica afterwards. The bytes come from SENDER, the store of the
 region's leader. On a terminal the list is redrawn every second until you press Ctrl-C. See
-docs/run/transfers.md.`,
+docs/run/balance.md#watch-or-cancel-a-transfer.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if f.once && f.watch {

@@ -26,7 +26,7 @@ func transfersLimit(con *command.Console, f *command.Flags) *cobra.Command {
 change applies to every store, also to those that join later.
 
 The limits are stored, apply to running transfers, and replace those in the stores' configuration
-until --reset. They also apply to repairs. See docs/run/transfers.md.`,
+until --reset. They also apply to repairs. See docs/run/balance.md#limit-transfers.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			req, changes, err := parseTransferLimit(c, args)

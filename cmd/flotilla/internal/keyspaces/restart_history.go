@@ -34,7 +34,8 @@ are left, drops the rows that were not written through etcd's API, and reports b
 Use it after a recovery from a lost majority, after a start from a copy of the data directories, and
 when gateways report a damaged row. flotilla restore does it by itself.
 
-The command asks first. In a script it needs --yes. See docs/repair/etcd.md.`,
+The command asks first. In a script it needs --yes. See
+docs/run/etcd.md#repair-an-etcd-keyspace.`,
 		Example: "  flotilla keyspace restart-history kube --dry-run\n  flotilla keyspace restart-history kube",
 		RunE: func(c *cobra.Command, args []string) error {
 			p.WaitLong(c, rebuildTimeout)
