@@ -1,4 +1,4 @@
-# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+# You can edit your copy of this file; see deploy/kubernetes/README.md.
 # In the repository it is generated from deploy/helm; see tests/containers/doc.go.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

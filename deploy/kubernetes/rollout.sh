@@ -1,6 +1,6 @@
 #!/bin/sh
 # Replaces the outdated pods of the schedulers or the stores, each only when every majority remains
-# without it. It ends when all pods are up to date and ready; see docs/run/containers.md#run-on-kubernetes.
+# without it. It ends when all pods are up to date and ready; see deploy/kubernetes/README.md.
 #
 # It keeps no state, so you can interrupt it and run it again. Run only one at a time.
 set -eu

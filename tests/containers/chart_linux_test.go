@@ -280,7 +280,7 @@ func TestChartRecoversTheSchedulers(t *testing.T) {
 
 func TestChartTakesOverTheManifests(t *testing.T) {
 	withKubernetes(t, "flotilla", threeZones, func(r *release) {
-		r.run(blockOf(t, "containers.md", "Create the secrets", "sh"))
+		r.run(blockOf(t, manifestsPage, "Create the secrets", "sh"))
 		r.run("kubectl apply -f deploy/kubernetes && kubectl -n flotilla rollout status deployment/gateway")
 		r.run("deploy/kubernetes/rollout.sh scheduler && deploy/kubernetes/rollout.sh store")
 		const path = "/v1/kv/hello?txn=true"
@@ -294,7 +294,7 @@ func TestChartTakesOverTheManifests(t *testing.T) {
 		require.Error(t, err)
 		require.Contains(t, out, "check-no-store-is-dropped")
 
-		r.follow("Move from the manifests")
+		r.run(blockOf(t, chartReadme, "Move from the manifests", "sh"))
 		require.Len(t, r.replaced, 6)
 		r.requireEngine("badger")
 		r.admin("shop", "app", "list")

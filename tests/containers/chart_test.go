@@ -49,7 +49,7 @@ func renderDocuments(t *testing.T, values string, flags ...string) (all []string
 }
 
 const (
-	manifestHeader = `# You can edit your copy of this file; see docs/run/containers.md#run-on-kubernetes.
+	manifestHeader = `# You can edit your copy of this file; see deploy/kubernetes/README.md.
 # In the repository it is generated from deploy/helm; see tests/containers/doc.go.
 `
 	manifestNamespace = `apiVersion: v1

@@ -76,7 +76,7 @@ func TestCompose(t *testing.T) {
 
 func TestComposeWithEtcd(t *testing.T) {
 	isolated(t, func(s *site) {
-		setting := regexp.MustCompile(`COMPOSE_PROFILES=(\S+)`).FindStringSubmatch(blockOf(t, "containers.md", "Add etcd's API", "sh"))
+		setting := regexp.MustCompile(`COMPOSE_PROFILES=(\S+)`).FindStringSubmatch(blockOf(t, composePage, "Add the etcd API", "sh"))
 		project, err := loadCompose(t, readFile(t, repository, "deploy/compose.yaml"), setting[1])
 		require.NoError(t, err)
 		etcd := project.Services["etcd"]

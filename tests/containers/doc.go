@@ -8,7 +8,7 @@
 // first missing or outdated. The test itself runs in new namespaces, and so neither changes nor
 // reaches the machine's network.
 //
-// The commands of docs/run/containers.md#run-on-kubernetes drive the test of the manifests, with a stand-in for
+// The commands of deploy/kubernetes/README.md drive the test of the manifests, with a stand-in for
 // kubectl. It ignores the periods of probes and the pauses of updates, and waits only for readiness.
 // The script for rollouts runs there too, and also against a model of pods that fail in various ways.
 //

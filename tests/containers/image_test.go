@@ -21,11 +21,19 @@ func readFile(t *testing.T, path ...string) string {
 	return string(text)
 }
 
-// blockOf returns the first block of a language below a heading, on a page in docs/run.
+// The pages whose commands the tests run, from the root of the repository.
+const (
+	composePage   = "docs/run/containers.md"
+	manifestsPage = "deploy/kubernetes/README.md"
+	chartPage     = "docs/run/kubernetes.md"
+	chartReadme   = "deploy/helm/README.md"
+)
+
+// blockOf returns the first block of a language below a heading of a page.
 func blockOf(t *testing.T, page, heading, language string) string {
 	t.Helper()
 	block := regexp.MustCompile("(?s)\n#+ " + heading + "\n.*?```" + language + "\n(.*?)```")
-	m := block.FindStringSubmatch(readFile(t, repository, "docs/run", page))
+	m := block.FindStringSubmatch(readFile(t, repository, page))
 	require.NotNil(t, m, heading)
 	return m[1]
 }

@@ -30,7 +30,7 @@ func (k *kubernetes) object(name string) *object {
 }
 
 func (k *kubernetes) commandsOf(heading string) string {
-	return blockOf(k.t, "containers.md", heading, "sh")
+	return blockOf(k.t, manifestsPage, heading, "sh")
 }
 
 // shell returns a process that runs a script on the administrator's machine.

@@ -53,7 +53,7 @@ func withKubernetes(t *testing.T, namespace string, zones []string, test func(*r
 }
 
 func (r *release) block(heading, language string) string {
-	return blockOf(r.t, "kubernetes.md", heading, language)
+	return blockOf(r.t, chartPage, heading, language)
 }
 
 // addValues takes over the values of a section.

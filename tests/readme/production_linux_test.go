@@ -8,13 +8,11 @@ import (
 )
 
 const (
-	productionPage = "docs/run/production.md"
-	healthy        = "cluster ... (transactional) is healthy: 3 stores up, ..."
+	hostsPage = "docs/run/hosts.md"
+	healthy   = "cluster ... (transactional) is healthy: 3 stores up, ..."
 )
 
-// section returns a recipe of the page on production.
-func (w *workstation) section(heading string) *recipe { return w.sectionOf(productionPage, heading) }
-
+// sectionOf returns the recipe below a heading of a page.
 func (w *workstation) sectionOf(page, heading string) *recipe {
 	_, _, recipes := manual(w.T)
 	i := slices.IndexFunc(recipes, func(r *recipe) bool { return r.page == page && r.heading == heading })
@@ -80,7 +78,7 @@ func (w *workstation) awaitRejection(folder, host string) {
 
 func TestProductionPage(t *testing.T) {
 	w := newWorkstation(t)
-	w.follow(w.section("Restore into a new cluster").allSteps()...)
+	w.follow(w.sectionOf(hostsPage, "Restore into a new cluster").allSteps()...)
 
 	for _, host := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.4", "10.0.0.5"} {
 		w.awaitServices(host)
@@ -103,7 +101,7 @@ func TestProductionFolderOnWrongHost(t *testing.T) {
 	w.await("flotilla status --client-dir prod/admin", healthy)
 	w.awaitServices("10.0.0.2")
 
-	w.follow(w.section("A host does not start").steps...)
+	w.follow(w.sectionOf(hostsPage, "A host does not start").steps...)
 }
 
 func TestProductionWithNames(t *testing.T) {

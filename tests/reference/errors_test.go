@@ -34,7 +34,7 @@ func TestErrors(t *testing.T) {
 	p.prose(`A script can tell from the exit code what kind of failure ended a command. An error code is more precise, and is the same
 for the command, the HTTP API and the Go client. Both are stable. Later releases may add error codes.
 
-A server exits with 5 after a [temporary error](../run/services.md#start-and-stop-a-service), whatever the error code is.
+A server exits with 5 after a [temporary error](../run/hosts.md#start-and-stop-a-service), whatever the error code is.
 
 ## Exit codes`)
 	p.table([]string{"exit code", "meaning"}, exits)

@@ -30,7 +30,7 @@ Put the word doctor before the server's own subcommand and flags, and run it as 
 Without a subcommand, it checks the machine for a store.
 
 The exit code is 4 if a check fails, and 0 if there are only warnings. See
-docs/run/production.md#a-host-does-not-start.`
+docs/run/hosts.md#a-host-does-not-start.`
 	c.Example = `  flotilla doctor
   flotilla doctor store --config /etc/flotilla/store.toml --peer 10.0.0.2:20160`
 	c.AddCommand(

@@ -37,7 +37,7 @@ func Command(con *command.Console) *cobra.Command {
 		Use:   "keyspace",
 		Short: "Create, limit and drop the keyspaces of applications",
 		Long: `A keyspace is the part of a cluster that one application uses. It has its own keys, quota and
-permissions, and can be dropped as a whole. See docs/run/keyspaces.md.`,
+permissions, and can be dropped as a whole. See docs/run/applications.md.`,
 		Example: `  flotilla keyspace create orders
   flotilla keyspace quota orders --bytes 50GiB
   flotilla keyspace list`,
