@@ -22,6 +22,10 @@
 // [Cluster.Client] works outside keyspaces, and any TiKV client can connect to [Cluster.Endpoint].
 // There the first write decides whether the cluster is raw or transactional.
 //
+// For TiKV's Go client, require github.com/tikv/client-go/v2@v2.0.8-0.20260803075849-c3b50791b9fb.
+// Version 2.0.7 does not compile in a module that requires Flotilla, which raises the version of
+// kvproto. Test a program that needs 2.0.7 against flotilla dev.
+//
 // # Faults
 //
 // [Cluster.Kill] and [Cluster.Restart] stop and start a store or the scheduler.

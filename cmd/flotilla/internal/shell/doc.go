@@ -8,4 +8,11 @@
 //
 // Outside a transaction, a line with flags or with one of the other verbs of flotilla kv runs as that
 // command (kv.go).
+//
+// # At a terminal
+//
+// Tab lists up to 50 choices, and waits at most two seconds for the cluster. Ctrl-C also discards
+// what was typed ahead, and Ctrl-Z does not suspend the shell. If the terminal supports bracketed
+// paste, an error discards the rest of the pasted text. Several shells can share the history file,
+// which omits lines over 4 KiB and lines with invisible characters.
 package shell
