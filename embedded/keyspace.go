@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,8 @@ func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte
 	}
 
 	switch {
+	case missing == nil && k.WaitsFor != "":
+		return fmt.Errorf("keyspace %q is not ready, because %s: %w", name, k.WaitsFor, cmp.Or(ctx.Err(), err))
 	case missing != nil || k.State != keyspaceadmin.Enabled:
 		return err
 	case !bytes.Equal(k.Prefix, prefix):

@@ -73,6 +73,23 @@ func TestReservationWaitsOnlyForAStoreThatHasACatalog(t *testing.T) {
 	w.create("other", "o")
 }
 
+// A store may be killed during its poll, whose handler ends only after the creation has begun.
+func TestAbandonedPollGetsNoCatalog(t *testing.T) {
+	w := newWorld(t, 1)
+	w.stores[2].cut = true
+	w.settle()
+	id := w.mustBegin("shop", "")
+
+	abandoned, cancel := context.WithCancel(t.Context())
+	cancel()
+	u, err := w.keeper.Sync(abandoned, keyspace.Report{Store: 3})
+	require.NoError(t, err)
+	require.Nil(t, u.Catalog)
+
+	w.settle()
+	require.Equal(t, keyspace.Enabled, w.index().WithID(id).State, w.keeper.Waits(id))
+}
+
 func TestKeyThatArrivesDuringAReservationUndoesIt(t *testing.T) {
 	w := newWorld(t, 1)
 	id := w.mustBegin("shop", "")

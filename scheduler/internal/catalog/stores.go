@@ -46,6 +46,10 @@ func (k *Keeper) Sync(ctx context.Context, report keyspace.Report) (u keyspace.U
 		return u, err
 	}
 	k.await(ctx, holdPoll, func() bool {
+		// A catalog that counts as sent makes the first keyspace wait for the store, which may have died.
+		if ctx.Err() != nil {
+			return true
+		}
 		u = k.updateFor(report.Store)
 		return u.Wanted || u.Catalog != nil
 	})
