@@ -29,6 +29,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
 
@@ -43,12 +44,18 @@ func startOpenStores(t *testing.T, count int, adjust func(int, *node.Options)) o
 	testlength.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
-	c := rig.StartEmbedded(t, embedded.Options{Dir: dir, Stores: count, Engine: node.Pebble, AdjustStore: adjust})
+
+	// A stall of the machine must not end the scheduler's term. In a new term the scheduler cannot know
+	// that a killed store never had a catalog, so the first keyspace would wait for that store.
+	keepTerm := func(o *server.Options) { o.Config.Lease = 60 }
+	c := rig.StartEmbedded(t, embedded.Options{
+		Dir: dir, Stores: count, Engine: node.Pebble, AdjustScheduler: keepTerm, AdjustStore: adjust,
+	})
 	return openStores{c, t, dir}
 }
 
 func (c openStores) use(name string) *client.Client {
-	kv, err := c.Keyspace(c.t.Context(), name, nil)
+	kv, err := c.Keyspace(rig.Context(c.t), name, nil)
 	require.NoError(c.t, err)
 	c.t.Cleanup(kv.Close)
 	return kv
