@@ -39,7 +39,7 @@ func TestEveryPackageTellsWhatItIsFor(t *testing.T) {
 	}
 }
 
-func TestLinksResolve(t *testing.T) {
+func TestLinksAndTablesOfPages(t *testing.T) {
 	pages := 0
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -54,6 +54,7 @@ func TestLinksResolve(t *testing.T) {
 		pages++
 		text, err := os.ReadFile(name)
 		reportAll(t, checkLinks(name, string(text)))
+		reportAll(t, checkTables(name, string(text)))
 		return err
 	})
 	if err != nil {
