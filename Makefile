@@ -176,6 +176,10 @@ console-lint: console-scripts ## lint and type-check the console, and check its 
 bench: build ## compare the production cluster, and then each engine, with etcd (Linux, 12 minutes)
 	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
 
+.PHONY: plots
+plots: ## draw the manual's charts of performance from tests/bench/results, without measuring
+	$(GO) run ./tests/bench plots
+
 # The course. Here the targets that grade take the product as the solution, or with
 # SOLUTION=solutions the plain solutions. The reference of lab 9 keeps the plain store.
 SOLUTION    ?= reference

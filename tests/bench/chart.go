@@ -1,131 +1,141 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"html"
-	"math"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/flotillakv/flotilla/tests/bench/internal/plot"
+	"github.com/flotillakv/flotilla/tests/measure"
 )
 
-// The layout of the chart, in pixels.
-const (
-	chartWidth  = 800
-	chartMargin = 20
-	plotLeft    = 240
-	plotWidth   = 500
-	plotTop     = 92
-	barPitch    = 17
-	loadGap     = 14
-)
+// This file turns the reports of the benchmarks into the data of their charts.
 
-// chartStyle includes a background, so that the chart is also legible on a page whose theme differs
-// from the system's.
-const chartStyle = `<style>
-svg { font: 14px system-ui, "Segoe UI", Helvetica, Arial, sans-serif }
-text { fill: #1f2328 }
-.title { font-size: 17px; font-weight: 600 }
-.note, .tick { font-size: 12px; fill: #59636e }
-.tick { text-anchor: middle }
-.load { text-anchor: end }
-.value { font-size: 12px; stroke: #fff; stroke-width: 5px; stroke-linejoin: round; paint-order: stroke }
-.page { fill: #fff }
-.grid { stroke: #e1e5ea }
-.range, .etcd { stroke: #1f2328 }
-.etcd { stroke-dasharray: 4 3 }
-.badger { fill: #4a90d9 }
-.pebble { fill: #e09a35 }
-@media (prefers-color-scheme: dark) {
-  text { fill: #e6edf3 }
-  .note, .tick { fill: #9ba5b0 }
-  .value { stroke: #0d1117 }
-  .page { fill: #0d1117 }
-  .grid { stroke: #2a313a }
-  .range, .etcd { stroke: #e6edf3 }
+const csvUsage = "file for the data of the chart, which the subcommand plots draws"
+
+// writeCSV does nothing without a file.
+func writeCSV(file string, d plot.Data) error {
+	if file == "" {
+		return nil
+	}
+	return os.WriteFile(file, d.CSV(), 0o644)
 }
-</style>
-`
 
-const chartTitle = "Operations a second, as a multiple of etcd's"
+func spreadPoint(panel, group, series string, s measure.Spread) plot.Point {
+	return plot.Point{Panel: panel, Group: group, Series: series, Value: s.Median, Low: s.Low, High: s.High}
+}
 
-// chart draws the rates of the overview against etcd's, as SVG.
-func (r report) chart() []byte {
+// sideNames calls a cluster on pebble Flotilla, because that is the engine in production.
+var sideNames = strings.NewReplacer("pebble", "Flotilla", "badger", "Badger")
+
+func countClients(n int) string {
+	if n == 1 {
+		return "1 client"
+	}
+	return fmt.Sprint(n, " clients")
+}
+
+// sharedMachine takes the result of [machine], whose "2 x" a reader would take for two processors.
+func sharedMachine(name string) string {
+	return "All servers and the load share one machine: " + strings.Replace(name, " x ", " cores of ", 1) + "."
+}
+
+// enginesChart has the throughput of the part engines, relative to etcd's.
+func (r report) enginesChart() plot.Data {
 	rows := filter(r.Rows, func(r row) bool { return r.Against == "etcd" })
-	loads := byOp(rows)
-	bottom := plotTop + len(rows)*barPitch + len(loads)*loadGap
-	height := bottom + 74
+	d := plot.Data{Title: "Operations a second, as a multiple of etcd's", Notes: []string{
+		fmt.Sprintf("Values have %d bytes. Keys are transactional unless marked raw.", r.ValueSize),
+		fmt.Sprintf("Bars are medians of %d pairs of runs. Lines span the lowest and the highest pair.", r.Pairs),
+		sharedMachine(r.Machine),
+	}}
 
-	c := canvas{most: 2}
-	for _, row := range rows {
-		c.most = max(c.most, math.Ceil(row.ratio(rate).High))
-	}
-
-	fmt.Fprintf(&c, `<svg xmlns="http://www.w3.org/2000/svg" role="img" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d">`,
-		chartWidth, height)
-	fmt.Fprintf(&c, "\n<title>%s</title>\n%s", chartTitle, chartStyle)
-	c.rect("page", 0, 0, chartWidth, height)
-	c.text("title", chartMargin, 32, chartTitle)
-	c.text("note", chartMargin, 53, fmt.Sprintf("%s, values of %d bytes. Keys are transactional unless marked raw.",
-		rows[0].conditions(), r.ValueSize))
-	c.legend(loads[0])
-	c.axis(bottom)
-	c.bars(loads)
-	c.text("note", chartMargin, bottom+43,
-		fmt.Sprintf("Bars are medians of %d pairs of runs. Lines span the lowest and the highest pair.", r.Pairs))
-	c.text("note", chartMargin, bottom+60, "All servers and the load share one machine: "+r.Machine)
-	c.WriteString("</svg>\n")
-	return c.Bytes()
-}
-
-type canvas struct {
-	bytes.Buffer
-	most float64 // the ratio at the right edge of the plot
-}
-
-func (c *canvas) x(ratio float64) int { return plotLeft + int(math.Round(ratio/c.most*plotWidth)) }
-
-func (c *canvas) legend(engines []row) {
-	const pitch = 85
-	for i, r := range engines {
-		x := chartWidth - chartMargin - (len(engines)-i)*pitch
-		c.rect(r.Engine, x, 21, 12, 12)
-		c.text("legend", x+18, 32, engineNames[r.Engine])
-	}
-}
-
-func (c *canvas) axis(bottom int) {
-	for ratio := 0.0; ratio <= c.most; ratio += math.Ceil(c.most / 10) {
-		c.line("grid", c.x(ratio), plotTop, c.x(ratio), bottom)
-		c.text("tick", c.x(ratio), bottom+17, fmt.Sprintf("%g×", ratio))
-	}
-
-	c.line("etcd", c.x(1), plotTop-6, c.x(1), bottom)
-	c.text("tick", c.x(1), plotTop-11, "etcd")
-}
-
-func (c *canvas) bars(loads [][]row) {
-	y := plotTop + loadGap/2
-	for _, engines := range loads {
-		c.text("load", plotLeft-12, y+len(engines)*barPitch/2+4, engines[0].Op)
-		for _, r := range engines {
-			ratio := r.ratio(rate)
-			c.rect(r.Engine, plotLeft, y, c.x(ratio.Median)-plotLeft, barPitch-2)
-			c.line("range", c.x(ratio.Low), y+7, c.x(ratio.High), y+7)
-			c.text("value", c.x(ratio.High)+7, y+12, fmt.Sprintf("%.2f", ratio.Median))
-			y += barPitch
+	for _, engines := range byOp(rows) {
+		panel, op := engines[0].conditions(), engines[0].Op
+		for _, row := range engines {
+			d.Points = append(d.Points, spreadPoint(panel, op, engineNames[row.Engine], row.ratio(rate)))
 		}
-		y += loadGap
+		d.Points = append(d.Points, plot.Point{Panel: panel, Group: op, Series: plot.Baseline, Value: 1})
 	}
+	return d
 }
 
-func (c *canvas) rect(class string, x, y, width, height int) {
-	fmt.Fprintf(c, `<rect class="%s" x="%d" y="%d" width="%d" height="%d" rx="2"/>`+"\n", class, x, y, width, height)
+var apiSeries = map[string]string{nativeAPIName: "Flotilla, native API", etcdAPIName: "Flotilla, etcd API"}
+
+// throughputChart has the throughput of the part production.
+func (r report) throughputChart() plot.Data {
+	d := plot.Data{Title: "Throughput in operations a second (more is better)", Notes: []string{
+		fmt.Sprintf("Both systems have three nodes and TLS, and sync every write. Values have %d bytes.", r.ValueSize),
+		fmt.Sprintf("Bars are medians of %d runs of %g s, and lines span the runs. Each column has its own scale.",
+			r.Pairs, r.Seconds),
+		sharedMachine(r.Machine),
+	}}
+
+	rows := filter(r.Rows, func(r row) bool { return r.Against == "etcd" })
+	for _, apis := range groupBy(rows, func(r row) string { return fmt.Sprint(r.Op, r.InFlight) }) {
+		add := func(series string, runs []result) {
+			rates := measure.SpreadOf(measure.Column(runs, rate))
+			d.Points = append(d.Points, spreadPoint(countClients(apis[0].InFlight), apis[0].Op, series, rates))
+		}
+		for _, row := range apis {
+			add(apiSeries[row.API], row.Ours)
+		}
+		add(plot.Baseline, apis[0].Theirs) // both APIs are compared with the same runs
+	}
+	return d
 }
 
-// line runs through the middle of its pixels, so that it is sharp.
-func (c *canvas) line(class string, x1, y1, x2, y2 int) {
-	fmt.Fprintf(c, `<path class="%s" d="M%d.5 %d.5L%d.5 %d.5"/>`+"\n", class, x1, y1, x2, y2)
+// chart has each minute at full throughput.
+func (r fillReport) chart() plot.Data {
+	clusters := "Flotilla has raw keys, and neither system has TLS."
+	if r.Production {
+		clusters = "Flotilla is the production cluster, through its native API. Both systems have TLS."
+	}
+	d := plot.Data{Title: "Sustained writes, minute by minute"}
+
+	var sizes []string
+	for _, turns := range groupBy(r.Turns, func(t turn) string { return fmt.Sprint(t.ValueSize) }) {
+		sizes = append(sizes, fmt.Sprint(turns[0].ValueSize))
+	}
+	for _, t := range filter(r.Turns, func(t turn) bool { return t.Full != nil }) {
+		series := sideNames.Replace(t.Side)
+		if len(sizes) > 1 {
+			series = fmt.Sprint(series, " ", t.ValueSize)
+		}
+		for i, m := range t.Full.Minutes {
+			minute := fmt.Sprint(i + 1)
+			d.Points = append(d.Points,
+				plot.Point{Panel: "Puts a second (more is better)", Group: minute, Series: series, Value: m.Rate},
+				plot.Point{Panel: "p99 latency in ms (less is better)", Group: minute, Series: series, Value: inMillis(m.P99)})
+		}
+	}
+
+	d.Notes = []string{
+		fmt.Sprintf("Puts of %s bytes from %s. Every second put adds a key.", strings.Join(sizes, ", "), countClients(r.InFlight)),
+		clusters,
+		sharedMachine(r.Machine),
+	}
+	return d
 }
 
-func (c *canvas) text(class string, x, y int, text string) {
-	fmt.Fprintf(c, `<text class="%s" x="%d" y="%d">%s</text>`+"\n", class, x, y, html.EscapeString(text))
+// chart has the median latencies of all sides.
+func (z zoning) chart(reports []zoneReport) plot.Data {
+	d := plot.Data{Title: "Median latency in ms, by the round trip between zones (less is better)", Notes: []string{
+		"Three zones, without TLS. The clients are in Flotilla's preferred zone, and at etcd's leader.",
+		"Proxies delay the traffic between zones. Each column has its own scale.",
+		sharedMachine(machine()),
+	}}
+
+	for _, r := range reports {
+		for _, row := range r.Rows {
+			panel := fmt.Sprintf("%g ms, %s", inMillis(r.RoundTrip), countClients(row.Callers))
+			for i := range r.Sides {
+				side := (i + 1) % len(r.Sides) // etcd is the first side, and the last bar
+				series := sideNames.Replace(r.Sides[side])
+				latency := time.Duration(pooled(row.Runs[side]).ValueAtQuantile(50)) * time.Microsecond
+				d.Points = append(d.Points, plot.Point{Panel: panel, Group: row.Op, Series: series, Value: inMillis(latency)})
+			}
+		}
+	}
+	return d
 }

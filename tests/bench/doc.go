@@ -1,5 +1,5 @@
 // Command bench measures a cluster against a three-process etcd in the same run. It only
-// reports; the results are in docs/reference/performance.md.
+// reports; the results are in docs/reference/performance.md and in RESULTS.md.
 //
 // The default is an overview in two parts, among which -parts selects: production and engines. The
 // subcommands etcd and etcd-large also use the production cluster.
@@ -12,12 +12,19 @@
 // certificates, no users, and no compaction. For etcd's API, each side gets one client with all
 // three endpoints. Runs alternate as described below, and each directly follows a warm-up.
 //
-// The part production prints the README's table, for 1, 16 and 256 callers. The keyspace of our own
+// The part production measures 1, 16 and 256 concurrent clients. The keyspace of our own
 // API has the highest number of -regions, and that of etcd's API has one, as it is created.
 //
 // The backup job runs only in its own row, because it would otherwise write its layers in etcd's
 // turn. That row compares puts with and without the job. Its runs take twice -duration, and each
 // includes a layer. So the job has its usual interval only with -duration 5s or more.
+//
+// # Charts
+//
+// The part production and the subcommands sustained and zones save the data of their charts with
+// -csv. The subcommand plots (`make plots`) draws the manual's charts from the files in the directory
+// results, without measuring. A test checks that the committed charts match those files. pauses.csv
+// is copied from the table that `make year` prints. RESULTS.md has the commands for all four.
 //
 // # The engines
 //
@@ -42,7 +49,7 @@
 // With -ops ycsb, the load is the unmodified go-ycsb, with one connection to each store or to
 // etcd's leader.
 //
-// With -ops gateway, puts and gets go over HTTP; docs/reference/performance.md#over-http has the method.
+// With -ops gateway, puts and gets go over HTTP; RESULTS.md#over-http has the method.
 //
 // With -ops txn it measures the figures of transactions instead, each against the raw
 // cluster, etcd or another load of transactions. Commits include their timestamps; reads
@@ -88,6 +95,10 @@
 // for ten minutes per value size. Every second put adds a key until a replica holds
 // -data; the others overwrite. A Flotilla side then gets a fixed load of half its rate,
 // and latencies count from the time a put was due. etcd keeps one minute of history.
+//
+// By default the keys are raw, and neither side has TLS. With -production, our side is the production
+// cluster with all its defaults, including balancing and splits by load, but without the backup job.
+// Each put is a write-only transaction of the native API, in a new keyspace. etcd then has TLS.
 //
 // A shared machine changes its speed from minute to minute, and with it the ratio of the
 // last minute to the first. So the filled cluster then takes turns of two seconds with an

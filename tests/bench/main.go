@@ -34,6 +34,7 @@ type plan struct {
 	workloads []workload // of the overview
 	withEtcd  bool       // in the overview
 	chart     string
+	csv       string
 	parts     []string // of the overview
 	inFlight  []int
 	pairs     int
@@ -58,6 +59,7 @@ var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"etcd":        etcdRates,
 	"etcd-large":  compareAtSize,
 	"etcd-steady": etcdSteady,
+	"plots":       drawPlots,
 	"neighbour":   runNeighbour,
 }
 
@@ -98,7 +100,8 @@ func readPlan() (p plan, err error) {
 	parts := flag.String("parts", "",
 		"of the overview: production, engines or both, with a comma (default both, or engines with -against)")
 	flag.BoolVar(&p.withEtcd, "etcd", true, "include etcd in the overview; false needs -against")
-	flag.StringVar(&p.chart, "chart", "", "file for the overview as an SVG chart")
+	flag.StringVar(&p.chart, "chart", "", "file for the part engines as an SVG chart")
+	flag.StringVar(&p.csv, "csv", "", csvUsage+"; for the part production")
 	inFlight := flag.String("inflight", "",
 		"requests under way at once (default 1,16,256 in the part production, 256 in the part engines, else 1,64,256)")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
@@ -126,8 +129,8 @@ func readPlan() (p plan, err error) {
 	}
 	if *ops == "overview" {
 		err = cmp.Or(p.selectOverview(*rows), p.selectParts(*parts))
-	} else if *rows != "" || *parts != "" || p.chart != "" || !p.withEtcd {
-		err = errors.New("-parts, -rows, -chart and -etcd belong to the overview: omit them, or omit -ops")
+	} else if *rows != "" || *parts != "" || p.chart != "" || p.csv != "" || !p.withEtcd {
+		err = errors.New("-parts, -rows, -chart, -csv and -etcd belong to the overview: omit them, or omit -ops")
 	}
 	if err != nil {
 		return p, err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/flotillakv/flotilla/tests/bench/internal/plot"
 	"github.com/flotillakv/flotilla/tests/measure"
 )
 
@@ -61,6 +62,9 @@ func (p *plan) selectParts(list string) error {
 	if p.chart != "" && !slices.Contains(p.parts, enginesPart) {
 		return errors.New("-chart draws the part engines: add it to -parts")
 	}
+	if p.csv != "" && !slices.Contains(p.parts, productionPart) {
+		return errors.New("-csv saves the part production: add it to -parts")
+	}
 	return nil
 }
 
@@ -87,6 +91,9 @@ type overview struct {
 func runOverview(ctx context.Context, p plan, r report) (err error) {
 	if slices.Contains(p.parts, productionPart) {
 		r.Production, err = runProduction(ctx, p.ofProduction(flag.CommandLine))
+		if err == nil {
+			err = writeCSV(p.csv, r.Production.throughputChart())
+		}
 	}
 	if err == nil && slices.Contains(p.parts, enginesPart) {
 		err = runEngines(ctx, p, &r)
@@ -117,7 +124,7 @@ func runEngines(ctx context.Context, p plan, r *report) (err error) {
 	r.printOverview(os.Stdout)
 	printRequests(os.Stdout, p.workloads)
 	if p.chart != "" && err == nil {
-		err = os.WriteFile(p.chart, r.chart(), 0o644)
+		err = os.WriteFile(p.chart, plot.Bars(r.enginesChart()), 0o644)
 	}
 	return err
 }

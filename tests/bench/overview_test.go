@@ -1,7 +1,7 @@
 package main
 
 import (
-	"encoding/xml"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -51,15 +51,9 @@ func TestOverviewKeepsEnginesAndOpponentsApart(t *testing.T) {
 	require.Contains(t, out.String(), "| put | 2.00 [2.00, 2.00] | 0.50 | 4.00 [4.00, 4.00] | 0.50 |")
 	require.Contains(t, out.String(), "| put | 1.10 [1.10, 1.10] | 0.50 | 1.20 [1.20, 1.20] | 0.50 |")
 
-	type rect struct {
-		Class string `xml:"class,attr"`
-		X     int    `xml:"x,attr"`
-		Width int    `xml:"width,attr"`
+	var bars []string
+	for _, p := range r.enginesChart().Points {
+		bars = append(bars, fmt.Sprint(p.Series, " ", p.Value))
 	}
-	var chart struct {
-		Rects []rect `xml:"rect"`
-	}
-	require.NoError(t, xml.Unmarshal(r.chart(), &chart))
-	bars := filter(chart.Rects, func(r rect) bool { return r.X == plotLeft })
-	require.Equal(t, []rect{{"badger", plotLeft, plotWidth / 2}, {"pebble", plotLeft, plotWidth}}, bars)
+	require.Equal(t, []string{"Badger 2", "pebble 4", "etcd 1"}, bars)
 }

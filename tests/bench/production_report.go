@@ -23,7 +23,7 @@ func (r report) printProductionConditions(w io.Writer) {
 	r.printConditions(w)
 }
 
-// printProduction begins with the table of the README.
+// printProduction writes tables in Markdown.
 func (r report) printProduction(w io.Writer) {
 	r.printProductionConditions(w)
 	rows := slices.Concat(groupBy(r.Rows, func(r row) string { return r.API })...)

@@ -34,14 +34,25 @@ func TestProductionTableKeepsAPIsAndCallersApart(t *testing.T) {
 		return row{API: api, Op: "put", InFlight: callers, Against: against, Ours: ours, Theirs: theirs}
 	}
 
-	var out strings.Builder
-	report{Rows: []row{
+	r := report{Rows: []row{
 		one(nativeAPIName, 1, "etcd", 100), one(etcdAPIName, 1, "etcd", 50),
 		one(nativeAPIName, 16, "etcd", 200), one(etcdAPIName, 16, "etcd", 120),
 		one(nativeAPIName, 16, withoutBackup, 90),
-	}}.printProduction(&out)
+	}}
+
+	var out strings.Builder
+	r.printProduction(&out)
 	require.Contains(t, out.String(), "| Flotilla's | put | 1.0× | 2.0× |\n| etcd's | put | 0.5× | 1.2× |\n")
 	require.Contains(t, out.String(), "puts of 16 callers have 0.90")
+
+	require.Contains(t, string(r.throughputChart().CSV()), `high
+1 client,put,"Flotilla, native API",100,100,100
+1 client,put,"Flotilla, etcd API",50,50,50
+1 client,put,etcd,100,100,100
+16 clients,put,"Flotilla, native API",200,200,200
+16 clients,put,"Flotilla, etcd API",120,120,120
+16 clients,put,etcd,100,100,100
+`)
 }
 
 func TestRatiosAreJudgedByTheirMedianAndLimitsByTheWorstRun(t *testing.T) {

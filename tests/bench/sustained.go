@@ -29,7 +29,9 @@ type filling struct {
 	data       quantity.Size // keys and values of a replica, at most
 	half       bool
 	control    bool
+	production bool
 	output     string
+	csv        string
 	progress   io.Writer
 }
 
@@ -49,6 +51,7 @@ func sustained(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	r := fillReport{Machine: machine(), GOMAXPROCS: runtime.GOMAXPROCS(0), InFlight: f.inFlight, Data: f.data, Seconds: f.duration.Seconds()}
+	r.Production = f.production
 	for _, size := range f.valueSizes {
 		for _, name := range f.sides {
 			if ctx.Err() != nil {
@@ -69,7 +72,7 @@ func sustained(ctx context.Context, args []string) (err error) {
 		}
 	}
 	r.print(os.Stdout)
-	return err
+	return errors.Join(err, writeCSV(f.csv, r.chart()))
 }
 
 func readFilling(args []string) (f filling, err error) {
@@ -84,7 +87,10 @@ func readFilling(args []string) (f filling, err error) {
 	flags.TextVar(&f.data, "data", quantity.Size(4<<30), "`size` of the keys and values of a replica; when it has them all puts overwrite")
 	flags.BoolVar(&f.half, "half", true, "our sides go on at half of the measured rate, whatever the answers take")
 	flags.BoolVar(&f.control, "control", true, "after the full rate, our sides take turns with an empty cluster for a minute each")
+	flags.BoolVar(&f.production, "production", false,
+		"fill the production cluster with transactional keys, and give etcd TLS; otherwise keys are raw, without TLS")
 	flags.StringVar(&f.output, "o", "", "file for the result as JSON")
+	flags.StringVar(&f.csv, "csv", "", csvUsage)
 	_ = flags.Parse(args) // it exits
 
 	f.sides = strings.Split(*sides, ",")

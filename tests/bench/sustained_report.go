@@ -17,6 +17,7 @@ type fillReport struct {
 	InFlight   int           `json:"in_flight"`
 	Data       quantity.Size `json:"data_per_replica"`
 	Seconds    float64       `json:"seconds_per_stretch"`
+	Production bool          `json:"production,omitempty"`
 	Turns      []turn        `json:"turns"`
 }
 
@@ -25,6 +26,9 @@ func (r fillReport) print(w io.Writer) {
 	data, _ := r.Data.MarshalText() // never fails
 	fmt.Fprintf(w, "%s, GOMAXPROCS %d, puts of new and of existing keys in turn, %d in flight, up to %s a replica\n",
 		r.Machine, r.GOMAXPROCS, r.InFlight, data)
+	if r.Production {
+		fmt.Fprintln(w, "The cluster that `flotilla init` writes, with transactional keys, beside etcd with TLS.")
+	}
 	t := newTable(w, "value", "side", "load", "minute", "puts/s", "p50", "p99", "longest", "stall", "disk stalled", "CPU µs/put", "memory MiB", "written x", "failed")
 	for _, turn := range r.Turns {
 		for _, s := range []struct {

@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"math/big"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 // moody is a shelf that refuses one put in a hundred.
@@ -101,6 +104,17 @@ func TestFillReportCompares(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
 	}
+}
+
+func TestSustainedChartHasEachMinuteAndSkipsFailedSides(t *testing.T) {
+	minutes := []minute{{Rate: 900, P99: 2 * time.Millisecond}, {Rate: 700, P99: 3 * time.Millisecond}}
+	r := fillReport{Turns: []turn{{Side: "pebble", Full: &stretch{Minutes: minutes}}, {Side: "etcd", Error: "no leader"}}}
+
+	var points []string
+	for _, p := range r.chart().Points {
+		points = append(points, fmt.Sprint(p.Series, " ", p.Group, ": ", p.Value))
+	}
+	require.Equal(t, []string{"Flotilla 1: 900", "Flotilla 1: 2", "Flotilla 2: 700", "Flotilla 2: 3"}, points)
 }
 
 func TestAStalledDiskMarksTheRunAndItsRatios(t *testing.T) {

@@ -49,10 +49,17 @@ func (f filling) turn(ctx context.Context, t *turn) (err error) {
 }
 
 func (f filling) start(ctx context.Context, name, dir string) (side, error) {
-	if name == "etcd" {
-		return startEtcd(ctx, dir, time.Minute)
+	const etcdHistory = time.Minute
+	switch {
+	case name == "etcd" && f.production:
+		return startSecureEtcd(ctx, dir, etcdHistory)
+	case name == "etcd":
+		return startEtcd(ctx, dir, etcdHistory)
+	case f.production:
+		return startNativeSide(ctx, f.binary, dir, name)
+	default:
+		return startFlotilla(ctx, plan{binary: f.binary, dir: dir}, name, "raw", 1)
 	}
-	return startFlotilla(ctx, plan{binary: f.binary, dir: dir}, name, "raw", 1)
 }
 
 // fill lets the side answer as fast as it can, then at half of that rate.

@@ -68,6 +68,9 @@ func acrossZones(ctx context.Context, args []string) (err error) {
 		reports = append(reports, r)
 	}
 	printRequests(os.Stdout, z.workloads)
+	if err := writeCSV(z.csv, z.chart(reports)); err != nil {
+		return err
+	}
 	if z.output == "" {
 		return nil
 	}
@@ -90,6 +93,7 @@ func readZoning(args []string) (z zoning, err error) {
 	flags.DurationVar(&z.duration, "duration", 500*time.Millisecond, "of each run")
 	flags.BoolVar(&z.spread, "no-preference", true, "also measure the first engine without a preferred zone")
 	flags.StringVar(&z.output, "o", "", "file for the result as JSON")
+	flags.StringVar(&z.csv, "csv", "", csvUsage)
 	_ = flags.Parse(args) // it exits
 
 	if z.workloads, err = selectWorkloads(possible, *rows); err != nil {

@@ -63,13 +63,17 @@ func (r zoneReport) print(w io.Writer) {
 	t.RenderMarkdown()
 }
 
-// latencies pools the samples of all runs, because a run with one caller has few.
-func latencies(runs []result) string {
+// pooled merges the samples of all runs, because a run with one caller has few.
+func pooled(runs []result) *hdrhistogram.Histogram {
 	all := hdrhistogram.New(1, longestLatency, 3)
 	for _, r := range runs {
 		all.Merge(r.latency)
 	}
+	return all
+}
 
+func latencies(runs []result) string {
+	all := pooled(runs)
 	text := fmt.Sprintf("%.1f / %.1f", float64(all.ValueAtQuantile(50))/1e3, float64(all.ValueAtQuantile(99))/1e3)
 	if all.TotalCount() < 100 {
 		text += "†"
