@@ -9,5 +9,5 @@
 // (-keyspaces).
 //
 // It prints a table with the goals, and exits with 1 if one is missed. The current
-// results are in docs/reference/performance.md.
+// results are in RESULTS.md.
 package main
