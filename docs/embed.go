@@ -1,9 +1,12 @@
-// Package docs holds the manual, so that the console can show it without the internet.
+// Package docs holds the manual, so that the console and flotilla manual can show it without the
+// internet.
 package docs
 
 import "embed"
 
-// Pages has the Markdown of the manual. Its paths and its text may change in any release.
+// Pages has the manual's Markdown and its pictures. Its paths and its text may change in any
+// release.
 //
-//go:embed README.md start/*.md build/*.md run/*.md repair/*.md reference/*.md protocols/*.md
+//go:embed *.md start/*.md build/*.md run/*.md repair/*.md reference/*.md protocols/*.md
+//go:embed *.png */*.svg
 var Pages embed.FS

@@ -90,6 +90,15 @@ test("a finding opens its remedy, whose links lead on through the manual", async
   assert.deepEqual(tab.faults, []);
 });
 
+test("the manual shows its pictures", async () => {
+  await tab.page.goto(tab.page.url().replace(/#.*/, "#/manual?page=reference/performance.md"));
+  await tab.page
+    .locator("article img")
+    .first()
+    .evaluate((image: HTMLImageElement) => image.decode());
+  await tab.audit("manual");
+});
+
 test("a backup shows times that can be restored, and leaves when it is pruned", async () => {
   const backup = (...args: string[]) => cluster.run("backup", "create", "backups", "--state-dir", "state", ...args);
   const rows = tab.card("Backups of all keys").locator("tbody tr");

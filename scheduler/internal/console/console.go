@@ -49,6 +49,7 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /console/{name}", serveFile)
 	mux.HandleFunc("GET /console/info", o.serveInfo)
 	mux.HandleFunc("GET /console/manual", serveManual)
+	mux.HandleFunc("GET /console/manual/{name...}", servePicture)
 	mux.HandleFunc("/v1/", referToGateway)
 	if o.Demo != nil {
 		mux.HandleFunc("POST /console/demo/stores/{id}/kill", changeStore(o.Demo.Kill))
