@@ -2,19 +2,12 @@ package webconsole
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
-	"net/http"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
-	"github.com/flotillakv/flotilla/security"
 )
 
 // Command returns the command console.
@@ -64,19 +57,7 @@ Without TLS you can also open the address of any scheduler in a browser.`,
 
 // listen opens a loopback port.
 func listen(addr string) (net.Listener, error) {
-	if err := security.CheckBinding(addr, false, false); errors.As(err, new(*security.UnsafeBinding)) {
-		return nil, command.Usage(fmt.Errorf("--addr %s is not a loopback address: the console has no TLS of its own, so forward a local port with ssh -L instead", addr))
-	} else if err != nil {
-		return nil, command.Usage(fmt.Errorf("--addr %q is not host:port, such as 127.0.0.1:8080", addr))
-	}
-	l, err := net.Listen("tcp", addr)
-	switch {
-	case errors.Is(err, socketerr.AddrInUse):
-		return nil, command.Advise(errcode.New(errcode.PortInUse, "--addr "+addr+" is in use"), "another port, or port 0")
-	case err != nil:
-		return nil, command.Usage(fmt.Errorf("--addr %s: %v", addr, err))
-	}
-	return l, nil
+	return command.ListenOnLoopback(addr, "the console has no TLS of its own, so forward a local port with ssh -L instead")
 }
 
 // connect finds the members. It begins with the scheduler's client, which explains what is wrong
@@ -101,10 +82,5 @@ func serve(ctx context.Context, l net.Listener, s *session, p *proxy) error {
 	defer cancel()
 	defer p.members.client.CloseIdleConnections()
 	go p.members.follow(ctx)
-	server := &http.Server{Handler: s.guard(p), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
-	context.AfterFunc(ctx, func() { _ = server.Close() }) // streams have no end of their own
-	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
+	return command.ServeHTTP(ctx, l, s.guard(p))
 }
