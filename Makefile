@@ -64,6 +64,12 @@ build: ## build the binary, bin/flotilla
 demo: build ## build the binary, and run a temporary cluster until Ctrl-C (DEMO_FLAGS=--load)
 	$(BIN) demo --txn $(DEMO_FLAGS)
 
+SITE ?= bin/site
+
+.PHONY: site
+site: build ## write the manual as a static site with search (SITE=bin/site)
+	$(BIN) manual --write-site '$(SITE)' --front-page README.md
+
 .PHONY: packages
 packages: ## build archives, deb and rpm in bin/packages (PLATFORMS=linux/amd64)
 	$(GO) -C tools/packages run . -source ../.. $(PLATFORMS)
@@ -150,6 +156,7 @@ proto: ## generate the Go code of our .proto files (needs protoc)
 
 # The console's built files are committed, so only these targets need Node.js.
 CONSOLE_DIST := scheduler/internal/console/dist
+SITE_DIST    := cmd/flotilla/internal/manual/dist
 NPM          := npm --prefix console --silent
 
 console/node_modules: console/package-lock.json
@@ -161,16 +168,17 @@ console-scripts: console/node_modules
 	@$(NPM) run scripts
 
 .PHONY: console
-console: console-scripts ## build the console's page from console/src (needs Node.js)
-	cd console && node out/build.js ../$(CONSOLE_DIST)
+console: console-scripts ## build the console's page and the site's script from console/src (needs Node.js)
+	cd console && node out/build.js ../$(CONSOLE_DIST) && node out/build-site.js ../$(SITE_DIST)
 
 ##@ test
 
 .PHONY: console-lint
 console-lint: console-scripts ## lint and type-check the console, and check its committed build
 	$(NPM) run lint
-	cd console && node out/build.js out/dist
-	@diff -rq console/out/dist $(CONSOLE_DIST) || { echo "run make console, and commit the result"; exit 1; }
+	cd console && node out/build.js out/dist && node out/build-site.js out/site-dist
+	@diff -rq console/out/dist $(CONSOLE_DIST) && diff -rq console/out/site-dist $(SITE_DIST) || \
+		{ echo "run make console, and commit the result"; exit 1; }
 
 .PHONY: bench
 bench: build ## compare the production cluster, and then each engine, with etcd (Linux, 12 minutes)

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/kubernetes"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/locked"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/manual"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/offline"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/plans"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/ready"
@@ -38,7 +39,8 @@ func (o Options) root(con *command.Console) *cobra.Command {
 TiKV. This command runs its servers, and is also the client for users and administrators.
 
 To see a cluster at work, run flotilla demo --txn, or flotilla demo --etcd for etcd's clients.
-For real machines, begin with flotilla init. The manual begins at docs/README.md.`,
+For real machines, begin with flotilla init. To read the manual, which is docs/README.md in the
+source, run flotilla manual, or flotilla manual --serve for a browser.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if version {
@@ -57,7 +59,7 @@ For real machines, begin with flotilla init. The manual begins at docs/README.md
 	recovery, recoveryFormat := admin.Recover(con)
 	recovery.AddCommand(offline.Rows(con, recoveryFormat))
 
-	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary))
+	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary), manual.Command(con, b.Version))
 	addGroup(root, "setup", "Set up a production cluster:", setup.Init(con), setup.App(con))
 	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
