@@ -34,3 +34,17 @@ func TestDocumentsAreFoundWithoutGit(t *testing.T) {
 		t.Errorf("found %q, %v", names, err)
 	}
 }
+
+func TestPicturesArePackaged(t *testing.T) {
+	t.Chdir("../..")
+	files, err := builder{work: t.TempDir()}.manual()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, picture := range []string{"docs/console.png", "docs/images/cluster.svg"} {
+		if !slices.ContainsFunc(files, func(f file) bool { return f.archived == picture }) {
+			t.Errorf("%s is not packaged", picture)
+		}
+	}
+}

@@ -33,4 +33,7 @@ document.addEventListener("DOMContentLoaded", () => {
 
   // Code and tables scroll sideways, which the keyboard can do only if they take the focus.
   for (const box of document.querySelectorAll<HTMLElement>("article :is(pre, table)")) box.tabIndex = 0;
+
+  // A browser would rather give a sentence one word a line than let its table scroll.
+  for (const cell of document.querySelectorAll("td")) cell.classList.toggle("sentence", cell.textContent.length > 50);
 });

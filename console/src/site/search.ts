@@ -58,9 +58,9 @@ export class Query {
     if (inHeading) score += 4 + (6 * inHeading.length) / heading.length;
     if (count(this.phrase, text)) score += 3 * (this.words.length - 1);
 
-    // The top of the page backup.html is the best result for "backup", whatever its title is.
-    const fileName = address.match(/([^/]+)\.html$/)?.[1] ?? "";
-    if (fileName.match(this.phrase)?.[0] === fileName) score += 20;
+    // The top of the page backup.html is the best result for "backup", and watches.html for "watch".
+    const fileName = address.match(/([^/]+)\.html$/)?.[1];
+    if (fileName && ["", "s", "es"].includes(fileName.replace(this.phrase, ""))) score += 20;
     return score;
   }
 

@@ -79,10 +79,17 @@ func TestEveryLinkOfTheSiteResolves(t *testing.T) {
 
 			site := readSite(t, directory)
 			require.Greater(t, len(site.links), 50)
+
+			dead := map[string]string{} // one page for each link, because the menu is on all pages
 			for from, links := range site.links {
 				for _, link := range links {
-					assert.True(t, site.resolves(from, link), "%s links to %s", from, link)
+					if !site.resolves(from, link) {
+						dead[link] = from
+					}
 				}
+			}
+			for link, from := range dead {
+				t.Errorf("%s links to %s", from, link)
 			}
 		})
 	}
