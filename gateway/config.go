@@ -37,8 +37,8 @@ type PortConfig struct {
 	// Addr is the address on which the gateway serves HTTP, gRPC, metrics and health checks. Port 0
 	// picks a free port.
 	Addr string `toml:"addr"`
-	// AdvertiseAddr is the host:port at which other gateways reach this one, to forward writes of etcd's
-	// API. Prometheus is given it too. The default is addr. If that is on all interfaces, the host is
+	// AdvertiseAddr is the host:port at which other gateways reach this one, to forward etcd writes.
+	// Prometheus is given it too. The default is addr. If that is on all interfaces, the host is
 	// only-on-host, the machine's only IP address, or its name.
 	AdvertiseAddr string `toml:"advertise-addr"`
 	// Insecure allows the gateway to listen without TLS on an address that other machines can reach.

@@ -20,7 +20,7 @@ const (
 
 // EtcdConfig holds the settings of etcd's API.
 type EtcdConfig struct {
-	// Listen gives each keyspace the address on which the gateway serves it to etcd's clients, such as
+	// Listen gives each keyspace the address on which the gateway serves it to etcd clients, such as
 	// { k8s = "127.0.0.1:8380" }. A keyspace of flotilla app add needs no entry, because the cluster has its port.
 	Listen map[string]string `toml:"listen,inline"`
 	// PortOffset is added to the ports that the gateway learns from the cluster. Gateways that share an IP

@@ -143,7 +143,7 @@ func (t *TLS) expiring(m *material) []expiring {
 }
 
 var expiryDesc = prometheus.NewDesc("flotilla_certificate_expiry_seconds",
-	"Seconds until a certificate expires, negative afterwards. The file is cert-path, or ca-path for the authority that signed it. Only with TLS.", []string{"file"}, nil)
+	"Seconds until a certificate expires, negative afterwards. The file is cert-path, or ca-path for the CA that signed it. Only with TLS.", []string{"file"}, nil)
 
 // Metrics returns a collector of certificate expiry times, which is empty when TLS is off.
 func (t *TLS) Metrics() prometheus.Collector { return expiryMetrics{t} }

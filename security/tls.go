@@ -22,7 +22,7 @@ type TLS struct {
 	KeyPath string `toml:"key-path"`
 
 	// AllowedCN are the common names of the certificates that may connect. Empty means every
-	// certificate that the authority has signed.
+	// certificate that the CA has signed.
 	AllowedCN []string `toml:"cert-allowed-cn"`
 
 	// PeerCN are the common names that may act as a store. Empty means every
@@ -41,8 +41,8 @@ type TLS struct {
 	SchedulerCN []string `toml:"cert-scheduler-cn"`
 
 	// GatewayCN are the common names of the gateways. A store accepts a caller's name only from them,
-	// and applies that caller's rights. They have no rights of their own on keys, and cannot have
-	// another role. Empty means that no certificate may act as a gateway.
+	// and applies that caller's permissions. They have no permissions of their own on keys, and
+	// cannot have another role. Empty means that no certificate may act as a gateway.
 	GatewayCN []string `toml:"cert-gateway-cn"`
 }
 

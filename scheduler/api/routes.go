@@ -340,7 +340,7 @@ func (h *handler) addAppRoutes(mux *http.ServeMux) {
 	// Takes all permissions from the user in `{"name": "shop"}`, and closes the ports that nobody else uses.
 	// `drop` lists keyspaces to drop, and `dry_run` only checks. It revokes no certificates.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/apps/remove", h.withKeyspaces(removeApp))
-	// Lets all gateways serve etcd's API for `{"keyspace": "kube"}`, and returns the port. `port` chooses it.
+	// Lets all gateways serve the etcd API for `{"keyspace": "kube"}`, and returns the port. `port` chooses it.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/apps/open-port", h.withKeyspaces(h.openEtcdPort))
 	// Checks the same body before the keyspace is created, and retires the port of an earlier one of its name.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/apps/prepare-port", h.withKeyspaces(h.prepareEtcdPort))
@@ -360,18 +360,18 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	// Sets one or both of `{"life_time": "15m", "follow_compaction": true}`. The life time `"0"` is
 	// the cluster's.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/history", h.withKeyspaces(changeKeyspace(h.setHistory)))
-	// With `{"divide": true}`, a deletion of etcd's API that is too large for one revision takes several.
+	// With `{"divide": true}`, an etcd deletion that is too large for one revision takes several.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/deletions", h.withKeyspaces(changeKeyspace(keyspaces.SetDeletions)))
 	// Puts the feature level in force that `flotilla keyspace upgrade` needs. The keyspace does not change.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/prepare-upgrade", h.withKeyspaces(prepareKeyspaceUpgrade))
-	// Makes the stores refuse the requests to a keyspace.
+	// Makes the stores reject the requests to a keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/disable", h.withKeyspaces(setKeyspaceState(keyspace.Disabled)))
 	// Serves a disabled keyspace again, and undoes its drop.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/enable", h.withKeyspaces(setKeyspaceState(keyspace.Enabled)))
 	// Disables a keyspace, and deletes its data: after 24 hours with the body `{}`, or at once with
 	// `{"now": true}`. An optional `id` must be that of the keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/drop", h.withKeyspaces(changeKeyspace(keyspaces.Drop)))
-	// Begins without keyspaces, and with rights off. It fails unless the scheduler and the stores have lost them.
+	// Begins without keyspaces, and with permissions off. It fails unless the scheduler and the stores have lost them.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/accept-loss", h.withKeyspaces(acceptLoss))
 	// Lists up to `?limit=` keyspaces of API V2 in PD's format, beginning at the id `?page_token=`.
 	mux.HandleFunc("GET /pd/api/v2/keyspaces", h.withKeyspaces(pageOfKeyspaces))
@@ -394,7 +394,7 @@ func (h *handler) addKeyRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys", h.withKeys("from", listKeys))
 	// Returns the value, the lock and the newest versions of the hexadecimal `?key=`. It needs the same.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/detail", h.withKeys("key", keyDetail))
-	// Returns the revision of the `?keyspace=` of etcd's API, its numbers of keys and leases, and ten leases from the id
+	// Returns the revision of the etcd `?keyspace=`, its numbers of keys and leases, and ten leases from the id
 	// `?lease=` on. It needs the same. With `?decode=etcd`, the two routes above show etcd's keys in place of their rows.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keys/etcd", h.withKeys("", etcdKeyspace))
 }
@@ -433,7 +433,7 @@ func (h *handler) addGCRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/flotilla/transactions/{start}/end", h.endTransaction)
 }
 
-// addAccessRoutes adds the routes for users and rights.
+// addAccessRoutes adds the routes for users and permissions.
 func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	// Returns the grants, the revoked certificates and the recent users. It needs an administrator.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/access", h.withAccess((*access.Service).Show))
@@ -443,13 +443,13 @@ func (h *handler) addAccessRoutes(mux *http.ServeMux) {
 	// `"outside": true` replaces the keyspace, and `hold` and `backup` have neither.
 	// `{"serials": ["1f"]}` admits revoked certificates again.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/grant", h.changeAccess((*access.Service).Grant))
-	// Takes rights away, and revokes certificates. The body is the same. A certificate that the
+	// Revokes permissions and certificates. The body is the same. A certificate that the
 	// cluster's own processes use needs `"force": true`. `{"users": [{"user": "alice"}]}` revokes all
 	// certificates of a user, and the route above undoes that.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/revoke", h.changeAccess((*access.Service).Revoke))
-	// Turns rights on, if every store and every member can enforce them.
+	// Turns permissions on, if every store and every member can enforce them.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/enable", h.turnAccess((*access.Service).Enable))
-	// Turns rights off.
+	// Turns permissions off.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/disable", h.turnAccess((*access.Service).Disable))
 	// Lets the gateways accept tokens. Permissions must be on.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/access/tokens/enable", h.turnAccess((*access.Service).EnableTokens))

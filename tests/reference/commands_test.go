@@ -168,17 +168,32 @@ func (p *page) description(text string) {
 	}
 }
 
+// flags adds a list of flags.
 func (p *page) flags(flags []flagHelp) {
-	var rows [][]string
+	var items []string
 	for _, f := range flags {
 		name := code(strings.TrimSpace(f.name + " " + f.value))
 		if f.short != "" {
 			name = code(f.short) + ", " + name
 		}
-		rows = append(rows, []string{name, markdown(f.usage)})
+		items = append(items, "- "+name+": "+markdown(f.usage))
 	}
-	if len(rows) > 0 {
-		p.table([]string{"Flag", "Meaning"}, rows)
+	if len(items) > 0 {
+		p.printf("%s", strings.Join(items, "\n"))
+	}
+}
+
+// usage adds the forms of a command that show arguments. The others only repeat its heading.
+func (p *page) usage(h *help) {
+	var forms []string
+	for _, form := range h.usage {
+		form = strings.TrimSuffix(form, " [flags]")
+		if form != h.title() && form != h.title()+" [command]" {
+			forms = append(forms, form)
+		}
+	}
+	if len(forms) > 0 {
+		p.printf("```text\n%s\n```", strings.Join(forms, "\n"))
 	}
 }
 
@@ -194,23 +209,45 @@ func (p *page) subcommands(h *help) {
 	}
 }
 
-// connectionFlags returns the flags with which commands find a cluster and identify their user.
-func connectionFlags(t *testing.T) []flagHelp {
-	names := []string{"--client-dir", "--scheduler", "--ca-path", "--cert-path", "--key-path"}
-	return slices.DeleteFunc(helpOf(t, "status").flags, func(f flagHelp) bool {
-		return !slices.Contains(names, f.name)
-	})
+// sharedFlags are the flags that the page describes once for all commands. A command's flag counts
+// as shared only if its description is the same too. So a store's --scheduler, or a --timeout with
+// another default, stays in the command's own list.
+type sharedFlags struct {
+	connection []flagHelp // find a cluster and identify the user
+	common     []flagHelp
 }
 
-// flagsOf adds the flags of a command, with a link in place of the connection flags. It compares
-// descriptions too, so a flag such as a store's --scheduler, which means something else, stays.
-func (p *page) flagsOf(h, parent *help, connection []flagHelp) {
+// flagsNamed returns the flags of a command that have these names.
+func flagsNamed(t *testing.T, path string, names ...string) []flagHelp {
+	h := helpOf(t, path)
+	flags := slices.DeleteFunc(slices.Concat(h.flags, h.inherited), func(f flagHelp) bool {
+		return !slices.Contains(names, f.name)
+	})
+	require.Len(t, flags, len(names), "%s lacks one of %v", h.title(), names)
+	return flags
+}
+
+func readSharedFlags(t *testing.T) sharedFlags {
+	return sharedFlags{
+		connection: flagsNamed(t, "status", "--client-dir", "--scheduler", "--ca-path", "--cert-path", "--key-path"),
+		common: slices.Concat(
+			flagsNamed(t, "kv", "--keyspace", "--output", "--timeout"),
+			flagsNamed(t, "keyspace drop", "--yes"),
+			flagsNamed(t, "store", "--config", "--set", "--log-file", "--log-level"),
+		),
+	}
+}
+
+// flagsOf describes the flags that only this command has, and names the others with a link.
+func (p *page) flagsOf(h, parent *help, shared sharedFlags) {
 	var own []flagHelp
-	var inherited, shared []string
+	var inherited, common, connection []string
 	for _, f := range slices.Concat(h.flags, h.inherited) {
 		switch {
-		case slices.Contains(connection, f):
-			shared = append(shared, code(f.name))
+		case slices.Contains(shared.connection, f):
+			connection = append(connection, code(f.name))
+		case slices.Contains(shared.common, f):
+			common = append(common, code(f.name))
 		case slices.Contains(h.flags, f):
 			own = append(own, f)
 		default:
@@ -219,36 +256,38 @@ func (p *page) flagsOf(h, parent *help, connection []flagHelp) {
 	}
 	p.flags(own)
 
-	const link = "the [connection flags](#connection-flags)"
 	var others []string
 	if len(inherited) > 0 {
-		others = append(others, strings.Join(inherited, ", ")+" from "+parent.link())
+		others = append(others, "From "+parent.link()+": "+strings.Join(inherited, ", ")+".")
 	}
-	if len(shared) == len(connection) {
-		others = append(others, link)
-	} else if len(shared) > 0 {
-		others = append(others, strings.Join(shared, ", ")+" from "+link)
+	if len(common) > 0 {
+		others = append(others, "[Common flags](#common-flags): "+strings.Join(common, ", ")+".")
+	}
+	if len(connection) == len(shared.connection) {
+		others = append(others, "All [connection flags](#connection-flags).")
+	} else if len(connection) > 0 {
+		others = append(others, "[Connection flags](#connection-flags): "+strings.Join(connection, ", ")+".")
 	}
 	if len(others) > 0 {
-		p.printf("Shared flags: %s.", strings.Join(others, ", and "))
+		p.printf("%s", strings.Join(others, " "))
 	}
 }
 
 // command adds the section of a command, and those of its subcommands.
-func (p *page) command(h, parent *help, connection []flagHelp) {
+func (p *page) command(h, parent *help, shared sharedFlags) {
 	p.printf("%s %s", strings.Repeat("#", min(3, 1+len(strings.Fields(h.path)))), h.title())
 	p.description(h.description)
-	p.printf("```text\n%s\n```", strings.Join(h.usage, "\n"))
+	p.usage(h)
 	if h.aliases != "" {
 		p.printf("Names: %s.", h.aliases)
 	}
 	p.subcommands(h)
-	p.flagsOf(h, parent, connection)
+	p.flagsOf(h, parent, shared)
 	if h.examples != "" {
 		p.printf("Examples:\n\n```sh\n%s\n```", h.examples)
 	}
 	for _, sub := range h.subcommands {
-		p.command(sub, h, connection)
+		p.command(sub, h, shared)
 	}
 }
 
@@ -262,21 +301,23 @@ func TestCommands(t *testing.T) {
 	p.printf("Without a command, `flotilla` has these flags:")
 	p.flags(top.flags)
 
-	connection := connectionFlags(t)
+	shared := readSharedFlags(t)
 	p.prose(connectionIntroduction)
-	p.flags(connection)
+	p.flags(shared.connection)
+	p.prose(commonIntroduction)
+	p.flags(shared.common)
 
 	for _, h := range top.subcommands {
 		if !h.fromCobra() {
-			p.command(h, top, connection)
+			p.command(h, top, shared)
 		}
 	}
-	assert.Equal(t, 1, strings.Count(p.text.String(), "| `--ca-path "), "the connection flags are repeated")
+	assert.Equal(t, 1, strings.Count(p.text.String(), "- `--ca-path "), "the connection flags are repeated")
 	p.check(t, "commands.md")
 }
 
 const commandsIntroduction = `
-This page lists every command of ´flotilla´ with its flags. ´flotilla COMMAND --help´ prints the same text. Other pages list the
+This page lists every command of ´flotilla´ with its flags. ´flotilla COMMAND --help´ prints the same information. Other pages list the
 [exit codes](errors.md) and the [configuration keys](configuration.md) of the servers.
 `
 
@@ -286,4 +327,11 @@ const connectionIntroduction = `
 The commands that call a cluster share these flags. For [a production cluster](../run/production.md), you need only
 ´--client-dir´ or ´FLOTILLA_CLIENT_DIR´, because a client folder has the addresses and the certificate. A local
 cluster on the usual ports needs none of them.
+`
+
+const commonIntroduction = `
+## Common flags
+
+Many commands share these flags, and each command's section names the ones that it accepts. If a flag has another meaning or default
+in a command, that section describes it in full.
 `

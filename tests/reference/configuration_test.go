@@ -162,6 +162,32 @@ func (p *page) keys(t *testing.T, role string, keys []key, changeable []string) 
 	}
 }
 
+// splitShared separates the keys of logging and security, which all servers have, from a role's own.
+func splitShared(keys []key) (own, shared []key) {
+	for _, k := range keys {
+		if strings.HasPrefix(k.name, "log.") || strings.HasPrefix(k.name, "security.") {
+			shared = append(shared, k)
+		} else {
+			own = append(own, k)
+		}
+	}
+	return own, shared
+}
+
+// sharedTables returns the tables of the shared keys, and fails unless they are the same for all roles.
+func sharedTables(t *testing.T, keysByRole map[string][]key) string {
+	tables := make(map[string]string)
+	for role, keys := range keysByRole {
+		var p page
+		p.keys(t, role, keys, nil)
+		tables[role] = p.text.String()
+	}
+	for role, text := range tables {
+		assert.Equal(t, tables["store"], text, "the keys of logging and security differ between store and %s", role)
+	}
+	return tables["store"]
+}
+
 func TestConfiguration(t *testing.T) {
 	t.Parallel()
 	ofCluster := settings.Default()
@@ -174,28 +200,37 @@ func TestConfiguration(t *testing.T) {
 			scheduler = append(scheduler, k)
 		}
 	}
+	own := map[string][]key{"store": storeKeys(), "scheduler": scheduler, "gateway": gatewayKeys()}
+	shared := make(map[string][]key)
+	for role, keys := range own {
+		own[role], shared[role] = splitShared(keys)
+	}
+
 	p := newPage("Configuration keys")
 	p.prose(configurationIntroduction)
 	p.printf("## Store")
 	p.prose(storeKeysIntroduction)
-	p.keys(t, "store", storeKeys(), parse(t, "kv/node").stringsOf(t, "changeable"))
+	p.keys(t, "store", own["store"], parse(t, "kv/node").stringsOf(t, "changeable"))
 	p.printf("## Scheduler")
 	p.prose(schedulerKeysIntroduction)
-	p.keys(t, "scheduler", scheduler, nil)
+	p.keys(t, "scheduler", own["scheduler"], nil)
 	p.printf("## Cluster settings")
 	p.prose(settingsIntroduction)
 	p.keys(t, "scheduler", cluster, nil)
 	p.printf("## Gateway")
 	p.prose(gatewayKeysIntroduction)
-	p.keys(t, "gateway", gatewayKeys(), nil)
+	p.keys(t, "gateway", own["gateway"], nil)
+	p.printf("## Logging and security")
+	p.prose(sharedKeysIntroduction)
+	p.printf("%s", sharedTables(t, shared))
 	assert.Contains(t, p.text.String(), "`--data-dir`, ", "the help of a flag must name its key in parentheses")
 	p.check(t, "configuration.md")
 }
 
 const configurationIntroduction = `
-This page lists every configuration key with its default: those of a [store](#store), a [scheduler](#scheduler) and a [gateway](#gateway), and the
-[cluster settings](#cluster-settings) that ´flotilla config´ changes. [Sizing and settings](../run/settings.md)
-shows how to use them.
+This page lists every configuration key with its default: the keys of a [store](#store), a [scheduler](#scheduler) and a
+[gateway](#gateway), the keys for [logging and security](#logging-and-security) that all three share, and the
+[cluster settings](#cluster-settings) that ´flotilla config´ changes. For advice, see [Sizing and settings](../run/settings.md).
 
 You can set each key in a TOML file (´--config´), with its environment variable, or with ´--set KEY=VALUE´. Some keys also have a
 flag of their own. Flags override variables, and variables override the file. In the file, the key ´server.addr´ is ´addr´ in the
@@ -209,8 +244,8 @@ const storeKeysIntroduction = `
 These are the keys of ´flotilla store´. ´flotilla store --print-config´ shows the sizes that it derives from the memory of your
 machine. ´FLOTILLA_SCHEDULER´ also sets ´pd.endpoints´.
 
-[´POST /config´](http.md#store) changes the keys that are marked as changeable at run time, until the store restarts. To change any
-other key that is not a cluster setting, restart the store.
+[´POST /config´](http.md#store) changes ´log.level´ and the keys that are marked as changeable at run time, until the store restarts.
+To change any other key that is not a cluster setting, restart the store.
 `
 
 const schedulerKeysIntroduction = `
@@ -221,9 +256,11 @@ the member.
 
 const gatewayKeysIntroduction = `
 These are the keys of ´flotilla gateway´. ´FLOTILLA_SCHEDULER´ also sets ´pd.endpoints´. To change a key, restart the gateway.
+`
 
-A gateway accepts the same keys in ´[security]´ as a store. It checks only whether a caller may connect, and the
-stores check the caller's role and permissions.
+const sharedKeysIntroduction = `
+Stores, schedulers and gateways all have these keys. A gateway checks only whether a client may connect, and the stores check the
+client's role and permissions.
 `
 
 const settingsIntroduction = `

@@ -91,7 +91,7 @@ func TestHTTP(t *testing.T) {
 	p.printf("## Every status port")
 	p.routes(routesOf(t, sharedRoutes))
 	p.printf("## Store")
-	p.prose("A store serves these routes on its status port. [Configuration](configuration.md#store) marks the keys that ´POST /config´ accepts.")
+	p.prose("A store serves these routes on its status port. [Configuration](configuration.md#store) names the keys that ´POST /config´ accepts.")
 	p.routes(routesOf(t, storeRoutes))
 	p.printf("## Scheduler")
 	p.prose(schedulerIntroduction, strings.Join(own, ", "))

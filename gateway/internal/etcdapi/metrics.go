@@ -32,7 +32,7 @@ func newMetrics(r *prometheus.Registry) *metrics {
 	}
 
 	return &metrics{
-		requests: counter("requests_total", "Requests and streams of etcd's API that have ended. "+
+		requests: counter("requests_total", "Requests and streams of the etcd API that have ended. "+
 			"The code is gRPC's, such as OK or Unavailable.", "call", "code"),
 		durations: registered.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    metricPrefix + "request_duration_seconds",

@@ -54,7 +54,7 @@ func New(o Options) *Service {
 	o.Feed.HasCapacity = func(scan bool) bool { return s.outbox.reclaim(scan, time.Now()) }
 	s.feed = feed.New(o.Feed)
 	s.ended = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "flotilla_feed_ended_total", Help: "Streams of the change feed that have ended or were refused, by gRPC status code.",
+		Name: "flotilla_feed_ended_total", Help: "Streams of the change feed that have ended or were rejected, by gRPC status code.",
 	}, []string{"code"})
 	s.disconnected = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "flotilla_feed_disconnected_total", Help: "Watchers whose connection was closed, because they did not read while memory was short.",

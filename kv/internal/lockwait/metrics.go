@@ -23,9 +23,9 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "flotilla_lock_wait_seconds", Help: "Duration of the requests that have waited for a lock.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 12),
 		}),
-		timeouts:      counter("flotilla_lock_wait_timeouts_total", "Waits for a lock that ended by their time-out. The client may ask again."),
+		timeouts:      counter("flotilla_lock_wait_timeouts_total", "Waits for a lock that ended by their timeout. The client may ask again."),
 		deadlocks:     counter("flotilla_deadlocks_total", "Waits for a lock that this store has ended to break a deadlock."),
-		failedReports: counter("flotilla_deadlock_detector_failures_total", "Reports of waits that the deadlock detector has not answered."),
+		failedReports: counter("flotilla_deadlock_detector_failures_total", "Reports of waits that the deadlock detector has not responded to."),
 	}
 	if r != nil {
 		r.MustRegister(m.waiters, m.seconds, m.timeouts, m.deadlocks, m.failedReports)

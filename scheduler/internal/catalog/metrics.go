@@ -12,10 +12,10 @@ func gauge(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	behindGauge   = gauge("catalog_unconfirmed_stores", "Stores that have not confirmed the newest keyspaces and rights.")
+	behindGauge   = gauge("catalog_unconfirmed_stores", "Stores that have not confirmed the newest keyspaces and permissions.")
 	bytesGauge    = gauge("keyspace_bytes", "Estimated size of a keyspace: one replica, with old versions.", "keyspace")
 	quotaGauge    = gauge("keyspace_quota_bytes", "A keyspace's quota of bytes, or 0 if it has none.", "keyspace")
-	fullGauge     = gauge("keyspace_full", "1 while a keyspace refuses puts because of its quota, otherwise 0.", "keyspace")
+	fullGauge     = gauge("keyspace_full", "1 while a keyspace rejects puts because of its quota, otherwise 0.", "keyspace")
 	regionsGauge  = gauge("keyspace_regions", "Regions of a keyspace.", "keyspace")
 	requestsGauge = gauge("keyspace_requests_per_second", "Recent requests to a keyspace, by type: read or write. Regions that are almost idle do not count.", "keyspace", "type")
 )

@@ -21,7 +21,7 @@ func (g *commands) token() *cobra.Command {
 		Use:   "token",
 		Short: "Manage the tokens of programs that have no certificate",
 		Long: `Manage tokens. A token is a secret with which a program calls the gateways over TLS, without a
-client certificate: as a bearer token, or as the password of etcd's clients. It has the permissions
+client certificate: as a bearer token, or as the password of etcd clients. It has the permissions
 of its user. See docs/run/tokens.md.`,
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -37,7 +37,7 @@ func (g *commands) enableTokens() *cobra.Command {
 		Long: `Let the gateways accept tokens. They need no restart.
 
 A client without a certificate can then connect to a gateway. Without a token it reaches only the
-probes and the login of etcd's API. Stores and schedulers still demand certificates.
+probes and the login of the etcd API. Stores and schedulers still demand certificates.
 
 Permissions must be on. The command puts feature level 7 in force.`,
 		Args: cobra.NoArgs,

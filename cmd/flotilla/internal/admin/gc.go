@@ -131,7 +131,7 @@ keeps its time.`,
 		},
 	}
 	c.Flags().Var(&at, "at", "time of the barrier: a timestamp, a time or a duration ago (5m)")
-	c.Flags().StringVar(&req.TTL, "ttl", "24h", "time to live of the barrier: a duration, or forever")
+	c.Flags().StringVar(&req.TTL, "ttl", "24h", "TTL of the barrier: a duration, or forever")
 	return command.AddYes(c, &yes)
 }
 

@@ -95,7 +95,7 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&im.table.ValueJSON, "value-json", false, "store the whole row as a JSON object")
 	flags.BoolVar(&im.table.Literal, "literal", false, "take cells as they are: decode no notation, and accept keys that look damaged")
 	flags.BoolVar(&im.table.NoExpiry, "no-expiry", false, "ignore the columns expires and ttl_seconds, and etcd's leases")
-	flags.DurationVar(&im.table.TTL, "ttl", 0, "time to live of the rows that have none, from the start of the import")
+	flags.DurationVar(&im.table.TTL, "ttl", 0, "TTL of the rows that have none, from the start of the import")
 	flags.StringVar(&im.table.Format, "format", "", "csv or jsonl (default detected)")
 	flags.StringVar(&im.table.Encoding, "encoding", "", "encoding of a file without a byte order mark: "+tabular.Encodings())
 	flags.StringVar(&im.table.Separator, "separator", "", "character between the cells, or tab (default detected)")

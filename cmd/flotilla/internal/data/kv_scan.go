@@ -34,7 +34,7 @@ func kvScan(con *command.Console, f *kvFlags) *cobra.Command {
 		Long: `Print the keys from FROM up to, but not including, TO, or the keys that have a prefix. Each key
 is followed by its value.
 
-With -o json, a key that expires has its remaining time to live in the field ttl_seconds, and a
+With -o json, a key that expires has its remaining TTL in the field ttl_seconds, and a
 transactional one also has a deadline. If --limit is 0 or above 10000, the default timeout is
 one hour.`,
 		Args: cobra.MaximumNArgs(2),

@@ -14,7 +14,7 @@ import (
 
 // ShowTTL adds the flag --ttl of a read.
 func ShowTTL(flags *pflag.FlagSet) *bool {
-	return flags.Bool("ttl", false, "also print the remaining time to live, in seconds")
+	return flags.Bool("ttl", false, "also print the remaining TTL, in seconds")
 }
 
 // TTL adds the flag --ttl of a write.

@@ -27,7 +27,7 @@ With --kind, the keyspace holds only transactional keys, or only raw ones. Comma
 then use that kind without --txn, and stores reject the other. The kind cannot be changed later.
 Without --kind, the keyspace has both kinds of keys, separately.
 
-With --etcd, create a keyspace for etcd's clients, which gateways serve. If that is interrupted, run
+With --etcd, create an etcd keyspace, which gateways serve. If that is interrupted, run
 the command again. See docs/build/etcd.md.
 
 With --prefix, create a keyspace for V1 clients instead. It consists of the keys that begin with
@@ -44,7 +44,7 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 	c.Flags().StringVar(&req.Kind, "kind", "", "the only kind of keys that the keyspace accepts: transactional or raw")
 	c.Flags().Var((*prefixFlag)(&req.Prefix), "prefix", `the prefix of a V1 client's keys, with escapes such as \xfd, or as hex:, b64: or text:`)
 	c.Flags().BoolVar(&req.Raw, "raw", false, "with --prefix: make a cluster without data raw, instead of transactional")
-	c.Flags().BoolVar(&etcd, "etcd", false, "create the keyspace for clients of etcd's API")
+	c.Flags().BoolVar(&etcd, "etcd", false, "create an etcd keyspace")
 	addQuotaFlags(c, &req.Quota)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		req.Name = args[0]

@@ -12,8 +12,8 @@ import (
 func (p *commands) deletions() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "deletions NAME",
-		Short: "Show or set whether etcd's API divides large deletions",
-		Long: `Show or set what happens to a deletion of etcd's API that has too many keys for one revision.
+		Short: "Show or set whether the etcd API divides large deletions",
+		Long: `Show or set what happens to an etcd deletion that has too many keys for one revision.
 
 By default it fails. With --divide it takes several revisions, so clients can see a part of the
 range deleted, and an interruption leaves the rest. A transaction, and a deletion that asks for the

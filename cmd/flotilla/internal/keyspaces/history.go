@@ -26,7 +26,7 @@ See docs/run/disk-space.md#shorten-the-history-of-a-keyspace.`,
   flotilla keyspace history kubernetes --life-time 0 --follow-compaction=false`,
 	}
 	life := c.Flags().String("life-time", "", "how long a replaced version stays readable: a `duration`, or 0 for the cluster's")
-	follow := c.Flags().Bool("follow-compaction", false, "let Compact of etcd's API free the space of old revisions")
+	follow := c.Flags().Bool("follow-compaction", false, "let etcd's Compact call free the space of old revisions")
 
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		var req keyspaceadmin.HistoryRequest

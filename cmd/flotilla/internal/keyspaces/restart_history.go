@@ -29,10 +29,10 @@ func (p *commands) restartHistory() *cobra.Command {
 and leases stay. Watches end as compacted, so their clients read the keys again.
 
 The command first reads all rows. It rebuilds a damaged keyspace from the keys and the journal that
-are left, drops the rows that were not written through etcd's API, and reports both.
+are left, drops the rows that were not written through the etcd API, and reports both.
 
 Use it after a recovery from a lost majority, after a start from a copy of the data directories, and
-when gateways report a damaged row. flotilla restore does it by itself.
+when gateways report a damaged row. flotilla restore does it automatically.
 
 The command asks first. In a script it needs --yes. See
 docs/run/etcd.md#repair-an-etcd-keyspace.`,

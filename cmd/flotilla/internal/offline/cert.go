@@ -64,7 +64,7 @@ only then run flotilla cert renew. To finish the rotation, run flotilla cert ret
 		Short: "Stop trusting the old certificate authority",
 		Long: `Finish a rotation by removing the old certificate authority from every ca.pem.
 
-The command fails if the directory still holds certificates that the old authority has signed.
+The command fails if the directory still holds certificates that the old CA has signed.
 Renew those first.`,
 		Args: cobra.NoArgs,
 		RunE: f.run(func(d authority.Dir, _ []string) error {

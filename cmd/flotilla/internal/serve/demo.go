@@ -39,7 +39,7 @@ It also prints the address of the console, a web page on which you can kill and 
 stores. With --load the cluster has six stores in three zones, and serves a few hundred requests
 per second. It then replaces the replicas of a store that has been down for 20 seconds.
 
-With --etcd it also serves etcd's API, and prints an endpoint for etcdctl.`,
+With --etcd it also serves the etcd API, and prints an endpoint for etcdctl.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if d.load && d.once {
@@ -68,7 +68,7 @@ With --etcd it also serves etcd's API, and prints an endpoint for etcdctl.`,
 	c.Flags().BoolVar(&d.transactions, "txn", false,
 		"use transactional keys, as most programs should; the cluster then rejects raw requests")
 	c.Flags().BoolVar(&d.load, "load", false, "run six stores under a light load, to watch in the console")
-	c.Flags().BoolVar(&d.etcd, "etcd", false, "also serve etcd's API, on a keyspace named etcd; implies --txn")
+	c.Flags().BoolVar(&d.etcd, "etcd", false, "also serve the etcd API, on a keyspace named etcd; implies --txn")
 	logs.add(c)
 	return c
 }

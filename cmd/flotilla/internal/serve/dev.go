@@ -28,7 +28,7 @@ gateway's port is in use, the gateway takes another.
 With --txn, the cluster is transactional, like a production cluster. Otherwise its first write
 decides permanently, and a plain put makes it raw.
 
-With --etcd, the gateway also serves etcd's API on a keyspace named etcd, and the field etcd has
+With --etcd, the gateway also serves the etcd API on a keyspace named etcd, and the field etcd has
 the endpoint for etcdctl. This makes a new cluster transactional.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -58,7 +58,7 @@ the endpoint for etcdctl. This makes a new cluster transactional.`,
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
 	c.Flags().BoolVar(&browse, "browse-keys", false, "show keys and values in the console (console.browse-keys)")
 	c.Flags().BoolVar(&txn, "txn", false, "make a new cluster transactional")
-	c.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's API, on a keyspace named etcd")
+	c.Flags().BoolVar(&etcd, "etcd", false, "also serve the etcd API, on a keyspace named etcd")
 	new(command.Format).AddLocal(c, "ignored, because the output is always JSON")
 	logs.add(c)
 	return c

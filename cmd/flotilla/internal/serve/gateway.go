@@ -22,7 +22,7 @@ func Gateway(con *command.Console) *cobra.Command {
 port serves HTTP, gRPC, health checks and metrics. A gateway keeps no data, so you can run
 several behind a load balancer.
 
-It also serves etcd's API, on the port of each keyspace of flotilla app add --etcd. With --etcd,
+It also serves the etcd API, on the port of each keyspace of flotilla app add --etcd. With --etcd,
 you choose the address for a keyspace yourself.
 
 A flag overrides an environment variable, and a variable overrides the configuration file.
@@ -72,7 +72,7 @@ func adviseOnPort(err error) error {
 // gatewayKeys gives the key and the usage of each flag.
 var gatewayKeys = map[string][2]string{
 	"addr":      {"server.addr", "address to listen on"},
-	"etcd":      {"etcd.listen", "serve etcd's API, as keyspace=host:port; can be repeated"},
+	"etcd":      {"etcd.listen", "serve the etcd API, as keyspace=host:port; can be repeated"},
 	"scheduler": {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
 	"log-level": {"log.level", "log level: debug, info, warn or error"},
 	"log-file":  {"log.file.filename", "log to this file instead of standard error"},

@@ -56,13 +56,13 @@ func appAddCommand(con *command.Console) *cobra.Command {
 that keyspace, and write the user's client folder beside the administrator's. Earlier certificates
 of that name are revoked, and a folder that has one is replaced.
 
-The command needs the administrator's folder, because it signs a certificate with the authority's
+The command needs the administrator's folder, because it signs a certificate with the CA's
 key. In a cluster without TLS, such as flotilla dev, it needs and writes no folder.
 
 With --keyspace it creates no keyspace, and gives the user an existing one. A user who has that
 keyspace already gets a further folder, and no further permission.
 
-With --etcd, the keyspace is for etcd's clients. It gets a port, which all gateways open without
+With --etcd, the keyspace is for etcd clients. It gets a port, which all gateways open without
 a restart.
 
 With --token, the command also prints a token, for a program that cannot present a certificate. It
@@ -78,9 +78,9 @@ flotilla access token enable once before. See docs/run/applications.md.`,
 	a.addChangeFlags(c)
 	c.Flags().Var(&a.existing, "keyspace", "`name` of an existing keyspace to use")
 	c.Flags().BoolVar(&a.readOnly, "read-only", false, "with --keyspace: permit only reading")
-	c.Flags().BoolVar(&a.etcd, "etcd", false, "add an application that uses etcd's API")
+	c.Flags().BoolVar(&a.etcd, "etcd", false, "add an application that uses the etcd API")
 	c.Flags().BoolVar(&a.token, "token", false, "also create a token, which needs no client certificate")
-	c.Flags().Uint16Var(&a.port, "etcd-port", 0, "`port` of etcd's API, instead of the next one from 8380")
+	c.Flags().Uint16Var(&a.port, "etcd-port", 0, "`port` for the etcd API, instead of the next one from 8380")
 	return command.AddYes(c, &a.yes)
 }
 

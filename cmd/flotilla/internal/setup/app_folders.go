@@ -30,7 +30,7 @@ func appFoldersCommand(con *command.Console) *cobra.Command {
 restore into a new cluster, or on a standby. Permissions and earlier certificates stay as they are.
 Users whose certificates were all revoked get no folder.
 
-An application of etcd's API that has no port gets one. If its folder lists the gateways' own port,
+An etcd application that has no port gets one. If its folder lists the gateways' own port,
 the command corrects that. It can be repeated.`,
 		Example: "  flotilla app folders --client-dir prod2/admin",
 		Args:    cobra.NoArgs,

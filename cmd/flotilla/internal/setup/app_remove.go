@@ -35,7 +35,7 @@ func appRemoveCommand(con *command.Console) *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Revoke an application, and close its port",
 		Long: `Revoke all certificates and tokens of an application, take its permissions away, and delete its
-folder beside the administrator's. The gateways close its port of etcd's API, unless another
+folder beside the administrator's. The gateways close its etcd port, unless another
 application uses it.
 
 The data is kept. With --drop-keyspace it is deleted after 24 hours, as by flotilla keyspace drop.

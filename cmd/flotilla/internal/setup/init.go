@@ -19,7 +19,7 @@ func Init(con *command.Console) *cobra.Command {
 		Use:   "init DIR --hosts HOST,HOST,HOST",
 		Short: "Write the certificates and configuration of a cluster",
 		Long: `Write a folder for each host into DIR, with its certificates and configuration files, and the
-administrator's folder, which alone has the authority's key. The cluster is transactional, and has
+administrator's folder, which alone has the CA's key. The cluster is transactional, and has
 TLS and permissions on. Every host runs a store and a gateway, and three also run a scheduler.
 
 The command contacts no machine, and prints the next commands. Run it again with the same DIR to
