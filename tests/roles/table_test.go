@@ -20,10 +20,10 @@ type row struct {
 }
 
 func readTable(t *testing.T) (rows table) {
-	page, err := os.ReadFile("../../docs/reference/roles.md")
+	page, err := os.ReadFile("../../docs/protocols/authorization.md")
 	require.NoError(t, err)
 	text := regexp.MustCompile(`(?m)^\| port \| request \|.*\n(\|.*\n)+`).FindString(string(page))
-	require.NotEmpty(t, text, "docs/reference/roles.md has no table of roles")
+	require.NotEmpty(t, text, "docs/protocols/authorization.md has no table of roles")
 	cells := func(line string) []string { return strings.Split(strings.Trim(line, "| "), " | ") }
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for _, line := range lines[2:] {
