@@ -35,17 +35,18 @@ type Result struct {
 // shownLines is how much of a story Explain returns.
 const shownLines = 40
 
-// Explain returns the end of the story, and then the reason.
+// Explain returns the end of the story with its repetitions folded, and then the reason.
 func (r Result) Explain() string {
 	var b strings.Builder
 	if r.Verdict != Unwritten && len(r.Story) > 0 {
-		from := max(0, len(r.Story)-shownLines)
+		story := fold(r.Story)
+		from := max(0, len(story)-shownLines)
 		if from > 0 {
 			fmt.Fprintf(&b, "the story of seed %d ends so:\n", r.Seed)
 		} else {
 			fmt.Fprintf(&b, "the story of seed %d:\n", r.Seed)
 		}
-		for _, line := range r.Story[from:] {
+		for _, line := range story[from:] {
 			fmt.Fprintf(&b, "  | %s\n", line)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/tests/labs/judge"
 	"github.com/flotillakv/flotilla/tests/labs/suites/lab9/machine"
 	"github.com/flotillakv/flotilla/tests/labs/suites/lab9/sim"
@@ -96,6 +97,21 @@ func checkSizes(t *judge.T, s Solution) {
 			return rows > 1 && size > complete.SplitBytes
 		})
 	})
+
+	c.Logf("the only key of region %d gets a second row, in another column family", high)
+	secondRow := c.Write(high, "x")
+	secondRow.Write[0].CF = engine.Write
+	c.Do(func() machine.Command { return secondRow })
+	c.Run(2 * complete.SplitTicks)
+
+	c.Logf("a replica is erased while its size check waits for the split worker")
+	c.CatchUp(low)
+	former := c.Leader(low)
+	former.Pause(machine.SplitWorker)
+	c.Run(complete.SplitTicks)
+	c.Elect(low, c.Follower(low))
+	c.change(low, sim.Remove, former.Peer(low))
+	c.awaitRemovals()
 	c.Recover()
 }
 

@@ -94,6 +94,8 @@ func (s schedulerOf) AskSplit(r *metapb.Region, key []byte) {
 	switch limit := s.c.o.Config.SplitBytes; {
 	case below+above <= limit:
 		s.Failf("only a region above SplitBytes is split", "region %d has %d bytes, and the limit is %d", r.Id, below+above, limit)
+	case len(sizes) == 1:
+		s.Failf("a region with only one key is not split, because all rows of a key stay together", "every row of region %d has the same key", r.Id)
 	case below == 0 || above == 0 || max(below-above, above-below) > 2*largest:
 		s.Failf("a region is split near the middle of its bytes, and each part gets a row", "key %q leaves %d and %d bytes", key, below, above)
 	}
