@@ -192,13 +192,14 @@ plots: ## draw the manual's charts of performance from tests/bench/results, with
 # SOLUTION=solutions the plain solutions. The reference of lab 9 keeps the plain store.
 SOLUTION    ?= reference
 LABS_ROOT   := ./tests/labs
-GRADE_FLAGS := -dir tests/labs/solutions -submission tests/labs/$(SOLUTION) -results bin/results $(if $(filter-out tests/labs/reference,$(value SUBMISSION)),,-keep lab9)
+SOLVED_DIR   = $(or $(wildcard tests/labs/$(SOLUTION)),$(error SOLUTION=$(SOLUTION) cannot be graded: choose reference or solutions. Only make starter takes parts))
+GRADE_FLAGS  = -dir tests/labs/solutions -submission $(SOLVED_DIR) -results bin/results $(if $(filter-out tests/labs/reference,$(value SUBMISSION)),,-keep lab9)
 include tests/labs/labs.mk
 
 ##@ other
 
 .PHONY: starter
-starter: ## write a student's module for the course (DIR=../my-course)
+starter: ## write a student's module for the course (DIR=../my-course; SOLUTION=9a,9b solves parts)
 	@$(GO) run ./tests/labs/starter $(call option,solution,SOLUTION) "$$DIR"
 
 include tests/long.mk

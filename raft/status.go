@@ -12,12 +12,12 @@ import (
 type Status struct {
 	ID     uint64
 	Term   uint64
-	Vote   uint64
+	Vote   uint64 // the candidate that got this node's vote in Term, or 0
 	Role   Role
-	Leader uint64
+	Leader uint64 // the leader of Term, or 0 if it is unknown
 
-	Committed  uint64
-	Applied    uint64
+	Committed  uint64 // the last index known to be committed
+	Applied    uint64 // the last index that the caller has reported as applied
 	Durable    uint64 // the last index known to be on this disk
 	FirstIndex uint64
 	LastIndex  uint64
@@ -34,8 +34,8 @@ type MemberStatus struct {
 	ID       uint64
 	Learner  bool
 	State    tracker.State
-	Match    uint64
-	Next     uint64
+	Match    uint64 // the member's log is known to equal the leader's up to this index
+	Next     uint64 // the first index of the next append
 	Paused   bool
 	Inflight int
 	Silent   uint64 // ticks since it was heard

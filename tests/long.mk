@@ -360,6 +360,12 @@ course: ## tests the grader and the solutions, and a student's module: every ste
 	$(GO_TEST) -count=1 -timeout 20m $(COURSE_PKGS)
 	$(GO_TEST) -count=1 -timeout 20m -v ./tests/labs/starter -run TestAsAStudent -student
 
+.PHONY: timeline-picture
+timeline-picture: ## draws docs/labs/timeline.png from a run of the plain solution (needs Chromium)
+	$(MAKE) lab2a.5 SEED=1 TIMELINE=1 SOLUTION=solutions
+	chromium --headless $$(test "$$(id -u)" != 0 || echo --no-sandbox) --hide-scrollbars --window-size=1150,890 \
+		--screenshot=docs/labs/timeline.png bin/results/timeline-2a.5.html
+
 .PHONY: wrong-solutions
 wrong-solutions: grader ## grades each wrong solution with the step that must catch it, and prints the table (LABS="2b 5" for less)
 	$(GO) test -C tests/labs/wrong -count=1 -timeout 60m -run TestTable -grader $(abspath bin/grade) -labs '$(LABS)' $(call option,from,FIRST) $(WRONG_FLAGS)

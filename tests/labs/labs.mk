@@ -8,7 +8,10 @@ option = $(if $(filter command environment,$(origin $(2))),-$(1)="$$$(2)")
 GRADE = bin/grade $(GRADE_FLAGS) $(call option,results,RESULTS) $(call option,submission,SUBMISSION) \
 	$(call option,seed,SEED) $(call option,first,FIRST) $(call option,runs,RUNS) \
 	$(call option,parallel,PARALLEL) $(call option,verbose,VERBOSE) $(call option,strict,STRICT) \
-	$(call option,timeline,TIMELINE)
+	$(call option,timeline,TIMELINE) $(if $(SOLVED),-solved="$$SOLVED")
+
+# A student's Makefile sets SOLVED too, which option would not see.
+export SOLVED
 
 .PHONY: grader
 grader:
@@ -16,7 +19,7 @@ grader:
 	@$(GO) build -ldflags '-s -w' -o bin/grade $(LABS_ROOT)/grade
 
 .PHONY: grade
-grade: grader ## every step of the course; make lab2, lab2b and lab2b.3 grade less (SEED=7 VERBOSE=1, TIMELINE=1, RUNS=200)
+grade: grader ## every step of the course; make lab2, lab2b, lab2b.3 and project2-full grade less (SEED=7 VERBOSE=1, TIMELINE=1, RUNS=200)
 	@$(GRADE)
 
 .PHONY: hint

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -45,6 +44,25 @@ var furtherParts = map[string]string{
 	"project4b": "lab6b",
 }
 
+// fullSuffix makes a project's target include its further parts, and so all that TinyKV's project covers.
+const fullSuffix = "-full"
+
+// partsOf returns the labs, parts or steps that a target names.
+func partsOf(name string) []string {
+	project, full := strings.CutSuffix(strings.ToLower(name), fullSuffix)
+	if projects[project] == "" {
+		return []string{bare(name)}
+	}
+
+	parts := strings.Fields(projects[project])
+	if full {
+		for further := range strings.FieldsSeq(furtherParts[project]) {
+			parts = append(parts, bare(further))
+		}
+	}
+	return parts
+}
+
 // bare returns the name of a target without the prefix of the labs.
 func bare(name string) string { return strings.TrimPrefix(strings.ToLower(name), "lab") }
 
@@ -53,6 +71,9 @@ func noteFurtherParts(out io.Writer, names []string) {
 	for _, name := range names {
 		if further, ok := furtherParts[bare(name)]; ok {
 			fmt.Fprintf(out, "note: the topic of %s goes on in make %s\n", name, further)
+			if projects[bare(name)] != "" {
+				fmt.Fprintf(out, "note: make %s grades the whole project\n", name+fullSuffix)
+			}
 		}
 	}
 }
@@ -69,12 +90,12 @@ func choose(course []judge.Outline, names []string) (chosen []judge.Outline, err
 		}
 	}
 	for _, name := range names {
-		parts := cmp.Or(projects[strings.ToLower(name)], bare(name))
+		parts := partsOf(name)
 		found := slices.DeleteFunc(slices.Clone(all), func(id string) bool {
 			part, _, _ := strings.Cut(id, ".")
 			lab := strings.TrimRight(part, "abcdefgh")
 			inLab := furtherParts[lab] != "lab"+part
-			return !slices.ContainsFunc(strings.Fields(parts), func(p string) bool { return p == id || p == part || p == lab && inLab })
+			return !slices.ContainsFunc(parts, func(p string) bool { return p == id || p == part || p == lab && inLab })
 		})
 		if len(found) == 0 {
 			return nil, fmt.Errorf("%s names no lab, part or step; the steps are %s", name, strings.Join(all, " "))

@@ -32,6 +32,7 @@ func (o *options) grade(ctx context.Context, labs []judge.Outline, out io.Writer
 	}
 
 	r := newReport(labs)
+	r.discount(o.solved)
 	t := newTable(out, r)
 	drawn := &drawnStep{report: r}
 	var group errgroup.Group

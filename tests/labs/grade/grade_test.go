@@ -156,6 +156,7 @@ func TestNoOldGradeStandsForARunThatGaveNone(t *testing.T) {
 	ungraded(t.Context(), "begin at 1", "-runs=0")
 	ungraded(t.Context(), `invalid value "abc"`, "-seed=abc")
 	ungraded(t.Context(), "names no lab", "lab9")
+	ungraded(t.Context(), `"0c" is no part`, "-solved=0a,0c")
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	ungraded(interrupted, "interrupted")
@@ -183,7 +184,7 @@ func TestNamesChooseSteps(t *testing.T) {
 		}
 		assert.Equal(t, want, strings.Join(ids, " "))
 	}
-	for _, name := range []string{"lab", "lab0c", "lab0a.9", "project9"} {
+	for _, name := range []string{"lab", "lab0c", "lab0a.9", "project9", "project9-full", "lab1-full"} {
 		_, err := choose(course, []string{name})
 		assert.ErrorContains(t, err, "the steps are 0a.1 0a.2")
 	}
@@ -205,5 +206,34 @@ func TestTargetsKeepTheirPoints(t *testing.T) {
 	}
 	var out strings.Builder
 	noteFurtherParts(&out, []string{"lab1", "project2b"})
-	assert.Equal(t, "note: the topic of project2b goes on in make lab9a\n", out.String())
+	assert.Equal(t, "note: the topic of project2b goes on in make lab9a\nnote: make project2b-full grades the whole project\n", out.String())
+}
+
+func TestAFullProjectIncludesTheStore(t *testing.T) {
+	for name, same := range map[string]string{
+		"project1-full":   "lab1",
+		"project2aa-full": "lab2a",
+		"project2b-full":  "lab3a lab9a",
+		"project2c-full":  "lab2d lab9b",
+		"project2-full":   "project2a-full project2b-full project2c-full",
+		"project3a-full":  "lab2e lab3b",
+		"project3b-full":  "lab3b lab3c lab9c lab9d",
+		"project3-full":   "project3a-full project3b-full project3c-full",
+		"project4b-full":  "lab6 lab6b",
+		"project4-full":   "project4a-full project4b-full project4c-full",
+	} {
+		got, err := choose(suites.All, []string{name})
+		require.NoError(t, err)
+		want, err := choose(suites.All, strings.Fields(same))
+		require.NoError(t, err)
+		assert.Equal(t, want, got, name)
+	}
+}
+
+func TestASolvedPartRunsButCountsNoPoints(t *testing.T) {
+	g := gradeWith(t, "-solved", "0a", "0a.1", "0b.1")
+	assert.Equal(t, judge.Passed, g.Steps[0].Verdict)
+	assert.Equal(t, [2]bool{true, false}, [2]bool{g.Steps[0].HandedOut, g.Steps[1].HandedOut})
+	assert.Equal(t, [2]int{0, 2}, [2]int{g.Earned, g.Points})
+	assert.Contains(t, g.table, "(handed out solved)")
 }

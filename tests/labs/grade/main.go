@@ -29,6 +29,7 @@ const (
 type options struct {
 	dir, submission, results  string
 	keep                      string
+	solved                    []string // the steps that were handed out solved
 	seed, first               uint64
 	runs, parallel            uint
 	verbose, strict, timeline bool
@@ -50,6 +51,7 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	flags.StringVar(&o.dir, "dir", ".", "the directory that holds lab0, lab1 and so on")
 	flags.StringVar(&o.submission, "submission", "", "grade the labs of this directory with the tests of -dir")
 	flags.StringVar(&o.keep, "keep", "", "a lab whose files in -dir stay, unless -submission has one of the same name")
+	solved := flags.String("solved", "", "the parts that were handed out solved, such as 9a,9b; they count no points")
 	flags.StringVar(&o.results, "results", "results", "the directory for grade.json, junit.xml, stories and timelines")
 	flags.Uint64Var(&o.seed, "seed", 0, "run this seed only; with -runs, begin at it")
 	flags.Uint64Var(&o.first, "first", 0, "begin the usual runs of each step at this seed")
@@ -82,6 +84,9 @@ func run(ctx context.Context, course []judge.Outline, args []string, out io.Writ
 	}
 	labs, err := choose(course, flags.Args())
 	if err != nil {
+		return exitUngraded, err
+	}
+	if o.solved, err = solvedSteps(course, *solved); err != nil {
 		return exitUngraded, err
 	}
 	noteFurtherParts(out, flags.Args())

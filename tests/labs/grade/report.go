@@ -31,6 +31,7 @@ type row struct {
 	judge.Heading
 	Earned int `json:"earned"`
 	judge.Result
+	HandedOut bool     `json:"handed_out,omitempty"`
 	Borrows   []string `json:"borrows,omitempty"`
 	Replay    string   `json:"replay,omitempty"`
 	StoryFile string   `json:"story_file,omitempty"`

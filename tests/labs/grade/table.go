@@ -46,7 +46,11 @@ func (t *table) add(ended *row) {
 	t.ended[ended] = true
 	for ; t.printed < len(t.report.Steps) && t.ended[t.report.Steps[t.printed]]; t.printed++ {
 		s := t.report.Steps[t.printed]
-		t.printf("%-5s %-*s %2d/%-2d %s\n", s.ID, t.width, s.Title, s.Earned, s.Points, s.outcome())
+		outcome := s.outcome()
+		if s.HandedOut {
+			outcome += " (handed out solved)"
+		}
+		t.printf("%-5s %-*s %2d/%-2d %s\n", s.ID, t.width, s.Title, s.Earned, s.Points, outcome)
 		for _, note := range s.Notes {
 			t.printf("        %s\n", note)
 		}

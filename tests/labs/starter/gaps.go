@@ -17,44 +17,26 @@ import (
 	"github.com/flotillakv/flotilla/tests/labs/judge"
 )
 
-// directive matches the last line of a declaration's comment, which says what a student gets:
-//
-//	//lab:given      the whole declaration
-//	//lab:gap 2a.1   the comment and the signature of a function, or a struct without its fields
-//
-// A student gets nothing of a declaration without a directive.
-var directive = regexp.MustCompile(`(?m)^(?://\n)?//lab:(.*)\n`)
-
 // withGaps returns what a student gets of a solution's file, which may be nothing.
-func withGaps(name string, code []byte) ([]byte, error) {
-	set := token.NewFileSet()
-	file, err := parser.ParseFile(set, name, code, parser.ParseComments|parser.SkipObjectResolution)
+func withGaps(name string, code []byte, solved solvedCode) ([]byte, error) {
+	file, declarations, err := parseSolution(name, code)
 	if err != nil {
 		return nil, err
 	}
-	text := func(from, to token.Pos) []byte { return code[set.Position(from).Offset:set.Position(to).Offset] }
+	text := func(from, to token.Pos) []byte { return code[from-file.FileStart : to-file.FileStart] }
+
 	var body []byte
-	for _, decl := range file.Decls {
-		doc, hole, filling := gapOf(decl)
-		if doc == nil {
-			continue
-		}
-		found := directive.FindSubmatch(text(doc.Pos(), decl.Pos()))
-		if found == nil {
-			continue
-		}
-		switch words := strings.Fields(string(found[1])); {
-		case slices.Equal(words, []string{"given"}):
-			body = fmt.Appendf(body, "\n%s\n", text(doc.Pos(), decl.End()))
-		case len(words) == 2 && words[0] == "gap" && hole != nil:
-			body = fmt.Appendf(body, "\n%s{\n%s\n}\n", text(doc.Pos(), hole.Pos()), filling(words[1]))
-		default:
-			return nil, fmt.Errorf("line %d: want //lab:given, or //lab:gap STEP on a function or a struct", set.Position(decl.Pos()).Line)
+	for _, d := range declarations {
+		if content, ok := d.replacement(solved); ok {
+			body = fmt.Appendf(body, "\n%s{\n%s\n}\n", text(d.start, d.hole.Pos()), content)
+		} else if d.verb == "given" || solved.has(d) {
+			body = fmt.Appendf(body, "\n%s\n", text(d.start, d.End()))
 		}
 	}
 	if body == nil && file.Doc == nil {
 		return nil, nil
 	}
+
 	head := fmt.Appendf(nil, "%s\n", text(file.FileStart, file.Name.End()))
 	body = directive.ReplaceAll(body, nil)
 	kept, err := parser.ParseFile(token.NewFileSet(), name, slices.Concat(head, body), 0)
@@ -64,22 +46,28 @@ func withGaps(name string, code []byte) ([]byte, error) {
 	return format.Source(slices.Concat(head, importsFor(kept, file.Imports), body))
 }
 
-// gapOf returns a declaration's comment, the braces that a gap empties, and what it puts between them.
-func gapOf(decl ast.Decl) (doc *ast.CommentGroup, hole ast.Node, filling func(step string) string) {
-	if f, ok := decl.(*ast.FuncDecl); ok {
-		name := f.Name.Name
-		if f.Recv != nil {
-			name = strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*") + "." + name
-		}
-		return f.Doc, f.Body, func(step string) string { return fmt.Sprintf("panic(%q)", judge.GapPanic+step+": write "+name) }
+// replacement returns what a student gets between the braces of a gap, unless that is the solution.
+func (d declaration) replacement(solved solvedCode) (content string, ok bool) {
+	if d.verb != "gap" {
+		return "", false
 	}
-	d := decl.(*ast.GenDecl)
-	if d.Tok == token.TYPE && !d.Lparen.IsValid() {
-		if s, ok := d.Specs[0].(*ast.TypeSpec).Type.(*ast.StructType); ok {
-			return d.Doc, s.Fields, func(step string) string { return "// " + judge.GapPanic + step + ": add your fields." }
-		}
+	if solved.has(d) {
+		return d.standalone, d.standalone != ""
 	}
-	return d.Doc, nil, nil
+
+	todo := judge.GapPanic + d.step + ": "
+	f, isFunction := d.Decl.(*ast.FuncDecl)
+	if !isFunction {
+		return "// " + todo + "add your fields.", true
+	}
+	name := f.Name.Name
+	if f.Recv != nil {
+		name = strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*") + "." + name
+	}
+	if d.placeholder != "" && solved.uses[f.Name.Name] {
+		return fmt.Sprintf("// %swrite %s in place of this line. The solved parts already call it.\n%s", todo, name, d.placeholder), true
+	}
+	return fmt.Sprintf("panic(%q)", todo+"write "+name), true
 }
 
 var majorVersion = regexp.MustCompile(`/v\d+$`)

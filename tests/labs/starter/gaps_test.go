@@ -32,7 +32,7 @@ func sorted(s []uint64) []uint64 { slices.Sort(s); return s }
 
 //lab:given
 func draw(slices []int) int { return rand.N(len(slices)) /* any */ }
-`))
+`), solvedCode{})
 	require.NoError(t, err)
 	require.Equal(t, `// Package lab9 counts.
 package lab9
@@ -58,14 +58,14 @@ func draw(slices []int) int { return rand.N(len(slices)) /* any */ }
 }
 
 func TestAFileWithoutDirectivesIsLeftOut(t *testing.T) {
-	got, err := withGaps("a.go", []byte("package lab9\n\n// f is a secret.\nfunc f() {}\n"))
+	got, err := withGaps("a.go", []byte("package lab9\n\n// f is a secret.\nfunc f() {}\n"), solvedCode{})
 	require.NoError(t, err)
 	require.Nil(t, got)
 }
 
 func TestAMistakenDirectiveIsReported(t *testing.T) {
-	for _, code := range []string{"//lab:gap\nfunc f() {}", "//lab:gvien\nfunc f() {}", "//lab:gap 9.1\nvar v int"} {
-		_, err := withGaps("a.go", []byte("package lab9\n\n"+code))
+	for _, code := range []string{"//lab:gap\nfunc f() {}", "//lab:gvien\nfunc f() {}", "//lab:gap 9.1\nvar v int", "//lab:gap 9.1 return\nfunc f() {}"} {
+		_, err := withGaps("a.go", []byte("package lab9\n\n"+code), solvedCode{})
 		require.ErrorContains(t, err, "line 4: want //lab:given", code)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func main() {
 	source := flag.String("source", ".", "the root of Flotilla's source")
-	solution := flag.String("solution", "", "fill the gaps with the reference or with the plain solutions: reference or solutions")
+	solution := flag.String("solution", "", "fill all gaps (reference or solutions), or those of some parts (such as 9a,9b)")
 	flag.Parse()
 	if flag.NArg() != 1 || flag.Arg(0) == "" {
 		fmt.Fprintln(os.Stderr, "starter: name a new directory for the module, as in: make starter DIR=../my-course")

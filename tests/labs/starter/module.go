@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"embed"
 	"errors"
 	"fmt"
@@ -25,20 +26,26 @@ const (
 	texts  = "docs/labs/"
 	copied = "flotilla/" // where the student's module keeps the product
 
-	timelinePage = labs + "judge/timeline/page.html"
+	timelinePage    = labs + "judge/timeline/page.html"
+	timelinePicture = texts + "timeline.png"
 )
 
 //go:embed templates
 var templates embed.FS
+
+// templateNames holds each template's path in the student's module.
+var templateNames = map[string]string{
+	"readme.txt":    "README.md",
+	"makefile.txt":  "Makefile",
+	"gitignore.txt": ".gitignore",
+	"classroom.yml": ".github/workflows/classroom.yml",
+}
 
 // files holds the content of a module by path.
 type files map[string][]byte
 
 // generate writes a student's module to dir. It writes nothing unless all files could be derived.
 func generate(source, dir, solution string) error {
-	if !slices.Contains([]string{"", "reference", "solutions"}, solution) {
-		return fmt.Errorf("the solution %q is unknown: choose reference or solutions", solution)
-	}
 	if entries, err := os.ReadDir(dir); len(entries) > 0 {
 		return fmt.Errorf("%s is not empty: choose a new directory, so that no work is overwritten", dir)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -86,6 +93,10 @@ func read(source fs.FS) (files, error) {
 			}
 			return nil
 		}
+		if name == timelinePicture { // not text, so it has no line ends to convert
+			in[name], err = fs.ReadFile(source, name)
+			return err
+		}
 		embedded := path.Dir(name) == "scheduler/internal/console/dist" || path.Dir(name) == "cmd/flotilla/internal/setup/templates" ||
 			name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml" || name == "internal/release/releases.txt"
 		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
@@ -99,22 +110,33 @@ func read(source fs.FS) (files, error) {
 
 // derive returns the student's files.
 func derive(in files, solution string) (out files, err error) {
+	solved, err := solvedParts(solution)
+	if err != nil {
+		return nil, err
+	}
+
 	out = files{"go.sum": in["go.sum"], "LICENSE": in["LICENSE"]}
 	if out["go.mod"], err = moduleFile(in["go.mod"]); err != nil {
 		return nil, err
 	}
-	for template, name := range map[string]string{"readme": "README.md", "makefile": "Makefile", "gitignore": ".gitignore"} {
-		if out[name], err = templates.ReadFile("templates/" + template + ".txt"); err != nil {
+	for template, name := range templateNames {
+		if out[name], err = templates.ReadFile("templates/" + template); err != nil {
 			return nil, err
 		}
 	}
+	if len(solved) > 0 {
+		out["Makefile"] = bytes.Replace(out["Makefile"], []byte("SOLVED ?="), []byte("SOLVED ?= "+strings.Join(solved, ",")), 1)
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(in)) {
 		data, test := in[name], strings.HasSuffix(name, "_test.go")
 		part, below, _ := strings.Cut(strings.TrimPrefix(name, labs), "/")
 		switch {
+		case name == timelinePicture:
+			out[name] = data
 		case strings.HasPrefix(name, texts):
 			if name != texts+"instructors.md" {
-				out[name] = relink(data)
+				out[name] = in.linkOwnFiles(relink(data))
 			}
 		case !strings.HasPrefix(name, labs):
 			if !test {
@@ -126,8 +148,12 @@ func derive(in files, solution string) (out files, err error) {
 			out[part+"/"+below], err = rehome(data)
 		case part == "solutions" && (test || !strings.HasPrefix(below, "lab")), part == in.solutionOf(below, solution):
 			out[below], err = rehome(directive.ReplaceAll(data, nil))
-		case part == "solutions" && solution == "":
-			if data, err = withGaps(name, data); data != nil {
+		case part == "solutions" && !fillsAll(solution):
+			var code solvedCode
+			if code, err = in.solvedCodeIn(path.Dir(name), solved); err != nil {
+				return nil, err
+			}
+			if data, err = withGaps(name, data, code); data != nil {
 				out[below], err = rehome(data)
 			}
 		}
@@ -173,8 +199,22 @@ func relink(text []byte) []byte {
 	return link.ReplaceAllFunc(text, func(m []byte) []byte {
 		target := path.Join(texts, string(m[len("]("):]))
 		if below, ok := strings.CutPrefix(target, labs); ok {
-			return []byte("](../../" + strings.TrimPrefix(below, "solutions/"))
+			return []byte("](../../" + below)
 		}
 		return []byte("](../../" + copied + target)
+	})
+}
+
+var labFile = regexp.MustCompile("`(lab\\d/\\w+\\.go)`")
+
+// linkOwnFiles turns the names of a student's files into links. The texts in the source have only
+// the names, because a link would open the solution there.
+func (in files) linkOwnFiles(text []byte) []byte {
+	return labFile.ReplaceAllFunc(text, func(code []byte) []byte {
+		name := string(bytes.Trim(code, "`"))
+		if in[labs+"solutions/"+name] == nil {
+			return code
+		}
+		return fmt.Appendf(nil, "[%s](../../%s)", code, name)
 	})
 }

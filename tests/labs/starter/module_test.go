@@ -71,6 +71,22 @@ func TestTheModuleIsWholeAndHoldsNoSolution(t *testing.T) {
 	}
 }
 
+func TestNoTextLinksToASolution(t *testing.T) {
+	in, err := read(os.DirFS(root))
+	require.NoError(t, err)
+	spoiler := regexp.MustCompile(`\S*labs/(solutions|reference|wrong)\b\S*`)
+	for name, text := range in {
+		if strings.HasPrefix(name, texts) && name != texts+"instructors.md" {
+			assert.Empty(t, spoiler.FindAllString(string(text), -1), "%s: name the student's file as plain code, such as `lab2/log.go`", name)
+			for _, m := range labFile.FindAllSubmatch(text, -1) {
+				assert.True(t, in[labs+"solutions/"+string(m[1])] != nil, "%s names %s, which does not exist", name, m[1])
+			}
+		}
+	}
+
+	assert.Contains(t, string(derived(t, root, "")[texts+"lab9d.md"]), "[`lab9/split.go`](../../lab9/split.go)")
+}
+
 func TestTheModuleHasEveryEmbeddedFile(t *testing.T) {
 	module := fstest.MapFS{}
 	for name, data := range derived(t, root, "") {
@@ -123,16 +139,7 @@ func TestAsAStudent(t *testing.T) {
 	out, err = command(dir, "make", "my-flotilla", "my-store")
 	require.NoError(t, err, out)
 
-	reference := derived(t, root, "reference")
-	for _, lab := range suites.All {
-		require.NoError(t, os.RemoveAll(filepath.Join(dir, lab.Name)))
-		require.NoError(t, os.Mkdir(filepath.Join(dir, lab.Name), 0o700))
-		for name, data := range reference {
-			if path.Dir(name) == lab.Name {
-				require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
-			}
-		}
-	}
+	replaceWork(t, dir, "reference")
 	began := time.Now()
 	grades(t, dir, true, "PARALLEL=4") // the steps on real time mostly wait
 	t.Logf("the reference passes every step in %v", time.Since(began).Round(time.Second))
@@ -141,6 +148,44 @@ func TestAsAStudent(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "lab9", "borrower.go"), []byte(borrower), 0o600))
 	for _, step := range grades(t, dir, false, "STRICT=1") {
 		assert.EqualValues(t, "borrowed", step.Verdict)
+	}
+}
+
+// TestAsAStudentWhoIsStuck grades parts that are handed out solved, while the later parts are unwritten.
+func TestAsAStudentWhoIsStuck(t *testing.T) {
+	if !*student {
+		t.Skip("SKIPPED: make course runs this")
+	}
+	dir := t.TempDir()
+	require.NoError(t, generate(root, dir, ""))
+	shareBuildCache(t, dir)
+
+	// Each module solves one more part of labs 2 and 9. Only the parts that are new are graded.
+	var solved []string
+	for _, added := range []string{"2a,9a,0,1,4,5,6,7,8", "2b,9b,6b", "2c,9c", "2d,9d,3a", "3b", "2e"} {
+		solved = append(solved, added)
+		replaceWork(t, dir, strings.Join(solved, ","))
+
+		out, err := command(dir, "make", append(strings.Split("lab"+strings.ReplaceAll(added, ",", ",lab"), ","), "STRICT=1")...)
+		require.NoError(t, err, out)
+		assert.Contains(t, out, "\n0 of 0 points\n")
+	}
+
+	replaceWork(t, dir, strings.Join(parts, ","))
+	out, err := command(dir, "make", "lab3c.1", "lab3c.2", "my-store")
+	require.NoError(t, err, out)
+}
+
+// replaceWork gives a module the labs and the Makefile of a starter with another SOLUTION.
+func replaceWork(t *testing.T, dir, solution string) {
+	for _, lab := range suites.All {
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, lab.Name)))
+		require.NoError(t, os.Mkdir(filepath.Join(dir, lab.Name), 0o700))
+	}
+	for name, data := range derived(t, root, solution) {
+		if name == "Makefile" || strings.HasPrefix(path.Dir(name), "lab") {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+		}
 	}
 }
 

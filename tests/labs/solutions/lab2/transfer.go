@@ -19,6 +19,8 @@ type transfer struct {
 
 // TransferLeader implements peer.Transferrer. A starter lacks it, so that no store reaches a gap
 // of this file.
+//
+//lab:with 2e.1
 func (n *Node) TransferLeader(to uint64) error { return n.startTransfer(to) }
 
 // startTransfer begins a transfer, and does not wait for its outcome. It returns

@@ -15,7 +15,7 @@ import (
 // knows r well enough. A read or a write needs r's Version. A Change, a Split and a Transfer name
 // peers, so they also need its ConfVer.
 //
-//lab:gap 9c.1
+//lab:gap 9c.1 placeholder return nil
 func checkEpoch(r *metapb.Region, c machine.Command) error {
 	epoch, namesPeers := region.EpochOf(r), c.Change != nil || c.Split != nil || c.Transfer != nil
 	if c.Epoch.Version != epoch.Version || namesPeers && c.Epoch.ConfVer != epoch.ConfVer {
@@ -111,7 +111,7 @@ func (p *Peer) destroy() {
 // removed. An initialized sender is in its own descriptor, whose epoch the message carries. Without
 // a descriptor on either side, nothing is proved.
 //
-//lab:gap 9c.4
+//lab:gap 9c.4 placeholder return false
 func (p *Peer) fromRemovedPeer(m *machine.Message) bool {
 	return m.Epoch.ConfVer != 0 && removes(p.region, m.From.Id, m.Epoch)
 }

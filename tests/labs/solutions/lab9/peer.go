@@ -73,7 +73,7 @@ func (p *Peer) send(messages []*eraftpb.Message) {
 // NewRaft chooses the Raft of this store: yours, which is lab2.New, or the product's, which is
 // raft.New. Both earn the same points. Peers do not call it directly, but through Store.NewRaft.
 //
-//lab:gap 9a.1
+//lab:gap 9a.1 standalone return raft.New(cfg, s)
 func NewRaft(cfg raft.Config, s raft.Storage) (peer.Raft, error) {
 	return lab2.New(cfg, s)
 }

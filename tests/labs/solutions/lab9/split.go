@@ -57,7 +57,7 @@ func (s *Store) beginLog(peerID uint64) {
 // checkKeys returns a *region.KeyNotInRegion if a command writes a key outside r, or would split r
 // at a key that is outside it or leaves one part without a range.
 //
-//lab:gap 9d.2
+//lab:gap 9d.2 placeholder return nil
 func checkKeys(r *metapb.Region, c machine.Command) error {
 	for _, op := range c.Write {
 		if !region.Contains(r, op.Key) {
@@ -107,7 +107,7 @@ func (s *Store) checkSplit(regionID uint64) {
 // store owns a key of its range. A replica owns the range of its descriptor. It also owns that of a
 // snapshot which is in its log and not installed yet.
 //
-//lab:gap 9d.5
+//lab:gap 9d.5 placeholder return true
 func (s *Store) rangeIsFree(r *metapb.Region) bool {
 	for _, other := range s.Engine.View().Replicas() {
 		owned := other.Region // ranges only shrink, so this includes that of a later snapshot

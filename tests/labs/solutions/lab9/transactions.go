@@ -9,5 +9,5 @@ import (
 // Transactions chooses the steps that run on top of the store: those of your labs 6 and 7
 // (host.OwnTransactions), or Flotilla's (host.ProductTransactions). Both earn the same points.
 //
-//lab:gap 9e.2
+//lab:gap 9e.2 standalone return host.ProductTransactions()
 func Transactions() host.Transactions { return host.OwnTransactions(lab6.New(), lab7.New()) }
