@@ -50,7 +50,7 @@ func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte
 	}
 
 	switch {
-	case missing == nil && k.WaitsFor != "":
+	case missing == nil && k.State == keyspaceadmin.Creating && k.WaitsFor != "":
 		return fmt.Errorf("keyspace %q is not ready, because %s: %w", name, k.WaitsFor, cmp.Or(ctx.Err(), err))
 	case missing != nil || k.State != keyspaceadmin.Enabled:
 		return err
