@@ -102,3 +102,28 @@ func TestSeedIsNewAndCanBeRepeated(t *testing.T) {
 	_, repeated := drawn("CI_SEED=" + seed + " .ci/run a")
 	require.Equal(t, items, repeated)
 }
+
+func TestSummaryShowsWhereATestWasWaiting(t *testing.T) {
+	const stacks = `panic: test timed out after 20m0s
+
+goroutine 7 [chan receive]:
+testing.(*T).Parallel(0x1)
+	testing/testing.go:1 +0x1
+example.TestQueued(0x1)
+	example/queued_test.go:3 +0x1
+created by testing.(*T).Run in goroutine 1
+
+goroutine 8 [select]:
+example.create(0x1)
+	example/create.go:42 +0x1
+example.TestHung(0x1)
+	example/hung_test.go:9 +0x1
+created by testing.(*T).Run in goroutine 1
+`
+	t.Setenv("STACKS", stacks)
+	output := run(t, `a core - echo "$STACKS"; false`, ".ci/run").output
+
+	_, summary, _ := strings.Cut(output, "=== summary")
+	require.Contains(t, summary, "a test was waiting at:\n\texample/create.go:42\n\texample/hung_test.go:9\n")
+	require.NotContains(t, summary, "queued_test.go")
+}
