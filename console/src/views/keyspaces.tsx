@@ -151,7 +151,7 @@ function Identity({ of: k }: { of: Keyspace }) {
       </strong>
       <span class="facts">
         <span>id {k.id}</span>
-        {k.prefix ? <Bytes hex={k.prefix} /> : <span>{isEtcd(k) ? "etcd's API" : "API V2"}</span>}
+        {k.prefix ? <Bytes hex={k.prefix} /> : <span>{isEtcd(k) ? "etcd API" : "API V2"}</span>}
         {k.kind && <span>{k.kind}</span>}
         {k.state === "DISABLED" && k.drop_at && <span>to be deleted at {moment(k.drop_at)}</span>}
       </span>

@@ -84,8 +84,8 @@ A chain is restored up to its last layer, or up to --at. flotilla backup list sh
 times. A time without a zone is in this machine's zone, and a time ago is by this machine's clock.
 
 A backup of the whole cluster brings back its keyspaces, quotas and grants, which needs an
-administrator. With --keyspace it loads only keys, into a keyspace that exists. A keyspace of
-etcd's API is restored only whole, and is created if missing.
+administrator. With --keyspace it loads only keys, into a keyspace that exists. An etcd keyspace
+is restored only whole, and is created if missing.
 
 If the cluster has other keys, the command shows what it would change in its settings and users,
 and asks. A script then needs --yes.
