@@ -93,20 +93,39 @@ func read(source fs.FS) (files, error) {
 			}
 			return nil
 		}
-		if name == timelinePicture { // not text, so it has no line ends to convert
-			in[name], err = fs.ReadFile(source, name)
-			return err
-		}
-		embedded := path.Dir(name) == "scheduler/internal/console/dist" || path.Dir(name) == "cmd/flotilla/internal/setup/templates" ||
-			name == timelinePage || name == "gateway/internal/httpapi/openapi.yaml" || name == "internal/release/releases.txt"
-		if foreign || name != "LICENSE" && !embedded && !slices.Contains([]string{".go", ".md", ".mod", ".sum", ".mk"}, path.Ext(name)) {
+		if foreign || !isNeeded(name) {
 			return nil
 		}
-		data, err := fs.ReadFile(source, name)
-		in[name] = []byte(strings.ReplaceAll(strings.TrimPrefix(string(data), "\ufeff"), "\r\n", "\n"))
+
+		in[name], err = fs.ReadFile(source, name)
+		if path.Ext(name) != ".png" {
+			in[name] = []byte(strings.ReplaceAll(strings.TrimPrefix(string(in[name]), "\ufeff"), "\r\n", "\n"))
+		}
 		return err
 	})
 }
+
+// isNeeded reports whether a file is code, is a page or a picture, or is embedded by the code.
+func isNeeded(name string) bool {
+	return slices.Contains(neededExtensions, path.Ext(name)) || slices.Contains(neededPaths, name) ||
+		slices.Contains(neededPaths, path.Dir(name))
+}
+
+var (
+	neededExtensions = []string{".go", ".md", ".mod", ".sum", ".mk", ".png", ".svg"}
+
+	// neededPaths has files, and directories whose files are all needed.
+	neededPaths = []string{
+		"LICENSE",
+		"cmd/flotilla/internal/manual/dist",
+		"cmd/flotilla/internal/manual/layout.html",
+		"cmd/flotilla/internal/setup/templates",
+		"gateway/internal/httpapi/openapi.yaml",
+		"internal/release/releases.txt",
+		"scheduler/internal/console/dist",
+		timelinePage,
+	}
+)
 
 // derive returns the student's files.
 func derive(in files, solution string) (out files, err error) {
