@@ -16,6 +16,7 @@ const root = "../.."
 var notInCI = map[string]string{
 	"layout":           "make test runs the same tests",
 	"console-pictures": "it checks nothing, and overwrites a committed picture",
+	"timeline-picture": "it checks nothing, and overwrites a committed picture",
 }
 
 type part struct{ name, runs, command string }

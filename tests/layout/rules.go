@@ -27,7 +27,7 @@ var fences = []fence{
 	}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"github.com/nyaosorg/...", nil, []string{"cmd/flotilla/internal/lineedit"}},
-	{"github.com/yuin/goldmark/...", nil, []string{"scheduler/internal/console"}},
+	{"github.com/yuin/goldmark/...", nil, []string{"internal/manualpage", "cmd/flotilla/internal/manual"}},
 	{"gopkg.in/ini.v1", nil, []string{"backup/internal/bucket"}},
 	{"github.com/johannesboyne/gofakes3/...", nil, []string{"internal/testkit/s3test"}},
 	{"github.com/tikv/...", nil, nil}, // real clients live in tests/compat, in modules of their own
