@@ -100,10 +100,15 @@ func TestTheSettingThatDividesDeletions(t *testing.T) {
 	longPair := func(i int) (key, value string) { return fmt.Sprintf("k/%07000d", i), "v" }
 	d.fill(keys, longPair)
 	c, all := d.clients[1], clientv3.WithPrefix()
-	events := d.clients[0].Watch(d.ctx, "k/", all, clientv3.WithCreatedNotify(), clientv3.WithPrevKV())
+
+	// Without a revision, the watch of a gateway that lags behind would also get the last puts.
+	filled, err := c.Get(d.ctx, "none")
+	require.NoError(t, err)
+	afterPuts := clientv3.WithRev(filled.Header.Revision + 1)
+	events := d.clients[0].Watch(d.ctx, "k/", all, afterPuts, clientv3.WithCreatedNotify(), clientv3.WithPrevKV())
 	require.True(t, (<-events).Created)
 
-	_, err := c.Delete(d.ctx, "k/", all)
+	_, err = c.Delete(d.ctx, "k/", all)
 	require.ErrorContains(t, err, "flotilla keyspace deletions NAME --divide")
 
 	web := network.HTTPClient(nil)
@@ -125,7 +130,9 @@ func TestTheSettingThatDividesDeletions(t *testing.T) {
 		require.NoError(t, r.Err())
 		for _, event := range r.Events {
 			key, value := longPair(next)
-			require.True(t, key == string(event.Kv.Key) && value == string(event.PrevKv.Value), "event %d", next)
+			require.Equal(t, clientv3.EventTypeDelete, event.Type, "event %d", next)
+			require.True(t, key == string(event.Kv.Key), "event %d has key %s", next, bytes.TrimLeft(event.Kv.Key, "k/0"))
+			require.Equal(t, value, string(event.PrevKv.Value), "event %d", next)
 			next++
 		}
 	}
