@@ -10,8 +10,11 @@ GRADE = bin/grade $(GRADE_FLAGS) $(call option,results,RESULTS) $(call option,su
 	$(call option,parallel,PARALLEL) $(call option,verbose,VERBOSE) $(call option,strict,STRICT) \
 	$(call option,timeline,TIMELINE) $(if $(SOLVED),-solved="$$SOLVED")
 
-# A student's Makefile sets SOLVED too, which option would not see.
+# A student's Makefile sets SOLVED too, which option would not see. An empty value is not exported,
+# because it would override that setting in a nested make.
+ifdef SOLVED
 export SOLVED
+endif
 
 .PHONY: grader
 grader:
