@@ -32,17 +32,15 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 
 # These are the oldest release that go.mod accepts, and the newest that we have tried. The go command
 # downloads them as modules.
-GO_RELEASES  := go$(shell awk '$$1 == "go" { print $$2 }' go.mod) go1.27.3
+GO_RELEASES  := go$(shell awk '$$1 == "go" { print $$2 }' go.mod) go1.27.5
 NETWORK_PKGS := ./network ./probe ./security/... ./internal/rpc/... ./internal/caller ./gateway ./gateway/internal/grpcapi \
 	./gateway/internal/httpapi ./scheduler/internal/member ./tests/gateway ./tests/roles
 
-# The last command is for the fault in HTTP/2 that Go 1.26.6 has, and that grpcapi works around.
 .PHONY: go-releases
 go-releases: ## builds the binary with other releases of Go, and runs the tests of networks and TLS (5 minutes for each; GO_RELEASES=go1.27.1)
 	for release in $(GO_RELEASES); do \
 		GOTOOLCHAIN=$$release $(MAKE) build test BIN=bin/flotilla-$$release PKG='$(NETWORK_PKGS)' || exit 1; \
 	done
-	GOTOOLCHAIN=go1.26.6 $(GO_TEST) ./gateway/internal/grpcapi
 
 # The recipes start thousands of short processes, which need not collect their garbage.
 .PHONY: readme

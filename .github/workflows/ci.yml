@@ -29,8 +29,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: "1.27.x" # tools/packages needs a later release than go.mod
           cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: console/package.json
       - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, Helm 4, etcdctl and SeaweedFS
         if: github.event_name != 'pull_request' # the core needs none of them
         with:

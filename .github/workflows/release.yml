@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26.x" # go.mod names the oldest release, which lacks the security fixes
+          go-version: "1.27.x" # go.mod names the oldest release, which lacks the security fixes
           check-latest: true
           cache: false # a release takes nothing from the runs of other workflows
 

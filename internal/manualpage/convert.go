@@ -5,7 +5,10 @@ import (
 	"path"
 	"strings"
 
-	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/renderer/html"
+	"github.com/yuin/goldmark/v2/text"
 )
 
 // Repository is the address below which the repository's files can be read.
@@ -26,35 +29,48 @@ func Convert(file string, source []byte, o Options) (string, error) {
 	page := Parse(source)
 
 	for _, heading := range Descendants[*ast.Heading](page) {
-		heading.SetAttributeString("id", []byte(o.IDPrefix+Anchor(heading)))
+		setAttribute(heading, "id", o.IDPrefix+Anchor(heading, source))
 	}
 	for _, raw := range Descendants[*ast.RawHTML](page) {
-		if string(raw.Segments.Value(source)) == "<br>" {
-			lineBreak := ast.NewText()
+		if raw.Value.Value(source) == "<br>" {
+			lineBreak := ast.NewText(literal(""))
 			lineBreak.SetHardLineBreak(true)
-			raw.Parent().InsertBefore(raw.Parent(), raw, lineBreak)
+			raw.Parent().InsertBefore(raw, lineBreak)
 		}
 	}
 
 	// Images come before links, because a missing image becomes a link.
 	for _, image := range Descendants[*ast.Image](page) {
-		if address, inside := o.Resolve(file, string(image.Destination)); inside {
-			image.Destination = []byte(address)
+		if address, inside := o.Resolve(file, image.Destination.Value(source)); inside {
+			image.Destination = literal(address)
 		} else {
 			replaceWithLink(image)
 		}
 	}
 	for _, link := range Descendants[*ast.Link](page) {
-		address, inside := o.Resolve(file, string(link.Destination))
-		link.Destination = []byte(address)
+		address, inside := o.Resolve(file, link.Destination.Value(source))
+		link.Destination = literal(address)
 		if !inside {
-			link.SetAttributeString("target", "_blank")
+			setAttribute(link, "target", "_blank")
 		}
 	}
 
-	var html strings.Builder
-	err := newMarkdown().Renderer().Render(&html, source, page)
-	return html.String(), err
+	// By default, cells are aligned with inline styles, which the console's Content-Security-Policy
+	// forbids.
+	tables := extension.NewTableHTMLRenderer(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
+
+	var out strings.Builder
+	err := html.New(html.WithExtensions(tables)).Render(&out, source, page)
+	return out.String(), err
+}
+
+// literal returns a value in which Markdown's escapes and entities have no meaning.
+func literal(s string) text.SingleLineValue {
+	return text.NewSingleLineValue(s, text.IdentityDecoder)
+}
+
+func setAttribute(n ast.Node, name, value string) {
+	n.SetAttribute(name, text.NewMultiLineValue(value, text.IdentityDecoder))
 }
 
 // Resolve returns the address for a link in the page from, and whether Address has provided it.
@@ -85,11 +101,10 @@ func Target(from, destination string) (file, anchor string, ok bool) {
 // replaceWithLink turns an image into a link with its description, so that the page loads nothing
 // from another site.
 func replaceWithLink(image *ast.Image) {
-	link := ast.NewLink()
-	link.Destination = image.Destination
+	link := ast.NewLink(image.Destination)
 	for image.HasChildren() {
-		link.AppendChild(link, image.FirstChild())
+		link.AppendChild(image.FirstChild())
 	}
 
-	image.Parent().ReplaceChild(image.Parent(), image, link)
+	image.Parent().ReplaceChild(image, link)
 }

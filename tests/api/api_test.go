@@ -112,7 +112,7 @@ func forbidden(report string) (changes []string) {
 func writeModule(t *testing.T, packages map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module "+module+"\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module "+module+"\ngo 1.27\n"), 0o644))
 	for name, declarations := range packages {
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, name), 0o755))
 		source := "package " + filepath.Base(name) + "\n" + declarations

@@ -30,7 +30,7 @@ type MixedOptions struct {
 }
 
 // ServeMixed runs web on l, and adds HTTP/2 and the calls of gRPC that come over it. web must not have
-// been started, must have neither ReadTimeout nor ConnState, and is stopped as usual. With TLS, the
+// been started, must not have a ReadTimeout, and is stopped as usual. With TLS, the
 // connections must have made their handshake.
 func ServeMixed(web *http.Server, l net.Listener, o MixedOptions) error {
 	web.Protocols = new(http.Protocols)
@@ -44,15 +44,6 @@ func ServeMixed(web *http.Server, l net.Listener, o MixedOptions) error {
 		// net/http renews the window of a connection only when a handler reads. With a smaller one,
 		// the requests that wait for memory would hold up those that have it, and could free it.
 		MaxReceiveBufferPerStream: window, MaxReceiveBufferPerConnection: o.MaxStreams * window,
-	}
-
-	// Go 1.26.6 leaves the deadline of ReadHeaderTimeout on a connection that turns out to use HTTP/2
-	// (golang/go#80876). A connection becomes active after HTTP/2's preface, or after the headers of
-	// a request of HTTP/1, so the deadline has done its job in both cases.
-	web.ConnState = func(conn net.Conn, state http.ConnState) {
-		if state == http.StateActive {
-			_ = conn.SetReadDeadline(time.Time{}) // or the connection is closed
-		}
 	}
 
 	describe := web.ConnContext

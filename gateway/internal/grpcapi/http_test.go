@@ -52,7 +52,7 @@ func testCallsThroughNetHTTPShareTheLimitOfTheirConnection(t *testing.T) {
 	assert.Equal(t, maxStrangerCalls, begun)
 }
 
-// Without ServeMixed's hook, this test fails only with Go 1.26.6, which `make go-releases` uses.
+// ServeMixed relies on net/http to clear the deadline of ReadHeaderTimeout (golang/go#80876).
 func TestHTTP2OutlivesTheTimeForHeaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		web := &http.Server{

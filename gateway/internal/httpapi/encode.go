@@ -3,12 +3,11 @@ package httpapi
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"io"
 	"strconv"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 const jsonType = "application/json"

@@ -1,6 +1,6 @@
 module github.com/flotillakv/flotilla/tests/compat/cgv204
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/flotillakv/flotilla/tests/compat/rawsuite v0.0.0

@@ -1,6 +1,6 @@
 module github.com/flotillakv/flotilla/tests/compat/rawsuite
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/tikv/client-go/v2 v2.0.4

@@ -1,11 +1,11 @@
 module github.com/flotillakv/flotilla/tests/compat/surrealdb
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/pingcap/kvproto v0.0.0-20260608025309-50b863799195
-	golang.org/x/sync v0.24.0
-	google.golang.org/grpc v1.85.0
+	golang.org/x/sync v0.25.0
+	google.golang.org/grpc v1.86.0
 )
 
 require (
@@ -14,6 +14,6 @@ require (
 	golang.org/x/net v0.61.0 // indirect
 	golang.org/x/sys v0.49.0 // indirect
 	golang.org/x/text v0.43.0 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20260817212433-ac3dfec99bb1 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -1,6 +1,6 @@
 module github.com/flotillakv/flotilla/tests/compat/txnsuite
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/pingcap/kvproto v0.0.0-20220705053936-aa9c2d20cd2a

@@ -1,6 +1,6 @@
 module github.com/flotillakv/flotilla/tests/compat/ycsb
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/pingcap/go-ycsb/cmd/go-ycsb
 

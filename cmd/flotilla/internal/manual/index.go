@@ -5,7 +5,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/v2/ast"
 
 	"github.com/flotillakv/flotilla/internal/manualpage"
 )
@@ -51,13 +51,15 @@ func (b *book) chapters() []chapter {
 }
 
 func (b *book) entries(s section) []entry {
+	index := b.pages[indexFile]
+
 	var entries []entry
 	for _, block := range s.blocks {
 		if block.Kind() != ast.KindList {
 			continue
 		}
 		for _, link := range manualpage.Descendants[*ast.Link](block) {
-			e := entry{label: b.pages[indexFile].plainText(link), destination: string(link.Destination)}
+			e := entry{label: index.plainText(link), destination: link.Destination.Value(index.source)}
 			file, _, _ := manualpage.Target(indexFile, e.destination)
 			e.page = b.pages[file]
 			e.label = e.capitalizedLabel()

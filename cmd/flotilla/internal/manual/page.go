@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/util"
+	"github.com/yuin/goldmark/v2/ast"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/manualpage"
@@ -35,12 +34,12 @@ func parsePage(file string, source []byte) *page {
 	p := &page{file: file, source: source, tree: manualpage.Parse(source)}
 
 	for n := p.tree.FirstChild(); n != nil; n = n.NextSibling() {
-		if heading, ok := n.(*ast.Heading); ok && heading.Lines().Len() > 0 {
+		if heading, ok := n.(*ast.Heading); ok && len(heading.Source()) > 0 {
 			p.sections = append(p.sections, section{
 				level:  heading.Level,
 				title:  p.plainText(heading),
-				anchor: manualpage.Anchor(heading),
-				start:  lineStart(source, heading.Lines().At(0).Start),
+				anchor: manualpage.Anchor(heading, source),
+				start:  lineStart(source, heading.Source()[0].Start),
 			})
 		} else if len(p.sections) > 0 {
 			last := &p.sections[len(p.sections)-1]
@@ -56,12 +55,12 @@ func withoutComments(source []byte) []byte {
 	var kept []byte
 	next := 0
 	for _, block := range manualpage.Descendants[*ast.HTMLBlock](manualpage.Parse(source)) {
-		if block.HTMLBlockType != ast.HTMLBlockType2 {
+		if block.HTMLBlockKind != ast.HTMLBlockKind2 {
 			continue
 		}
-		lines := block.Lines()
-		kept = append(kept, source[next:lineStart(source, lines.At(0).Start)]...)
-		next = max(lines.At(lines.Len()-1).Stop, block.ClosureLine.Stop)
+		lines := block.Value.Segments()
+		kept = append(kept, source[next:lineStart(source, lines[0].Start)]...)
+		next = lines[len(lines)-1].Stop
 
 		// A comment between two blank lines takes one of them along.
 		afterBlank := len(kept) == 0 || bytes.HasSuffix(kept, []byte("\n\n"))
@@ -87,21 +86,19 @@ func (p *page) title() string {
 
 // plainText returns the words of some nodes, without markup and on one line.
 func (p *page) plainText(nodes ...ast.Node) string {
-	var words bytes.Buffer
+	var words strings.Builder
 	for _, root := range nodes {
 		for _, n := range manualpage.Descendants[ast.Node](root) {
-			if n.Type() == ast.TypeBlock || n.Kind() == ast.KindRawHTML {
+			if _, isBlock := n.(ast.BlockNode); isBlock || n.Kind() == ast.KindRawHTML {
 				words.WriteByte(' ')
 			}
 			switch n := n.(type) {
-			case *ast.FencedCodeBlock, *ast.CodeBlock:
-				words.Write(n.Lines().Value(p.source))
+			case *ast.CodeBlock:
+				words.WriteString(n.Value.Str(p.source))
+			case *ast.CodeSpan:
+				words.WriteString(n.Value.Value(p.source))
 			case *ast.Text:
-				text := n.Value(p.source)
-				if !n.IsRaw() {
-					text = util.ResolveEntityNames(util.UnescapePunctuations(text))
-				}
-				words.Write(text)
+				words.WriteString(n.Value.Value(p.source))
 				if n.SoftLineBreak() || n.HardLineBreak() {
 					words.WriteByte(' ')
 				}
