@@ -4,8 +4,6 @@
 //   export FLOTILLA_GATEWAYS=10.0.0.1:8379,10.0.0.2:8379 FLOTILLA_CA=ca.pem FLOTILLA_TOKEN=...
 //   node client.ts put KEY VALUE
 //   node client.ts watch PREFIX
-//
-// Node.js runs TypeScript from version 22.18 on. For an earlier one, compile the file with esbuild.
 
 import { connect } from "flotilla-client";
 
