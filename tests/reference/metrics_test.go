@@ -61,7 +61,7 @@ func (all metrics) add(t assert.TestingT, r *prometheus.Registry) {
 	kinds := sampled(t, r)
 	for _, desc := range descs {
 		var name, help, labels string
-		_, err := fmt.Sscanf(desc.String(), "Desc{fqName: %q, help: %q, constLabels: {}, variableLabels: %s", &name, &help, &labels)
+		_, err := fmt.Sscanf(desc.String(), "Desc{fqName: %q, help: %q, unit: \"\", constLabels: {}, variableLabels: %s", &name, &help, &labels)
 		assert.NoError(t, err, desc)
 		if all[name].kind == "" {
 			if kinds[name] == "" {

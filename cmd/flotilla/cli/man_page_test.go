@@ -12,6 +12,7 @@ import (
 func TestManPagesKeepTheHelpAsItIs(t *testing.T) {
 	root, dir := &cobra.Command{Use: "tool"}, t.TempDir()
 	root.PersistentFlags().StringP("output", "o", "table", "the format")
+	root.PersistentFlags().Bool("yes", false, "do not ask")
 	root.AddCommand(manCommand("1.2.3"), &cobra.Command{
 		Use: "get KEY", Short: "Read a key", Long: ".csv files\n\n  get 'a\\x00*'", Run: func(*cobra.Command, []string) {},
 	})
@@ -21,6 +22,7 @@ func TestManPagesKeepTheHelpAsItIs(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, "tool-get.1"))
 	require.NoError(t, err)
 	for _, want := range []string{
+		`.B \-\-yes` + "\n",
 		`tool-get \- Read a key`, `\&.csv files`, ".nf\n" + `  get \(aqa\ex00*\(aq`,
 		`.B \-o, \-\-output string`, `the format (default \(dqtable\(dq)`, ".BR tool (1)",
 	} {
