@@ -78,6 +78,8 @@ func (e *entry) encode() []byte {
 			body = append(binary.AppendUvarint(body, uint64(len(field))), field...)
 		}
 	}
+
+	//lint:ignore SA1019 S2 is part of the stored format
 	value := rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
 	return markFormat(value, e.format)
 }

@@ -12,7 +12,7 @@ import (
 // Parse returns a page's syntax tree, in which every heading has an [Anchor].
 func Parse(source []byte) ast.Node {
 	return parser.New(
-		parser.WithExtensions(extension.TableParser),
+		parser.WithExtensions(extension.NewTableParser()),
 		parser.WithAutoHeadingID(), parser.WithIDGenerator(githubAnchors{}),
 	).Parse(source)
 }

@@ -13,6 +13,7 @@ import (
 // ParseRecipients never repeats a key in an error, because it may be a secret one.
 func ParseRecipients(keys []string) (all []age.Recipient, err error) {
 	for i, key := range keys {
+		//lint:ignore SA1019 its successor rejects the X25519 keys that users have
 		parsed, err := age.ParseRecipients(strings.NewReader(strings.TrimSpace(key)))
 		switch {
 		case strings.Contains(strings.ToUpper(key), "AGE-SECRET-KEY-"):

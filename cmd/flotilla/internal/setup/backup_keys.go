@@ -17,6 +17,7 @@ var (
 // checkBackupKeys never repeats a key in its error, because it may be a secret one.
 func checkBackupKeys(keys []string) error {
 	for _, k := range keys {
+		//lint:ignore SA1019 its successor rejects the X25519 keys that users have
 		if _, err := age.ParseRecipients(strings.NewReader(k)); err != nil {
 			return usage("--backup-key takes the public key that flotilla backup keygen prints, which begins with age1")
 		}
