@@ -134,6 +134,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 					fmt.Fprintf(&s.out, ", split into%s; %d keeps its id; here begin%s", shapes(c.Regions), c.Derived.Id, shapes(c.Created))
 				case *HashVerified:
 					fmt.Fprintf(&s.out, ", as of %d a quorum holds %q", c.Index, c.Hash)
+				default: // the stories do not show the other changes
 				}
 			}
 			fmt.Fprintln(&s.out)

@@ -439,6 +439,7 @@ func (s *story) describe(st *store, out *peer.Output) {
 			s.say("store %d: cancels the snapshot to %d", st.id, t.Store)
 		case *peer.ReleaseSnapshot:
 			s.say("store %d: gives up the file of a snapshot", st.id)
+		default: // the stories do not show the other tasks
 		}
 	}
 }
@@ -455,6 +456,7 @@ func (s *story) apply(st *store, round *apply.Round, task apply.Task) {
 		s.say("store %d: installs the snapshot at %d", st.id, task.Snapshot.Manifest.Index)
 	case *apply.Open, *apply.Finish:
 		s.t.Fatalf("a peer asks for %T", task)
+	default: // the other tasks change nothing that a story shows
 	}
 }
 
