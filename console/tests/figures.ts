@@ -107,7 +107,7 @@ async function smoothness(browser: Browser, base: string): Promise<void> {
   await tab.button(/^Heat map/).focus();
   const frames = tab.page.evaluate(async () => {
     const times: number[] = [];
-    for (let last = await new Promise(requestAnimationFrame), end = last + 12_000; last < end; ) {
+    for (let last = await new Promise(requestAnimationFrame), end = last + 12_000; last < end;) {
       const now = await new Promise(requestAnimationFrame);
       times.push(now - last);
       last = now;

@@ -46,7 +46,7 @@ function parseSettings(file: string, path: string): Map<string, string[]> {
   const text = file.replace(new RegExp(`(${quoted})|#[^\n]*`, "g"), "$1"); // without the comments
   const settings = new Map<string, string[]>();
 
-  for (let rest = text.trimStart(); rest !== ""; ) {
+  for (let rest = text.trimStart(); rest !== "";) {
     const line = text.slice(0, -rest.length).split("\n").length;
     const invalid = (problem: string) => invalidConfig(`${path}, line ${line}: ${problem}`);
 

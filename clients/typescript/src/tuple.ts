@@ -36,7 +36,7 @@ export function bounds(...elements: TupleElement[]): { start: Buffer; end: Buffe
 /** Returns the elements of a packed key. An integer is a bigint only beyond the safe integers. */
 export function unpack(key: Uint8Array): (string | Buffer | number | bigint)[] {
   const elements = [];
-  for (let rest = toBytes(key, "the key"); rest.length > 0; ) {
+  for (let rest = toBytes(key, "the key"); rest.length > 0;) {
     const code = rest.readUInt8(0);
     const [element, length] = code === bytesCode || code === stringCode ? unpackBytes(rest) : unpackInteger(rest);
     elements.push(element);

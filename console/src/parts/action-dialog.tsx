@@ -41,7 +41,7 @@ function prepare(action: Action, value: string): Partial<ReturnType<Action["prep
 /** Waits some seconds for the end of an operator, and throws an error if it fails. */
 async function follow(region: Id, operator: Operator): Promise<void> {
   const { began } = operator;
-  for (const deadline = Date.now() + followFor; operator.status === "RUNNING" && Date.now() < deadline; ) {
+  for (const deadline = Date.now() + followFor; operator.status === "RUNNING" && Date.now() < deadline;) {
     await new Promise((done) => setTimeout(done, 100));
     const newest = await call<Operator>({ path: pd(`operators/${region}`) }, AbortSignal.timeout(followFor)).catch(
       () => operator,

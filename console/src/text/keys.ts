@@ -26,7 +26,7 @@ export function show(hex: Hex): string {
   const whole = plain(bytes);
   if (whole !== undefined) return whole.replaceAll("\\", "\\\\");
   let text = "";
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at] ?? 0;
     const length = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
     const character = plain(bytes.subarray(at, at + length));
