@@ -2,10 +2,12 @@ package server_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -55,7 +57,9 @@ func TestOddCallersAtTheDoor(t *testing.T) {
 	for _, conn := range []net.Conn{silent, short} {
 		require.NoError(t, conn.SetReadDeadline(time.Now().Add(5*time.Second)))
 		_, err := conn.Read(make([]byte, 1))
-		require.ErrorIs(t, err, io.EOF)
+
+		// The kernel resets a connection that is closed before its first bytes were read.
+		require.True(t, errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET), "the read returned %v", err)
 	}
 }
 
