@@ -54,7 +54,7 @@ func TestRoutesOverHTTP(t *testing.T) {
 		{"PATCH PD/id/config", `{"config": {"b": "2"}, "preconditions": {"b": "1"}}`, 400, "preconditions"},
 		{"POST OWN/id/quota", `{}`, 400, "bytesorrequests"},
 		{"POST OWN/id/deletions", `{}`, 400, "needsdivide"},
-		{"POST OWN/id/deletions", `{"divide": true}`, 400, "onlyakeyspaceofetcd"},
+		{"POST OWN/id/deletions", `{"divide": true}`, 400, "onlyanetcdkeyspace"},
 		{"POST OWN/id/prepare-upgrade", "", 400, "noformattoupgrade"},
 		{"POST OWN/id/drop", `{"now": true, "id": 1}`, 409, "nothingwasdropped"},
 		{"POST PD/DEFAULT/state", "", 405, "usePUT"},
