@@ -45,7 +45,6 @@ def start(step: Callable[[], object], stopping: threading.Event) -> threading.Th
 
 def run(name: str, journal: Journal, db: flotilla.Client, hasty: flotilla.Client) -> None:
     stopping = threading.Event()
-    signal.signal(signal.SIGTERM, lambda number, frame: stopping.set())
     watching = threading.Thread(target=watcher.watch, args=(db, journal))
     watching.start()
 
@@ -68,7 +67,10 @@ def run(name: str, journal: Journal, db: flotilla.Client, hasty: flotilla.Client
         lambda: fence.hold_lock(db, journal),
         submit_and_work,
     ]
-    for worker in [start(step, stopping) for step in steps]:
+    workers = [start(step, stopping) for step in steps]
+    signal.sigwait([signal.SIGTERM])
+    stopping.set()
+    for worker in workers:
         worker.join()
 
     while queue.work():
@@ -80,6 +82,9 @@ def run(name: str, journal: Journal, db: flotilla.Client, hasty: flotilla.Client
 def main() -> None:
     name, path = sys.argv[1:]
     threading.excepthook = exit_on_error
+
+    # A handler would not run if another thread took the signal while the main thread waits.
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
     with open(path, "a") as file, connect(timeout=30) as db, connect(timeout=0.5) as hasty:
         run(name, Journal(file), db, hasty)
 
