@@ -22,7 +22,7 @@ var storageRun = flag.String("storage-run", "", "run only those of Kubernetes's 
 
 const (
 	apiserver    = "k8s.io/apiserver"
-	storageTests = 70 // in the version that testserver/go.mod requires
+	storageTests = 78 // in the version that testserver/go.mod requires
 )
 
 // briefSilence is well below the two seconds after which a forwarded write has an unknown outcome.
@@ -112,8 +112,11 @@ func separateCompactor(t *testing.T, file string) {
 
 	source, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, 1, strings.Count(string(source), shared), "the setup in %s has changed", file)
-	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(string(source), shared, separate, 1)), 0o600))
+
+	// The benchmarks have a setup of their own, which comes first.
+	before, after, found := strings.CutLast(string(source), shared)
+	require.True(t, found && strings.Contains(before, "func testSetup("), "the setup in %s has changed", file)
+	require.NoError(t, os.WriteFile(file, []byte(before+separate+after), 0o600))
 }
 
 func runGo(t *testing.T, dir string, args ...string) []byte {

@@ -29,14 +29,13 @@ import (
 	recorders "k8s.io/apiserver/pkg/storage/testing"
 )
 
-// NewTestConfig returns a configuration for RunEtcd, which uses only its interval of progress
-// notifications. The tests set nothing else.
-func NewTestConfig(testing.TB) *embed.Config { return &embed.Config{} }
-
 // RunEtcd returns a client of an empty keyspace, which sends its requests to the gateways in turn.
-func RunEtcd(t testing.TB, config *embed.Config) *kubernetes.Client {
+// Of the configuration, it uses only the interval of progress notifications.
+func RunEtcd(t testing.TB, configure ...func(*embed.Config)) *kubernetes.Client {
 	form := url.Values{"test": {t.Name()}}
-	if config != nil {
+	var config embed.Config
+	for _, f := range configure {
+		f(&config)
 		form.Set("progress", config.WatchProgressNotifyInterval.String())
 	}
 
