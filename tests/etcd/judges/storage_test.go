@@ -53,6 +53,9 @@ var impatientTests = regexp.MustCompile(`Watch|TTL|Lease`)
 var timedTests = regexp.MustCompile(`^TestCompact$|` +
 	`/(WatchSemantics(WithConcurrentDecode)?|WatcherTimeout|WatchInitializationSignal)$`)
 
+// skippedForEtcd matches the scenarios for which Kubernetes's table has no expectation of etcd.
+var skippedForEtcd = regexp.MustCompile(`SKIP: TestWatch/WatchResync/.*sendInitialEvents=true,_RV=beforeResync `)
+
 // toleratedFaults returns the faults that one of Kubernetes's tests can pass.
 func toleratedFaults(test string) []faults.Fault {
 	if timedTests.MatchString(test) {
@@ -144,7 +147,9 @@ func runStorageTests(t *testing.T, binary string, p *provider) {
 	out, err := os.ReadFile(log.Name())
 	require.NoError(t, err)
 	for _, line := range regexp.MustCompile(`(?m)^( *--- (FAIL|SKIP)|panic): .*`).FindAll(out, -1) {
-		t.Errorf("%s", line)
+		if !skippedForEtcd.Match(line) {
+			t.Errorf("%s", line)
+		}
 	}
 
 	passed := strings.Count(string(out), "\n--- PASS: ")
