@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -18,6 +19,7 @@ func (p problem) Advice() string { return p.advice }
 type (
 	badURL      struct{ problem }
 	denied      struct{ problem }
+	archived    struct{ problem }
 	diskFull    struct{ problem }
 	badSetting  struct{ problem }
 	noBucket    struct{ problem }
@@ -29,6 +31,7 @@ type (
 
 func (badURL) Code() string      { return errcode.Usage }
 func (denied) Code() string      { return errcode.PermissionDenied }
+func (archived) Code() string    { return errcode.PermissionDenied }
 func (diskFull) Code() string    { return errcode.DiskFull }
 func (badSetting) Code() string  { return errcode.InvalidConfig }
 func (noBucket) Code() string    { return errcode.NotFound }
@@ -36,6 +39,9 @@ func (wrongClock) Code() string  { return errcode.FailedPrecondition }
 func (noHandshake) Code() string { return errcode.HandshakeFailed }
 func (unavailable) Code() string { return errcode.Unavailable }
 func (rejected) Code() string    { return errcode.Rejected }
+
+// IsArchived reports whether S3 has moved an object to a storage class that cannot be read.
+func IsArchived(err error) bool { return errors.As(err, new(archived)) }
 
 // objectError adds the object's place to err.
 func objectError(b Bucket, name string, err error) error {

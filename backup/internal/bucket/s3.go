@@ -33,7 +33,7 @@ type s3 struct {
 
 // openS3 takes what follows "s3://".
 func openS3(text string) (Bucket, error) {
-	profile, err := readProfile()
+	profile, profileFile, err := readProfile()
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func openS3(text string) (Bucket, error) {
 	if s.web, err = newTransport(); err != nil {
 		return nil, err
 	}
-	s.source = chooseSource(profile, s.region, s.web.base)
+	s.source = chooseSource(profile, profileFile, s.region, s.web.base)
 	s.web.keys = credentials.New(s.source)
 	client, err := s.newClient()
 	if err != nil {

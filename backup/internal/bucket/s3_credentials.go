@@ -38,8 +38,8 @@ type source struct {
 }
 
 // chooseSource returns the first source that is configured, in the order of AWS's SDKs. Each IAM
-// provider chooses its protocol by the same variables.
-func chooseSource(profile map[string]string, region string, web http.RoundTripper) *source {
+// provider chooses its protocol by the same variables. profileFile is readProfile's onlyFile.
+func chooseSource(profile map[string]string, profileFile, region string, web http.RoundTripper) *source {
 	direct := &http.Transport{DialContext: dial, DisableKeepAlives: true} // a proxy would return its own machine's credentials
 	s := &source{client: credentialClient(web, 30*time.Second)}
 	switch {
@@ -51,7 +51,7 @@ func chooseSource(profile map[string]string, region string, web http.RoundTrippe
 		s.provider, s.retries = &credentials.IAM{Endpoint: endpoint}, 4
 	case os.Getenv("AWS_PROFILE") != "", cmp.Or(profile["aws_access_key_id"], profile["aws_secret_access_key"],
 		profile["credential_process"], profile["role_arn"], profile["sso_role_name"]) != "":
-		s.name, s.provider = "the profile "+cmp.Or(os.Getenv("AWS_PROFILE"), "default"), &credentials.FileAWSCredentials{}
+		s.name, s.provider = "the profile "+cmp.Or(os.Getenv("AWS_PROFILE"), "default"), &credentials.FileAWSCredentials{Filename: profileFile}
 		s.advice = "aws_access_key_id and aws_secret_access_key in the profile, or a credential_process with an argument and without quotes"
 		s.instead = errors.New("a key is missing, a line is malformed, or its credential_process failed") // the library quotes the line
 		if profile["role_arn"] != "" || profile["sso_role_name"] != "" && profile["aws_access_key_id"] == "" {

@@ -79,6 +79,19 @@ aws_access_key_id = overridden
 	require.Equal(t, "env r1 token", signedWith(t, s, open(t, s.URL)))
 }
 
+func TestAProfileNeedsNoHomeDirectory(t *testing.T) {
+	for named, other := range map[string]string{
+		"AWS_SHARED_CREDENTIALS_FILE": "AWS_CONFIG_FILE",
+		"AWS_CONFIG_FILE":             "AWS_SHARED_CREDENTIALS_FILE",
+	} {
+		s := withoutKeys(t)
+		t.Setenv("HOME", writeFile(t, "")) // not even root can read below a file
+		t.Setenv(other, "")
+		t.Setenv(named, writeFile(t, "[default]\naws_access_key_id = job\naws_secret_access_key = my-secret-"))
+		require.Equal(t, "job us-east-1 ", signedWith(t, s, open(t, s.URL)), named)
+	}
+}
+
 func TestMissingCredentialsAreExplained(t *testing.T) {
 	s := withoutKeys(t)
 	requireProblem(t, open(t, s.URL).Put(t.Context(), "a", nil), errcode.InvalidConfig, "no credentials", "AWS_ACCESS_KEY_ID")

@@ -19,6 +19,8 @@ const (
 	maxSkew         = 15 * time.Minute // by which S3 lets a client's clock differ from its own
 	maxMessageRunes = 400
 	checkEndpoint   = "check ?endpoint= or AWS_ENDPOINT_URL, which must name the port of the S3 API"
+
+	statusClientClosed = 499 // nginx sends this status for a request that was cut off
 )
 
 var errNotS3 = errors.New("the response is not that of an S3 service")
@@ -59,18 +61,22 @@ func (r *response) Error() string {
 
 func (r *response) is(codes ...string) bool { return slices.Contains(codes, r.code) }
 
-func (r *response) isExpired() bool { return r.is("ExpiredToken", "TokenRefreshRequired") }
+func (r *response) isExpired() bool {
+	return r.is("ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired")
+}
 
 func (r *response) isFull() bool {
 	return r.status == http.StatusInsufficientStorage || r.is("QuotaExceeded", "XMinioAdminBucketQuotaExceeded")
 }
 
-// isTransient reports whether another attempt may succeed. The library's own list lacks damaged
-// uploads and the conflicts of conditional writes.
+// isTransient reports whether another attempt may succeed. It replaces the library's list in
+// retry.go, so it must have all of that list. It adds damaged uploads and the conflicts of
+// conditional writes.
 func (r *response) isTransient() bool {
 	return r.status >= 500 && r.status != http.StatusNotImplemented && !r.isFull() ||
-		r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout ||
-		r.is("SlowDown", "Throttling", "RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch",
+		r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout || r.status == statusClientClosed ||
+		r.is("SlowDown", "SlowDownRead", "SlowDownWrite", "Throttling", "ThrottlingException", "RequestThrottled", "RequestLimitExceeded") ||
+		r.is("InternalError", "RequestError", "RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch",
 			"ConditionalRequestConflict", "OperationAborted")
 }
 
@@ -127,7 +133,7 @@ func (s *s3) explainResponse(r *response, say func(what, advice string) problem)
 	case r.isExpired(), r.is("InvalidToken"):
 		return denied{say("the session token is invalid or has expired", "renew "+keys)}
 	case r.is("InvalidObjectState"):
-		return denied{say("the object is archived", "restore the backup's objects from their storage class, or use another backup")}
+		return archived{say("the object is archived", "restore the backup's objects from their storage class, or use another backup")}
 	case r.status == http.StatusForbidden, r.status == http.StatusUnauthorized:
 		return denied{say("access is denied", "give "+keys+" the permissions in docs/run/backup.md#keep-backups-on-s3")}
 	case r.code == "", r.status/100 == 3:

@@ -76,6 +76,10 @@ func TestErrorsOfTheServiceAreExplained(t *testing.T) {
 		{respond(400, "<Error><Code>Odd</Code><Message>"+s3test.SecretKey+"</Message></Error>"), 1, errcode.Rejected, "Odd: [secret]"},
 		{s3test.Reject(409, "ConditionalRequestConflict"), maxAttempts, errcode.Unavailable, "keeps failing"},
 		{s3test.SlowDown, maxAttempts, errcode.Unavailable, "SlowDown"},
+		{s3test.Reject(400, "ThrottlingException"), maxAttempts, errcode.Unavailable, "ThrottlingException"},
+		{s3test.Reject(400, "RequestLimitExceeded"), maxAttempts, errcode.Unavailable, "RequestLimitExceeded"},
+		{s3test.Reject(403, "RequestThrottled"), maxAttempts, errcode.Unavailable, "RequestThrottled"},
+		{respond(499, ""), maxAttempts, errcode.Unavailable, "status 499"},
 		{respond(502, "Bad gateway"), maxAttempts, errcode.Unavailable, "status 502"},
 	} {
 		var requests atomic.Int64
