@@ -62,7 +62,7 @@ build: ## build the binary, bin/flotilla
 
 .PHONY: demo
 demo: build ## build the binary, and run a temporary cluster until Ctrl-C (DEMO_FLAGS=--load)
-	$(BIN) demo --txn $(DEMO_FLAGS)
+	$(BIN) demo $(DEMO_FLAGS)
 
 SITE ?= bin/site
 

@@ -12,7 +12,7 @@ import (
 func TestOtherRecipientsLeaveNoGap(t *testing.T) {
 	t.Parallel()
 	s, dir := newSite(t, true), t.TempDir()
-	s.Keyspace("shop")
+	s.KeyspaceOfKind("shop", "both")
 	s.write(row("k/a", "first"))
 	s.increment(dir, ChainOptions{}, 0)
 
@@ -35,7 +35,7 @@ func TestOtherRecipientsLeaveNoGap(t *testing.T) {
 		s.requireRestores(dir, "k/", RestoreOptions{Identities: identities, AtTimestamp: between}, row("k/a", "between"))
 	}
 
-	s.Keyspace("later")
+	s.KeyspaceOfKind("later", "both")
 	s.requireOnlyHold(s.increment(dir, ChainOptions{}, 0))
 	s.requireNote("a keyspace was created or dropped meanwhile")
 }

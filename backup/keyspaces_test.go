@@ -37,10 +37,14 @@ func (s *site) must(_, _ any, err error) {
 	require.NoError(s.t, err)
 }
 
-// add creates a keyspace, which is one of API V2 if the prefix is empty.
+// add creates a keyspace, which is one of API V2 with both kinds if the prefix is empty.
 func (s *site) add(name, prefix string) {
 	s.t.Helper()
-	s.must(s.keyspaces().Create(s.t.Context(), keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(prefix), Raw: !s.conn.Transactional}))
+	request := keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(prefix), Raw: !s.conn.Transactional}
+	if prefix == "" {
+		request.Kind = keyspaceadmin.BothKinds
+	}
+	s.must(s.keyspaces().Create(s.t.Context(), request))
 }
 
 func (s *site) catalog() *keyspace.Catalog {
@@ -304,7 +308,7 @@ func TestReleasedBackupsOfKeyspacesAreRestored(t *testing.T) {
 	const dir = "testdata/format2"
 	if *writeGolden {
 		s := newSite(t, true)
-		s.must(s.keyspaces().Create(t.Context(), keyspaceadmin.CreateRequest{Name: "shop", Quota: keyspaceadmin.Quota{Bytes: 1 << 30}}))
+		s.must(s.keyspaces().Create(t.Context(), keyspaceadmin.CreateRequest{Name: "shop", Kind: "both", Quota: keyspaceadmin.Quota{Bytes: 1 << 30}}))
 		s.must(accessadmin.New(s.api()).Grant(t.Context(), accessadmin.Request{Grants: []accessadmin.Grant{{User: "ann", Right: "read", Keyspace: "shop"}}}))
 		s.fill("shop", 1)
 		s.create(dir, CreateOptions{Recipients: []string{goldenRecipient}})
@@ -359,7 +363,7 @@ func TestManyKeyspaces(t *testing.T) {
 		began = time.Now()
 	}
 	require.NoError(t, Options{Parallel: keyspacesAtOnce}.each(t.Context(), *manyKeyspaces, func(ctx context.Context, i int) error {
-		k, _, err := from.keyspaces().Create(ctx, keyspaceadmin.CreateRequest{Name: fmt.Sprint("k", i), Quota: keyspaceadmin.Quota{Bytes: 1 << 30}})
+		k, _, err := from.keyspaces().Create(ctx, keyspaceadmin.CreateRequest{Name: fmt.Sprint("k", i), Kind: "both", Quota: keyspaceadmin.Quota{Bytes: 1 << 30}})
 		for _, m := range []keyspace.Mode{keyspace.Raw, keyspace.Txn} {
 			if err == nil {
 				err = from.conn.Keys(m == keyspace.Txn).Write(ctx, []bulk.Row{{Key: append(m.Prefix(k.ID), k.Name...)}})

@@ -86,10 +86,10 @@ func (c *Cluster) Endpoints() []string { return slices.Clone(c.endpoints) }
 
 // Client returns a new client of the cluster. The caller must close it.
 //
-// The cluster begins without a kind, so the client has the option RawOnly: its Get and Put always mean
-// raw keys. Use its Txn for transactional keys, or give [Cluster.Endpoints] to [client.Dial].
+// A new cluster becomes transactional with the client's first Put or transaction. For raw keys, give
+// [Cluster.Endpoints] and the option RawOnly to [client.Dial].
 func (c *Cluster) Client(ctx context.Context) (*client.Client, error) {
-	return client.Dial(ctx, c.Endpoints(), nil, client.Options{RawOnly: true, Logger: c.options.Logger})
+	return client.Dial(ctx, c.Endpoints(), nil, client.Options{Logger: c.options.Logger})
 }
 
 // Stores returns the running stores in the order of their directories.

@@ -19,8 +19,9 @@ import (
 // Keyspace returns a new client of a keyspace, and creates that keyspace unless it exists. The caller
 // must close the client. A cluster without data becomes transactional.
 //
-// With a prefix, it is a prefix keyspace. Otherwise it is a keyspace of API V2, and the first of these
-// permanently takes the keys that begin with "r\x00" and "x\x00" from clients without a keyspace.
+// With a prefix, it is a prefix keyspace. Otherwise it is a transactional keyspace of API V2, and the
+// first of these permanently takes the keys that begin with "r\x00" and "x\x00" from clients without
+// a keyspace. An existing keyspace keeps its kind.
 func (c *Cluster) Keyspace(ctx context.Context, name string, prefix []byte) (*client.Client, error) {
 	if name == "" {
 		return nil, errors.New("the name of the keyspace is empty")

@@ -18,7 +18,7 @@ func TestAppNamesWhatIsInTheWay(t *testing.T) {
 	t.Parallel()
 	r := &recorder{TB: t}
 	cluster := testcluster.Start(r, testcluster.Stores(1))
-	cluster.Keyspace("both")
+	cluster.KeyspaceOfKind("both", "both")
 	r.requireFatal("is not only for transactions", func() { cluster.App("both") })
 	r.requireFatal("name", func() { cluster.App("no spaces") })
 }

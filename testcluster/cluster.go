@@ -72,6 +72,9 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 		return c.start(ctx, embedded.Options{Dir: dir, Stores: o.stores, Engine: string(o.engine), Logger: c.log, LogLevel: level,
 			GCLifeTime: o.life, AdjustScheduler: c.adjustScheduler, AdjustStore: c.adjustStore})
 	})
+	if o.raw {
+		c.SplitRaw()
+	}
 	return c
 }
 
@@ -118,8 +121,8 @@ func (c *Cluster) watch() {
 func (c *Cluster) Endpoint() string { return c.cluster.Endpoint() }
 
 // Client returns a client that is closed with the cluster. Every call returns the same one; for
-// another, pass Endpoint to [client.Dial]. Its Get and Put always mean raw keys, unlike those of
-// [App.Client].
+// another, pass Endpoint to [client.Dial]. Its first Put makes the cluster transactional, unless the
+// cluster has the option [Raw].
 func (c *Cluster) Client() *client.Client { return c.clients.shared }
 
 // control runs one call of the test, and ends the test if that fails.

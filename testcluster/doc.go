@@ -20,7 +20,8 @@
 // goroutines, ports and files are gone.
 //
 // [Cluster.Client] works outside keyspaces, and any TiKV client can connect to [Cluster.Endpoint].
-// There the first write decides whether the cluster is raw or transactional.
+// There the first write makes the cluster transactional, unless it is that of a raw client. The
+// option [Raw] chooses raw keys from the start.
 //
 // For TiKV's Go client, require github.com/tikv/client-go/v2@v2.0.8-0.20260803075849-c3b50791b9fb.
 // Version 2.0.7 does not compile in a module that requires Flotilla, which raises the version of

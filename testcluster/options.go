@@ -18,6 +18,7 @@ type Option func(*options)
 
 type options struct {
 	stores int
+	raw    bool
 	onDisk bool
 	engine Engine
 	logs   io.Writer
@@ -27,6 +28,9 @@ type options struct {
 // Stores sets the number of stores; the default is 3. Regions have three replicas, or one on each
 // store if there are fewer stores. They begin on the first three stores.
 func Stores(n int) Option { return func(o *options) { o.stores = n } }
+
+// Raw makes a cluster of raw keys, which has no transactions.
+func Raw() Option { return func(o *options) { o.raw = true } }
 
 // Engine is a storage engine.
 type Engine string

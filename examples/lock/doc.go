@@ -1,4 +1,4 @@
 // Command lock acquires a lock, and writes a key only while it holds it.
 //
-// Start a cluster with `flotilla dev --txn`, and pass its scheduler's address in -scheduler.
+// Start a cluster with `flotilla dev`, and pass its scheduler's address in -scheduler.
 package main

@@ -33,7 +33,7 @@ type Client struct {
 	starved    atomic.Pointer[time.Time] // when readers last kept a transaction from committing
 	abandoned  atomic.Uint64             // see commithook.AbandonLocks
 
-	transactionalCluster atomic.Bool // a store has rejected a raw request; see kind.go
+	decidedCluster, transactionalCluster atomic.Bool // as far as the client knows; see kind.go
 
 	ctx       context.Context // of streams, look-ups and pauses; ends with Close
 	cancel    context.CancelFunc

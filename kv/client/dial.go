@@ -45,6 +45,10 @@ func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options)
 		c.Close()
 		return nil, err
 	}
+	if c.mayDecideKind() {
+		// A raw write then needs no scheduler later. After a failure, the first write asks again.
+		_ = c.askKind(ctx)
+	}
 	return c, nil
 }
 

@@ -1,6 +1,6 @@
 // Package client is the Go client for a Flotilla cluster.
 //
-// This program writes and reads a key in the cluster of "flotilla demo --txn":
+// This program writes and reads a key in the cluster of "flotilla demo":
 //
 //	func main() {
 //		ctx := context.Background()
@@ -50,13 +50,14 @@
 //
 // # Transactional and raw keys
 //
-// A production cluster has transactional keys, and there each call of Get, Put, PutTTL, Delete,
-// BatchGet and the scans is a transaction. The same holds in any cluster or keyspace whose kind is
-// transactional, except in an etcd keyspace, which rejects these calls.
+// Clusters and keyspaces have transactional keys unless somebody has chosen raw ones. Each call of
+// Get, Put, PutTTL, Delete, BatchGet and the scans is then a transaction, and the first Put or Delete
+// makes an undecided cluster transactional. An etcd keyspace rejects these calls.
 //
-// Elsewhere these calls work on raw keys, which have no versions, and which transactions do not see.
-// That includes a keyspace of API V2 without a kind, and a cluster that is still undecided, where the
-// first Put makes the cluster raw. The methods of [Client.Txn] always use transactional keys.
+// These calls work on raw keys in a raw cluster, in a keyspace of raw keys or of both kinds, and with
+// Options.RawOnly. Raw keys have no versions, and transactions do not see them. With RawOnly, or from
+// a method that is only for raw keys, the first write makes an undecided cluster raw. The methods of
+// [Client.Txn] always use transactional keys.
 //
 // The client sends a raw write again only if the previous attempt certainly had no effect. After an
 // unknown outcome, the caller decides whether repeating the write is safe. [Client.BatchPut],

@@ -29,25 +29,19 @@ func (c *Client) Put(ctx context.Context, key, value []byte) error {
 // PutTTL is like [Client.Put], but the value expires after ttl: never earlier, and normally less than
 // a second later. For a raw key, ttl is first rounded up to whole seconds. A ttl of 0 means no expiry.
 func (c *Client) PutTTL(ctx context.Context, key, value []byte, ttl time.Duration) error {
-	if !c.usesTransactions() {
-		if err := c.rawPut(ctx, key, value, ttl); !c.learnKind(err) {
-			return err
-		}
-	}
-	_, err := c.Txn().PutTTL(ctx, key, value, ttl)
-	return err
+	return c.write(ctx, func() error { return c.rawPut(ctx, key, value, ttl) }, func() error {
+		_, err := c.Txn().PutTTL(ctx, key, value, ttl)
+		return err
+	})
 }
 
 // Delete removes key, which is transactional or raw as in [Client.Get]. Deleting a missing key is not
 // an error.
 func (c *Client) Delete(ctx context.Context, key []byte) error {
-	if !c.usesTransactions() {
-		if err := c.rawDelete(ctx, key); !c.learnKind(err) {
-			return err
-		}
-	}
-	_, err := c.Txn().Delete(ctx, key)
-	return err
+	return c.write(ctx, func() error { return c.rawDelete(ctx, key) }, func() error {
+		_, err := c.Txn().Delete(ctx, key)
+		return err
+	})
 }
 
 // BatchGet returns the values in the order of the keys, nil for a missing key. Transactional keys

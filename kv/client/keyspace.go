@@ -47,16 +47,27 @@ func (c *Client) keys(ctx context.Context, m keyspace.Mode) (*scope.Keys, error)
 	if keys := c.scope.Cached(m); keys != nil {
 		return keys, nil
 	}
+
+	var keys *scope.Keys
+	err := c.lookUp(ctx, func(ctx context.Context) (err error) {
+		keys, err = c.scope.LookUp(ctx, m)
+		return err
+	})
+	return keys, err
+}
+
+// lookUp repeats a call to the scheduler until the call succeeds or the budget is spent.
+func (c *Client) lookUp(ctx context.Context, ask func(context.Context) error) error {
 	p := c.newRetrier("look up")
 	asking, cancel := either(ctx, c.ctx)
 	defer cancel()
 	for {
-		keys, err := c.scope.LookUp(asking, m)
+		err := ask(asking)
 		if err == nil {
-			return keys, nil
+			return nil
 		}
 		if err := c.afterLookup(ctx, &p, closedError(c.ctx, lookupError(err))); err != nil {
-			return nil, err
+			return err
 		}
 	}
 }

@@ -50,6 +50,11 @@ func TestRawKeysInAKeyspace(t *testing.T) {
 				split = cluster.SplitRaw
 			}
 			split() // decides the kind
+			if name == "v2" {
+				for _, name := range []string{"left", "app", "right"} {
+					cluster.KeyspaceOfKind(name, "both")
+				}
+			}
 			left, c, right := cluster.PrefixKeyspace("left", []byte(prefixes[0])), cluster.PrefixKeyspace("app", []byte(prefixes[1])), cluster.PrefixKeyspace("right", []byte(prefixes[2]))
 			require.NoError(t, left.BatchPut(ctx, edges, 0))
 			require.NoError(t, right.BatchPut(ctx, edges, 0))
@@ -248,7 +253,7 @@ func TestRefusalsOfAKeyspaceAreNotRetried(t *testing.T) {
 func TestTheWatchInAKeyspace(t *testing.T) {
 	t.Parallel()
 	cluster, ctx := testcluster.Start(t, testcluster.Stores(1)), t.Context()
-	c := cluster.Keyspace("app")
+	c := cluster.KeyspaceOfKind("app", "both")
 	require.NoError(t, c.BatchPut(ctx, edges, 0))
 	prefix := keyspaceOf(t, c).RawPrefix
 	cached := func() uint64 {

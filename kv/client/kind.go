@@ -1,18 +1,19 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// A keyspace of API V2 tells the client its kind. The kind of a cluster is learned from the first raw
-// request that a store rejects. Asking the scheduler instead would cost a round trip for each call
-// while the cluster is undecided, and TiKV's clusters never decide. It also ensures that a call
-// means a transaction only where a raw request cannot work.
+// A keyspace of API V2 tells the client its kind. The client asks the scheduler for the kind of the
+// cluster in Dial, and before each plain write while the cluster is undecided. A read does not ask:
+// it is a raw request, which finds nothing in an undecided cluster, until a store rejects it.
 
 // usesTransactions reports whether Get, Put and the related methods work on transactional keys.
 func (c *Client) usesTransactions() bool {
@@ -25,6 +26,54 @@ func (c *Client) usesTransactions() bool {
 		return k.Kind == kind.Transactional
 	}
 	return c.transactionalCluster.Load()
+}
+
+// write runs a plain write as a raw request or as a transaction. The first write of a cluster is a
+// transaction, so that raw keys are always somebody's choice.
+func (c *Client) write(ctx context.Context, raw, transaction func() error) error {
+	if c.mayDecideKind() {
+		if err := c.lookUp(ctx, c.askKind); err != nil {
+			return err
+		}
+	}
+
+	if c.mayDecideKind() {
+		err := transaction()
+		if rejected, ok := errors.AsType[*Refused](err); !ok || rejected.Code() != errcode.WrongDataKind {
+			return err
+		}
+		// Another client has just made the cluster raw.
+	}
+	if !c.usesTransactions() {
+		if err := raw(); !c.learnKind(err) {
+			return err
+		}
+	}
+	return transaction()
+}
+
+// mayDecideKind reports whether a plain write may be the first write of the cluster. Creating a
+// keyspace has decided the kind already.
+func (c *Client) mayDecideKind() bool {
+	return !c.decidedCluster.Load() && !c.options.RawOnly && !c.options.AllKeyspaces && c.options.Keyspace == ""
+}
+
+// askKind records the kind of the cluster, unless the cluster is undecided. TiKV's clusters have no
+// kind, and count as raw. So does a cluster whose Locator cannot tell.
+func (c *Client) askKind(ctx context.Context) (err error) {
+	var is kind.Kind
+	if source, ok := c.locator.Locator.(scope.KindSource); ok {
+		is, err = source.Kind(ctx)
+	}
+	if err != nil || is == kind.Undecided {
+		return err
+	}
+
+	if is == kind.Transactional {
+		c.transactionalCluster.Store(true)
+	}
+	c.decidedCluster.Store(true)
+	return nil
 }
 
 // learnKind takes the result of a raw request. It reports whether the request was rejected because
@@ -40,6 +89,7 @@ func (c *Client) learnKind(err error) bool {
 
 	if strings.Contains(rejected.Reason, phrase.TransactionalCluster) {
 		c.transactionalCluster.Store(true) // a cluster never changes its kind
+		c.decidedCluster.Store(true)
 	}
 	return c.usesTransactions()
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -95,27 +97,105 @@ func rawCalls(ctx context.Context, fresh func() *client.Client) map[string]error
 	}
 }
 
+func TestAPlainWriteMakesANewClusterTransactional(t *testing.T) {
+	t.Parallel()
+	ctx, key := t.Context(), []byte("k")
+	for name, write := range map[string]func(*client.Client) error{
+		"Put":    func(c *client.Client) error { return c.Put(ctx, key, key) },
+		"Delete": func(c *client.Client) error { return c.Delete(ctx, key) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := testcluster.Start(t, testcluster.Stores(1))
+			require.NoError(t, write(cluster.Client()))
+			requireWrongKind(t, dialCluster(t, cluster, client.Options{RawOnly: true}).Put(ctx, key, key))
+		})
+	}
+}
+
+func TestReadsLeaveANewClusterToItsFirstWriter(t *testing.T) {
+	t.Parallel()
+	ctx, cluster, key := t.Context(), testcluster.Start(t, testcluster.Stores(1)), []byte("k")
+	_, _, err := cluster.Client().Get(ctx, key)
+	require.NoError(t, err)
+	_, err = cluster.Client().Scan(ctx, client.Scan{})
+	require.NoError(t, err)
+	require.Equal(t, []string{"-"}, values(ctx, t, cluster.Client(), "k"))
+
+	require.NoError(t, dialCluster(t, cluster, client.Options{RawOnly: true}).Put(ctx, key, key))
+}
+
+// lateLocator reports an undecided cluster, as to a client whose rival decides a moment later.
+type lateLocator struct {
+	client.Locator
+	client.Timestamps
+}
+
+func (lateLocator) Kind(context.Context) (kind.Kind, error) { return kind.Undecided, nil }
+
+func TestAPlainWriteThatLosesTheDecisionIsRaw(t *testing.T) {
+	t.Parallel()
+	ctx, cluster, key := t.Context(), testcluster.Start(t, testcluster.Stores(1), testcluster.Raw()), []byte("k")
+	s, err := scheduler.New(ctx, []string{cluster.Endpoint()}, scheduler.Options{})
+	require.NoError(t, err)
+	defer s.Close()
+	l := client.Scheduler(s)
+	c := client.New(lateLocator{l, l.(client.Timestamps)}, client.Options{})
+	defer c.Close()
+
+	require.NoError(t, c.Put(ctx, key, key))
+	_, found, err := cluster.Client().Get(ctx, key)
+	require.NoError(t, err)
+	require.True(t, found)
+}
+
+func TestPlainCallsSeeTheCommitsOfANewKeyspace(t *testing.T) {
+	t.Parallel()
+	ctx, c := t.Context(), testcluster.Start(t, testcluster.Stores(1)).Keyspace("orders")
+	put(ctx, t, c, "k", "v")
+	_, found, err := c.Get(ctx, []byte("k"))
+	require.NoError(t, err)
+	require.True(t, found)
+
+	require.NoError(t, c.Delete(ctx, []byte("k")))
+	require.Equal(t, []string{"-"}, values(ctx, t, c, "k"))
+}
+
 func TestPlainCallsStayRawWhereRawKeysWork(t *testing.T) {
 	t.Parallel()
 	ctx, key := t.Context(), []byte("k")
 
-	t.Run("an undecided cluster", func(t *testing.T) {
-		c := dialCluster(t, testcluster.Start(t, testcluster.Stores(1)), client.Options{})
+	t.Run("an undecided cluster with RawOnly", func(t *testing.T) {
+		c := dialCluster(t, testcluster.Start(t, testcluster.Stores(1)), client.Options{RawOnly: true})
 		require.NoError(t, c.Put(ctx, key, key))
 		_, err := c.Txn().Put(ctx, key, key)
 		requireWrongKind(t, err)
 	})
 
-	t.Run("a keyspace without a kind", func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Stores(1)).Keyspace("both")
+	t.Run("a cluster that becomes raw after Dial", func(t *testing.T) {
+		cluster := testcluster.Start(t, testcluster.Stores(1))
+		c := cluster.Client()
+		cluster.SplitRaw()
 		require.NoError(t, c.Put(ctx, key, key))
-		require.Equal(t, []string{"-"}, values(ctx, t, c, "k"))
+		_, found, err := dialCluster(t, cluster, client.Options{RawOnly: true}).Get(ctx, key)
+		require.NoError(t, err)
+		require.True(t, found)
 	})
 
-	t.Run("the client of an embedded cluster", func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Stores(1)).Client()
-		put(ctx, t, c, "k", "v")
-		requireWrongKind(t, c.Put(ctx, key, key))
+	t.Run("a raw cluster whose scheduler is down", func(t *testing.T) {
+		cluster := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
+		require.NoError(t, cluster.Client().Put(ctx, key, key))
+		c := dialCluster(t, cluster, client.Options{})
+		_, _, err := c.Get(ctx, key)
+		require.NoError(t, err)
+
+		cluster.Kill(testcluster.Scheduler)
+		require.NoError(t, c.Delete(ctx, key))
+	})
+
+	t.Run("a keyspace with both kinds", func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Stores(1)).KeyspaceOfKind("both", "both")
+		require.NoError(t, c.Put(ctx, key, key))
+		require.Equal(t, []string{"-"}, values(ctx, t, c, "k"))
 	})
 
 	t.Run("until the first transaction", func(t *testing.T) {

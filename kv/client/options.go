@@ -33,7 +33,8 @@ type Options struct {
 	AllKeyspaces bool
 
 	// RawOnly keeps [Client.Get], [Client.Put] and the related methods on raw keys, so that they return
-	// [*Refused] in a transactional cluster or keyspace. AllKeyspaces implies it.
+	// [*Refused] in a transactional cluster or keyspace, and the first write makes a new cluster raw.
+	// AllKeyspaces implies it.
 	RawOnly bool
 
 	// AtomicWrites makes raw puts and deletes wait for a compare-and-swap of their keys, which could

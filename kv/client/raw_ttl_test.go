@@ -13,7 +13,7 @@ import (
 
 func TestRawKeysLiveAtLeastTheirTime(t *testing.T) {
 	ctx, cluster := t.Context(), testcluster.Start(t, testcluster.Stores(1))
-	c, err := client.Dial(ctx, []string{cluster.Endpoint()}, nil, client.Options{})
+	c, err := client.Dial(ctx, []string{cluster.Endpoint()}, nil, client.Options{RawOnly: true})
 	require.NoError(t, err)
 	defer c.Close()
 

@@ -34,9 +34,9 @@ const (
 //
 // KV reads and writes a cluster's keys through `flotilla gateway`.
 //
-// Every request may name a keyspace. It works on the kind of keys that the cluster holds. A new
-// cluster and a keyspace of API V2 without a kind offer both kinds:
-// there the keys are raw unless txn is set.
+// Every request may name a keyspace. It works on the kind of keys that the cluster holds. The first
+// write makes a new cluster transactional. In a keyspace with both kinds, the keys are raw unless
+// txn is set.
 //
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
 // without that trailer, a write may still take effect. After any other code this attempt had no
@@ -150,9 +150,9 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 //
 // KV reads and writes a cluster's keys through `flotilla gateway`.
 //
-// Every request may name a keyspace. It works on the kind of keys that the cluster holds. A new
-// cluster and a keyspace of API V2 without a kind offer both kinds:
-// there the keys are raw unless txn is set.
+// Every request may name a keyspace. It works on the kind of keys that the cluster holds. The first
+// write makes a new cluster transactional. In a keyspace with both kinds, the keys are raw unless
+// txn is set.
 //
 // An error has its code in the trailer flotilla-error-code. After "outcome_unknown", or an error
 // without that trailer, a write may still take effect. After any other code this attempt had no

@@ -351,7 +351,8 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	// Lists the keyspaces with their states, quotas, sizes and load.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces", h.withKeyspaces(listKeyspaces))
 	// Creates a keyspace without a warning, and waits until it is enabled. The body is `{"name": "orders"}`.
-	// A `kind` (`transactional` or `raw`), a hexadecimal `prefix`, `raw`, `quota` and `config` are optional.
+	// A `kind` (`transactional`, which is the default, `raw` or `both`), a hexadecimal `prefix`, `raw`, `quota`
+	// and `config` are optional.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces", h.withKeyspaces(createKeyspace(keyspaces.Create)))
 	// Returns one keyspace. Here and after a change, `unconfirmed_stores` lists the stores that are behind.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/keyspaces/{name}", h.withKeyspaces(showKeyspace("name", keyspaces.Show)))
@@ -375,7 +376,8 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/accept-loss", h.withKeyspaces(acceptLoss))
 	// Lists up to `?limit=` keyspaces of API V2 in PD's format, beginning at the id `?page_token=`.
 	mux.HandleFunc("GET /pd/api/v2/keyspaces", h.withKeyspaces(pageOfKeyspaces))
-	// Creates a keyspace of API V2 without a warning. The body is `{"name": "orders"}`, with an optional `config`.
+	// Creates a keyspace of API V2 with both kinds of keys, without a warning. The body is
+	// `{"name": "orders"}`, with an optional `config`.
 	mux.HandleFunc("POST /pd/api/v2/keyspaces", h.withKeyspaces(createKeyspace(keyspaces.PDCreate)))
 	// Returns the keyspace of API V2 with this name.
 	mux.HandleFunc("GET /pd/api/v2/keyspaces/{name}", h.withKeyspaces(showKeyspace("name", keyspaces.PDShow)))

@@ -108,7 +108,7 @@ type Config struct {
 // a recovered cluster. Give all members the same values.
 type NewClusterConfig struct {
 	// Kind is the kind of data of a new cluster: "transactional" or "raw". Empty means that the
-	// first write decides.
+	// first write decides: transactional, unless that write is a raw client's.
 	Kind string `toml:"kind"`
 
 	// Permissions creates the cluster with permissions on. It needs TLS with cert-admin-cn,

@@ -75,7 +75,7 @@ func TestAlerts(t *testing.T) {
 
 func processesFail(t *testing.T) {
 	c := startWithGateways(t, process.ClusterOptions{Schedulers: 3}, 1)
-	db, err := client.Dial(t.Context(), c.Endpoints(), nil, client.Options{})
+	db, err := client.Dial(t.Context(), c.Endpoints(), nil, client.Options{RawOnly: true})
 	require.NoError(t, err)
 	defer db.Close()
 	require.NoError(t, db.Put(t.Context(), []byte("k"), []byte("v")))

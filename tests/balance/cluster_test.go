@@ -142,7 +142,7 @@ func (c *cluster) connect() {
 		require.NoError(c.t, r.WaitReady(ctx))
 	}
 	var err error
-	c.db, err = client.Dial(ctx, c.endpoints, nil, client.Options{Silence: 20 * time.Second}) // leaders move all the time
+	c.db, err = client.Dial(ctx, c.endpoints, nil, client.Options{RawOnly: true, Silence: 20 * time.Second}) // leaders move all the time
 	require.NoError(c.t, err)
 	c.t.Cleanup(c.db.Close)
 	require.NoError(c.t, c.db.Put(ctx, []byte("first"), []byte("1")))

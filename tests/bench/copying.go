@@ -154,7 +154,7 @@ func (c copying) copyOnce(ctx context.Context, engine, dir, step string, size qu
 	if step == "restore" {
 		return c.command(ctx, cluster, "restore", backups)
 	}
-	kv, err := client.Dial(ctx, cluster.Endpoints(), nil, client.Options{Budget: 5 * time.Minute})
+	kv, err := client.Dial(ctx, cluster.Endpoints(), nil, client.Options{RawOnly: true, Budget: 5 * time.Minute})
 	if err != nil {
 		return finished{}, err
 	}

@@ -121,7 +121,7 @@ func (g growth) grow(ctx context.Context, engine string) (done []task, err error
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.Stop(time.Minute)) }()
-	c, err := client.Dial(ctx, []string{cluster.Scheduler.Address}, nil, client.Options{})
+	c, err := client.Dial(ctx, []string{cluster.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	if err != nil {
 		return nil, err
 	}

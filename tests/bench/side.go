@@ -83,7 +83,7 @@ func startFlotilla(ctx context.Context, p plan, engine, keys string, regions int
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.Dial(ctx, []string{cluster.Scheduler.Address}, nil, client.Options{})
+	c, err := client.Dial(ctx, []string{cluster.Scheduler.Address}, nil, client.Options{RawOnly: keys == "raw"})
 	return &flotilla{cluster, c, d}, err
 }
 

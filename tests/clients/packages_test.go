@@ -23,7 +23,7 @@ func TestPackages(t *testing.T) {
 
 			ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
 			defer cancel()
-			dev, err := process.StartDev(ctx, binary(t), t.TempDir(), 1, "--txn")
+			dev, err := process.StartDev(ctx, binary(t), t.TempDir(), 1)
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, dev.Kill()) })
 

@@ -33,7 +33,7 @@ func TestTheCacheBorrowsOnlyFreeMemory(t *testing.T) {
 			})
 			require.NoError(t, err)
 			t.Cleanup(func() { _ = c.Kill() })
-			kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{})
+			kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{RawOnly: true})
 			require.NoError(t, err)
 			defer kv.Close()
 

@@ -28,7 +28,7 @@ func TestFlippedBitsAreFoundAndHealed(t *testing.T) {
 
 func tellFlippedBits(t *testing.T, engine string) {
 	c, dir := quietOn(t, engine, "FLOTILLA_RAFTSTORE_CONSISTENCY_CHECK_CYCLE=2s", "FLOTILLA_RAFTSTORE_PD_STORE_HEARTBEAT_TICK_INTERVAL=1s")
-	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{})
+	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	check(t, err)
 	defer kv.Close()
 	const rows = 2000

@@ -30,7 +30,7 @@ const (
 func TestFailoverGap(t *testing.T) {
 	t.Parallel()
 	c, _ := quiet(t)
-	kv := dial(t, c, client.Options{})
+	kv := dial(t, c, client.Options{RawOnly: true})
 	var measured []time.Duration
 	for n := range *gaps {
 		check(t, kv.Put(within(t, operationLimit), []byte("gap"), fmt.Append(nil, n)))
@@ -98,7 +98,7 @@ const secondWind = 1200 * time.Millisecond
 func TestPoliteRestartsGoUnnoticed(t *testing.T) {
 	t.Parallel()
 	c, _ := quiet(t)
-	kv := dial(t, c, client.Options{})
+	kv := dial(t, c, client.Options{RawOnly: true})
 	w := startWriters(t, kv, 8)
 	for _, store := range c.Stores {
 		check(t, w.progress(within(t, 30*time.Second), 500))

@@ -74,7 +74,7 @@ func newScene(t *testing.T, o process.ClusterOptions) *scene {
 	}
 	c := newStage(t, o, *seed)
 
-	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{Budget: operationLimit})
+	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true, Budget: operationLimit})
 	check(t, err)
 	t.Cleanup(kv.Close)
 

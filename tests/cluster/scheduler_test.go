@@ -39,7 +39,7 @@ func TestKilledSchedulerStopsNobody(t *testing.T) {
 	}
 
 	// Somebody who comes now finds everything.
-	late, err := client.Dial(within(t, 10*time.Second), []string{s.Scheduler.Address}, nil, client.Options{})
+	late, err := client.Dial(within(t, 10*time.Second), []string{s.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	check(t, err)
 	defer late.Close()
 	check(t, late.Put(within(t, 10*time.Second), []byte("late"), []byte("comer")))

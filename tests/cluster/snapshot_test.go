@@ -17,7 +17,7 @@ func TestAStoreThatWasAwayForLongGetsASnapshot(t *testing.T) {
 		"FLOTILLA_RAFTSTORE_RAFT_LOG_GC_TICK_INTERVAL=100ms", "FLOTILLA_RAFTSTORE_RAFT_LOG_GC_THRESHOLD=8",
 		"FLOTILLA_RAFTSTORE_RAFT_LOG_GC_COUNT_LIMIT=64",
 		"FLOTILLA_RAFTSTORE_RAFT_LOG_FLUSH_SIZE=1B", "FLOTILLA_RAFTSTORE_RAFT_LOG_FLUSH_INTERVAL=200ms")
-	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{})
+	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	check(t, err)
 	defer kv.Close()
 	written := 0

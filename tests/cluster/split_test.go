@@ -21,7 +21,7 @@ func TestOneRegionBecomesHundredsUnderLoad(t *testing.T) {
 	c, dir := quiet(t,
 		"FLOTILLA_COPROCESSOR_REGION_SPLIT_SIZE=8KiB", "FLOTILLA_COPROCESSOR_REGION_MAX_SIZE=12KiB",
 		"FLOTILLA_RAFTSTORE_SPLIT_REGION_CHECK_TICK_INTERVAL=200ms")
-	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{})
+	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	check(t, err)
 	defer kv.Close()
 

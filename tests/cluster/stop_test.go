@@ -13,7 +13,7 @@ import (
 func TestIdleStoresStopInAMoment(t *testing.T) {
 	t.Parallel()
 	c, _ := quiet(t)
-	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{})
+	kv, err := client.Dial(within(t, 10*time.Second), []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	check(t, err)
 	defer kv.Close()
 	check(t, kv.Put(within(t, 10*time.Second), []byte("k"), []byte("v")))

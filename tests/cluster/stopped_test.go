@@ -38,11 +38,11 @@ const (
 func TestStoppedLeaderAnswersNothingOld(t *testing.T) {
 	t.Parallel()
 	c, _ := quiet(t)
-	kv := dial(t, c, client.Options{Patience: 500 * time.Millisecond})
+	kv := dial(t, c, client.Options{RawOnly: true, Patience: 500 * time.Millisecond})
 	ids, err := scheduler.New(within(t, 10*time.Second), []string{c.Scheduler.Address}, scheduler.Options{})
 	check(t, err)
 	t.Cleanup(ids.Close)
-	ordinary := dial(t, c, client.Options{})
+	ordinary := dial(t, c, client.Options{RawOnly: true})
 	key := []byte("stopped")
 	for n := range 3 {
 		check(t, putUntilAcknowledged(within(t, operationLimit), kv, string(key), 2*n))

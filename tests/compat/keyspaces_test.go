@@ -76,9 +76,11 @@ func (o *operator) doInKeyspace(ctx context.Context, r *http.Request) (err error
 	rights := accessadmin.Request{Grants: []accessadmin.Grant{{User: user, Keyspace: name, Right: r.PostFormValue("right")}}}
 	switch r.URL.Path {
 	case "/create":
-		_, _, err = keyspaces.Create(ctx, keyspaceadmin.CreateRequest{
-			Name: name, Prefix: []byte(r.PostFormValue("prefix")), Kind: r.PostFormValue("kind"),
-		})
+		req := keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(r.PostFormValue("prefix")), Kind: r.PostFormValue("kind")}
+		if len(req.Prefix) == 0 && req.Kind == "" { // the suites use raw and transactional clients in one keyspace
+			req.Kind = keyspaceadmin.BothKinds
+		}
+		_, _, err = keyspaces.Create(ctx, req)
 	case "/disable":
 		_, _, err = keyspaces.Disable(ctx, name)
 	case "/enable":

@@ -234,7 +234,7 @@ func (p *pdCtl) labels(t *testing.T) {
 
 func (p *pdCtl) hot(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	kv, err := client.Dial(ctx, p.Endpoints(), nil, client.Options{})
+	kv, err := client.Dial(ctx, p.Endpoints(), nil, client.Options{RawOnly: true})
 	require.NoError(t, err)
 	done := make(chan struct{})
 	defer func() { cancel(); <-done; kv.Close() }()

@@ -71,7 +71,7 @@ func start(t *testing.T, engine string, stores int, seed uint64) *machines {
 	for i, role := range m.cluster.Roles() {
 		m.all[i].Role = role
 	}
-	kv, err := client.Dial(within(t, 10*time.Second), []string{m.cluster.Scheduler.Address}, nil, client.Options{})
+	kv, err := client.Dial(within(t, 10*time.Second), []string{m.cluster.Scheduler.Address}, nil, client.Options{RawOnly: true})
 	require.NoError(t, err)
 	m.kv, m.close = kv, kv.Close
 	return m

@@ -88,7 +88,7 @@ func (t *trial) install(ctx context.Context, c sharedCluster, name string, raw b
 		}
 	}
 	a := &application{cluster: c.Cluster, raw: raw}
-	if a.kv, err = t.dial(ctx, c, client.Options{Keyspace: name}); err != nil {
+	if a.kv, err = t.dial(ctx, c, client.Options{RawOnly: true, Keyspace: name}); err != nil {
 		return nil, err
 	}
 	if err := a.fill(ctx); err != nil {
@@ -114,7 +114,11 @@ func (t *trial) install(ctx context.Context, c sharedCluster, name string, raw b
 
 // create creates a keyspace that the user may write, and returns the prefix of its keys.
 func (c sharedCluster) create(ctx context.Context, name string, raw bool) ([]byte, error) {
-	k, _, err := keyspaceadmin.New(c.Admin()).Create(ctx, keyspaceadmin.CreateRequest{Name: name})
+	request := keyspaceadmin.CreateRequest{Name: name}
+	if raw {
+		request.Kind = "raw"
+	}
+	k, _, err := keyspaceadmin.New(c.Admin()).Create(ctx, request)
 	if err != nil {
 		return nil, err
 	}

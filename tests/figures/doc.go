@@ -1,4 +1,4 @@
-// Command figures measures the time from exec of `flotilla demo` to the first
+// Command figures measures the time from exec of `flotilla demo --raw` to the first
 // acknowledged three-replica put, the idle memory of three stores and a scheduler in one
 // process, and the size of the stripped binary. A flag selects another figure instead:
 // the cost of many idle regions (-regions), the restart time of a full store (-restarts),

@@ -64,7 +64,7 @@ func measureMovingLeaders(binary string, length time.Duration) (err error) {
 	for _, load := range []string{"steady", "saturated"} {
 		var perMove [2]float64
 		for i := range 4 {
-			run, err := loadWhileMoving(ctx, c.Scheduler.Address, client.Options{NoWatch: i%2 == 0}, load == "steady", length)
+			run, err := loadWhileMoving(ctx, c.Scheduler.Address, client.Options{RawOnly: true, NoWatch: i%2 == 0}, load == "steady", length)
 			if err != nil {
 				return err
 			}

@@ -167,7 +167,7 @@ func engineFlag(engine string) []string {
 	return []string{"--engine", engine}
 }
 
-// firstPuts times `flotilla demo --once` from exec until it says that the last of its
+// firstPuts times `flotilla demo --raw --once` from exec until it says that the last of its
 // three stores holds the first put.
 func firstPuts(binary string, starts int, engine string) (took []time.Duration, err error) {
 	offset, err := process.FreeOffset(3)
@@ -175,15 +175,15 @@ func firstPuts(binary string, starts int, engine string) (took []time.Duration, 
 		return nil, err
 	}
 	for range starts {
-		demo := exec.Command(binary, append([]string{"demo", "--once", "--port-offset", strconv.Itoa(offset)}, engineFlag(engine)...)...)
+		demo := exec.Command(binary, append([]string{"demo", "--raw", "--once", "--port-offset", strconv.Itoa(offset)}, engineFlag(engine)...)...)
 		out := &demoOutput{}
 		demo.Stdout, demo.Stderr = out, out
 		begin := time.Now()
 		if err := demo.Run(); err != nil {
-			return nil, fmt.Errorf("flotilla demo --once: %w: %s", err, &out.said)
+			return nil, fmt.Errorf("flotilla demo --raw --once: %w: %s", err, &out.said)
 		}
 		if out.held.IsZero() {
-			return nil, fmt.Errorf("flotilla demo --once does not say that stores hold the put: %s", &out.said)
+			return nil, fmt.Errorf("flotilla demo --raw --once does not say that stores hold the put: %s", &out.said)
 		}
 		took = append(took, out.held.Sub(begin))
 	}

@@ -100,7 +100,7 @@ func fillRegions(ctx context.Context, c *process.Cluster) error {
 	if err := split(ctx, c.Scheduler.Address, keys); err != nil {
 		return err
 	}
-	kv, err := client.Dial(ctx, []string{c.Scheduler.Address}, nil, client.Options{Budget: time.Minute})
+	kv, err := client.Dial(ctx, []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true, Budget: time.Minute})
 	if err != nil {
 		return err
 	}

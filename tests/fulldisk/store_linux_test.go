@@ -33,7 +33,7 @@ func TestStoreOnAFullDisk(t *testing.T) {
 				Env: []string{"FLOTILLA_STORAGE_RESERVE_SPACE=40MiB"}})
 			require.NoError(t, err)
 			defer func() { _ = c.Kill() }()
-			kv, err := client.Dial(ctx, []string{c.Scheduler.Address}, nil, client.Options{})
+			kv, err := client.Dial(ctx, []string{c.Scheduler.Address}, nil, client.Options{RawOnly: true})
 			require.NoError(t, err)
 			defer kv.Close()
 			key := func(i int) []byte { return fmt.Appendf(nil, "key %02d", i) }

@@ -26,7 +26,7 @@ func (g *testGateway) warning(path string) string {
 func TestKindsOfKeyspaces(t *testing.T) {
 	cluster := testcluster.Start(t, testcluster.Stores(1))
 	g := startGateway(t, cluster.Endpoint())
-	both := cluster.Keyspace("both")
+	both := cluster.KeyspaceOfKind("both", "both")
 	api := keyspaceadmin.New(admin.NewClient("http://"+cluster.Endpoint(), g.web.Do))
 
 	t.Run("requests follow the kind", func(t *testing.T) {

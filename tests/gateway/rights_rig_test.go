@@ -46,7 +46,7 @@ func startSecuredCluster(t *testing.T) *securedCluster {
 	api := c.As("admin").Admin()
 	c.access, c.keyspaces = accessadmin.New(api), keyspaceadmin.New(api)
 	for _, name := range []string{"orders", "posts"} {
-		_, _, err := c.keyspaces.Create(ctx, keyspaceadmin.CreateRequest{Name: name})
+		_, _, err := c.keyspaces.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Kind: "both"})
 		require.NoError(t, err)
 	}
 	c.issue("shop", "client", "shop")

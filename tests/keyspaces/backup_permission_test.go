@@ -51,7 +51,7 @@ func startBackupStory(t *testing.T, stores int) *backupStory {
 
 // addKeyspace creates a keyspace with one transactional key.
 func (s *backupStory) addKeyspace(name, prefix string) {
-	_, _, err := s.keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(prefix)})
+	_, _, err := s.keyspaces.Create(s.ctx, withAllKinds(name, prefix))
 	s.confirmed(nil, nil, err)
 
 	kv := s.As("admin").KV(client.Options{Keyspace: name})

@@ -39,7 +39,7 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	}
 	keyspaces := keyspaceadmin.New(s.api)
 	for name, prefix := range map[string]string{"orders": "", "copy": "", "volume": "v/"} {
-		_, _, err := keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(prefix)})
+		_, _, err := keyspaces.Create(s.ctx, withAllKinds(name, prefix))
 		require.NoError(t, err)
 	}
 
@@ -53,7 +53,7 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	require.NoError(t, restore(as("shop"), old, "", 2))
 	s.confirmed(s.access.Revoke(s.ctx, outsideGrant("shop")))
 
-	kv := plain.Keyspace("seed")
+	kv := plain.KeyspaceOfKind("seed", "both")
 	require.NoError(t, kv.Put(s.ctx, nil, []byte("the empty key")))
 	require.NoError(t, kv.Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte("k"), nil) }))
 	require.NoError(t, create(other, seed, "seed"))
@@ -98,7 +98,7 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 func TestARestoreWithSettingsTurnsPermissionsOn(t *testing.T) {
 	s, dir, o := startAccessStory(t), t.TempDir(), backup.Options{StateDir: t.TempDir()}
 	cluster := backup.Cluster{Endpoints: s.Endpoints(), TLS: new(s.Certs.Config("admin"))}
-	_, _, err := keyspaceadmin.New(s.api).Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders"})
+	_, _, err := keyspaceadmin.New(s.api).Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders", Kind: "both"})
 	require.NoError(t, err)
 	_, err = backup.Create(s.ctx, cluster, dir, backup.CreateOptions{Options: o})
 	require.NoError(t, err)
@@ -117,14 +117,14 @@ func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 	s, plain, dir := startAccessStory(t), testcluster.Start(t, testcluster.Stores(1)), t.TempDir()
 	require.NoError(t, s.Stores[0].Kill(s.ctx))
 	s.StartStore(0, func(c *node.Config) { c.RaftStore.SplitCheckInterval = quantity.Second / 5 })
-	kv, o := plain.Keyspace("orders"), backup.Options{StateDir: t.TempDir(), Parallel: 1}
+	kv, o := plain.KeyspaceOfKind("orders", "both"), backup.Options{StateDir: t.TempDir(), Parallel: 1}
 	require.NoError(t, kv.Put(s.ctx, []byte("first file"), make([]byte, 1<<20)))
 	require.NoError(t, kv.Update(s.ctx, func(tx *client.Tx) error { return tx.Put([]byte("second file"), nil) }))
 	_, err := backup.Create(s.ctx, backup.Cluster{Endpoints: []string{plain.Endpoint()}}, dir, backup.CreateOptions{Options: o, Keyspace: "orders"})
 	require.NoError(t, err)
 
 	keyspaces := keyspaceadmin.New(s.api)
-	_, _, err = keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders", Quota: keyspaceadmin.Quota{Bytes: 100 << 10}})
+	_, _, err = keyspaces.Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders", Kind: "both", Quota: keyspaceadmin.Quota{Bytes: 100 << 10}})
 	require.NoError(t, err)
 	s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "orders"}}}))
 	awaitFull := sync.OnceFunc(func() {
@@ -153,4 +153,12 @@ func TestARestoreContinuesAfterItsQuotaIsRaised(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 2, restored.Keys)
 	require.Contains(t, notes.String(), "continuing the restore")
+}
+
+// withAllKinds asks for a prefix keyspace or, without a prefix, for a keyspace with both kinds.
+func withAllKinds(name, prefix string) keyspaceadmin.CreateRequest {
+	if prefix == "" {
+		return keyspaceadmin.CreateRequest{Name: name, Kind: keyspaceadmin.BothKinds}
+	}
+	return keyspaceadmin.CreateRequest{Name: name, Prefix: []byte(prefix)}
 }

@@ -41,7 +41,7 @@ func TestManyKeyspacesSurviveTheLossOfTheScheduler(t *testing.T) {
 		t.Logf("%d keyspaces are %s after %v", *manyKeyspaces, what, time.Since(began).Round(time.Millisecond))
 	}
 	each("created", func(name string) {
-		kv := c.create(keyspaceadmin.CreateRequest{Name: name})
+		kv := c.create(keyspaceadmin.CreateRequest{Name: name, Kind: "both"})
 		defer kv.Close()
 		c.commit(kv, name)
 		require.NoError(t, kv.Put(t.Context(), []byte("raw"), []byte(name)))
@@ -56,14 +56,14 @@ func TestManyKeyspacesSurviveTheLossOfTheScheduler(t *testing.T) {
 		require.Equal(t, []client.Pair{{Key: []byte("raw"), Value: []byte(name)}}, pairs)
 	})
 	each("dropped", c.drop)
-	again, _, err := c.spaces.Create(t.Context(), keyspaceadmin.CreateRequest{Name: "app0"})
+	again, _, err := c.spaces.Create(t.Context(), keyspaceadmin.CreateRequest{Name: "app0", Kind: "both"})
 	require.NoError(t, err)
 	require.EqualValues(t, *manyKeyspaces+1, again.ID)
 }
 
 func TestCatalogReservationMeetsKeys(t *testing.T) {
 	c, key := startCatalogRig(t, 1, nil), "x\x00hashed"
-	v1, shop := c.dial(""), keyspaceadmin.CreateRequest{Name: "shop"}
+	v1, shop := c.dial(""), keyspaceadmin.CreateRequest{Name: "shop", Kind: "both"}
 	refused := func(why string) {
 		t.Helper()
 		_, _, err := c.spaces.Create(t.Context(), shop)
@@ -85,7 +85,7 @@ func TestCatalogReservationMeetsKeys(t *testing.T) {
 
 func TestCatalogFullKeyspaceRecoversAfterFewDeletes(t *testing.T) {
 	c, value := startCatalogRig(t, 1, nil), make([]byte, 100)
-	kv := c.create(keyspaceadmin.CreateRequest{Name: "shop", Quota: keyspaceadmin.Quota{Bytes: 11_000}})
+	kv := c.create(keyspaceadmin.CreateRequest{Name: "shop", Kind: "both", Quota: keyspaceadmin.Quota{Bytes: 11_000}})
 	var pairs []client.Pair
 	for i := range 100 {
 		pairs = append(pairs, client.Pair{Key: fmt.Append(nil, i), Value: value})
@@ -100,7 +100,7 @@ func TestCatalogFullKeyspaceRecoversAfterFewDeletes(t *testing.T) {
 
 func TestCatalogDropDeletesRowsAndLetsRegionsMerge(t *testing.T) {
 	c := startCatalogRig(t, 1, nil)
-	shop := c.create(keyspaceadmin.CreateRequest{Name: "shop"})
+	shop := c.create(keyspaceadmin.CreateRequest{Name: "shop", Kind: "both"})
 	c.commit(shop, "k")
 	require.NoError(t, shop.Put(t.Context(), []byte("k"), []byte("v")))
 	c.commit(c.dial("DEFAULT"), "stays")
@@ -164,7 +164,7 @@ func TestCatalogDropFreesTheDisk(t *testing.T) {
 	for _, name := range []string{node.Badger, node.Pebble} {
 		t.Run(name, func(t *testing.T) {
 			c := startCatalogRig(t, 1, func(config *node.Config) { config.Storage.Engine = name })
-			kv, random := c.create(keyspaceadmin.CreateRequest{Name: "shop"}), rand.NewChaCha8([32]byte{})
+			kv, random := c.create(keyspaceadmin.CreateRequest{Name: "shop", Kind: "both"}), rand.NewChaCha8([32]byte{})
 			for i := range *droppedMiB {
 				pairs := make([]client.Pair, 256)
 				for j := range pairs {

@@ -16,7 +16,7 @@ import (
 func TestTheGoClientReportsMissingRights(t *testing.T) {
 	s := startAccessStory(t)
 	ctx, key := s.ctx, []byte("key")
-	_, _, err := keyspaceadmin.New(s.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "app"})
+	_, _, err := keyspaceadmin.New(s.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "app", Kind: "both"})
 	require.NoError(t, err)
 	s.confirmed(s.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Write, Keyspace: "app"}}}))
 	for user, want := range map[string]error{"shop": nil, "blog": client.ErrPermissionDenied} {

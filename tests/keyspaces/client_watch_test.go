@@ -17,7 +17,7 @@ import (
 
 func TestAWatchWithTheReadRightResolvesDeadTransactions(t *testing.T) {
 	s := startAccessStory(t)
-	_, _, err := keyspaceadmin.New(s.api).Create(s.ctx, keyspaceadmin.CreateRequest{Name: "app"})
+	_, _, err := keyspaceadmin.New(s.api).Create(s.ctx, keyspaceadmin.CreateRequest{Name: "app", Kind: "both"})
 	require.NoError(t, err)
 	s.confirmed(s.access.Grant(s.ctx, accessadmin.Request{Grants: []accessadmin.Grant{{User: "shop", Right: accessadmin.Read, Keyspace: "app"}}}))
 	dial := func(user string) *client.Client {

@@ -74,7 +74,7 @@ func TestARestoreDoesNotWriteToTheNextOwnerOfItsPrefix(t *testing.T) {
 }
 
 func TestAPositionOfADroppedKeyspaceBeginsWithAReset(t *testing.T) {
-	c, spec := startCatalogRig(t, 1, nil), keyspaceadmin.CreateRequest{Name: "shop"}
+	c, spec := startCatalogRig(t, 1, nil), keyspaceadmin.CreateRequest{Name: "shop", Kind: "both"}
 	kv := c.create(spec)
 	resume := func(after client.Position, want ...string) client.Position {
 		t.Helper()

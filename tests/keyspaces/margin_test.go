@@ -48,7 +48,7 @@ func TestCatalogFullKeyspaceAdmitsDeletionsWithinAMargin(t *testing.T) {
 
 func TestCatalogFullKeyspaceAdmitsRenewals(t *testing.T) {
 	c, ctx := startCatalogRig(t, 1, nil), t.Context()
-	kv := c.create(keyspaceadmin.CreateRequest{Name: "shop", Quota: keyspaceadmin.Quota{Bytes: 4 << 20}})
+	kv := c.create(keyspaceadmin.CreateRequest{Name: "shop", Kind: "both", Quota: keyspaceadmin.Quota{Bytes: 4 << 20}})
 	value, large := make([]byte, 15_000), make([]byte, 1<<20)
 	putTxn := func(key string, value []byte, ttl time.Duration) error {
 		_, err := kv.Txn().PutTTL(ctx, []byte(key), value, ttl)

@@ -111,7 +111,7 @@ func TestRoutesOverGRPC(t *testing.T) {
 	require.NoError(t, <-created)
 
 	api := admin.NewClient("http://"+c.Endpoint(), web.Do)
-	k, _, err := keyspaceadmin.New(api).Create(ctx, keyspaceadmin.CreateRequest{Name: "orders"})
+	k, _, err := keyspaceadmin.New(api).Create(ctx, keyspaceadmin.CreateRequest{Name: "orders", Kind: "both"})
 	require.NoError(t, err)
 	require.Equal(t, k.ID, load("orders").Keyspace.GetId())
 	for _, step := range []struct {

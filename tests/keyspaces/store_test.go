@@ -29,6 +29,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/quantity"
+	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
@@ -55,6 +56,8 @@ func startOpenStores(t *testing.T, count int, adjust func(int, *node.Options)) o
 }
 
 func (c openStores) use(name string) *client.Client {
+	api := keyspaceadmin.New(rig.Plaintext(c.t, c.Endpoint()).Admin())
+	_, _, _ = api.Create(rig.Context(c.t), withAllKinds(name, "")) // it may exist
 	kv, err := c.Keyspace(rig.Context(c.t), name, nil)
 	require.NoError(c.t, err)
 	c.t.Cleanup(kv.Close)

@@ -83,7 +83,7 @@ func TestPackageForDebian(t *testing.T) {
 
 	offset, err := process.FreeOffset(3)
 	require.NoError(t, err)
-	require.Contains(t, asFlotilla(t, root, "/usr/bin/flotilla", "demo", "--once", "--port-offset", strconv.Itoa(offset)), "acknowledged")
+	require.Contains(t, asFlotilla(t, root, "/usr/bin/flotilla", "demo", "--once", "--port-offset", strconv.Itoa(offset)), "committed")
 
 	dpkg("--remove", "flotilla")
 	requireRemoved(t, root)

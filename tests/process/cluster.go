@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -255,6 +256,9 @@ func (c *Cluster) Split(ctx context.Context, keys ...[]byte) error {
 	args := []string{"region", "split", fmt.Sprint(id)}
 	for _, k := range keys {
 		args = append(args, fmt.Sprintf("hex:%x", k))
+	}
+	if !mvcc.IsEncodedKey(keys[0]) {
+		args = append(args, "--kind", "raw")
 	}
 	_, err = c.Run(ctx, args...)
 	return err

@@ -49,7 +49,7 @@ func (c *cluster) context() context.Context { return rig.Context(c.t) }
 
 func (c *cluster) dial(ctx context.Context) (*client.Client, error) {
 	files := c.Certs.Config("client")
-	return client.Dial(ctx, c.Endpoints(), &files, client.Options{})
+	return client.Dial(ctx, c.Endpoints(), &files, client.Options{RawOnly: true})
 }
 
 func put(ctx context.Context, kv *client.Client, key string) error {

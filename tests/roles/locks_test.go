@@ -51,7 +51,7 @@ func TestAStoreEndsLocksThatNameEachOther(t *testing.T) {
 // The store resolves with its own certificate, in both kinds of keyspaces, for a user who may read.
 func (c *shared) aStoreEndsAnAsyncCommitForAReader(t *testing.T) {
 	ctx := c.context()
-	v2, _, err := keyspaceadmin.New(c.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "v2"})
+	v2, _, err := keyspaceadmin.New(c.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "v2", Kind: "both"})
 	require.NoError(t, err)
 	_, _, err = c.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{
 		{User: "writer", Right: "write", Keyspace: "v2"}, {User: "reader", Right: "read", Keyspace: "v2"},

@@ -26,7 +26,7 @@ func (c *shared) secretContext(store int) *kvrpcpb.Context {
 // keepSecretsInUse commits a secret key and value, and lets a request wait for the locked one until the test ends.
 func (c *shared) keepSecretsInUse(t *testing.T) {
 	ctx, key, files := t.Context(), []byte(prefix+secret), c.Certs.Config("writer")
-	kv, err := client.Dial(ctx, c.Endpoints(), &files, client.Options{})
+	kv, err := client.Dial(ctx, c.Endpoints(), &files, client.Options{RawOnly: true})
 	require.NoError(t, err)
 	defer kv.Close()
 	require.NoError(t, kv.Update(ctx, func(tx *client.Tx) error { return tx.Put([]byte(prefix+secret+"2"), key) }))

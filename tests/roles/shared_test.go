@@ -218,7 +218,7 @@ func (c *shared) aRevocationEndsStreams(t *testing.T) {
 }
 
 func (c *shared) aCallIsRecordedWithItsUser(t *testing.T) {
-	k, _, err := keyspaceadmin.New(c.api).Create(c.context(), keyspaceadmin.CreateRequest{Name: "b"})
+	k, _, err := keyspaceadmin.New(c.api).Create(c.context(), keyspaceadmin.CreateRequest{Name: "b", Kind: "both"})
 	require.NoError(t, err)
 	disable := &keyspacepb.UpdateKeyspaceStateRequest{Header: c.header(), Id: k.ID, State: keyspacepb.KeyspaceState_DISABLED}
 	require.NoError(t, c.forward("alice", "/keyspacepb.Keyspace/UpdateKeyspaceState", disable, new(keyspacepb.UpdateKeyspaceStateResponse)))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -40,7 +41,7 @@ func start(t *testing.T, regions, bytes int, adjust func(*node.Config)) *cluster
 		AdjustStore:     func(_ int, o *node.Options) { adjust(&o.Config) },
 	})
 	c := &cluster{Cluster: running, t: t, dir: dir, api: rig.Plaintext(t, running.Endpoint()).Admin()}
-	db, err := running.Client(t.Context())
+	db, err := client.Dial(t.Context(), running.Endpoints(), nil, client.Options{RawOnly: true})
 	require.NoError(t, err)
 	defer db.Close()
 	var keys []string

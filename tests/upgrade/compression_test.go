@@ -30,7 +30,7 @@ func TestReleasesReadCompressedFiles(t *testing.T) {
 			}
 			c, _, dir := startWith(t, process.ClusterOptions{Binary: r.binary(t), Stores: 1, Engine: "pebble"})
 			ctx, store := within(t, 2*time.Minute), c.Stores[0]
-			kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{})
+			kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{RawOnly: true})
 			require.NoError(t, err)
 			defer kv.Close()
 			for i := range rows {

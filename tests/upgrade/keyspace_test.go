@@ -3,6 +3,7 @@ package upgrade_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"slices"
 	"sync/atomic"
@@ -94,8 +95,9 @@ func (b *bank) requireKeyspaceTooEarly(older string) {
 func (b *bank) gainKeyspace() {
 	t := b.t
 	t.Helper()
-	out, err := b.createKeyspace(shopName)
-	require.NoError(t, err, out)
+	// The shop has both kinds of keys, which only PD's route gives in every release.
+	_, err := b.Admin().Do(within(t, 2*time.Minute), http.MethodPost, "/pd/api/v2/keyspaces", map[string]string{"name": shopName}, nil)
+	require.NoError(t, err)
 	kv, err := client.Dial(within(t, time.Minute), b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: shopName})
 	require.NoError(t, err)
 	t.Cleanup(func() { b.stopLoad(); kv.Close() })

@@ -36,7 +36,7 @@ func current(t *testing.T) string {
 // a busy disk. A request that a store never answers still fails.
 func dial(t *testing.T, c *process.Cluster) *client.Client {
 	t.Helper()
-	kv, err := client.Dial(within(t, time.Minute), c.Endpoints(), c.TLS, client.Options{Budget: 20 * time.Second, Silence: 20 * time.Second})
+	kv, err := client.Dial(within(t, time.Minute), c.Endpoints(), c.TLS, client.Options{RawOnly: true, Budget: 20 * time.Second, Silence: 20 * time.Second})
 	require.NoError(t, err)
 	t.Cleanup(kv.Close)
 	return kv

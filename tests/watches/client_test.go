@@ -118,7 +118,7 @@ func TestClientWatchesRawKeys(t *testing.T) {
 func TestClientInKeyspaces(t *testing.T) {
 	s := startClientStory(t, 1)
 	whole := map[string]string{}
-	for _, s.kv = range []*client.Client{s.Keyspace("app"), s.PrefixKeyspace("prefix", []byte("p/"))} {
+	for _, s.kv = range []*client.Client{s.KeyspaceOfKind("app", "both"), s.PrefixKeyspace("prefix", []byte("p/"))} {
 		s.commit("1", "a")
 		w := s.watch(client.Watch{Contents: true}).begin()
 		require.Equal(t, []client.Event{{Kind: client.EventReset, From: []byte{}, At: w.position.Time}}, w.byKind[client.EventReset])
@@ -129,7 +129,7 @@ func TestClientInKeyspaces(t *testing.T) {
 		require.NoError(t, err)
 		whole[string(k.TxnPrefix)+"a"] = "1"
 	}
-	s.kv = s.Keyspace("app")
+	s.kv = s.KeyspaceOfKind("app", "both")
 	require.NoError(t, s.kv.Put(s.ctx, []byte("raw"), []byte("2")))
 	require.Equal(t, map[string]string{"raw": "2"}, s.watch(client.Watch{Raw: true}).begin().copied)
 	s.kv = s.Client()

@@ -41,7 +41,7 @@ func startPlain(t *testing.T, stores int) *plainCluster {
 		}
 	}})
 	user := rig.Plaintext(t, c.Endpoint())
-	c.kv, c.keyspaces = user.KV(client.Options{}), keyspaceadmin.New(user.Admin())
+	c.kv, c.keyspaces = user.KV(client.Options{RawOnly: true}), keyspaceadmin.New(user.Admin())
 
 	for i := range stores { // a store is briefly unavailable for watches while the first one raises the level
 		conn := c.dial(i)

@@ -116,7 +116,8 @@ func TestProtocolLeavesTheKindToTheFirstWrite(t *testing.T) {
 func TestProtocolInAKeyspace(t *testing.T) {
 	c := startPlain(t, 1)
 	outside, conn := c.kv, c.dial(0)
-	var err error
+	_, _, err := c.keyspaces.Create(c.ctx, keyspaceadmin.CreateRequest{Name: "app", Kind: "both"})
+	require.NoError(t, err)
 	c.kv, err = c.Keyspace(c.ctx, "app", nil)
 	require.NoError(t, err)
 	defer c.kv.Close()

@@ -20,7 +20,12 @@ func (c *Connection) CreateKeyspace(ctx context.Context, k *keyspace.Keyspace, r
 	}
 	err := c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
 		keyspaces := keyspaceadmin.New(api)
-		_, _, err := keyspaces.Create(ctx, request)
+		var err error
+		if k.V2() && k.Kind == "" { // PD's route gives both kinds, also in releases without the kind "both"
+			_, err = api.Do(ctx, http.MethodPost, "/pd/api/v2/keyspaces", map[string]any{"name": k.Name, "config": request.Config}, nil)
+		} else {
+			_, _, err = keyspaces.Create(ctx, request)
+		}
 		if err != nil { // an earlier attempt may have succeeded, and DEFAULT comes with any other keyspace
 			if present, _, failure := keyspaces.Show(ctx, k.Name); failure == nil && present.State == keyspaceadmin.Enabled {
 				return nil

@@ -45,7 +45,7 @@ class ClusterTest(ClientTest):
     def setUp(self) -> None:
         self.url = os.environ.get("FLOTILLA_TEST_GATEWAY", "")
         if not self.url:
-            self.fail("set FLOTILLA_TEST_GATEWAY to the URL of a gateway, such as that of flotilla demo --txn")
+            self.fail("set FLOTILLA_TEST_GATEWAY to the URL of a gateway, such as that of flotilla demo")
         self.db = self.connect(self.url)
         self.prefix = f"{uuid.uuid4().hex}/".encode()
 

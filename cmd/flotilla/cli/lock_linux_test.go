@@ -74,7 +74,7 @@ func (s lockScene) start(script string) (_ *os.Process, line string, ends func(c
 
 func TestLockRunsTheCommand(t *testing.T) {
 	s := newLockScene(t)
-	s.Keyspace("app")
+	s.KeyspaceOfKind("app", "both")
 
 	s.run(`echo in | $LOCK job -- sh -c 'cat; echo $FLOTILLA_LOCK_TOKEN >&3; exit 42' 3>&1`, 42, `^in\n\d{18,}\n$`)
 	s.run(`https_proxy=http://127.0.0.1:1 $LOCK job --no-wait -- printenv https_proxy`, 0, `^http://127`)

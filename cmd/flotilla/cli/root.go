@@ -38,7 +38,7 @@ func (o Options) root(con *command.Console) *cobra.Command {
 		Long: `Flotilla is a replicated, transactional key-value cluster that speaks the protocols of etcd and
 TiKV. This command runs its servers, and is also the client for users and administrators.
 
-To see a cluster at work, run flotilla demo --txn, or flotilla demo --etcd for etcd's clients.
+To see a cluster at work, run flotilla demo, or flotilla demo --etcd for etcd's clients.
 For real machines, begin with flotilla init. To read the manual, which is docs/README.md in the
 source, run flotilla manual, or flotilla manual --serve for a browser.`,
 		Args: command.Subcommand,

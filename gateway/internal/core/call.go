@@ -105,7 +105,7 @@ type target struct {
 
 var errRawCluster = errcode.New(errcode.WrongDataKind,
 	"this cluster holds raw keys, which have no transactions and no history: "+
-		"use a conditional put or a batch without txn=true, or a new cluster for transactions, such as flotilla dev --txn")
+		"use a conditional put or a batch without txn=true, or a new cluster for transactions, such as flotilla dev")
 
 var errRawKeyspace = errcode.New(errcode.WrongDataKind,
 	"this keyspace holds raw keys, which have no transactions and no history: "+
@@ -190,6 +190,7 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 	}
 	defer c.service.clients.release(t.pooled)
 	defer c.EndTurn()
+	t.txn = t.txn || t.undecided // a write makes the cluster transactional, and a read decides nothing
 
 	for {
 		resp, err := attempt(ctx, t)

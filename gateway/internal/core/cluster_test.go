@@ -30,7 +30,7 @@ func TestKeyspaceOfAPIV2KeepsItsKindsApart(t *testing.T) {
 	r, key := start(t, Options{}), []byte("k")
 	get := &gatewaypb.GetRequest{Keyspace: "shop", Key: key}
 	require.Equal(t, errcode.FailedPrecondition, codeOf(do(r, (*Call).Get, get)))
-	r.Keyspace("shop")
+	r.KeyspaceOfKind("shop", "both")
 	must(r, (*Call).Put, &gatewaypb.PutRequest{Keyspace: "shop", Key: key, Value: []byte("raw")})
 	txn := &gatewaypb.TxnRequest{Keyspace: "shop", Success: []*gatewaypb.Operation{putOp("k", []byte("txn"))}}
 	require.Equal(t, errcode.WrongDataKind, codeOf(do(r, (*Call).Txn, txn)))
@@ -69,7 +69,7 @@ func TestNameFollowsAKeyspaceThatIsCreatedAgain(t *testing.T) {
 
 func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
 	r := start(t, Options{})
-	r.Keyspace("shop")
+	r.KeyspaceOfKind("shop", "both")
 	var scans []*gatewaypb.ScanRequest
 	for _, txn := range []bool{false, true} {
 		must(r, (*Call).Batch, &gatewaypb.BatchRequest{Keyspace: "shop", Txn: txn, Operations: []*gatewaypb.Operation{putOp("a", nil), putOp("b", nil)}})
@@ -83,7 +83,7 @@ func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
 
 	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/drop", `{"now": true}`))
 	require.Eventually(t, func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound }, time.Minute, 10*time.Millisecond)
-	r.Keyspace("shop")
+	r.KeyspaceOfKind("shop", "both")
 	r.expireCatalog()
 	for _, req := range scans {
 		require.Equal(t, errcode.InvalidRequest, codeOf(do(r, (*Call).Scan, req)))

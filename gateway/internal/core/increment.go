@@ -13,11 +13,11 @@ var errRawIncrement = errcode.New(errcode.WrongDataKind, "raw keys have no incre
 
 // rejectIncrement advises txn=true only where that works.
 func (t target) rejectIncrement() error {
-	advice := "a new cluster for transactions, such as flotilla dev --txn"
+	advice := "a new cluster for transactions, such as flotilla dev"
 	switch {
 	case t.only == kind.Raw:
 		advice = "another keyspace for transactions"
-	case t.v2 || t.undecided:
+	case t.v2:
 		advice = "transactional keys (txn=true)"
 	}
 	return fmt.Errorf("%w, or %s", errRawIncrement, advice)
@@ -30,7 +30,6 @@ func (c *Call) Increment(ctx context.Context, keyspace string, txn bool,
 	op *gatewaypb.Operation) (*gatewaypb.TxnResponse, error) {
 	req := &gatewaypb.TxnRequest{Keyspace: keyspace, Txn: txn, Success: []*gatewaypb.Operation{op}}
 	return serve(ctx, c, req, func(ctx context.Context, t target) (*gatewaypb.TxnResponse, error) {
-		t.txn = t.txn || t.undecided
 		if err := t.checkOperation(op); err != nil {
 			return nil, err
 		}

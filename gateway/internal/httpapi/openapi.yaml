@@ -9,7 +9,7 @@ info:
     In a URL, keys are percent-encoded bytes. Unknown or repeated parameters and fields are rejected.
     Later releases may add fields, events and error codes to the responses.
 
-    In a keyspace without a kind, a response has the header Flotilla-Warning if the request selects the raw keys
+    In a keyspace with both kinds, a response has the header Flotilla-Warning if the request selects the raw keys
     while the keyspace has only transactional ones, or the reverse.
 servers:
   - url: http://127.0.0.1:8379
@@ -281,7 +281,7 @@ components:
     txn:
       name: txn
       in: query
-      description: Selects transactional keys in a new cluster or a keyspace of API V2 without a kind.
+      description: Selects the transactional keys of a keyspace that has both kinds.
       schema: {type: boolean}
     If-Match:
       name: If-Match

@@ -87,7 +87,7 @@ func (f *fixture) validate(resp *http.Response, sent string, body []byte) {
 
 func TestOpenAPIDescribesEveryRouteAndStatus(t *testing.T) {
 	f := start(t)
-	f.cluster.Keyspace("shop")
+	f.cluster.KeyspaceOfKind("shop", "both")
 	for _, path := range []string{" /v1/kv/k", " /v1/kv?key=k"} {
 		f.expect(204, "PUT"+path, "v")
 		for _, method := range []string{"GET", "HEAD", "PUT", "DELETE"} {

@@ -11,7 +11,7 @@ var opaque = regexp.MustCompile(`"(etag|position|next_page_token|commit_ts)":"[^
 
 func TestBatchesTransactionsAndScans(t *testing.T) {
 	f := start(t)
-	f.cluster.Keyspace("shop")
+	f.cluster.KeyspaceOfKind("shop", "both")
 	const in = "?keyspace=shop&txn=true"
 	responds := func(line, body, want string) response {
 		t.Helper()

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/proto/kind"
+
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -131,7 +133,7 @@ func TestAllPagesShowThePast(t *testing.T) {
 
 func TestDeletingAPrefixSparesItsNeighbours(t *testing.T) {
 	f := start(t)
-	f.cluster.Keyspace("shop")
+	f.cluster.KeyspaceOfKind("shop", "both")
 	ops := `{"op":"put","key":"a","value":""},{"op":"put","key":"a0","value":""}`
 	for i := range 1100 { // more than one group of raw keys
 		ops += fmt.Sprintf(`,{"op":"put","key":"a/%d","value":""}`, i)
@@ -170,6 +172,27 @@ func TestHeadersOfRequests(t *testing.T) {
 
 func TestRawClusterDoesNotAdviseTransactions(t *testing.T) {
 	f := start(t)
+	f.cluster.SplitRaw()
+	require.Contains(t, f.expect(409, "POST /v1/increment/a", "").body, "a new cluster for transactions")
+}
+
+func TestOnlyAWriteMakesANewClusterTransactional(t *testing.T) {
+	f := start(t)
+	kindOfCluster := func() kind.Kind {
+		config, err := f.scheduler.GetClusterConfig(t.Context())
+		require.NoError(t, err)
+		return kind.Of(config.XXX_unrecognized)
+	}
+
+	f.expect(404, "GET /v1/kv/a", "")
+	f.expect(404, "GET /v1/kv/a?latest=true", "")
+	f.expect(200, "GET /v1/scan", "")
+	f.expect(200, "POST /v1/batch", `{"operations":[{"op":"get","key":"a"},{"op":"get","key":"b"}]}`)
+	f.expect(200, "POST /v1/txn", `{"success":[{"op":"get","key":"a"}]}`)
+	f.watch("key=a").until("resolved")
+	require.Equal(t, kind.Undecided, kindOfCluster())
+
 	f.expect(204, "PUT /v1/kv/a", "1")
-	require.Contains(t, f.expect(409, "POST /v1/increment/a", "").body, "flotilla dev --txn")
+	require.Equal(t, kind.Transactional, kindOfCluster())
+	require.Equal(t, "1", f.expect(200, "GET /v1/kv/a", "").body)
 }

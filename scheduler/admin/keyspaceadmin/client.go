@@ -1,6 +1,7 @@
 package keyspaceadmin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,6 +33,7 @@ func (c *Client) Show(ctx context.Context, name string) (*Keyspace, json.RawMess
 // Create creates a keyspace, and returns when clients can use it. The first keyspace of API V2
 // permanently takes the keys that begin with "r\x00" and "x\x00" from V1 clients.
 func (c *Client) Create(ctx context.Context, req CreateRequest) (*Keyspace, json.RawMessage, error) {
+	req.Kind = cmp.Or(req.Kind, string(req.OnlyKind())) // the default of release 0.6.0 is both kinds
 	k, raw, err := call[Keyspace](ctx, c, http.MethodPost, "", req)
 
 	// Every release rejects the fields that it does not know.

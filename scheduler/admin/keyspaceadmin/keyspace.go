@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -22,7 +23,7 @@ type Keyspace struct {
 	Name   string      `json:"name"`
 	Prefix admin.Bytes `json:"prefix,omitempty"` // empty for a keyspace of API V2
 	State  string      `json:"state"`
-	Kind   string      `json:"kind,omitempty"` // as in CreateRequest
+	Kind   string      `json:"kind,omitempty"` // "transactional" or "raw"; empty with both kinds or a prefix
 
 	WaitsFor string `json:"waits_for,omitempty"` // what delays its creation or deletion
 
@@ -94,9 +95,26 @@ type CreateRequest struct {
 	Quota  Quota             `json:"quota,omitzero"`
 	Config map[string]string `json:"config,omitempty"`
 
-	// Kind is "transactional" or "raw" for a keyspace of API V2 that accepts only such keys, or empty
-	// for one that has both. It cannot be changed later.
+	// Kind is "transactional", "raw" or "both": the keys that a keyspace of API V2 accepts. It cannot
+	// be changed later. The default is "transactional", but "both" for the keyspace DEFAULT, which
+	// TiKV's raw and transactional clients use if they name no other.
 	Kind string `json:"kind,omitempty"`
+}
+
+// BothKinds is the Kind of a request for a keyspace that holds raw and transactional keys separately.
+const BothKinds = "both"
+
+// OnlyKind returns the only kind of keys that the new keyspace accepts. The result is empty for a
+// keyspace with both kinds, and for a prefix keyspace, which has the kind of its cluster.
+func (r CreateRequest) OnlyKind() kind.Kind {
+	switch {
+	case len(r.Prefix) > 0: // the scheduler rejects any kind
+	case r.Kind == BothKinds:
+		return ""
+	case r.Kind == "" && r.Name != keyspace.DefaultName:
+		return kind.Transactional
+	}
+	return kind.Kind(r.Kind)
 }
 
 // QuotaRequest changes the limits that are not nil. Zero removes a limit.

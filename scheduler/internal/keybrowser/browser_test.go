@@ -279,7 +279,7 @@ func TestKeyspacesAreShown(t *testing.T) {
 	require.Len(t, r.all(1), 1, "before the reservation it is an ordinary key")
 
 	c := testcluster.Start(t, testcluster.Stores(1))
-	r.Endpoints, r.kv = []string{c.Endpoint()}, c.Keyspace("app")
+	r.Endpoints, r.kv = []string{c.Endpoint()}, c.KeyspaceOfKind("app", "both")
 	r.commit("k", []byte("t"))
 	require.NoError(t, r.kv.PutTTL(t.Context(), []byte("k"), []byte("r"), time.Hour))
 	listed := r.all(1)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
@@ -57,7 +56,7 @@ func (s Service) Show(name string) (*keyspaceadmin.Keyspace, error) {
 // Create creates a keyspace.
 func (s Service) Create(ctx context.Context, req keyspaceadmin.CreateRequest) (*keyspaceadmin.Keyspace, error) {
 	k, err := s.Keeper.Create(ctx, catalog.Spec{
-		Name: req.Name, Prefix: req.Prefix, Raw: req.Raw, Kind: kind.Kind(req.Kind),
+		Name: req.Name, Prefix: req.Prefix, Raw: req.Raw, Kind: req.OnlyKind(),
 		Quota: keyspace.Quota(req.Quota), Config: req.Config,
 	})
 	return s.changed(ctx, k, err)

@@ -75,7 +75,8 @@ func (s Service) PDShowID(text string) (*PDKeyspace, error) {
 	return pdResult(s.loadID(id))
 }
 
-// PDCreate creates a keyspace of API V2.
+// PDCreate creates a keyspace of API V2 with both kinds of keys, because PD's request names no kind,
+// and TiKV's clients may use either.
 func (s Service) PDCreate(ctx context.Context, req PDCreation) (*PDKeyspace, error) {
 	return pdResult(s.Keeper.Create(ctx, catalog.Spec{Name: req.Name, Config: req.Config}))
 }

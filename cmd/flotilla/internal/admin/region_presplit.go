@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -57,7 +56,7 @@ minutes.`,
 	}
 	c.Flags().StringVar(&prefix, "prefix", "", "common prefix of the keys")
 	c.Flags().StringVar(&alphabet, "alphabet", "bytes", "characters that follow the prefix: bytes, digits, hex or letters")
-	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required before the cluster's first write, and in a keyspace that has both")
+	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; required in a keyspace that has both, and raw makes a new cluster raw")
 	f.AddKeyspace(c)
 	return c
 }
@@ -104,11 +103,8 @@ func (f *clusterFlags) presplitForm(wanted kind.Kind) (prefix []byte, is kind.Ki
 // presplit makes a region begin at each key, and scatters those regions.
 func presplit(con *command.Console, f *clusterFlags, wanted kind.Kind, starts [][]byte) error {
 	prefix, is, err := f.presplitForm(wanted)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case is == kind.Undecided:
-		return command.Usage(errors.New("the cluster holds no data yet, and its kinds of keys are split differently: add --kind raw or --kind transactional"))
 	}
 	for i, key := range starts {
 		starts[i] = command.RegionKeysOf(is).Stored(command.RegionKey{Key: slices.Concat(prefix, key)})

@@ -34,7 +34,7 @@ func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
 				return err
 			}
 			if len(args) > 1 {
-				keys, err := splitKeys(con, f, id[0], is, args[1:])
+				keys, err := splitKeys(f, is, args[1:])
 				if err != nil {
 					return err
 				}
@@ -44,13 +44,13 @@ func regionSplit(con *command.Console, f *clusterFlags) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&policy, "policy", policy, "method for finding the middle: approximate or scan")
-	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys: raw or transactional; needed only before the cluster's first write")
+	c.Flags().StringVar(&wanted, "kind", "", "kind of the keys before the cluster's first write: transactional (the default), or raw, which makes the cluster raw")
 	w.add(c)
 	return c
 }
 
 // splitKeys returns the stored keys at which a region is to split.
-func splitKeys(con *command.Console, f *clusterFlags, region uint64, wanted kind.Kind, args []string) ([][]byte, error) {
+func splitKeys(f *clusterFlags, wanted kind.Kind, args []string) ([][]byte, error) {
 	given := make([]command.RegionKey, len(args))
 	for i, arg := range args {
 		var err error
@@ -59,9 +59,6 @@ func splitKeys(con *command.Console, f *clusterFlags, region uint64, wanted kind
 		}
 	}
 	is, err := f.splitKind(wanted)
-	if err == nil && is == kind.Undecided && slices.ContainsFunc(given, func(k command.RegionKey) bool { return !k.Stored }) {
-		is, err = assumeKind(con, f, region)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +70,7 @@ func splitKeys(con *command.Console, f *clusterFlags, region uint64, wanted kind
 }
 
 // splitKind returns the kind of keys for a split: the cluster's or, before its first write, the one
-// that --kind names.
+// that --kind names. Without --kind, that split is for transactional keys, and decides nothing.
 func (f *clusterFlags) splitKind(wanted kind.Kind) (kind.Kind, error) {
 	is, err := f.clusterKind()
 	switch {
@@ -83,23 +80,6 @@ func (f *clusterFlags) splitKind(wanted kind.Kind) (kind.Kind, error) {
 		return "", command.NotMet(fmt.Sprintf("the cluster is not %s: drop --kind", wanted))
 	}
 	return wanted, nil
-}
-
-// assumeKind chooses the kind of keys for a split of an undecided cluster without --kind. Earlier
-// splits were for transactions. The first split is for raw keys, which cannot be undone.
-func assumeKind(con *command.Console, f *clusterFlags, region uint64) (kind.Kind, error) {
-	r, err := f.fetchRegion(region)
-	switch {
-	case err != nil:
-		return "", err
-	case r.StartKey != "" || r.EndKey != "":
-		return kind.Transactional, nil
-	}
-	con.Notef("the cluster holds no data yet, and this split makes it a cluster of raw keys permanently; --kind transactional splits for transactions")
-	if !f.Confirm(con, "Split for raw keys?") {
-		return "", command.NotMet(fmt.Sprintf("region %d: nothing was done", region))
-	}
-	return kind.Raw, nil
 }
 
 // hexAll returns the keys sorted, once each and in hexadecimal, as the scheduler requires.

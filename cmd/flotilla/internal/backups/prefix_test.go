@@ -15,7 +15,7 @@ import (
 func TestAPrefixWithUndecodedEscapesFails(t *testing.T) {
 	cluster, dir, state := testcluster.Start(t, testcluster.Stores(1)), t.TempDir(), t.TempDir()
 	key := []byte("vol\xfdk")
-	require.NoError(t, cluster.Keyspace("app").Put(t.Context(), key, key))
+	require.NoError(t, cluster.KeyspaceOfKind("app", "both").Put(t.Context(), key, key))
 	require.NoError(t, cluster.Client().Update(t.Context(), func(tx *client.Tx) error { return tx.Put(key, key) }))
 
 	root := func(con *command.Console) *cobra.Command {

@@ -22,6 +22,13 @@ func KindOf(ctx context.Context, s *scheduler.Client) (is kind.Kind, level uint6
 	return kind.Kind(extpb.Cluster(cluster).Kind()), extpb.Cluster(cluster).LevelInForce(), nil
 }
 
+// UsesTransactions reports whether a command without --txn works on transactional keys, given the
+// kind of its keyspace or cluster. An undecided cluster becomes transactional with the first write.
+// A keyspace with both kinds is undecided too, but there a command works on the raw keys.
+func UsesTransactions(k client.Keyspace, is kind.Kind) bool {
+	return is == kind.Transactional || is == kind.Undecided && !k.V2
+}
+
 // ParseKind reads the flag --kind, which may be empty.
 func ParseKind(text string) (kind.Kind, error) {
 	switch k := kind.Kind(text); k {

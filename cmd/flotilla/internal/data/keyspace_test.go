@@ -14,7 +14,7 @@ import (
 
 func TestCommandsInAKeyspace(t *testing.T) {
 	cluster := testcluster.Start(t, testcluster.Stores(1))
-	app := cluster.Keyspace("app")
+	app := cluster.KeyspaceOfKind("app", "both")
 	cluster.PrefixKeyspace("volume", []byte("v/"))
 	t.Setenv(command.KeyspaceVariable, "app")
 

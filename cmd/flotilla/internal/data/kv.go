@@ -31,8 +31,7 @@ type kvFlags struct {
 // transactional reports whether the command runs in a transaction.
 func (f *kvFlags) transactional() bool { return f.txn || f.at.Given() }
 
-// withKeys is like WithClient, but first sets f.txn if the cluster is transactional. A cluster that
-// has no kind yet counts as raw, so that only an explicit --txn can make it transactional.
+// withKeys is like WithClient, but first sets f.txn unless the command works on raw keys.
 func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
 	return f.WithClients(f.Timeout, writerOptions, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 		if f.transactional() {
@@ -42,7 +41,7 @@ func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error
 			if err != nil {
 				return err
 			}
-			f.txn = is == kind.Transactional
+			f.txn = command.UsesTransactions(f.keyspace, is)
 		}
 		if f.printCommit && f.keyspace.Kind == kind.Raw {
 			return command.Usage(errors.New("--print-commit is not for a raw keyspace: a raw write has no timestamp"))
@@ -51,7 +50,7 @@ func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error
 			return command.Usage(errors.New("--print-commit needs --txn in this keyspace: a raw write has no timestamp"))
 		}
 		if f.printCommit && !f.txn {
-			return command.Usage(errors.New("--print-commit needs --txn or a transactional cluster: a raw write has no timestamp"))
+			return command.Usage(errors.New("--print-commit is not for a raw cluster: a raw write has no timestamp"))
 		}
 		return do(ctx, c)
 	})
@@ -94,17 +93,15 @@ func KV(con *command.Console) *cobra.Command {
 		Short: "Read and write keys",
 		Long: `Read and write keys.
 
-In a transactional cluster, such as one from flotilla init, each command runs as one transaction.
-Only the removal of a range outside an application's keyspace needs --txn. See
+Each command runs as one transaction, and the first write makes a new cluster transactional. See
 docs/build/command-line.md.
 
-A cluster that was created without a kind becomes raw at its first write, permanently, unless you
-give --txn. An API V2 keyspace that was created without --kind holds both kinds of keys,
-separately. There each command works on the raw keys unless you give --txn. See
+In a raw cluster or keyspace, the commands work on raw keys. A keyspace with both kinds holds them
+separately, and there each command works on the raw keys unless you give --txn. See
 docs/reference/raw-keys.md.
 
 ` + notationHelp,
-		Example: `  flotilla kv put --txn greeting hello
+		Example: `  flotilla kv put greeting hello
   flotilla kv put session/ada open --ttl 30m
   flotilla kv incr visits
   flotilla kv put photo/ada --value-file ada.jpg
@@ -125,7 +122,7 @@ docs/reference/raw-keys.md.
 
 // addCommands adds the subcommands and flags that the shell has too.
 func (f *kvFlags) addCommands(con *command.Console, c *cobra.Command) {
-	c.PersistentFlags().BoolVar(&f.txn, "txn", f.txn, "run the command as one transaction")
+	c.PersistentFlags().BoolVar(&f.txn, "txn", f.txn, "select the transactional keys of a keyspace that has both kinds")
 	c.PersistentFlags().Var(&f.at, "at", momentHelp+"; only for get, scan, count and export; implies --txn")
 	c.AddCommand(kvPut(con, f), kvGet(con, f), kvRemove(con, f), kvScan(con, f), kvCount(con, f), kvSwap(con, f),
 		kvIncrement(con, f), kvImport(con, f), kvExport(con, f), kvWatch(con, f))

@@ -24,7 +24,7 @@ func (f *kvFlags) withBulk(c *cobra.Command, do func(context.Context, bulk.Clust
 		if is == kind.Raw && f.transactional() {
 			return command.Advise(command.HoldsRawKeys(f.keyspace, ""), "drop --txn and --at")
 		}
-		return do(ctx, bulk.Cluster{Scheduler: s, KV: kv, Transactional: f.transactional() || is == kind.Transactional})
+		return do(ctx, bulk.Cluster{Scheduler: s, KV: kv, Transactional: f.transactional() || command.UsesTransactions(f.keyspace, is)})
 	})
 }
 

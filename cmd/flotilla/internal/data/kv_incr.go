@@ -88,7 +88,7 @@ func (f *kvFlags) checkIncrement(ctx context.Context, s *scheduler.Client, c *cl
 	case is == kind.Raw:
 		err = errcode.New(errcode.WrongDataKind, "incr needs transactional keys, and these keys are raw")
 		return command.Advise(err, "get the number, and write the sum with cas")
-	case is != kind.Transactional && !f.txn:
+	case !f.txn && !command.UsesTransactions(f.keyspace, is):
 		err = errcode.New(errcode.WrongDataKind, "incr needs transactional keys, and the default here is raw")
 		return command.Advise(err, "add --txn")
 	}

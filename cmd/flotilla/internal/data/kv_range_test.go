@@ -11,7 +11,7 @@ import (
 
 func TestAPrefixWithUndecodedEscapesFails(t *testing.T) {
 	cluster := testcluster.Start(t, testcluster.Stores(1))
-	cluster.Keyspace("app")
+	cluster.KeyspaceOfKind("app", "both")
 	w := newWorkplace(t, cluster)
 
 	for _, keys := range []string{" --txn", " --keyspace app"} {

@@ -10,7 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 func kvRemove(con *command.Console, f *kvFlags) *cobra.Command {
@@ -21,8 +20,8 @@ func kvRemove(con *command.Console, f *kvFlags) *cobra.Command {
 		Short:      "Remove keys or a range of keys",
 		Long: `Remove keys or a range of keys. Removing a range requires --yes.
 
-On a transactional cluster, all keys are removed in one transaction. A range may then hold at most
-` + transaction.Limits("keys") + `, and requires --txn unless its keyspace has only transactional keys.
+Transactional keys are removed in one transaction. A range may then hold at most
+` + transaction.Limits("keys") + `.
 Keys that other transactions add in the meantime are not removed.
 
 With --batches, the range may have any size. It is removed in ascending order, in many small
@@ -49,13 +48,10 @@ which limits the whole command. After an interruption, the same command removes 
 		if r.Batches {
 			f.WaitLong(c, command.NoTimeLimit)
 		}
-		askedForTxn := f.txn
 		return f.withPrefix(con, *r.Prefix, func(ctx context.Context, c *client.Client) error {
 			switch {
 			case f.txn && r.Batches:
 				return removeInBatches(ctx, con, c, f, from, to)
-			case f.txn && r.Ranged() && !askedForTxn && f.keyspace.Kind != kind.Transactional:
-				return command.Advise(command.NotMet("this cluster is transactional, and removes a range only on request, as one transaction"), "add --txn")
 			case f.txn && r.Ranged():
 				return commitWrite(ctx, con, c, f, func(t *transaction.Attempt) error {
 					return t.RemoveRange(ctx, from, to)

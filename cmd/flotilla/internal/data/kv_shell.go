@@ -27,7 +27,7 @@ func kvShell(con *command.Console, f *kvFlags) *cobra.Command {
 exits with its code. The history is in $XDG_STATE_HOME/flotilla or ~/.local/state/flotilla.
 See docs/build/command-line.md#the-interactive-shell.`,
 		Example: `  flotilla kv shell
-  flotilla kv shell --keyspace orders --txn
+  flotilla kv shell --keyspace orders
   flotilla kv shell <commands.txt`,
 		Args: cobra.NoArgs,
 		RunE: func(shellCommand *cobra.Command, _ []string) error {

@@ -101,7 +101,7 @@ func TestShellInTransactions(t *testing.T) {
 	}
 	requireOutput(t, cluster, "a\t2\nb\t2\ncount\t3\n", "kv", "scan")
 
-	cluster.Keyspace("app")
+	cluster.KeyspaceOfKind("app", "both")
 	require.Contains(t, piped(t, cluster, command.ExitPrecondition, "put a raw\nbegin", "--keyspace=app"), "shell --txn --keyspace app")
 	require.Regexp(t, "^flotilla: keyspace app has only raw keys.*\nb\t1\n$",
 		piped(t, cluster, 0, "begin\nput b 1\ncommit\nscan", "--keyspace=app", "--txn"))
@@ -158,7 +158,7 @@ func TestShellHistoryAndInterruptions(t *testing.T) {
 func TestShellHasTheFlagsOfKV(t *testing.T) {
 	t.Parallel()
 	cluster := testcluster.Start(t, testcluster.Stores(1))
-	cluster.Keyspace("app")
+	cluster.KeyspaceOfKind("app", "both")
 
 	const input = `put k --x
 		put --y -5

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -23,9 +24,10 @@ func (p *commands) create() *cobra.Command {
 		Long: `Create a keyspace for clients of API V2. The first one also creates DEFAULT, and permanently
 reserves the keys that begin with r\x00 and x\x00.
 
-With --kind, the keyspace holds only transactional keys, or only raw ones. Commands and the gateway
-then use that kind without --txn, and stores reject the other. The kind cannot be changed later.
-Without --kind, the keyspace has both kinds of keys, separately.
+The keyspace holds transactional keys, unless --kind chooses raw keys or both kinds. Stores reject
+any other kind, and the kind cannot be changed later. With both kinds, which are separate, a command
+works on the raw keys unless it has --txn. DEFAULT has both kinds unless you give --kind, because
+all of TiKV's clients use it if they name no keyspace.
 
 With --etcd, create an etcd keyspace, which gateways serve. If that is interrupted, run
 the command again. See docs/build/etcd.md.
@@ -35,13 +37,14 @@ the prefix, including those that exist already.
 
 After the first keyspace, the cluster cannot go back to a release without keyspaces. The command
 warns before each step that is permanent, and asks if it runs in a terminal.`,
-		Example: `  flotilla keyspace create orders --kind transactional --bytes 50GiB --requests 2000
+		Example: `  flotilla keyspace create orders --bytes 50GiB --requests 2000
+  flotilla keyspace create cache --kind raw
   flotilla keyspace create kube --etcd
   flotilla keyspace create DEFAULT
   flotilla keyspace create vol1 --prefix 'vol1\xfd'`,
 		Args: oneName, ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	c.Flags().StringVar(&req.Kind, "kind", "", "the only kind of keys that the keyspace accepts: transactional or raw")
+	c.Flags().StringVar(&req.Kind, "kind", "", "the keys that the keyspace accepts: transactional (the default), raw or both")
 	c.Flags().Var((*prefixFlag)(&req.Prefix), "prefix", `the prefix of a V1 client's keys, with escapes such as \xfd, or as hex:, b64: or text:`)
 	c.Flags().BoolVar(&req.Raw, "raw", false, "with --prefix: make a cluster without data raw, instead of transactional")
 	c.Flags().BoolVar(&etcd, "etcd", false, "create an etcd keyspace")
@@ -60,8 +63,8 @@ warns before each step that is permanent, and asks if it runs in a terminal.`,
 			}
 		}
 		if etcd {
-			if len(req.Prefix) > 0 || req.Kind == string(kind.Raw) {
-				return command.Usage(errors.New("--etcd cannot be combined with --prefix or --kind raw"))
+			if len(req.Prefix) > 0 || req.Kind == string(kind.Raw) || req.Kind == keyspaceadmin.BothKinds {
+				return command.Usage(errors.New("--etcd cannot be combined with --prefix, --kind raw or --kind both"))
 			}
 			if starvesEtcd(req.Quota) {
 				return errEtcdStarved
@@ -92,17 +95,15 @@ func (p *commands) printCreated(k *keyspaceadmin.Keyspace) {
 
 // parseKind checks the argument of --kind, and gives it the spelling of the API.
 func parseKind(req *keyspaceadmin.CreateRequest) error {
-	is, err := command.ParseKind(req.Kind)
-	switch {
-	case err != nil:
-		return err
-	case is == "":
-		return command.Usage(errors.New("--kind is empty: give transactional or raw"))
+	switch is, err := command.ParseKind(req.Kind); {
 	case len(req.Prefix) > 0:
 		return command.Usage(errors.New("--kind is not for a prefix keyspace, which has the kind of its cluster"))
+	case req.Kind == keyspaceadmin.BothKinds:
+	case err != nil || is == "":
+		return command.Usage(fmt.Errorf("--kind %q is not transactional, raw or both", req.Kind))
+	default:
+		req.Kind = string(is)
 	}
-
-	req.Kind = string(is)
 	return nil
 }
 
@@ -140,7 +141,7 @@ func permanentEffects(list *keyspaceadmin.List, req keyspaceadmin.CreateRequest)
 
 	hasKind := func(k keyspaceadmin.Keyspace) bool { return k.Kind != "" }
 	switch {
-	case req.Kind != "" && !slices.ContainsFunc(list.Keyspaces, hasKind):
+	case req.OnlyKind() != "" && !slices.ContainsFunc(list.Keyspaces, hasKind):
 		effects = append(effects, "older releases, whose keyspaces have no kind, will no longer start in this cluster")
 	case list.Revision == 0:
 		effects = append(effects, "older releases, which have no keyspaces, will no longer start in this cluster")

@@ -27,6 +27,7 @@ func Demo(con *command.Console, b Build) *cobra.Command {
 	o := embedded.Options{Stores: 3, FixedPorts: true, AdjustScheduler: browseKeys}
 	logs := logFlags{}
 	d := demonstration{}
+	var txn bool
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a temporary three-store cluster in one process",
@@ -48,7 +49,9 @@ With --etcd it also serves the etcd API, and prints an endpoint for etcdctl.`,
 			if d.etcd && d.once {
 				return command.Usage(errors.New("--etcd serves until Ctrl-C, and cannot be combined with --once"))
 			}
-			d.transactions = d.transactions || d.etcd
+			if _, err := chooseKind(d.raw, txn, d.etcd); err != nil {
+				return err
+			}
 			if d.load {
 				o = forLoad(o)
 			}
@@ -65,20 +68,20 @@ With --etcd it also serves the etcd API, and prints an endpoint for etcdctl.`,
 	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with more than one, the demo also changes their leader")
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
-	c.Flags().BoolVar(&d.transactions, "txn", false,
-		"use transactional keys, as most programs should; the cluster then rejects raw requests")
+	c.Flags().BoolVar(&d.raw, "raw", false, "use raw keys, as TiKV's raw clients need; the cluster then has no transactions")
+	c.Flags().BoolVar(&txn, "txn", false, "use transactional keys, which is the default")
 	c.Flags().BoolVar(&d.load, "load", false, "run six stores under a light load, to watch in the console")
-	c.Flags().BoolVar(&d.etcd, "etcd", false, "also serve the etcd API, on a keyspace named etcd; implies --txn")
+	c.Flags().BoolVar(&d.etcd, "etcd", false, "also serve the etcd API, on a keyspace named etcd")
 	logs.add(c)
 	return c
 }
 
 // demonstration holds the flags that select the demo's content.
 type demonstration struct {
-	once         bool
-	load         bool
-	transactions bool
-	etcd         bool
+	once bool
+	load bool
+	raw  bool
+	etcd bool
 }
 
 func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d demonstration) (err error) {
@@ -100,11 +103,11 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 	if o.Schedulers > 1 {
 		schedulers = command.Count(o.Schedulers, "scheduler")
 	}
-	size, show := "three stores", showRaw
+	size, show := "three stores", showTransactions
 	if d.load {
 		size, show = "six stores in three zones", d.prepareLoad
-	} else if d.transactions {
-		show = showTransactions
+	} else if d.raw {
+		show = showRaw
 	}
 	con.Printf("%s and %s are up after %s, data in %s (removed on exit)\n", size, schedulers, sinceStart(), o.Dir)
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
@@ -148,7 +151,7 @@ func serveDemo(ctx context.Context, con *command.Console, cluster *embedded.Clus
 
 // showRaw writes and reads through the real client, and checks each store's engine.
 func showRaw(ctx context.Context, con *command.Console, cluster *embedded.Cluster) error {
-	c, err := cluster.Client(ctx)
+	c, err := client.Dial(ctx, cluster.Endpoints(), nil, client.Options{RawOnly: true})
 	if err != nil {
 		return err
 	}
@@ -210,7 +213,7 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 
 func invite(con *command.Console, cluster localCluster, o embedded.Options, d demonstration) {
 	kind, commands := "raw", []string{"kv put greeting hello", "kv get greeting", "kv scan", "status", "bench raw --duration 5s"}
-	if d.transactions {
+	if !d.raw {
 		kind, commands = "transactional", []string{
 			"kv put session/ada open --ttl 1m", "kv incr account/ada 10", "kv scan --ttl", "txn key account/ada",
 			"region list", "status", "bench txn --duration 5s",

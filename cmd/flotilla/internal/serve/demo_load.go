@@ -42,18 +42,18 @@ func forLoad(o embedded.Options) embedded.Options {
 
 // prepareLoad writes the keys of the load, and spreads them over regions and stores.
 func (d demonstration) prepareLoad(ctx context.Context, con *command.Console, cluster *embedded.Cluster) error {
-	c, err := cluster.Client(ctx)
+	c, err := client.Dial(ctx, cluster.Endpoints(), nil, client.Options{RawOnly: d.raw})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	keys, err := shop.New(c, d.transactions).Fill(ctx)
+	keys, err := shop.New(c, !d.raw).Fill(ctx)
 	if err != nil {
 		return err
 	}
 	var starts []string
 	for _, key := range shop.RegionStarts() {
-		if d.transactions {
+		if !d.raw {
 			key = mvcc.EncodeKey(key)
 		}
 		starts = append(starts, hex.EncodeToString(key))
@@ -94,7 +94,7 @@ func (d demonstration) startLoad(ctx context.Context, cluster *embedded.Cluster)
 	go func() {
 		defer stopped()
 		defer c.Close()
-		shop.New(c, d.transactions).Run(ctx)
+		shop.New(c, !d.raw).Run(ctx)
 	}()
 	return loaded, stop, nil
 }

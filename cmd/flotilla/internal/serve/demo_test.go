@@ -25,7 +25,7 @@ func startDemo(t *testing.T) string {
 	ended := make(chan error, 1)
 	go func() {
 		defer out.Close()
-		ended <- runDemo(ctx, &command.Console{Out: out}, forLoad(embedded.Options{}), demonstration{load: true, transactions: true})
+		ended <- runDemo(ctx, &command.Console{Out: out}, forLoad(embedded.Options{}), demonstration{load: true})
 	}()
 	t.Cleanup(func() {
 		cancel()

@@ -9,13 +9,14 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // Dev returns the command dev.
 func Dev(con *command.Console, b Build) *cobra.Command {
 	o := embedded.Options{FixedPorts: true}
 	var logs logFlags
-	var browse, txn, etcd bool
+	var browse, raw, txn, etcd bool
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a persistent development cluster in one process",
@@ -25,8 +26,8 @@ When the cluster is ready, the command prints one line of JSON with the addresse
 scheduler, the stores, the console and the gateway. A script can wait for that line. If the
 gateway's port is in use, the gateway takes another.
 
-With --txn, the cluster is transactional, like a production cluster. Otherwise its first write
-decides permanently, and a plain put makes it raw.
+The first write makes a new cluster transactional, like a production cluster. With --raw, or if that
+write comes from a raw client such as TiKV's, the cluster holds raw keys. The kind is permanent.
 
 With --etcd, the gateway also serves the etcd API on a keyspace named etcd, and the field etcd has
 the endpoint for etcdctl. This makes a new cluster transactional.`,
@@ -42,11 +43,15 @@ the endpoint for etcdctl. This makes a new cluster transactional.`,
 			} else if o.Schedulers == 0 {
 				return errNoSchedulers
 			}
+			wanted, err := chooseKind(raw, txn, etcd)
+			if err != nil {
+				return err
+			}
 			if browse {
 				o.AdjustScheduler = browseKeys
 			}
 			return runEmbedded(con, b, o, &logs, func(ctx context.Context, o embedded.Options) error {
-				return runDev(ctx, con, o, txn, etcd)
+				return runDev(ctx, con, o, wanted, etcd)
 			})
 		},
 	}
@@ -57,14 +62,15 @@ the endpoint for etcdctl. This makes a new cluster transactional.`,
 	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble; an existing directory keeps its engine")
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
 	c.Flags().BoolVar(&browse, "browse-keys", false, "show keys and values in the console (console.browse-keys)")
-	c.Flags().BoolVar(&txn, "txn", false, "make a new cluster transactional")
+	c.Flags().BoolVar(&raw, "raw", false, "make a new cluster raw: it then has no transactions")
+	c.Flags().BoolVar(&txn, "txn", false, "make a new cluster transactional at once, so that no raw client can decide otherwise")
 	c.Flags().BoolVar(&etcd, "etcd", false, "also serve the etcd API, on a keyspace named etcd")
 	new(command.Format).AddLocal(c, "ignored, because the output is always JSON")
 	logs.add(c)
 	return c
 }
 
-func runDev(ctx context.Context, con *command.Console, o embedded.Options, txn, etcd bool) error {
+func runDev(ctx context.Context, con *command.Console, o embedded.Options, wanted kind.Kind, etcd bool) error {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	limitMemory(o.MemoryLimit() + gatewayMemory)
@@ -75,8 +81,8 @@ func runDev(ctx context.Context, con *command.Console, o embedded.Options, txn, 
 	if err := cluster.WaitReady(limited); err != nil {
 		return abort(ctx, cluster, fmt.Errorf("the cluster is not ready: %w", err))
 	}
-	if txn {
-		if err := makeTransactional(limited, cluster); err != nil {
+	if wanted != "" {
+		if err := decideKind(limited, cluster, wanted); err != nil {
 			return abort(ctx, cluster, err)
 		}
 	}
@@ -91,7 +97,9 @@ func runDev(ctx context.Context, con *command.Console, o embedded.Options, txn, 
 
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
-	go noteRawCluster(watching, con, cluster)
+	if wanted == "" {
+		go noteRawCluster(watching, con, cluster)
+	}
 	return serveEmbedded(ctx, local)
 }
 

@@ -2,6 +2,8 @@ package serve
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -16,12 +18,25 @@ func withScheduler(ctx context.Context, cluster *embedded.Cluster, do func(*sche
 	return local.Connect(ctx, client.Options{}, func(s *scheduler.Client, _ *client.Client) error { return do(s) })
 }
 
-// makeTransactional also works for a directory whose cluster has not been written to yet.
-func makeTransactional(ctx context.Context, cluster *embedded.Cluster) error {
+// chooseKind reads the flags of dev and demo that choose a kind. Without any, the kind is empty.
+func chooseKind(raw, txn, etcd bool) (kind.Kind, error) {
+	switch {
+	case raw && (txn || etcd):
+		return "", command.Usage(errors.New("--raw cannot be combined with --txn or --etcd, which need transactional keys"))
+	case raw:
+		return kind.Raw, nil
+	case txn:
+		return kind.Transactional, nil
+	}
+	return "", nil
+}
+
+// decideKind also works for a directory whose cluster has not been written to yet.
+func decideKind(ctx context.Context, cluster *embedded.Cluster, wanted kind.Kind) error {
 	return withScheduler(ctx, cluster, func(s *scheduler.Client) error {
-		is, err := s.DecideKind(ctx, kind.Transactional)
-		if err == nil && is != kind.Transactional {
-			return command.Advise(command.NotMet("this cluster holds raw keys, and cannot become transactional"),
+		is, err := s.DecideKind(ctx, wanted)
+		if err == nil && is != wanted {
+			return command.Advise(command.NotMet(fmt.Sprintf("this cluster holds %s keys, and cannot become %s", is, wanted)),
 				"another --data-dir")
 		}
 		return err
@@ -38,7 +53,7 @@ func noteRawCluster(ctx context.Context, con *command.Console, cluster *embedded
 			is, _, err := command.KindOf(ctx, s)
 			if is == kind.Raw {
 				con.Notef("a raw write has made this cluster raw, so it has no transactions and no history; " +
-					"for those, run flotilla dev --txn with another --data-dir")
+					"for those, run flotilla dev with another --data-dir")
 			}
 			if err == nil && is != kind.Undecided {
 				return nil

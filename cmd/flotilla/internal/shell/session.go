@@ -64,7 +64,7 @@ func (s *session) transactional(ctx context.Context) (_ bool, err error) {
 	if s.Txn && s.known == kind.Raw {
 		return false, command.Advise(s.noTransactions(), "flotilla kv shell without --txn")
 	}
-	return s.Txn || s.known == kind.Transactional, nil
+	return s.Txn || command.UsesTransactions(s.keyspace, s.known), nil
 }
 
 func (s *session) noTransactions() error {

@@ -83,7 +83,7 @@ func (s *session) describeKeys() string {
 	case s.known == kind.Raw:
 		return "these keys are raw"
 	}
-	return "this cluster is new: its first write makes it permanently raw, or transactional if it follows begin"
+	return "this cluster is new: its first write makes it transactional"
 }
 
 func (s *session) prompt() string {

@@ -20,7 +20,9 @@ type (
 	catalogSource interface {
 		Catalog(context.Context) (*keyspace.Catalog, error)
 	}
-	kindSource interface {
+
+	// KindSource tells the kind of the cluster.
+	KindSource interface {
 		Kind(context.Context) (kind.Kind, error)
 	}
 )
@@ -121,7 +123,7 @@ func (s *Scope) allRawKeys(ctx context.Context) (*Keys, error) {
 }
 
 func (s *Scope) kind(ctx context.Context) (kind.Kind, error) {
-	if source, ok := s.locator.(kindSource); ok {
+	if source, ok := s.locator.(KindSource); ok {
 		return source.Kind(ctx)
 	}
 	return "", errLocator

@@ -34,10 +34,10 @@ func (s *Spec) check(holds kind.Kind) error {
 		return invalidf("the prefix needs a byte other than 0xff")
 	case !v2 && s.Name == keyspace.DefaultName:
 		return invalidf("DEFAULT is a keyspace of API V2: choose another name for a prefix")
-	case s.Kind != "" && s.Kind != kind.Raw && s.Kind != kind.Transactional:
-		return invalidf("the kind %.40q is not transactional or raw", s.Kind)
 	case !v2 && s.Kind != "":
 		return invalidf("a prefix keyspace has the kind of its cluster: leave out the kind or the prefix")
+	case s.Kind != "" && s.Kind != kind.Raw && s.Kind != kind.Transactional:
+		return invalidf("the kind %.40q is not transactional, raw or both", s.Kind)
 	case etcd && s.Kind != kind.Transactional:
 		return invalidf("api=etcd needs the transactional kind: use flotilla keyspace create --etcd")
 	case etcd && s.Name == keyspace.DefaultName:

@@ -25,7 +25,7 @@ func New(cluster suite.Cluster) suite.Client {
 		panic(err) // the suite's endpoint is well formed
 	}
 	p := &product{scheduler: s, cluster: cluster}
-	p.Client = client.New(client.Scheduler(s), client.Options{Transport: p})
+	p.Client = client.New(client.Scheduler(s), client.Options{RawOnly: true, Transport: p})
 	return p
 }
 

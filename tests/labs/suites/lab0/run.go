@@ -54,7 +54,7 @@ func (b blameless) Failed() bool                      { return false }
 
 // start starts a cluster of three stores, and connects a new client to it.
 func start(t *judge.T, newClient New) *run {
-	r := &run{t: t, data: map[string]string{}, addresses: map[uint64]string{}, cluster: testcluster.Start(blameless{t, t})}
+	r := &run{t: t, data: map[string]string{}, addresses: map[uint64]string{}, cluster: testcluster.Start(blameless{t, t}, testcluster.Raw())}
 	endpoint, http := r.cluster.Endpoint(), network.HTTPClient(nil)
 	t.Cleanup(http.CloseIdleConnections)
 	r.admin = admin.NewClient("http://"+endpoint, http.Do)

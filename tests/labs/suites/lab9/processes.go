@@ -1,6 +1,7 @@
 package lab9
 
 import (
+	"context"
 	"os"
 	"slices"
 	"testing"
@@ -41,6 +42,7 @@ func startProcesses(t *judge.T) *trial.Trial {
 
 func rawProcesses(t *judge.T, _ Solution) {
 	c := startProcesses(t)
+	c.Await("the write that makes the cluster raw", func(ctx context.Context) error { return c.KV.Put(ctx, []byte("greeting"), nil) })
 	c.Flotilla("kv", "put", "greeting", "hello")
 	c.Run(trial.RawSplits, append(c.StartClientGo("raw"), c.StartRawClients())...)
 	if got := c.Flotilla("kv", "get", "greeting"); got != "hello" {

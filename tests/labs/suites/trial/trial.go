@@ -79,7 +79,7 @@ func Start(t *judge.T, o process.ClusterOptions) *Trial {
 	})
 	c.Admin = admin.NewClient("http://"+c.Scheduler.Address, http.DefaultClient.Do)
 	c.Await("a client to connect", func(ctx context.Context) (err error) {
-		c.KV, err = client.Dial(ctx, c.Endpoints(), nil, client.Options{Patience: t.Patience(500 * time.Millisecond)})
+		c.KV, err = client.Dial(ctx, c.Endpoints(), nil, client.Options{RawOnly: true, Patience: t.Patience(500 * time.Millisecond)})
 		return err
 	})
 	t.Cleanup(c.KV.Close)
