@@ -62,7 +62,7 @@ func (a *application) call(gateway *container, method string, key int, value str
 	}}
 	var body []byte
 	a.site.await(method+" through "+gateway.name, func() error {
-		req, err := http.NewRequest(method, fmt.Sprintf("%s/v1/kv/key-%d?txn=true", a.url, key), strings.NewReader(value))
+		req, err := http.NewRequest(method, fmt.Sprintf("%s/v1/kv/key-%d", a.url, key), strings.NewReader(value))
 		require.NoError(t, err)
 		resp, err := client.Do(req)
 		require.NoError(t, err)
