@@ -158,9 +158,6 @@ export const split = ({ id }: Region, kind: Figures["kind"], area?: Area): Actio
   prepare(typed) {
     const within = readKey(typed);
     const key = within && storedPrefix(area) + within;
-    if (key && kind === "undecided") {
-      throw new Error("before the first write, the kind of the keys is unknown: use flotilla region split with --kind");
-    }
     const stored = storedKey(key, kind !== "raw");
     // The command takes a hexadecimal key for a stored one if it can.
     const word = argument(key).startsWith("hex:") ? `hex:${stored}` : argument(key);
