@@ -22,6 +22,9 @@ import (
 
 // in creates a keyspace, and returns a store whose clients work in it.
 func (s realStore) in(name, prefix string) *realStore {
+	if prefix == "" {
+		s.KeyspaceOfKind(name, "both")
+	}
 	s.keyspace, s.client = name, s.PrefixKeyspace(name, []byte(prefix))
 	return &s
 }

@@ -132,7 +132,8 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 		if t.txn && is == kind.Raw {
 			return t, errRawCluster
 		}
-		t.txn, t.undecided = t.txn || is == kind.Transactional, is == kind.Undecided
+		t.undecided = is == kind.Undecided // a write makes it transactional, and a read decides nothing
+		t.txn = t.txn || t.undecided || is == kind.Transactional
 	}
 	key.cluster = c.service.clusterID()
 	var err error
@@ -190,7 +191,6 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 	}
 	defer c.service.clients.release(t.pooled)
 	defer c.EndTurn()
-	t.txn = t.txn || t.undecided // a write makes the cluster transactional, and a read decides nothing
 
 	for {
 		resp, err := attempt(ctx, t)

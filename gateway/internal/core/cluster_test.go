@@ -140,21 +140,31 @@ func TestBranchThatDoesNotRunNeedsNoAccess(t *testing.T) {
 	require.Equal(t, "1", string(resp.Results[0].Value))
 }
 
-func TestWatchOfANewClusterFollowsTheFirstTransaction(t *testing.T) {
-	r := start(t, Options{})
-	write := sync.OnceFunc(func() {
-		must(r, (*Call).Txn, &gatewaypb.TxnRequest{Success: []*gatewaypb.Operation{putOp("k", []byte("v"))}})
-	})
-	var value string
-	for e, err := range r.watch(&gatewaypb.WatchRequest{}) {
-		write()
-		if e.GetEvent() == gatewaypb.WatchResponse_PUT {
-			value = string(e.Value)
-			r.service.EndWatches()
-		}
-		if err != nil {
-			require.ErrorIs(t, err, errStopping)
-		}
+func TestWatchOfANewClusterFollowsTheFirstWrite(t *testing.T) {
+	t.Parallel()
+	for name, raw := range map[string]bool{"raw": true, "transactional": false} {
+		t.Run(name, func(t *testing.T) {
+			r := start(t, Options{})
+			write := sync.OnceFunc(func() {
+				if raw {
+					r.SplitRaw()
+				}
+				must(r, (*Call).Put, &gatewaypb.PutRequest{Key: []byte("k"), Value: []byte("v")})
+			})
+
+			var put *gatewaypb.WatchResponse
+			for e, err := range r.watch(&gatewaypb.WatchRequest{}) {
+				write()
+				if e.GetEvent() == gatewaypb.WatchResponse_PUT {
+					put = e
+					r.service.EndWatches()
+				}
+				if err != nil {
+					require.ErrorIs(t, err, errStopping)
+				}
+			}
+			require.Equal(t, "v", string(put.GetValue()))
+			require.Equal(t, raw, put.Contents, "only a raw watch begins again")
+		})
 	}
-	require.Equal(t, "v", value)
 }

@@ -75,7 +75,7 @@ func holds(c *gatewaypb.Condition, e client.Entry) (bool, error) {
 // A key that was created and deleted in between goes unnoticed. That does no harm, because a program
 // that read the range now would see what it saw then.
 func (r *reader) isUnchanged(ctx context.Context, t target, c *gatewaypb.Condition) (bool, error) {
-	since, err := r.call.past(ctx, &t, c.GetUnchangedSince())
+	since, err := r.call.past(ctx, t, c.GetUnchangedSince())
 	if err != nil {
 		return false, err
 	}

@@ -22,7 +22,7 @@ func (c *Call) Get(ctx context.Context, req *gatewaypb.GetRequest) (*gatewaypb.G
 				return nil, Invalid("the request has both latest and a time to read at: give only one")
 			}
 			key = req.Past.Key
-			if when, err = c.past(ctx, &t, req.Past.At); err != nil {
+			if when, err = c.past(ctx, t, req.Past.At); err != nil {
 				return nil, err
 			}
 		}

@@ -20,8 +20,8 @@ type moment struct {
 	relative bool // the same text means a later time in the next request
 }
 
-// past returns the moment that a request names, and selects transactional keys.
-func (c *Call) past(ctx context.Context, t *target, text string) (m moment, err error) {
+// past returns the moment that a request names. Only transactional keys have a past.
+func (c *Call) past(ctx context.Context, t target, text string) (m moment, err error) {
 	if err := t.needTransactions(); err != nil {
 		return m, err
 	}
@@ -31,7 +31,7 @@ func (c *Call) past(ctx context.Context, t *target, text string) (m moment, err 
 	} else if wall, err := time.Parse(time.RFC3339, text); err == nil {
 		m.at = client.TimestampOf(wall)
 	} else if p, err := client.ParsePosition(text); err == nil && isPlausible(p.Time) {
-		if err := c.checkPosition(*t, p); err != nil {
+		if err := c.checkPosition(t, p); err != nil {
 			return m, err
 		}
 		m.at = p.Time

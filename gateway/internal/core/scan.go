@@ -36,7 +36,7 @@ func (c *Call) Scan(ctx context.Context, req *gatewaypb.ScanRequest) (*gatewaypb
 // ScanAt returns one page of a range as it was at an earlier time.
 func (c *Call) ScanAt(ctx context.Context, req *gatewaypb.ScanRequest, at string) (*gatewaypb.ScanResponse, error) {
 	return serve(ctx, c, req, func(ctx context.Context, t target) (*gatewaypb.ScanResponse, error) {
-		when, err := c.past(ctx, &t, at)
+		when, err := c.past(ctx, t, at)
 		if err != nil {
 			return nil, err
 		}

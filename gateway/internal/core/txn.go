@@ -33,7 +33,7 @@ func (c *Call) TxnAt(ctx context.Context, req *gatewaypb.TxnRequest, at string) 
 		if len(req.Conditions)+len(req.Failure) > 0 || slices.ContainsFunc(req.Success, isWrite) {
 			return nil, Invalid("a transaction with at can only read: give gets in success, and nothing else")
 		}
-		when, err := c.past(ctx, &t, at)
+		when, err := c.past(ctx, t, at)
 		if err != nil {
 			return nil, err
 		}
@@ -59,11 +59,10 @@ func (t target) checkTxn(req *gatewaypb.TxnRequest) error {
 	)
 }
 
-// needTransactions selects transactional keys, unless a get with the same fields would read others.
-func (t *target) needTransactions() error {
+// needTransactions returns an error unless the request works on transactional keys.
+func (t target) needTransactions() error {
 	switch {
-	case t.txn || t.undecided:
-		t.txn = true
+	case t.txn:
 		return nil
 	case t.only == kind.Raw:
 		return errRawKeyspace

@@ -36,8 +36,7 @@ func (c *Call) Watch(ctx context.Context, req *gatewaypb.WatchRequest, send func
 	defer context.AfterFunc(placed, cancel)()
 
 	err = c.follow(ctx, req, w, send)
-	if errors.Is(err, errNowTransactional) {
-		w.Contents = true // the resets are those that a watcher of raw keys expects at any time
+	if errors.Is(err, errNowRaw) { // a raw watch begins with the contents, so it misses no key
 		err = c.follow(ctx, req, w, send)
 	}
 	if s.watching.Err() != nil {
@@ -63,8 +62,8 @@ func watchOf(req *gatewaypb.WatchRequest) (w client.Watch, err error) {
 	return w, err
 }
 
-// errNowTransactional ends the raw watch of a new cluster whose first write is a transaction.
-var errNowTransactional = errors.New("the cluster has become transactional")
+// errNowRaw ends the watch of a new cluster whose first write is a raw one.
+var errNowRaw = errors.New("the cluster has become raw")
 
 func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(*gatewaypb.WatchResponse) error) error {
 	opening, cancel := context.WithTimeout(ctx, c.service.timeout)
@@ -81,10 +80,10 @@ func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(
 	}
 	w.Raw = !t.txn
 	for e, err := range t.kv.Watch(ctx, w) {
-		if w.Raw && t.undecided && (err != nil || e.Kind == client.EventResolved) { // no mark may pass a first transaction
+		if t.undecided && (err != nil || e.Kind == client.EventResolved) { // no mark may pass a first raw write
 			switch is, unknown := c.service.cluster.kind(ctx); {
-			case is == kind.Transactional:
-				return errNowTransactional
+			case is == kind.Raw:
+				return errNowRaw
 			case unknown != nil && err == nil:
 				continue
 			}

@@ -72,7 +72,7 @@ func TestClientThatDoesNotReadIsCutOff(t *testing.T) {
 	f.server.Config.ConnState = func(c net.Conn, _ http.ConnState) { _ = c.(*net.TCPConn).SetWriteBuffer(4096) }
 	f.server.Start()
 	t.Cleanup(f.server.Close)
-	for call, path := range map[string]string{"get": "/v1/kv/k", "scan": "/v1/scan", "watch": "/v1/watch"} {
+	for call, path := range map[string]string{"get": "/v1/kv/k", "scan": "/v1/scan", "watch": "/v1/watch?contents=true"} {
 		f.dial("GET " + path)
 		select {
 		case got := <-ended:

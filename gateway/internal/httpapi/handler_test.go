@@ -226,5 +226,5 @@ func TestEveryRouteRejectsBadInput(t *testing.T) {
 	rejects(400, "position", "GET /v1/watch?since=yesterday", "")
 	rejects(400, "position", "GET /v1/watch", "", "Last-Event-ID: \xff")
 	rejects(400, "twice", "GET /v1/watch", "", "Last-Event-ID: 1", "Last-Event-ID: 2")
-	require.JSONEq(t, `{"pairs":[]}`, f.expect(200, "GET /v1/scan", "").body)
+	require.Contains(t, f.expect(200, "GET /v1/scan", "").body, `"pairs":[]`)
 }

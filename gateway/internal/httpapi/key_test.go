@@ -30,6 +30,7 @@ func TestKeysArriveWhole(t *testing.T) {
 
 func TestValuesExpire(t *testing.T) {
 	f := start(t)
+	f.cluster.SplitRaw()
 	f.expect(204, "PUT /v1/kv/a?ttl_seconds=3600", "hello")
 	f.expect(200, "POST /v1/batch", `{"operations":[{"op":"put","key":"b","value":"v","ttl_seconds":3600}]}`)
 	f.expect(204, "PUT /v1/kv/c", "")

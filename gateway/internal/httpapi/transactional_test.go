@@ -70,6 +70,7 @@ func TestIncrements(t *testing.T) {
 
 func TestRawKeysHaveNoIncrementsAndNoPast(t *testing.T) {
 	f := start(t)
+	f.cluster.SplitRaw()
 	require.Empty(t, f.expect(204, "PUT /v1/kv/n?ttl_seconds=3600", "1").Get(commitHeader))
 	for line, body := range map[string]string{
 		"POST /v1/increment/n": "",

@@ -68,7 +68,8 @@ func TestSeveralRequestsReadOneSnapshot(t *testing.T) {
 
 func TestBadRangesAndVersionsAreRejected(t *testing.T) {
 	f := start(t)
-	raw := f.expect(409, "POST /v1/batch", `{"operations":[{"op":"delete_range","prefix":"a"}]}`)
+	f.cluster.KeyspaceOfKind("cache", "raw")
+	raw := f.expect(409, "POST /v1/batch?keyspace=cache", `{"operations":[{"op":"delete_range","prefix":"a"}]}`)
 	require.Contains(t, raw.body, "raw keys have no delete_range")
 
 	for body, want := range map[string]string{
