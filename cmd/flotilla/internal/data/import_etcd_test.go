@@ -61,7 +61,7 @@ func isPlain(addr string) bool {
 
 func TestImportFromEtcd(t *testing.T) {
 	testlength.SkipIfShort(t)
-	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1)))
+	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1), testcluster.Raw()))
 	files := securitytest.New(t).Write(t, t.TempDir(), "etcd", -time.Hour, time.Hour)
 	server, plain, secure := startEtcd(t, files)
 	ctx, etcd, want := t.Context(), v3client.New(server.Server), make(map[string]string)
@@ -92,7 +92,7 @@ func TestImportFromEtcd(t *testing.T) {
 	require.NotContains(t, w.run(0, "scan --prefix /app/lock -o json"), "ttl")
 
 	other := workplace{t, testcluster.Start(t, testcluster.Stores(1))}
-	other.run(0, from+" --txn")
+	other.run(0, from)
 	require.Regexp(t, `/app/49,49,\n/app/lock,held,.*Z\n$`, other.run(0, "export"))
 	require.Contains(t, other.run(command.ExitUsage, from+" --ttl 1h"), "--ttl is only for files")
 
@@ -201,7 +201,7 @@ func TestImportFromEtcdUsesThePresentLeases(t *testing.T) {
 	require.Zero(t, expiry("f"), "it has left its lease after its page was read")
 
 	grant(clientv3.MaxLeaseTTL, "longest")
-	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1)))
+	w := newWorkplace(t, testcluster.Start(t, testcluster.Stores(1), testcluster.Raw()))
 	w.run(0, "import --prefix longest --from-etcd "+plain)
 	require.Regexp(t, `"ttl_seconds":31\d{8}}`, w.run(0, "scan -o json"))
 }

@@ -105,7 +105,7 @@ func keysOf(text string, lines int) map[string]string {
 const allLines = 1 << 30
 
 func TestImportAndExportOfRawKeys(t *testing.T) {
-	cluster := testcluster.Start(t, testcluster.Stores(1))
+	cluster := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
 	for name, test := range map[string]func(workplace){
 		"any bytes come back":      func(w workplace) { testRoundTrip(w, true) },
 		"the last row wins":        testLastRowWins,
@@ -118,7 +118,6 @@ func TestImportAndExportOfRawKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorkplace(t, cluster)
-			w.run(0, "put decide raw")
 			w.clear()
 			test(w)
 		})

@@ -19,9 +19,9 @@ func TestConcurrentIncrementsAndSwapsAreExact(t *testing.T) {
 	var all sync.WaitGroup
 	for range 8 {
 		all.Go(func() {
-			code, _, stderr := execute(cluster, "kv", "incr", "--txn", "tries")
+			code, _, stderr := execute(cluster, "kv", "incr", "tries")
 			assert.Zero(t, code, stderr)
-			if code, _, _ := execute(cluster, "kv", "cas", "--txn", "--absent", "claim", "mine"); code == 0 {
+			if code, _, _ := execute(cluster, "kv", "cas", "--absent", "claim", "mine"); code == 0 {
 				execute(cluster, "kv", "incr", "owners")
 			}
 		})
@@ -31,7 +31,7 @@ func TestConcurrentIncrementsAndSwapsAreExact(t *testing.T) {
 }
 
 func TestSwapsUndoNoRawWrite(t *testing.T) {
-	cluster := testcluster.Start(t, testcluster.Stores(1))
+	cluster := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
 	w, kv, key := newWorkplace(t, cluster), cluster.Client(), []byte("k")
 	w.write("new.csv", "key,value\nk,new\n")
 

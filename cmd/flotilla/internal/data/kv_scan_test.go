@@ -28,7 +28,7 @@ func (c *lineCounter) Write(p []byte) (int, error) {
 // The keys are deleted when the output begins, so the scan prints only those that it had in memory.
 func TestARawScanHoldsFewLargeValues(t *testing.T) {
 	const keys, valueBytes = 24, 512 << 10
-	cluster := testcluster.Start(t, testcluster.Stores(1))
+	cluster := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
 	for i := range keys {
 		require.NoError(t, cluster.Client().Put(t.Context(), fmt.Append(nil, "k", i), bytes.Repeat([]byte("v"), valueBytes)))
 	}
