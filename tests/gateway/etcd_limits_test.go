@@ -198,6 +198,61 @@ func (c etcdCase) slowLists(t *testing.T) {
 	assert.NoError(t, errorOnly(list.Recv()))
 }
 
+// withOneList gives a gateway the place for one streamed list, and little patience.
+func withOneList(o *gateway.Options) {
+	o.Memory, o.Stall, o.Timeout = 15<<19, time.Second, wait.Deadline
+}
+
+// countStreamed lists a prefix with RangeStream.
+func (u *etcdUser) countStreamed(prefix string) int {
+	list, err := u.RangeStream(u.ctx, prefixRange(prefix))
+	require.NoError(u.t, err)
+	return u.countRest(list)
+}
+
+func (u *etcdUser) countRest(list etcdpb.KV_RangeStreamClient) (keys int) {
+	for {
+		part, err := list.Recv()
+		if err == io.EOF {
+			return keys
+		}
+		require.NoError(u.t, err)
+		keys += len(part.RangeResponse.Kvs)
+	}
+}
+
+func (c etcdCase) pausedList(t *testing.T) {
+	const keys = 3
+	g, u := c.start(t, withOneList)
+	for i := range keys {
+		require.NoError(t, u.put(fmt.Sprint("k/", i), 1<<20))
+	}
+
+	slow := g.etcd(c.name, grpc.WithStaticStreamWindowSize(64<<10))
+	pause := func() etcdpb.KV_RangeStreamClient {
+		list, err := slow.RangeStream(u.ctx, prefixRange("k"))
+		require.NoError(t, err)
+		require.NoError(t, errorOnly(list.Header()))
+		return list
+	}
+	watch, paused := slow.watch("a"), pause()
+
+	// A call without a request fails when the gateway's patience ends, so the list has stalled by then.
+	for range 2 {
+		silent, err := g.etcd(c.name).conn.NewStream(u.ctx, &grpc.StreamDesc{ClientStreams: true}, etcdpb.KV_Put_FullMethodName)
+		require.NoError(t, err)
+		require.Error(t, silent.RecvMsg(new(etcdpb.PutResponse)))
+	}
+	require.NoError(t, u.put("a", 1))
+	require.NoError(t, errorOnly(watch.Recv()))
+	require.Equal(t, keys, u.countRest(paused))
+
+	// A paused list yields its place, even to its own application.
+	paused = pause()
+	require.Equal(t, 1, u.countStreamed("a"))
+	require.Error(t, errorOnly(paused.Recv()))
+}
+
 func (c etcdCase) streamsWithoutARequest(t *testing.T) {
 	g, u := c.start(t, func(o *gateway.Options) { o.Stall = time.Second })
 	u.awaitCount("a", 0)

@@ -56,6 +56,7 @@ func TestEtcdEndpoints(t *testing.T) {
 		"sizes":             etcdCase.sizes,
 		"memory":            etcdCase.memory,
 		"slow-lists":        etcdCase.slowLists,
+		"paused-list":       etcdCase.pausedList,
 		"silent-streams":    etcdCase.streamsWithoutARequest,
 		"streams":           etcdCase.limitOfStreams,
 		"unknown-outcome":   etcdCase.unknownOutcome,

@@ -5,13 +5,13 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -21,7 +21,6 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -113,12 +112,14 @@ func TestCallsThroughNetHTTP(t *testing.T) {
 	scheduler := rig.Start(t, rig.Options{}).Endpoints()[0]
 
 	for name, run := range map[string]func(etcdCase, *testing.T){
-		"sizes":      etcdCase.sizes,
-		"memory":     etcdCase.memory,
-		"slow-lists": etcdCase.slowLists,
-		"shutdown":   etcdCase.shutdown,
-		"stalls":     etcdCase.stallsEndOnlyTheirCalls,
-		"own-port":   etcdCase.ownPortThroughNetHTTP,
+		"sizes":       etcdCase.sizes,
+		"memory":      etcdCase.memory,
+		"slow-lists":  etcdCase.slowLists,
+		"shutdown":    etcdCase.shutdown,
+		"paused-list": etcdCase.pausedList,
+		"rejections":  etcdCase.rejectionsAwaitTheBody,
+		"stalls":      etcdCase.stallsEndOnlyTheirCalls,
+		"own-port":    etcdCase.ownPortThroughNetHTTP,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -130,7 +131,7 @@ func TestCallsThroughNetHTTP(t *testing.T) {
 }
 
 func (c etcdCase) stallsEndOnlyTheirCalls(t *testing.T) {
-	g, u := c.start(t, func(o *gateway.Options) { o.Stall = time.Second })
+	g, u := c.start(t, withOneList)
 	require.NoError(t, u.put("k", 1<<20))
 	quiet := bufio.NewReader(u.open("POST", "/v3/watch", strings.NewReader(`{"create_request":{"key":"YQ=="}}`)).Body)
 	require.NoError(t, errorOnly(quiet.ReadString('\n')))
@@ -139,7 +140,8 @@ func (c etcdCase) stallsEndOnlyTheirCalls(t *testing.T) {
 	watch := slow.watch("a")
 	unread, err := slow.RangeStream(u.ctx, prefixRange("k"))
 	require.NoError(t, err)
-	g.awaitMetric(`flotilla_gateway_etcd_requests_total{call="range_stream"`)
+	require.NoError(t, errorOnly(unread.Header()))
+	require.Equal(t, 1, u.countStreamed("k"), "this list needs the place of the unread one")
 	assert.Error(t, errorOnly(unread.Recv()))
 
 	silent, err := slow.conn.NewStream(u.ctx, &grpc.StreamDesc{ClientStreams: true}, etcdpb.KV_Put_FullMethodName)
@@ -152,6 +154,28 @@ func (c etcdCase) stallsEndOnlyTheirCalls(t *testing.T) {
 	line, err := quiet.ReadString('\n')
 	require.NoError(t, err)
 	assert.Contains(t, line, "events")
+}
+
+// A response that ends before the request's body resets the stream, which makes curl drop it.
+func (c etcdCase) rejectionsAwaitTheBody(t *testing.T) {
+	g, _ := c.start(t)
+	for _, url := range []string{"http://" + g.EtcdAddr(c.name) + "/v3/kv/put", "http://" + g.Addr() + "/v1/txn"} {
+		body, sender := io.Pipe()
+		sent := make(chan error, 1)
+		go func() {
+			_, err := sender.Write(make([]byte, 512<<10)) // more than the stream's window
+			sent <- errors.Join(err, sender.Close())
+		}()
+
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, body)
+		require.NoError(t, err)
+		req.Header.Set("Origin", "https://example.com")
+		resp, err := plainHTTP2(t).Do(req)
+		require.NoError(t, err)
+		assert.Equal(t, http.StatusForbidden, resp.StatusCode, url)
+		assert.NoError(t, resp.Body.Close())
+		assert.NoError(t, <-sent, url)
+	}
 }
 
 func (c etcdCase) ownPortThroughNetHTTP(t *testing.T) {

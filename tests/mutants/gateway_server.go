@@ -11,7 +11,7 @@ var GatewayServer = []Mutant{
 	{"gateway-takes-nothing-back", "an application keeps more than its share", "gateway/internal/fair/pool.go",
 		"h == nil && other.held > a.held+more {", "h == nil && other.held < 0 {"},
 	{"gateway-closes-paused-watch", "an unread watch closes its connection", "gateway/internal/etcdapi/grpc.go",
-		"if !c.listing {", "if c.listing {"},
+		"held, held.MarkStalled)", "held, grpcapi.ConnectionOf(s.ctx).Disconnect)"},
 	{"gateway-stops-at-once", "a shutdown cancels gRPC writes", "gateway/internal/grpcapi/server.go",
 		"time.Since(busy) < stopGrace", "time.Since(busy) < 0"},
 	{"gateway-never-queues", "guarded writes can starve the renewal of a lock", "gateway/internal/core/update.go",

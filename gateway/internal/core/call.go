@@ -21,9 +21,9 @@ type Call struct {
 	keyspace    string       // of a request that names none
 	warning     atomic.Value // a string
 
-	place, parked     share
-	request, response share
-	requestBytes      int64
+	place, parked, list share
+	request, response   share
+	requestBytes        int64
 
 	endTurn func() // nil unless it has a turn
 }

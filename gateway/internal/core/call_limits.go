@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"math"
+	"sync"
 
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 )
@@ -48,7 +49,8 @@ func (c *Call) HoldList(ctx context.Context) (release func(), _ error) {
 	waiting, cancel := context.WithTimeout(ctx, c.service.timeout)
 	defer cancel()
 
-	place := c.service.lists.shareFor(c.application)
+	c.list = c.service.lists.shareFor(c.application)
+	place := &c.list
 	if place.Wait(waiting, 1) != nil {
 		place.noteLimit()
 		return nil, place.of.exhausted()
@@ -60,6 +62,32 @@ func (c *Call) HoldList(ctx context.Context) (release func(), _ error) {
 
 	place.offer(listGrace, c.interrupt)
 	return place.Release, nil
+}
+
+// PauseList follows the client of a streamed list during one message. After stalled, the list is
+// interrupted as soon as its place or its memory is needed, even by its own application. resume ends
+// that, and must be called before the call is used again. stalled may be called from any goroutine.
+func (c *Call) PauseList() (stalled, resume func()) {
+	var decided sync.Once // a stall that is reported after resume has no effect
+	marked := false
+
+	stalled = func() {
+		decided.Do(func() {
+			marked = true
+			for _, s := range []*share{&c.list, &c.request} {
+				s.offer(0, c.interrupt)
+				s.MarkStalled()
+			}
+		})
+	}
+	resume = func() {
+		decided.Do(func() {})
+		if marked {
+			c.request.Keep()
+			c.list.offer(listGrace, c.interrupt)
+		}
+	}
+	return stalled, resume
 }
 
 type interruptKey struct{}

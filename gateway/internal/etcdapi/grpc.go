@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
 	"github.com/flotillakv/flotilla/internal/rpc/arrival"
 	"github.com/flotillakv/flotilla/proto/codec"
@@ -203,27 +204,51 @@ func (s *grpcStream) SendMsg(m any) error {
 	if err != nil {
 		return err
 	}
-
-	// A client may leave a watch unread while it goes on with its other calls. A list also has a place
-	// and memory for which others wait.
-	from := grpcapi.ConnectionOf(s.ctx)
-	stalled := from.Disconnect
 	if held != nil {
 		defer held.Release()
-		if !c.listing {
-			stalled = held.MarkStalled
-		}
 	}
 
 	data, err := c.encode(s.ctx, m.(proto.Message))
 	if err != nil {
 		return err
 	}
-	err = s.endpoint.send(s.ctx, s.ServerStream, data, grpcapi.Client{Stalled: stalled})
+
+	// A client may leave a watch or a list unread while it goes on with its other calls. A snapshot
+	// also takes disk space, which no pool could take back.
+	isSnapshot := c.listing && c.method == s.endpoint.methods[pb.Maintenance_Snapshot_FullMethodName]
+	switch {
+	case c.listing && !isSnapshot:
+		return s.sendList(data, held)
+	case held != nil && !isSnapshot:
+		return s.sendHeld(data, held, held.MarkStalled)
+	}
+	return s.sendHeld(data, held, grpcapi.ConnectionOf(s.ctx).Disconnect)
+}
+
+// sendList lets a message of a list wait for its reader, until the list's place or memory is needed.
+func (s *grpcStream) sendList(data [][]byte, held *core.Message) error {
+	listStalled, resume := callOf(s.ctx).admitted.PauseList()
+	defer resume()
+
+	if held == nil {
+		// A small message can wait for the client too, and send has no timer for it.
+		stall := time.AfterFunc(s.endpoint.server.o.Stall, listStalled)
+		defer stall.Stop()
+		return s.sendHeld(data, nil, listStalled)
+	}
+	return s.sendHeld(data, held, func() {
+		held.MarkStalled()
+		listStalled()
+	})
+}
+
+// sendHeld sends a message. held is its memory, or nil if it is small.
+func (s *grpcStream) sendHeld(data [][]byte, held *core.Message, stalled func()) error {
+	err := s.endpoint.send(s.ctx, s.ServerStream, data, grpcapi.Client{Stalled: stalled})
 
 	// When the gateway ends a stream, gRPC keeps its unread message, which no limit would count.
 	if held != nil && errors.Is(err, context.Canceled) && context.Cause(s.ctx) != context.Canceled {
-		from.Disconnect()
+		grpcapi.ConnectionOf(s.ctx).Disconnect()
 	}
 	return err
 }

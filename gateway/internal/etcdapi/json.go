@@ -156,11 +156,16 @@ func (x *jsonExchange) bufferBody(ctx context.Context, limit int64) error {
 	return x.call.growElements(ctx, bytes.Count(body, []byte("{"))) // base64 has no braces
 }
 
-// dropBody frees what HTTP/2 has received of a body that will not be read. No limit counts that
-// memory, and it would last while the client does not read the response.
+// dropBody disposes of a body that will not be read, if it comes over HTTP/2.
 func (x *jsonExchange) dropBody() {
-	if x.request.ProtoMajor == 2 {
-		_ = x.request.Body.Close() // it cannot fail
+	r := x.request
+	_, streams := jsonStreams[r.URL.Path]
+	switch {
+	case r.ProtoMajor != 2:
+	case streams && r.ContentLength < 0: // the client may keep the body open for further requests
+		_ = r.Body.Close() // it cannot fail
+	default:
+		httpapi.DrainHTTP2(x.ResponseWriter, r)
 	}
 }
 

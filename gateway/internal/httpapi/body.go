@@ -116,3 +116,18 @@ func (x *exchange) discardBody() {
 		_, _ = io.CopyN(io.Discard, x.r.Body, 4*jsonBody.limit) // the connection is closed in any case
 	}
 }
+
+// drainTime is how long the error of an HTTP/2 request waits for the rest of the body.
+const drainTime = 3 * time.Second
+
+// DrainHTTP2 discards the rest of an HTTP/2 request's body, and must precede the response. If the
+// body has not ended by the end of the response, the server resets the stream, and clients such as
+// curl then drop the response. The body cannot be read after the response, as in HTTP/1.1: no limit
+// counts what has been received of it, which would stay in memory while the client does not read.
+func DrainHTTP2(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength != 0 {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(drainTime)) // or the read fails too
+		_, _ = io.CopyN(io.Discard, r.Body, 4*jsonBody.limit)                        // the request has failed anyway
+	}
+	_ = r.Body.Close() // it cannot fail
+}

@@ -50,7 +50,7 @@ func (x *exchange) fail(f core.Failure) {
 		h.Set("Connection", "close") // or net/http would wait for the body before it responds
 		defer x.discardBody()
 	} else if x.unread {
-		_ = x.r.Body.Close() // it frees what HTTP/2 has received, which no limit counts
+		DrainHTTP2(x.w, x.r)
 	}
 	var body bytes.Buffer
 	_ = encode(&body, members) // a buffer does not fail
