@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -95,6 +96,9 @@ func (c *Cluster) Open(name string, gatewayFlags ...string) (_ *Keyspace, err er
 func (k *Keyspace) Close() error {
 	k.Rows.Close()
 	_, err := k.Cluster.Run(k.Cluster.t.Context(), "app", "remove", k.Name, "--yes")
+	if err != nil && strings.Contains(err.Error(), "stored, but not confirmed") {
+		return nil // a fault has stopped a server, and the application is removed all the same
+	}
 	return err
 }
 

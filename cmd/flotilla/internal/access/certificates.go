@@ -51,23 +51,29 @@ func (g *commands) revokeCertificate(req accessadmin.Request, holder string) err
 		return err
 	}
 
+	g.noteHolder(a, req.Serials[0], holder)
+	return command.CheckRevocation(a.Unconfirmed)
+}
+
+// noteHolder says what still works after the revocation of a serial number.
+func (g *commands) noteHolder(a *accessadmin.Access, serial, holder string) {
 	known := knownCertificates(a)
 	if holder == "" {
 		// The scheduler has validated the number, which may be in a notation of openssl.
-		digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(req.Serials[0])))
+		digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(serial)))
 		i := slices.IndexFunc(known, func(c accessadmin.Certificate) bool { return c.Serial == strings.TrimLeft(digits, "0") })
 		if slices.ContainsFunc(a.Tokens, func(t accessadmin.Token) bool { return t.Serial == digits }) {
 			g.con.Notef("this serial number is a token's; flotilla access token revoke deletes it for good")
-			return nil
+			return
 		}
 		if i < 0 {
 			g.con.Notef("no recent client of the schedulers has this serial number; if it is mistyped, the certificate that you mean still works")
-			return nil
+			return
 		}
 		holder = known[i].User
 	}
 	if authority.Role(holder).Serves() {
-		return nil
+		return
 	}
 
 	var others []string
@@ -79,7 +85,6 @@ func (g *commands) revokeCertificate(req accessadmin.Request, holder string) err
 	g.note(fmt.Sprintf("user %s has recently used other certificates, which are not revoked", command.AsTyped(holder)), others)
 	g.con.Notef("to revoke all certificates of this user, also those from before a renewal: flotilla access revoke --user %s",
 		command.ShellQuote(holder))
-	return nil
 }
 
 // revokeUser revokes the one user of a request. except is the file of a certificate to spare, or "".
@@ -114,11 +119,7 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 	}
 	g.note("these processes cannot check revoked users, and are rejected until you upgrade them", a.Older)
 
-	if len(a.Unconfirmed) > 0 {
-		return command.NotMet("the revocation is stored, but not confirmed everywhere: " +
-			"stop those processes, or wait until flotilla access show no longer names them")
-	}
-	return nil
+	return command.CheckRevocation(a.Unconfirmed)
 }
 
 func (g *commands) admitUser(req accessadmin.Request, user string, yes bool) error {

@@ -123,29 +123,36 @@ Its tokens do not.`,
 			if s.grant.Right == accessadmin.Backup {
 				return g.change(g.grantTyped, req, "user %s may back up the cluster", s.grant.User)
 			}
-			if err := g.confirmReadOnly(s.grant, yes); err != nil {
+
+			losesWrite, err := g.confirmReadOnly(s.grant, yes)
+			if err != nil {
 				return err
 			}
-			return g.change(g.grantTyped, req, "user %s may %s %s", s.grant.User, s.grant.Right, object(s.grant))
+			change := g.change
+			if losesWrite {
+				change = g.withdraw
+			}
+			return change(g.grantTyped, req, "user %s may %s %s", s.grant.User, s.grant.Right, object(s.grant))
 		},
 	}
 	s.addFlags(c)
 	return command.AddYes(c, &yes)
 }
 
-// confirmReadOnly warns if a grant of read takes the permission write away.
-func (g *commands) confirmReadOnly(grant accessadmin.Grant, yes bool) error {
-	if yes || grant.Right != accessadmin.Read {
-		return nil
+// confirmReadOnly warns if a grant of read takes the permission write away, and reports that.
+func (g *commands) confirmReadOnly(grant accessadmin.Grant, yes bool) (losesWrite bool, _ error) {
+	if grant.Right != accessadmin.Read {
+		return false, nil
 	}
 	a, _, err := g.send((*accessadmin.Client).Show)
 	if err != nil {
-		return err
+		return false, err
 	}
 
 	grant.Right = accessadmin.Write
 	warning := fmt.Sprintf("user %s will no longer be able to write %s", command.AsTyped(grant.User), object(grant))
-	return g.WarnAndConfirm(g.con, !slices.Contains(a.Grants, grant), warning, "Make the user read-only?")
+	losesWrite = slices.Contains(a.Grants, grant)
+	return losesWrite, g.WarnAndConfirm(g.con, yes || !losesWrite, warning, "Make the user read-only?")
 }
 
 // grantTyped grants a permission, and warns if the name may be mistyped. That cannot be an error,
@@ -177,11 +184,12 @@ or backup.
 
 With --user, revoke all tokens and certificates of a person or an application, and their later
 renewals. The grants stay, and apply to a folder that flotilla cert add creates afterwards. This
-needs feature level 7. The command exits with 4 if a store or a scheduler has not confirmed the
-revocation.
+needs feature level 7.
 
 With --certificate or --serial, revoke only one certificate. flotilla access show lists the recent
-ones. Every port rejects a revoked certificate, even while permissions are off.`,
+ones. Every port rejects a revoked certificate, even while permissions are off.
+
+The command exits with 4 if a store or a scheduler has not confirmed the revocation.`,
 		Example: `  flotilla access revoke reports --keyspace shop
   flotilla access revoke --user alice
   flotilla access revoke --certificate prod/10.0.0.3/store/cert.pem`,
@@ -223,9 +231,9 @@ ones. Every port rejects a revoked certificate, even while permissions are off.`
 				return err
 			}
 			if backup {
-				return g.change((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", user)
+				return g.withdraw((*accessadmin.Client).Revoke, req, "user %s may no longer back up the cluster", user)
 			}
-			return g.change((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", user, object(s.grant))
+			return g.withdraw((*accessadmin.Client).Revoke, req, "user %s has no right on %s any more", user, object(s.grant))
 		},
 	}
 	s.addFlags(c)
@@ -242,6 +250,15 @@ type changeMethod func(*accessadmin.Client, context.Context, accessadmin.Request
 func (g *commands) change(do changeMethod, req accessadmin.Request, format string, args ...any) error {
 	_, err := g.changeAndShow(do, req, format, args...)
 	return err
+}
+
+// withdraw is like change for a request that takes access away, which every process must confirm.
+func (g *commands) withdraw(do changeMethod, req accessadmin.Request, format string, args ...any) error {
+	a, err := g.changeAndShow(do, req, format, args...)
+	if err != nil {
+		return err
+	}
+	return command.CheckRevocation(a.Unconfirmed)
 }
 
 // changeAndShow is like change, and also returns the rights afterwards.

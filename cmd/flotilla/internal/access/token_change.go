@@ -163,6 +163,10 @@ func (g *commands) createToken(o accessadmin.TokenOptions, file string) error {
 		g.con.Notef("user %s has no grant, so the token can read the gateways' metrics, but no keys: see flotilla access grant", user)
 	}
 	g.note("these processes have not confirmed the token, and may still reject it", a.Unconfirmed)
+
+	if o.Replaces != "" && o.GraceSeconds == 0 {
+		return command.CheckRevocation(a.Unconfirmed)
+	}
 	return nil
 }
 
@@ -171,7 +175,8 @@ func (g *commands) revokeToken() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke TOKEN",
 		Short: "Revoke a token",
-		Long: `Revoke a token, and end the streams that were opened with it. That cannot be undone.
+		Long: `Revoke a token, and end the streams that were opened with it. That cannot be undone. The command
+exits with 4 if a store or a scheduler has not confirmed the revocation.
 
 TOKEN is a serial number, a secret, or the name of a user who has one token. flotilla access revoke
 --user revokes all tokens and certificates of a user.`,
@@ -185,7 +190,7 @@ TOKEN is a serial number, a secret, or the name of a user who has one token. flo
 			revoke := func(c *accessadmin.Client, ctx context.Context, _ accessadmin.Request) (*accessadmin.Access, json.RawMessage, error) {
 				return c.RevokeToken(ctx, serial)
 			}
-			return g.change(revoke, accessadmin.Request{}, "token %s is revoked", serial)
+			return g.withdraw(revoke, accessadmin.Request{}, "token %s is revoked", serial)
 		},
 	}
 	return command.AddYes(c, &yes)

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -22,6 +23,8 @@ type appRekey struct {
 	app       admin.App // the entry of the keyspace that the folder selects
 	hadTokens bool
 	role      clusterRole
+
+	unconfirmed []string // the processes that may still admit the earlier credentials
 }
 
 func appRekeyCommand(con *command.Console) *cobra.Command {
@@ -33,7 +36,8 @@ func appRekeyCommand(con *command.Console) *cobra.Command {
 its tokens, as after a theft. Its permissions, its keys and its port stay as they are.
 
 The application is locked out until it has the new folder, or a new token from --token. The command
-asks first. In a script it needs --yes. After an interruption, run it again.
+asks first. In a script it needs --yes. After an interruption, run it again. It exits with 4 if a
+store or a scheduler has not confirmed the revocation.
 
 To renew a certificate without an interruption, use flotilla cert renew.`,
 		Example: `  flotilla app rekey shop
@@ -77,7 +81,7 @@ func (a *appRekey) run(name string) (err error) {
 		return err
 	}
 	a.noteRole(a.role)
-	return a.con.PrintResult(&a.Format, a.result, a.print)
+	return cmp.Or(a.con.PrintResult(&a.Format, a.result, a.print), command.CheckRevocation(a.unconfirmed))
 }
 
 // plan finds the application, and changes nothing.
@@ -155,6 +159,7 @@ func (a *appRekey) revokeOthers(ctx context.Context, api *admin.Client) error {
 	if err != nil {
 		return fmt.Errorf("the folder has a new key, but the earlier credentials may still work; run the command again: %w", err)
 	}
+	a.unconfirmed = access.Unconfirmed
 	a.noteUnconfirmed(access, "revocation")
 
 	if a.hadTokens && !a.token {

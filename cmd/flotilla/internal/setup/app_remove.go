@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -41,7 +42,8 @@ application uses it.
 The data is kept. With --drop-keyspace it is deleted after 24 hours, as by flotilla keyspace drop.
 The command then fails, and changes nothing, if another application uses the keyspace.
 
-The command asks first. In a script it needs --yes. After an interruption, run it again.`,
+The command asks first. In a script it needs --yes. After an interruption, run it again. It exits
+with 4 if a store or a scheduler has not confirmed the revocation.`,
 		Example: `  flotilla app remove reports
   flotilla app remove kube --drop-keyspace --yes`,
 		Args: cobra.ExactArgs(1),
@@ -80,7 +82,7 @@ func (a *appRemove) run(name string) error {
 			a.result.ClientDir = folder
 		}
 	}
-	return a.con.PrintResult(&a.Format, a.result, a.print)
+	return cmp.Or(a.con.PrintResult(&a.Format, a.result, a.print), command.CheckRevocation(a.result.Unconfirmed))
 }
 
 // plan completes the request, and lets the scheduler check it.
