@@ -15,6 +15,9 @@ type Findings struct {
 	Survives []Survival `json:"survives"`
 	Findings []Finding  `json:"findings"` // the worst first
 	Omitted  int        `json:"omitted"`  // findings of a code that has too many to list
+
+	// OnlyGatewaysDown says that the cluster would be healthy if a gateway ran.
+	OnlyGatewaysDown bool `json:"only_gateways_down,omitempty"`
 }
 
 // Survival says how many more failures of one kind the cluster survives at the same time.

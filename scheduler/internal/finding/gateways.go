@@ -63,18 +63,18 @@ func (o *observer) gateways() {
 	}
 }
 
-// noteGatewayOutage makes the cluster unhealthy if its last gateway has failed. Gateways that were
-// stopped in order, or have not been started yet, only extend the summary: scripts wait for a healthy
-// cluster before they start them.
+// noteGatewayOutage makes the cluster unhealthy if none of its gateways runs. It must follow all other
+// faults, to know whether this is the only one.
 func noteGatewayOutage(list *admin.Findings, gateways []Gateway) {
 	if !allSilent(gateways) {
 		return
 	}
 
+	fault := "no gateway is running"
 	last := slices.MinFunc(gateways, func(a, b Gateway) int { return cmp.Compare(a.Silence, b.Silence) })
 	if last.State == admin.GatewayDown {
-		list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "all gateways are down")
-	} else {
-		list.Summary += "; no gateway is running"
+		fault = "all gateways are down"
 	}
+	list.OnlyGatewaysDown = list.Healthy
+	list.Healthy, list.Summary = false, withFaultFirst(list.Summary, fault)
 }

@@ -17,16 +17,20 @@ func (w *world) endGateways(states ...string) {
 	}
 }
 
-func TestOnlyTheFailureOfTheLastGatewayMakesTheClusterUnhealthy(t *testing.T) {
+func TestAClusterIsUnhealthyWithoutItsGateways(t *testing.T) {
 	const down, stopped, unknown = admin.GatewayDown, admin.GatewayStopped, admin.GatewayUnknown
-	for last, healthy := range map[string]bool{down: false, stopped: true, unknown: true} {
+	for _, last := range []string{down, stopped, unknown} {
 		w := newWorld(t, 3)
 		w.endGateways(down, stopped, last)
 
 		list := w.look(0)
 		require.Equal(t, []string{"gateways-down:"}, named(list), last)
-		require.Equal(t, healthy, list.Healthy, last)
+		require.False(t, list.Healthy, last)
+		require.True(t, list.OnlyGatewaysDown, last)
 		require.Contains(t, list.Summary, "gateway", last)
+
+		w.state.EtcdKeyspaces = []EtcdKeyspace{{Name: "kube", Stopped: true}}
+		require.False(t, w.look(0).OnlyGatewaysDown, last)
 	}
 }
 

@@ -285,8 +285,10 @@ func TestEachFaultHasItsFindings(t *testing.T) {
 		w := newWorld(t, 3)
 		fault.cause(w)
 		fmt.Fprintf(&text, "# %s\n", fault.name)
-		for _, f := range w.wait(2 * time.Minute).Findings {
+		list := w.wait(2 * time.Minute)
+		for _, f := range list.Findings {
 			seen[f.Code] = true
+			assert.False(t, list.Healthy && f.Severity == admin.SeverityCritical, "healthy beside %s", f.Code)
 			fmt.Fprintf(&text, "%s %s %v\n  %s\n  $ %s\n", f.Severity, f.Code, f.Subject, f.Text, f.Command)
 		}
 	}

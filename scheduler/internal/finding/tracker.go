@@ -61,7 +61,6 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 	if s.serves() {
 		noteStoppedKeyspaces(list, s.EtcdKeyspaces)
 	}
-	noteGatewayOutage(list, s.Gateways)
 	t.noteLockouts(list)
 
 	counts := make(map[*Kind]int)
@@ -86,7 +85,19 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 			Text: e.text, Command: e.command, Manual: e.kind.Manual, PartOf: lostHosts[e.host],
 		})
 	}
+
+	noteCritical(list)
+	noteGatewayOutage(list, s.Gateways)
 	return list
+}
+
+// noteCritical makes the cluster unhealthy beside a critical finding that no other check covers.
+func noteCritical(list *admin.Findings) {
+	for i := range list.Findings {
+		if f := &list.Findings[i]; list.Healthy && f.Severity == admin.SeverityCritical && f.Code != gatewaysDown.Code {
+			list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "it has the critical finding "+f.Code)
+		}
+	}
 }
 
 // noteLockouts makes the cluster unhealthy while all requests of an application are rejected.

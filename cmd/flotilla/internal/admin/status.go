@@ -70,6 +70,8 @@ type clusterStatus struct {
 	Omitted  int              `json:"omitted_findings,omitzero"`
 
 	list *admin.Findings // where they come from
+
+	onlyGatewaysDown bool // the cluster would be healthy if a gateway ran
 }
 
 type storeStatus struct {
@@ -113,6 +115,8 @@ type statusFlags struct {
 	clusterFlags
 	check, watch bool
 	interval     time.Duration
+
+	ignoreGateways bool
 }
 
 // Status returns the command status.
@@ -125,6 +129,9 @@ func Status(con *command.Console) *cobra.Command {
 regions that need attention. Each finding says what is wrong and what to run next. A standby or a
 demoted cluster also shows its role, and counts as healthy although it serves no application.
 
+A cluster with a critical finding is not healthy. That includes one whose gateways have all stopped,
+so a script that starts them later waits with --check --ignore-gateways.
+
 With --watch, the command redraws the status on a terminal. If the output is JSON, or goes to a
 file or a pipe, it prints the status only when it changes. With both --watch and --check, it
 exits as soon as the cluster is not healthy. See docs/run/monitoring.md.`,
@@ -133,6 +140,8 @@ exits as soon as the cluster is not healthy. See docs/run/monitoring.md.`,
 			switch {
 			case c.Flags().Changed("interval") && !f.watch:
 				return command.Usage(errors.New("--interval needs --watch"))
+			case f.ignoreGateways && !f.check:
+				return command.Usage(errors.New("--ignore-gateways needs --check"))
 			case f.interval < minWatchInterval:
 				return command.Usage(fmt.Errorf("--interval %v is shorter than %v", f.interval, minWatchInterval))
 			case f.watch:
@@ -150,11 +159,12 @@ exits as soon as the cluster is not healthy. See docs/run/monitoring.md.`,
 			if err != nil || !f.check {
 				return err
 			}
-			return status.check()
+			return status.check(f.ignoreGateways)
 		},
 	}
 	f.Add(c)
 	c.Flags().BoolVar(&f.check, "check", false, "exit with code 4 if the cluster is not healthy")
+	c.Flags().BoolVar(&f.ignoreGateways, "ignore-gateways", false, "with --check, succeed although no gateway is running")
 	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep showing the status until Ctrl-C")
 	c.Flags().DurationVar(&f.interval, "interval", time.Second, "time between updates with --watch")
 	return c
@@ -167,14 +177,6 @@ func (f *statusFlags) fetch() (status *clusterStatus, err error) {
 		return err
 	})
 	return status, err
-}
-
-// check returns an error unless the cluster is healthy.
-func (s *clusterStatus) check() error {
-	if s.Healthy {
-		return nil
-	}
-	return command.NotMet(fmt.Sprintf("cluster %s is %s", command.NameOrID(s.Name, s.ClusterID), s.Summary))
 }
 
 func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*clusterStatus, error) {

@@ -7,18 +7,41 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
-// faultsOfFindings are the codes of the faults that the health report lacks.
-var faultsOfFindings = []string{"link-broken", "etcd-keyspace-unserved", "gateways-down", "application-locked-out"}
+// faultsOfFindings are the codes of the warnings that can mean a fault that the health report lacks.
+var faultsOfFindings = []string{"link-broken", "etcd-keyspace-unserved"}
 
 // addFaultsOfFindings adopts the verdict of the findings if they know more than the health report.
 func (s *clusterStatus) addFaultsOfFindings() {
-	relevant := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool { return slices.Contains(faultsOfFindings, f.Code) })
+	relevant := slices.ContainsFunc(s.Findings, func(f admin.Finding) bool {
+		return f.Severity == admin.SeverityCritical || slices.Contains(faultsOfFindings, f.Code)
+	})
 	if s.Healthy && relevant {
 		s.Healthy, s.Summary = s.list.Healthy, s.list.Summary
+		s.onlyGatewaysDown = s.list.OnlyGatewaysDown
 	}
+}
+
+// check returns an error unless the cluster is healthy.
+func (s *clusterStatus) check(ignoreGateways bool) error {
+	name := command.NameOrID(s.Name, s.ClusterID)
+	excused := ignoreGateways && s.onlyGatewaysDown
+	if !s.Healthy && !excused {
+		return command.NotMet(fmt.Sprintf("cluster %s is %s", name, s.Summary))
+	}
+
+	// A scheduler of 0.6.0 calls the cluster healthy beside some critical findings.
+	for i := range s.Findings {
+		f := &s.Findings[i]
+		ignored := ignoreGateways && f.Code == "gateways-down"
+		if f.Severity == admin.SeverityCritical && !ignored {
+			return command.NotMet(fmt.Sprintf("cluster %s has the critical finding %s", name, f.Code))
+		}
+	}
+	return nil
 }
 
 // printSurvives prints which failures the cluster survives, if the scheduler has said so.

@@ -28,7 +28,28 @@ func TestCheckFailsForAStoppedKeyspace(t *testing.T) {
 		list := &admin.Findings{Healthy: !stopped, Findings: []admin.Finding{{Code: "etcd-keyspace-unserved"}}}
 		s := &clusterStatus{Healthy: true, Findings: list.Findings, list: list}
 		s.addFaultsOfFindings()
-		require.Equal(t, stopped, s.check() != nil)
+		require.Equal(t, stopped, s.check(false) != nil)
+	}
+}
+
+func TestCheckFailsBesideACriticalFinding(t *testing.T) {
+	gateways := admin.Finding{Code: "gateways-down", Severity: admin.SeverityCritical}
+	full := admin.Finding{Code: "keyspace-full", Severity: admin.SeverityCritical}
+	for name, c := range map[string]struct {
+		list            admin.Findings
+		withoutGateways bool // the narrower check succeeds
+	}{
+		"no gateway":             {admin.Findings{Findings: []admin.Finding{gateways}, OnlyGatewaysDown: true}, true},
+		"another fault too":      {admin.Findings{Findings: []admin.Finding{gateways}}, false},
+		"a full keyspace":        {admin.Findings{Findings: []admin.Finding{full}}, false},
+		"no gateway, 0.6.0":      {admin.Findings{Findings: []admin.Finding{gateways}, Healthy: true}, true},
+		"a full keyspace, 0.6.0": {admin.Findings{Findings: []admin.Finding{full}, Healthy: true}, false},
+	} {
+		s := &clusterStatus{Healthy: true, Findings: c.list.Findings, list: &c.list}
+		s.addFaultsOfFindings()
+		require.Equal(t, c.list.Healthy, s.Healthy, name)
+		require.Error(t, s.check(false), name)
+		require.Equal(t, c.withoutGateways, s.check(true) == nil, name)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestStatusShowsTheJudgment(t *testing.T) {
 			if c.Healthy {
 				code = command.ExitOK
 			}
-			require.Equal(t, code, command.ExitCode(s.check()))
+			require.Equal(t, code, command.ExitCode(s.check(false)))
 		})
 	}
 }

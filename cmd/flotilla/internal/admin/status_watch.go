@@ -43,8 +43,10 @@ func watchStatus(con *command.Console, f *statusFlags) error {
 				return err
 			}
 		}
-		if f.check && !status.Healthy {
-			return status.check()
+		if f.check {
+			if err := status.check(f.ignoreGateways); err != nil {
+				return err
+			}
 		}
 		select {
 		case <-time.After(f.interval):
