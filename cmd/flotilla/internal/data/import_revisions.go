@@ -206,7 +206,7 @@ func (m *etcdMove) copyKey(ctx context.Context, kv *mvccpb.KeyValue) error {
 	return m.target.AddKey(ctx, kv)
 }
 
-// checkSource is the moveEnd of a running etcd. Without --strict, it only warns of changes.
+// checkSource is the moveEnd of a running etcd. With --strict=false, it only warns of changes.
 func (m *etcdMove) checkSource(ctx context.Context, source *etcdsource.Reader) error {
 	present, err := source.PresentRevision(ctx)
 	if err != nil {
@@ -221,7 +221,7 @@ func (m *etcdMove) checkSource(ctx context.Context, source *etcdsource.Reader) e
 
 	if !m.strict {
 		m.progress.Notef("etcd has changed during the import: the copy has revision %d, and etcd %d; "+
-			"unless only leases have expired, stop etcd's clients and import again with --strict, "+
+			"unless only leases have expired, stop etcd's clients and import again without --strict=false, "+
 			"into a new keyspace or after flotilla keyspace drop %s --now",
 			source.Revision, present, m.Keyspace)
 	} else if err := m.requireOnlyExpiry(ctx, source, present); err != nil {

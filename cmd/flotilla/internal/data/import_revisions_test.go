@@ -112,7 +112,7 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 		must(etcd.Revoke(ctx, 1))
 		grant(3)
 	})
-	printed := w.run(0, "import -o json --keep-revisions --keyspace late --from-etcd "+changing)
+	printed := w.run(0, "import -o json --keep-revisions --strict=false --keyspace late --from-etcd "+changing)
 	require.Contains(t, printed, "created keyspace late")
 	require.Contains(t, printed, `{"rows":51,"etcd_revision":74,"leases":3,"etcd_changed":true}`)
 	require.Contains(t, printed, "the copy has revision 74, and etcd 75")
@@ -128,8 +128,8 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 3, format, "the cluster is new")
 
-	// With --strict, a client's change fails the import, which can then be repeated without a drop.
-	const strict = "import --keep-revisions --strict --keyspace strict --from-etcd "
+	// By default, a client's change fails the import, which can then be repeated without a drop.
+	const strict = "import --keep-revisions --keyspace strict --from-etcd "
 	must(etcd.Put(ctx, "released", "", clientv3.WithLease(2)))
 	must(etcd.Put(ctx, "expires", "", clientv3.WithLease(3)))
 	for _, op := range []clientv3.Op{clientv3.OpPut("/app/1", ""), clientv3.OpDelete("/app/2"), clientv3.OpDelete("released")} {

@@ -22,6 +22,7 @@ func TestCommandsInAKeyspace(t *testing.T) {
 		w := newWorkplace(t, cluster)
 		w.run(0, "put k transactional --txn")
 		require.Contains(t, w.run(command.ExitNotFound, "get k"), "--txn")
+		require.Contains(t, w.run(command.ExitPrecondition, "export"), "would be empty")
 		w.run(0, "put k raw")
 		require.Equal(t, "0\n", w.run(0, "count --prefix other"))
 		for _, raw := range []string{"scan", "count", "rm --all --yes"} {
@@ -33,7 +34,12 @@ func TestCommandsInAKeyspace(t *testing.T) {
 		require.Regexp(t, "(?s)k,transactional\n.*leaves out the raw", w.run(0, "export --txn"))
 		require.Contains(t, w.run(command.ExitUsage, "rm --all --txn --yes --keyspace="), "name of a keyspace")
 		t.Setenv(command.KeyspaceVariable, "")
-		require.Regexp(t, "(?s)value\nv/k,prefix\n[^,]*leaves out the keyspaces of API V2", w.run(0, "export"))
+		for _, line := range []string{"export", "export all.csv --prefix k"} {
+			require.Contains(t, w.run(command.ExitPrecondition, line), "--outside")
+		}
+		require.NoFileExists(t, "all.csv")
+		require.Equal(t, "key,value\nv/k,prefix\n", w.run(0, "export --outside"))
+		require.Contains(t, w.run(command.ExitUsage, "export --outside --keyspace app"), "cannot be combined")
 		require.Contains(t, w.run(command.ExitPrecondition, "get k --keyspace none"), "flotilla keyspace list")
 	})
 

@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
 	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -31,6 +32,7 @@ type exporter struct {
 	con      *command.Console
 	format   string
 	from, to []byte
+	outside  bool
 	rate     command.RateLimit
 }
 
@@ -50,6 +52,8 @@ func kvExport(con *command.Console, f *kvFlags) *cobra.Command {
 missing. flotilla kv import reads them back exactly. Cells that a spreadsheet would run or change
 are written in text:, esc: or hex: notation.
 
+An export reads one keyspace. In a cluster with keyspaces, select one, or give --outside.
+
 Transactional keys are read at one timestamp, which is held against garbage collection. Raw keys
 are read one after another, so their export is not one moment. FILE gets its name only when it is
 complete. There is no timeout unless you set one. See docs/build/import-export.md#export-keys.`,
@@ -61,6 +65,7 @@ complete. There is no timeout unless you set one. See docs/build/import-export.m
 	from := c.Flags().String("from", "", "begin at this key")
 	to := c.Flags().String("to", "", "end before this key")
 	c.Flags().StringVar(&e.format, "format", "", "csv or jsonl (default by the ending of FILE, or else csv; jsonl for standard output with -o json)")
+	c.Flags().BoolVar(&e.outside, "outside", false, "export the keys outside all keyspaces of API V2")
 	e.rate.Add(c, "keys and values")
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		path := append(args, "-")[0]
@@ -70,7 +75,15 @@ complete. There is no timeout unless you set one. See docs/build/import-export.m
 		if err := e.chooseFormat(path); err != nil {
 			return command.Usage(err)
 		}
+		if e.outside && f.Keyspace != "" {
+			return command.Usage(fmt.Errorf("--outside cannot be combined with keyspace %s, which --keyspace, %s or the client folder selects",
+				f.Keyspace, command.KeyspaceVariable))
+		}
+
 		return f.withBulk(c, func(ctx context.Context, cluster bulk.Cluster) error {
+			if err := e.checkSelection(ctx, cluster); err != nil {
+				return err
+			}
 			if err := command.Prefix(*prefix).Check(ctx, con, f.keyFinder(cluster.KV, cluster.Transactional)); err != nil {
 				return err
 			}
@@ -131,7 +144,25 @@ func (e *exporter) run(ctx context.Context, cluster bulk.Cluster, path string) (
 	})
 }
 
-// noteOmissions tells the user about the keys that the export cannot see.
+// checkSelection rejects an export that would miss the applications' keys only because a flag is
+// missing. A script that copies keys and then deletes them would lose them.
+func (e *exporter) checkSelection(ctx context.Context, cluster bulk.Cluster) error {
+	if e.halves.given && !cluster.Transactional {
+		return command.Advise(command.NotMet("the export would be empty, because it reads raw keys"), "--txn")
+	}
+	if e.Keyspace != "" || e.outside || !cluster.Transactional { // a raw cluster has no keyspaces of API V2
+		return nil
+	}
+
+	catalog, err := cluster.Scheduler.Catalog(ctx)
+	if err != nil || catalog.Reservation != keyspace.Reserved {
+		return err
+	}
+	return command.Advise(command.NotMet("the cluster has keyspaces, whose keys an export without a keyspace would leave out"),
+		"--keyspace NAME, or --outside for the keys outside them; flotilla backup create copies all keyspaces")
+}
+
+// noteOmissions tells the user about the other half of a keyspace that has both kinds of keys.
 func (e *exporter) noteOmissions(ctx context.Context, cluster bulk.Cluster) {
 	first := client.Scan{From: e.from, To: e.to, Limit: 1, KeyOnly: true}
 	switch {
@@ -142,8 +173,6 @@ func (e *exporter) noteOmissions(ctx context.Context, cluster bulk.Cluster) {
 		}
 	case e.keyspace.V2:
 		e.noteTransactionalKeys(ctx, e.con, cluster.KV, e.from, e.to)
-	case cluster.Transactional:
-		e.noteHiddenKeyspaces(ctx, e.con, cluster.Scheduler, "the export")
 	}
 }
 

@@ -40,7 +40,7 @@ type importer struct {
 // fileFlags are those that make no sense with --from-etcd or --from-etcd-snapshot.
 var fileFlags = []string{
 	"key", "value", "value-json", "literal", "format", "encoding", "separator", "columns", "no-quotes",
-	"skip-bad", "bad-file", "ttl",
+	"quotes", "header-line", "decimal-mark", "skip-bad", "bad-file", "ttl",
 }
 
 func kvImport(con *command.Console, f *kvFlags) *cobra.Command {
@@ -56,8 +56,9 @@ The columns are key, value and, optionally, expires or ttl_seconds. Cells of the
 in text:, hex:, b64: or esc: notation. For other tables, build the key with --key, and choose the
 value with --value or --value-json.
 
-An import stops at the first bad row. With --skip-bad it collects such rows in a file, and exits
-with code 9. After any interruption the same command continues, unless it reads a pipe. See
+An import stops at the first bad row. That includes a row with two possible meanings, and the error
+names the flag that chooses one. With --skip-bad it collects bad rows in a file, and exits with
+code 9. After any interruption the same command continues, unless it reads a pipe. See
 docs/build/import-export.md.
 
 --from-etcd reads a running etcd. --from-etcd-snapshot reads a file of etcdctl snapshot save, or the
@@ -70,7 +71,7 @@ docs/build/move-etcd.md.`,
   flotilla kv import users.csv --key 'user:{id}' --value-json --dry-run
   gzip -dc all.jsonl.gz | flotilla kv import -
   flotilla kv import --from-etcd 10.0.0.9:2379 --prefix /app/
-  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --strict --keyspace kube
+  flotilla kv import --from-etcd 10.0.0.9:2379 --keep-revisions --keyspace kube
   flotilla kv import --from-etcd-snapshot etcd.db --keep-revisions --keyspace kube`,
 	}
 	im := &importer{kvFlags: f, con: con, command: c}
@@ -91,9 +92,9 @@ docs/build/move-etcd.md.`,
 
 func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.table.Key, "key", "", "build the key from columns, as in 'user:{id}' (default '{key}')")
-	flags.StringVar(&im.table.Value, "value", "", "take the value from this column (default value)")
+	flags.StringVar(&im.table.Value, "value", "", "take the value from this column, and ignore the others (default value)")
 	flags.BoolVar(&im.table.ValueJSON, "value-json", false, "store the whole row as a JSON object")
-	flags.BoolVar(&im.table.Literal, "literal", false, "take cells as they are: decode no notation, and accept keys that look damaged")
+	flags.BoolVar(&im.table.Literal, "literal", false, "take cells as they are: decode no notation, and accept cells that look damaged")
 	flags.BoolVar(&im.table.NoExpiry, "no-expiry", false, "ignore the columns expires and ttl_seconds, and etcd's leases")
 	flags.DurationVar(&im.table.TTL, "ttl", 0, "TTL of the rows that have none, from the start of the import")
 	flags.StringVar(&im.table.Format, "format", "", "csv or jsonl (default detected)")
@@ -101,6 +102,9 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.table.Separator, "separator", "", "character between the cells, or tab (default detected)")
 	flags.StringSliceVar(&im.table.Columns, "columns", nil, "names of the columns of a file without a header, such as key,value")
 	flags.BoolVar(&im.table.NoQuotes, "no-quotes", false, "take quotes as text, as in the TSV of databases")
+	flags.BoolVar(&im.table.Quotes, "quotes", false, "take quotes as enclosing their cells, even where they may be text")
+	flags.IntVar(&im.table.HeaderLine, "header-line", 0, "`number` of the header's line; the rows above it are ignored (default detected)")
+	flags.StringVar(&im.table.DecimalMark, "decimal-mark", "", "decimal mark of a ttl_seconds such as 86.400: . or ,")
 	flags.BoolVar(&im.skipBad, "skip-bad", false, "write bad rows to a file and go on")
 	flags.StringVar(&im.badPath, "bad-file", "", "file for --skip-bad (default NAME.bad.csv or NAME.bad.jsonl beside FILE)")
 
@@ -108,7 +112,8 @@ func (im *importer) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&im.snapshotPath, "from-etcd-snapshot", "", "copy from a snapshot file of etcd, or from a stopped member's db")
 	flags.StringVar(&im.prefix, "prefix", "", "copy only etcd's keys with this prefix")
 	flags.BoolVar(&im.keepRevisions, "keep-revisions", false, "keep revisions and leases, in an etcd keyspace")
-	flags.BoolVar(&im.strict, "strict", false, "with --keep-revisions, fail if a client changes etcd's keys during the import")
+	flags.BoolVar(&im.strict, "strict", true,
+		"with --keep-revisions, fail if a client changes etcd's keys during the import; --strict=false is for a trial")
 	flags.BoolVar(&im.clientsStopped, "clients-stopped", false,
 		"with --keep-revisions, continue at the snapshot's revision, because no client has seen a later one")
 	flags.StringVar(&im.etcd.CAPath, "etcd-ca-path", "", "path of etcd's CA certificate in PEM format")
@@ -139,11 +144,11 @@ func (im *importer) checkArgs(args []string) (err error) {
 		return fmt.Errorf("give either FILE or %s; --prefix selects etcd's keys", source)
 	case !etcd && len(args) != 1:
 		return errors.New("give one FILE, - for standard input, --from-etcd or --from-etcd-snapshot")
-	case im.strict && snapshot:
+	case flags.Changed("strict") && snapshot:
 		return errors.New("--strict is only for --from-etcd: a snapshot does not show what etcd did after it")
 	case im.clientsStopped && !(snapshot && im.keepRevisions):
 		return errors.New("--clients-stopped is only for --from-etcd-snapshot with --keep-revisions")
-	case im.strict && !im.keepRevisions:
+	case flags.Changed("strict") && !im.keepRevisions:
 		return errors.New("--strict is only for --keep-revisions")
 	case im.keepRevisions && !etcd:
 		return errors.New("--keep-revisions is only for --from-etcd and --from-etcd-snapshot")

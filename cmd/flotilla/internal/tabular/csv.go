@@ -2,10 +2,13 @@ package tabular
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 )
 
 // csvTable reads the rows of CSV.
@@ -17,14 +20,13 @@ type csvTable struct {
 	places     []int // for each column of the mapping, its index in names, or absent
 	needed     int   // the fewest cells of a row
 
-	usesQuotes           bool  // its separator or its header suggests that the file's writer quotes cells
-	swallowing, stripped tally // see noteQuotes
+	quotesCertain bool // the user or the header says that quotes enclose cells
 }
 
 // openCSV reads up to the first row of data.
 func openCSV(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) (*csvTable, error) {
 	if badRowsHeader.Match(sample) { // such a file has quotes, whatever its source had
-		o.NoQuotes = false
+		o.NoQuotes, o.HeaderLine = false, 0
 	}
 	d, err := findDialect(sample, m, o)
 	if err != nil {
@@ -38,6 +40,12 @@ func openCSV(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) (
 	for ; err == nil && s.line < d.headerLine; err = s.nextRecord() {
 		if len(s.ends) > 0 {
 			layout.TitleRows++
+		}
+		if o.HeaderLine == 0 && s.filledCells() >= d.named {
+			return nil, &BadFile{
+				Reason: fmt.Sprintf("line %d may be data, but is above the header in line %d", s.line, d.headerLine),
+				Try:    fmt.Sprintf("--header-line %d to ignore the rows above it, or --columns if the file has no header", d.headerLine),
+			}
 		}
 	}
 	if err != nil {
@@ -56,7 +64,7 @@ func openCSV(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) (
 			m.columns[i].notation = true
 		}
 	}
-	t.usesQuotes = d.separator == ',' || d.separator == ';' || len(s.quoted) > 0 || t.first > 0
+	t.quotesCertain = o.Quotes || len(s.quoted) > 0 || t.first > 0
 
 	layout.Separator, layout.Padded, layout.HeaderLine, layout.Columns = string(d.separator), d.padded, d.headerLine, t.names
 	return t, t.bind(m, layout)
@@ -94,6 +102,12 @@ func (t *csvTable) bind(m *mapping, layout *Layout) error {
 		}
 		seen[name] = true
 	}
+
+	for _, name := range layout.Unused {
+		if !m.mayIgnore(name, t.places) {
+			return &BadFile{Reason: "the import would leave out these columns: " + command.Abridged(strings.Join(layout.Unused, ", ")), Try: unusedAdvice}
+		}
+	}
 	return nil
 }
 
@@ -105,9 +119,8 @@ func (t *csvTable) next(cells []cell) error {
 	if err := t.nextRecord(); err != nil {
 		return err
 	}
-	t.noteQuotes()
 
-	if bad := t.check(); bad != nil {
+	if bad := cmp.Or(t.checkQuotes(), t.check()); bad != nil {
 		if bad.Column <= len(t.names) {
 			bad.Name = t.names[bad.Column-1]
 		}
@@ -121,20 +134,34 @@ func (t *csvTable) next(cells []cell) error {
 	return nil
 }
 
-// noteQuotes counts the cells whose quotes may be text. Databases write TSV without quoting, so a
+// checkQuotes rejects a cell whose quotes may be text. Databases write TSV without quoting, so a
 // value that begins with a quote takes in all rows up to a value that ends with one. Such a cell has
 // at least the separators of one row. It is also valid CSV, so only the user can decide.
-func (t *csvTable) noteQuotes() {
+//
+// The error is fatal, because the decision is about the whole file, and because a file of bad rows
+// would have the cell without its quotes.
+func (t *csvTable) checkQuotes() *BadRow {
+	if t.quotesCertain || t.flaw != nil {
+		return nil
+	}
+
+	quotesAreUsual := t.separator == ',' || t.separator == ';'
 	for _, i := range t.quoted {
 		text := t.cell(i)
 		inside := bytes.Count(text, []byte{t.separator})
+
+		var doubt string
 		switch {
 		case inside >= t.needed-1 && bytes.ContainsAny(text, "\r\n"):
-			t.swallowing.add(t.line)
-		case !t.usesQuotes && inside == 0 && !bytes.ContainsAny(text, "\"\r\n"):
-			t.stripped.add(t.line)
+			doubt = "the quoted cell has several lines, and may have swallowed other rows"
+		case !quotesAreUsual && inside == 0 && !bytes.ContainsAny(text, "\"\r\n"):
+			doubt = "the cell needs no quotes, so they may be part of its text"
+		default:
+			continue
 		}
+		return &BadRow{Line: t.line, Column: i + 1, Fatal: true, Reason: doubt + ": if quotes enclose cells, use --quotes" + orNoQuotes}
 	}
+	return nil
 }
 
 // check returns what is wrong with the record as a whole.

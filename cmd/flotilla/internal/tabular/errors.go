@@ -13,7 +13,7 @@ type BadRow struct {
 	Column int    // the number of a cell, or of a character in a line of JSON; 0 if there is none
 	Name   string // of the column or field, if it has one
 	Reason string // with the remedy
-	Fatal  bool   // the end of the row is unknown, so reading cannot go on
+	Fatal  bool   // the end of the row or the meaning of quotes is unknown, so reading cannot go on
 }
 
 func (e *BadRow) Error() string { return e.place() + ": " + e.Reason }

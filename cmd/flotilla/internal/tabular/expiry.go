@@ -78,21 +78,19 @@ func (r *Reader) expiryCell(column int) string {
 }
 
 // seconds reads the cell of a duration.
-//
-// A program that writes 86400 as 86.400 has a decimal comma, and so usually separates its cells with
-// something else. Beside commas and in JSON, that number is more likely to have milliseconds.
 func (r *Reader) seconds(text string) (float64, error) {
 	column := r.mapping.ttl
 	switch {
 	case r.cells[column].kind == jsonScalar || !strings.ContainsAny(text, ".,E"):
-	case roundedNumber.MatchString(text):
-		r.roundedDurations.add(r.Line())
+	case roundedNumber.MatchString(text) && !r.literal:
+		return 0, r.bad(column, "a spreadsheet has probably rounded the duration (like 3.15E+07): "+
+			"write all its digits, or keep it with --literal")
 	case !ambiguousNumber.MatchString(text):
-	case strings.Contains(text, ".") && (r.Layout.Separator == "," || r.Layout.Format == JSONLines):
-		r.ambiguousDurations.add(r.Line())
-	default:
+	case r.decimalMark == "":
 		return 0, r.bad(column, "the point or comma may separate thousands or decimals: "+
-			"write the seconds like 86400, or like 86.4 or 86.4000")
+			"write the seconds like 86400 or 86.4, or use --decimal-mark . or --decimal-mark ,")
+	case !strings.Contains(text, r.decimalMark): // the other mark separates thousands
+		text = strings.NewReplacer(".", "", ",", "").Replace(text)
 	}
 
 	if seconds := parseSeconds(text); seconds > 0 {

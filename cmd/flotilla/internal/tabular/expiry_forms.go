@@ -17,7 +17,7 @@ var (
 
 	// localNumbers match the whole part and the fraction of a number, by its separator of thousands.
 	localNumbers = []*regexp.Regexp{
-		regexp.MustCompile(`^(\d+)(?:[.,](\d+))?$`),
+		regexp.MustCompile(`^\+?(\d+)(?:[.,](\d+))?$`),
 		regexp.MustCompile(`^([1-9]\d{0,2}(?:,\d{3})+)(?:\.(\d+))?$`),
 		regexp.MustCompile(`^([1-9]\d{0,2}(?:\.\d{3})+)(?:,(\d+))?$`),
 		regexp.MustCompile(`^([1-9]\d{0,2}(?:[\p{Zs}'’]\d{3})+)(?:[.,](\d+))?$`),

@@ -11,7 +11,7 @@ import (
 
 // readExpiry reads a file of one transactional row.
 func readExpiry(t *testing.T, file string) (_ time.Time, remarks string, _ error) {
-	r, err := NewReader(strings.NewReader(file), Options{})
+	r, err := NewReader(strings.NewReader(file), Options{Quotes: file[0] != '{'})
 	require.NoError(t, err)
 	r.Now, r.Transactional = testNow, true
 	row, err := r.Next()
@@ -44,7 +44,7 @@ func TestDurationsWithOneMeaningAreRead(t *testing.T) {
 }
 
 func TestNoDurationIsShortenedSilently(t *testing.T) {
-	for _, c := range [][2]string{{";", "86.400"}, {"\t", "3.600"}, {"|", "+604.800"}, {";", "86,400"}, {",", "86,400"}} {
+	for _, c := range [][2]string{{";", "86.400"}, {"\t", "3.600"}, {"|", "+604.800"}, {";", "86,400"}, {",", "86,400"}, {",", "86.400"}} {
 		_, _, err := readExpiry(t, fileWith(c[0], ttlColumn, c[1]))
 		require.ErrorContains(t, err, "may separate thousands", c)
 	}
@@ -54,14 +54,30 @@ func TestNoDurationIsShortenedSilently(t *testing.T) {
 	}
 
 	for file, want := range map[string]string{
-		fileWith(",", ttlColumn, "86.400"):           "decimal point",
-		`{"key":1,"value":1,"ttl_seconds":"86.400"}`: "decimal point",
-		`{"key":1,"value":1,"ttl_seconds":86.400}`:   "^$",
-		fileWith(",", ttlColumn, "3.15E+07"):         "may have rounded",
+		`{"key":1,"value":1,"ttl_seconds":"86.400"}`: "--decimal-mark",
+		fileWith(",", ttlColumn, "3.15E+07"):         "--literal",
 	} {
-		_, remarks, err := readExpiry(t, file)
-		require.NoError(t, err, file)
-		require.Regexp(t, want, remarks, file)
+		_, _, err := readExpiry(t, file)
+		require.ErrorContains(t, err, want, file)
+	}
+}
+
+func TestAFlagSettlesADoubtfulDuration(t *testing.T) {
+	for _, c := range []struct {
+		file    string
+		options Options
+		seconds int64 // rounded up
+	}{
+		{fileWith(",", ttlColumn, "86.400"), Options{DecimalMark: "."}, 87},
+		{fileWith(",", ttlColumn, "86.400"), Options{DecimalMark: ","}, 86400},
+		{fileWith(",", ttlColumn, "86,400"), Options{DecimalMark: "."}, 86400},
+		{fileWith(",", ttlColumn, "+86,400"), Options{DecimalMark: ","}, 87},
+		{fileWith(",", ttlColumn, "3.15E+07"), Options{Literal: true}, 31_500_000},
+		{`{"key":"k","value":"v","ttl_seconds":86.400}`, Options{}, 87},
+	} {
+		want := pairs("k", "v")
+		want[0].Expires = testNow.Unix() + c.seconds
+		readText(c.file, c.options).require(t, want)
 	}
 }
 

@@ -43,15 +43,22 @@ func findDialect(sample []byte, m *mapping, o Options) (dialect, error) {
 	for _, separator := range []byte(candidates) {
 		s := scanSample(sample, separator, o)
 		for row := 0; row < titleRows && s.nextRecord() == nil; row++ {
+			if o.HeaderLine != 0 && s.line != o.HeaderLine {
+				continue
+			}
 			if d, ok := asHeader(s, m); ok && d.betterThan(best) {
 				best = d
 			}
 		}
 	}
-	if best.headerLine == 0 {
-		return best, noHeader(sample, candidates, m, o)
+	switch {
+	case best.headerLine != 0:
+		return best, nil
+	case o.HeaderLine != 0:
+		reason := fmt.Sprintf("line %d is no header with the column %s", o.HeaderLine, strings.Join(m.missing(nil), " and the column "))
+		return best, &BadFile{Reason: reason, Try: "--dry-run without --header-line, which looks for the header"}
 	}
-	return best, nil
+	return best, noHeader(sample, candidates, m, o)
 }
 
 // betterThan prefers the earlier header. But a single cell may be a title, so it comes last.

@@ -16,7 +16,7 @@ import (
 type jsonTable struct {
 	*scanner
 	transcoded bool
-	columns    []column
+	mapping    *mapping
 	wholeRow   bool // the value has all fields
 
 	object        []byte
@@ -42,10 +42,10 @@ func openJSON(s *scanner, sample []byte, m *mapping, o Options, layout *Layout) 
 		return nil, &BadFile{Reason: "the file is a JSON array, but an import needs one object in each line", Try: "jq -c '.[]' FILE | flotilla kv import - (jq before 1.7 rounds large numbers)"}
 	case jsonIndented.Match(sample):
 		return nil, &BadFile{Reason: "the file's first object takes several lines, but an import needs one object in each line", Try: "jq -c . FILE | flotilla kv import - (jq before 1.7 rounds large numbers)"}
-	case o.Separator != "" || len(o.Columns) > 0 || o.NoQuotes:
-		return nil, &BadFile{Reason: "the file has JSON lines, but --separator, --columns and --no-quotes are for CSV", Try: "drop them, or add --format csv"}
+	case o.Separator != "" || len(o.Columns) > 0 || o.NoQuotes || o.Quotes || o.HeaderLine != 0:
+		return nil, &BadFile{Reason: "the file has JSON lines, but --separator, --columns, --header-line, --quotes and --no-quotes are for CSV", Try: "drop them, or add --format csv"}
 	}
-	return &jsonTable{scanner: s, transcoded: layout.Encoding != utf8Name, columns: m.columns, wholeRow: o.ValueJSON}, nil
+	return &jsonTable{scanner: s, transcoded: layout.Encoding != utf8Name, mapping: m, wholeRow: o.ValueJSON}, nil
 }
 
 func (t *jsonTable) next(cells []cell) error {
@@ -58,7 +58,7 @@ func (t *jsonTable) next(cells []cell) error {
 	}
 
 	t.places = t.places[:0]
-	for i, c := range t.columns {
+	for i, c := range t.mapping.columns {
 		at, ok := c.find(t.names, t.folded), true
 		if cells[i] = (cell{}); at >= 0 {
 			cells[i], ok = jsonCell(t.values[at])
@@ -72,22 +72,26 @@ func (t *jsonTable) next(cells []cell) error {
 		t.places = append(t.places, at)
 	}
 
-	if !t.wholeRow {
-		t.noteIgnored()
+	if t.wholeRow {
+		return nil
 	}
-	return nil
+	return t.checkIgnored()
 }
 
-// noteIgnored records the fields of the last object that are not imported.
-func (t *jsonTable) noteIgnored() {
+// checkIgnored records the fields of the last object that are not imported, if they may be left out.
+func (t *jsonTable) checkIgnored() error {
 	for i, name := range t.names {
-		if slices.Contains(t.places, i) || len(t.ignored) > namedFields {
+		if slices.Contains(t.places, i) {
 			continue
 		}
-		if name = command.Abridged(name); !slices.Contains(t.ignored, name) {
+		if !t.mapping.mayIgnore(name, t.places) {
+			return &BadRow{Line: t.line, Name: name, Reason: "the import would leave out this field: use " + unusedAdvice}
+		}
+		if name = command.Abridged(name); len(t.ignored) <= namedFields && !slices.Contains(t.ignored, name) {
 			t.ignored = append(t.ignored, name)
 		}
 	}
+	return nil
 }
 
 // split finds the names and values of the object.

@@ -43,7 +43,7 @@ func forSpreadsheet(content []byte) string {
 	switch {
 	case !printable(text) || strings.HasSuffix(text, " ") || hidesFormula(text):
 		return escaped(content)
-	case notationOf(content) != "" || !inert(text) || mangled(content):
+	case notationOf(content) != "" || !inert(text) || mangled(content) || isTotalLabel(content):
 		return "text:" + text
 	}
 	return text

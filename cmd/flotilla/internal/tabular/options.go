@@ -33,10 +33,15 @@ type Options struct {
 	Columns   []string // the names of the columns, if the file has no header
 	NoQuotes  bool     // a quote is text like any other
 
+	// These settle doubts, which are errors otherwise.
+	Quotes      bool   // quotes enclose cells, even where they may be text
+	HeaderLine  int    // the rows above this line are no data
+	DecimalMark string // "." or ",", for a duration such as 86.400
+
 	Key       string // a template such as "user:{id}"
 	Value     string // the name of a column
 	ValueJSON bool   // the value is the whole row
-	Literal   bool   // no cell is in a notation
+	Literal   bool   // no cell is in a notation, or was damaged by a spreadsheet
 	NoExpiry  bool   // the columns of expiry are ignored
 
 	TTL time.Duration // of the rows that have no expiry of their own
@@ -56,6 +61,12 @@ func (o *Options) normalize() error {
 		return fmt.Errorf("--separator %q is not tab or one punctuation mark, such as ';'", o.Separator)
 	case o.TTL < 0 || o.TTL > longestTTL*time.Second:
 		return errors.New("--ttl is negative or longer than 100 years: give a duration such as 1h")
+	case o.Quotes && o.NoQuotes:
+		return errors.New("give either --quotes or --no-quotes")
+	case o.HeaderLine < 0 || o.HeaderLine > 0 && len(o.Columns) > 0:
+		return errors.New("--header-line needs the number of a line, and cannot be combined with --columns")
+	case o.DecimalMark != "" && o.DecimalMark != "." && o.DecimalMark != ",":
+		return fmt.Errorf("--decimal-mark %q is not . or ,", o.DecimalMark)
 	case o.Value != "" && o.ValueJSON:
 		return errors.New("give either --value or --value-json")
 	}
@@ -79,6 +90,8 @@ type mapping struct {
 
 	// Indexes of columns, or -1. Without a column for it, the value is the whole row.
 	value, expires, ttl int
+
+	chosen bool // the user has named the columns to import, so the others are not needed
 }
 
 // column is a column, or a field of JSON, that a mapping uses.
@@ -97,6 +110,7 @@ type keyPart struct {
 
 func newMapping(o Options) (*mapping, error) {
 	m := &mapping{value: -1, expires: -1, ttl: -1}
+	m.chosen = o.Value != "" || o.ValueJSON || len(o.Columns) > 0
 	if err := m.parseKey(cmp.Or(o.Key, "{"+keyColumn+"}")); err != nil {
 		return nil, fmt.Errorf("--key %q: %w", o.Key, err)
 	}
@@ -112,6 +126,20 @@ func newMapping(o Options) (*mapping, error) {
 	}
 	return m, nil
 }
+
+// mayIgnore reports whether a column that the mapping does not use may be left out. places has
+// the index of each column of the mapping in the row, or absent.
+func (m *mapping) mayIgnore(name string, places []int) bool {
+	switch fold(name) {
+	case expiresColumn, fold(ttlColumn): // they are unused only with --no-expiry
+		return true
+	case "deadline": // flotilla kv scan prints it beside each TTL
+		return m.chosen || m.ttl < 0 || places[m.ttl] != absent
+	}
+	return m.chosen
+}
+
+const unusedAdvice = "--value value to import only that column, or --value-json to store the whole row"
 
 // use returns the index of a column, which it adds if it is new.
 func (m *mapping) use(name string, optional bool) int {

@@ -36,14 +36,15 @@ type Reader struct {
 	Transactional bool      // a row that expires gets a deadline
 	PrefixBytes   int       // of the keyspace, in which a key is shorter, and may be empty if it is in a notation
 
-	literal bool
-	ttl     time.Duration
-	mapping *mapping
-	scanner *scanner
-	table   table
-	cells   []cell // for each column of the mapping
+	literal     bool
+	decimalMark string
+	ttl         time.Duration
+	mapping     *mapping
+	scanner     *scanner
+	table       table
+	cells       []cell // for each column of the mapping
 
-	doubts
+	decoded tally // the cells that were in a notation
 }
 
 // table is a format.
@@ -73,7 +74,7 @@ const (
 
 // NewReader reads the beginning of a file. An empty file has no rows.
 func NewReader(file io.Reader, o Options) (_ *Reader, err error) {
-	r := &Reader{Now: time.Now(), literal: o.Literal, ttl: o.TTL, scanner: new(scanner)}
+	r := &Reader{Now: time.Now(), literal: o.Literal, decimalMark: o.DecimalMark, ttl: o.TTL, scanner: new(scanner)}
 	if err := o.normalize(); err != nil {
 		return nil, command.Usage(err)
 	}
@@ -89,7 +90,7 @@ func NewReader(file io.Reader, o Options) (_ *Reader, err error) {
 	}
 	empty := len(sample) < sampleBytes && len(bytes.TrimSpace(sample)) == 0
 	if r.cells = make([]cell, len(r.mapping.columns)); empty {
-		r.Layout.Format, r.table = JSONLines, &jsonTable{scanner: r.scanner, columns: r.mapping.columns}
+		r.Layout.Format, r.table = JSONLines, &jsonTable{scanner: r.scanner, mapping: r.mapping}
 	} else if o.Format == JSONLines || o.Format == "" && (jsonObject.Match(sample) || jsonArray.Match(sample)) {
 		r.Layout.Format = JSONLines
 		r.table, err = openJSON(r.scanner, sample, r.mapping, o, &r.Layout)
@@ -124,13 +125,14 @@ func (r *Reader) Next() (row bulk.Row, err error) {
 		return bulk.Row{}, err
 	}
 	row.SetExpiry(expiry, r.Transactional)
-
-	r.lastLine = r.Line()
 	return row, nil
 }
 
-// bad returns the error for the cell of a column of the mapping.
+// bad returns the error for the cell of a column of the mapping, or for the whole row if column is -1.
 func (r *Reader) bad(column int, reason string) error {
+	if column < 0 {
+		return &BadRow{Line: r.Line(), Reason: reason}
+	}
 	return &BadRow{Line: r.Line(), Column: r.cells[column].column, Name: r.mapping.columns[column].name, Reason: reason}
 }
 
@@ -186,8 +188,11 @@ func (r *Reader) keyCell(column int) ([]byte, error) {
 	case mangled(text):
 		return nil, r.bad(column, "a spreadsheet has probably rounded or replaced the key's cell (like 1.23E+15 or #REF!): "+
 			"format the column as text and fill it again, or keep the cell with --literal")
-	default:
-		r.noteKeyCell(text, r.Line())
+	case isFormattedNumber(text):
+		return nil, r.bad(column, "a spreadsheet has probably formatted the key's number (like 12.0 or 1,200): "+
+			"write only its digits, or keep the cell with --literal")
+	case isTotalLabel(text) && r.scanner.atLastRecord():
+		return nil, r.bad(column, "the last row looks like a row of totals: remove it, or keep it with --literal")
 	}
 	return text, nil
 }
@@ -203,14 +208,11 @@ func (r *Reader) value() (value []byte, err error) {
 		return nil, err
 	}
 	if len(value) > limits.ValueBytes {
-		reason := fmt.Sprintf("the value is larger than %v: divide it among several keys", quantity.Size(limits.ValueBytes))
-		if column < 0 {
-			return nil, &BadRow{Line: r.Line(), Reason: reason}
-		}
-		return nil, r.bad(column, reason)
+		return nil, r.bad(column, fmt.Sprintf("the value is larger than %v: divide it among several keys", quantity.Size(limits.ValueBytes)))
 	}
 	if t, ok := r.table.(*csvTable); ok && !decoded && !r.literal && t.mangledValue(column) {
-		r.mangledValues.add(r.Line())
+		return nil, r.bad(column, "a spreadsheet has probably rounded or replaced a value (like 1.23E+15 or #REF!): "+
+			"format the column as text and fill it again, or keep the cell with --literal")
 	}
 	return append([]byte{}, value...), nil
 }

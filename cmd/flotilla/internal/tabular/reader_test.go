@@ -102,13 +102,13 @@ func TestFormsOfOneTable(t *testing.T) {
 		"no last line end":       {text: strings.TrimSpace(comma)},
 		"doubled CR and Ctrl-Z":  {text: strings.ReplaceAll(comma, "\r\n", "\r\r\n") + "\x1a"},
 		"bars":                   {text: strings.ReplaceAll(tab, "\t", "|")},
-		"title":                  {text: "Prices, all; 5\" disks\r\nkey\r\n\r\n" + semicolon, remark: "ignored 2 rows above the header in line 4"},
+		"title":                  {text: "Prices, all; 5\" disks\r\nkey\r\n\r\n" + semicolon, options: Options{HeaderLine: 4}, remark: "ignored 2 rows above the header in line 4"},
 		"spelling of the header": {text: "\" KEY\u00a0\",Value \r\n" + body},
 		"spaces after commas":    {text: "key, \"value\"\nZoë , \"1,5; \"\"€\"\"\" \n007,   \"a\nb\"\nc, \n"},
 		"no header":              {text: body, options: Options{Columns: []string{"key", "value"}}},
-		"index column":           {text: ",value,key,note\n0,\"1,5; \"\"€\"\"\",Zoë,x\n1,\"a\nb\",007,\n2,,c,\n", remark: "ignored these columns: number 1, which has no name, note"},
-		"JSON lines":             {text: lines, remark: `ignored these fields: "x"`},
-		"JSON from PowerShell":   {text: encoded(t, "utf-16le", bom+lines), remark: `ignored these fields: "x"`},
+		"index column":           {text: ",value,key,note\n0,\"1,5; \"\"€\"\"\",Zoë,x\n1,\"a\nb\",007,\n2,,c,\n", options: Options{Value: "value"}, remark: "ignored these columns: number 1, which has no name, note"},
+		"JSON lines":             {text: lines, options: Options{Value: "value"}, remark: `ignored these fields: "x"`},
+		"JSON from PowerShell":   {text: encoded(t, "utf-16le", bom+lines), options: Options{Value: "value"}, remark: `ignored these fields: "x"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := readAll(iotest.OneByteReader(strings.NewReader(c.text)), c.options)
@@ -129,12 +129,12 @@ func TestKeysAndValuesFromColumns(t *testing.T) {
 	const table = "User ID,Name,expires,Note\n7,\"A \"\"<b>\"\"\t\",soon,hex:zz\n"
 	readText(table, Options{Key: "{{u}}:{user_id}/{expires}", Value: "note"}).require(t, pairs("{u}:7/soon", "hex:zz"))
 	readText(table, Options{Key: "{User ID}", ValueJSON: true}).require(t, pairs("7", `{"User ID":"7","Name":"A \"<b>\"\t","expires":"soon","Note":"hex:zz"}`))
-	readText("Key,key,value\na,b,c\n", Options{}).require(t, pairs("b", "c"))
+	readText("Key,key,value\na,b,c\n", Options{Value: "value"}).require(t, pairs("b", "c"))
 	readText("ID\nid;name\n1;a\n", Options{Key: "{id}", ValueJSON: true}).require(t, pairs("1", `{"id":"1","name":"a"}`))
 	readText("id\n1;2\n", Options{Key: "{id}", Value: "id"}).require(t, pairs("1;2", "1;2"))
 
 	const object = `{"id":12345678901234567890123,"value":{"a": [1.10,"}\\"]},"n":1e400}`
-	readText(object, Options{Key: "{id}"}).require(t, pairs("12345678901234567890123", `{"a": [1.10,"}\\"]}`))
+	readText(object, Options{Key: "{id}", Value: "value"}).require(t, pairs("12345678901234567890123", `{"a": [1.10,"}\\"]}`))
 	readText(object, Options{Key: "{n}", ValueJSON: true}).require(t, pairs("1e400", object))
 	readText(" \n", Options{}).require(t, nil)
 }
@@ -147,15 +147,26 @@ func TestNotationIsReportedAndCanBeTurnedOff(t *testing.T) {
 	readText(table+" k ,hex:zz\n1E+15,\n", Options{Literal: true}).require(t, pairs("a", "b", "text:x", "hex:6869", "b64:aw==", `esc:\x00`, " k ", "hex:zz", "1E+15", ""))
 }
 
-func TestDoubtfulCellsGetARemark(t *testing.T) {
-	for rows, want := range map[string]string{
-		"a,1.5E+03\nb,\"1,23457E+15\"\nc,#REF!": "kept 2 values that a spreadsheet may have rounded or replaced (like 1.23E+15 or #REF!), the first in line 3",
-		"1.5,a\n12.0,b\n\"1,200\",c":            "kept 2 keys with a number that a spreadsheet may have formatted (like 12.0 or 1,200), the first in line 3",
-		"a,1\nTotal,1":                          "kept line 3, although it looks like a row of totals",
-		"total,1\na,1":                          "",
+func TestCellsThatASpreadsheetMayHaveChangedAreBad(t *testing.T) {
+	for row, want := range map[string]string{
+		`b,"1,23457E+15"`: "rounded or replaced a value",
+		"c,#REF!":         "rounded or replaced a value",
+		"12.0,b":          "formatted the key's number",
+		`"1,200",c`:       "formatted the key's number",
+		"Total,1\n,\n":    "a row of totals",
 	} {
-		require.Equal(t, want, readText("key,value\n"+rows, Options{}).remarks)
+		file := "key,value\n" + row
+		got := readText(file, Options{})
+		require.Empty(t, got.rows, row)
+		require.Regexp(t, "line 2.*"+want+".*--literal", got.bad)
+
+		rows := readText(file, Options{Literal: true}).rows
+		require.Len(t, rows, 1, row)
+		readAll(bytes.NewReader(written(t, WriterOptions{Format: CSV}, rows)), Options{}).require(t, rows)
 	}
+
+	got := readText("key,value\nTotal,1\n1.5,1.5E+03\ntotal,2", Options{})
+	got.require(t, pairs("Total", "1", "1.5", "1.5E+03", "total", "2"))
 }
 
 func TestExpiry(t *testing.T) {

@@ -50,6 +50,16 @@ func (s *scanner) cells() []string {
 	return cells
 }
 
+// filledCells counts the cells that are not empty.
+func (s *scanner) filledCells() (n int) {
+	for i := range s.ends {
+		if len(s.cell(i)) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // read returns the next byte of the record.
 func (s *scanner) read() (byte, error) {
 	b, err := s.in.ReadByte()
@@ -109,6 +119,12 @@ func (s *scanner) blank() bool {
 		return false
 	}
 	return s.flaw == nil && len(bytes.TrimLeft(s.text, " \t\x1a\u00a0"+bom)) == 0
+}
+
+// atLastRecord reports whether only empty rows follow the current record.
+func (s *scanner) atLastRecord() bool {
+	rest, err := s.in.Peek(s.in.Size())
+	return err == io.EOF && len(bytes.Trim(rest, " \t\r\n\x1a"+string(s.separator))) == 0
 }
 
 // nextLine reads the next line that is not blank into s.text.
