@@ -46,6 +46,9 @@ The schedulers keep the last 10,000 events. With -o json, each event is one line
 docs/run/audit-log.md#read-the-audit-log.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if !f.follow { // like tail -f, --follow begins with the newest events
+				f.limit = con.Limit(c, f.limit)
+			}
 			if err := f.check(c); err != nil {
 				return err
 			}
@@ -55,7 +58,7 @@ docs/run/audit-log.md#read-the-audit-log.`,
 	f.Add(c)
 	flags := c.Flags()
 	flags.BoolVarP(&f.follow, "follow", "f", false, "keep printing new events until interrupted")
-	flags.IntVar(&f.limit, "limit", 50, "number of the newest events to show, or 0 for all")
+	flags.IntVar(&f.limit, "limit", 50, "number of the newest events to show"+command.LimitHelp+" without --follow")
 	flags.Uint64Var(&f.after, "after", 0, "show all events after the one with this id")
 	flags.DurationVar(&f.since, "since", 0, "show all events of this recent period, such as 2h or 7d")
 	flags.StringSliceVar(&f.query.Kinds, "kind", nil, "show only these kinds: "+strings.Join(admin.EventKinds(), ", "))

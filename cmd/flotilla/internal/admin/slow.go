@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
@@ -27,26 +28,57 @@ Each store keeps its last 1,000. The table names the phase in which a request sp
 and -o json has all phases. docs/repair/slow-requests.md#read-the-phases says what to do about each.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if q.Limit < 1 || q.Limit > admin.MaxSlowLimit {
-				return command.Usage(fmt.Errorf("--limit %d is not between 1 and %d", q.Limit, admin.MaxSlowLimit))
+			if q.Limit < 0 || q.Limit > admin.MaxSlowLimit {
+				return command.Usage(fmt.Errorf("--limit %d is not between 0 and %d", q.Limit, admin.MaxSlowLimit))
 			}
 			if c.Flags().Changed("store") && q.Store == 0 || c.Flags().Changed("region") && q.Region == 0 {
 				return command.Usage(errors.New("0 is not the ID of a store or a region"))
 			}
+			q.Limit = con.Limit(c, q.Limit)
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
-				list, raw, err := api.SlowRequests(ctx, q)
+				list, err := fetchSlow(ctx, api, q)
 				if err != nil {
 					return explainStoreQuery(err, "slow requests")
 				}
-				return con.PrintResult(&f.Format, raw, func() { printSlow(con, list) })
+				return con.PrintResult(&f.Format, list, func() { printSlow(con, list) })
 			})
 		},
 	}
 	f.Add(c)
-	c.Flags().IntVar(&q.Limit, "limit", 20, "requests to list at most, up to 1000")
+	c.Flags().IntVar(&q.Limit, "limit", 20, "requests to list at most, up to 1000"+command.LimitHelp)
 	c.Flags().Uint64Var(&q.Store, "store", 0, "list only the requests of the store with this `ID`")
 	c.Flags().Uint64Var(&q.Region, "region", 0, "list only the requests for the region with this `ID`")
 	return c
+}
+
+// fetchSlow is like api.SlowRequests, but a limit of 0 means all requests. One response has only as
+// many as one store keeps, so a full response is replaced by those of the single stores.
+func fetchSlow(ctx context.Context, api *admin.Client, q admin.SlowQuery) (*admin.SlowRequests, error) {
+	ofAllStores := q.Limit == 0 && q.Store == 0
+	q.Limit = cmp.Or(q.Limit, admin.MaxSlowLimit)
+	list, _, err := api.SlowRequests(ctx, q)
+	if err != nil || !ofAllStores || len(list.Requests) < q.Limit {
+		return list, err
+	}
+
+	stores, _, err := api.Stores(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list.Requests = nil
+	for _, s := range stores.Stores {
+		if metapb.StoreState(s.Store.State) == metapb.StoreState_Tombstone {
+			continue
+		}
+		q.Store = s.Store.ID
+		part, _, err := api.SlowRequests(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		list.Requests = append(list.Requests, part.Requests...)
+	}
+	slices.SortStableFunc(list.Requests, func(a, b admin.SlowRequest) int { return b.Time.Compare(a.Time) })
+	return list, nil
 }
 
 func printSlow(con *command.Console, list *admin.SlowRequests) {

@@ -1,8 +1,13 @@
 package admin
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -35,4 +40,27 @@ func TestAnEmptyListSaysWhy(t *testing.T) {
 		printSlow(&command.Console{Out: &out, Err: &out}, &list)
 		require.Contains(t, out.String(), want)
 	}
+}
+
+func TestWithoutALimitTheRequestsOfAllStoresAreListed(t *testing.T) {
+	api := admin.NewClient("http://scheduler", func(r *http.Request) (*http.Response, error) {
+		store, _ := strconv.ParseUint(r.URL.Query().Get("store"), 10, 64)
+		list := admin.SlowRequests{Requests: make([]admin.SlowRequest, admin.MaxSlowLimit)}
+		for i := range list.Requests {
+			list.Requests[i] = admin.SlowRequest{Store: store, Time: time.Unix(int64(-i), 0)}
+		}
+
+		var body any = list
+		if strings.HasSuffix(r.URL.Path, "/stores") {
+			body = admin.Stores{Stores: []*admin.Store{{Store: admin.StoreMeta{ID: 1}}, {Store: admin.StoreMeta{ID: 2}}}}
+		}
+		w := httptest.NewRecorder()
+		err := json.NewEncoder(w).Encode(body)
+		return w.Result(), err
+	})
+
+	list, err := fetchSlow(t.Context(), api, admin.SlowQuery{})
+	require.NoError(t, err)
+	require.Len(t, list.Requests, 2*admin.MaxSlowLimit)
+	require.EqualValues(t, 2, list.Requests[1].Store, "the newest come first")
 }

@@ -32,11 +32,12 @@ func kvScan(con *command.Console, f *kvFlags) *cobra.Command {
 		SuggestFor: []string{"list"},
 		Short:      "Print the keys and values in a range",
 		Long: `Print the keys from FROM up to, but not including, TO, or the keys that have a prefix. Each key
-is followed by its value.
+is followed by its value. Without --limit, a terminal shows the first 100 keys, and a pipe or a
+file gets all of them.
 
 With -o json, a key that expires has its remaining TTL in the field ttl_seconds, and a
-transactional one also has a deadline. If --limit is 0 or above 10000, the default timeout is
-one hour.`,
+transactional one also has a deadline. Without a limit, or with one above 10000, the default
+timeout is one hour.`,
 		Args: cobra.MaximumNArgs(2),
 	}
 	prefix, withTTL := keyflags.Prefix(c.Flags()), keyflags.ShowTTL(c.Flags())
@@ -47,6 +48,8 @@ one hour.`,
 		if err := checkLimit(s.Limit); err != nil {
 			return err
 		}
+		s.Limit = con.Limit(c, s.Limit)
+
 		// With the default limit, fetch one extra key to detect a truncated result.
 		limited := s.Limit > 0 && !c.Flags().Changed("limit")
 		if limited {

@@ -48,14 +48,15 @@ nothing. If a version has a deadline, the column EXPIRES shows it.
 The START column identifies the transaction. You can pass a value of the COMMIT or TIME column
 to flotilla kv get --at. The table shortens long values, and -o json prints them in full. If the
 records exceed the size limit of one response, the store omits the oldest ones, and the command
-says so.`,
+exits with 4 after printing the others.`,
 		Example: "  flotilla txn key account/ada",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
 			keys, err := f.parseKeys(args[0])
 			if err := cmp.Or(err, checkLimit(limit)); err != nil {
 				return err
 			}
+			limit = con.Limit(c, limit)
 			return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
 				h, err := f.readHistory(ctx, con, c, keys[0], limit)
 				switch {
@@ -64,15 +65,25 @@ says so.`,
 				case h.Lock == nil && len(h.Records) == 0:
 					return command.NotFound("key " + command.AsTyped(args[0]))
 				case f.JSON():
-					return con.PrintJSON(h)
+					err = con.PrintJSON(h)
+				default:
+					printHistory(con, h)
 				}
-				printHistory(con, h)
-				return nil
+				return cmp.Or(err, h.checkComplete(limit))
 			})
 		},
 	}
-	c.Flags().IntVar(&limit, "limit", 20, "maximum number of versions and rollbacks to print; 0 prints all")
+	c.Flags().IntVar(&limit, "limit", 20, "maximum number of versions and rollbacks to print"+command.LimitHelp)
 	return c
+}
+
+// checkComplete returns an error if the store has left out records that are within the limit.
+func (h *keyHistory) checkComplete(limit int) error {
+	if !h.Truncated || limit > 0 && len(h.Records) == limit {
+		return nil
+	}
+	text := fmt.Sprintf("the key has more records than fit one response, so the store has sent only %d", len(h.Records))
+	return command.Advise(command.NotMet(text), "a lower --limit; flotilla kv get --at reads older values")
 }
 
 func checkLimit(limit int) error {
@@ -99,10 +110,7 @@ func (f *kvFlags) readHistory(ctx context.Context, con *command.Console, c *clie
 		}
 		h.Lock = &keyLock{l.Effect, holder}
 	}
-	if stored.Truncated {
-		con.Notef("the key has more records than fit one response, so the store has sent only %d; flotilla kv get --at reads older values", len(stored.Records))
-		h.Truncated = true
-	}
+	h.Truncated = stored.Truncated
 	if limit > 0 && len(stored.Records) > limit {
 		con.Notef("these are the newest %d of %d records; --limit 0 prints all", limit, len(stored.Records))
 		stored.Records, h.Truncated = stored.Records[:limit], true

@@ -37,16 +37,16 @@ func txnLocks(con *command.Console, f *kvFlags) *cobra.Command {
 what will release their locks. A second table shows the pessimistic transactions that wait for
 these locks. --waits prints only that table, and is the way to get it as JSON.
 
-The command changes nothing unless you give --resolve. That flag resolves the locks of the
-listed transactions that are no longer alive, as any reader would. Live transactions are not
-affected.
+The command changes nothing unless you give --resolve. That flag lifts the default limit, and
+resolves the locks of the listed transactions that are no longer alive, as any reader would. Live
+transactions are not affected.
 
 If a transaction cannot be resolved, the command names it, continues with the others, and exits
 with code 4. Use flotilla txn end to force such a transaction to end. After a timeout, run the
 command again to resolve the remaining locks.`,
 		Example: "  flotilla txn locks --older-than 1m\n  flotilla txn locks --older-than 1m --resolve\n  flotilla txn locks --waits",
 		Args:    cobra.MaximumNArgs(2),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) error {
 			bounds, err := command.ParseAll(args)
 			if err := cmp.Or(err, checkLimit(q.limit)); err != nil {
 				return err
@@ -57,6 +57,11 @@ command again to resolve the remaining locks.`,
 			if q.waits && q.resolve {
 				return command.Usage(errors.New("--waits only lists; leave it out to use --resolve"))
 			}
+			if q.resolve && !c.Flags().Changed("limit") {
+				q.limit = 0 // on a terminal too, or the command would do only a part of its work
+			}
+			q.limit = con.Limit(c, q.limit)
+
 			bounds = append(bounds, nil, nil)
 			q.from, q.to = bounds[0], bounds[1]
 			return f.AllowingEtcd().WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
@@ -69,7 +74,7 @@ command again to resolve the remaining locks.`,
 		},
 	}
 	c.Flags().DurationVar(&q.olderThan, "older-than", 0, "list only transactions that started at least this long ago")
-	c.Flags().IntVar(&q.limit, "limit", 100, "maximum number of transactions to list; 0 lists all")
+	c.Flags().IntVar(&q.limit, "limit", 100, "maximum number of transactions to list"+command.LimitHelp)
 	c.Flags().BoolVar(&q.resolve, "resolve", false, "resolve the locks of the listed transactions that are no longer alive")
 	c.Flags().BoolVar(&q.waits, "waits", false, "list only the locks for which transactions wait, with their waiters")
 	return c

@@ -19,3 +19,13 @@ func TestATruncatedHistoryDoesNotProveAnExpiry(t *testing.T) {
 	require.Equal(t, txnExpired, state(true, 10))
 	require.Equal(t, txnExpired, state(false, 30))
 }
+
+func TestAHistoryThatTheStoreHasCutIsAnError(t *testing.T) {
+	h := &keyHistory{Records: make([]keyRecord, 3)}
+	require.NoError(t, h.checkComplete(0))
+
+	h.Truncated = true
+	require.NoError(t, h.checkComplete(3))
+	require.ErrorContains(t, h.checkComplete(4), "has sent only 3")
+	require.ErrorContains(t, h.checkComplete(0), "has sent only 3")
+}
