@@ -31,16 +31,14 @@ func (f *forCAS) Call(_ context.Context, store uint64, r *tikvpb.BatchCommandsRe
 	return answer, nil
 }
 
-func TestAtomicWritesMarksEveryWrite(t *testing.T) {
-	for _, on := range []bool{false, true} {
-		ctx, key, f := withTimeout(t), []byte("a"), &forCAS{fakeCluster: newFake(t, 1)}
-		c := f.client(client.Options{AtomicWrites: on, Transport: f})
-		require.NoError(t, c.Put(ctx, key, key))
-		require.NoError(t, c.Delete(ctx, key))
-		require.NoError(t, c.BatchPut(ctx, []client.Pair{{Key: key}}, 0))
-		require.NoError(t, c.BatchDelete(ctx, [][]byte{key}))
-		require.Equal(t, []bool{on, on, on, on}, f.seen)
-	}
+func TestEveryRawWriteSetsForCAS(t *testing.T) {
+	ctx, key, f := withTimeout(t), []byte("a"), &forCAS{fakeCluster: newFake(t, 1)}
+	c := f.client(client.Options{Transport: f})
+	require.NoError(t, c.Put(ctx, key, key))
+	require.NoError(t, c.Delete(ctx, key))
+	require.NoError(t, c.BatchPut(ctx, []client.Pair{{Key: key}}, 0))
+	require.NoError(t, c.BatchDelete(ctx, [][]byte{key}))
+	require.Equal(t, []bool{true, true, true, true}, f.seen)
 }
 
 // leveled is a Locator whose stores report a feature level.

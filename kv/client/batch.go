@@ -87,7 +87,7 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.
 	err = c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch put", from, to, &taken, func(items []item, size int) command {
-			cmd := &wire.RawBatchPut{Pairs: pairsOf(items), Size: size, Atomic: c.options.AtomicWrites}
+			cmd := &wire.RawBatchPut{Pairs: pairsOf(items), Size: size}
 			expire(in, cmd)
 			return cmd
 		}))
@@ -109,7 +109,7 @@ func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 	err = c.inGroups(ctx, b, func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := c.do(ctx, c.group(b, "batch delete", from, to, &taken, func(items []item, size int) command {
-			return &wire.RawBatchDelete{Keys: keysOf(items), Size: size, Atomic: c.options.AtomicWrites}
+			return &wire.RawBatchDelete{Keys: keysOf(items), Size: size}
 		}))
 		if err != nil {
 			return 0, err

@@ -45,7 +45,7 @@ func (c *Client) rawPut(ctx context.Context, key, value []byte, ttl time.Duratio
 	if err != nil {
 		return err
 	}
-	cmd := &wire.RawPut{TTL: seconds, Atomic: c.options.AtomicWrites}
+	cmd := &wire.RawPut{TTL: seconds}
 	cmd.Key, cmd.Value = in.Pair(key, value)
 	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
@@ -59,7 +59,7 @@ func (c *Client) rawDelete(ctx context.Context, key []byte) error {
 	if err != nil {
 		return err
 	}
-	cmd := &wire.RawDelete{Key: in.Whole(key), Atomic: c.options.AtomicWrites}
+	cmd := &wire.RawDelete{Key: in.Whole(key)}
 	a, _, err := c.do(ctx, c.at(in.Bound(cmd.Key), cmd))
 	if err != nil {
 		return err

@@ -26,24 +26,41 @@ func New(e env.Env) *Latches { return &Latches{env: e, last: map[string]*turn{}}
 type Guard struct {
 	latches *Latches
 	turns   []turn
-	waiting int       // turns that are not the first of their queue
+	shared  bool      // other shared guards may hold the same keys
+	waiting int       // the number of turns that do not hold their keys yet
 	ready   env.Event // when waiting falls to 0; nil if it was never more
 }
 
-// turn is a guard's place in the queue of one key. The first turn holds the key.
+// turn is a guard's place in the queue of one key. The key is held by the first turn, or by all
+// shared turns at the front of the queue.
 type turn struct {
 	guard         *Guard
 	key           string
+	holds         bool
 	before, after *turn
+}
+
+func (t *turn) mayHold() bool {
+	return t.before == nil || t.guard.shared && t.before.guard.shared && t.before.holds
 }
 
 // Acquire waits until the caller alone holds the latches of all keys. It fails only with
 // the context's error, and then holds nothing.
 func (l *Latches) Acquire(ctx context.Context, keys ...[]byte) (*Guard, error) {
+	return l.acquire(ctx, keys, false)
+}
+
+// Share is like Acquire for a command that writes without reading. Such commands may hold a key
+// together. They still wait for an earlier caller of Acquire, so they cannot starve that caller.
+func (l *Latches) Share(ctx context.Context, keys ...[]byte) (*Guard, error) {
+	return l.acquire(ctx, keys, true)
+}
+
+func (l *Latches) acquire(ctx context.Context, keys [][]byte, shared bool) (*Guard, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	g := l.enqueue(keys)
+	g := l.enqueue(keys, shared)
 	if g.ready == nil {
 		return g, nil
 	}
@@ -60,8 +77,13 @@ func (g *Guard) wait(ctx context.Context) error {
 }
 
 // TryAcquire is like Acquire, but does not wait. It reports whether all keys were free.
-func (l *Latches) TryAcquire(keys ...[]byte) (*Guard, bool) {
-	g := l.enqueue(keys)
+func (l *Latches) TryAcquire(keys ...[]byte) (*Guard, bool) { return l.try(keys, false) }
+
+// TryShare is like Share, but does not wait. It reports whether it holds the keys.
+func (l *Latches) TryShare(keys ...[]byte) (*Guard, bool) { return l.try(keys, true) }
+
+func (l *Latches) try(keys [][]byte, shared bool) (*Guard, bool) {
+	g := l.enqueue(keys, shared)
 	if g.ready == nil {
 		return g, true
 	}
@@ -69,8 +91,10 @@ func (l *Latches) TryAcquire(keys ...[]byte) (*Guard, bool) {
 	return nil, false
 }
 
-func (l *Latches) enqueue(keys [][]byte) *Guard {
+func (l *Latches) enqueue(keys [][]byte, shared bool) *Guard {
 	g := l.newGuard(len(keys))
+	g.shared = shared
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -94,6 +118,9 @@ func (l *Latches) join(g *Guard, keys [][]byte) *Guard {
 		l.last[t.key] = t
 		if before != nil {
 			before.after = t
+		}
+		t.holds = t.mayHold()
+		if !t.holds {
 			g.waiting++
 		}
 	}
@@ -126,12 +153,15 @@ func (l *Latches) leave(t *turn) {
 	}
 	if t.before != nil {
 		t.before.after = t.after
-	} else if t.after != nil {
-		t.after.guard.advance()
+	}
+
+	for next := t.after; next != nil && !next.holds && next.mayHold(); next = next.after {
+		next.holds = true
+		next.guard.advance()
 	}
 }
 
-// advance notes that one more turn has become the first of its queue.
+// advance notes that one more turn holds its key.
 func (g *Guard) advance() {
 	if g.waiting--; g.waiting == 0 {
 		g.ready.Wake()

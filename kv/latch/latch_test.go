@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -121,7 +122,7 @@ func TestCancelledWaiterHoldsNothing(t *testing.T) {
 // The turn may come together with the cancellation; then it is passed on.
 func TestTurnOfACancelledWaiterIsPassedOn(t *testing.T) {
 	l := New(env.Real())
-	holder, waiter, next := l.enqueue([][]byte{{1}}), l.enqueue([][]byte{{1}}), l.enqueue([][]byte{{1}})
+	holder, waiter, next := l.enqueue([][]byte{{1}}, false), l.enqueue([][]byte{{1}}, false), l.enqueue([][]byte{{1}}, false)
 	holder.Release()
 	require.NoError(t, waiter.ready.Wait(t.Context()))
 	waiter.Release()
@@ -134,7 +135,7 @@ func TestTurnOfACancelledWaiterIsPassedOn(t *testing.T) {
 func TestCancelledWaiterPassesNoTurnOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(env.Real())
-		holder, waiter, next := l.enqueue([][]byte{{1}}), l.enqueue([][]byte{{1}}), l.enqueue([][]byte{{1}})
+		holder, waiter, next := l.enqueue([][]byte{{1}}, false), l.enqueue([][]byte{{1}}, false), l.enqueue([][]byte{{1}}, false)
 		waiter.Release()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -144,6 +145,27 @@ func TestCancelledWaiterPassesNoTurnOn(t *testing.T) {
 		next.Release()
 		require.Empty(t, l.last)
 	})
+}
+
+// Random commands join and leave one queue. The holders are always its first command, or all shared
+// commands that no exclusive one precedes.
+func TestSharedHoldersAreTheFrontOfTheQueue(t *testing.T) {
+	l, random := New(env.Real()), rand.New(rand.NewPCG(1, 2))
+	var queue []*Guard
+	for range 20_000 {
+		if i := random.IntN(8); i < len(queue) {
+			queue[i].Release()
+			queue = slices.Delete(queue, i, i+1)
+		} else {
+			queue = append(queue, l.enqueue([][]byte{{1}}, random.IntN(3) > 0))
+		}
+
+		allShared := true
+		for i, g := range queue {
+			allShared = allShared && g.shared
+			require.Equal(t, i == 0 || allShared, g.waiting == 0, "command %d of %d", i, len(queue))
+		}
+	}
 }
 
 // The caller may use the memory of its keys again while it holds them.

@@ -36,11 +36,9 @@ func (kv *KV) CompareAndSwap(ctx context.Context, ref region.Ref, s Swap) (Swapp
 	if err := checkEntries(kv.limits, entry); err != nil {
 		return Swapped{}, err
 	}
-	view, err := kv.View(ctx, ref)
-	if err != nil {
+	if err := kv.checkRegion(ctx, ref); err != nil {
 		return Swapped{}, err
 	}
-	view.Close()
 
 	guard, err := kv.latches.Acquire(ctx, s.Key)
 	if err != nil {

@@ -16,9 +16,9 @@
 //   - A compare-and-swap reads a linearizable view and writes only in that view's term. It
 //     holds its latch until the write's outcome is known, even if the caller has left.
 //     Otherwise the next one could read a value that the late write then replaces.
-//
-// Plain writes take no latch. As in the protocol, a write that must not race with a
-// compare-and-swap sets Atomic. A range deletion has no such field, and always takes latches.
+//   - Every write holds the latches of its keys in the same way, whether or not its request sets
+//     for_cas. So no write takes effect between the read and the write of a compare-and-swap.
+//     Plain writes share their latches, and therefore never wait for each other.
 //
 // Errors are request.Invalid for requests that can never succeed, region errors, and
 // engine failures. The package knows neither gRPC nor Raft.

@@ -116,7 +116,7 @@ func TestRawAgreesWithModel(t *testing.T) {
 				m.now++
 			},
 			"write": func(rt *rapid.T) {
-				w := raw.Write{Atomic: rapid.Bool().Draw(rt, "atomic")}
+				w := raw.Write{}
 				for range rapid.IntRange(0, 5).Draw(rt, "n") {
 					e := raw.Entry{Key: []byte(keys.Draw(rt, "key")), Delete: rapid.Bool().Draw(rt, "delete")}
 					if !e.Delete {
@@ -156,7 +156,7 @@ func TestRawAgreesWithModel(t *testing.T) {
 					return
 				}
 				var outside *region.KeyNotInRegion
-				w := raw.Write{Atomic: rapid.Bool().Draw(rt, "atomic"), Entries: []raw.Entry{{Key: []byte("z")}}}
+				w := raw.Write{Entries: []raw.Entry{{Key: []byte("z")}}}
 				require.ErrorAs(rt, kv.Write(ctx, ref, w), &outside)
 				require.Equal(rt, "z", string(outside.Key))
 			},

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -226,6 +228,7 @@ type between struct {
 	backend.Backend
 	afterSnapshot func()
 	hold          chan struct{}
+	submitted     atomic.Int32
 }
 
 func (b *between) Snapshot(ctx context.Context, r region.Ref, o backend.Read) (backend.Snapshot, error) {
@@ -237,6 +240,7 @@ func (b *between) Snapshot(ctx context.Context, r region.Ref, o backend.Read) (b
 }
 
 func (b *between) Submit(r region.Ref, w *backend.Write, done func(error)) {
+	b.submitted.Add(1)
 	go func() {
 		if b.hold != nil {
 			<-b.hold
@@ -286,6 +290,45 @@ func TestAbandonedSwapKeepsItsLatch(t *testing.T) {
 		require.False(t, got.Done)
 		require.Equal(t, "first", string(got.Previous))
 	})
+}
+
+// plainWrites are the two ways to write the key k.
+var plainWrites = map[string]func(context.Context, *raw.KV, string) error{
+	"alone": func(ctx context.Context, kv *raw.KV, value string) error { return kv.Write(ctx, ref, put("k", value)) },
+	"joined": func(ctx context.Context, kv *raw.KV, value string) error {
+		joined, done := kv.Join(), make(chan error, 1)
+		if err := joined.Add("", put("k", value).Entries[0]); err != nil {
+			return err
+		}
+		joined.Submit(ctx, ref, func(err error) { done <- err })
+		return <-done
+	},
+}
+
+func TestSwapWaitsForPlainWritesThatShareItsKey(t *testing.T) {
+	for name, write := range plainWrites {
+		synctest.Test(t, func(t *testing.T) {
+			b := &between{Backend: newBackend(t), hold: make(chan struct{})}
+			kv := raw.New(b, raw.Options{})
+			var all sync.WaitGroup
+			for range 2 {
+				all.Go(func() { assert.NoError(t, write(t.Context(), kv, "put"), name) })
+			}
+			synctest.Wait()
+			require.EqualValues(t, 2, b.submitted.Load(), "%s: plain writes do not wait for each other", name)
+
+			var got raw.Swapped
+			all.Go(func() {
+				var err error
+				got, err = kv.CompareAndSwap(t.Context(), ref, raw.Swap{Key: []byte("k"), Value: []byte("swap"), PreviousMissing: true})
+				assert.NoError(t, err, name)
+			})
+			synctest.Wait()
+			close(b.hold)
+			all.Wait()
+			require.Equal(t, raw.Swapped{Previous: []byte("put")}, got, name)
+		})
+	}
 }
 
 func TestEndOfContextBeforeTheWriteIsNoWrite(t *testing.T) {

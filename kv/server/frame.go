@@ -32,6 +32,7 @@ type incoming struct {
 	id      uint64 // of a single in a group
 	kind    singleKind
 	commits bool // the answer to a transactional get includes the commit timestamp
+	forCAS  bool // the request sets for_cas, which changes nothing: every write excludes a swap
 	single  single
 	context *kvrpcpb.Context                     // of a single; shared, not to be changed
 	other   *tikvpb.BatchCommandsRequest_Request // if kind is notSingle
@@ -229,6 +230,8 @@ func (c *incoming) consumeNumber(field protowire.Number, value uint64) bool {
 	switch {
 	case c.kind == singlePut && field == 5:
 		c.single.entry.TTL = value
+	case c.kind == singlePut && field == 6, c.kind == singleDelete && field == 4:
+		c.forCAS = value != 0
 	case c.kind == singleTxnGet && field == 3:
 		c.single.at = value
 	case c.kind == singleTxnGet && field == 4:

@@ -23,7 +23,7 @@ func (f *frame) generated() *tikvpb.BatchCommandsRequest {
 			}}
 		case singlePut:
 			r = &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawPut{
-				RawPut: &kvrpcpb.RawPutRequest{Context: c.context, Key: e.Key, Value: e.Value, Cf: c.single.cf, Ttl: e.TTL},
+				RawPut: &kvrpcpb.RawPutRequest{Context: c.context, Key: e.Key, Value: e.Value, Cf: c.single.cf, Ttl: e.TTL, ForCas: c.forCAS},
 			}}
 		case singleTxnGet:
 			r = &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Get{
@@ -31,7 +31,7 @@ func (f *frame) generated() *tikvpb.BatchCommandsRequest {
 			}}
 		case singleDelete:
 			r = &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawDelete{
-				RawDelete: &kvrpcpb.RawDeleteRequest{Context: c.context, Key: e.Key, Cf: c.single.cf},
+				RawDelete: &kvrpcpb.RawDeleteRequest{Context: c.context, Key: e.Key, Cf: c.single.cf, ForCas: c.forCAS},
 			}}
 		}
 		out.Requests = append(out.Requests, r)
@@ -102,7 +102,7 @@ func TestFrameIsDecodedAlike(t *testing.T) {
 		kinds = append(kinds, f.commands[i].kind)
 	}
 	require.Equal(t, []singleKind{
-		singleGet, singleGet, singlePut, singlePut, notSingle, singleDelete, notSingle, notSingle, singleGet, singleDelete, singleTxnGet, singleTxnGet,
+		singleGet, singleGet, singlePut, singlePut, singlePut, singleDelete, singleDelete, notSingle, singleGet, singleDelete, singleTxnGet, singleTxnGet,
 		notSingle, notSingle, notSingle,
 	}, kinds)
 	require.Same(t, f.commands[12].other.GetPrewrite().Context, f.commands[13].other.GetCommit().Context)

@@ -8,8 +8,10 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -106,6 +108,37 @@ func TestAWriteThatRunsOutOfTimeIsAnsweredOnce(t *testing.T) {
 	require.NotEmpty(t, got[first+3].GetRawPut().RegionError.XXX_unrecognized, "the outcome is undetermined")
 	close(b.release)
 	require.NotNil(t, l.call(getCmd("k")), "the next response belongs to the next command")
+}
+
+// A put without for_cas arrives between the read and the write of a swap. The put must be the later
+// write, and the put of another key in its group must not wait with it.
+func TestAPutWaitsForTheSwapOfItsKey(t *testing.T) {
+	release := make(chan struct{})
+	var writes atomic.Int32
+	f := &faulty{write: func(ctx context.Context) error {
+		if writes.Add(1) == 1 {
+			return until(release)(ctx)
+		}
+		return nil
+	}}
+	r := start(t, f.wrap)
+
+	swapped := make(chan *kvrpcpb.RawCASResponse, 1)
+	go func() {
+		swap := &kvrpcpb.RawCASRequest{Context: kctx(), Key: []byte("k"), Value: []byte("swap"), PreviousNotExist: true}
+		response, err := r.RawCompareAndSwap(t.Context(), swap)
+		assert.NoError(t, err)
+		swapped <- response
+	}()
+	wait.Until(t, "the write of the swap", func() bool { return writes.Load() == 1 })
+
+	l := r.open(t)
+	first := l.send(putCmd("k", "put"), putCmd("other", "put"))
+	require.Contains(t, l.collect(1), first+1)
+	close(release)
+	require.True(t, (<-swapped).GetSucceed())
+	require.Nil(t, l.collect(1)[first].GetRawPut().RegionError)
+	require.Equal(t, "put", string(l.call(getCmd("k")).GetRawGet().Value))
 }
 
 // The large answer of a get is sent before its group has ended. That must not end the frame twice,

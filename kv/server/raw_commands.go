@@ -57,7 +57,7 @@ var rawPut = register(&command[*kvrpcpb.RawPutRequest, *kvrpcpb.RawPutResponse]{
 	unwrap: (*fromClient).GetRawPut,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawPutRequest) (*kvrpcpb.RawPutResponse, error) {
 		return &kvrpcpb.RawPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, raw.Write{
-			CF: req.Cf, Atomic: req.ForCas, Entries: []raw.Entry{{Key: req.Key, Value: req.Value, TTL: req.Ttl}},
+			CF: req.Cf, Entries: []raw.Entry{{Key: req.Key, Value: req.Value, TTL: req.Ttl}},
 		})
 	},
 	refuse: func(r refusal) *kvrpcpb.RawPutResponse {
@@ -80,7 +80,7 @@ var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBat
 		if err != nil {
 			return nil, err
 		}
-		w := raw.Write{CF: req.Cf, Atomic: req.ForCas, Entries: make([]raw.Entry, len(req.Pairs))}
+		w := raw.Write{CF: req.Cf, Entries: make([]raw.Entry, len(req.Pairs))}
 		for i, p := range req.Pairs {
 			w.Entries[i] = raw.Entry{Key: p.GetKey(), Value: p.GetValue(), TTL: ttl(i)}
 		}
@@ -123,7 +123,7 @@ var rawDelete = register(&command[*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawDeleteR
 	unwrap: (*fromClient).GetRawDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRequest) (*kvrpcpb.RawDeleteResponse, error) {
 		return &kvrpcpb.RawDeleteResponse{}, s.rawOf(req.Context).Write(ctx, ref, raw.Write{
-			CF: req.Cf, Atomic: req.ForCas, Entries: []raw.Entry{{Key: req.Key, Delete: true}},
+			CF: req.Cf, Entries: []raw.Entry{{Key: req.Key, Delete: true}},
 		})
 	},
 	refuse: func(r refusal) *kvrpcpb.RawDeleteResponse {
@@ -142,7 +142,7 @@ var rawBatchDelete = register(&command[*kvrpcpb.RawBatchDeleteRequest, *kvrpcpb.
 	method: "RawBatchDelete", name: "raw_batch_delete", query: traffic.Delete, access: security.Client,
 	unwrap: (*fromClient).GetRawBatchDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchDeleteRequest) (*kvrpcpb.RawBatchDeleteResponse, error) {
-		w := raw.Write{CF: req.Cf, Atomic: req.ForCas, Entries: make([]raw.Entry, len(req.Keys))}
+		w := raw.Write{CF: req.Cf, Entries: make([]raw.Entry, len(req.Keys))}
 		for i, k := range req.Keys {
 			w.Entries[i] = raw.Entry{Key: k, Delete: true}
 		}

@@ -76,6 +76,13 @@ func (st *stream) concludeWrites(in *admitted, answers []answer, o writeOutcome)
 	}
 	g.generation.Done()
 	if g.answered = true; o.err != nil {
+		if errors.Is(o.err, raw.ErrMustWait) {
+			// Each write waits on a worker of its own, so that the other regions need not wait.
+			for _, c := range g.commands {
+				st.serve(in, c.id, c.apart())
+			}
+			return answers
+		}
 		if len(g.commands) > 1 && concernsOne(o.err) {
 			st.serveApart(in, g)
 			return answers

@@ -52,7 +52,9 @@ var Transactions = slices.Concat([]Mutant{
 	{"T27-waiter-keeps", "a command that stops waiting keeps its place in the queues", "kv/latch/latch.go",
 		"\t\tg.Release()\n\t\treturn nil, err\n", "\t\treturn nil, err\n"},
 	{"latch-passes-on", "a command that stops waiting lets the next one in beside the holder", "kv/latch/latch.go",
-		"\t} else if t.after != nil {", "\t}\n\tif t.after != nil {"},
+		"!next.holds && next.mayHold()", "!next.holds"},
+	{"latch-shared-overtakes", "plain writes overtake a command that waits for their key", "kv/latch/latch.go",
+		"t.before.guard.shared && t.before.holds", "t.before.guard.shared"},
 
 	// Reads.
 	{"T2-lock-scan", "a scan of locks does not raise the largest read time", "kv/txn/resolve.go",

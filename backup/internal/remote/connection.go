@@ -64,7 +64,7 @@ func Connect(ctx context.Context, endpoints []string, tls *security.TLS, timeout
 	conn.NewClient = func(allKeyspaces bool) *client.Client {
 		return client.New(client.Scheduler(s), client.Options{
 			ClusterID: s.ClusterID(), AllKeyspaces: allKeyspaces, DialOptions: []grpc.DialOption{conn.credentials},
-			AtomicWrites: true, RawOnly: true,
+			RawOnly: true,
 		})
 	}
 	conn.Cluster = bulk.Cluster{Scheduler: s, Transactional: conn.Kind == kind.Transactional, KV: conn.NewClient(true)}

@@ -65,7 +65,6 @@ func New(o Options) *Service {
 		catalog:   NewCatalog(o.Scheduler.Catalog),
 		usage:     usage.NewMeter(cmp.Or(o.Client.Logger, slog.New(slog.DiscardHandler))),
 	}
-	o.Client.AtomicWrites = true
 	o.Client.Budget = s.timeout * 3 / 4 // a write that the deadline interrupts has an unknown outcome
 	s.clients = &clients{
 		locator: client.Scheduler(o.Scheduler), options: o.Client,

@@ -11,6 +11,10 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 )
 
+// forCAS is set in every raw write. Without it, TiKV and stores of 0.6.0 let a concurrent
+// compare-and-swap undo the write.
+const forCAS = true
+
 // PageBytes is the size at which a store of this release ends a page of a scan.
 const PageBytes = 2 << 20
 
@@ -49,7 +53,6 @@ func (c *RawGet) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Requ
 type RawPut struct {
 	Key, Value []byte
 	TTL        uint64
-	Atomic     bool
 }
 
 func (*RawPut) Name() string { return "put" }
@@ -62,7 +65,7 @@ func (c *RawPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Requ
 		kind    tikvpb.BatchCommandsRequest_Request_RawPut
 		body    kvrpcpb.RawPutRequest
 	})
-	m.body.Context, m.body.Key, m.body.Value, m.body.Ttl, m.body.ForCas = ctx, c.Key, c.Value, c.TTL, c.Atomic
+	m.body.Context, m.body.Key, m.body.Value, m.body.Ttl, m.body.ForCas = ctx, c.Key, c.Value, c.TTL, forCAS
 	m.kind.RawPut = &m.body
 	m.wrapper.Cmd = &m.kind
 	return &m.wrapper
@@ -70,8 +73,7 @@ func (c *RawPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Requ
 
 // RawDelete removes a raw key.
 type RawDelete struct {
-	Key    []byte
-	Atomic bool
+	Key []byte
 }
 
 func (*RawDelete) Name() string { return "delete" }
@@ -79,7 +81,7 @@ func (*RawDelete) writes() bool { return true }
 func (c *RawDelete) bytes() int { return Overhead + len(c.Key) }
 
 func (c *RawDelete) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawDeleteRequest{Context: ctx, Key: c.Key, ForCas: c.Atomic}
+	body := &kvrpcpb.RawDeleteRequest{Context: ctx, Key: c.Key, ForCas: forCAS}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawDelete{RawDelete: body}}
 }
 
@@ -104,7 +106,6 @@ type RawBatchPut struct {
 	TTLs     []uint64 // none, one for all, or one for each pair
 	Expiries []uint64 // none, or one for each pair
 	Size     int
-	Atomic   bool
 }
 
 func (*RawBatchPut) Name() string { return "batch put" }
@@ -112,7 +113,7 @@ func (*RawBatchPut) writes() bool { return true }
 func (c *RawBatchPut) bytes() int { return c.Size }
 
 func (c *RawBatchPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.Pairs, Ttls: c.TTLs, ForCas: c.Atomic}
+	body := &kvrpcpb.RawBatchPutRequest{Context: ctx, Pairs: c.Pairs, Ttls: c.TTLs, ForCas: forCAS}
 	if c.Expiries != nil {
 		extpb.RawBatchPutRequest(body).AddExpiries(c.Expiries)
 	}
@@ -121,9 +122,8 @@ func (c *RawBatchPut) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest
 
 // RawBatchDelete removes raw keys.
 type RawBatchDelete struct {
-	Keys   [][]byte
-	Size   int
-	Atomic bool
+	Keys [][]byte
+	Size int
 }
 
 func (*RawBatchDelete) Name() string { return "batch delete" }
@@ -131,7 +131,7 @@ func (*RawBatchDelete) writes() bool { return true }
 func (c *RawBatchDelete) bytes() int { return c.Size }
 
 func (c *RawBatchDelete) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.RawBatchDeleteRequest{Context: ctx, Keys: c.Keys, ForCas: c.Atomic}
+	body := &kvrpcpb.RawBatchDeleteRequest{Context: ctx, Keys: c.Keys, ForCas: forCAS}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_RawBatchDelete{RawBatchDelete: body}}
 }
 
