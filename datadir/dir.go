@@ -26,13 +26,8 @@ func (r Role) identityFile() string { return strings.ToUpper(string(r)) }
 
 func (r Role) tempFile() string { return r.identityFile() + ".tmp" }
 
-// fileMode returns the permissions of new files, before the umask.
-func (r Role) fileMode() os.FileMode {
-	if r == Scheduler {
-		return 0o666
-	}
-	return 0o600
-}
+// fileMode keeps the files from other accounts.
+const fileMode = 0o600
 
 // Dir is a data directory. Its files may be read and written concurrently.
 type Dir struct {
@@ -89,7 +84,7 @@ func (d *Dir) Write(name string, text []byte) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 
-	err := atomicfile.WriteVia(d.Join(name), d.Join(d.role.tempFile()), text, d.role.fileMode())
+	err := atomicfile.WriteVia(d.Join(name), d.Join(d.role.tempFile()), text, fileMode)
 	return d.wrap(errors.WithMessage(err, "write "+name))
 }
 

@@ -3,6 +3,7 @@ package datadir_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -20,6 +21,28 @@ func TestDirectoryHasOneOwner(t *testing.T) {
 		first.Close()
 		require.NoError(t, second.Lock())
 		second.Close()
+	}
+}
+
+func TestLockClosesAnOpenDirectory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no such modes")
+	}
+	for _, role := range []datadir.Role{datadir.Store, datadir.Scheduler} {
+		d := datadir.At(role, t.TempDir())
+		require.NoError(t, os.Mkdir(d.Join("snap"), 0o700))
+		require.NoError(t, os.WriteFile(d.Join("old"), nil, 0o600))
+		require.NoError(t, os.Chmod(d.Join("snap"), 0o755))
+		require.NoError(t, os.Chmod(d.Join("old"), 0o644))
+
+		require.NoError(t, d.Lock())
+		require.NoError(t, d.Write("new", nil))
+		d.Close()
+		for name, want := range map[string]os.FileMode{"snap": 0o700, "old": 0o600, "new": 0o600, "LOCK": 0o600} {
+			info, err := os.Stat(d.Join(name))
+			require.NoError(t, err)
+			require.Equal(t, want, info.Mode().Perm(), "%s of a %s", name, role)
+		}
 	}
 }
 

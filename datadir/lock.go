@@ -13,12 +13,24 @@ import (
 // kind of lock exclude the other, so each role must keep its kind to exclude older releases.
 const lockFile = "LOCK"
 
-// Lock creates the directory if necessary and locks it until Close. It returns a *Locked if
-// the directory is in use.
+// Lock creates the directory if necessary, locks it until Close, and closes its contents to other
+// accounts. It returns a *Locked if the directory is in use.
 func (d *Dir) Lock() error {
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return d.wrap(err)
 	}
+	if err := d.lockForRole(); err != nil {
+		return err
+	}
+
+	err := d.makePrivate()
+	if err != nil {
+		d.Close()
+	}
+	return err
+}
+
+func (d *Dir) lockForRole() error {
 	if d.role == Scheduler {
 		return d.lockScheduler()
 	}
@@ -27,6 +39,30 @@ func (d *Dir) Lock() error {
 		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid()) // only for the message of Locked
 	}
 	return err
+}
+
+// makePrivate takes the permissions of the group and of others from every name in the directory. The
+// engines create their files as the umask allows, so only their subdirectories protect them. The
+// directory itself keeps its mode, because it is often a mount point that belongs to root.
+func (d *Dir) makePrivate() error {
+	names, err := d.Names()
+	if err != nil {
+		return err
+	}
+
+	for _, name := range append(names, lockFile) {
+		info, err := os.Stat(d.Join(name))
+		if err == nil && info.Mode()&0o077 != 0 {
+			err = os.Chmod(d.Join(name), info.Mode()&^0o077)
+		}
+
+		// A name that belongs to another account, such as a mounted volume, can be open to this
+		// account only through the permissions that would be removed.
+		if err != nil && !errors.Is(err, os.ErrPermission) {
+			return d.wrap(err)
+		}
+	}
+	return nil
 }
 
 // LockReadOnly is Lock without any write. It reports false if there is no lock file; a store
@@ -47,7 +83,7 @@ func (d *Dir) Close() {
 }
 
 func (d *Dir) lockStore(flag int) (*os.File, error) {
-	f, err := os.OpenFile(d.Join(lockFile), flag, d.role.fileMode())
+	f, err := os.OpenFile(d.Join(lockFile), flag, fileMode)
 	if err != nil {
 		return nil, d.wrap(err)
 	}

@@ -94,7 +94,7 @@ func (m *Manager) SetLimits(l Limits) error {
 
 // recover scans the directory after a start.
 func (m *Manager) recover() error {
-	if err := m.fs.MkdirAll(m.opts.Dir, 0o755); err != nil {
+	if err := m.fs.MkdirAll(m.opts.Dir, 0o700); err != nil {
 		return errors.Wrapf(err, "create snapshot directory %s", m.opts.Dir)
 	}
 	if err := m.syncDir(m.fs.PathDir(m.opts.Dir)); err != nil {

@@ -120,7 +120,7 @@ func makeDir(fs vfs.FS, dir string) error {
 			return err
 		}
 	}
-	if err := fs.MkdirAll(dir, 0o755); err != nil {
+	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return errors.Wrapf(err, "raft log: create directory %s", dir)
 	}
 	return (&files{fs: fs, dir: parent}).syncDir()
