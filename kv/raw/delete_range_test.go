@@ -13,9 +13,10 @@ import (
 func TestSwapDoesNotUndoARangeDeletion(t *testing.T) {
 	for _, order := range [][]string{{"swap", "delete"}, {"delete", "swap"}} {
 		synctest.Test(t, func(t *testing.T) {
-			b := &between{Backend: newBackend(t), hold: make(chan struct{})}
+			b := &between{Backend: newBackend(t)}
 			kv, ctx, key := raw.New(b, raw.Options{}), t.Context(), []byte("k")
 			require.NoError(t, kv.Write(ctx, ref, put("k", "old")))
+			b.hold = make(chan struct{})
 
 			requests := map[string]func(){
 				"delete": func() { assert.NoError(t, kv.DeleteRange(ctx, ref, "", key, nil)) },
