@@ -31,8 +31,8 @@ type Options struct {
 	// holds, or 1. Several require FixedPorts, and keep the PortOffset of their first start.
 	Schedulers int
 
-	// Engine is "badger" or "pebble". The default is the engine that Dir was created with, or a
-	// store's default for a new cluster.
+	// Engine is "pebble" or "badger". The default is the engine that Dir was created with, or pebble
+	// for a new cluster.
 	Engine string
 
 	// GCLifeTime is how long a version stays readable after a transaction has replaced or deleted

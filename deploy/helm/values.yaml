@@ -63,7 +63,7 @@ store:
   # Remove the stores of the last pods from the cluster before you lower this.
   replicas: 3
   # pebble or badger. A volume keeps its engine. With "", each store uses the one that it finds,
-  # and a new store gets Badger.
+  # and a new store gets pebble.
   engine: pebble
   cpu: "1"
   # The store gets half of this as its storage.memory-limit. The rest is for the page cache.

@@ -68,9 +68,8 @@ type StorageConfig struct {
 	// directory cannot rejoin. Remove it with `flotilla store remove`, and start a new store in an
 	// empty directory.
 	DataDir string `toml:"data-dir"`
-	// Engine is the storage engine: badger or pebble. It cannot be changed once the store has data.
-	// Empty means the engine of the existing directory; a new directory gets badger, or pebble on
-	// Windows.
+	// Engine is the storage engine: pebble or badger. It cannot be changed once the store has data.
+	// Empty means the engine of the existing directory; a new directory gets pebble.
 	Engine string `toml:"engine"`
 	// MemoryLimit is the memory limit of the whole store. 0 means a quarter of the memory of the
 	// machine or cgroup, but at least what the engine needs. The sizes of caches and queues are

@@ -14,18 +14,8 @@ import (
 )
 
 // chooseEngine returns the engine for a directory: the one it was made with, else the one asked
-// for, else the platform's default.
-func chooseEngine(made, asked, goos string) string {
-	switch {
-	case made != "":
-		return made
-	case asked != "":
-		return asked
-	case !syncsTables(Badger, goos):
-		return Pebble
-	}
-	return Badger
-}
+// for, else pebble. Only pebble reports a damaged block in an ordinary read.
+func chooseEngine(made, asked string) string { return cmp.Or(made, asked, Pebble) }
 
 // syncsTables reports whether an engine's flushed tables survive a power cut. Badger writes
 // tables through memory maps, which its library does not sync on Windows (ristretto 2.2,
@@ -38,7 +28,7 @@ func (n *Node) resolveEngine() {
 	if n.dir.ident != nil {
 		made = n.dir.ident.engine
 	}
-	engine := chooseEngine(made, n.config.Storage.Engine, runtime.GOOS)
+	engine := chooseEngine(made, n.config.Storage.Engine)
 	n.config.Storage.Engine, n.settings.config.Storage.Engine = engine, engine
 	if !syncsTables(engine, runtime.GOOS) {
 		n.base.Warn("Badger does not sync its tables on Windows: a power cut may lose acknowledged writes. "+

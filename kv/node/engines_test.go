@@ -7,17 +7,9 @@ import (
 )
 
 func TestADirectoryKnowsItsEngine(t *testing.T) {
-	for _, c := range []struct{ made, asked, goos, want string }{
-		{"", "", "linux", Badger},
-		{"", "", "darwin", Badger},
-		{"", "", "windows", Pebble},
-		{"", Pebble, "linux", Pebble},
-		{"", Badger, "windows", Badger},
-		{Pebble, "", "linux", Pebble},
-		{Badger, "", "windows", Badger},
-	} {
-		require.Equal(t, c.want, chooseEngine(c.made, c.asked, c.goos), "%+v", c)
-	}
+	require.Equal(t, Pebble, chooseEngine("", ""))
+	require.Equal(t, Badger, chooseEngine("", Badger))
+	require.Equal(t, Badger, chooseEngine(Badger, ""))
 	require.False(t, syncsTables(Badger, "windows"))
 	require.True(t, syncsTables(Pebble, "windows"))
 	require.True(t, syncsTables(Badger, "linux"))

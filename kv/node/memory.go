@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"math"
-	"runtime"
 	"strings"
 
 	"github.com/flotillakv/flotilla/complaint"
@@ -84,7 +83,7 @@ const processBytes = 48 * mib
 
 // engine returns the engine of the store's directory, or the one that a new directory gets.
 func (c *Config) engine() string {
-	return chooseEngine(EngineOf(c.Storage.DataDir), c.Storage.Engine, runtime.GOOS)
+	return chooseEngine(EngineOf(c.Storage.DataDir), c.Storage.Engine)
 }
 
 // DefaultMemoryLimit returns the limit of each of so many stores on this machine: together they

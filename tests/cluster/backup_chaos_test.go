@@ -169,9 +169,9 @@ func startOneStore(t *testing.T, engine string) *process.Cluster {
 }
 
 func auditBackups(t *testing.T, dir string, ids []string) {
-	engine := "pebble"
+	engine := "badger"
 	if *kindOfEngine == engine {
-		engine = "badger"
+		engine = "pebble"
 	}
 	other := startOneStore(t, engine)
 	kv, changed := dial(t, other, client.Options{}), 0

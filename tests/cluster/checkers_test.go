@@ -156,7 +156,7 @@ func TestUnknownOutcomes(t *testing.T) {
 func TestDifferingReplicasAreFound(t *testing.T) {
 	dir := t.TempDir()
 	write := func(store, value, stray, end string) error {
-		e, err := openStopped(filepath.Join(dir, store, "data"), "pebble")
+		e, err := openStopped(filepath.Join(dir, store))
 		check(t, err)
 		var b engine.Batch
 		for id, r := range map[uint64]*metapb.Region{
@@ -172,7 +172,7 @@ func TestDifferingReplicasAreFound(t *testing.T) {
 		_, err = e.Write(&b)
 		check(t, err)
 		check(t, e.Close())
-		_, err = ReadReplicas(dir, "pebble", store)
+		_, err = ReadReplicas(dir, store)
 		return err
 	}
 	check(t, write("one", "x", "n", "m"))
@@ -187,7 +187,7 @@ func TestDifferingReplicasAreFound(t *testing.T) {
 	compare := func(stores ...string) (int, error) {
 		var all []Replica
 		for _, store := range stores {
-			replicas, err := ReadReplicas(dir, "pebble", store)
+			replicas, err := ReadReplicas(dir, store)
 			check(t, err)
 			all = append(all, replicas...)
 		}

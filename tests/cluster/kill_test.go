@@ -153,7 +153,7 @@ func (s *stage) compareReplicas(t *testing.T) (all []Replica) {
 	rows := 0
 	for _, store := range s.Stores {
 		requireNoDamage(t, store)
-		replicas, err := ReadReplicas(s.dir, *kindOfEngine, store.Name)
+		replicas, err := ReadReplicas(s.dir, store.Name)
 		if err != nil {
 			t.Error(err)
 		}

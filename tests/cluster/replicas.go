@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/keys"
 )
@@ -39,8 +40,8 @@ func (r *Replica) shape() string {
 
 // ReadReplicas opens the data of a store that has been stopped. It is an error if
 // ranges of two replicas overlap, or if there is a row outside all of them.
-func ReadReplicas(dir, kind, store string) (replicas []Replica, err error) {
-	e, err := openStopped(filepath.Join(dir, store, "data"), kind)
+func ReadReplicas(dir, store string) (replicas []Replica, err error) {
+	e, err := openStopped(filepath.Join(dir, store))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", store, err)
 	}
@@ -61,11 +62,12 @@ func ReadReplicas(dir, kind, store string) (replicas []Replica, err error) {
 	return replicas, err
 }
 
-func openStopped(dir, kind string) (engine.Engine, error) {
-	if kind == "pebble" {
-		return pebbledb.Open(dir, pebbledb.Options{})
+func openStopped(storeDir string) (engine.Engine, error) {
+	dir := filepath.Join(storeDir, "data")
+	if node.EngineOf(storeDir) == node.Badger {
+		return badgerdb.Open(dir, badgerdb.Options{})
 	}
-	return badgerdb.Open(dir, badgerdb.Options{})
+	return pebbledb.Open(dir, pebbledb.Options{})
 }
 
 // liveRegions are the regions with data here, in the order of their keys, and the ids of

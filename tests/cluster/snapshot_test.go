@@ -67,7 +67,7 @@ func TestAStoreThatWasAwayForLongGetsASnapshot(t *testing.T) {
 	check(t, c.Stop(30*time.Second))
 	var all []Replica
 	for _, store := range c.Stores {
-		replicas, err := ReadReplicas(dir, *kindOfEngine, store.Name)
+		replicas, err := ReadReplicas(dir, store.Name)
 		check(t, err)
 		all = append(all, replicas...)
 	}

@@ -93,7 +93,7 @@ func TestOneRegionBecomesHundredsUnderLoad(t *testing.T) {
 	check(t, c.Stop(60*time.Second))
 	var replicas []Replica
 	for _, store := range c.Stores {
-		r, err := ReadReplicas(dir, *kindOfEngine, store.Name)
+		r, err := ReadReplicas(dir, store.Name)
 		check(t, err)
 		replicas = append(replicas, r...)
 	}

@@ -296,7 +296,7 @@ func TestChartTakesOverTheManifests(t *testing.T) {
 
 		r.run(blockOf(t, chartReadme, "Move from the manifests", "sh"))
 		require.Len(t, r.replaced, 6)
-		r.requireEngine("badger")
+		r.requireEngine("pebble")
 		r.admin("shop", "app", "list")
 
 		out, err = r.clientOf("client", 8379).call(http.MethodGet, path, "")

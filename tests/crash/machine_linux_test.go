@@ -175,7 +175,7 @@ func (m *machines) compareReplicas(t *testing.T) {
 	var all []cluster.Replica
 	for _, store := range m.cluster.Stores {
 		require.NoError(t, os.CopyFS(filepath.Join(plain, store.Name), os.DirFS(filepath.Join(m.dir, store.Name))))
-		replicas, err := cluster.ReadReplicas(plain, m.engine, store.Name)
+		replicas, err := cluster.ReadReplicas(plain, store.Name)
 		require.NoError(t, err)
 		all = append(all, replicas...)
 	}

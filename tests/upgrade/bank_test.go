@@ -50,13 +50,13 @@ var probeKey = []byte("probe")
 // their leaders move.
 type bank struct {
 	*process.Cluster
-	t           *testing.T
-	scheduler   *scheduler.Client
-	dir, engine string
-	kv          *client.Client
-	orders      *cluster.Orders
-	opened      time.Time // when the accounts were there
-	shop        *shop     // nil until the cluster has a keyspace
+	t         *testing.T
+	scheduler *scheduler.Client
+	dir       string
+	kv        *client.Client
+	orders    *cluster.Orders
+	opened    time.Time // when the accounts were there
+	shop      *shop     // nil until the cluster has a keyspace
 
 	direct        []tikvpb.TikvClient // of the stores, once ranges are deleted
 	deleting      sync.Mutex          // guards the range trash
@@ -70,7 +70,7 @@ type bank struct {
 }
 
 func startBank(t *testing.T, binary string, s shape) *bank {
-	b := &bank{t: t, engine: s.engine}
+	b := &bank{t: t}
 	o := s.options(t, binary)
 	o.Env = collecting
 	b.Cluster, b.scheduler, b.dir = startWith(t, o)
@@ -89,7 +89,7 @@ func startBank(t *testing.T, binary string, s shape) *bank {
 	t.Cleanup(b.stopLoad)
 	for i, kv := range tellers {
 		random := rand.New(rand.NewPCG(1, uint64(i)))
-		b.repeat("teller", func(int64) error { return transfer(kv, client.TxOptions{Serializable: i == 0}, random) })
+		b.repeat("teller", func(int64) error { return transfer(kv, client.TxOptions{SnapshotIsolation: i != 0}, random) })
 	}
 	for w := range writers {
 		b.written[w] = b.repeat("writer", func(n int64) error { return b.enqueue(w, n) })
@@ -154,7 +154,7 @@ func transfer(kv *client.Client, o client.TxOptions, random *rand.Rand) error {
 	to, amount := (from+1+random.IntN(accounts-1))%accounts, 1+random.IntN(100)
 	return persist(func(ctx context.Context) error {
 		return kv.UpdateWith(ctx, o, func(tx *client.Tx) error {
-			if o.Serializable {
+			if !o.SnapshotIsolation {
 				if _, _, err := tx.Get(ctx, accountKey((to+1)%accounts)); err != nil {
 					return err
 				}
@@ -349,5 +349,5 @@ func (b *bank) finish() {
 	b.check()
 	t.Logf("%d transfers of the first teller, %d messages of the first writer, orders ended as %v",
 		b.steps[0].Load(), b.written[0].Load(), b.orders.Ended)
-	requireSwept(t, b.Cluster, b.dir, b.engine, live)
+	requireSwept(t, b.Cluster, b.dir, live)
 }

@@ -104,13 +104,13 @@ func identities(t *testing.T, c *process.Cluster, dir string) []string {
 
 // rowsOnDisk stops the cluster, and returns the most rows that a store holds. It requires equal
 // replicas, unless a store has more than the live rows: the stop may have cut a sweep short.
-func rowsOnDisk(t *testing.T, c *process.Cluster, dir, engine string, live int) (most int) {
+func rowsOnDisk(t *testing.T, c *process.Cluster, dir string, live int) (most int) {
 	t.Helper()
 	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
 	require.NoError(t, c.Stop(30*time.Second))
 	var replicas []cluster.Replica
 	for _, store := range c.Stores {
-		held, err := cluster.ReadReplicas(dir, engine, store.Name)
+		held, err := cluster.ReadReplicas(dir, store.Name)
 		require.NoError(t, err)
 		rows := 0
 		for _, r := range held {

@@ -71,7 +71,6 @@ type rolling struct {
 	t         *testing.T
 	scheduler *scheduler.Client
 	release   string // the binary that it began with
-	engine    string
 	dir       string
 	load      *load
 	stopLoad  func()
@@ -81,7 +80,7 @@ type rolling struct {
 }
 
 func startRolling(t *testing.T, release string, s shape) *rolling {
-	r := &rolling{t: t, release: release, engine: s.engine}
+	r := &rolling{t: t, release: release}
 	o := s.options(t, release)
 	if release != first.path() {
 		o.Env = collecting
@@ -190,7 +189,7 @@ func (r *rolling) finish() {
 	require.Contains(t, status(t, c), "feature level 2 is in force.")
 	ends(t, startNewStore(t, c, first.binary(t), r.dir), "this cluster writes data of level 2")
 
-	requireSwept(t, c, r.dir, r.engine, live)
+	requireSwept(t, c, r.dir, live)
 	requireRefusedDirectories(t, c, first.binary(t), "format 3 is newer than 1")
 }
 
@@ -210,10 +209,10 @@ func (r *rolling) requireHeldBack() {
 
 // requireSwept stops the cluster, and requires that only the live rows are on its disks. Only a
 // stopped store shows them, so the cluster runs again if it was stopped before the last sweep.
-func requireSwept(t *testing.T, c *process.Cluster, dir, engine string, live int) {
+func requireSwept(t *testing.T, c *process.Cluster, dir string, live int) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
-	for rows := rowsOnDisk(t, c, dir, engine, live); rows != live; rows = rowsOnDisk(t, c, dir, engine, live) {
+	for rows := rowsOnDisk(t, c, dir, live); rows != live; rows = rowsOnDisk(t, c, dir, live) {
 		require.True(t, rows > live && time.Now().Before(deadline), "a store has %d rows, and %d are live", rows, live)
 		t.Logf("%d rows of garbage are left", rows-live)
 		for _, role := range c.Roles() {

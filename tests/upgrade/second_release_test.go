@@ -102,7 +102,7 @@ func TestRawRollingUpgradeFromTheSecondReleaseAndBack(t *testing.T) {
 					return sum(r.Stores, `flotilla_gc_deleted_rows_total{garbage="expired"}`) > 0
 				}, time.Minute, poll, "no store has deleted an expired value since its start")
 			}
-			requireSwept(t, r.Cluster, r.dir, r.engine, r.endLoad())
+			requireSwept(t, r.Cluster, r.dir, r.endLoad())
 			require.Equal(t, r.before, identities(t, r.Cluster, r.dir), "no byte has changed")
 		})
 	}

@@ -16,7 +16,7 @@ const pebbleReserve = 1 << 30
 // raiseReserve adapts the default of storage.reserve-space to pebble. It takes at most an eighth of
 // the disk, so that a store on a small one does not begin to reject writes after an upgrade.
 func raiseReserve(c *node.StorageConfig, usage func(dir string) (vfs.DiskUsage, error)) {
-	if cmp.Or(node.EngineOf(c.DataDir), c.Engine) != node.Pebble {
+	if cmp.Or(node.EngineOf(c.DataDir), c.Engine) == node.Badger {
 		return
 	}
 

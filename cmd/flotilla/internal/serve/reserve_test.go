@@ -17,6 +17,7 @@ func TestTheDefaultReserveSuitsTheEngineAndTheDisk(t *testing.T) {
 		disk, want uint64
 	}{
 		{node.Pebble, 100 << 30, 1 << 30},
+		{"", 100 << 30, 1 << 30},
 		{node.Pebble, 6 << 30, 768 << 20},
 		{node.Pebble, 1 << 30, 512 << 20},
 		{node.Badger, 100 << 30, 512 << 20},

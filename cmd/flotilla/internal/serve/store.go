@@ -62,7 +62,7 @@ var storeKeys = map[string][2]string{
 	"labels":         {"server.labels", "location labels of the store, such as zone=a,rack=b"},
 	"staged":         {"server.staged", "receive nothing until a plan admits this new store"},
 	"data-dir":       {"storage.data-dir", "data directory, used only by this store"},
-	"engine":         {"storage.engine", "storage engine: badger or pebble; an existing directory keeps its engine"},
+	"engine":         {"storage.engine", "storage engine: pebble (the default) or badger; an existing directory keeps its engine"},
 	"scheduler":      {"pd.endpoints", "scheduler addresses, as host:port[,...]"},
 	"log-level":      {"log.level", "log level: debug, info, warn or error"},
 	"log-file":       {"log.file.filename", "log to this file instead of standard error"},
