@@ -32,7 +32,8 @@ func (c Cluster) Insert(ctx context.Context, rows []Row, judge Judge) error {
 	}
 
 	return Retry(ctx, func() error {
-		err := c.KV.Update(ctx, func(tx *client.Tx) error {
+		// Each row depends only on its own key, so other keys in the range need not conflict.
+		err := c.KV.UpdateWith(ctx, client.TxOptions{SnapshotIsolation: true}, func(tx *client.Tx) error {
 			missing, err := without(rows, rowsIn(ctx, tx, bounds), judge)
 			if err != nil {
 				return err

@@ -42,7 +42,7 @@ func (f *folder) step(ctx context.Context, st *state) error {
 	}
 
 	f.lastRead = time.Now()
-	tx, err := f.kv.Begin(ctx)
+	tx, err := f.kv.BeginWith(ctx, snapshotIsolation)
 	if err != nil {
 		return err
 	}

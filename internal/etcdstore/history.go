@@ -148,7 +148,7 @@ func updateHistory(ctx context.Context, kv *client.Client, update func(*client.T
 
 	for {
 		began := time.Now()
-		tx, err := kv.Begin(ctx)
+		tx, err := kv.BeginWith(ctx, snapshotIsolation)
 		if err != nil {
 			return err
 		}

@@ -82,7 +82,7 @@ func (s *Store) NeedsRepair() bool {
 
 // AwaitsRebuild reports whether gateways do not serve a keyspace since a recovery at a time.
 func AwaitsRebuild(ctx context.Context, kv *client.Client, recovery client.Timestamp) (bool, error) {
-	tx, err := kv.Begin(ctx)
+	tx, err := kv.BeginWith(ctx, snapshotIsolation)
 	if err != nil {
 		return false, err
 	}
@@ -152,7 +152,7 @@ func (r *rounds) checkForLoss(ctx context.Context, tx *client.Tx, last, st *stat
 //     that leader, so the client finds the new one by committing a lock at the journal's end.
 //   - A reader whose clock is ahead has moved the entry's commit timestamp into the future.
 func (s *Store) beginConfirmation(ctx context.Context, suspicious client.Timestamp) (*client.Tx, error) {
-	err := s.kv.Update(ctx, func(tx *client.Tx) error {
+	err := s.kv.UpdateWith(ctx, snapshotIsolation, func(tx *client.Tx) error {
 		_, _, err := tx.GetForUpdate(ctx, rowKey(etcdrow.Turn))
 		return err
 	})
@@ -167,7 +167,7 @@ func (s *Store) beginConfirmation(ctx context.Context, suspicious client.Timesta
 // After a step back of the date they stand still for much longer, and the caller must start again.
 func (s *Store) beginFrom(ctx context.Context, least client.Timestamp) (*client.Tx, error) {
 	for began := s.expiry.now(); s.expiry.now().Sub(began) < 2*maxTimestampLead; time.Sleep(waitingInterval) {
-		tx, err := s.kv.Begin(ctx)
+		tx, err := s.kv.BeginWith(ctx, snapshotIsolation)
 		if err != nil || tx.StartTS() >= least {
 			return tx, err
 		}

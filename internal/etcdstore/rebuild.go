@@ -170,7 +170,7 @@ func (s *survey) requireSuspended(ctx context.Context, kv *client.Client) error 
 // Each of them writes one of the rows that are compared here. Writing those rows too makes the
 // transactions that are still in progress fail.
 func (s *survey) update(ctx context.Context, kv *client.Client, write func(*client.Tx) error) error {
-	tx, err := kv.Begin(ctx)
+	tx, err := kv.BeginWith(ctx, snapshotIsolation)
 	if err != nil {
 		return err
 	}

@@ -152,7 +152,7 @@ func (r *rounds) serveReads(ctx context.Context) error {
 func (r *rounds) catchUp(ctx context.Context, result *roundResult) (_ *state, err error) {
 	// These precede the transaction, so that its snapshot has all their entries.
 	base, last, asked := r.nextBase.Swap(nil), r.lastPublished(), r.expiry.now()
-	if result.tx, err = r.kv.Begin(ctx); err != nil {
+	if result.tx, err = r.kv.BeginWith(ctx, snapshotIsolation); err != nil {
 		return nil, err
 	}
 	r.expiry.observe(result.tx.StartTS(), asked)

@@ -46,7 +46,7 @@ func newSurvey(tempDir string) *survey {
 func takeSurvey(ctx context.Context, kv *client.Client, o RebuildOptions) (_ *survey, err error) {
 	s := newSurvey(o.TempDir)
 	defer s.lastChanges.close()
-	if s.tx, err = kv.Begin(ctx); err != nil {
+	if s.tx, err = kv.BeginWith(ctx, snapshotIsolation); err != nil {
 		return nil, err
 	}
 

@@ -124,7 +124,7 @@ func (t *trimmer) deleteOnce(ctx context.Context, done *[]byte, from, to []byte)
 func deleteRows(ctx context.Context, kv *client.Client, history client.Timestamp, from, to []byte) ([]byte, error) {
 	for bytes.Compare(from, to) < 0 {
 		var next []byte
-		err := kv.Update(ctx, func(tx *client.Tx) error {
+		err := kv.UpdateWith(ctx, snapshotIsolation, func(tx *client.Tx) error {
 			next = to
 			rows := 0
 			for row, err := range tx.Range(ctx, client.Scan{From: from, To: to, KeyOnly: true, Limit: trimRows}) {

@@ -39,7 +39,7 @@ type Undo struct {
 // CheckUndoable returns an error unless gateways can serve the keyspace, or an Undo has suspended it.
 // In that case it returns the snapshot from before. recoveredAt is the keyspace's field in the catalog.
 func CheckUndoable(ctx context.Context, kv *client.Client, recoveredAt client.Timestamp) (lastServed client.Timestamp, _ error) {
-	tx, err := kv.Begin(ctx)
+	tx, err := kv.BeginWith(ctx, snapshotIsolation)
 	if err != nil {
 		return 0, err
 	}

@@ -10,6 +10,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
+// snapshotIsolation is the isolation of this package's transactions. Writers of a journal exclude each
+// other by the rows that they write or get for update. Locks on all other rows that they have read
+// would make the sequencer conflict with folds and trims.
+var snapshotIsolation = client.TxOptions{SnapshotIsolation: true}
+
 const (
 	waitingInterval = 5 * time.Millisecond // between two attempts while writes are held back
 
@@ -158,7 +163,7 @@ func (w *writer) beginAfter(ctx context.Context, st *state) (*client.Tx, error) 
 	ahead := w.ahead
 	w.ahead = nil
 	if st.lastEntry != w.lastEntry {
-		return w.kv.Begin(ctx)
+		return w.kv.BeginWith(ctx, snapshotIsolation)
 	}
 
 	if ahead != nil && time.Since(ahead.requested) < timestampLife {
@@ -175,7 +180,7 @@ func (w *writer) beginAhead(ctx context.Context) {
 	w.ahead = ahead
 	go func() {
 		defer close(ahead.done)
-		ahead.tx, _ = w.kv.Begin(ctx) // beginAfter tries again
+		ahead.tx, _ = w.kv.BeginWith(ctx, snapshotIsolation) // beginAfter tries again
 	}()
 }
 

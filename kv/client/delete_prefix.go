@@ -26,7 +26,8 @@ func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, 
 	scan.KeyOnly, scan.Limit = true, deletePrefixKeys
 	for {
 		var keys [][]byte
-		commit, err := k.update(ctx, TxOptions{}, func(tx *Tx) (err error) {
+		// A steady stream of inserts would keep a serializable deletion from committing.
+		commit, err := k.update(ctx, TxOptions{SnapshotIsolation: true}, func(tx *Tx) (err error) {
 			keys, err = tx.deleteScanned(ctx, scan)
 			return err
 		})

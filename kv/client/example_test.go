@@ -100,7 +100,7 @@ func ExampleClient_UpdateWith() {
 	// Serializable: only one doctor can leave, although each writes a key of their own.
 	errLastDoctor := errors.New("the last doctor must stay")
 	leave := func(doctor, other string) error {
-		return c.UpdateWith(ctx, client.TxOptions{Serializable: true}, func(tx *client.Tx) error {
+		return c.Update(ctx, func(tx *client.Tx) error {
 			_, away, err := tx.Get(ctx, []byte("away/"+other))
 			if err != nil {
 				return err

@@ -27,9 +27,9 @@ import "fmt"
 // written keys, and then continues as above. Pessimistic locks hold no values, so readers ignore
 // them. An optimistic commit that meets one has a conflict.
 //
-// A serializable transaction adds the keys that it has read to its commit, as locks that change no
-// value. They conflict like writes, which rules out write skew on these keys. If it has scanned,
-// it also looks for new keys in its ranges before it commits the primary key.
+// A serializable transaction, which is the default, adds the keys that it has read to its commit,
+// as locks that change no value. They conflict like writes, which rules out write skew on these keys.
+// If it has scanned, it also looks for new keys in its ranges before it commits the primary key.
 //
 // A client that breaks the protocol can leave locks that never end. [Client.ForceEnd] ends them.
 type Protocol int

@@ -2,11 +2,10 @@ package client
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 )
 
-// The most that a readSet holds.
+// The most that a transaction remembers of its reads.
 const (
 	maxReadKeys     = 100_000
 	maxReadKeyBytes = 16 << 20
@@ -25,21 +24,20 @@ type readSet struct {
 
 type readRange struct{ from, to []byte }
 
-// Add records a key, and reports whether it fits.
-func (s *readSet) Add(key []byte) bool {
+// Add records a key.
+func (s *readSet) Add(key []byte) {
 	if _, ok := s.keys[string(key)]; ok {
-		return true
+		return
 	}
 	if len(s.keys) == maxReadKeys || s.bytes+len(key) > maxReadKeyBytes {
 		s.all = true
-		return false
+		return
 	}
 	if s.keys == nil {
 		s.keys = map[string]struct{}{}
 	}
 	s.keys[string(key)] = struct{}{}
 	s.bytes += len(key)
-	return true
 }
 
 // AddRange records [from, to), and keeps the slices. An empty to means no upper bound.
@@ -58,6 +56,3 @@ func (s *readSet) Covers(key []byte) bool {
 		return bytes.Compare(key, r.from) >= 0 && (len(r.to) == 0 || bytes.Compare(key, r.to) < 0)
 	})
 }
-
-// Keys returns the keys that Add has recorded, in order.
-func (s *readSet) Keys() []string { return slices.Sorted(maps.Keys(s.keys)) }

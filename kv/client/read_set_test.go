@@ -9,13 +9,13 @@ import (
 
 func TestReadSetCovers(t *testing.T) {
 	var s readSet
-	require.True(t, s.Add([]byte("k")) && s.Add([]byte("a")) && s.Add([]byte("k")))
+	s.Add([]byte("k"))
+	s.Add([]byte("a"))
 	s.AddRange([]byte("c"), []byte("e"))
 	s.AddRange([]byte("x"), nil)
 	for key, want := range map[string]bool{"a": true, "b": false, "c": true, "d": true, "e": false, "k": true, "kk": false, "z": true} {
 		require.Equal(t, want, s.Covers([]byte(key)), key)
 	}
-	require.Equal(t, []string{"a", "k"}, s.Keys())
 }
 
 func TestFullReadSetCoversEverything(t *testing.T) {
@@ -26,10 +26,10 @@ func TestFullReadSetCoversEverything(t *testing.T) {
 	for range maxReadRanges {
 		ranges.AddRange([]byte("a"), []byte("b"))
 	}
-	require.True(t, keys.Add([]byte("7")))
+	keys.Add([]byte("7"))
 	require.False(t, keys.Covers([]byte("other")) || ranges.Covers([]byte("other")))
-	require.False(t, keys.Add([]byte("more")))
+	keys.Add([]byte("more"))
 	ranges.AddRange([]byte("a"), []byte("b"))
 	require.True(t, keys.Covers([]byte("other")) && ranges.Covers([]byte("other")))
-	require.Len(t, keys.Keys(), maxReadKeys)
+	require.Len(t, keys.keys, maxReadKeys)
 }

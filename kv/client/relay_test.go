@@ -189,7 +189,7 @@ func bytesOf(keys ...string) (all [][]byte) {
 }
 
 var (
-	pessimistic = client.TxOptions{Pessimistic: true}
+	pessimistic = client.TxOptions{Pessimistic: true, SnapshotIsolation: true}
 	noWait      = client.TxOptions{Pessimistic: true, LockWait: -1}
 )
 

@@ -59,9 +59,9 @@ func (tx *Tx) commit(ctx context.Context) error {
 // prepare returns the commit of the transaction, or nil if it has nothing to commit. It takes the
 // remaining locks of a pessimistic one.
 func (tx *Tx) prepare(ctx context.Context) (*committer, error) {
-	items := tx.itemsToCommit()
+	items, err := tx.itemsToCommit()
 	if len(items) == 0 {
-		return nil, nil
+		return nil, err
 	}
 	if tx.writeOnly {
 		if err := tx.takeStart(ctx); err != nil {

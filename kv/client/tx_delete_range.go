@@ -9,8 +9,8 @@ import (
 // transaction has put, and returns their number. An empty to means no upper bound, but one of the
 // bounds must not be empty. [Prefix] returns the bounds for a prefix.
 //
-// It scans the keys, and deletes each. So a key that another transaction inserts in the meantime
-// remains, unless this one is serializable and therefore runs again.
+// It scans the keys, and deletes each. So a key that another transaction inserts in the meantime is a
+// conflict. With TxOptions.SnapshotIsolation, that key remains instead.
 //
 // A range can have 100,000 keys, which together have up to 16 MiB. Beyond that, DeleteRange deletes
 // nothing and returns [*Refused]. [TxnKeys.DeletePrefix] has no limit, but is not atomic.

@@ -18,9 +18,9 @@ func TestATransactionDeletesARange(t *testing.T) {
 		deleted  int
 		inserted string // what remains of a key that another transaction inserts meanwhile
 	}{
-		"snapshot isolation": {client.TxOptions{}, 3, "new"},
-		"pessimistic":        {client.TxOptions{Pessimistic: true}, 3, "new"},
-		"serializable":       {client.TxOptions{Serializable: true}, 4, "-"},
+		"snapshot isolation": {client.TxOptions{SnapshotIsolation: true}, 3, "new"},
+		"pessimistic":        {client.TxOptions{Pessimistic: true, SnapshotIsolation: true}, 3, "new"},
+		"serializable":       {client.TxOptions{}, 4, "-"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, key := range bytesOf("d", "first", "n") {

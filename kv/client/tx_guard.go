@@ -1,7 +1,9 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"slices"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/txhook"
 )
@@ -18,11 +20,27 @@ func (tx *Tx) lockWrites(ctx context.Context, guard []byte) error {
 	if err := tx.checkWritable(op); err != nil {
 		return err
 	}
-	if _, written := tx.written(tx.keys.Whole(guard)); written {
+	guard = tx.keys.Whole(guard)
+	if tx.hasWritten(guard) {
 		return refused(op, "the transaction writes or locks the lock's own key; keep the data in other keys")
 	}
+	if tx.onlyReads() { // the guard's lock must not turn a reader into a writer
+		tx.forgetReads()
+	}
 
-	return tx.lockOrAbort(ctx, tx.itemsToCommit())
+	items, err := tx.itemsToCommit()
+	if err != nil {
+		return err
+	}
+
+	// The function may have read the guard, for example in a scan, and renewals commit that key all the
+	// time. The caller compares its newest value, so an earlier read of it must cause no conflict.
+	items = slices.DeleteFunc(items, func(it item) bool { return bytes.Equal(it.key, guard) })
+	if err := tx.lockOrAbort(ctx, items); err != nil {
+		return err
+	}
+	tx.locker.read = readSet{} // every other key that matters is locked
+	return nil
 }
 
 // lockOrAbort locks items before the commit. After a conflict or deadlock, UpdateWith runs again.

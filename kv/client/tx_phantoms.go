@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
@@ -40,18 +39,17 @@ type scannedPart struct {
 	complete bool
 }
 
-// begin returns the part of a new scan, which is still empty.
-func (s *scanSet) begin(scan Scan) (*scannedPart, error) {
-	size := len(scan.From) + len(scan.To)
-	if len(s.parts) == maxReadKeys || s.bytes+size > maxReadKeyBytes {
-		return nil, refused("scan", fmt.Sprintf("a transaction can protect %d scans, whose bounds have %d MiB in all; "+
-			"divide it, or use View if it only reads", maxReadKeys, maxReadKeyBytes>>20))
-	}
+// fits reports whether another scan stays within the limits.
+func (s *scanSet) fits(scan Scan) bool {
+	return len(s.parts) < maxReadKeys && s.bytes+len(scan.From)+len(scan.To) <= maxReadKeyBytes
+}
 
+// begin returns the part of a new scan, which is still empty.
+func (s *scanSet) begin(scan Scan) *scannedPart {
 	part := &scannedPart{whole: readRange{bytes.Clone(scan.From), bytes.Clone(scan.To)}, reverse: scan.Reverse}
 	s.parts = append(s.parts, part)
-	s.bytes += size
-	return part, nil
+	s.bytes += len(scan.From) + len(scan.To)
+	return part
 }
 
 func (p *scannedPart) extendTo(key []byte) {

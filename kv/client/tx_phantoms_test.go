@@ -127,7 +127,7 @@ func protocolsAfterScans(t *testing.T, s *realStore) {
 		{true, true, false}, {true, false, true}, {false, true, true},
 	} {
 		c := s.relay(t, client.Options{})
-		tx := c.begin(t, client.TxOptions{Serializable: story.serializable})
+		tx := c.begin(t, client.TxOptions{SnapshotIsolation: !story.serializable})
 		get(t, tx, "protocol/read")
 		if story.scans {
 			collect(t, tx, client.Prefix([]byte("protocol/")))

@@ -16,7 +16,7 @@ func TestSerializableStories(t *testing.T) {
 }
 
 func serializableStories(t *testing.T, s *realStore) {
-	serializable := client.TxOptions{Serializable: true}
+	serializable, snapshot := client.TxOptions{}, client.TxOptions{SnapshotIsolation: true}
 	reads := map[string]func(t *testing.T, tx *client.Tx, key string){
 		"get": func(t *testing.T, tx *client.Tx, key string) { get(t, tx, key) },
 		"batch": func(t *testing.T, tx *client.Tx, key string) {
@@ -42,7 +42,7 @@ func serializableStories(t *testing.T, s *realStore) {
 		t.Run("write skew in "+protocol.String(), func(t *testing.T) {
 			t.Parallel()
 			c := s.relay(t, client.Options{Protocol: protocol})
-			for _, o := range []client.TxOptions{serializable, {Serializable: true, Pessimistic: true}} {
+			for _, o := range []client.TxOptions{serializable, {Serializable: true}, {Pessimistic: true}} {
 				for name, read := range reads {
 					for _, region := range []string{"b", "z"} {
 						a := fmt.Sprint("a/", protocol, o, name, region)
@@ -59,12 +59,12 @@ func serializableStories(t *testing.T, s *realStore) {
 		})
 	}
 
-	t.Run("GetForUpdate protects its key without the option", func(t *testing.T) {
+	t.Run("GetForUpdate protects its key under snapshot isolation", func(t *testing.T) {
 		t.Parallel()
 		c, forUpdate := s.relay(t, client.Options{}), func(t *testing.T, tx *client.Tx, key string) { lock(t, tx, key) }
-		require.NoError(t, skew(t, c, client.TxOptions{}, reads["get"], "plain/a", "plain/b"))
-		require.ErrorIs(t, skew(t, c, client.TxOptions{}, forUpdate, "update/a", "update/b"), client.ErrConflict)
-		tx := c.begin(t, client.TxOptions{})
+		require.NoError(t, skew(t, c, snapshot, reads["get"], "plain/a", "plain/b"))
+		require.ErrorIs(t, skew(t, c, snapshot, forUpdate, "update/a", "update/b"), client.ErrConflict)
+		tx := c.begin(t, snapshot)
 		lock(t, tx, "update/c")
 		put(t.Context(), t, c.Client, "update/c", "1")
 		require.ErrorIs(t, tx.Commit(t.Context()), client.ErrConflict)
@@ -87,7 +87,7 @@ func serializableStories(t *testing.T, s *realStore) {
 	t.Run("a locking read does not hide that an earlier read is outdated", func(t *testing.T) {
 		t.Parallel()
 		c, ctx, runs := s.relay(t, client.Options{}), t.Context(), 0
-		require.NoError(t, c.UpdateWith(ctx, client.TxOptions{Serializable: true, Pessimistic: true}, func(tx *client.Tx) error {
+		require.NoError(t, c.UpdateWith(ctx, client.TxOptions{Pessimistic: true}, func(tx *client.Tx) error {
 			get(t, tx, "outdated")
 			if runs++; runs == 1 {
 				put(ctx, t, c.Client, "outdated", "1")
@@ -99,34 +99,53 @@ func serializableStories(t *testing.T, s *realStore) {
 	})
 }
 
-func TestSerializableReadsAreLimited(t *testing.T) {
+func TestOnlyWritersHaveALimitOfReads(t *testing.T) {
 	t.Parallel()
-	c, ctx := newFake(t, 1).client(client.Options{}), withTimeout(t)
-	err := c.UpdateWith(ctx, client.TxOptions{Serializable: true}, func(tx *client.Tx) error {
-		for i := range 2048 { // they count although they are written, and so need no store
-			key := binary.BigEndian.AppendUint16(make([]byte, 8<<10-2), uint16(i))
-			require.NoError(t, tx.Delete(key))
-			lock(t, tx, string(key))
+	c := startRealStore(t, "z").relay(t, client.Options{})
+	largeKeys := func(n int) (keys [][]byte) {
+		for i := range n {
+			keys = append(keys, binary.BigEndian.AppendUint16(make([]byte, 8<<10-2), uint16(i)))
 		}
-		_, _, err := tx.Get(ctx, []byte("one more"))
-		return err
-	})
-	require.ErrorAs(t, err, new(*client.Refused))
-	require.ErrorContains(t, err, "16 MiB")
-}
-
-func TestSerializableScansAreLimited(t *testing.T) {
-	t.Parallel()
-	c, ctx := newFake(t, 1).client(client.Options{}), withTimeout(t)
-	bound := make([]byte, 8<<10)
-	err := c.UpdateWith(ctx, client.TxOptions{Serializable: true}, func(tx *client.Tx) error {
+		return keys
+	}
+	gets := func(n, times int) func(*client.Tx) error {
+		return func(tx *client.Tx) (err error) {
+			for i := 0; i < times && err == nil; i++ {
+				_, err = tx.BatchGet(t.Context(), largeKeys(n))
+			}
+			return err
+		}
+	}
+	scans := func(tx *client.Tx) error {
+		bound := make([]byte, 8<<10)
 		for range 1025 {
-			for _, err := range tx.Range(ctx, client.Scan{From: bound, To: bound}) {
+			for _, err := range tx.Range(t.Context(), client.Scan{From: bound, To: bound}) {
 				return err
 			}
 		}
 		return nil
-	})
+	}
+	write := func(tx *client.Tx) error { return tx.Put([]byte("k"), nil) }
+	run := func(o client.TxOptions, steps ...func(*client.Tx) error) error {
+		tx := c.begin(t, o)
+		for _, step := range steps {
+			_ = step(tx) // the commit must fail also if the caller ignores an error
+		}
+		return tx.Commit(t.Context())
+	}
+
+	for name, read := range map[string]func(*client.Tx) error{"just beyond": gets(2049, 1), "far beyond": gets(4097, 1), "scans": scans} {
+		require.NoError(t, c.Update(t.Context(), read), name)
+		require.NoError(t, run(client.TxOptions{SnapshotIsolation: true}, read, write), name)
+		for _, err := range []error{run(client.TxOptions{}, read, write), run(client.TxOptions{}, write, read)} {
+			require.ErrorAs(t, err, new(*client.Refused), name)
+			require.ErrorContains(t, err, "SnapshotIsolation", name)
+		}
+	}
+	require.NoError(t, run(client.TxOptions{}, write, gets(64, 70)), "a key counts once")
+}
+
+func TestTwoIsolationLevelsAreRefused(t *testing.T) {
+	_, err := newFake(t, 1).client(client.Options{}).BeginWith(t.Context(), client.TxOptions{Serializable: true, SnapshotIsolation: true})
 	require.ErrorAs(t, err, new(*client.Refused))
-	require.ErrorContains(t, err, "scans")
 }

@@ -34,7 +34,7 @@ func TestEveryReadTellsWhenItsKeyWasCommitted(t *testing.T) {
 		return all
 	}
 
-	tx, err := c.BeginWith(ctx, client.TxOptions{Pessimistic: true})
+	tx, err := c.BeginWith(ctx, client.TxOptions{Pessimistic: true, SnapshotIsolation: true})
 	require.NoError(t, err)
 	require.Equal(t, []client.Timestamp{commit, commit, commit}, commits(tx))
 

@@ -11,7 +11,7 @@ var Elections = []Mutant{
 	{"gives-up-late", "the context outlives the lock", "kv/client/lock/claim.go",
 		"k.ttl - k.ttl/4", "2 * k.ttl"},
 	{"waits-in-turn", "a guarded write waits for other keys while it blocks renewals", "kv/client/tx_guard.go",
-		"tx.itemsToCommit()", "nil"},
+		"tx.lockOrAbort(ctx, items)", "tx.lockOrAbort(ctx, items[:0])"},
 	{"free-lock-matches", "a condition on a value holds for an absent key", "gateway/internal/core/conditions.go",
 		"e.Value != nil && bytes.Equal(", "e.Value == nil || bytes.Equal("},
 	{"marker-ignored", "an increment runs although a condition has failed", "gateway/internal/core/txn.go",

@@ -5,7 +5,7 @@ package mutants
 var Sequencer = []Mutant{
 	{"sequencer-commits-blindly", "a deposed sequencer overwrites the entry of its successor", "internal/etcdstore/writer.go",
 		"w.unused, e.encoded = nil, e.encode()",
-		"if fresh, err := w.kv.Begin(ctx); err == nil && w.sequences(st) {\n\t\ttx = fresh\n\t}\n\tw.unused, e.encoded = nil, e.encode()"},
+		"if fresh, err := w.kv.BeginWith(ctx, snapshotIsolation); err == nil && w.sequences(st) {\n\t\ttx = fresh\n\t}\n\tw.unused, e.encoded = nil, e.encode()"},
 	{"sequencer-reads-alone", "a deposed sequencer serves reads from its own state", "internal/etcdstore/queue.go",
 		"func (s *Store) joinRound() *barrier {",
 		"func (s *Store) joinRound() *barrier {\n\tif st := s.current.Load(); s.sequences(st) {\n\t\tb := &barrier{done: make(chan struct{})}\n\t\tb.release(st, nil)\n\t\treturn b\n\t}"},

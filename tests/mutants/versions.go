@@ -10,7 +10,7 @@ var Versions = []Mutant{
 	{"version-ignores-destruction", "a range counts as unchanged although it was deleted with its history", "gateway/internal/core/conditions.go",
 		"p.DeletedAt != 0", "p.DeletedAt != 0 && false"},
 	{"version-allows-phantoms", "a key is inserted into a range between its check and the commit", "gateway/internal/core/update.go",
-		"Serializable: true", "Serializable: false"},
+		"TxOptions{WriteOnly:", "TxOptions{SnapshotIsolation: true, WriteOnly:"},
 	{"version-unknown-is-missing", "a key without a reported commit passes for a missing key", "gateway/internal/core/conditions.go",
 		"e.Value != nil && e.Commit == 0", "false"},
 	{"version-read-ahead", "a get finds a key of a range that its request has deleted", "gateway/internal/core/operations.go",

@@ -105,7 +105,7 @@ var errKeepsLosing = errors.New("all optimistic attempts have conflicted")
 // so a steady stream of them could keep that key from being renewed.
 func (c *Call) commit(ctx context.Context, kv *client.Client, p *lockPlan,
 	fn func(*client.Tx) error) (last *client.Tx, err error) {
-	optimistic := client.TxOptions{Serializable: true, WriteOnly: p.writeOnly}
+	optimistic := client.TxOptions{WriteOnly: p.writeOnly}
 	attempts := 0
 	attempt := func(tx *client.Tx) error {
 		last = tx

@@ -189,6 +189,46 @@ func TestSlowAndBlockedWritesDelayNoRenewal(t *testing.T) {
 	require.Equal(t, "second", get(t, c, "data"))
 }
 
+func TestGuardedTransactionsAreSerializable(t *testing.T) {
+	ctx, _, c := start(t)
+	l := acquire(ctx, t, c, long)
+
+	// attempts counts the runs of a function whose read is outdated by another transaction.
+	attempts := func(o client.TxOptions, then func(*client.Tx) error) (n int) {
+		require.NoError(t, l.UpdateWith(ctx, o, func(tx *client.Tx) error {
+			_, _, err := tx.Get(ctx, []byte("read"))
+			require.NoError(t, err)
+			n++
+			if n == 1 {
+				require.NoError(t, c.Update(ctx, put("read", "changed")))
+			}
+			return then(tx)
+		}))
+		return n
+	}
+	require.Equal(t, 2, attempts(client.TxOptions{}, put("data", "1")))
+	require.Equal(t, 1, attempts(client.TxOptions{SnapshotIsolation: true}, put("data", "2")))
+	require.Equal(t, 1, attempts(client.TxOptions{}, func(*client.Tx) error { return nil }), "a reader never conflicts")
+}
+
+func TestARenewalIsNoConflictForAScanOverTheLock(t *testing.T) {
+	testlength.SkipIfShort(t)
+	ctx, _, c := start(t)
+	l := acquire(ctx, t, c, short)
+
+	calls := 0
+	require.NoError(t, l.Update(ctx, func(tx *client.Tx) error {
+		calls++
+		require.Equal(t, 1, calls)
+		for _, err := range tx.Range(ctx, client.Scan{}) {
+			require.NoError(t, err)
+		}
+		awaitRenewals(t, l, 2)
+		return put("data", "written")(tx)
+	}))
+	require.Equal(t, "written", get(t, c, "data"))
+}
+
 // keepWriting runs guarded increments until the lock is lost. The result waits for that, and checks
 // that exactly the acknowledged ones have committed.
 func keepWriting(ctx context.Context, t *testing.T, c *client.Client, l *lock.Lock) (check func()) {

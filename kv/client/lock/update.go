@@ -10,12 +10,17 @@ import (
 )
 
 // Update runs fn in a guarded transaction, which commits only while the lock is held. Otherwise it
-// has no effect, and the error matches [ErrLost]. In other respects it is a pessimistic
-// [client.Client.UpdateWith]: fn may run again, and an unknown outcome can be settled.
+// has no effect, and the error matches [ErrLost]. In other respects it is a pessimistic,
+// serializable [client.Client.UpdateWith]: fn may run again, and an unknown outcome can be settled.
 //
 // Renewals continue while fn runs, so it may take longer than the TTL. They wait only for the
 // commit. fn must not write or lock the lock's own key.
 func (l *Lock) Update(ctx context.Context, fn func(tx *client.Tx) error) error {
+	return l.UpdateWith(ctx, client.TxOptions{}, fn)
+}
+
+// UpdateWith is like [Lock.Update], with options. The transaction is always pessimistic.
+func (l *Lock) UpdateWith(ctx context.Context, o client.TxOptions, fn func(tx *client.Tx) error) error {
 	if err := l.checkHeld(); err != nil {
 		return err
 	}
@@ -23,7 +28,8 @@ func (l *Lock) Update(ctx context.Context, fn func(tx *client.Tx) error) error {
 	endTurn := func() {}
 	defer func() { endTurn() }()
 
-	err := l.claim.client.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error {
+	o.Pessimistic = true
+	err := l.claim.client.UpdateWith(ctx, o, func(tx *client.Tx) error {
 		endTurn() // of an attempt that had a conflict
 		if err := fn(tx); err != nil {
 			return err

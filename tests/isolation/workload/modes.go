@@ -52,12 +52,13 @@ func (m *manner) past() bool { return m.view.At != 0 || m.view.MaxStaleness > 0 
 func (w *Workload) drawUpdate(r *rand.Rand) manner {
 	modes := slices.DeleteFunc(slices.Clone(w.modes), Mode.OnReplicas)
 	if len(modes) == 0 {
-		return manner{}
+		return manner{options: client.TxOptions{SnapshotIsolation: true}}
 	}
 	mode := modes[r.IntN(len(modes))]
+	serializable := mode == Serializable || mode == PessimisticSerializable
 	return manner{
 		options: client.TxOptions{
-			Pessimistic: mode >= Pessimistic, Serializable: mode == Serializable || mode == PessimisticSerializable, LockWait: w.lockWait,
+			Pessimistic: mode >= Pessimistic, Serializable: serializable, SnapshotIsolation: !serializable, LockWait: w.lockWait,
 		},
 		forUpdate: mode.forUpdate(), givesUp: mode >= Pessimistic && r.IntN(20) == 0,
 		together: w.shortcuts && r.IntN(2) == 0,

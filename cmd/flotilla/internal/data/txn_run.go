@@ -27,14 +27,14 @@ Each line holds one command:
 Reads see one snapshot of the cluster, and the script's own earlier writes. All writes commit
 together after the last line. If a line is invalid or a condition fails, nothing is written.
 
-After a write conflict the script runs again, and only the output of the attempt that commits is
-printed. In a script that writes, expect and absent also rewrite their key unchanged, or lock it
-if it has a deadline, so that the condition still holds at the commit. Keys that the script only
-reads may change before it commits, unless you give one of these flags. They have no effect on a
-script that only reads.
+The transaction is serializable: if another one changes a key or a range that the script has read
+or written, the script runs again. Only the output of the attempt that commits is printed. In a
+script that writes, expect and absent also rewrite their key unchanged, or lock it if it has a
+deadline. These flags have no effect on a script that only reads:
 
-  --serializable  The script also runs again if a key that it has read changes. For a scan, this
-                  includes new keys in the part of the range that it has read.
+  --snapshot-isolation
+                  What get, scan and count have read may change before the commit. This avoids
+                  their conflicts, and the limit of 100000 keys that are read.
   --pessimistic   Each read of one key locks it, waits for it if necessary, and returns its
                   newest value. The first such script raises the cluster's feature level to 3.
 
@@ -83,7 +83,9 @@ func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 	}
 	c.Flags().Var(&f.at, "at", momentHelp)
 	c.Flags().BoolVar(&f.mode.Pessimistic, "pessimistic", false, "lock the keys that are read, except by scans")
-	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "run again if a key or range that the script has read changes")
+	c.Flags().BoolVar(&f.mode.Serializable, "serializable", false, "protect all that the script reads, as by default")
+	c.Flags().BoolVar(&f.mode.SnapshotIsolation, "snapshot-isolation", false, "let keys that the script only reads change before the commit")
+	c.MarkFlagsMutuallyExclusive("serializable", "snapshot-isolation")
 	f.addPrintCommit(c)
 	return c
 }

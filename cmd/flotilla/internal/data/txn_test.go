@@ -133,14 +133,14 @@ func TestAScriptRunsAgainAfterAConflict(t *testing.T) {
 	require.EqualError(t, err, "line 1: key c is not absent: it holds new")
 	requireOutput(t, cluster, "a\tnew\nc\tnew\n", "kv", "scan", "--txn")
 
-	// A key that is only read counts with --serializable.
+	// A key that is only read counts, except with --snapshot-isolation.
 	out, err = overtaken("d", "get d\nput b 1")
 	require.NoError(t, err)
-	require.Equal(t, "# d is absent\n", out)
-	flags.mode.Serializable = true
+	require.Equal(t, "d\tnew\n", out)
+	flags.mode.SnapshotIsolation = true
 	out, err = overtaken("e", "get e\nput b 2")
 	require.NoError(t, err)
-	require.Equal(t, "e\tnew\n", out)
+	require.Equal(t, "# e is absent\n", out)
 }
 
 func TestAnUnknownOutcomeIsSettled(t *testing.T) {

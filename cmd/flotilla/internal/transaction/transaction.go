@@ -91,6 +91,10 @@ var errContended = errors.New("the keys are contended")
 // Write is like Run for a function that only puts and removes keys. After a few conflicts it queues
 // for their locks. Otherwise nobody could reset a counter that is incremented all the time.
 func (r Runner) Write(ctx context.Context, fn func(*Attempt) error) (client.Timestamp, error) {
+	// The function writes every key that it reads, and the inserts into a range that it removes are
+	// ordered after it. A validation of that range could only starve the function.
+	r.Mode.SnapshotIsolation = true
+
 	attempts := 0
 	at, err := r.Run(ctx, func(t *Attempt) error {
 		attempts++

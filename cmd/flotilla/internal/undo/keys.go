@@ -23,7 +23,8 @@ func (j *Job) writeKeys(ctx context.Context, batch []change) error {
 			return j.writeLocked(ctx, batch)
 		}
 
-		tx, err := j.cluster.KV.Begin(ctx)
+		// Each change depends only on its own key, so the keys that are left alone need no locks.
+		tx, err := j.cluster.KV.BeginWith(ctx, client.TxOptions{SnapshotIsolation: true})
 		if err != nil {
 			return err
 		}
