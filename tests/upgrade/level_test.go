@@ -67,7 +67,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	run(t, c, late, current(t))
 	require.NoError(t, late.WaitReady(within(t, time.Minute)))
 	requireValue(t, kv, "forever", "3")
-	require.Equal(t, 1, rowsOnDisk(t, c, dir, "", 1))
+	require.Equal(t, 1, rowsOnDisk(t, c, dir, 1))
 	require.Contains(t, identity(t, dir, late.Name, "STORE"), "format 3")
 }
 
