@@ -18,7 +18,7 @@ import (
 
 func TestAdvanceExpiresValuesAndNothingElse(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t)
+	c := testcluster.Start(t, testcluster.Raw())
 	require.NoError(t, c.Client().PutTTL(t.Context(), key, []byte("v"), 48*time.Hour))
 	c.Advance(47 * time.Hour)
 	require.Equal(t, "v", raw.get(t, c, key))
@@ -86,7 +86,7 @@ func abandonLock(t *testing.T, c *testcluster.Cluster, ttl time.Duration) {
 
 func TestAdvanceByExactlyTheTTL(t *testing.T) {
 	t.Parallel()
-	c, key := testcluster.Start(t, testcluster.Stores(1)), []byte("key")
+	c, key := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw()), []byte("key")
 	require.NoError(t, c.Client().PutTTL(t.Context(), key, nil, time.Hour))
 
 	c.Advance(time.Hour)

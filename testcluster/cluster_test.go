@@ -89,6 +89,7 @@ func TestDataSurvivesARestartOfAllMembers(t *testing.T) {
 			t.Parallel()
 			c := testcluster.Start(t, tc.options...)
 			require.Empty(t, tc.get(t, c, key))
+			tc.split(c) // decides the kind
 			tc.put(t, c, key, name)
 			for m := range tc.stores + 1 {
 				c.Kill(m)

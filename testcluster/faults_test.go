@@ -28,7 +28,7 @@ func requireNoWrite(t *testing.T, c *testcluster.Cluster) {
 
 func TestKillAndRestart(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t)
+	c := testcluster.Start(t, testcluster.Raw())
 	first := c.Leader(key)
 	c.Kill(first)
 	second := c.Leader(key)
@@ -112,7 +112,7 @@ func TestKillsUnderLoadLoseNoAcknowledgedWrite(t *testing.T) {
 
 func TestAnIsolatedLeaderIsReplacedAndReturnsAfterHeal(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t)
+	c := testcluster.Start(t, testcluster.Raw())
 	raw.put(t, c, key, "old")
 	old := c.Leader(key)
 	c.Partition(old)
@@ -130,7 +130,7 @@ func TestAnIsolatedLeaderIsReplacedAndReturnsAfterHeal(t *testing.T) {
 func TestCutsAddUpAndOutlastARestart(t *testing.T) {
 	testlength.SkipIfShort(t)
 	t.Parallel()
-	c := testcluster.Start(t)
+	c := testcluster.Start(t, testcluster.Raw())
 	raw.put(t, c, key, "1")
 	leader := c.Leader(key)
 	follower := leader%3 + 1
@@ -149,7 +149,7 @@ func TestCutsAddUpAndOutlastARestart(t *testing.T) {
 // A store needs the scheduler for the cluster's first write.
 func TestClientsReachASchedulerThatStoresDoNot(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Stores(1))
+	c := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
 	c.Partition(testcluster.Scheduler)
 	requireNoWrite(t, c)
 	kv, err := client.Dial(t.Context(), []string{c.Endpoint()}, nil, client.Options{})

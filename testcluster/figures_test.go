@@ -35,7 +35,7 @@ func storeCounts(t *testing.T, f *admin.Figures) (written uint64, regions map[ui
 
 func TestFiguresOfRealStores(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t)
+	c := testcluster.Start(t, testcluster.Raw())
 	c.SplitRaw([]byte("m"))
 	api, key, value := adminOf(t, c), []byte("z"), strings.Repeat("v", 10_000)
 	await := func(what string, condition func(*admin.Figures) bool) (f *admin.Figures) {

@@ -251,6 +251,7 @@ func TestGCLeavesAnUndecidedClusterAlone(t *testing.T) {
 	c.Advance(4 * time.Hour)
 	_, _, err := c.api.RunGC(t.Context())
 	require.ErrorContains(t, err, "holds no transactions")
+	c.SplitRaw()
 	require.NoError(t, c.Client().Put(t.Context(), []byte("raw"), nil))
 	require.Zero(t, c.state().TxnSafePoint)
 }

@@ -62,7 +62,7 @@ func TestSplitAndLeader(t *testing.T) {
 // A new replica gets its data in a snapshot.
 func TestSnapshotsWorkInMemory(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Stores(4))
+	c := testcluster.Start(t, testcluster.Stores(4), testcluster.Raw())
 	raw.put(t, c, key, "v")
 	s := schedulerOf(t, c)
 	r, err := s.GetRegion(t.Context(), key)

@@ -36,7 +36,9 @@ const storeOfZone = async (zone: string) => (await stores()).find((s) => s.label
 before(async () => {
   browser = await launch("--host-resolver-rules=MAP rebound.test 127.0.0.1");
   await cluster.start(3, ["a", "b", "c", "d"], {
-    scheduler: ["--set", "console.browse-keys=true", "--set", 'replication.location-labels=["zone"]'],
+    scheduler: ["new-cluster.kind=raw", "console.browse-keys=true", 'replication.location-labels=["zone"]'].flatMap(
+      (setting) => ["--set", setting],
+    ),
     store: ["--set", "server.slow-request-threshold=1us"],
   });
   for (const [key] of troublesome) await cluster.run("kv", "put", `hex:${key}`, `hex:${key}`);

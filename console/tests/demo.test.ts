@@ -11,7 +11,7 @@ test("the demo's page shows its load, versions of keys, waiters for a lock, an e
   t.after(() => cluster.close());
   const browser = await launch();
   t.after(() => browser.close());
-  await cluster.startDemo("--txn");
+  await cluster.startDemo();
   const tab = await Tab.open(browser, `http://${cluster.address}/console/`);
 
   await tab.go("");
@@ -27,7 +27,7 @@ test("the demo's page shows its load, versions of keys, waiters for a lock, an e
   await tab.card("Requests").locator("canvas").waitFor();
   await tab.audit();
 
-  for (const value of ["first", "second"]) await cluster.run("kv", "put", "--txn", "zebra/1", value);
+  for (const value of ["first", "second"]) await cluster.run("kv", "put", "zebra/1", value);
   await tab.go("keys");
   await tab.page.getByLabel("First key").fill("zebra/");
   await tab.page.keyboard.press("Enter");

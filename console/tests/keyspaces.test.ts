@@ -33,7 +33,7 @@ test("a keyspace shows its load, and its finding leads to it when it is full", a
   await tab.page.getByText("Busiest").click();
   let written = 0;
   await until("size and load", async () => {
-    await cluster.run("kv", "put", "--txn", `esc:${markup}\\xfd${written++}`, "v".repeat(100_000));
+    await cluster.run("kv", "put", `esc:${markup}\\xfd${written++}`, "v".repeat(100_000));
     const { usage } = await cluster.get<Keyspace>("flotilla/keyspaces/volume");
     return usage.bytes > 2 ** 20 && (await rows().first().innerText()).startsWith("volume");
   });

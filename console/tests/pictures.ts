@@ -16,7 +16,7 @@ const fillingSeconds = Number(process.env.FILLING_SECONDS ?? 300);
 const cluster = new Cluster();
 const browser = await launch();
 try {
-  await cluster.startDemo("--txn");
+  await cluster.startDemo();
   const tab = await Tab.open(browser, `http://${cluster.address}/console/`);
   await tab.go("");
   await pause(1000 * fillingSeconds);

@@ -26,7 +26,7 @@ before(async () => {
   browser = await launch();
   const flags = { scheduler: ["--set", "replication.max-replicas=1"] };
   await Promise.all([east, west].map((c) => c.start(1, ["a"], flags)));
-  await east.run("kv", "put", "--txn", "order/1", "paid");
+  await east.run("kv", "put", "order/1", "paid");
   east.spawn(["backup", "follow", url, "--interval", "1s", "--state-dir", "state", "--scheduler", east.address]);
   follower = follow();
   eastTab = await Tab.open(browser, `http://${east.address}/console/`);

@@ -32,7 +32,7 @@ func TestMemoryUnderACrowd(t *testing.T) {
 	}
 	binary, err := process.Binary()
 	require.NoError(t, err)
-	dev, err := process.StartDev(rpcContext(t), binary, t.TempDir(), 1, "--engine", "pebble")
+	dev, err := process.StartDev(rpcContext(t), binary, t.TempDir(), 1, "--raw", "--engine", "pebble")
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, dev.Kill()) }()
 	value, get := strings.Repeat("v", maxValue), &pb.GetRequest{Key: []byte("k")}

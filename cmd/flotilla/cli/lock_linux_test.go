@@ -93,6 +93,7 @@ func TestLockRunsTheCommand(t *testing.T) {
 
 func TestLockOnARawCluster(t *testing.T) {
 	s := newLockScene(t)
+	s.SplitRaw()
 	require.NoError(t, s.Client().Put(s.ctx, []byte("k"), []byte("v")))
 	s.run(`$LOCK job -- true`, 4, `a lock needs transactional keys`)
 }

@@ -235,7 +235,8 @@ func TestANewClusterStaysUndecidedAndThenShowsRawKeys(t *testing.T) {
 	require.Empty(t, keys)
 
 	longest := strings.Repeat("\xff", maxKeyBytes)
-	require.NoError(t, r.kv.PutTTL(t.Context(), []byte("a"), []byte("expires"), time.Hour), "the first write decides the kind")
+	r.cluster.SplitRaw() // fails if the browser has made the cluster transactional
+	require.NoError(t, r.kv.PutTTL(t.Context(), []byte("a"), []byte("expires"), time.Hour))
 	require.NoError(t, r.kv.Put(t.Context(), []byte(longest), make([]byte, 5000)))
 	r.cluster.SplitRaw([]byte("b"), []byte("c"))
 	keys = r.all(1)
