@@ -21,11 +21,11 @@ const (
 )
 
 // addedPackages lists the importable packages that the last release does not have.
-var addedPackages = []string{"kv/client/tuple"}
+var addedPackages = []string{}
 
-// versions lists the constants whose values may change, because they name the newest version of
-// something.
-var versions = []string{"./proto/kind.Level"}
+// promised matches a change in a package that the manual offers to programs.
+var promised = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(kv/client(/lock|/tuple)?|backup|embedded|testcluster|` +
+	`gateway|security|raft|scheduler/admin(/keyspaceadmin|/accessadmin)?|proto/(gateway|feed|topology)pb)[.:]`)
 
 func TestExportedNamesOfTheRelease(t *testing.T) {
 	requireRelease(t)
@@ -41,23 +41,21 @@ func TestExportedNamesOfTheRelease(t *testing.T) {
 func TestPlantedChangesAreFound(t *testing.T) {
 	requireRelease(t)
 	before := writeModule(t, map[string]string{
-		"kv":          "const Limit = 1; type Locator interface{ A() }; type Key struct{ N int }; func Gone() {}",
-		"proto/kind":  "const Level = 2",
+		"kv/client":   "const Limit = 1; type Locator interface{ A() }; type Key struct{ N int }; func Gone() {}",
+		"kv/raw":      "func Gone() {}",
 		"internal/in": "func Gone() {}",
-		"tests/rig":   "func Gone() {}",
 		"tests/gone":  "",
 	})
 	after := writeModule(t, map[string]string{
-		"kv":              "const Limit = 2; type Locator interface{ A(); B() }; type Key struct{ N int; B []byte }; func New() {}",
-		"proto/kind":      "const Level = 3",
+		"kv/client":       "const Limit = 2; type Locator interface{ A(); B() }; type Key struct{ N int; B []byte }; func New() {}",
+		"kv/raw":          "",
 		"internal/in":     "",
-		"tests/rig":       "",
 		"kv/internal/new": "",
 		"examples/new":    "",
 		"attic":           "",
 	})
 	found := forbidden(compare(t, before, after))
-	wanted := []string{"kv.Limit: value changed", "kv.Locator.B: added", "kv.Key: old is comparable", "kv.Gone: removed", "attic: added"}
+	wanted := []string{"client.Limit: value changed", "client.Locator.B: added", "client.Key: old is comparable", "client.Gone: removed", "attic: added"}
 	for _, text := range wanted {
 		require.Contains(t, strings.Join(found, "\n"), text)
 	}
@@ -81,8 +79,7 @@ func compare(t *testing.T, before, after string) string {
 }
 
 var (
-	notPromised  = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(tests|kv/tests|examples)/`)
-	changedValue = regexp.MustCompile(`^(\S+): value changed from `)
+	notForUsers  = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(tests|kv/tests|examples)/`)
 	addedPackage = regexp.MustCompile(`^package ` + regexp.QuoteMeta(module) + `/(\S+): added$`)
 )
 
@@ -94,15 +91,13 @@ func forbidden(report string) (changes []string) {
 		switch {
 		case !isChange:
 			compatible = compatible || line == "Compatible changes:"
-		case notPromised.MatchString(change):
+		case notForUsers.MatchString(change):
 		case compatible:
 			if m := addedPackage.FindStringSubmatch(change); m != nil && !slices.Contains(addedPackages, m[1]) {
 				changes = append(changes, change+"; move it under internal/, or list it in addedPackages if it is meant for users")
 			}
-		default:
-			if m := changedValue.FindStringSubmatch(change); m == nil || !slices.Contains(versions, m[1]) {
-				changes = append(changes, change+"; released programs may depend on it: keep it, and add a new name beside it")
-			}
+		case promised.MatchString(change):
+			changes = append(changes, change+"; released programs may depend on it: keep it, and add a new name beside it")
 		}
 	}
 	return changes

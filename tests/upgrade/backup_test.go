@@ -19,9 +19,9 @@ func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	for name, r := range map[string]*released{
-		"first": first, "second": second, "third": third, "fourth": fourth, "last": latest,
+		"first": first, "second": second, "third": third, "fourth": fourth, "fifth": fifth, "last": latest,
 		"second with transactions": second, "third with transactions": third,
-		"fourth with transactions": fourth, "last with transactions": latest,
+		"fourth with transactions": fourth, "fifth with transactions": fifth, "last with transactions": latest,
 	} {
 		t.Run(name, func(t *testing.T) {
 			transactional := strings.HasSuffix(name, "with transactions")

@@ -23,7 +23,7 @@ func TestReleasesReadCompressedFiles(t *testing.T) {
 	keyOf := func(i int) []byte { return fmt.Appendf(nil, "key%05d", i) }
 	valueOf := func(i int) []byte { return bytes.Repeat(keyOf(i), valueBytes/8) }
 
-	for _, r := range []*released{first, second, third, fourth, latest} {
+	for _, r := range []*released{first, second, third, fourth, fifth, latest} {
 		t.Run(r.Number, func(t *testing.T) {
 			if r != latest {
 				skipIfShort(t)

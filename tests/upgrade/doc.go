@@ -29,7 +29,7 @@
 // watches must also survive the upgrade of the keyspace, which old gateways then reject.
 //
 // Clusters of the last release go through the same two upgrades. The one with TLS has a revoked user
-// from the start, so its directories have the newest format.
+// from the start.
 //
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.

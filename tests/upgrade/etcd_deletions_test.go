@@ -20,7 +20,7 @@ import (
 // gateway of 0.5.0 rejects the keyspace.
 func TestLargeDeletionsNeedAnUpgradedKeyspace(t *testing.T) {
 	t.Parallel()
-	c, _, _ := start(t, latest.binary(t), 1)
+	c, _, _ := start(t, fifth.binary(t), 1)
 	ctx := within(t, 5*time.Minute)
 	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
 	for range 2 {
@@ -73,7 +73,7 @@ func TestLargeDeletionsNeedAnUpgradedKeyspace(t *testing.T) {
 		})
 	}
 	requireRejection()
-	replace(t, c, old.Role, latest.binary(t))
+	replace(t, c, old.Role, fifth.binary(t))
 	requireRejection()
 }
 
@@ -82,7 +82,7 @@ func TestLargeDeletionsNeedAnUpgradedKeyspace(t *testing.T) {
 func TestARestoredKeyspaceWaitsForItsFeatureLevel(t *testing.T) {
 	t.Parallel()
 	source, _, _ := start(t, current(t), 1)
-	c, _, _ := start(t, latest.binary(t), 1)
+	c, _, _ := start(t, fifth.binary(t), 1)
 	ctx, dir, state := within(t, 5*time.Minute), t.TempDir(), t.TempDir()
 	flotilla := func(c *process.Cluster, args ...string) (string, error) {
 		out, err := exec.CommandContext(ctx, current(t), append(args, c.Flags()...)...).CombinedOutput()

@@ -24,7 +24,7 @@ const (
 	// fourthFormat is the format of data directories that have deadlines and kinds of keyspaces.
 	fourthFormat = 7
 
-	// latestFormat is the newest format that the last release writes. Only a cluster with TLS reaches it.
+	// latestFormat is the format after the revocation of a user. Only a cluster with TLS reaches it.
 	latestFormat = 8
 )
 

@@ -22,6 +22,7 @@ var (
 	second = newReleased("second", earlier[1])
 	third  = newReleased("third", earlier[2])
 	fourth = newReleased("fourth", earlier[3])
+	fifth  = newReleased("fifth", earlier[4])
 	latest = newReleased("last", earlier[len(earlier)-1])
 )
 
