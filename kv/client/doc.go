@@ -31,8 +31,8 @@
 //   - [Client.Watch] follows the changes of a range.
 //   - [Client.Txn] has counters and conditional writes.
 //
-// [Client.UpdateWith] offers serializable and pessimistic transactions, and [Client.ViewWith] reads from
-// followers. The packages tuple and lock, below this one, have ordered keys and distributed locks.
+// [Client.UpdateWith] offers pessimistic transactions and snapshot isolation, and [Client.ViewWith]
+// reads from followers. The packages tuple and lock, below this one, have ordered keys and distributed locks.
 //
 // # Errors and retries
 //

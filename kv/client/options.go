@@ -37,8 +37,7 @@ type Options struct {
 	// AllKeyspaces implies it.
 	RawOnly bool
 
-	// AtomicWrites makes raw puts and deletes wait for a compare-and-swap of their keys, which could
-	// otherwise overwrite them. It sets for_cas in the requests. [Client.DeleteRange] always waits.
+	// AtomicWrites changes nothing: raw puts and deletes always exclude a compare-and-swap of their keys.
 	AtomicWrites bool
 
 	// Connections is the number of connections to each store. The default is 1. One

@@ -13,10 +13,6 @@ import (
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// writerOptions are for every client that may write raw keys. Without AtomicWrites, another
-// client's compare-and-swap could undo a write that has succeeded.
-var writerOptions = client.Options{AtomicWrites: true}
-
 // kvFlags are shared by the kv commands.
 type kvFlags struct {
 	command.Flags
@@ -33,7 +29,7 @@ func (f *kvFlags) transactional() bool { return f.txn || f.at.Given() }
 
 // withKeys is like WithClient, but first sets f.txn unless the command works on raw keys.
 func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
-	return f.WithClients(f.Timeout, writerOptions, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 		if f.transactional() {
 			f.halves.warn(ctx, c, true)
 		} else {

@@ -16,7 +16,7 @@ import (
 func (f *kvFlags) withBulk(c *cobra.Command, do func(context.Context, bulk.Cluster) error) error {
 	f.WaitLong(c, command.NoTimeLimit)
 	defer command.LimitMemory(0)()
-	return f.WithClients(f.Timeout, writerOptions, func(ctx context.Context, s *scheduler.Client, kv *client.Client) error {
+	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, kv *client.Client) error {
 		is, err := f.kindOfKeys(ctx, s, kv)
 		if err != nil {
 			return err

@@ -82,6 +82,9 @@ func removeInBatches(ctx context.Context, con *command.Console, c *client.Client
 	progress := con.StartProgress(&f.Format)
 	defer progress.Stop()
 
+	// Keys that are inserted into a batch's range remain. As conflicts, they could starve the batch.
+	f.mode.SnapshotIsolation = true
+
 	var removed, size uint64
 	for {
 		var keys [][]byte

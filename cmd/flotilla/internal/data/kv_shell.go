@@ -37,7 +37,7 @@ See docs/build/command-line.md#the-interactive-shell.`,
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 			defer cancel()
-			return f.Connect(ctx, writerOptions, func(s *scheduler.Client, c *client.Client) error {
+			return f.Connect(ctx, client.Options{}, func(s *scheduler.Client, c *client.Client) error {
 				o.Client, o.Txn = c, f.txn
 				o.Kind = func(ctx context.Context) (kind.Kind, error) { return f.kindOfKeys(ctx, s, c) }
 				o.KV = func(ctx context.Context, transactional bool) *cobra.Command {
@@ -53,5 +53,6 @@ See docs/build/command-line.md#the-interactive-shell.`,
 		},
 	}
 	c.Flags().BoolVar(&o.NoHistory, "no-history", false, "neither read nor write the history file")
+	c.Flags().BoolVar(&o.SnapshotIsolation, "snapshot-isolation", false, "let keys that a transaction only reads change before its commit")
 	return c
 }

@@ -66,7 +66,7 @@ With --etcd it also serves the etcd API, and prints an endpoint for etcdctl.`,
 	}
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port (default: an offset at which all ports are free)")
 	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; with more than one, the demo also changes their leader")
-	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble")
+	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: pebble (the default) or badger")
 	c.Flags().BoolVar(&d.once, "once", false, "exit after the demonstration")
 	c.Flags().BoolVar(&d.raw, "raw", false, "use raw keys, as TiKV's raw clients need; the cluster then has no transactions")
 	c.Flags().BoolVar(&txn, "txn", false, "use transactional keys, which is the default")

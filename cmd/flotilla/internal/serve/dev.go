@@ -59,7 +59,7 @@ the endpoint for etcdctl. This makes a new cluster transactional.`,
 	c.Flags().IntVar(&o.Schedulers, "schedulers", 1, "number of schedulers; if omitted, an existing cluster keeps its number")
 	c.Flags().StringVar(&o.Dir, "data-dir", "flotilla-data", "directory of the cluster; an existing cluster is reopened")
 	c.Flags().IntVar(&o.PortOffset, "port-offset", 0, "number to add to every port")
-	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: badger or pebble; an existing directory keeps its engine")
+	c.Flags().StringVar(&o.Engine, "engine", "", "storage engine: pebble (the default) or badger; an existing directory keeps its engine")
 	c.Flags().DurationVar(&o.GCLifeTime, "gc-life-time", 0, "how long old versions stay readable before GC deletes them (default 3h)")
 	c.Flags().BoolVar(&browse, "browse-keys", false, "show keys and values in the console (console.browse-keys)")
 	c.Flags().BoolVar(&raw, "raw", false, "make a new cluster raw: it then has no transactions")

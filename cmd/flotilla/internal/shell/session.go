@@ -174,7 +174,7 @@ func (s *session) begin(ctx context.Context) error {
 		return command.Advise(errcode.New(errcode.WrongDataKind, "the shell works on the raw keys of this keyspace, which have no transactions"),
 			"flotilla kv shell --txn"+s.Flags.KeyspaceArgument())
 	}
-	tx, err := s.Client.Begin(ctx)
+	tx, err := s.Client.BeginWith(ctx, client.TxOptions{SnapshotIsolation: s.SnapshotIsolation})
 	if err == nil {
 		s.open = &openTransaction{keys: &script.InTransaction{Attempt: &transaction.Attempt{Tx: tx}}}
 	}

@@ -17,7 +17,7 @@ import (
 const Help = `Each line holds one command:
 ` + script.CommandsHelp + `
   watch, import, export     as in flotilla kv, but not inside a transaction
-  begin                     begin a transaction
+  begin                     begin a serializable transaction
   commit                    commit its writes together
   rollback                  end it without its writes
   help [COMMAND]            print this list, or all flags of a command
@@ -46,6 +46,9 @@ type Options struct {
 	KV        func(ctx context.Context, transactional bool) *cobra.Command
 	Txn       bool // use transactions also where raw keys are possible
 	NoHistory bool
+
+	// SnapshotIsolation applies to the transactions of begin, which are otherwise serializable.
+	SnapshotIsolation bool
 }
 
 // Run runs the commands of standard input. ctx applies only to the start.
