@@ -107,6 +107,20 @@ func TestShellInTransactions(t *testing.T) {
 		piped(t, cluster, 0, "begin\nput b 1\ncommit\nscan", "--keyspace=app", "--txn"))
 }
 
+func TestShellTransactionsAreSerializable(t *testing.T) {
+	t.Parallel()
+	cluster := testcluster.Start(t, testcluster.Stores(1))
+	for outcome, flags := range map[string][]string{"nothing was written": nil, "committed at": {"--snapshot-isolation"}} {
+		requireOutput(t, cluster, "", "kv", "put", "read", "old")
+		d := inTerminal(t, kvProcess(t, cluster, append([]string{"shell"}, flags...)...))
+		d.send("begin\rput written 1\rget read\r", "read\told")
+		requireOutput(t, cluster, "", "kv", "put", "read", "new")
+		d.send("commit\r", outcome, "flotilla> ")
+		d.send("\x04")
+		d.ends(0)
+	}
+}
+
 func TestShellHistoryAndInterruptions(t *testing.T) {
 	t.Parallel()
 	cluster, home := testcluster.Start(t, testcluster.Stores(1)), t.TempDir()
