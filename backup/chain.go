@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
+	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
@@ -67,10 +68,16 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	if err := j.checkDestination(ctx); err != nil {
 		return nil, err
 	}
+	if err := j.checkEncryption(ctx); err != nil {
+		return nil, err
+	}
 
 	full, err := j.newest(ctx)
-	if full == nil {
+	if err != nil {
 		return nil, err
+	}
+	if full == nil {
+		return nil, j.checkPrefix(ctx)
 	}
 	e, err := folder{j.bucket, full.ID}.entry(ctx)
 	if err != nil {
@@ -85,6 +92,9 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	}
 	if e.State != Complete {
 		j.withdraw(ctx, full.ID)
+	}
+	if err := j.keepUnreadable(ctx, full.ID, e.Err); err != nil {
+		return nil, err
 	}
 	if err := j.checkTime(ctx, full.ID, e.survey.End); err != nil {
 		return nil, err
@@ -103,6 +113,23 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 		return nil, j.succeed(ctx, j.writer(full, e.survey, catalog), catalog)
 	}
 	return j.takeOver(ctx, j.writer(full, e.survey, catalog))
+}
+
+// keepUnreadable returns an error if a chain must not be given up for a fault, which may be nil.
+//
+// A read that fails says nothing about the file. The storage may be throttling with an unknown code,
+// or have lost its credentials or its server for a moment, and a new chain would leave a gap. So the
+// job keeps trying for as long as the chain has its hold. Only archived files do not come back by
+// themselves.
+func (j *chainJob) keepUnreadable(ctx context.Context, id string, fault error) error {
+	if !isUnreadable(fault) || bucket.IsArchived(fault) || j.options.NewChain {
+		return nil
+	}
+	holds, err := j.Holds(ctx)
+	if err != nil || heldEnd(holds, id) == 0 {
+		return err
+	}
+	return chainUnavailable{id, fault}
 }
 
 // succeed lets the next chain begin where one with other recipients ends, so that no time lies between
@@ -226,6 +253,9 @@ func (j *chainJob) newest(ctx context.Context) (*manifest, error) {
 		}
 		switch m, err := (folder{j.bucket, id}).manifest(ctx); {
 		case isUnreadable(err):
+			if err := j.keepUnreadable(ctx, id, err); err != nil {
+				return nil, err
+			}
 			j.notef("skipping backup %s: %v", id, err)
 		case isUnusable(err):
 		case err != nil:

@@ -43,7 +43,7 @@ func (s *site) increment(url string, o ChainOptions, number int) Added {
 }
 
 func ofPrefix(prefix string) ChainOptions {
-	return ChainOptions{CreateOptions: CreateOptions{Prefix: []byte(prefix)}}
+	return ChainOptions{CreateOptions: CreateOptions{Prefix: []byte(prefix), AllowEmpty: true}}
 }
 
 func (s *site) now() uint64 {

@@ -42,8 +42,15 @@ type CreateOptions struct {
 	// Prefix selects some keys of Keyspace, or else of V1 clients. It is stored without encryption.
 	Prefix []byte
 
+	// AllowEmpty accepts a Prefix that no key has. Without it, that fails a single backup, and the first
+	// chain of that prefix at the URL.
+	AllowEmpty bool
+
 	// Recipients are public keys of age. If there are any, only their secret keys open the backup.
 	Recipients []string
+
+	// Unencrypted accepts a backup without Recipients at a URL that has encrypted backups.
+	Unencrypted bool
 
 	// HoldFor is how long the backup can be continued after an interruption. A transactional cluster
 	// keeps its old versions for that long. A later call starts a new backup.
@@ -129,6 +136,9 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 	if err := c.checkDestination(ctx); err != nil {
 		return Info{}, err
 	}
+	if err := c.checkPrefix(ctx); err != nil {
+		return Info{}, err
+	}
 	m, err := c.create(ctx)
 	if err != nil {
 		return Info{}, err
@@ -140,6 +150,9 @@ func Create(ctx context.Context, cluster Cluster, url string, o CreateOptions) (
 func openCreation(ctx context.Context, cluster Cluster, url string, o CreateOptions, chain bool) (_ *creation, err error) {
 	c := &creation{CreateOptions: o, chain: chain}
 	c.HoldFor = cmp.Or(max(o.HoldFor, 0), DefaultHold)
+	if o.Unencrypted && len(o.Recipients) > 0 {
+		return nil, problem.Invalid("either the public keys or --unencrypted", "an unencrypted backup cannot have recipients")
+	}
 	if c.recipients, err = seal.ParseRecipients(o.Recipients); err != nil {
 		return nil, err
 	}
@@ -173,6 +186,9 @@ func (c *creation) close() {
 
 // create makes the backup. If it succeeds, the caller ends the hold and resets the journal.
 func (c *creation) create(ctx context.Context) (*manifest, error) {
+	if err := c.checkEncryption(ctx); err != nil {
+		return nil, err
+	}
 	earlier, err := c.journal.Records()
 	if err != nil {
 		return nil, err
@@ -464,7 +480,7 @@ func (c *creation) describe(omitted area.Changes) (*manifest, *index) {
 	if c.Transactional {
 		m.Kind, m.Compared = kind.Transactional, c.Compare
 	}
-	x := &index{Catalog: c.storedCatalog(omitted.Dropped)}
+	x := &index{Catalog: c.storedCatalog(omitted.Dropped), Permissions: !c.whole() && c.Catalog.Access.Enabled}
 	m.KeyspaceKinds = area.HasKinds(&x.Catalog)
 	if c.Keyspace != "" {
 		m.Keyspace, m.KeyspaceID = c.Keyspace, x.Catalog.Keyspaces[0].ID

@@ -41,6 +41,30 @@ func (c *creation) checkCatalog(ctx context.Context, catalog *keyspace.Catalog) 
 	return c.checkRights(ctx, catalog)
 }
 
+// checkPrefix rejects a prefix that no key has. It is probably misspelled, or meant for a keyspace.
+func (c *creation) checkPrefix(ctx context.Context) error {
+	if len(c.Prefix) == 0 || c.AllowEmpty {
+		return nil
+	}
+	catalog, err := c.ReadCatalog(ctx)
+	if err == nil {
+		err = c.checkCatalog(ctx, catalog)
+	}
+	if err != nil {
+		return err
+	}
+
+	switch empty, err := c.AreEmpty(ctx, c.areasIn(catalog)); {
+	case err != nil || !empty:
+		return err
+	case c.Keyspace != "":
+		return problem.Because(ErrNotFound, "another --prefix, or --allow-empty",
+			"nothing was copied, because keyspace %q has no key with the prefix %q", c.Keyspace, c.Prefix)
+	}
+	return problem.Because(ErrNotFound, "--keyspace with the keyspace that has the keys, another --prefix, or --allow-empty",
+		"nothing was copied, because no key outside the keyspaces has the prefix %q", c.Prefix)
+}
+
 func (c *creation) changesUntil(now *keyspace.Catalog) area.Changes {
 	return c.areas.ChangesBetween(&c.Catalog, now, c.whole())
 }

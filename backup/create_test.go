@@ -59,7 +59,7 @@ func TestAPrefixSelectsTheKeys(t *testing.T) {
 		s.write(slices.Concat(sample("a/", 300), []bulk.Row{row("b/", "v")}, sample("b/", 600), []bulk.Row{row("b0", "v")}, sample("\xff", 300))...)
 		s.split("a/00100", "b/00300", "c", "\xff00100")
 		for prefix, keys := range map[string]uint64{"b/": 601, "\xff": 300, "b/00300": 1, "none": 0} {
-			require.Equal(t, keys, s.create(t.TempDir(), CreateOptions{Prefix: []byte(prefix)}).Keys, "%q", prefix)
+			require.Equal(t, keys, s.create(t.TempDir(), CreateOptions{Prefix: []byte(prefix), AllowEmpty: keys == 0}).Keys, "%q", prefix)
 		}
 	})
 }

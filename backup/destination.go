@@ -65,6 +65,31 @@ func (c *creation) checkDestination(ctx context.Context) error {
 	return nil
 }
 
+// checkEncryption rejects a backup without recipients at a URL that has an encrypted one, because
+// the keys were probably forgotten. It looks at all backups, so that one plain backup that was made
+// on purpose does not let a job lose its keys unnoticed.
+func (c *creation) checkEncryption(ctx context.Context) error {
+	if len(c.recipients) > 0 || c.Unencrypted {
+		return nil
+	}
+	ids, err := listIDs(ctx, c.bucket)
+	if err != nil {
+		return err
+	}
+
+	slices.Reverse(ids)
+	return Options{}.each(ctx, len(ids), func(ctx context.Context, i int) error {
+		switch m, err := (folder{c.bucket, ids[i]}).manifest(ctx); {
+		case isUnusable(err): // an old, damaged backup must not prevent new ones
+			return nil
+		case err != nil || !m.Encrypted:
+			return err
+		}
+		return problem.NotMet("--recipient or --recipients-file with the public keys, or --unencrypted",
+			"nothing was copied, because %s has encrypted backups, such as %s, and this one would not be encrypted", c.bucket, ids[i])
+	})
+}
+
 // rememberBackup records the URL's last backup. REQUIRES: checkDestination has passed.
 func (c *creation) rememberBackup(id string) {
 	last, before := c.destinationMemos()

@@ -11,7 +11,8 @@ import (
 // The reasons for which a backup is not read or restored. Match them with errors.Is. All errors of
 // this package that a user can remove have a method Code() string, as in package kv/client.
 var (
-	// ErrNotFound means that the URL has no such backup, or that the backup or the cluster has no such keyspace.
+	// ErrNotFound means that the URL has no such backup, that the backup or the cluster has no such
+	// keyspace, or that no key has the prefix to back up.
 	ErrNotFound = errcode.New(errcode.NotFound, "no such backup")
 	// ErrWrongKey means that the backup is encrypted, and none of the identities opens it.
 	ErrWrongKey = errcode.New(errcode.FailedPrecondition, "no key opens the backup")
@@ -61,6 +62,22 @@ func readError(ctx context.Context, err error) error {
 		return err
 	}
 	return unreadable{err}
+}
+
+// chainUnavailable means that a job keeps a chain which it cannot read at present.
+type chainUnavailable struct {
+	id    string
+	cause error
+}
+
+func (e chainUnavailable) Error() string {
+	return "chain " + e.id + " cannot be read at present: " + e.cause.Error()
+}
+
+func (chainUnavailable) Code() string { return errcode.Unavailable }
+
+func (chainUnavailable) Advice() string {
+	return "the same command when the files can be read again, or --new-chain, which leaves a gap"
 }
 
 func noKeyspace(advice, where, name string) error {

@@ -51,8 +51,8 @@ type Added struct {
 //
 // It begins a new chain with a full backup if there is none, or if the chain has lost its hold, is
 // unusable, has other recipients, or is older than FullEvery. It fails if the chain is another
-// cluster's, or ends after the cluster's time. For a raw cluster, the error matches [ErrWrongKind].
-// It gives up if the stores send nothing for HoldFor.
+// cluster's, ends after the cluster's time, or has its hold and cannot be read at present. For a raw
+// cluster, the error matches [ErrWrongKind]. It gives up if the stores send nothing for HoldFor.
 func CreateIncremental(ctx context.Context, cluster Cluster, url string, o ChainOptions) (Added, error) {
 	j, err := openChainJob(ctx, cluster, url, o)
 	if err != nil {

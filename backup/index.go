@@ -26,6 +26,10 @@ type index struct {
 	Parts   []part           `json:"parts"` // one for each file
 	Catalog keyspace.Catalog `json:"catalog,omitzero"`
 
+	// Permissions means that they were on when a keyspace or a prefix was backed up. A backup of a
+	// whole cluster has that in its catalog.
+	Permissions bool `json:"permissions,omitempty"`
+
 	// The keys that are unknown before the manifest's DeletedAt.
 	DeletedFrom []byte `json:"deleted_from,omitempty"`
 	DeletedTo   []byte `json:"deleted_to,omitempty"`

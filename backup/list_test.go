@@ -99,6 +99,39 @@ func TestAnUnreadableBackupBlocksNoOther(t *testing.T) {
 	require.Zero(t, s.holds())
 }
 
+func TestAFailedReadEndsNoChain(t *testing.T) {
+	s, service, o := newSite(t, true), s3test.Start(t), ofPrefix("k/")
+	service.Setenv(t)
+	reject := func(path string, status int, code string) {
+		service.Inject(func(r *http.Request) s3test.Fault {
+			if r.Method == http.MethodGet && strings.Contains(r.URL.Path+r.URL.Query().Get("prefix"), path) {
+				return s3test.Reject(status, code)
+			}
+			return nil
+		})
+	}
+	s.write(row("k/a", "0"))
+	id := s.increment(service.URL, o, 0).Backup.ID
+	s.write(row("k/a", "1"))
+	s.increment(service.URL, o, 1)
+
+	for _, path := range []string{id, manifestName, "layer-", "rows-", "changes-"} {
+		for status, code := range map[int]string{400: "UnknownThrottle", 403: "AccessDenied"} {
+			reject(path, status, code)
+			_, err := s.tryIncrement(service.URL, o)
+			require.ErrorContains(t, err, "chain "+id+" cannot be read at present", path)
+		}
+	}
+	service.Inject(nil)
+	s.increment(service.URL, o, 2)
+
+	// Without its hold, the chain could not be continued anyway.
+	_, err := Release(t.Context(), s.address, service.URL, ReleaseOptions{})
+	require.NoError(t, err)
+	reject(id, 403, "AccessDenied")
+	s.increment(service.URL, o, 0)
+}
+
 func TestAChainWithAnUnknownEndMayBeTheNewest(t *testing.T) {
 	t.Parallel()
 	s, dir, o := newSite(t, true), t.TempDir(), ofPrefix("k/")

@@ -22,7 +22,10 @@ type mergedPart struct {
 
 // withCatalog returns a reader of the same keys with a later catalog, and without parts.
 func (r *reader) withCatalog(c *keyspace.Catalog) *reader {
-	later := &reader{folder: r.folder, manifest: &manifest{Info: r.Info}, index: index{Catalog: *c}, areas: area.OfBackup(c, true, r.Keyspace, r.Prefix)}
+	later := &reader{
+		folder: r.folder, manifest: &manifest{Info: r.Info}, index: index{Catalog: *c, Permissions: r.Permissions},
+		areas: area.OfBackup(c, true, r.Keyspace, r.Prefix),
+	}
 	if r.Keyspace == "" {
 		later.Keyspaces, later.OmittedKeyspaces = area.NamesIn(c), nil
 	}

@@ -81,8 +81,11 @@ type RestoreOptions struct {
 
 	// ApplySettings stores the backup's settings in the cluster before any key is written. Only an
 	// administrator may do that.
-	// The restore of a whole cluster then also turns permissions on, if the backup's cluster had them on.
 	ApplySettings bool
+
+	// WithoutPermissions leaves permissions off although the backup's cluster had them on. Every
+	// client can then read and write the restored keys.
+	WithoutPermissions bool
 
 	// Confirm is called before anything is written, if the cluster has other keys and the restore would
 	// change its settings, its users or its keyspaces' quotas. It receives a sentence for each change,
@@ -154,9 +157,11 @@ type restoration struct {
 // restore is loading the range, or if a client has written or deleted there during an interruption.
 //
 // The restore of a whole cluster creates its keyspaces, which needs an administrator. After the keys,
-// it restores their quotas and states, and the grants. It never drops a keyspace, and turns permissions
-// on only with ApplySettings. It also revokes the certificates that are revoked in the newest backup
-// of that cluster at the URL.
+// it restores their quotas and states, and the grants. It never drops a keyspace. It also revokes the
+// certificates that are revoked in the newest backup of that cluster at the URL.
+//
+// If permissions were on in the backup's cluster and are off in this one, the restore of a whole
+// cluster turns them on before it loads a key, or fails. Any other restore fails.
 //
 // An etcd keyspace is restored only whole, into an unused one of that API. An
 // administrator's restore creates that if it is missing. Its history then starts again, above all
@@ -270,7 +275,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	}
 
 	for _, check := range []func(context.Context) error{
-		r.checkCluster, r.checkAdministrator, r.checkKeys, r.checkRange, r.checkRelease, r.checkConsent,
+		r.checkCluster, r.checkAdministrator, r.checkPermissions, r.checkKeys, r.checkRange, r.checkRelease, r.checkConsent,
 	} {
 		if err := check(ctx); err != nil {
 			return err
@@ -287,6 +292,9 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	}
 
 	r.noteLimits()
+	if err := r.protectKeys(ctx); err != nil {
+		return err
+	}
 	if r.ApplySettings && len(r.backup.Settings) > 0 {
 		if err := r.cluster.ApplySettings(ctx, r.backup.Settings); err != nil {
 			return fmt.Errorf("apply the backup's settings: %w", err)

@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
 
 // addLaterPorts adds the ports of etcd's API that were handed out after the restored time. Their
@@ -75,24 +72,4 @@ func (r *restoration) noteUsers(before *keyspace.Catalog) {
 	if hasApps && r.backup.ClusterID != r.cluster.Scheduler.ClusterID() && before.Access.Enabled {
 		r.notef("if this cluster has a new authority, flotilla app folders writes new folders for the restored applications")
 	}
-}
-
-// enablePermissions turns permissions on, as they were in the backup's cluster. That may lock out the
-// cluster's other clients, so it needs ApplySettings. A failure is only a warning, because the cluster
-// of a drill has no TLS.
-func (r *restoration) enablePermissions(ctx context.Context) {
-	if r.ApplySettings {
-		err := r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
-			_, _, err := accessadmin.New(api).Enable(ctx)
-			return err
-		})
-		if err == nil {
-			r.notef("permissions are now on, as in the backup's cluster")
-			return
-		}
-		r.notef("permissions cannot be turned on: %v", err)
-	}
-
-	r.notef("rights were on in the backup's cluster, and are off in this one: " +
-		"every client can read and write all keys until you run flotilla access enable")
 }

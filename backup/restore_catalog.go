@@ -125,9 +125,6 @@ func (r *restoration) finishCatalog(ctx context.Context) error {
 			r.notef("keyspace %q was waiting for its deletion; it is now disabled, and stays until it is dropped again", k.Name)
 		}
 	}
-	if r.backup.Catalog.Access.Enabled && !now.Access.Enabled {
-		r.enablePermissions(ctx)
-	}
 	return nil
 }
 

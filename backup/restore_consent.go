@@ -121,7 +121,7 @@ func (r *restoration) userChanges(ctx context.Context) (changes []string, _ erro
 		return nil, err
 	}
 
-	if secured && r.ApplySettings && backup.Access.Enabled && !cluster.Access.Enabled {
+	if r.mustEnablePermissions() {
 		addf("permissions are turned on")
 	}
 	for _, revoked := range newRevocations(backup, cluster) {

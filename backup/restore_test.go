@@ -93,7 +93,7 @@ func TestWhatCannotSucceedWritesNothing(t *testing.T) {
 			require.ErrorContains(t, err, why)
 		}
 	}
-	from.create(dir, CreateOptions{})
+	from.create(dir, CreateOptions{Unencrypted: true})
 	_, err = to.restore(dir, RestoreOptions{ToPrefix: []byte("new/")})
 	require.ErrorContains(t, err, "several clusters or prefixes")
 
@@ -282,9 +282,9 @@ func TestARevokedCertificateStaysRevoked(t *testing.T) {
 	identities, recipients := newKey(t)
 	revoke(s, "b2")
 	s.increment(dir, ChainOptions{CreateOptions: CreateOptions{Recipients: recipients}}, 1)
-	s.create(dir, CreateOptions{Prefix: []byte("a")})
+	s.create(dir, CreateOptions{Prefix: []byte("a"), AllowEmpty: true, Unencrypted: true})
 	revoke(other, "c3")
-	other.create(dir, CreateOptions{})
+	other.create(dir, CreateOptions{Unencrypted: true})
 	requireRevoked(RestoreOptions{ID: plain.ID, Identities: identities}, "a1", "b2")
 	requireRevoked(RestoreOptions{ID: plain.ID}, "a1").requireNote("may be admitted again")
 }

@@ -52,6 +52,10 @@ type PromoteOptions struct {
 	// long, so that later timestamps and revisions of etcd's API exceed those that the source has given out.
 	ClockDifference time.Duration
 
+	// WithoutPermissions leaves permissions off although the source has them on. Otherwise Promote
+	// turns them on, and fails if it cannot.
+	WithoutPermissions bool
+
 	// Confirm is called with the moment and the warnings before anything changes, and its error ends
 	// the promotion. While the source's backup grows, the standby may reach a later moment. It may be nil.
 	Confirm func(Promotion) error
@@ -114,6 +118,9 @@ func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions)
 		}
 	}
 
+	if err := p.protectKeys(ctx, catalog); err != nil {
+		return Promotion{}, err
+	}
 	if _, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Promote, Planned: o.Planned}); err != nil {
 		return Promotion{}, err
 	}
@@ -290,6 +297,9 @@ func (p *promoter) finish(ctx context.Context, goal keyspace.Position) (Promotio
 	state := &catalog.Standby
 	if p.o.Planned && !state.Reached.Final {
 		return Promotion{}, errNotFinal(state.Reached)
+	}
+	if err := p.protectKeys(ctx, catalog); err != nil { // the last layers may have turned the source's permissions on
+		return Promotion{}, err
 	}
 
 	if err := p.send(ctx, standby.Seal, keyspace.Position{}); err != nil {

@@ -29,8 +29,10 @@ func (p *promoter) describe(catalog *keyspace.Catalog, at keyspace.Position) Pro
 	}
 
 	switch {
+	case source.Permissions && !access.Enabled && p.o.WithoutPermissions:
+		warnf("permissions are on at the source, and off here: %s", permissionsStayOff)
 	case source.Permissions && !access.Enabled:
-		warnf("permissions are on at the source, and off here: every client can read and write all keys until you run flotilla access enable")
+		warnf("permissions are on at the source, so the promotion turns them on here")
 	case !source.Permissions && access.Enabled:
 		warnf("permissions are off at the source, and on here: applications need grants")
 	}

@@ -169,7 +169,7 @@ func (m *backupModel) restore(j *modelJob, o backup.RestoreOptions) (at uint64, 
 	if j.keyspace != "" {
 		to.Keyspace(j.keyspace)
 	}
-	o.Keyspace, o.StateDir = j.keyspace, m.t.TempDir()
+	o.Keyspace, o.StateDir, o.WithoutPermissions = j.keyspace, m.t.TempDir(), true
 	r, err := backup.Restore(m.ctx, backup.Cluster{Endpoints: []string{to.Endpoint()}}, j.dir, o)
 	if err != nil {
 		return 0, err

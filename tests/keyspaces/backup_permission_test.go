@@ -69,7 +69,7 @@ func (s *backupStory) options() backup.CreateOptions {
 // requireRestores restores a backup into a new cluster, which must get the present permissions.
 func (s *backupStory) requireRestores(dir string, keys int) {
 	target := testcluster.Start(s.t, testcluster.Stores(1)).Endpoint()
-	o := backup.RestoreOptions{Options: s.options().Options}
+	o := backup.RestoreOptions{Options: s.options().Options, WithoutPermissions: true}
 	restored, err := backup.Restore(s.ctx, backup.Cluster{Endpoints: []string{target}}, dir, o)
 	require.NoError(s.t, err)
 	require.EqualValues(s.t, keys, restored.Keys)

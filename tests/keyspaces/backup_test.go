@@ -79,7 +79,10 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 	require.ErrorContains(t, restore(as("shop"), whole, "", 0), "only an administrator")
 
 	other.Endpoints[0] = testcluster.Start(t, testcluster.Stores(1)).Endpoint()
-	require.NoError(t, restore(other, whole, "", 6))
+	require.ErrorContains(t, restore(other, whole, "", 0), "this cluster has no TLS")
+	restored, err := backup.Restore(s.ctx, other, whole, backup.RestoreOptions{Options: o, WithoutPermissions: true})
+	require.NoError(t, err)
+	require.EqualValues(t, 6, restored.Keys)
 	require.Contains(t, notes.String(), "until you run flotilla access enable")
 
 	for user, name := range map[string]string{"shop": "orders", "admin": ""} {
@@ -92,24 +95,6 @@ func TestBackupsNeedOnlyTheRightsOnTheirKeys(t *testing.T) {
 		released, err := backup.Release(s.ctx, as(user), dir, backup.ReleaseOptions{})
 		require.NoError(t, err, user)
 		require.Len(t, released, 1)
-	}
-}
-
-func TestARestoreWithSettingsTurnsPermissionsOn(t *testing.T) {
-	s, dir, o := startAccessStory(t), t.TempDir(), backup.Options{StateDir: t.TempDir()}
-	cluster := backup.Cluster{Endpoints: s.Endpoints(), TLS: new(s.Certs.Config("admin"))}
-	_, _, err := keyspaceadmin.New(s.api).Create(s.ctx, keyspaceadmin.CreateRequest{Name: "orders", Kind: "both"})
-	require.NoError(t, err)
-	_, err = backup.Create(s.ctx, cluster, dir, backup.CreateOptions{Options: o})
-	require.NoError(t, err)
-	s.confirmed(s.access.Disable(s.ctx))
-
-	for _, apply := range []bool{false, true} {
-		_, err = backup.Restore(s.ctx, cluster, dir, backup.RestoreOptions{Options: o, ApplySettings: apply})
-		require.NoError(t, err)
-		access, _, err := s.access.Show(s.ctx)
-		require.NoError(t, err)
-		require.Equal(t, apply, access.Enabled)
 	}
 }
 

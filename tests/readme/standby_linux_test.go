@@ -13,7 +13,7 @@ func TestProductionStandby(t *testing.T) {
 
 	// The follower gets a key that only root has copied, and the source begins to encrypt.
 	w.run(`flotilla backup keygen backup.key >backup.pub
-		flotilla init west --standby-key backup.key
+		flotilla init west --standby-key backup.key --backup-key $(cat backup.pub)
 		scp -r west/10.0.0.6/standby.env west/10.0.0.6/standby root@10.0.0.6:/etc/flotilla/
 		ssh root@10.0.0.6 systemctl restart flotilla-standby
 		flotilla init prod --backup-key $(cat backup.pub)

@@ -85,7 +85,7 @@ func TestNoOldProgramIgnoresARevokedUser(t *testing.T) {
 	target, _, _ := start(t, upgraded, 3)
 	restore := append([]string{"restore", backups, state}, target.Flags()...)
 	require.Contains(t, flotilla(old, restore...), "needs a newer release")
-	t.Log(flotilla(upgraded, restore...))
+	t.Log(flotilla(upgraded, append(restore, "--without-permissions")...))
 	out, err := target.Run(ctx, "access", "show")
 	require.NoError(t, err)
 	require.Regexp(t, `REVOKED USER.*\n kube`, string(out))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -41,6 +42,17 @@ func (c *Connection) IsAdministrator(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// EnablePermissions turns permissions on, and fails unless every server has confirmed that.
+func (c *Connection) EnablePermissions(ctx context.Context) error {
+	return c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
+		access, _, err := accessadmin.New(api).Enable(ctx)
+		if err == nil && len(access.Unconfirmed) > 0 {
+			return errors.New("these servers have not confirmed the change: " + strings.Join(access.Unconfirmed, ", "))
+		}
+		return err
+	})
 }
 
 // RestoreRights revokes the certificates first, so that none of them gains a right.

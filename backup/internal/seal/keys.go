@@ -25,7 +25,7 @@ func ParseRecipients(keys []string) (all []age.Recipient, err error) {
 	}
 	if len(all) > 0 { // some kinds of keys cannot be combined
 		if _, err := age.Encrypt(io.Discard, all...); err != nil {
-			return nil, problem.Invalid("keys of one kind", "%v", err)
+			return nil, problem.Invalid("keys of one kind; flotilla backup keygen makes post-quantum keys, and classic ones with --x25519", "%v", err)
 		}
 	}
 	return all, nil

@@ -33,7 +33,7 @@ func TestRehearsalOfAStandby(t *testing.T) {
 	r.run(west+`flotilla app ensure --standby '{"name": "shop"}'`, 0, "about to become a standby")
 	r.startPrinted(r.run("flotilla init west --backup own", 0, "existing cluster"))
 	r.until("flotilla backup list own", " complete")
-	r.startPrinted(r.run("flotilla init west --standby east --standby-key east.key", 0, "start the follower"))
+	r.startPrinted(r.run("flotilla init west --standby east --standby-key east.key --unencrypted", 0, "start the follower"))
 	r.until("cat west/*/standby.log", "reached ")
 
 	r.prepareApplications(west, network+".4")

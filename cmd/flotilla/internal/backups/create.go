@@ -21,6 +21,9 @@ func create(con *command.Console) *cobra.Command {
 		Long: `Copy the whole cluster, one keyspace, or the keys with a prefix into a new backup at URL. A backup
 of the whole cluster has all keyspaces, with their quotas and grants.
 
+The command fails if no key has the prefix, or if it has no public key and the URL has encrypted
+backups. --allow-empty and --unencrypted accept that.
+
 A client's certificate is enough. While permissions are on, its user needs the permission backup.
 For one keyspace or a prefix, the permissions read and hold are enough.
 
@@ -85,7 +88,7 @@ func createIncremental(con *command.Console, s *source, url string) error {
 
 func noteContents(con *command.Console, info backup.Info) {
 	if info.Keys == 0 {
-		con.Notef("the backup has no keys: check --scheduler, --keyspace and --prefix")
+		con.Notef("the backup has no keys: check --scheduler and --keyspace")
 	} else if info.Kind == kind.Raw {
 		con.Notef("a backup of raw keys is not one moment: each key has a value that it held while the backup ran")
 	}

@@ -71,17 +71,24 @@ func readKeyFile(path string) (keys []string, err error) {
 
 func keygen(con *command.Console) *cobra.Command {
 	var f command.Format
+	var x25519 bool
 	c := &cobra.Command{
 		Use:   "keygen FILE",
 		Short: "Create a key for encrypted backups",
-		Long: `Write a new secret key to FILE, and print its public key. The keys have the format of age.
+		Long: `Write a new secret key to FILE, and print its public key. The keys are post-quantum keys of age, and
+the public key has about 2,000 characters. One backup cannot combine them with X25519 keys, so give
+--x25519 to add a key to those.
 
 A backup job needs only the public key. Keep the secret key away from the cluster and the backups:
 without it, nobody can restore them.`,
 		Example: "  flotilla backup keygen backup.key >backup.pub",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			identity, recipient, err := backup.NewKey()
+			newKey := backup.NewKey
+			if x25519 {
+				newKey = backup.NewX25519Key
+			}
+			identity, recipient, err := newKey()
 			if err != nil {
 				return err
 			}
@@ -99,5 +106,6 @@ without it, nobody can restore them.`,
 		},
 	}
 	f.Add(c)
+	c.Flags().BoolVar(&x25519, "x25519", false, "create an X25519 key, which a quantum computer could break")
 	return c
 }

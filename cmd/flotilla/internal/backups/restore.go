@@ -87,6 +87,9 @@ A backup of the whole cluster brings back its keyspaces, quotas and grants, whic
 administrator. With --keyspace it loads only keys, into a keyspace that exists. An etcd keyspace
 is restored only whole, and is created if missing.
 
+If the backup's cluster had permissions on, the restore of a whole cluster turns them on before it
+loads a key. A restore fails if they would stay off, unless you give --without-permissions.
+
 If the cluster has other keys, the command shows what it would change in its settings and users,
 and asks. A script then needs --yes.
 
@@ -116,7 +119,8 @@ If the command is interrupted, run it again, and it continues. See docs/run/rest
 	c.Flags().BoolVar(&o.FromOutside, "from-outside", false, "restore only the keys that were outside all keyspaces")
 	c.Flags().StringVar(&prefix, "prefix", "", "restore only the keys with this prefix (default the backup's own prefix)")
 	c.Flags().StringVar(&toPrefix, "to-prefix", "", "replace that prefix with this one")
-	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored, and turn permissions on if they were; needs an administrator")
+	c.Flags().BoolVar(&o.ApplySettings, "apply-settings", false, "also restore what flotilla config set has stored; needs an administrator")
+	c.Flags().BoolVar(&o.WithoutPermissions, "without-permissions", false, "leave permissions off although the backup's cluster had them on")
 	c.Flags().BoolVar(&yes, "yes", false, "agree to changes of the settings and users of a cluster that has other keys")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		noteIgnoredVariable(con, c)

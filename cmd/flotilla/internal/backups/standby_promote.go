@@ -38,6 +38,8 @@ that.
 With the URL, the command first applies the layers that the standby lacks. Without it, the command
 gives the follower ten seconds for that, and warns if the backups may have later changes.
 
+If the source has permissions on, the command turns them on here, and fails if it cannot.
+
 Keys keep their deadlines, and etcd's leases get their full time again. New fencing tokens and
 revisions exceed those that the source gave out before the promotion began, if its clock is at most
 --clock-difference ahead. If the command is interrupted, run it again, and it continues.`,
@@ -53,6 +55,7 @@ revisions exceed those that the source gave out before the promotion began, if i
 	c.Flags().BoolVar(&p.options.Planned, "planned", false, "wait for a new layer in which the source is demoted, and fail instead of losing a write")
 	c.Flags().DurationVar(&p.options.ClockDifference, "clock-difference", backup.DefaultClockDifference,
 		"how far the source's clock may be ahead; the command waits three seconds longer")
+	c.Flags().BoolVar(&p.options.WithoutPermissions, "without-permissions", false, "leave permissions off although the source has them on")
 	c.Flags().BoolVar(&p.yes, "yes", false, "do not ask")
 	return c
 }

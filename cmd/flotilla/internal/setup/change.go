@@ -19,6 +19,7 @@ type change struct {
 
 	backup, standby placement
 	backupKeys      []string
+	unencrypted     bool
 	standbyKeys     []byte // the content of sourceKeyFile; nil without --standby-key
 
 	models      []host // those whose settings the new hosts inherit
@@ -46,7 +47,7 @@ func decide(c cluster, o options) (*change, error) {
 
 	ch := &change{
 		cluster: c, isNew: len(c.hosts) == 0, added: added, backupKeys: o.backupKeys, standbyKeys: standbyKeys,
-		models: slices.Concat(c.hosts, c.removed), engineGiven: o.engine != "",
+		models: slices.Concat(c.hosts, c.removed), engineGiven: o.engine != "", unencrypted: o.unencrypted,
 	}
 	if ch.isNew {
 		err = ch.create(o)
@@ -65,7 +66,10 @@ func decide(c cluster, o options) (*change, error) {
 	if err := checkAlike(slices.Concat(c.hosts, ch.added)); err != nil {
 		return nil, err
 	}
-	return ch, ch.placeJobs(o)
+	if err := ch.placeJobs(o); err != nil {
+		return nil, err
+	}
+	return ch, ch.checkEncryption()
 }
 
 // create puts the schedulers on the first hosts that are in different zones.

@@ -46,6 +46,7 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 	flags.StringVar(&o.name, "name", "", "the `name` of a new cluster, which its status and questions show (default the name of DIR)")
 	flags.StringVar(&o.backup, "backup", "", "back up continuously to this `URL`: s3://bucket/prefix or a mounted directory")
 	flags.Var(&o.backupKeys, "backup-key", "encrypt the backups for this public `key`, in place of earlier ones; may be repeated")
+	flags.BoolVar(&o.unencrypted, "unencrypted", false, "do not encrypt the backups, although earlier ones or those of a standby's source are encrypted")
 	flags.StringVar(&o.standby, "standby", "", "follow another cluster's backups at this `URL`, as its standby")
 	flags.StringArrayVar(&o.standbyKeyFiles, "standby-key", nil, "`file` with the secret key of those backups, in place of earlier ones; may be repeated")
 	flags.StringVar(&o.dnsName, "dns-name", "", "a `name` that you keep pointing to the hosts with a scheduler")
@@ -69,7 +70,7 @@ func initialize(con *command.Console, format *command.Format, dir string, o opti
 	}
 
 	ch.updated, err = ch.updateAddresses()
-	newKeys := len(o.backupKeys) > 0 || len(o.standbyKeyFiles) > 0
+	newKeys := ch.setsEncryption() || len(o.standbyKeyFiles) > 0
 	switch onlyAddresses := len(ch.changed()) == 0 && !newKeys && o.dnsName == ""; {
 	case onlyAddresses && err != nil:
 		return err

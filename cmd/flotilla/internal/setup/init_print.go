@@ -156,16 +156,20 @@ func (ch *change) printUpdates(con *command.Console) {
 		con.Printf("\nThese folders have new addresses, so hand them out again: %s.\n", strings.Join(clients, ", "))
 	}
 
+	purpose := "to begin an encrypted chain"
+	if ch.unencrypted {
+		purpose = "to back up without encryption"
+	}
 	switch name := backupJob.hostAmong(ch.hosts); {
-	case len(ch.backupKeys) == 0 || ch.backup.host != "":
+	case !ch.setsEncryption() || ch.backup.host != "":
 	case rehearsal:
-		con.Printf("\nStop the backup, which jobs -l lists, and start it again to begin an encrypted chain.\n")
+		con.Printf("\nStop the backup, which jobs -l lists, and start it again %s.\n", purpose)
 	default:
 		con.Printf(`
-Copy the backup's settings, and restart it to begin an encrypted chain:
+Copy the backup's settings, and restart it %[3]s:
   scp %[1]s root@%[2]s:/etc/flotilla/
   ssh root@%[2]s systemctl restart flotilla-backup
-`, ch.argument(name, backupFile), name)
+`, ch.argument(name, backupFile), name, purpose)
 	}
 
 	switch name := standbyJob.hostAmong(ch.hosts); {

@@ -60,6 +60,8 @@ func (ch *change) placeJobs(o options) (err error) {
 	switch {
 	case len(o.backupKeys) > 0 && backupJob.hostAmong(ch.hosts) == "":
 		return usage("--backup-key needs a backup: add --backup")
+	case o.unencrypted && backupJob.hostAmong(ch.hosts) == "":
+		return usage("--unencrypted needs a backup: add --backup")
 	case len(o.standbyKeyFiles) > 0 && standbyJob.hostAmong(ch.hosts) == "":
 		return usage("--standby-key needs a standby: add --standby")
 	case o.standby != "" && ch.isClient(standbyUser):
@@ -116,7 +118,14 @@ func (ch *change) urlOf(p placement) string {
 	if p.url != "" {
 		return p.url
 	}
+	if line := urlLine.FindSubmatch(ch.settingsOf(p)); line != nil {
+		return envText(string(line[1]))
+	}
+	return ""
+}
 
+// settingsOf returns the file of settings that a job has before the run, or nil if it cannot be read.
+func (ch *change) settingsOf(p placement) []byte {
 	name := p.from
 	if name == "" {
 		name = p.hostAmong(ch.hosts)
@@ -125,11 +134,10 @@ func (ch *change) urlOf(p placement) string {
 	if err == nil {
 		text, _, err = textfile.Decode(text)
 	}
-	line := urlLine.FindSubmatch(text)
-	if name == "" || err != nil || line == nil {
-		return ""
+	if name == "" || err != nil {
+		return nil
 	}
-	return envText(string(line[1]))
+	return text
 }
 
 // canonicalURL returns the same text for the usual spellings of one location.

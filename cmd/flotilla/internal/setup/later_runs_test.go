@@ -220,6 +220,12 @@ func TestBackupKeysReplaceEarlierOnes(t *testing.T) {
 	output, _ := runInit("prod", "--hosts", "a,b,c", "--backup-key", first)
 	require.Contains(t, output, "needs a backup")
 
+	_, classic, err := backup.NewX25519Key()
+	require.NoError(t, err)
+	output, _ = runInit("prod", "--hosts", "a,b,c", "--backup", "/mnt/backups", "--backup-key", first, "--backup-key", classic)
+	require.Contains(t, output, "post-quantum")
+	require.NoDirExists(t, "prod")
+
 	mustInit(t, "prod", "--hosts", "a,b,c", "--backup", "/mnt/backups", "--backup-key", first)
 	require.Contains(t, allFiles(t)["prod/a/backup.env"], `--must-exist --recipient `+first+`"`)
 

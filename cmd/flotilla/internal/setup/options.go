@@ -29,6 +29,7 @@ type options struct {
 	name            string
 	backup          string
 	backupKeys      list
+	unencrypted     bool
 	standby         string
 	standbyKeyFiles []string
 	dnsName         string

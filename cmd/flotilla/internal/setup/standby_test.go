@@ -22,7 +22,7 @@ func writeKey(t *testing.T, file string) string {
 func TestFollowerIsAnAdministratorWithItsOwnName(t *testing.T) {
 	t.Chdir(t.TempDir())
 	key := writeKey(t, "east.key")
-	output := mustInit(t, "west", "--hosts", "a,b,c", "--standby", "s3://bucket/east", "--backup", "s3://bucket/west", "--standby-key", "east.key")
+	output := mustInit(t, "west", "--hosts", "a,b,c", "--standby", "s3://bucket/east", "--backup", "s3://bucket/west", "--standby-key", "east.key", "--unencrypted")
 	require.Contains(t, output, "scheduler, store, gateway, backup, standby\n")
 	require.Contains(t, output, "credentials into west/a/standby.env")
 	require.NotContains(t, output, "flotilla app add")
@@ -77,6 +77,33 @@ func TestFollowerMovesWithItsKeys(t *testing.T) {
 	require.Equal(t, first+second, files["west/b/standby/source.key"])
 	require.Equal(t, "[b:2379 c:2379]", valuesIn(t, "west/b/standby/client.toml")["schedulers"])
 	require.NotContains(t, files, "west/e/standby.env")
+}
+
+func TestAStandbyOfEncryptedBackupsWritesNoPlainOnes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeKey(t, "east.key")
+	_, public, err := backup.NewKey()
+	require.NoError(t, err)
+	mustInit(t, "plain", "--hosts", "a,b,c", "--standby", "/mnt/east", "--backup", "/mnt/west")
+	mustInit(t, "keyed", "--hosts", "a,b,c", "--standby", "/mnt/east", "--standby-key", "east.key")
+	before := allFiles(t)
+
+	for _, args := range [][]string{
+		{"new", "--hosts", "a,b,c", "--standby", "/mnt/east", "--standby-key", "east.key", "--backup", "/mnt/west"},
+		{"plain", "--standby-key", "east.key"},
+		{"keyed", "--backup", "/mnt/west"},
+	} {
+		output, _ := runInit(args...)
+		require.Contains(t, output, "add --backup-key with a public key, or --unencrypted")
+		require.Equal(t, before, allFiles(t), args)
+	}
+
+	mustInit(t, "plain", "--standby-key", "east.key", "--unencrypted")
+	require.Contains(t, allFiles(t)["plain/a/backup.env"], `--must-exist --unencrypted"`)
+	mustInit(t, "plain", "--standby-key", "east.key")
+	mustInit(t, "plain", "--backup-key", public)
+	require.Contains(t, allFiles(t)["plain/a/backup.env"], `--must-exist --recipient `+public+`"`)
+	mustInit(t, "plain", "--standby-key", "east.key")
 }
 
 func TestFollowerThatCannotWorkIsRejected(t *testing.T) {

@@ -124,7 +124,7 @@ func (w *writer) writeBackup() error {
 		}
 	}
 
-	if len(w.backupKeys) == 0 {
+	if !w.setsEncryption() {
 		return nil
 	}
 	return editFile(w.path(backupJob.hostAmong(w.hosts), backupFile), w.withBackupKeys)
