@@ -91,8 +91,12 @@ backup:
   envSecret: ""
   # An existing service account, for a bucket that takes a web identity.
   serviceAccount: ""
-  # Public keys of flotilla backup keygen, for which the backups are encrypted.
+  # Public keys of flotilla backup keygen, for which the backups are encrypted. They must be all
+  # post-quantum, or all X25519.
   recipients: []
+  # Accepts backups without recipients, although the place has encrypted ones, or restore or standby
+  # reads such backups.
+  unencrypted: false
   # When the backups are pruned and verified, and how many chains stay. A chain begins every week.
   checkSchedule: "30 3 * * *"
   keep: 3

@@ -79,6 +79,11 @@ func TestChartGeneratesTheManifests(t *testing.T) {
 	}
 }
 
+// The chart checks only the form of these public keys.
+const x25519Key = "age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq"
+
+var postQuantumKey = "age1pq1" + strings.Repeat("q", 1952)
+
 // The texts in these values would break a template that does not quote them.
 const unusualValues = `
 image: "registry.example.com:5000/flotilla@sha256:0123"
@@ -93,7 +98,7 @@ restore: {claim: "1", identitySecret: "true", flags: ["--prefix=$(POD): #"]}
 placement: anywhere
 applications: [{name: "123", etcdPort: 65535}, {name: "true", keyspace: "123", readOnly: true}]
 store: {replicas: 12, cpu: 1.5, memory: 3Gi, storageClass: "1e3", settings: {a: "x\ny: $(POD) #", b: 10000000, c: false}}
-backup: {url: "s3://b/p?endpoint=https://h&x=$(POD)", envSecret: "no", serviceAccount: "1", recipients: [age1abc]}
+backup: {url: "s3://b/p?endpoint=https://h&x=$(POD)", envSecret: "no", serviceAccount: "1", recipients: [` + x25519Key + `]}
 `
 
 func TestChartKeepsTextAsText(t *testing.T) {
@@ -110,9 +115,35 @@ func TestChartKeepsTextAsText(t *testing.T) {
 	}
 	require.Subset(t, args, []string{
 		"--set=a=x\ny: $$(POD) #", "--set=b=10000000", "--set=c=false", "--set=storage.memory-limit=1536MiB",
-		"s3://b/p?endpoint=https://h&x=$$(POD)", "--recipient=age1abc", "--replicas=12", "--prefix=$$(POD): #",
+		"s3://b/p?endpoint=https://h&x=$$(POD)", "--recipient=" + x25519Key, "--replicas=12", "--prefix=$$(POD): #",
 		"--set=etcd.advertise-client-urls=123=https://gateway.123.svc:65535",
 	})
+}
+
+func TestChartKeepsBackupsEncrypted(t *testing.T) {
+	const standby = `image: flotilla
+standby: {url: "s3://east", identitySecret: key}
+backup: {url: "s3://west", %s}`
+	for backup, want := range map[string]string{
+		"recipients: [" + postQuantumKey + "]": "--recipient=" + postQuantumKey,
+		"unencrypted: true":                    "--unencrypted",
+	} {
+		out, err := render(t, fmt.Sprintf(standby, backup))
+		require.NoError(t, err, out)
+		require.Contains(t, out, want)
+	}
+
+	for values, want := range map[string]string{
+		fmt.Sprintf(standby, ""): "standby reads encrypted backups",
+		fmt.Sprintf(standby, "recipients: ["+postQuantumKey+", "+x25519Key+"]"):           "age cannot combine",
+		fmt.Sprintf(standby, "recipients: ["+postQuantumKey[:1000]+"]"):                   "the whole public keys",
+		fmt.Sprintf(standby, "unencrypted: true, recipients: ["+x25519Key+"]"):            "remove one of them",
+		`{image: flotilla, restore: {claim: a, identitySecret: key}, backup: {claim: b}}`: "restore reads encrypted backups",
+	} {
+		out, err := render(t, values)
+		require.Error(t, err, want)
+		require.Contains(t, out, want)
+	}
 }
 
 func TestChartRejectsBadValues(t *testing.T) {

@@ -10,6 +10,9 @@ path that was checked once.
 {{- range .Values.backup.recipients }}
   {{- $follow = append $follow (print "--recipient=" .) }}
 {{- end }}
+{{- if .Values.backup.unencrypted }}
+  {{- $follow = append $follow "--unencrypted" }}
+{{- end }}
 {{- $check := list "backup" "check" (.Values.backup.url | default $checkPath) (printf "--keep=%v" .Values.backup.keep) -}}
 apiVersion: apps/v1
 kind: StatefulSet

@@ -52,10 +52,30 @@ the store knows it. A store without a named engine may have pebble.
   {{- end }}
 {{- end }}
 
-{{- /* The message does not repeat the key, which may be a secret one. */}}
+{{- /* The messages do not repeat a key, which may be a secret one. */}}
+{{- $keyKinds := dict }}
 {{- range .Values.backup.recipients }}
-  {{- if not (regexMatch "^age1[a-z0-9]+$" .) }}
-    {{- fail "backup.recipients takes the public keys that flotilla backup keygen prints, which begin with age1" }}
+  {{- $length := hasPrefix "age1pq1" . | ternary 1959 62 }}
+  {{- if not (and (regexMatch "^age1(pq1)?[02-9ac-hj-np-z]+$" .) (eq (len .) $length)) }}
+    {{- fail "backup.recipients takes the whole public keys that flotilla backup keygen prints, which begin with age1" }}
+  {{- end }}
+  {{- $_ := set $keyKinds (toString $length) true }}
+{{- end }}
+{{- if gt (len $keyKinds) 1 }}
+  {{- fail "backup.recipients has post-quantum and X25519 keys, which age cannot combine: use one kind; flotilla backup keygen --x25519 makes the second" }}
+{{- end }}
+
+{{- with .Values.backup }}
+  {{- if and .recipients .unencrypted }}
+    {{- fail "backup.recipients and backup.unencrypted are both set: remove one of them" }}
+  {{- end }}
+  {{- if and (or .url .claim) (not .recipients) (not .unencrypted) }}
+    {{- range $name := list "restore" "standby" }}
+      {{- $place := get $.Values $name | default dict }}
+      {{- if and (or $place.url $place.claim) $place.identitySecret }}
+        {{- fail (printf "%s reads encrypted backups, and this cluster's would not be encrypted: set backup.recipients, or backup.unencrypted=true" $name) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end }}
 
