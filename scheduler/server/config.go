@@ -112,7 +112,8 @@ type NewClusterConfig struct {
 	Kind string `toml:"kind"`
 
 	// Permissions creates the cluster with permissions on. It needs TLS with cert-admin-cn,
-	// cert-peer-cn and cert-scheduler-cn. To change an existing cluster, use flotilla access.
+	// cert-peer-cn and cert-scheduler-cn. With those settings, flotilla scheduler takes it for true
+	// unless it is set. To change an existing cluster, use flotilla access.
 	Permissions bool `toml:"permissions"`
 
 	// BackupUsers lists the users who have the permission to back up when the cluster is created.

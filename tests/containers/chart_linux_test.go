@@ -283,6 +283,7 @@ func TestChartTakesOverTheManifests(t *testing.T) {
 		r.run(blockOf(t, manifestsPage, "Create the secrets", "sh"))
 		r.run("kubectl apply -f deploy/kubernetes && kubectl -n flotilla rollout status deployment/gateway")
 		r.run("deploy/kubernetes/rollout.sh scheduler && deploy/kubernetes/rollout.sh store")
+		r.admin("may write", "access", "grant", "client", "write", "--outside")
 		const path = "/v1/kv/hello"
 		_, err := r.clientOf("client", 8379).call(http.MethodPut, path, "world")
 		require.NoError(t, err)

@@ -23,6 +23,7 @@ func deploy(s *site) *kubernetes {
 	s.write(filepath.Join(s.dir, script), readFile(s.t, repository, script), 0o700)
 	k.follow("Create the secrets")
 	k.follow("Start the pods")
+	k.follow("Give applications access")
 
 	dir, roots := filepath.Join(s.dir, "certs/client"), x509.NewCertPool()
 	certificate, err := tls.LoadX509KeyPair(dir+"/cert.pem", dir+"/key.pem")

@@ -224,7 +224,10 @@ func (c *Cluster) start(o ClusterOptions, name string, role *Role, command, conf
 			return err
 		}
 	}
-	return c.callers.start(role, Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: []string{command, "--config", file}, Env: o.Env})
+
+	// Tests turn permissions on themselves. An older release would reject this key in the file.
+	env := append([]string{"FLOTILLA_NEW_CLUSTER_PERMISSIONS=false"}, o.Env...)
+	return c.callers.start(role, Command{Name: name, Dir: o.Dir, Path: o.Binary, Args: []string{command, "--config", file}, Env: env})
 }
 
 // Split splits the only region of a new cluster at keys, which are as regions are bounded:

@@ -15,7 +15,9 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 // roleFlags are the flags of a role: the configuration file, the flags that print
@@ -125,6 +127,11 @@ func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, er
 	if store, is := target.(*node.Config); is {
 		if _, set := places["storage.reserve-space"]; !set {
 			raiseReserve(&store.Storage, vfs.Default.GetDiskUsage)
+		}
+	}
+	if scheduler, is := target.(*server.Config); is {
+		if _, set := places["new-cluster.permissions"]; !set {
+			scheduler.NewCluster.Permissions = caller.Secured(&scheduler.Security)
 		}
 	}
 	var wrong config.Errors
