@@ -25,7 +25,8 @@ func Slow(con *command.Console) *cobra.Command {
 		Long: `List the requests that took longer than their store's server.slow-request-threshold, newest first.
 
 Each store keeps its last 1,000. The table names the phase in which a request spent the most time,
-and -o json has all phases. docs/repair/slow-requests.md#read-the-phases says what to do about each.`,
+and -o json has all phases. docs/repair/slow-requests.md#read-the-phases says what to do about each.
+If a store has not responded, the command lists what it knows, and exits with 4.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if q.Limit < 0 || q.Limit > admin.MaxSlowLimit {
@@ -40,7 +41,7 @@ and -o json has all phases. docs/repair/slow-requests.md#read-the-phases says wh
 				if err != nil {
 					return explainStoreQuery(err, "slow requests")
 				}
-				return con.PrintResult(&f.Format, list, func() { printSlow(con, list) })
+				return cmp.Or(con.PrintResult(&f.Format, list, func() { printSlow(con, list) }), checkAllResponded(list))
 			})
 		},
 	}
@@ -79,6 +80,15 @@ func fetchSlow(ctx context.Context, api *admin.Client, q admin.SlowQuery) (*admi
 	}
 	slices.SortStableFunc(list.Requests, func(a, b admin.SlowRequest) int { return b.Time.Compare(a.Time) })
 	return list, nil
+}
+
+// checkAllResponded returns an error if the list may lack the requests of a store.
+func checkAllResponded(list *admin.SlowRequests) error {
+	if len(list.Missing) == 0 {
+		return nil
+	}
+	text := "the list may lack the requests of " + command.Count(len(list.Missing), "store")
+	return command.Advise(command.NotMet(text), "flotilla status, or --store to list those of another store")
 }
 
 func printSlow(con *command.Console, list *admin.SlowRequests) {

@@ -39,6 +39,7 @@ func TestAnEmptyListSaysWhy(t *testing.T) {
 		var out strings.Builder
 		printSlow(&command.Console{Out: &out, Err: &out}, &list)
 		require.Contains(t, out.String(), want)
+		require.Equal(t, len(list.Missing) > 0, checkAllResponded(&list) != nil, want)
 	}
 }
 
