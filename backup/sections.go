@@ -162,7 +162,7 @@ func (r *restoration) addInto(name string, sources []section) error {
 		if i := slices.IndexFunc(modes, func(a area.Area) bool { return a.Transactional == s.transactional }); i >= 0 {
 			r.add(s, modes[i].Start, modes[i:i+1])
 		} else if len(s.parts) > 0 && k.Kind != "" {
-			return problem.Because(ErrWrongKind, "a keyspace that was created without --kind",
+			return problem.Because(ErrWrongKind, "a keyspace that was created with --kind for those keys: raw, transactional or both",
 				"keyspace %q takes only %s keys, and the backup has others", name, k.Kind)
 		} else if len(s.parts) > 0 {
 			return problem.Because(ErrWrongKind, "a keyspace of API V2", "the prefix keyspace %q takes only %s keys, and the backup has others", name, r.catalog.Kind)

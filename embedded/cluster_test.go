@@ -101,7 +101,10 @@ func TestDrainedStoreLeavesNothingOpen(t *testing.T) {
 		t.Run(engine, func(t *testing.T) {
 			offset, err := process.FreeOffset(3)
 			require.NoError(t, err)
-			cluster, c := start(t, Options{Dir: t.TempDir(), Engine: engine, FixedPorts: true, PortOffset: offset})
+			cluster, _ := start(t, Options{Dir: t.TempDir(), Engine: engine, FixedPorts: true, PortOffset: offset})
+			c, err := client.Dial(t.Context(), cluster.Endpoints(), nil, client.Options{RawOnly: true})
+			require.NoError(t, err)
+			defer c.Close()
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
 			var (

@@ -61,6 +61,14 @@ func TestRoutesOverHTTP(t *testing.T) {
 		{"PUT PD/id/state", `{"state": "creating"}`, 400, "ENABLED"},
 		{"PUT PD/id/state", `{"state": "archived"}`, 409, "error"},
 		{"PUT PD/id/state", `{"state": "disabled"}`, 200, `"state":"DISABLED"`},
+
+		{"POST OWN", `{"name": "orders"}`, 200, `"state":"ENABLED","kind":"transactional"`},
+		{"POST OWN", `{"name": "cache", "kind": "raw"}`, 200, `"state":"ENABLED","kind":"raw"`},
+		{"POST OWN", `{"name": "mixed", "kind": "both"}`, 200, `"state":"ENABLED","created_at"`},
+		{"POST OWN", `{"name": "other", "kind": "either"}`, 400, "transactional,raworboth"},
+		{"POST OWN", `{"name": "other", "kind": "both", "prefix": "6f"}`, 400, "kindofitscluster"},
+		{"GET OWN/id", "", 200, `"state":"DISABLED","created_at"`}, // PD's route gives both kinds
+		{"GET OWN/DEFAULT", "", 200, `"state":"ENABLED","created_at"`},
 	} {
 		method, path, _ := strings.Cut(step.request, " ")
 		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+c.Endpoint()+paths.Replace(path), strings.NewReader(step.body))

@@ -21,8 +21,10 @@ var Versions = []Mutant{
 		"ok && u.start == tx.start", "ok && u != nil"},
 	{"plain-call-opens-etcd", "a get returns the rows of an etcd keyspace", "kv/client/kind.go",
 		"k != nil && k.Etcd()", "false"},
-	{"plain-call-changes-half", "a put in a keyspace without a kind no longer writes a raw key", "kv/client/kind.go",
+	{"plain-call-changes-half", "a put in a keyspace with both kinds no longer writes a raw key", "kv/client/kind.go",
 		"k.Kind == kind.Transactional", "k.Kind != kind.Raw"},
+	{"plain-write-decides-raw", "the first put makes a new cluster raw", "kv/client/kind.go",
+		"err != nil || is == kind.Undecided", "err != nil"},
 	{"plain-call-after-failover", "a new leader reports a transactional key as a missing raw key", "kv/node/node.go",
 		"n.kind.RawReads(regions)", "regions"},
 }
