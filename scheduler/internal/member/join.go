@@ -15,8 +15,8 @@ import (
 )
 
 // A member joins in three steps: the leader adds it as a learner, it receives the database, and
-// it promotes itself. It has no vote before its directory is marked as joined. So a start that
-// was interrupted earlier can begin again, and the leader replaces the learner of that start.
+// it promotes itself (promotion.go). It has no vote before its directory is marked as joined. So a
+// start that was interrupted earlier can begin again, and the leader replaces the learner of that start.
 
 const (
 	retryPause  = 200 * time.Millisecond
@@ -150,7 +150,7 @@ func (m *Member) TakeSeat(ctx context.Context) (err error) {
 	case len(e.otherVoters()) > 0 && !(mover{m, e}).leadsHere(ctx, self.PeerURLs[0]):
 		return errors.Errorf("the other members know it at %s, not at %s", self.PeerURLs[0], m.config.peerURL())
 	case self.IsLearner:
-		_, err = e.Server.PromoteMember(ctx, uint64(self.ID))
+		err = mover{m, e}.promote(ctx)
 	case len(e.otherVoters()) == 0 && !m.config.single() && self.PeerURLs[0] != m.config.peerURL():
 		self.PeerURLs = []string{m.config.peerURL()}
 		_, err = e.Server.UpdateMember(ctx, *self)

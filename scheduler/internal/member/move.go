@@ -26,8 +26,9 @@ import (
 
 const (
 	// The routes that the peer port serves beside etcd's.
-	whoRoute  = "/flotilla/member"
-	moveRoute = "/flotilla/move"
+	whoRoute   = "/flotilla/member"
+	moveRoute  = "/flotilla/move"
+	reachRoute = "/flotilla/reach"
 
 	// moveElections is how many election intervals a member tries to record its peer URL.
 	moveElections = 15
@@ -196,26 +197,32 @@ func (m mover) setPeerURL(ctx context.Context, x *membership.Member, url string)
 	return nil
 }
 
-// routes adds whoRoute, moveRoute and survivor.Route to etcd's handler of the peer port.
+// routes adds whoRoute, moveRoute, reachRoute and survivor.Route to etcd's handler of the peer port.
 func (m mover) routes(etcd http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", m.withSurvivorRoute(m.local, etcd))
 	mux.HandleFunc("GET "+whoRoute, func(w http.ResponseWriter, _ *http.Request) { replyJSON(w, http.StatusOK, m.self()) })
-	mux.HandleFunc("POST "+moveRoute, func(w http.ResponseWriter, r *http.Request) {
+	mux.Handle("POST "+moveRoute, memberHandler(m.record, "The peer URL is recorded."))
+	mux.Handle("POST "+reachRoute, memberHandler(m.reach, "The member responds at its peer URL."))
+	return mux
+}
+
+// memberHandler serves a request in which a member describes itself.
+func memberHandler(serve func(context.Context, whereabouts) error, success string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		var asking whereabouts
 		err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<12)).Decode(&asking)
 		if err == nil {
-			err = m.record(r.Context(), asking)
+			err = serve(r.Context(), asking)
 		}
 		if err == nil {
-			replyJSON(w, http.StatusOK, "The peer URL is recorded.")
+			replyJSON(w, http.StatusOK, success)
 			return
 		}
 		refused := &admin.Error{StatusCode: http.StatusBadRequest, Message: "the body does not describe a member: " + err.Error()}
 		errors.As(err, &refused)
 		replyJSON(w, refused.StatusCode, refused)
-	})
-	return mux
+	}
 }
 
 func replyJSON(w http.ResponseWriter, code int, v any) {
