@@ -66,7 +66,7 @@ func newOptions(given []Option) (options, error) {
 // adjustScheduler puts the scheduler on the test's network and clock.
 func (c *Cluster) adjustScheduler(o *server.Options) {
 	o.Host = server.Host{Listen: c.network.ports[Scheduler].listen, Dial: c.network.dialer(Scheduler), Clock: c.clock, NoSync: c.memory != nil}
-	// After a restart timestamps stand still for this long, and Advance would move them by less.
+	// A scheduler that could not end its term in order waits this long at its next start.
 	o.Config.TSOSaveInterval = 100 * quantity.Millisecond
 	o.Config.Schedule.NoBalancing()
 }

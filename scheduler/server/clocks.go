@@ -16,7 +16,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
-	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
 const (
@@ -61,29 +60,35 @@ type hostReading struct {
 	abstains bool // the host's release reports no date
 }
 
-// openClocks finds the cluster's time. REQUIRES: the term has not raised the bound of timestamps yet.
-func (s *Server) openClocks(ctx context.Context, t *term) (*hostClocks, error) {
-	bound, err := storage.OpenBound(ctx, t.kv, storage.TimestampPath)
-	if err != nil {
-		return nil, err
-	}
-
+// openClocks finds the cluster's time. bound is the bound of timestamps that the last term has left.
+func (s *Server) openClocks(ctx context.Context, t *term, bound time.Time) *hostClocks {
 	c := &hostClocks{
 		own: s.host.Clock, self: hostOf(s.clientURL), members: s.member.List, stores: t.cluster.Stores,
 		ask: s.membersKnownTo, log: s.log, readings: make(map[string]hostReading),
 	}
 
 	// This member may have had a wrong date all along, so the time continues from the last term.
-	c.agreed.Set(time.UnixMilli(int64(bound.Value())).Add(-s.window()))
+	c.agreed.Set(lastTermEnd(bound, c.own.Now(), s.window()))
 	c.mu.Lock()
 	c.decide()
 	c.mu.Unlock()
 	c.awaitMajority(ctx)
 
-	if bound.Value() == 0 && !c.rests(clustertime.Disputed) { // a new cluster has no other time
+	if bound.UnixMilli() == 0 && !c.rests(clustertime.Disputed) { // a new cluster has no other time
 		c.agreed.Forget()
 	}
-	return c, nil
+	return c
+}
+
+// lastTermEnd estimates when the last term ended. After a crash that was up to a window before the
+// bound of timestamps, and after an orderly end it was at the bound. The date chooses between these
+// only if it agrees with the bound.
+func lastTermEnd(bound, date time.Time, window time.Duration) time.Time {
+	earliest := bound.Add(-window)
+	if !clustertime.Close(date, bound) {
+		return earliest
+	}
+	return earliest.Add(min(max(date.Sub(earliest), 0), window))
 }
 
 // awaitMajority asks the other schedulers until most hosts agree. A member that is down delays that

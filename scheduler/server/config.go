@@ -89,7 +89,7 @@ type Config struct {
 	ElectionInterval quantity.Duration `toml:"election-interval"`
 
 	// TSOSaveInterval is how far ahead of the clock the leader reserves timestamps on disk. After a
-	// crash, timestamps may be ahead of the clock by this much.
+	// crash, the next leader waits until that time has come.
 	TSOSaveInterval quantity.Duration `toml:"tso-save-interval"`
 
 	// QuotaBackendBytes limits the size of the embedded etcd's database.

@@ -22,7 +22,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/inventory"
 	"github.com/flotillakv/flotilla/scheduler/internal/localread"
-	"github.com/flotillakv/flotilla/scheduler/internal/outages"
 	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
@@ -80,6 +79,8 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 		}
 		return err
 	}
+	defer s.releaseTimestamps(ctx, t, l)
+
 	observe := s.observe(t) // before the first request
 	s.term.Store(t)
 	s.metrics.leader.Set(1)
@@ -103,7 +104,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	return nil
 }
 
-func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, error) {
+func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (_ *term, err error) {
 	log := events.New(ctx, events.Options{KV: storage.Guarded(s.member.KV(), l.Guard()), Config: s.config.scheduling(), Env: s.env, Logger: s.log})
 	kv := takeover.Watch(log)
 	ids, err := id.New(ctx, kv)
@@ -128,6 +129,11 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 	if err := s.openTimestamps(ctx, t); err != nil {
 		return nil, err
 	}
+	defer func() {
+		if err != nil {
+			s.releaseTimestamps(ctx, t, l)
+		}
+	}()
 	t.stores = storecall.New(ctx, storecall.Options{Stores: model.Stores, Dial: s.storeDialOptions(), Env: s.env})
 	t.slow = storequery.NewSlow(ctx, storequery.SlowOptions{ClusterID: model.ID(), Stores: model.Stores, Pool: t.stores, Env: s.env})
 	if t.coordinator, err = s.openCoordinator(ctx, t, kv); err != nil {
@@ -172,18 +178,6 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (*term, er
 		t.reportsDue = time.Now().Add(firstReportsTimeout)
 	}
 	return t, nil
-}
-
-// openTimestamps finds the cluster's time, and begins the term's timestamps at it.
-func (s *Server) openTimestamps(ctx context.Context, t *term) (err error) {
-	if t.clocks, err = s.openClocks(ctx, t); err != nil {
-		return err
-	}
-	if err := outages.Record(ctx, t.kv, t.clocks.outageEnd(), s.window()); err != nil {
-		return err
-	}
-	t.oracle, err = tso.New(ctx, tso.Options{KV: t.kv, Valid: t.valid, Window: s.window(), Env: t.clocks.env(), Logger: s.log})
-	return err
 }
 
 func (s *Server) storeDialOptions() []grpc.DialOption {

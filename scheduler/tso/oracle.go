@@ -64,6 +64,7 @@ type Oracle struct {
 	mu       sync.Mutex
 	last     Timestamp // the largest allocated
 	overflow time.Time // when the logical part was last used up
+	released bool      // no more timestamps are allocated
 }
 
 // New returns the Oracle of a new term, beginning at the durable bound.
@@ -123,6 +124,9 @@ func (o *Oracle) Pass(ctx context.Context, ts uint64) error {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.released {
+		return ErrNotLeader
+	}
 	if next > o.last.Physical {
 		o.last = Timestamp{Physical: next}
 	}
@@ -144,6 +148,10 @@ func (o *Oracle) Ahead() time.Duration {
 func (o *Oracle) draw(count int64) (ts Timestamp, wait time.Duration, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.released {
+		return Timestamp{}, 0, ErrNotLeader
+	}
+
 	next, now := o.last, o.o.Env.Now()
 	if wall := now.UnixMilli(); wall > next.Physical {
 		next = Timestamp{Physical: wall}

@@ -91,6 +91,9 @@ func TestTimestampsGrow(t *testing.T) {
 		switch rng.IntN(40) {
 		case 0:
 			o = r.open(t)
+		case 3:
+			require.NoError(t, o.Release(t.Context(), r.kv))
+			o = r.open(t)
 		case 1:
 			r.world.move(-time.Duration(rng.Int64N(int64(time.Hour))))
 		case 2:

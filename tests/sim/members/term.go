@@ -57,8 +57,16 @@ func (p *process) lead(ctx context.Context, l *election.Leadership) error {
 	})
 	t.Cluster.Run(ctx)
 	err := done.Wait(context.Background())
+	t.releaseTimestamps()
 	g.terms = slices.DeleteFunc(g.terms, func(old *Term) bool { return old == t })
 	return err
+}
+
+// releaseTimestamps lowers the bound of timestamps, as a server does at the end of a term.
+func (t *Term) releaseTimestamps() {
+	ctx, cancel := env.WithTimeout(context.Background(), t.process, 500*time.Millisecond)
+	defer cancel()
+	_ = t.oracle.Release(ctx, storage.Guarded(connection{t.process, t}, t.leadership.Guard())) // the higher bound is safe
 }
 
 func (t *Term) load(ctx context.Context) (err error) {
