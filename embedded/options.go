@@ -123,6 +123,9 @@ func (o Options) scheduler(i int, addr string) server.Options {
 	c.StatusAddr = o.addr(schedulerStatusPort + i*schedulerPorts)
 	if o.Schedulers > 1 {
 		c.PeerURLs = "http://" + o.addr(schedulerPeerPort+i*schedulerPorts)
+		// The schedulers stop together, so the last leader has no majority to release its timestamps,
+		// and the next start waits for them.
+		c.TSOSaveInterval = quantity.Duration(time.Second)
 	}
 	if i > 0 {
 		c.Join = "http://" + o.addr(schedulerPort)
