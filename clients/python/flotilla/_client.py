@@ -98,9 +98,11 @@ class Client:
         """
         def commit(tx: Transaction) -> bool:
             operations = tx._operations()
-            if not operations:
+            if not operations and not tx._saw_overdue:
                 return True  # All reads came from one snapshot, so there is nothing to check.
             request = {"conditions": tx._conditions(None), "success": operations}
+            if not operations:
+                return bool(self._gateways.repeatable_txn(request)["succeeded"])
             return bool(self._gateways.txn(request, hurried=idempotent)["succeeded"])
 
         return update(self._gateways, fn, idempotent, commit)

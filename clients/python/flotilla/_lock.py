@@ -76,8 +76,9 @@ class Lock:
             # Every commit locks the key, so a renewal would have to wait behind all concurrent commits.
             with self._committing:
                 self._check_held()
-                if operations:
+                if operations or tx._saw_overdue:
                     request["conditions"] += tx._conditions(self._key)
+                if operations:
                     reply = self._gateways.txn(request, hurried=idempotent)
                 else:
                     reply = self._gateways.repeatable_txn(request)

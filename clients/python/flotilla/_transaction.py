@@ -14,6 +14,7 @@ from ._snapshot import Entry, Snapshot
 from ._wire import Data, Duration, Json, committed_at, operation, to_bytes, to_int, to_key
 
 _MAX_WRITES = 10_000
+_MAX_OVERDUE = timedelta(seconds=5)  # how long after its deadline a read of the present can return a key
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,7 @@ class Transaction:
         self._snapshot = snapshot
         self._mutex = threading.Lock()
         self._ended = False
+        self._saw_overdue = False  # The commit must then check the reads, even without writes.
         self._read_keys: dict[bytes, int] = {}  # the commit timestamp of each key that was read; 0 if it was absent
         self._read_ranges: dict[object, Range] = {}  # the part of each scan that has reached the caller
         self._writes: dict[bytes, _Write] = {}
@@ -105,6 +107,7 @@ class Transaction:
             ]
             for key, entry in zip(unwritten, self._snapshot.entries(unwritten), strict=True):
                 entries[key] = entry
+                self._note_deadline(entry)
                 self._read_keys[key] = entry.commit_ts if entry else 0
             return [entries.get(key) for key in keys]
 
@@ -118,7 +121,13 @@ class Transaction:
                     self._read_ranges[scan] = keys
                     return
                 self._read_ranges[scan] = keys.starting_at(entry.key) if reverse else keys.before(next_key(entry.key))
+                self._note_deadline(entry)
             yield entry
+
+    def _note_deadline(self, entry: Entry | None) -> None:
+        """A read at the snapshot's position returns an overdue key, whereas a condition waits for its deletion."""
+        if entry and entry.deadline and datetime.now(UTC) - entry.deadline > _MAX_OVERDUE:
+            self._saw_overdue = True
 
     def _write(self, key: bytes, write: _Write) -> None:
         with self._active():

@@ -1,5 +1,7 @@
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+from unittest import mock
 
 import flotilla
 from cluster import ClusterTest
@@ -43,6 +45,18 @@ class UpdateTest(ClusterTest):
                     self.fill("b", "d")
                     runs = self.count_runs(read, lambda: self.fill(changed))
                     self.assertEqual(runs, 2 if changed in conflicting else 1)
+
+    def test_a_reader_of_an_overdue_key_runs_again_after_its_deletion(self) -> None:
+        key, seen = self.key("a"), []
+        self.db.put(key, "old", ttl=60)
+
+        def read(tx: Transaction) -> None:
+            seen.append(tx.get(key))
+            self.db.delete(key)
+
+        with mock.patch("flotilla._transaction._MAX_OVERDUE", timedelta(hours=-1)):
+            self.db.update(read)
+        self.assertEqual(seen, [b"old", None])
 
     def test_reads_come_from_one_snapshot(self) -> None:
         def read(tx: Transaction) -> list[object]:

@@ -10,6 +10,9 @@ import { type Scan, type ScanOptions, scanPages, toScan } from "./scan.js";
 import { Snapshot } from "./snapshot.js";
 import { Writes } from "./writes.js";
 
+/** How long after its deadline a read of the present can return a key. */
+const maxOverdueMs = 5000;
+
 /** The reads see one snapshot, together with the writes that the transaction has made before them. */
 export interface Transaction {
   get(key: Data): Promise<Buffer | undefined>;
@@ -33,6 +36,7 @@ export class BufferedTransaction implements Transaction {
   readonly #keyConditions = new Map<string, Condition>();
   readonly #scannedParts = new Map<Scan, Range>();
   #ended = false;
+  #sawOverdue = false;
 
   constructor(gateways: Gateways, call: Call) {
     this.#gateways = gateways;
@@ -94,6 +98,18 @@ export class BufferedTransaction implements Transaction {
     return this.#writes.operations();
   }
 
+  /**
+   * Reports whether the commit must check the reads even without writes. A read at the snapshot's
+   * position returns an overdue key, whereas a condition waits for its deletion.
+   */
+  get sawOverdue(): boolean {
+    return this.#sawOverdue;
+  }
+
+  #noteDeadline(entry: Entry | undefined): void {
+    if (entry?.deadline && Date.now() - entry.deadline.getTime() > maxOverdueMs) this.#sawOverdue = true;
+  }
+
   /** Returns the conditions that all reads are still true, apart from those of one key. */
   conditions(ignored: Buffer | undefined): Condition[] {
     if (ignored) this.#keyConditions.delete(keyId(ignored));
@@ -118,6 +134,7 @@ export class BufferedTransaction implements Transaction {
     for (const [resultIndex, [keyIndex, key]] of stored.entries()) {
       const entry = foundEntry(key, response, resultIndex);
       this.#keyConditions.set(keyId(key), { key: encode(key), commit_ts: `${entry ? entry.commitTs : 0}` });
+      this.#noteDeadline(entry);
       entries[keyIndex] = entry;
     }
     return entries;
@@ -131,6 +148,7 @@ export class BufferedTransaction implements Transaction {
     let count = 0;
     for await (const entry of entries) {
       this.#scannedParts.set(scan, splitAfter(scan.range, entry.key, scan.reverse).passed);
+      this.#noteDeadline(entry);
       yield entry;
       this.#checkOpen();
       if (++count === scan.limit) return;

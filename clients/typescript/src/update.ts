@@ -54,8 +54,9 @@ export async function update<T>(
 
     // Without writes, the snapshot needs no check. Only the cluster knows whether a lock is still held.
     const success = tx.operations();
-    if (success.length === 0 && !guard) return { result };
-    const txn = { conditions: success.length > 0 ? tx.conditions(guard?.key) : [], success };
+    const checksReads = success.length > 0 || tx.sawOverdue;
+    if (!checksReads && !guard) return { result };
+    const txn = { conditions: checksReads ? tx.conditions(guard?.key) : [], success };
     try {
       const committed = guard
         ? await guard.commit(txn, commitCall)

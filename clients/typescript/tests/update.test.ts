@@ -25,6 +25,19 @@ test("all reads use the snapshot of the first, also if they are concurrent", asy
   assert.deepEqual(later, Array(3).fill(later[0] ?? "a position"), "and there is no commit without writes");
 });
 
+test("a reader of an overdue key runs again after its deletion", async (t) => {
+  const [db, key] = [open(t), unique()];
+  await db.put(key, "old", { ttlSeconds: 60 });
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 3_600_000 });
+
+  const seen: (string | undefined)[] = [];
+  await db.update(async (tx) => {
+    seen.push((await tx.get(key))?.toString());
+    await db.delete(key);
+  });
+  assert.deepEqual(seen, ["old", undefined]);
+});
+
 // Each function reads among the keys b, d and f. Another client then writes one key.
 const take = (count: number, options: ScanOptions) => async (tx: Transaction, prefix: string) => {
   const scan = tx.scan({ prefix, ...options });
