@@ -1582,6 +1582,17 @@ func (f *ContextFields) HasClaim() bool { return has(f, fieldContextClaim) }
 // AddClaim appends a value of the field.
 func (f *ContextFields) AddClaim(v uint64) { addUint64(f, fieldContextClaim, v) }
 
+const fieldContextKeepOverdue = 52100
+
+// KeepOverdue returns the field "optional bool Context.keep_overdue = 52100".
+func (f *ContextFields) KeepOverdue() bool { return getBool(f, fieldContextKeepOverdue) }
+
+// HasKeepOverdue reports whether the field is present.
+func (f *ContextFields) HasKeepOverdue() bool { return has(f, fieldContextKeepOverdue) }
+
+// AddKeepOverdue appends a value of the field.
+func (f *ContextFields) AddKeepOverdue(v bool) { addBool(f, fieldContextKeepOverdue, v) }
+
 // MutationFields are the encoded fields of the schema's message Mutation.
 type MutationFields []byte
 

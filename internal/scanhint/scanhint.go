@@ -18,6 +18,10 @@ type Hints struct {
 	// Long means that the scan begins with a full page. Other scans begin with short pages, because
 	// their callers often stop early.
 	Long bool
+
+	// Current means that a scan at a given timestamp continues a scan of the present, so that it must
+	// return no key that is long past its deadline.
+	Current bool
 }
 
 type key struct{}

@@ -81,7 +81,7 @@ func (tx *Tx) scanAndLockKeys(ctx context.Context, s Scan) ([][]byte, error) {
 	c, l := tx.client, tx.locker
 	p := c.newRetrier("delete prefix")
 	for at := tx.start; ; {
-		snapshot := &Tx{client: c, keys: tx.keys, start: at}
+		snapshot := &Tx{client: c, keys: tx.keys, start: at, past: true} // the locks wait for overdue keys
 		keys, err := snapshot.scanKeys(ctx, s)
 		if err != nil || len(keys) == 0 {
 			return nil, err

@@ -71,18 +71,20 @@ func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
 		}
 	}
 
-	err = c.View(ctx, func(tx *Tx) (err error) {
-		pairs, err = collect(tx.Range(ctx, s))
-		return err
+	return repeatIfExpired(ctx, c, func() (pairs []Pair, err error) {
+		err = c.View(ctx, func(tx *Tx) (err error) {
+			pairs, err = collect(tx.Range(ctx, s))
+			return err
+		})
+		return pairs, err
 	})
-	return pairs, err
 }
 
 // ScanTTL is like [Client.Scan], and also returns each pair's time to live. For raw keys it is much
 // slower with TiKV and with stores of earlier releases, which need a request for each key. There a
 // concurrent write can change a key between the reads of its value and of its time to live.
 func (c *Client) ScanTTL(ctx context.Context, s Scan) (pairs []PairTTL, err error) {
-	return collect(c.RangeTTL(ctx, s))
+	return repeatIfExpired(ctx, c, func() ([]PairTTL, error) { return collect(c.RangeTTL(ctx, s)) })
 }
 
 // RangeTTL is like [Client.ScanTTL], but returns an iterator that reads one page at a time, so a

@@ -202,6 +202,7 @@ func (p *pager) command(r *region, limit int) command {
 	if p.hints != nil {
 		scan.Hints = *p.hints
 	}
+	scan.KeepOverdue = p.tx.keepsOverdue() && !scan.Hints.Current
 	return scan
 }
 

@@ -21,14 +21,17 @@ type Entry struct {
 	// it neither to a scan nor for a key that a pessimistic transaction has locked.
 	Commit Timestamp
 
-	// Deadline is zero if the key does not expire. It may have passed, because a key remains visible
-	// until the cluster has deleted it. For the transaction's own [Tx.PutTTL] it is an estimate.
+	// Deadline is zero if the key does not expire. It may have passed, by up to five seconds in a read
+	// of the present. For the transaction's own [Tx.PutTTL] it is an estimate.
 	Deadline time.Time
 }
 
 // PutTTL is like [Tx.Put], and makes the cluster delete the key when ttl has passed since the commit
 // began. The deletion is never early, and normally less than a second late. Any later put or delete
 // of the key ends the deadline. A ttl of 0 means none.
+//
+// If the deletion is more than five seconds late, as after an outage, reads of the present wait for it.
+// A transaction that has already read something then fails with [ErrConflict].
 //
 // The commit returns [*Refused] until all servers run a release that has deadlines. Do not use them
 // with TiKV, which has none.

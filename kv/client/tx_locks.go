@@ -21,7 +21,11 @@ func (tx *Tx) read(ctx context.Context, t target) (answer, *region, error) {
 	}
 
 	p := tx.client.newRetrier(t.name)
-	return tx.send(ctx, t, &p, tx.start)
+	a, r, err := tx.send(ctx, t, &p, tx.start)
+	if errors.Is(err, ErrConflict) && tx.validates == 0 { // nothing else makes a read conflict
+		err = errExpired
+	}
+	return a, r, err
 }
 
 // send repeats a command until no lock blocks it. reader is the timestamp of a read, 0 for

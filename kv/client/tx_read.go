@@ -28,10 +28,16 @@ func (tx *Tx) get(ctx context.Context, key []byte) (row, error) {
 	if own, ok := tx.written(key); ok {
 		return own, nil
 	}
-	a, _, err := tx.read(ctx, target{
-		name:    "get",
-		find:    tx.client.finder(key),
-		command: func(*region) command { return &wire.Get{Key: key, At: tx.start, Passed: tx.passing()} },
+	var a answer
+	err := tx.readCurrent(ctx, func() (err error) {
+		a, _, err = tx.read(ctx, target{
+			name: "get",
+			find: tx.client.finder(key),
+			command: func(*region) command {
+				return &wire.Get{Key: key, At: tx.start, Passed: tx.passing(), KeepOverdue: tx.keepsOverdue()}
+			},
+		})
+		return err
 	})
 	if err != nil {
 		return row{}, err
@@ -77,7 +83,15 @@ func (tx *Tx) BatchGetEntries(ctx context.Context, keys [][]byte) ([]Entry, erro
 	return entries, nil
 }
 
-func (tx *Tx) batchGet(ctx context.Context, keys [][]byte) (map[string]row, error) {
+func (tx *Tx) batchGet(ctx context.Context, keys [][]byte) (found map[string]row, err error) {
+	err = tx.readCurrent(ctx, func() (err error) {
+		found, err = tx.batchGetOnce(ctx, keys)
+		return err
+	})
+	return found, err
+}
+
+func (tx *Tx) batchGetOnce(ctx context.Context, keys [][]byte) (map[string]row, error) {
 	found := map[string]row{}
 	b := newBatch(tx.keys, keys, nil)
 	b.items = slices.DeleteFunc(b.items, func(it item) bool {
@@ -90,7 +104,7 @@ func (tx *Tx) batchGet(ctx context.Context, keys [][]byte) (map[string]row, erro
 	err := tx.client.inGroups(ctx, b, shrinking(func(ctx context.Context, from, to int) (int, error) {
 		var taken int
 		a, _, err := tx.read(ctx, tx.client.group(b, "batch get", from, to, &taken, func(items []item, size int) command {
-			return &wire.BatchGet{Keys: keysOf(items), Size: size, At: tx.start, Passed: tx.passing()}
+			return &wire.BatchGet{Keys: keysOf(items), Size: size, At: tx.start, Passed: tx.passing(), KeepOverdue: tx.keepsOverdue()}
 		}))
 		if err != nil {
 			return 0, err

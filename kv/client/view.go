@@ -61,7 +61,7 @@ func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) er
 		return err
 	}
 	for {
-		tx := &Tx{client: c, keys: in, start: at, managed: true}
+		tx := &Tx{client: c, keys: in, start: at, managed: true, past: o.At > 0 || o.MaxStaleness > 0}
 		if o.Replica != Leader || o.MaxStaleness > 0 {
 			tx.route = &route{replica: o.Replica, stale: o.MaxStaleness > 0 || o.At > 0, oldest: oldest}
 		}

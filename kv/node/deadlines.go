@@ -20,16 +20,9 @@ func (n *Node) followDeadlines(e engine.Engine) engine.Engine {
 func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
 	return expiry.New(expiry.Options{
 		Index: n.deadlines, Engine: n.engine, Replicas: n.store, KV: n.txn, Timestamp: n.timestamp, Resolve: resolve,
-		Kept: func(user []byte) bool {
-			catalog := n.catalog.Index()
-			// Until the catalog arrives, any keyspace may be disabled.
-			if catalog == nil || catalog.Standby.Role != keyspace.Serving {
-				return true
-			}
-			k := catalog.OfKey(user).Keyspace
-			return k != nil && k.State != keyspace.Enabled
-		},
-		Env: n.clusterClock(), Go: n.tasks.Go, Logger: n.log, Metrics: n.registry,
+		// Until the catalog arrives, any keyspace may be disabled.
+		Kept: func(user []byte) bool { return n.catalog.Index() == nil || txnDeadlines{n}.Kept(user) },
+		Env:  n.clusterClock(), Go: n.tasks.Go, Logger: n.log, Metrics: n.registry,
 	})
 }
 
@@ -41,3 +34,14 @@ func (d txnDeadlines) Allowed(ctx context.Context) (bool, error) {
 }
 
 func (d txnDeadlines) Overdue(key []byte, deadline uint64) { d.node.deadlines.Note(key, deadline) }
+
+func (d txnDeadlines) Now() uint64 { return d.node.expirer.Now() }
+
+func (d txnDeadlines) Kept(user []byte) bool {
+	catalog := d.node.catalog.Index()
+	if catalog == nil {
+		return false
+	}
+	k := catalog.OfKey(user).Keyspace
+	return catalog.Standby.Role != keyspace.Serving || k != nil && k.State != keyspace.Enabled
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -112,6 +113,10 @@ func translate(err error) (r refusal, kind string) {
 		e.DiskFull, kind = &errorpb.DiskFull{StoreId: []uint64{diskFull.Store}, Reason: err.Error()}, "disk_full"
 	case errors.As(err, &notReady):
 		e.DataIsNotReady, kind = &errorpb.DataIsNotReady{RegionId: notReady.Region, PeerId: notReady.Peer, SafeTs: notReady.Closed}, "data_is_not_ready"
+	case errors.As(err, new(*txn.Overdue)):
+		// Clients retry this error soon, on the same store, and within their usual limit. After
+		// ServerIsBusy, client-go would wait for seconds each time, and for ten minutes in all.
+		e.ReadIndexNotReady, kind = &errorpb.ReadIndexNotReady{Reason: err.Error()}, "overdue"
 	case errors.As(err, &stale):
 		e.StaleCommand, kind = &errorpb.StaleCommand{}, "stale_command"
 	case errors.As(err, &merging):

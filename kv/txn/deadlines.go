@@ -11,14 +11,20 @@ import (
 )
 
 // Deadlines connects a KV with the expiry of keys. The KV itself only stores deadlines and returns
-// them: a key that is due remains visible until an ordinary transaction deletes it.
+// them: a key that is due exists until an ordinary transaction deletes it. See also overdue.go.
 type Deadlines interface {
 	// Allowed reports whether every store understands deadlines, and may ask the scheduler for that.
 	Allowed(context.Context) (bool, error)
 
-	// Overdue is called with an encoded key that a get has found well after its deadline. After a
+	// Overdue is called with an encoded key that a read has found well after its deadline. After a
 	// restart, the store may not have found that key yet. Overdue must not wait.
 	Overdue(key []byte, deadline uint64)
+
+	// Now returns the time up to which keys are due, in Unix milliseconds. It must not wait.
+	Now() uint64
+
+	// Kept reports whether a user key is known not to expire at present, as on a standby.
+	Kept(user []byte) bool
 }
 
 const (

@@ -23,6 +23,7 @@
 //   - A read at or above a region's reset time sees the range deletion that raised it.
 //   - A transaction prewrites no key that is being deleted as a range (fences.go), or that was
 //     deleted so after its start (deleted_keys.go).
+//   - A current read neither returns nor hides a key that is long past its deadline (overdue.go).
 //   - A scan's answer is shorter than its limit only when the region has no more rows.
 //
 // Errors are request.Invalid for requests that can never succeed, the types in errors.go,

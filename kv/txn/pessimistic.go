@@ -21,7 +21,7 @@ type (
 
 // PessimisticLock locks keys before their prewrite, and returns a result for each, in the order of
 // the request. It never waits for another transaction. It fails with Locked, WriteConflict,
-// AlreadyExists, LockRejected, Committed, TooOld, NotUpgraded or a store error.
+// AlreadyExists, LockRejected, Committed, TooOld, NotUpgraded, Overdue or a store error.
 //
 // It checks all keys before it locks any. A request that exceeds one write is written in pieces,
 // so a store error, or a transaction that comes between two pieces, may leave some keys locked.
@@ -152,7 +152,8 @@ func (l *locking) command(some []int, size *request.Answer) *command {
 		settled := l.kv.settler.settled(d.view.Region(), d.view.Term())
 		d.reader.Unwritten = func(start uint64) bool { return settled != 0 && start > settled && d.writers.lacks(start) }
 		for n, i := range some {
-			if l.results[i], err = l.request.Key(d.reader, &d.writes, keys[n], l.request.Keys[i].NotExists); err != nil {
+			l.results[i], err = l.request.Key(d.reader, &d.writes, keys[n], l.request.Keys[i].NotExists)
+			if err = l.checkOverdue(d, keys[n], &l.results[i], err); err != nil {
 				return err
 			}
 			if l.request.ReturnValues || l.request.Force {

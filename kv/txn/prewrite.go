@@ -218,7 +218,7 @@ func (c *prewrite) plan(d *draft) error {
 
 	switch {
 	case err != nil:
-		return err
+		return cmp.Or(c.checkExisting(d, err), err)
 	case plan.Protocol == TwoPhase:
 		c.Commit = 0
 	case plan.Done():

@@ -26,6 +26,7 @@ type Read struct {
 	NewestOnly    bool     // a lock or a later version is a WriteConflict; see newest_only.go
 	AnySize       bool     // the client accepts a message of any size; see Options.AnswerBytes
 	NoValues      bool     // a get need not return the value of a version
+	Current       bool     // the read is about the present, and returns no overdue key; see overdue.go
 }
 
 // Pair is a row of an answer.
@@ -145,8 +146,8 @@ func (v *View) over() *mvcc.Reader {
 	return v.reader
 }
 
-// Get returns the value of key; found is false when it is absent. It fails with Locked or
-// a store error.
+// Get returns the value of key; found is false when it is absent. It fails with Locked,
+// Overdue, WriteConflict or a store error.
 func (v *View) Get(r Read, key []byte) (p Pair, found bool, err error) {
 	if err := v.kv.limits.CheckKey(key); err != nil {
 		return p, false, err
@@ -179,6 +180,9 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 			if lock.Kind == mvcc.Delete {
 				return p, false, nil
 			}
+			if err := v.checkOverdue(r, k.Stored, lock.Deadline); err != nil {
+				return p, false, err
+			}
 			value, err := reader.LockedValue(k.Stored, lock)
 			return Pair{Key: k.User, Value: value, Deadline: lock.Deadline}, err == nil, err
 		case ignored:
@@ -189,6 +193,9 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 		return p, false, r.outdated(k.User, version.Start, version.Commit)
 	}
 	if err != nil || !found || version.Kind != mvcc.Put {
+		return p, false, err
+	}
+	if err := v.checkOverdue(r, k.Stored, version.Deadline); err != nil {
 		return p, false, err
 	}
 	if r.NoValues {
@@ -250,6 +257,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 	pairs := make([]Pair, 0, min(len(keys), kv.limits.BatchKeys))
 	size := kv.answer(&r)
 	defer size.Done()
+	var overdue error
 	for _, user := range keys {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -262,7 +270,9 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 		if locked, ok := err.(*Locked); ok {
 			p, found, err = Pair{Key: user, Locked: locked}, true, nil
 		}
-		if err != nil {
+		if isWait(err) {
+			overdue = err
+		} else if err != nil {
 			return nil, err
 		}
 		if !found {
@@ -272,6 +282,9 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 			return nil, err
 		}
 		pairs = append(pairs, p)
+	}
+	if overdue != nil {
+		return nil, overdue
 	}
 	return pairs, nil
 }

@@ -110,8 +110,14 @@ func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, atte
 	if s.Step > 1 {
 		w.read.ReadCommitted = true
 	}
+	if s.Verify {
+		w.read.Current = false // a copy has all keys with their deadlines
+	}
 	defer w.size.Done()
 	pairs, err := w.run(from, to)
+	if err == nil && w.overdue != nil {
+		return Page{}, w.overdue
+	}
 	if err == nil && (s.Verify || s.Deletions) {
 		from, to = w.covered(from, to)
 		if s.Verify {
@@ -163,6 +169,7 @@ type scanner struct {
 	slab    request.Slab
 	seen    uint32 // keys that Step counts
 	bytes   int    // of the keys and values in pairs
+	overdue error  // fails the scan once the page is complete
 }
 
 func (w *scanner) run(from, to []byte) (pairs []Pair, err error) {
@@ -217,11 +224,26 @@ func (w *scanner) visit(stored []byte, v mvcc.Version) error {
 		return w.read.outdated(storedKey(stored).User, v.Start, v.Commit)
 	case v.Kind == mvcc.Put:
 		w.attempt.passLive()
+		if err := w.checkOverdue(stored, v.Deadline); err != nil {
+			return err
+		}
 		return w.addVersion(stored, v)
 	case w.runs != nil:
 		return w.attempt.passDeleted(stored)
 	}
 	return nil
+}
+
+// checkOverdue is like View.checkOverdue, but leaves the error Overdue in w.overdue.
+func (w *scanner) checkOverdue(stored []byte, deadline uint64) error {
+	if deadline == 0 {
+		return nil
+	}
+	err := w.view.checkOverdue(&w.read, stored, deadline)
+	if isWait(err) {
+		w.overdue, err = err, nil
+	}
+	return err
 }
 
 func (w *scanner) cursor(from, to []byte) *mvcc.Cursor {
@@ -286,6 +308,9 @@ func (w *scanner) addLocked(stored []byte) (handled bool, err error) {
 	case through:
 		if lock.Kind == mvcc.Delete {
 			return true, nil
+		}
+		if err := w.checkOverdue(stored, lock.Deadline); err != nil {
+			return true, err
 		}
 		p := Pair{Key: user, Deadline: lock.Deadline}
 		if !w.scan.KeyOnly {

@@ -31,10 +31,12 @@ func put(t *testing.T, kv *client.Client, key, value string, ttl time.Duration) 
 	return commit
 }
 
-// entries scans, because a get would tell the store of an overdue key.
+// entries scans at a given time, because any other read would tell the store of an overdue key.
 func entries(t *testing.T, kv *client.Client) (all []client.Entry) {
 	t.Helper()
-	require.NoError(t, kv.View(t.Context(), func(tx *client.Tx) error {
+	now, err := kv.Now(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, kv.ViewAt(t.Context(), now, func(tx *client.Tx) error {
 		all = scan(t, tx, client.Scan{})
 		return nil
 	}))

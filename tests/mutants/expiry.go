@@ -5,6 +5,7 @@ const (
 	deletionFile  = "kv/internal/expiry/delete.go"
 	contendedFile = "kv/internal/expiry/contended.go"
 	indexFile     = "kv/internal/expiry/index.go"
+	overdueFile   = "kv/txn/overdue.go"
 	lifetimeFile  = "kv/client/tx_deadline.go"
 )
 
@@ -57,6 +58,16 @@ var Expiry = []Mutant{
 		"txnwire.LockInfo(&timeout.Locked), now)", "txnwire.LockInfo(&timeout.Locked), 0*now)"},
 	{"expiry-rolls-back-commit", "a pessimistic lock is resolved like a prewritten one",
 		"kv/internal/resolvelock/resolve.go", "l.LockType == kvrpcpb.Op_PessimisticLock", "false"},
+
+	// A key is overdue.
+	{"overdue-snapshot-returns", "a read that has waited for a deletion returns the key", overdueFile,
+		"return r.outdated(user, newest.Start, newest.Commit)", "return nil"},
+	{"overdue-scan-returns", "a scan returns an overdue key", "kv/txn/scan.go",
+		"w.overdue, err = err, nil", "err = nil"},
+	{"overdue-waits-for-itself", "the holder of a lock waits for a deletion that its lock blocks", overdueFile,
+		"err != nil || locked {", "err != nil || locked && false {"},
+	{"overdue-by-clock", "the store's clock alone makes a read wait", expirerFile,
+		"min(clock, e.lastNow.Load()+clock-look)", "clock"},
 
 	// A write loses its deadline.
 	{"expiry-commit-drops", "a version lacks the deadline of its lock", "kv/mvcc/writes.go",

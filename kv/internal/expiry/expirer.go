@@ -34,6 +34,9 @@ const (
 	// keptPause is the time between two looks at the due keys of a disabled keyspace.
 	keptPause = 5000 // milliseconds
 
+	// lookLife is how long Now relies on a look. Looks repeat while a key is due by the store's clock.
+	lookLife = 2000 // milliseconds
+
 	// attemptTimeout bounds a transaction, or the wait for a timestamp.
 	attemptTimeout = 5 * time.Second
 )
@@ -75,6 +78,7 @@ type Expirer struct {
 	slots   *env.Slots // for the transactions of the queues
 
 	lastNow   atomic.Uint64 // up to when keys were due at the last look
+	lastLook  atomic.Uint64 // the store's clock at that look
 	mergeFrom []byte        // where a pass of merges continues; nil between passes
 }
 
@@ -114,6 +118,16 @@ func (e *Expirer) Run(ctx context.Context) {
 
 func (e *Expirer) clock() uint64 { return uint64(max(e.o.Env.Now().UnixMilli(), 0)) }
 
+// Now returns the time up to which keys are due, without asking the scheduler. That is the store's
+// clock, unless a recent look has found the timestamps behind it.
+func (e *Expirer) Now() uint64 {
+	clock, look := e.clock(), e.lastLook.Load()
+	if look <= clock && clock-look < lookLife {
+		return min(clock, e.lastNow.Load()+clock-look)
+	}
+	return clock
+}
+
 // begin returns a new timestamp, and the time up to which keys are due for a transaction with that
 // start. Both clocks must agree, so one that jumps ahead deletes nothing.
 func (e *Expirer) begin(ctx context.Context) (start, now uint64, err error) {
@@ -138,6 +152,7 @@ func (e *Expirer) queueDue(ctx context.Context) (more bool) {
 	}
 
 	e.lastNow.Store(now)
+	e.lastLook.Store(e.clock())
 	defer e.startDeletions(ctx)
 	for work := 0; work < 4*stepKeys && !e.queues.full(); work++ {
 		s := e.o.Index.takeDue(now)

@@ -29,7 +29,7 @@ type store struct {
 	region *metapb.Region
 	ref    region.Ref
 
-	follows        bool
+	follows, kept  bool
 	schedulerAhead time.Duration
 	lastTS         uint64
 	timestamps     int // that the Expirer has taken
@@ -56,13 +56,13 @@ func (s *store) restart(limit int) {
 
 	e := New(Options{
 		Index: index, Engine: s.engine, Replicas: s, Env: s.world, Go: s.world.Go, Logger: slog.New(slog.DiscardHandler),
-		KV: txn.New(local.New(followed, s.region, 1), txn.Options{Env: s.world, Locks: locks}),
+		KV: txn.New(local.New(followed, s.region, 1), txn.Options{Env: s.world, Locks: locks, Deadlines: s}),
 		Timestamp: func(context.Context) (uint64, error) {
 			s.timestamps++
 			return s.timestamp(), nil
 		},
 		Resolve: func(context.Context, *kvrpcpb.LockInfo, uint64) bool { return false },
-		Kept:    func([]byte) bool { return false },
+		Kept:    s.Kept,
 	})
 	ctx, cancel := context.WithCancel(s.t.Context())
 	s.Expirer, s.stop = e, cancel

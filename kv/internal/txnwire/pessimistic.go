@@ -14,7 +14,7 @@ func PessimisticLock(req *kvrpcpb.PessimisticLockRequest) (p txn.PessimisticLock
 	p = txn.PessimisticLock{
 		Start: req.StartVersion, ForUpdate: req.ForUpdateTs, Primary: req.PrimaryLock, TTL: req.LockTtl, MinCommit: req.MinCommitTs,
 		ReturnValues: req.ReturnValues, CheckExistence: req.CheckExistence, OnlyIfExists: req.LockOnlyIfExists,
-		Force: forced(req), Keys: make([]txn.LockKey, len(req.Mutations)),
+		Force: forced(req), Current: true, Keys: make([]txn.LockKey, len(req.Mutations)),
 	}
 	if !p.Force && req.WakeUpMode != kvrpcpb.PessimisticLockWakeUpMode_WakeUpModeNormal {
 		return p, request.Invalidf("unknown wake-up mode %d", req.WakeUpMode)

@@ -19,6 +19,7 @@ func (e *Unsupported) Error() string { return e.What + " " + phrase.NotOffered }
 func Read(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
 	r := txn.Read{At: at, Resolved: c.GetResolvedLocks(), ReadCommitted: c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RC}
 	r.NewestOnly = c.GetIsolationLevel() == kvrpcpb.IsolationLevel_RCCheckTS
+	r.Current = !c.GetStaleRead() && !extpb.Context(c).KeepOverdue()
 	// The protocol does not say how large a message a client accepts. client-go accepts any size,
 	// and sets this field in every request. kv/client does neither: it relies on a refusal to ask
 	// for fewer rows.

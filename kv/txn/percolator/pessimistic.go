@@ -28,6 +28,10 @@ type PessimisticLock struct {
 
 	// Force locks a single key in spite of a conflict, which is then part of the result.
 	Force bool
+
+	// Current makes package txn reject the request while a key is long past its deadline. The lock
+	// would keep that key from being deleted.
+	Current bool
 }
 
 // LockKey is one key of a PessimisticLock.

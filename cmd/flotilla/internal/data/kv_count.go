@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -46,9 +47,15 @@ func (f *kvFlags) count(ctx context.Context, c *client.Client, from, to []byte) 
 		sum, err := c.Checksum(ctx, from, to)
 		return sum.Pairs, err
 	}
-	err = f.view(ctx, c, func(tx *client.Tx) error {
-		n, err = script.Count(ctx, &script.InTransaction{Attempt: &transaction.Attempt{Tx: tx}}, from, to)
-		return err
-	})
-	return n, err
+	for {
+		err = f.view(ctx, c, func(tx *client.Tx) error {
+			n, err = script.Count(ctx, &script.InTransaction{Attempt: &transaction.Attempt{Tx: tx}}, from, to)
+			return err
+		})
+		// A conflict means that an overdue key of the snapshot has been deleted, so the next count
+		// gets further.
+		if !errors.Is(err, client.ErrConflict) {
+			return n, err
+		}
+	}
 }

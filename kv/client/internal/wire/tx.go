@@ -20,6 +20,8 @@ type Get struct {
 	Key    []byte
 	At     uint64
 	Passed []uint64
+
+	KeepOverdue bool // see readContext
 }
 
 func (*Get) Name() string { return "get" }
@@ -32,7 +34,7 @@ func (c *Get) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request
 		kind    tikvpb.BatchCommandsRequest_Request_Get
 		body    kvrpcpb.GetRequest
 	})
-	m.body.Context, m.body.Key, m.body.Version = passing(ctx, c.Passed), c.Key, c.At
+	m.body.Context, m.body.Key, m.body.Version = readContext(ctx, c.Passed, c.KeepOverdue), c.Key, c.At
 	m.body.NeedCommitTs = true
 	m.kind.Get = &m.body
 	m.wrapper.Cmd = &m.kind
@@ -45,6 +47,8 @@ type BatchGet struct {
 	Size   int
 	At     uint64
 	Passed []uint64
+
+	KeepOverdue bool // see readContext
 }
 
 func (*BatchGet) Name() string { return "batch get" }
@@ -52,7 +56,7 @@ func (*BatchGet) writes() bool { return false }
 func (c *BatchGet) bytes() int { return c.Size }
 
 func (c *BatchGet) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
-	body := &kvrpcpb.BatchGetRequest{Context: passing(ctx, c.Passed), Keys: c.Keys, Version: c.At, NeedCommitTs: true}
+	body := &kvrpcpb.BatchGetRequest{Context: readContext(ctx, c.Passed, c.KeepOverdue), Keys: c.Keys, Version: c.At, NeedCommitTs: true}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_BatchGet{BatchGet: body}}
 }
 
@@ -62,6 +66,7 @@ type Scan struct {
 	At           uint64
 	Passed       []uint64
 	IgnoresLocks bool
+	KeepOverdue  bool // see readContext
 	Commits      bool // the pairs get their commit timestamps
 	Hints        scanhint.Hints
 }
@@ -72,7 +77,7 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 		ctx.IsolationLevel = kvrpcpb.IsolationLevel_RC
 	}
 	body := &kvrpcpb.ScanRequest{
-		Context: passing(ctx, c.Passed), Version: c.At,
+		Context: readContext(ctx, c.Passed, c.KeepOverdue), Version: c.At,
 		StartKey: c.Start, EndKey: c.End, Limit: c.Limit, Reverse: c.Reverse, KeyOnly: c.KeyOnly,
 	}
 	fields := extpb.ScanRequest(body)
@@ -89,13 +94,17 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
 }
 
-// passing returns the context of a read that ignores the locks of some transactions.
-func passing(ctx *kvrpcpb.Context, transactions []uint64) *kvrpcpb.Context {
-	if len(transactions) == 0 {
+// readContext returns the context of a read that ignores the locks of the passed transactions. With
+// keepOverdue, the read returns keys that are long past their deadlines instead of waiting.
+func readContext(ctx *kvrpcpb.Context, passed []uint64, keepOverdue bool) *kvrpcpb.Context {
+	if len(passed) == 0 && !keepOverdue {
 		return ctx
 	}
 	changed := *ctx
-	changed.ResolvedLocks = transactions
+	changed.ResolvedLocks = passed
+	if keepOverdue {
+		extpb.Unshare(extpb.Context(&changed)).AddKeepOverdue(true)
+	}
 	return &changed
 }
 
