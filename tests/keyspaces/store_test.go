@@ -57,7 +57,7 @@ func startOpenStores(t *testing.T, count int, adjust func(int, *node.Options)) o
 
 func (c openStores) use(name string) *client.Client {
 	api := keyspaceadmin.New(rig.Plaintext(c.t, c.Endpoint()).Admin())
-	_, _, _ = api.Create(rig.Context(c.t), withAllKinds(name, "")) // it may exist
+	_, _, _ = api.Create(rig.Context(c.t), keyspaceadmin.CreateRequest{Name: name, Kind: "both"}) // it may exist
 	kv, err := c.Keyspace(rig.Context(c.t), name, nil)
 	require.NoError(c.t, err)
 	c.t.Cleanup(kv.Close)
