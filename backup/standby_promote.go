@@ -23,7 +23,7 @@ import (
 const DefaultClockDifference = 5 * time.Second
 
 const (
-	// timestampLead is how far timestamps run ahead of their clock after an election among the schedulers.
+	// timestampLead is how far timestamps run ahead of their clock after a scheduler of 0.6.0 is elected.
 	timestampLead = 3 * time.Second
 
 	// maxSourceLead is the longest that a promotion waits for a moment in the standby's future.

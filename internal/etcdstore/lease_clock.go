@@ -7,7 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// maxTimestampLead is how far timestamps run ahead after an election among the schedulers. A larger
+// maxTimestampLead is how far timestamps run ahead after a scheduler of 0.6.0 is elected. A larger
 // step forward is a jump of the date.
 const maxTimestampLead = 3 * time.Second
 

@@ -41,7 +41,7 @@ var Pessimistic = []Mutant{
 	{"lock-keeps-primary", "a lock that is taken again keeps the former primary key", lockRules,
 		"own.ForUpdate, own.Primary = p.ForUpdate, p.Primary", "own.ForUpdate = p.ForUpdate"},
 	{"lock-values-sorted", "values come in the order of their keys", "kv/txn/pessimistic.go",
-		"if l.results[i], err = ", "if l.results[n], err = "},
+		"l.results[i], err = l.request", "l.results[n], err = l.request"},
 	{"lock-no-not-founds", "values come without not_founds", "kv/internal/txnwire/pessimistic.go",
 		"response.Values, response.NotFounds = append(response.Values, r.Value), append(response.NotFounds, !r.Exists)",
 		"response.Values = append(response.Values, r.Value)"},

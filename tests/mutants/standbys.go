@@ -21,7 +21,7 @@ var Standbys = []Mutant{
 	{"standby-serves", "the stores of a standby serve applications", "kv/internal/gate/rules.go",
 		"case x.Standby.Role != keyspace.Serving &&", "case x.Standby.Role == keyspace.Demoted &&"},
 	{"standby-expires", "keys expire on a standby", "kv/node/deadlines.go",
-		"catalog == nil || catalog.Standby.Role != keyspace.Serving", "catalog == nil"},
+		"catalog.Standby.Role != keyspace.Serving || ", ""},
 	{"standby-keeps-leases", "leases do not get their time again", "internal/etcdstore/copy_rows.go",
 		"renewed.deadline = now + 1000*last.ttl + copyReserve.Milliseconds()", "renewed.deadline += now & 0"},
 	{"standby-trusts-clock", "a promotion does not wait for the source's clock", "backup/standby_promote.go",

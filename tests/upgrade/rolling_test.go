@@ -87,9 +87,7 @@ func startRolling(t *testing.T, release string, s shape) *rolling {
 	}
 	r.Cluster, r.scheduler, r.dir = startWith(t, o)
 	for _, role := range r.Roles() {
-		if !slices.Contains(r.Stores, role) { // its successor begins far ahead of the clock, which could otherwise hide a mistake
-			role.Args = append(role.Args, "--set=tso-save-interval=20s")
-		}
+		r.setWindow(role, release)
 	}
 	r.load, r.stopLoad = startLoad(t, r.Cluster)
 	require.NoError(t, r.load.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("v"), 24*time.Hour))
@@ -99,6 +97,17 @@ func startRolling(t *testing.T, release string, s shape) *rolling {
 	t.Cleanup(r.orders.End)
 	r.before = identities(t, r.Cluster, r.dir)
 	return r
+}
+
+// setWindow lets a scheduler of the release reserve timestamps far ahead. Its successor then begins
+// far ahead of the clock, which could otherwise hide a mistake. The current binary keeps its default,
+// because it would wait for a window that is no longer than its own.
+func (r *rolling) setWindow(role *process.Role, binary string) {
+	const longWindow = "--set=tso-save-interval=20s"
+	role.Args = slices.DeleteFunc(role.Args, func(arg string) bool { return arg == longWindow })
+	if binary == r.release && !slices.Contains(r.Stores, role) {
+		role.Args = append(role.Args, longWindow)
+	}
 }
 
 // serve waits until the cluster has served more writes, timestamps and orders.
@@ -120,6 +129,7 @@ func (r *rolling) swap(role *process.Role) {
 	if role.Path == binary {
 		binary = r.release
 	}
+	r.setWindow(role, binary)
 	replace(r.t, r.Cluster, role, binary)
 	r.serve()
 }
