@@ -122,6 +122,17 @@ func (f *StoreFields) HasStaged() bool { return has(f, fieldStoreStaged) }
 // AddStaged appends a value of the field.
 func (f *StoreFields) AddStaged(v bool) { addBool(f, fieldStoreStaged, v) }
 
+const fieldStoreServesPlaceholders = 52100
+
+// ServesPlaceholders returns the field "optional bool Store.serves_placeholders = 52100".
+func (f *StoreFields) ServesPlaceholders() bool { return getBool(f, fieldStoreServesPlaceholders) }
+
+// HasServesPlaceholders reports whether the field is present.
+func (f *StoreFields) HasServesPlaceholders() bool { return has(f, fieldStoreServesPlaceholders) }
+
+// AddServesPlaceholders appends a value of the field.
+func (f *StoreFields) AddServesPlaceholders(v bool) { addBool(f, fieldStoreServesPlaceholders, v) }
+
 // ClusterFields are the encoded fields of the schema's message Cluster.
 type ClusterFields []byte
 

@@ -114,6 +114,9 @@ var goldenCases = []goldenCase{
 			})
 			return all(count, err)
 		}},
+	viewCase("serves placeholders",
+		func(f *extpb.StoreFields, n uint64) { f.AddServesPlaceholders(n != 0) },
+		func(f *extpb.StoreFields) any { return f.ServesPlaceholders() }),
 	viewCase("staged",
 		func(f *extpb.StoreFields, n uint64) { f.SetStaged(n != 0) },
 		func(f *extpb.StoreFields) any { return f.Staged() }),

@@ -81,7 +81,7 @@ func (x *Index) IsBound(bound []byte) bool {
 
 // OfRegion returns the place in which a region starts, and whether all of the region is there.
 func (x *Index) OfRegion(start, end []byte) (p Place, within bool) {
-	next := sort.Search(len(x.spans), func(i int) bool { return bytes.Compare(x.spans[i].bound, start) > 0 })
+	next := x.spanOfBound(start) + 1
 	return x.spans[next-1].place, next == len(x.spans) || len(end) > 0 && bytes.Compare(end, x.spans[next].bound) <= 0
 }
 

@@ -445,6 +445,7 @@ func (n *Node) describe(gitHash, release string) *metapb.Store {
 		DeployPath:     n.dir.Path(),
 	}
 	extpb.Store(self).AddRelease(release)
+	extpb.Store(self).AddServesPlaceholders(true)
 	return self
 }
 

@@ -139,9 +139,9 @@ func (st *stream) refuseAll(f *frame, in *admitted) {
 		c := &f.commands[i]
 		refused[i].id = f.ids[i]
 		if c.kind == notSingle {
-			refused[i].response = st.server.refuseCommand(c.other, in.Refused)
+			refused[i].response = st.server.refuseCommand(st.ctx, c.other, in.Refused)
 		} else {
-			refused[i].response = c.kind.refuse(st.server.refuse(in.Refused))
+			refused[i].response = c.kind.refuse(st.server.refuse(st.ctx, in.Refused))
 		}
 	}
 	in.Leave()

@@ -114,9 +114,9 @@ func (c *command[Q, A]) answer(ctx context.Context, s *Server, r *fromClient) *t
 	c.endTrace(phase.From(ctx), s, c.unwrap(r), err)
 	if err != nil {
 		if c.amend != nil {
-			return c.wrap(c.amended(c.unwrap(r), s.refuse(err)))
+			return c.wrap(c.amended(c.unwrap(r), s.refuse(ctx, err)))
 		}
-		return c.refusal(s.refuse(err))
+		return c.refusal(s.refuse(ctx, err))
 	}
 	return c.wrap(answer)
 }
@@ -149,11 +149,11 @@ func (s *Server) Serve(ctx context.Context, r *fromClient) *toClient {
 }
 
 // refuseCommand answers one command of a stream with an error in the form of its kind.
-func (s *Server) refuseCommand(r *fromClient, err error) *toClient {
+func (s *Server) refuseCommand(ctx context.Context, r *fromClient, err error) *toClient {
 	if test := r.GetEmpty(); test != nil {
 		return empty(test)
 	}
-	refused := s.refuse(err)
+	refused := s.refuse(ctx, err)
 	if c := commandOf(r); c != nil {
 		return c.refusal(refused)
 	}
@@ -177,7 +177,7 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 	trace.Begin(&arrival)
 	if err != nil {
 		c.endTrace(trace, s, req, err)
-		return c.refuse(s.refuse(err)), nil
+		return c.refuse(s.refuse(ctx, err)), nil
 	}
 	defer s.load.End()
 	if c.parks || s.o.Gate.InUse() {
@@ -200,7 +200,7 @@ func unary[Q message, A any](ctx context.Context, s *Server, c *command[Q, A], r
 		s.metrics.requests.Failed(1)
 		return none, status.FromContextError(ctx.Err()).Err()
 	}
-	refused := s.refuse(err)
+	refused := s.refuse(ctx, err)
 	if c.decides && refused.undetermined() {
 		return none, status.Error(codes.Unavailable, err.Error())
 	}

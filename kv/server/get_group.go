@@ -81,7 +81,7 @@ func (g *getGroup) answer(start time.Time, metric *groupMetric, get func(i int) 
 			if failures == nil {
 				failures = map[int]error{}
 			}
-			response, failures[i] = c.kind.refuse(g.stream.server.refuse(err)), err
+			response, failures[i] = c.kind.refuse(g.stream.server.refuse(g.stream.ctx, err)), err
 		}
 		size += 16
 		answers = append(answers, answer{id: c.id, response: response, bytes: size})

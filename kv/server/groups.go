@@ -80,7 +80,7 @@ func (g *groups) add(id uint64, c *incoming) {
 	}
 	switch c.id = id; {
 	case g.err != nil:
-		g.stream.answer(g.in, answer{id: id, response: c.kind.refuse(s.refuse(g.err))})
+		g.stream.answer(g.in, answer{id: id, response: c.kind.refuse(s.refuse(g.stream.ctx, g.err))})
 	case !s.o.Gate.Try(g.stream.caller, c.describe(), g.call.ref):
 		g.stream.serve(g.in, id, c.apart())
 	case c.kind == singleGet, isTxn:
@@ -141,7 +141,7 @@ func (g *groups) addWrite(c *incoming) {
 		return
 	}
 	if err := l.write.joined.Add(c.single.cf, c.single.entry); err != nil {
-		g.stream.answer(g.in, answer{id: c.id, response: c.kind.refuse(s.refuse(err))})
+		g.stream.answer(g.in, answer{id: c.id, response: c.kind.refuse(s.refuse(g.stream.ctx, err))})
 		return
 	}
 	l.write.add(c)

@@ -40,12 +40,12 @@ func (r refusal) pairs() []*kvrpcpb.KvPair {
 	return []*kvrpcpb.KvPair{{Error: r.key()}}
 }
 
-// refuse translates an error for the wire.
-func (s *Server) refuse(err error) refusal { return s.refuseMany(1, err) }
+// refuse translates an error for the wire. ctx names the caller, who gets no foreign key.
+func (s *Server) refuse(ctx context.Context, err error) refusal { return s.refuseMany(ctx, 1, err) }
 
 // refuseMany is refuse for n requests with the same error.
-func (s *Server) refuseMany(n int, err error) refusal {
-	r, kind := translate(err)
+func (s *Server) refuseMany(ctx context.Context, n int, err error) refusal {
+	r, kind := translate(s.o.Gate.HideBounds(ctx, err))
 	s.metrics.refusals.WithLabelValues(kind).Add(float64(n))
 	if kind != kindKey { // locks and conflicts are ordinary results of transactions
 		s.metrics.requests.Failed(n)

@@ -135,11 +135,11 @@ func (g *txnGroup) response(m *member) *toClient {
 	s, err := g.stream.server, m.outcome.Err
 	switch {
 	case g.commits && err != nil:
-		return kvCommit.refusal(s.refuse(err))
+		return kvCommit.refusal(s.refuse(g.stream.ctx, err))
 	case g.commits:
 		return kvCommit.wrap(&kvrpcpb.CommitResponse{CommitVersion: m.outcome.Commit})
 	case err != nil:
-		return kvPrewrite.refusal(s.refuse(s.o.Gate.CheckLocks(g.stream.ctx, nil, err)))
+		return kvPrewrite.refusal(s.refuse(g.stream.ctx, s.o.Gate.CheckLocks(g.stream.ctx, nil, err)))
 	}
 	return kvPrewrite.wrap(s.prewritten(m.protocol, m.outcome.Commit))
 }

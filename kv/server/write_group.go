@@ -87,7 +87,7 @@ func (st *stream) concludeWrites(in *admitted, answers []answer, o writeOutcome)
 			st.serveApart(in, g)
 			return answers
 		}
-		responses = responsesOf(s.refuseMany(len(g.commands), o.err))
+		responses = responsesOf(s.refuseMany(st.ctx, len(g.commands), o.err))
 	}
 	s.endSingles(&g.trace, &g.singles, func(int) error { return o.err })
 	var kinds [singleDelete + 1]int

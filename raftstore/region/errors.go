@@ -33,10 +33,10 @@ type EpochNotMatch struct {
 }
 
 func (e *EpochNotMatch) Error() string {
-	now := Epoch{}
-	if len(e.Current) > 0 {
-		now = EpochOf(e.Current[0])
+	if len(e.Current) == 0 {
+		return fmt.Sprintf("region %d: epoch %d/%d does not match", e.Region, e.Asked.ConfVer, e.Asked.Version)
 	}
+	now := EpochOf(e.Current[0])
 	return fmt.Sprintf("region %d: epoch %d/%d does not match %d/%d",
 		e.Region, e.Asked.ConfVer, e.Asked.Version, now.ConfVer, now.Version)
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/figures"
 	"github.com/flotillakv/flotilla/scheduler/internal/heat"
@@ -51,7 +52,7 @@ var heatMeasures = map[string]map[string][]heat.Measure{
 	"bytes":    {"all": {heat.ReadBytes, heat.WrittenBytes}, "read": {heat.ReadBytes}, "write": {heat.WrittenBytes}},
 }
 
-func showHeat(r *http.Request, f *figures.Collector, c *cluster.Cluster) (any, error) {
+func (h *handler) showHeat(r *http.Request, f *figures.Collector, c *cluster.Cluster) (any, error) {
 	measure, traffic := cmp.Or(r.URL.Query().Get("measure"), "requests"), cmp.Or(r.URL.Query().Get("traffic"), "all")
 	unused := cmp.Or(r.URL.Query().Get("unused"), "show")
 	minutes, err := queryNumber(r, "minutes", 60)
@@ -67,7 +68,7 @@ func showHeat(r *http.Request, f *figures.Collector, c *cluster.Cluster) (any, e
 	case heatMeasures[measure][traffic] == nil:
 		return nil, badRequest("traffic %q is not one of %s", traffic, namesOf(heatMeasures[measure]))
 	}
-	q, err := heatRange(r, c)
+	q, err := heatRange(r, c, h.mask(r))
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func showHeat(r *http.Request, f *figures.Collector, c *cluster.Cluster) (any, e
 }
 
 // heatRange returns a query for the regions that a request selects.
-func heatRange(r *http.Request, c *cluster.Cluster) (q heat.Query, _ error) {
+func heatRange(r *http.Request, c *cluster.Cluster, mask *keyspace.Mask) (q heat.Query, _ error) {
 	keys, err := hexKeys(r.URL.Query().Get("start"), r.URL.Query().Get("end"))
 	if err != nil {
 		return q, err
@@ -84,6 +85,9 @@ func heatRange(r *http.Request, c *cluster.Cluster) (q heat.Query, _ error) {
 	if q.Start, q.End = keys[0], keys[1]; len(q.End) > 0 && bytes.Compare(q.Start, q.End) >= 0 {
 		return q, badRequest("start must be less than end")
 	}
+	q.Start, q.End = mask.Widen(q.Start, q.End)
+	q.Mask = mask
+
 	if q.Regions, err = queryNumber(r, "regions", 0); err != nil {
 		return q, err
 	}

@@ -1,11 +1,14 @@
 package api
 
 import (
+	"encoding/hex"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
@@ -18,13 +21,30 @@ type healthAnswer struct {
 }
 
 // clusterHealth serves the health report.
-func (h *handler) clusterHealth(w http.ResponseWriter, _ *http.Request) {
+func (h *handler) clusterHealth(w http.ResponseWriter, r *http.Request) {
 	c, report := h.Cluster(), h.Health()
 	if c == nil || report == nil {
 		refuse(w, errNotLeading)
 		return
 	}
-	reply(w, http.StatusOK, healthAnswer{c.ID(), strconv.FormatUint(c.ID(), 10), report})
+	reply(w, http.StatusOK, healthAnswer{c.ID(), strconv.FormatUint(c.ID(), 10), maskReport(report, h.mask(r))})
+}
+
+// maskReport does not change the report, which all requests share.
+func maskReport(report *health.Report, mask *keyspace.Mask) *health.Report {
+	if mask == nil {
+		return report
+	}
+
+	masked := *report
+	masked.Marked = slices.Clone(report.Marked)
+	for i := range masked.Marked {
+		m := &masked.Marked[i]
+		start, _ := hex.DecodeString(m.StartKey) // package health has encoded both
+		end, _ := hex.DecodeString(m.EndKey)
+		m.StartKey, m.EndKey = showBounds(mask, start, end)
+	}
+	return &masked
 }
 
 // HealthMetrics returns a collector that exports the health report as gauges. It exports nothing

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/display"
@@ -13,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 )
 
-func showRecovery(r coordinator.Recovery) *admin.Recovery {
+func showRecovery(r coordinator.Recovery, mask *keyspace.Mask) *admin.Recovery {
 	x := &admin.Recovery{Stage: string(r.Stage), LostStores: r.Lost, WaitingFor: r.Waiting, Began: r.Began.UTC(), Why: r.Why, Rounds: r.Rounds, Short: r.Short}
 	if x.LostStores == nil {
 		x.LostStores = []uint64{}
@@ -24,17 +25,19 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 	x.WithoutMajority = len(r.Now.Affected())
 	x.Plan = admin.Plan{ID: r.ID, Regions: []admin.PlannedRegion{}, Gone: []admin.GoneRegion{}, Stuck: []admin.StuckRegion{}, Healthy: r.Plan.Healthy}
 	for _, p := range r.Plan.Regions {
+		start, end := showBounds(mask, p.Meta.StartKey, p.Meta.EndKey)
 		x.Plan.Regions = append(x.Plan.Regions, admin.PlannedRegion{
-			ID: p.Meta.Id, StartKey: key(p.Meta.StartKey), EndKey: key(p.Meta.EndKey), Leader: *display.Peers([]*metapb.Peer{p.Leader})[0],
+			ID: p.Meta.Id, StartKey: start, EndKey: end, Leader: *display.Peers([]*metapb.Peer{p.Leader})[0],
 			LastTerm: p.Term, Last: p.Last, Commit: p.Commit, Left: p.Left, Lost: display.Peers(p.Lost), Ahead: p.Ahead, Old: p.Old,
 		})
 	}
 	for _, p := range r.Plan.Rebuilt {
-		x.Plan.Regions = append(x.Plan.Regions, showRebuilt(p))
+		x.Plan.Regions = append(x.Plan.Regions, showRebuilt(p, mask))
 	}
 	x.Plan.EarlierStores = r.Plan.Earlier
 	for _, g := range r.Plan.Gone {
-		x.Plan.Gone = append(x.Plan.Gone, admin.GoneRegion{ID: g.Id, StartKey: key(g.StartKey), EndKey: key(g.EndKey)})
+		start, end := showBounds(mask, g.StartKey, g.EndKey)
+		x.Plan.Gone = append(x.Plan.Gone, admin.GoneRegion{ID: g.Id, StartKey: start, EndKey: end})
 	}
 	for _, s := range r.Plan.Stuck {
 		x.Plan.Stuck = append(x.Plan.Stuck, admin.StuckRegion{ID: s.Region, Why: s.Why})
@@ -42,9 +45,10 @@ func showRecovery(r coordinator.Recovery) *admin.Recovery {
 	return x
 }
 
-func showRebuilt(r recovery.Rebuilt) admin.PlannedRegion {
+func showRebuilt(r recovery.Rebuilt, mask *keyspace.Mask) admin.PlannedRegion {
+	start, end := showBounds(mask, r.Meta.StartKey, r.Meta.EndKey)
 	p := admin.PlannedRegion{
-		ID: r.Meta.Id, StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey), Leader: admin.Peer{StoreID: r.Store},
+		ID: r.Meta.Id, StartKey: start, EndKey: end, Leader: admin.Peer{StoreID: r.Store},
 		LastTerm: r.Term, Last: r.Last, Commit: r.Commit, Left: []uint64{r.Store}, Lost: []*admin.Peer{},
 		RebuiltBecause: r.Why, Quarantined: r.Quarantined,
 	}
@@ -85,11 +89,11 @@ func (h *handler) removeFailedStores(w http.ResponseWriter, r *http.Request) {
 		default:
 			events.Record(r.Context(), "recovery", "a recovery without the stores %v is started", now.Lost)
 		}
-		return showRecovery(now), nil
+		return showRecovery(now, h.mask(r)), nil
 	})
 }
 
 // recovery shows the newest recovery.
-func (h *handler) recovery(w http.ResponseWriter, _ *http.Request) {
-	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showRecovery(c.Recovery()), nil })
+func (h *handler) recovery(w http.ResponseWriter, r *http.Request) {
+	h.withCoordinator(w, func(c *coordinator.Coordinator) (any, error) { return showRecovery(c.Recovery(), h.mask(r)), nil })
 }

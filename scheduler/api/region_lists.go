@@ -11,6 +11,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
@@ -21,12 +22,13 @@ const defaultLimit = 16
 // regionList is an admin.Regions that is encoded region by region, because it may hold a million.
 type regionList struct {
 	cluster *cluster.Cluster
+	mask    *keyspace.Mask
 	count   int
 	regions []*cluster.Region
 }
 
-func listOf(c *cluster.Cluster, regions []*cluster.Region) regionList {
-	return regionList{c, len(regions), regions}
+func (h *handler) listOf(r *http.Request, c *cluster.Cluster, regions []*cluster.Region) regionList {
+	return regionList{c, h.mask(r), len(regions), regions}
 }
 
 func (l regionList) write(w http.ResponseWriter) {
@@ -35,7 +37,7 @@ func (l regionList) write(w http.ResponseWriter) {
 	fmt.Fprintf(out, "{\n  \"count\": %d,\n  \"regions\": [", l.count)
 	separator := ""
 	for _, r := range l.regions {
-		text, _ := json.MarshalIndent(showRegion(l.cluster, r), "    ", "  ") // numbers and strings
+		text, _ := json.MarshalIndent(showRegion(l.cluster, l.mask, r), "    ", "  ") // numbers and strings
 		if _, err := fmt.Fprintf(out, "%s\n    %s", separator, text); err != nil {
 			return // the client has disconnected
 		}
@@ -50,7 +52,7 @@ func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		query := r.URL.Query()
 		if !query.Has("key") && !query.Has("limit") {
-			return listOf(c, c.View().Scan(nil, nil, 0)), nil
+			return h.listOf(r, c, c.View().Scan(nil, nil, 0)), nil
 		}
 		from, err := hexKeys(query.Get("key"))
 		if err != nil {
@@ -60,7 +62,9 @@ func (h *handler) regions(w http.ResponseWriter, r *http.Request) {
 		if err != nil || limit < 1 {
 			return nil, badRequest("limit is not a positive number")
 		}
-		return regionList{c, c.RegionCount(), c.View().Scan(from[0], nil, min(limit, admin.MaxRegions))}, nil
+		mask := h.mask(r)
+		start, _ := mask.Widen(from[0], nil)
+		return regionList{c, mask, c.RegionCount(), c.View().Scan(start, nil, min(limit, admin.MaxRegions))}, nil
 	})
 }
 
@@ -79,7 +83,7 @@ func (h *handler) regionsInRange(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		return listOf(c, c.View().Scan(keys[0], keys[1], max(limit, 0))), nil
+		return h.listOf(r, c, h.scan(r, c, keys[0], keys[1], max(limit, 0))), nil
 	})
 }
 
@@ -94,7 +98,7 @@ func (h *handler) regionsOfStore(w http.ResponseWriter, r *http.Request) {
 		if v.Store(id) == nil {
 			return nil, &cluster.StoreNotFound{Store: id}
 		}
-		return listOf(c, slices.SortedFunc(v.RegionsOn(id), func(a, b *cluster.Region) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })), nil
+		return h.listOf(r, c, slices.SortedFunc(v.RegionsOn(id), func(a, b *cluster.Region) int { return bytes.Compare(a.Meta.StartKey, b.Meta.StartKey) })), nil
 	})
 }
 
@@ -129,7 +133,7 @@ func (h *handler) topRegions(w http.ResponseWriter, r *http.Request) {
 		slices.SortFunc(all, func(a, b *cluster.Region) int {
 			return cmp.Or(cmp.Compare(measure(b), measure(a)), cmp.Compare(a.ID(), b.ID()))
 		})
-		return listOf(c, all[:min(limit, len(all))]), nil
+		return h.listOf(r, c, all[:min(limit, len(all))]), nil
 	})
 }
 
@@ -158,7 +162,7 @@ func (h *handler) checkRegions(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		checks := regionChecks(c)
 		if check := checks[r.PathValue("check")]; check != nil {
-			return listOf(c, slices.DeleteFunc(c.View().Scan(nil, nil, 0), func(x *cluster.Region) bool { return !check(x) })), nil
+			return h.listOf(r, c, slices.DeleteFunc(c.View().Scan(nil, nil, 0), func(x *cluster.Region) bool { return !check(x) })), nil
 		}
 		return nil, badRequest("check %q is not one of %s, hist-keys, hist-size", r.PathValue("check"), namesOf(checks))
 	})

@@ -22,7 +22,7 @@ func (h *handler) regionStats(w http.ResponseWriter, r *http.Request) {
 		if engine := r.URL.Query().Get("engine"); engine != "" && engine != "tikv" {
 			return nil, badRequest("engine %q is not tikv", engine)
 		}
-		regions := c.View().Scan(keys[0], keys[1], 0)
+		regions := h.scan(r, c, keys[0], keys[1], 0)
 		if r.URL.Query().Has("count") {
 			return admin.RegionStats{Count: len(regions)}, nil
 		}
@@ -84,18 +84,23 @@ func (h *handler) histogram(measure func(*cluster.Region) uint64, defaultBound i
 }
 
 // rangeHoles lists the key ranges for which no region is known.
-func (h *handler) rangeHoles(w http.ResponseWriter, _ *http.Request) {
+func (h *handler) rangeHoles(w http.ResponseWriter, r *http.Request) {
 	h.withCluster(w, func(c *cluster.Cluster) (any, error) {
 		holes, all := [][2]string{}, c.View().Scan(nil, nil, 0)
+		add := func(start, end []byte) {
+			from, to := showBounds(h.mask(r), start, end)
+			holes = append(holes, [2]string{from, to})
+		}
+
 		var end []byte
-		for _, r := range all {
-			if !bytes.Equal(end, r.Meta.StartKey) {
-				holes = append(holes, [2]string{key(end), key(r.Meta.StartKey)})
+		for _, x := range all {
+			if !bytes.Equal(end, x.Meta.StartKey) {
+				add(end, x.Meta.StartKey)
 			}
-			end = r.Meta.EndKey
+			end = x.Meta.EndKey
 		}
 		if len(end) > 0 || len(all) == 0 {
-			holes = append(holes, [2]string{key(end), ""})
+			add(end, nil)
 		}
 		return holes, nil
 	})
@@ -110,7 +115,7 @@ func (h *handler) replicated(w http.ResponseWriter, r *http.Request) {
 			return nil, err
 		}
 		state, replicas := "REPLICATED", c.View().Replicas
-		for _, x := range c.View().Scan(keys[0], keys[1], 0) {
+		for _, x := range h.scan(r, c, keys[0], keys[1], 0) {
 			if goal := operator.GoalOf(x); len(goal.Voters) == replicas && len(goal.Learners) == 0 {
 				continue
 			}

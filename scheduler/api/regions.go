@@ -8,6 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
@@ -21,7 +22,7 @@ func (h *handler) regionByID(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
-		return showRegion(c, found), nil
+		return showRegion(c, h.mask(r), found), nil
 	})
 }
 
@@ -32,8 +33,9 @@ func (h *handler) regionByKey(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, err
 		}
+		key, _ = h.mask(r).Widen(key, nil)
 		if found := c.RegionAt(key); found != nil {
-			return showRegion(c, found), nil
+			return showRegion(c, h.mask(r), found), nil
 		}
 		return nil, &absent{"a region that holds the key"}
 	})
@@ -66,10 +68,10 @@ func (h *handler) siblings(w http.ResponseWriter, r *http.Request) {
 		}
 		shown := admin.Regions{Count: 2, Regions: make([]*admin.Region, 2)}
 		if left := c.RegionBefore(found.Meta.StartKey); left != nil {
-			shown.Regions[0] = showRegion(c, left)
+			shown.Regions[0] = showRegion(c, h.mask(r), left)
 		}
 		if right := c.RegionAt(found.Meta.EndKey); right != nil && len(found.Meta.EndKey) > 0 {
-			shown.Regions[1] = showRegion(c, right)
+			shown.Regions[1] = showRegion(c, h.mask(r), right)
 		}
 		return shown, nil
 	})
@@ -86,14 +88,14 @@ func pathRegion(r *http.Request, c *cluster.Cluster) (*cluster.Region, error) {
 	return nil, &coordinator.RegionNotFound{Region: id}
 }
 
-func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
+func showRegion(c *cluster.Cluster, mask *keyspace.Mask, r *cluster.Region) *admin.Region {
 	bytes, keys := r.Contents()
 	x := &admin.Region{
-		ID: r.ID(), StartKey: key(r.Meta.StartKey), EndKey: key(r.Meta.EndKey),
-		Peers: display.Peers(r.Meta.Peers), PendingPeers: display.Peers(r.PendingPeers),
+		ID: r.ID(), Peers: display.Peers(r.Meta.Peers), PendingPeers: display.Peers(r.PendingPeers),
 		WrittenBytes: r.Flow.BytesWritten, WrittenKeys: r.Flow.KeysWritten, ReadBytes: r.Flow.BytesRead, ReadKeys: r.Flow.KeysRead,
 		ApproximateSize: mib(r.ApproximateSize), ApproximateKeys: keys,
 	}
+	x.StartKey, x.EndKey = showBounds(mask, r.Meta.StartKey, r.Meta.EndKey)
 	if r.ApproximateSize > 0 {
 		x.ApproximateBytes = &bytes
 	}
@@ -109,5 +111,3 @@ func showRegion(c *cluster.Cluster, r *cluster.Region) *admin.Region {
 
 // mib returns a size in PD's unit, rounded up.
 func mib(bytes uint64) uint64 { return (bytes + 1<<20 - 1) >> 20 }
-
-func key(k []byte) string { return strings.ToUpper(hex.EncodeToString(k)) }

@@ -411,7 +411,7 @@ func (h *handler) addFigureRoutes(mux *http.ServeMux) {
 	// and `?traffic=` is `all`, `read` or `write`. The hexadecimal `?start=` and `?end=` select
 	// regions, as do the id `?first=` and the number `?regions=`. `?unused=skip` leaves out the
 	// regions that are empty and idle.
-	mux.HandleFunc("GET /pd/api/v1/flotilla/heat", h.withFigures(showHeat))
+	mux.HandleFunc("GET /pd/api/v1/flotilla/heat", h.withFigures(h.showHeat))
 }
 
 // addGCRoutes adds the routes for garbage collection and transactions.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
@@ -98,7 +99,7 @@ func (h *handler) withWatcher(w http.ResponseWriter, r *http.Request, after stri
 		fail(w, err)
 		return
 	}
-	watcher, err := feed.Watch(req, atLeast)
+	watcher, err := feed.Watch(req, atLeast, func() *keyspace.Mask { return h.mask(r) })
 	if err != nil {
 		fail(w, err)
 		return

@@ -10,10 +10,17 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/access"
 )
 
-// reading finds the model for a look-up of regions.
-func (s *pdService) reading(h *pdpb.RequestHeader) (*cluster.Cluster, error) {
+// lookUps is all that a look-up can reach of the model, so that it cannot show a foreign bound.
+type lookUps struct {
+	access.Regions
+	DownPeers func(*cluster.Region) []*pdpb.PeerStats
+}
+
+// reading finds the regions as the caller may know them.
+func (s *pdService) reading(ctx context.Context, h *pdpb.RequestHeader) (*lookUps, error) {
 	t, err := s.leading(h)
 	if err != nil {
 		return nil, err
@@ -21,24 +28,24 @@ func (s *pdService) reading(h *pdpb.RequestHeader) (*cluster.Cluster, error) {
 	if !t.cluster.Bootstrapped() {
 		return nil, cluster.ErrNotBootstrapped
 	}
-	return t.cluster, nil
+	return &lookUps{s.access.Regions(ctx, t.cluster), t.cluster.DownPeers}, nil
 }
 
-func (s *pdService) GetRegion(_ context.Context, req *pdpb.GetRegionRequest) (*pdpb.GetRegionResponse, error) {
-	return s.lookUp(req.Header, func(c *cluster.Cluster) *cluster.Region { return c.RegionAt(req.RegionKey) })
+func (s *pdService) GetRegion(ctx context.Context, req *pdpb.GetRegionRequest) (*pdpb.GetRegionResponse, error) {
+	return s.lookUp(ctx, req.Header, func(c *lookUps) *cluster.Region { return c.RegionAt(req.RegionKey) })
 }
 
-func (s *pdService) GetPrevRegion(_ context.Context, req *pdpb.GetRegionRequest) (*pdpb.GetRegionResponse, error) {
-	return s.lookUp(req.Header, func(c *cluster.Cluster) *cluster.Region { return c.RegionBefore(req.RegionKey) })
+func (s *pdService) GetPrevRegion(ctx context.Context, req *pdpb.GetRegionRequest) (*pdpb.GetRegionResponse, error) {
+	return s.lookUp(ctx, req.Header, func(c *lookUps) *cluster.Region { return c.RegionBefore(req.RegionKey) })
 }
 
-func (s *pdService) GetRegionByID(_ context.Context, req *pdpb.GetRegionByIDRequest) (*pdpb.GetRegionResponse, error) {
-	return s.lookUp(req.Header, func(c *cluster.Cluster) *cluster.Region { return c.Region(req.RegionId) })
+func (s *pdService) GetRegionByID(ctx context.Context, req *pdpb.GetRegionByIDRequest) (*pdpb.GetRegionResponse, error) {
+	return s.lookUp(ctx, req.Header, func(c *lookUps) *cluster.Region { return c.Region(req.RegionId) })
 }
 
 // lookUp answers with one region, or with none where there is a gap.
-func (s *pdService) lookUp(h *pdpb.RequestHeader, find func(*cluster.Cluster) *cluster.Region) (*pdpb.GetRegionResponse, error) {
-	c, err := s.reading(h)
+func (s *pdService) lookUp(ctx context.Context, h *pdpb.RequestHeader, find func(*lookUps) *cluster.Region) (*pdpb.GetRegionResponse, error) {
+	c, err := s.reading(ctx, h)
 	if err != nil {
 		header, err := s.refusal(err)
 		return &pdpb.GetRegionResponse{Header: header}, err
@@ -62,7 +69,7 @@ func (s *pdService) QueryRegion(stream pdpb.PD_QueryRegionServer) error {
 		if err != nil {
 			return err
 		}
-		resp, err := s.query(req)
+		resp, err := s.query(stream.Context(), req)
 		if err != nil {
 			return err
 		}
@@ -72,8 +79,8 @@ func (s *pdService) QueryRegion(stream pdpb.PD_QueryRegionServer) error {
 	}
 }
 
-func (s *pdService) query(req *pdpb.QueryRegionRequest) (*pdpb.QueryRegionResponse, error) {
-	c, err := s.reading(req.Header)
+func (s *pdService) query(ctx context.Context, req *pdpb.QueryRegionRequest) (*pdpb.QueryRegionResponse, error) {
+	c, err := s.reading(ctx, req.Header)
 	if err != nil {
 		header, err := s.refusal(err)
 		return &pdpb.QueryRegionResponse{Header: header}, err
@@ -106,8 +113,8 @@ func (s *pdService) query(req *pdpb.QueryRegionRequest) (*pdpb.QueryRegionRespon
 }
 
 // ScanRegions fills the old fields and the new ones.
-func (s *pdService) ScanRegions(_ context.Context, req *pdpb.ScanRegionsRequest) (*pdpb.ScanRegionsResponse, error) {
-	c, err := s.reading(req.Header)
+func (s *pdService) ScanRegions(ctx context.Context, req *pdpb.ScanRegionsRequest) (*pdpb.ScanRegionsResponse, error) {
+	c, err := s.reading(ctx, req.Header)
 	if err == nil {
 		err = checkRange(req.StartKey, req.EndKey)
 	}
@@ -126,8 +133,8 @@ func (s *pdService) ScanRegions(_ context.Context, req *pdpb.ScanRegionsRequest)
 }
 
 // BatchScanRegions lists the regions of several ranges, each once.
-func (s *pdService) BatchScanRegions(_ context.Context, req *pdpb.BatchScanRegionsRequest) (*pdpb.BatchScanRegionsResponse, error) {
-	c, err := s.reading(req.Header)
+func (s *pdService) BatchScanRegions(ctx context.Context, req *pdpb.BatchScanRegionsRequest) (*pdpb.BatchScanRegionsResponse, error) {
+	c, err := s.reading(ctx, req.Header)
 	if err == nil {
 		err = checkRanges(req.Ranges)
 	}
@@ -164,7 +171,7 @@ func (s *pdService) BatchScanRegions(_ context.Context, req *pdpb.BatchScanRegio
 }
 
 // scanned returns a region in a list, where an unknown leader is an empty peer.
-func scanned(c *cluster.Cluster, r *cluster.Region) *pdpb.Region {
+func scanned(c *lookUps, r *cluster.Region) *pdpb.Region {
 	leader := r.Leader
 	if leader == nil {
 		leader = &metapb.Peer{}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
@@ -39,7 +40,7 @@ func (s topologyService) Watch(req *topologypb.WatchRequest, stream topologygrpc
 	if err != nil {
 		return err
 	}
-	w, err := t.topology.Watch(req, 0)
+	w, err := t.topology.Watch(req, 0, func() *keyspace.Mask { return s.access.Mask(stream.Context()) })
 	switch {
 	case errors.Is(err, topology.ErrTooManyWatchers):
 		return status.Error(codes.ResourceExhausted, err.Error())

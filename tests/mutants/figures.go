@@ -5,7 +5,7 @@ var Figures = []Mutant{
 	{"figures-group-is-one", "the commands of a group count as one request", "kv/server/stream.go",
 		"Served(requests, ", "Served(min(requests, 1), "},
 	{"figures-group-fails-once", "the writes of a rejected group count as one error", "kv/server/write_group.go",
-		"s.refuseMany(len(g.commands), o.err)", "s.refuse(o.err)"},
+		"s.refuseMany(st.ctx, len(g.commands), o.err)", "s.refuse(st.ctx, o.err)"},
 	{"figures-across-restart", "a rate compares the counts of two runs of a store", "scheduler/internal/figures/load.go",
 		" || a.Run != b.Run", ""},
 	{"figures-interpolated", "a rate covers time without data", "scheduler/internal/figures/load.go",

@@ -34,7 +34,7 @@ var Gate = []Mutant{
 	{"any-epoch", "a request is judged by the bounds of another epoch", "kv/internal/gate/gate.go",
 		" && region.EpochOf(in).Version == ref.Epoch.Version", ""},
 	{"waits-shown", "lock waits show the keys of all keyspaces", "kv/internal/gate/waits.go",
-		"return x.Allows(who, p.Keyspace, keyspace.Read)", "return true"},
+		"x != nil && !x.Mask(who).HidesKey(key)", "x != nil"},
 	{"lock-shown", "a lock shows its primary key in another keyspace", "kv/internal/gate/locks.go",
 		"hidden(l.PrimaryLock) || ", ""},
 	{"open-after-restart", "a store that has lost its catalog admits everybody", keptCatalog,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -77,6 +78,8 @@ func (c *shared) requestFor(user, method string) any {
 		return &pdpb.SplitAndScatterRegionsRequest{Header: h, SplitKeys: [][]byte{mvcc.EncodeKey([]byte(prefix))}}
 	case "ScatterRegion":
 		return &pdpb.ScatterRegionRequest{Header: h, RegionsId: []uint64{c.region}}
+	case "GetRegion":
+		return &pdpb.GetRegionRequest{Header: h, RegionKey: mvcc.EncodeKey([]byte(prefix + "u"))}
 	case "ReportBackup":
 		return &pdpb.GetClusterConfigRequest{Header: h, XXX_unrecognized: extpb.BackupReport{ID: "b"}.Fields()}
 	}
@@ -150,6 +153,10 @@ func (c *shared) everyUserTriesEverything(t *testing.T) {
 		check := func(name, addr string, refused bool, answer string) {
 			assert.Equal(t, !slices.Contains(admitted[rights[name]], user), refused, "%s sends %s to %s: %.200q", user, name, addr, answer)
 			assert.Equal(t, reads && name == "GET /pd/api/v1/flotilla/gc", showsSecret(answer), "%s sends %s to %s, and looks for the secret", user, name, addr)
+			if user == "neighbour" || user == "holder" {
+				assert.NotContains(t, answer, secretBound, "%s sends %s to %s", user, name, addr)
+				assert.NotContains(t, answer, fmt.Sprintf("%X", secretBound), "%s sends %s to %s", user, name, addr)
+			}
 		}
 		ctx := metadata.AppendToOutgoingContext(t.Context(), "pd-forwarded-host", c.Addr(rig.SchedulerPort, leader))
 		for _, addr := range []string{c.Addr(rig.SchedulerPort, leader), c.Addr(rig.SchedulerPort, follower)} {

@@ -30,6 +30,9 @@ import (
 // The keyspace has a locked key. With its prefix it fills one group of the encoding of bounds.
 const prefix, secret = "a/", "s3cr3t"
 
+// secretBound is likewise where a region begins in that keyspace.
+const secretBound = "t0ps3c"
+
 // shared is a cluster with a keyspace, whose rights are on.
 type shared struct {
 	*cluster
@@ -73,6 +76,7 @@ func startShared(t *testing.T) *shared {
 	ctx := c.context()
 	_, _, err := keyspaceadmin.New(c.api).Create(ctx, keyspaceadmin.CreateRequest{Name: "a", Prefix: []byte(prefix)})
 	require.NoError(t, err)
+	c.As("admin").Router().Split(prefix + secretBound)
 	c.lockSecret()
 	_, _, err = c.access.Grant(ctx, accessadmin.Request{Grants: []accessadmin.Grant{
 		{User: "neighbour", Right: "write", Outside: true}, {User: "writer", Right: "write", Keyspace: "a"}, {User: "holder", Right: "hold"},

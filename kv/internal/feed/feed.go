@@ -132,6 +132,10 @@ type Watcher struct {
 	// Admit is called for every region in every step, and before every page. It must not block. An
 	// error ends the watch. With nil, everything is readable.
 	Admit func(*metapb.Region) (Access, error)
+
+	// Hidden returns the range around a stored key that is Empty, and whose regions the client must
+	// not learn. It must not block, and may be nil.
+	Hidden func(key []byte) (from, to []byte, found bool)
 }
 
 // Open returns a watch without ranges. The caller must call its Run, which releases it.
@@ -151,6 +155,9 @@ func (f *Feed) Open(client Watcher) (*Watch, error) {
 	}
 	if w.Admit == nil {
 		w.Admit = func(*metapb.Region) (Access, error) { return Readable, nil }
+	}
+	if w.Hidden == nil {
+		w.Hidden = func([]byte) (_, _ []byte, found bool) { return nil, nil, false }
 	}
 	return w, nil
 }

@@ -76,7 +76,7 @@ func (x *regionIndex) search(key []byte) *metapb.Region {
 // replica returns the replica of a span's region, if that still contains the whole span.
 func (f *Feed) replica(s *span) (r closedtime.Replica, found bool) {
 	r, found = f.opts.Closed.Replica(s.region)
-	return r, found && region.Contains(r.Region, s.from) && region.ContainsEnd(r.Region, s.to)
+	return r, found && (s.hidden || region.Contains(r.Region, s.from) && region.ContainsEnd(r.Region, s.to))
 }
 
 // assignRegions splits the spans at the bounds of the store's replicas, and gives each its region.
@@ -84,6 +84,14 @@ func (f *Feed) replica(s *span) (r closedtime.Replica, found bool) {
 func (w *Watch) assignRegions(now time.Time) error {
 	for i := 0; i < len(w.spans); i++ { // a split inserts the span that the next iteration visits
 		s := w.spans[i]
+		from, to, hidden := w.Hidden(s.from)
+		if s.hidden = hidden; hidden {
+			if err := w.assignHidden(i, from, to, now); err != nil {
+				return err
+			}
+			continue
+		}
+
 		if r, found := w.feed.replica(s); found && r.Applied != 0 {
 			continue
 		}
@@ -99,20 +107,60 @@ func (w *Watch) assignRegions(now time.Time) error {
 			bound = r.EndKey
 		}
 
-		if len(bound) > 0 && beforeEnd(bound, s.to) {
-			left, right := s.splitAt(bound)
-			if err := w.charge(left.size() + right.size() - s.size()); err != nil {
-				return err
-			}
-			w.buffer.splitSpan(s, left, right)
-			w.spans = slices.Replace(w.spans, i, i+1, left, right)
-			s = left
+		if from, _, hidden := w.Hidden(bound); hidden && bytes.Compare(s.from, from) < 0 {
+			bound = from
 		}
-		if inside && s.region != r.Id {
-			s.region, s.missingSince = r.Id, time.Time{}
+
+		if err := w.endSpanAt(i, bound); err != nil {
+			return err
+		}
+		if inside {
+			w.spans[i].assign(r)
 		}
 	}
 	return nil
+}
+
+// assignHidden is the part of assignRegions for a span that begins in the hidden range [from, to).
+// The responses show the bounds of spans, so the span does not follow the regions of that range.
+func (w *Watch) assignHidden(i int, from, to []byte, now time.Time) error {
+	if err := w.endSpanAt(i, to); err != nil {
+		return err
+	}
+	if r, found := w.feed.replica(w.spans[i]); found && r.Applied != 0 {
+		return nil
+	}
+
+	r := w.feed.regions.seek(from, now)
+	if r == nil {
+		r = w.feed.regions.seek(nil, now)
+	}
+	if r != nil {
+		w.spans[i].assign(r)
+	}
+	return nil
+}
+
+// endSpanAt splits the span with an index, if it continues beyond a bound.
+func (w *Watch) endSpanAt(i int, bound []byte) error {
+	s := w.spans[i]
+	if len(bound) == 0 || !beforeEnd(bound, s.to) {
+		return nil
+	}
+
+	left, right := s.splitAt(bound)
+	if err := w.charge(left.size() + right.size() - s.size()); err != nil {
+		return err
+	}
+	w.buffer.splitSpan(s, left, right)
+	w.spans = slices.Replace(w.spans, i, i+1, left, right)
+	return nil
+}
+
+func (s *span) assign(r *metapb.Region) {
+	if s.region != r.Id {
+		s.region, s.missingSince = r.Id, time.Time{}
+	}
 }
 
 // mergeNeighbours joins spans whose regions have merged, so that a long watch does not collect
@@ -135,7 +183,7 @@ func (w *Watch) mergeNeighbours() {
 // canMerge reports whether two spans are adjacent in one region, and the progress of the left one
 // describes both.
 func (w *Watch) canMerge(left, right *span) bool {
-	if left.region != right.region || !bytes.Equal(left.to, right.from) {
+	if left.hidden || right.hidden || left.region != right.region || !bytes.Equal(left.to, right.from) {
 		return false
 	}
 

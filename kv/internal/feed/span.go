@@ -40,6 +40,10 @@ type progress struct {
 	// region is the last region that was seen to contain the whole span, or 0.
 	region uint64
 
+	// hidden means that the span lies in a range of Watcher.Hidden. Its region then is any replica,
+	// which only supplies a closed time.
+	hidden bool
+
 	// checkpoint is the time up to which all changes have been sent, or are in the response that
 	// precedes all further ones. It begins as the client's Range.After. With 0, the store chooses
 	// it.

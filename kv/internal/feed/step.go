@@ -125,10 +125,13 @@ func (w *Watch) prepareSpan(s *span, now time.Time) (readable bool, _ error) {
 	}
 	s.missingSince = time.Time{}
 
-	access, err := w.Admit(r.Region)
-	if err != nil || access == Undecided {
-		w.retrySoon()
-		return false, err
+	access := Empty
+	if !s.hidden {
+		var err error
+		if access, err = w.Admit(r.Region); err != nil || access == Undecided {
+			w.retrySoon()
+			return false, err
+		}
 	}
 
 	if r.Closed > s.closed {

@@ -71,7 +71,8 @@ func (s *stream) run(ctx context.Context, end context.CancelCauseFunc) error {
 	}
 
 	w, err := s.feed.Open(feed.Watcher{
-		Raw: first.Raw, Encoded: first.ApiV2, Admit: s.admitRegion, User: s.who.User, ClockTime: first.ClockTime,
+		Raw: first.Raw, Encoded: first.ApiV2, User: s.who.User, ClockTime: first.ClockTime,
+		Admit: s.admitRegion, Hidden: s.rights.Hidden,
 	})
 	if err != nil {
 		return err

@@ -67,6 +67,9 @@ func (a *admission) decide(ctx context.Context, x *keyspace.Index) (*keyspace.Ke
 		return nil, decideRange(x, a.who, a.request, keyspace.Range{Start: m.StartKey, End: m.EndKey})
 	}
 	in := a.known(a.ref)
+	if keyspace.IsPlaceholder(a.ref.Region) {
+		in = x.Mask(a.who).PlaceholderByID(a.ref.Region)
+	}
 	if in == nil {
 		view, err := a.o.Backend.Snapshot(ctx, a.ref, backend.Read{})
 		if err != nil {
@@ -85,7 +88,7 @@ func (a *admission) decide(ctx context.Context, x *keyspace.Index) (*keyspace.Ke
 	case errUnreserved:
 		err = a.beforeReservation(x)
 	case ErrEmpty:
-		if outside := checkInside(x, a.message, in); outside != nil {
+		if outside := checkInside(x, a.message, widen(x.Mask(a.who), in)); outside != nil {
 			err = outside
 		}
 	}

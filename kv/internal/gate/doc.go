@@ -13,6 +13,7 @@
 //
 // An etcd keyspace takes writes only from gateways, imports and restores (etcd.go).
 //
-// Only locks and the waits for them name keys outside a request's region. [Gate.CheckLocks],
-// [Gate.VisibleWaits] and [Gate.Redact] check those before a client gets them.
+// Only region errors, locks and the waits for locks name keys that the caller may not read.
+// [Gate.HideBounds], [Gate.CheckLocks], [Gate.VisibleWaits] and [Gate.Redact] check those before a
+// client gets them.
 package gate

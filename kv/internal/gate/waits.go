@@ -44,16 +44,5 @@ func (g *Gate) Redact(ctx context.Context, err error) error {
 }
 
 func readable(x *keyspace.Index, who keyspace.Caller, key []byte) bool {
-	if x == nil {
-		return false
-	}
-	if x.MayBackUp(who) {
-		return true
-	}
-
-	p := x.OfKey(key)
-	if p.Mode != 0 && p.Keyspace == nil { // another store may know a newer keyspace
-		return mayDoAll(x, who)
-	}
-	return x.Allows(who, p.Keyspace, keyspace.Read)
+	return x != nil && !x.Mask(who).HidesKey(key)
 }

@@ -80,6 +80,20 @@ func (w Watch) AdmitRegion(in *metapb.Region) error {
 	return err
 }
 
+// Hidden returns the range around a bound that appears empty to the watch, if the caller must not
+// learn the bounds of its regions. These are the keyspaces of API V2 in a watch of API V1.
+func (w Watch) Hidden(bound []byte) (start, end []byte, found bool) {
+	x := w.gate.o.Catalog.Index()
+	if x == nil {
+		return nil, nil, false
+	}
+	if start, end, found = x.Mask(w.who).Hidden(bound); found {
+		_, err := Decide(x, w.who, w.request, &metapb.Region{StartKey: start, EndKey: end})
+		found = err == ErrEmpty
+	}
+	return start, end, found
+}
+
 // Charge counts one request against the quota of each keyspace in the ranges. It waits until the quotas
 // have room, and fails if that would take too long.
 func (w Watch) Charge(ctx context.Context, ranges []keyspace.Range) error {

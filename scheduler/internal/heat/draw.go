@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
@@ -44,6 +45,9 @@ type Query struct {
 	// SkipUnused leaves out the regions that are empty and idle in the selected steps, such
 	// as the unused half of each keyspace. They do not count as Regions.
 	SkipUnused bool
+
+	// Mask hides bounds in the result. The rows of a hidden range all begin at its start.
+	Mask *keyspace.Mask
 }
 
 // drawing is a query with its cells.
@@ -63,6 +67,7 @@ func (m *Map) Draw(v *cluster.View, q Query) *admin.Heat {
 	if int(covered.to) < len(cells) {
 		end = cells[covered.to].start
 	}
+	_, end = q.Mask.Widen(nil, end)
 	heat := &admin.Heat{
 		Rows: []admin.HeatRow{}, End: showKey(end), Columns: make([][]float64, q.Steps),
 		Unused: int(covered.width()) - len(d.shown),
@@ -71,7 +76,8 @@ func (m *Map) Draw(v *cluster.View, q Query) *admin.Heat {
 	cuts, rowOf := d.cuts(), make([]int, 0, len(d.shown))
 	for i, from := range cuts[:len(cuts)-1] {
 		in := d.shown[from:cuts[i+1]]
-		row := admin.HeatRow{Start: showKey(in[0].start), Cut: len(in[0].start) > maxKeyBytes, Region: in[0].region}
+		start, _ := q.Mask.Widen(in[0].start, nil)
+		row := admin.HeatRow{Start: showKey(start), Cut: len(start) > maxKeyBytes, Region: in[0].region}
 		for _, c := range in {
 			if rowOf = append(rowOf, i); c.region != 0 {
 				row.Regions++

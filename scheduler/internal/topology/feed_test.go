@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -41,10 +42,32 @@ func (w *world) moveLeader(i int) {
 	w.report(&r)
 }
 
+func noMask() *keyspace.Mask { return nil }
+
 func (w *world) watch(after uint64, kinds ...topologypb.Kind) *Watcher {
-	watcher, err := w.feed.Watch(&topologypb.WatchRequest{After: after, Kinds: kinds}, 0)
+	watcher, err := w.feed.Watch(&topologypb.WatchRequest{After: after, Kinds: kinds}, 0, noMask)
 	require.NoError(w.t, err)
 	return watcher
+}
+
+func TestSnapshotContinuesAfterHiddenRegions(t *testing.T) {
+	w := newWorld(t, 1, smallLimits).bootstrap().withRegions(22)
+	x := keyspace.NewIndex(&keyspace.Catalog{Access: keyspace.Access{Enabled: true}, Keyspaces: []keyspace.Keyspace{
+		{ID: 1, Prefix: []byte("00002"), State: keyspace.Enabled, Grants: keyspace.Grants{"user": keyspace.Read}},
+	}})
+	watcher, err := w.feed.Watch(&topologypb.WatchRequest{Kinds: []topologypb.Kind{topologypb.Kind_REGION}}, 0,
+		func() *keyspace.Mask { return x.Mask(keyspace.Caller{User: "user"}) })
+	require.NoError(t, err)
+	defer watcher.Close()
+
+	var starts []string
+	for m := new(Message); m.Revision == 0; {
+		m = watcher.poll()
+		for _, c := range m.changes {
+			starts = append(starts, string(c.region.Meta.StartKey))
+		}
+	}
+	require.Equal(t, []string{"000020", "000021"}, starts)
 }
 
 func TestStatisticsMakeNoRevision(t *testing.T) {
@@ -123,7 +146,7 @@ func TestStalledWatchersKeepFewViews(t *testing.T) {
 		require.Equal(t, min(i+1, maxViews), views())
 	}
 	w.moveLeader(0)
-	demanding, err := w.feed.Watch(new(topologypb.WatchRequest), w.feed.Revision())
+	demanding, err := w.feed.Watch(new(topologypb.WatchRequest), w.feed.Revision(), noMask)
 	require.NoError(t, err)
 	demanding.poll()
 	require.Equal(t, w.feed.Revision(), demanding.pager.revision, "it does not share an older snapshot")
@@ -139,7 +162,7 @@ func TestWatchersAreLimited(t *testing.T) {
 	for range MaxWatchers {
 		last = w.watch(0)
 	}
-	_, err := w.feed.Watch(new(topologypb.WatchRequest), 0)
+	_, err := w.feed.Watch(new(topologypb.WatchRequest), 0, noMask)
 	require.ErrorIs(t, err, ErrTooManyWatchers)
 	last.Close()
 	w.watch(0)

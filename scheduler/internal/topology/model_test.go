@@ -161,7 +161,7 @@ func (m *model) read(t testing.TB, f *Feed) (idle bool) {
 	if m.watcher == nil || m.watcher.feed != f {
 		m.disconnect()
 		var err error
-		m.watcher, err = f.Watch(m.req, 0)
+		m.watcher, err = f.Watch(m.req, 0, noMask)
 		require.NoError(t, err)
 	}
 	snapshot, revision, updates := m.decode(t, m.watcher.poll())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/btree"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -95,7 +96,7 @@ type pager struct {
 
 // page returns the next objects of some kinds, and whether they are the last. It reports false if
 // the snapshot was withdrawn.
-func (p *pager) page(kinds kindSet, maxBytes int) (found []*change, last, ok bool) {
+func (p *pager) page(kinds kindSet, maxBytes int, mask *keyspace.Mask) (found []*change, last, ok bool) {
 	bytes := 0
 	add := func(o object) (more bool) {
 		found, bytes = append(found, &change{object: o, revision: p.revision}), bytes+o.size
@@ -112,11 +113,16 @@ func (p *pager) page(kinds kindSet, maxBytes int) (found []*change, last, ok boo
 	if v == nil {
 		return nil, false, false
 	}
-	for _, r := range v.Scan(p.nextKey, nil, maxBytes/overhead+1) { // more than fit
-		p.nextKey = r.Meta.EndKey
-		if !add(regionObject(r.ID(), r)) {
-			return found, len(p.nextKey) == 0, true
+	for limit := maxBytes/overhead + 1; ; { // more than fit, unless some are left out
+		regions := v.Scan(p.nextKey, nil, limit)
+		for _, r := range regions {
+			p.nextKey = r.Meta.EndKey
+			if !hasSecret(r, mask) && !add(regionObject(r.ID(), r)) {
+				return found, len(p.nextKey) == 0, true
+			}
+		}
+		if len(regions) < limit || len(p.nextKey) == 0 {
+			return found, true, true
 		}
 	}
-	return found, true, true
 }

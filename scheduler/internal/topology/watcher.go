@@ -2,9 +2,12 @@ package topology
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/topologypb"
+	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
 // Watcher follows a feed. It is not safe for concurrent use.
@@ -13,14 +16,18 @@ type Watcher struct {
 	kinds       kindSet
 	withRegions bool // in snapshots
 
+	mask     func() *keyspace.Mask // returns the present one
+	usedMask *keyspace.Mask        // that of the last message
+	begun    bool                  // usedMask is set
+
 	atLeast uint64 // the oldest revision that a snapshot may have
 	after   uint64 // the revision that it has reached
 	pager   *pager // nil unless a snapshot is being sent
 }
 
 // Watch returns a watcher, which the caller must close. Its snapshots are of at least the revision
-// atLeast, which the feed must have reached.
-func (f *Feed) Watch(req *topologypb.WatchRequest, atLeast uint64) (*Watcher, error) {
+// atLeast, which the feed must have reached. It gets no region with a bound that mask hides.
+func (f *Feed) Watch(req *topologypb.WatchRequest, atLeast uint64, mask func() *keyspace.Mask) (*Watcher, error) {
 	kinds, err := kindsOf(req.Kinds)
 	if err != nil {
 		return nil, err
@@ -31,7 +38,7 @@ func (f *Feed) Watch(req *topologypb.WatchRequest, atLeast uint64) (*Watcher, er
 	}
 	return &Watcher{
 		feed: f, kinds: kinds, withRegions: kinds.has(topologypb.Kind_REGION) && !req.SkipRegionSnapshot,
-		atLeast: atLeast, after: req.After,
+		atLeast: atLeast, after: req.After, mask: mask,
 	}, nil
 }
 
@@ -91,11 +98,19 @@ func (w *Watcher) await(ctx context.Context, wait time.Duration) {
 
 // poll returns the next message without waiting.
 func (w *Watcher) poll() *Message {
-	limit := w.feed.limits.messageBytes
+	limit, mask := w.feed.limits.messageBytes, w.mask()
+
+	// With other permissions, the watcher sees other regions, although none of them has changed.
+	if w.begun && w.withRegions && !mask.Equal(w.usedMask) {
+		w.endSnapshot()
+		w.after = 0
+	}
+	w.usedMask, w.begun = mask, true
+
 	if w.pager == nil {
 		if changes, upTo, ok := w.feed.ring.read(w.after, w.kinds, limit); ok {
 			w.after = upTo
-			return &Message{Revision: upTo, changes: changes}
+			return &Message{Revision: upTo, changes: withoutSecrets(changes, mask)}
 		}
 	}
 	for m := new(Message); ; w.endSnapshot() {
@@ -104,7 +119,7 @@ func (w *Watcher) poll() *Message {
 			m.Snapshot = true
 		}
 		var last, ok bool
-		if m.changes, last, ok = w.pager.page(w.kinds, limit); !ok {
+		if m.changes, last, ok = w.pager.page(w.kinds, limit, mask); !ok {
 			continue
 		}
 		if last {
@@ -113,6 +128,26 @@ func (w *Watcher) poll() *Message {
 		}
 		return m
 	}
+}
+
+// withoutSecrets reports the regions with a secret bound as removed, because the watcher may have
+// known them with other bounds. Clients route by the watch, so the bounds cannot be replaced.
+func withoutSecrets(changes []*change, mask *keyspace.Mask) []*change {
+	if mask == nil {
+		return changes
+	}
+
+	shown := slices.Clone(changes)
+	for i, c := range shown {
+		if c.region != nil && hasSecret(c.region, mask) {
+			shown[i] = &change{object: regionObject(c.id, nil), revision: c.revision}
+		}
+	}
+	return shown
+}
+
+func hasSecret(r *cluster.Region, mask *keyspace.Mask) bool {
+	return mask.IsSecret(r.Meta.StartKey) || mask.IsSecret(r.Meta.EndKey)
 }
 
 func (w *Watcher) beginSnapshot() {

@@ -62,6 +62,7 @@ func Keyspaces(t *testing.T) {
 
 	_ = t.Run("CollectionEndsNoSnapshot", s.snapshotsSurvive) &&
 		t.Run("ReaderAndDeadClients", s.readerAndDeadClients) && // before collection could end their locks
+		t.Run("ForeignKeyspaces", s.foreignKeyspaces) &&
 		t.Run("SplitsMergesAndCollection", s.changes) &&
 		t.Run("RawRangeWithoutAnEnd", s.deleteToTheEnd) &&
 		t.Run("OtherKind", s.otherKind) &&
