@@ -139,7 +139,8 @@ func TestOneHostSurvivesAndGetsTwoNewOnes(t *testing.T) {
 	// The survivor's scheduler misses the last changes, which its store receives.
 	h.kill(h.Members[0].Role)
 	h.await("admin", "", "config", "set", "max-snapshot-count=47")
-	h.expect(4, "stored, but not confirmed", "access", "revoke", "--certificate", h.Path("reports", "cert.pem"))
+	h.expect(4, "stored, but not confirmed", "access", "revoke", "--certificate", h.Path("reports", "cert.pem"),
+		"--client-dir", h.Path("admin"))
 	h.awaitFile(`count":47`, "store", "SETTINGS")
 	require.NoError(t, h.WaitCaughtUp(h.ctx))
 	h.kill(h.Members[1].Role, h.Members[2].Role, h.Gateways[1].Role, h.Gateways[2].Role, h.Stores[1])

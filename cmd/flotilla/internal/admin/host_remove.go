@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -54,7 +55,8 @@ on until the command ends. After an interruption, repeat the command.
 
 If your client folder is inside the directory of flotilla init, the command also revokes the
 certificates in the host's folder, which ends its gateway and its backup job. It then takes the
-host's addresses out of the other folders.
+host's addresses out of the other folders. If a server has not confirmed the revocation, the host
+is removed all the same, and the exit code is 4.
 
 It waits up to a minute until the other hosts can take over, and otherwise exits with 4. Unless you
 set --timeout, the replicas have 24 hours to move. See docs/run/hosts.md.`,
@@ -96,7 +98,7 @@ func (r *hostRemoval) run() (err error) {
 	}
 
 	r.result.Host, r.result.Schedulers = r.name, len(r.state.RemainingSchedulers())
-	return r.con.PrintResult(&r.Format, r.result, r.print)
+	return cmp.Or(r.con.PrintResult(&r.Format, r.result, r.print), command.CheckRevocation(r.result.Unconfirmed))
 }
 
 // read updates r.state.

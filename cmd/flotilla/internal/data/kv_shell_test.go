@@ -200,7 +200,7 @@ func TestShellHasTheFlagsOfKV(t *testing.T) {
 	require.Contains(t, piped(t, cluster, 0, "rm --all"), "--all is a key or a value here")
 
 	file := "'" + filepath.Join(t.TempDir(), "keys.csv") + "'"
-	piped(t, cluster, 0, "export "+file+"\nrm n\nimport "+file+" --state-dir '"+t.TempDir()+"'\nexpect n -1")
+	piped(t, cluster, 0, "export --outside "+file+"\nrm n\nimport "+file+" --state-dir '"+t.TempDir()+"'\nexpect n -1")
 
 	for line, want := range map[string]string{
 		"scan --prefx a":        "quote a word that is no flag",
