@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -22,6 +23,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -60,6 +63,7 @@ func TestUserLearnsNoForeignKey(t *testing.T) {
 	t.Run("change feed", s.searchFeed)
 	t.Run("bisection", s.bisect)
 	t.Run("grant", s.grantAndRevoke)
+	t.Run("who gets true regions", s.trueRegions)
 }
 
 func startForeignStory(t *testing.T) *foreignStory {
@@ -358,4 +362,33 @@ func (s *foreignStory) grantAndRevoke(t *testing.T) {
 	s.confirmed(s.access.Revoke(s.ctx, readGrant("vault")))
 	_, err = scan(reader, client.Scan{})
 	require.ErrorIs(t, err, client.ErrPermissionDenied)
+}
+
+// trueRegions checks the two cases in which a placeholder would make requests fail: a gateway routes
+// for all users, and a store of release 0.6.0 does not know placeholders.
+func (s *foreignStory) trueRegions(t *testing.T) {
+	getsPlaceholder := func(user string) bool {
+		r, err := s.As(user).Scheduler().GetRegion(s.ctx, boundOf(s.vault+"Z"))
+		require.NoError(t, err)
+		return keyspace.IsPlaceholder(r.Meta.Id)
+	}
+	require.True(t, getsPlaceholder("blog"))
+	require.False(t, getsPlaceholder("gateway"))
+
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	s.t.Cleanup(func() { _ = silent.Close() }) // nobody has accepted a connection
+
+	pd := s.As("store").Scheduler()
+	id, err := pd.AllocID(s.ctx, 1)
+	require.NoError(t, err)
+	older := &metapb.Store{Id: id, Address: silent.Addr().String()}
+	extpb.Store(older).AddLevel(feature.Newest)
+	extpb.Store(older).AddKind("transactional")
+	require.NoError(t, pd.PutStore(s.ctx, older))
+	require.False(t, getsPlaceholder("blog"))
+
+	extpb.Store(older).AddServesPlaceholders(true)
+	require.NoError(t, pd.PutStore(s.ctx, older))
+	require.True(t, getsPlaceholder("blog"))
 }
