@@ -79,7 +79,7 @@ func compare(t *testing.T, before, after string) string {
 }
 
 var (
-	notForUsers  = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(tests|kv/tests|examples)/`)
+	notPromised  = regexp.MustCompile(`^(\./|package ` + regexp.QuoteMeta(module) + `/)(tests|kv/tests|examples)/`)
 	addedPackage = regexp.MustCompile(`^package ` + regexp.QuoteMeta(module) + `/(\S+): added$`)
 )
 
@@ -91,7 +91,7 @@ func forbidden(report string) (changes []string) {
 		switch {
 		case !isChange:
 			compatible = compatible || line == "Compatible changes:"
-		case notForUsers.MatchString(change):
+		case notPromised.MatchString(change):
 		case compatible:
 			if m := addedPackage.FindStringSubmatch(change); m != nil && !slices.Contains(addedPackages, m[1]) {
 				changes = append(changes, change+"; move it under internal/, or list it in addedPackages if it is meant for users")
