@@ -69,8 +69,8 @@ func (r *response) isFull() bool {
 	return r.status == http.StatusInsufficientStorage || r.is("QuotaExceeded", "XMinioAdminBucketQuotaExceeded")
 }
 
-// isTransient reports whether another attempt may succeed. It replaces the library's list in
-// retry.go, so it must have all of that list. It adds damaged uploads and the conflicts of
+// isTransient reports whether another attempt may succeed. It replaces the library's list of codes
+// to retry, so it must have all of that list. It adds damaged uploads and the conflicts of
 // conditional writes.
 func (r *response) isTransient() bool {
 	return r.status >= 500 && r.status != http.StatusNotImplemented && !r.isFull() ||

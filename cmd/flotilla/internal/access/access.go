@@ -61,6 +61,22 @@ func (g *commands) run(do request, text func(*accessadmin.Access)) error {
 	return err
 }
 
+// restrict is like run for a request that takes access away, which every process must confirm.
+func (g *commands) restrict(do request, text func(*accessadmin.Access)) error {
+	var unconfirmed []string
+	err := g.run(func(c *accessadmin.Client, ctx context.Context) (*accessadmin.Access, json.RawMessage, error) {
+		a, raw, err := do(c, ctx)
+		if err == nil {
+			unconfirmed = a.Unconfirmed
+		}
+		return a, raw, err
+	}, text)
+	if err != nil {
+		return err
+	}
+	return command.CheckRevocation(unconfirmed)
+}
+
 // note prints a remark about some names, if there are any.
 func (g *commands) note(remark string, names []string) {
 	if len(names) == 0 {

@@ -18,7 +18,7 @@ func (g *commands) enable() *cobra.Command {
 
 The command first shows which recent users of the schedulers and gateways would be locked out, and
 asks. It fails unless every store and every scheduler runs with TLS, cert-admin-cn, cert-peer-cn
-and cert-scheduler-cn.`,
+and cert-scheduler-cn. It exits with 4 if one of them has not confirmed the change.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			a, _, err := g.send((*accessadmin.Client).Show)
@@ -30,7 +30,7 @@ and cert-scheduler-cn.`,
 					return command.NotMet("nothing was changed")
 				}
 			}
-			return g.run((*accessadmin.Client).Enable, g.printState)
+			return g.restrict((*accessadmin.Client).Enable, g.printState)
 		},
 	}
 	return command.AddYes(c, &yes)

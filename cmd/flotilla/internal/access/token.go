@@ -58,13 +58,14 @@ func (g *commands) disableTokens() *cobra.Command {
 		Short: "Make the gateways demand certificates again",
 		Long: `Make the gateways demand a certificate of every client, and end the streams of tokens.
 
-The tokens are kept, and work again after flotilla access token enable.`,
+The tokens are kept, and work again after flotilla access token enable. The command exits with 4 if
+a store or a scheduler has not confirmed the change.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if err := g.WarnAndConfirm(g.con, yes, "every program that uses a token will be locked out", "Turn tokens off?"); err != nil {
 				return err
 			}
-			return g.run((*accessadmin.Client).DisableTokens, g.printTokenState)
+			return g.restrict((*accessadmin.Client).DisableTokens, g.printTokenState)
 		},
 	}
 	return command.AddYes(c, &yes)

@@ -6,6 +6,6 @@ func CheckRevocation(unconfirmed []string) error {
 	if len(unconfirmed) == 0 {
 		return nil
 	}
-	return NotMet("the revocation is stored, but not confirmed everywhere: " +
+	return NotMet("the change is stored, but not confirmed everywhere: " +
 		"stop those processes, or wait until flotilla access show no longer names them")
 }
