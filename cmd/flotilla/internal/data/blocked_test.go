@@ -17,7 +17,7 @@ import (
 
 func TestOneSignalEndsACommandThatAPipeBlocks(t *testing.T) {
 	t.Parallel()
-	cluster := testcluster.Start(t, testcluster.Stores(1))
+	cluster := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
 	requireOutput(t, cluster, "", "kv", "put", "a", strings.Repeat("v", 2<<20)) // more than a pipe holds
 	var blocked []*dialogue
 	for _, line := range []string{"watch", "scan", "export", "get a --raw", "shell"} {

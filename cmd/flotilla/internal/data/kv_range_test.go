@@ -18,6 +18,9 @@ func TestAPrefixWithUndecodedEscapesFails(t *testing.T) {
 		require.Contains(t, w.run(0, `count --prefix vol\xfd`+keys), "is read as plain text")
 		w.run(0, `put esc:vol\xfdk v`+keys)
 		for _, verb := range []string{"scan", "count", "export", "rm --yes", "watch --until now"} {
+			if verb == "export" && keys == " --txn" {
+				verb += " --outside"
+			}
 			require.Contains(t, w.run(command.ExitPrecondition, verb+` --prefix vol\xfd`+keys), `--prefix 'esc:vol\xfd'`)
 		}
 		require.Equal(t, "1\n", w.run(0, `count --prefix esc:vol\xfd`+keys))

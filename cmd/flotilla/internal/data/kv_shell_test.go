@@ -41,7 +41,7 @@ func (d *dialogue) completes(line, response string) {
 
 func TestShellOnRawKeys(t *testing.T) {
 	t.Parallel()
-	cluster := testcluster.Start(t, testcluster.Stores(1))
+	cluster := testcluster.Start(t, testcluster.Stores(1), testcluster.Raw())
 	require.Equal(t, "a\t\"1 2\"\nflotilla: line 6: key b does not exist, and expect wants the value 1\n",
 		piped(t, cluster, command.ExitPrecondition, "\ufeffput a '1 2'\r\nput b 1\r\n\r\nrm b\r\nscan\r\nexpect b 1\r\nput never 1"))
 	require.Contains(t, piped(t, cluster, command.ExitPrecondition, "begin\nput never 1"), "line 1: this cluster holds raw keys")

@@ -180,7 +180,7 @@ func TestAnUnknownOutcomeIsSettled(t *testing.T) {
 		t.Run(key, func(t *testing.T) {
 			t.Parallel() // each client waits in Close
 			ctx, tap := loseRequest(cause, true)
-			out, err := runTapped(ctx, t, cluster, withTimeout(50*time.Millisecond), tap, fmt.Sprintf("put z%s 3\nput %s 3\nget a", key, key))
+			out, err := runTapped(ctx, t, cluster, withTimeout(50*time.Millisecond), tap, fmt.Sprintf("put z%[1]s 3\nput %[1]s 3\nget %[1]s", key))
 			require.Equal(t, command.ExitUnknown, command.ExitCode(err), err)
 			require.Empty(t, out)
 			h, historyErr := cluster.Client().History(t.Context(), []byte(key))
