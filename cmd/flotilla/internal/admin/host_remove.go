@@ -83,7 +83,7 @@ func (r *hostRemoval) run() (err error) {
 	}
 
 	r.began = time.Now()
-	if err := r.complete(r.advance, r.awaitStores, r.revoke, r.awaitGateways, r.tidy); err != nil {
+	if err := r.complete(r.advance, r.awaitStores, r.revoke, r.awaitConfirmation, r.awaitGateways, r.tidy); err != nil {
 		return err
 	}
 

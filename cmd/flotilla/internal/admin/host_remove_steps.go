@@ -234,6 +234,26 @@ func (r *hostRemoval) revoke(ctx context.Context, api *admin.Client) error {
 	return nil
 }
 
+// awaitConfirmation gives the servers of a successor, which may just be starting, more time to confirm
+// the revocation.
+func (r *hostRemoval) awaitConfirmation(ctx context.Context, api *admin.Client) error {
+	for deadline := time.Now().Add(serverPatience); len(r.result.Unconfirmed) > 0 && time.Now().Before(deadline); {
+		r.say("waiting for all servers to confirm the revocation")
+		if err := env.Real().Sleep(ctx, stopCheckPause); err != nil {
+			return err
+		}
+
+		access, _, err := accessadmin.New(api).Show(ctx)
+		if err != nil {
+			return err
+		}
+		r.result.Unconfirmed = slices.DeleteFunc(r.result.Unconfirmed, func(server string) bool {
+			return !slices.Contains(access.Unconfirmed, server)
+		})
+	}
+	return nil
+}
+
 // tidy drops the records of the host. Those of its stores go last, because a repeated command finds
 // the host by them.
 func (r *hostRemoval) tidy(ctx context.Context, api *admin.Client) error {
