@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/internal/treeref"
-	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // A transaction protects a key that it has read by locking that key in its commit. Nobody knows in
@@ -15,35 +14,6 @@ import (
 //
 // For the same reason, exceeding the limit of that list is no error by itself. The transaction
 // forgets its reads and continues, and fails only if it has something to commit.
-
-// keyList holds the keys to protect. The zero value is empty.
-type keyList struct {
-	keys   [][]byte // unordered, and with duplicates
-	bytes  int
-	memory request.Slab
-}
-
-func (l *keyList) add(key []byte) {
-	l.keys = append(l.keys, l.memory.Copy(key))
-	l.bytes += len(key)
-}
-
-// exceeds reports whether the list is larger than a multiple of its limits.
-func (l *keyList) exceeds(multiple int) bool {
-	return len(l.keys) > multiple*maxReadKeys || l.bytes > multiple*maxReadKeyBytes
-}
-
-// compact sorts the keys, and removes duplicates and the keys that are written.
-func (l *keyList) compact(written func([]byte) bool) {
-	keys := slices.DeleteFunc(l.keys, written)
-	slices.SortFunc(keys, bytes.Compare)
-
-	// The remaining keys get new memory, because each would keep a whole piece of the slab alive.
-	*l = keyList{keys: keys[:0]}
-	for _, key := range slices.CompactFunc(keys, bytes.Equal) {
-		l.add(key)
-	}
-}
 
 // noteRead records that a read of the snapshot is about to return a key's value or absence.
 func (tx *Tx) noteRead(op string, key []byte) error {
@@ -61,8 +31,14 @@ func (tx *Tx) protect(op string, key []byte) error {
 	if !tx.tooManyReads {
 		tx.protected.add(key)
 	}
-	if tx.protected.exceeds(2) { // the margin keeps compactions rare
-		tx.compactProtected()
+
+	// The list has duplicates and written keys. The margin makes their removal rare.
+	if tx.protected.count > 2*maxReadKeys || tx.protected.bytes > 2*maxReadKeyBytes {
+		keys := tx.keysToProtect()
+		tx.protected = keyList{}
+		for _, key := range keys {
+			tx.protected.add(key)
+		}
 	}
 	return tx.checkProtected(op)
 }
@@ -81,12 +57,27 @@ func (tx *Tx) protectScan(s Scan) (*scannedPart, error) {
 	return nil, tx.checkProtected("scan")
 }
 
-func (tx *Tx) compactProtected() {
-	tx.protected.compact(tx.hasWritten)
-	if tx.protected.exceeds(1) {
+// keysToProtect returns the keys that were read and not written, once each and in order. If they exceed
+// the limits, it returns none, and the transaction forgets its reads.
+func (tx *Tx) keysToProtect() (keys [][]byte) {
+	for key := range tx.protected.all {
+		if !tx.hasWritten(key) {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	keys = slices.CompactFunc(keys, bytes.Equal)
+
+	size := 0
+	for _, key := range keys {
+		size += len(key)
+	}
+	if len(keys) > maxReadKeys || size > maxReadKeyBytes {
 		tx.forgetReads()
 		tx.tooManyReads = true
+		return nil
 	}
+	return keys
 }
 
 func (tx *Tx) forgetReads() { tx.protected, tx.scanned, tx.tooManyReads = keyList{}, scanSet{}, false }
@@ -113,13 +104,13 @@ func (tx *Tx) itemsToCommit() (items []item, _ error) {
 	if tx.onlyReads() {
 		return nil, nil
 	}
-	tx.compactProtected()
+	read := tx.keysToProtect()
 	if err := tx.checkProtected("commit"); err != nil {
 		return nil, err
 	}
 
 	if writes := treeref.Get(tx.writes); writes != nil {
-		items = make([]item, 0, writes.Len()+len(tx.protected.keys))
+		items = make([]item, 0, writes.Len()+len(read))
 		writes.Ascend(func(p row) bool {
 			it := txItem(p.Key)
 			if it.lockOnly = tx.locker != nil && tx.locker.held[string(p.Key)].unwritten; !it.lockOnly {
@@ -129,11 +120,11 @@ func (tx *Tx) itemsToCommit() (items []item, _ error) {
 			return true
 		})
 	}
-	if len(tx.protected.keys) == 0 {
+	if len(read) == 0 {
 		return items, nil
 	}
 
-	for _, key := range tx.protected.keys {
+	for _, key := range read {
 		it := txItem(key)
 		it.lockOnly = true
 		items = append(items, it)
