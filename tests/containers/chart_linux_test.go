@@ -296,7 +296,7 @@ func TestChartTakesOverTheManifests(t *testing.T) {
 		require.Contains(t, out, "check-no-store-is-dropped")
 
 		r.run(blockOf(t, chartReadme, "Move from the manifests", "sh"))
-		require.Len(t, r.replaced, 6)
+		require.Len(t, r.replaced, 3, "only the schedulers get other arguments")
 		r.requireEngine("pebble")
 		r.admin("shop", "app", "list")
 
