@@ -121,7 +121,7 @@ func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions)
 	if err := p.protectKeys(ctx, catalog); err != nil {
 		return Promotion{}, err
 	}
-	if _, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Promote, Planned: o.Planned}); err != nil {
+	if _, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Promote}); err != nil {
 		return Promotion{}, err
 	}
 	result, err := p.finish(ctx, goal)
@@ -153,7 +153,7 @@ func (p *promoter) preview(ctx context.Context) (*keyspace.Catalog, keyspace.Pos
 
 		state := &catalog.Standby
 		goal, err := p.goal(ctx, state)
-		hasLastWrite := goal.Final && (state.Planned || timeOf(goal.At).After(recent))
+		hasLastWrite := goal.Final && timeOf(goal.At).After(recent)
 		switch {
 		case err != nil || !p.o.Planned || hasLastWrite || !state.Follows():
 			return catalog, goal, err

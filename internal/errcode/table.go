@@ -7,6 +7,7 @@ const (
 	InvalidRequest       = "invalid_request"
 	NotFound             = "not_found"
 	FailedPrecondition   = "failed_precondition"
+	NotServing           = "not_serving"
 	NotAMember           = "not_a_member"
 	PortInUse            = "port_in_use"
 	StillRunning         = "still_running"
@@ -88,6 +89,9 @@ var Table = []Entry{
 	{OutcomeUnknown, ExitUnknown, 0,
 		"A write was sent, and may or may not take effect.",
 		"For a transaction, call `Settle` or run `flotilla txn key`. Repeat a raw write only if applying it twice is safe."},
+	{NotServing, ExitPrecondition, 0,
+		"The cluster is a standby or is demoted, or is not the site that the client may use. The request had no effect.",
+		"Send the request to the other site of the pair. Flotilla's clients do that if they know both sites."},
 	{Unavailable, ExitUnreachable, 503,
 		"The cluster cannot serve the request now, for example because a leader is missing. Or a backup's S3 service keeps failing.",
 		"Try again. For the cluster, look for the cause with `flotilla status`."},

@@ -22,6 +22,7 @@ const (
 	Tokens                           // the catalog's tokens, and callers who have shown one to a gateway
 	OmittedValues                    // the format 3 of etcd keyspaces, whose rows stores and schedulers read
 	Standby                          // the catalog's role, by which a cluster serves no application
+	Pair                             // numbered and rehearsed promotions, and credentials that two sites share
 )
 
 // levels is the table of features. The level of a released feature never changes.
@@ -43,10 +44,11 @@ var levels = [...]uint64{
 	Tokens:            7,
 	OmittedValues:     8,
 	Standby:           8,
+	Pair:              9,
 }
 
 // Newest is the level of this release, which is the highest in the table.
-const Newest = 8
+const Newest = 9
 
 // FirstRecorded is the lowest level that is stored and announced as a number. The levels below it
 // follow from the cluster's kind of data.

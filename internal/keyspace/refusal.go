@@ -30,6 +30,15 @@ const AwaitsCatalog = "the store waits for the scheduler's catalog of keyspaces 
 // ForeignHold is in the refusal to change another user's hold. Backups recognize the text.
 const ForeignHold = "belongs to another user"
 
+// ofCluster begins the detail of a refusal by a cluster that does not serve. Such a refusal has no reason
+// of its own, because clients that do not know a reason cannot tell that their request had no effect.
+const ofCluster = "this cluster "
+
+// NotServing returns a *Refusal with the code errcode.NotServing. The text continues "this cluster".
+func NotServing(format string, args ...any) error {
+	return NotEnabled.Errorf(ofCluster+format, args...)
+}
+
 // Refusal is the error of a request that the catalog or a restore's claim does not allow. The
 // request had no effect, and repeating it at once does not help. The text contains no keys.
 type Refusal struct {
@@ -46,11 +55,13 @@ func (e *Refusal) Error() string { return string(e.Reason) + ": " + e.Detail }
 
 // Code returns the error's code in package errcode.
 func (e *Refusal) Code() string {
-	switch e.Reason {
-	case Denied:
+	switch {
+	case e.Reason == Denied:
 		return errcode.PermissionDenied
-	case WrongKind:
+	case e.Reason == WrongKind:
 		return errcode.WrongDataKind
+	case e.Reason == NotEnabled && strings.HasPrefix(e.Detail, ofCluster):
+		return errcode.NotServing
 	}
 	return errcode.FailedPrecondition
 }

@@ -29,6 +29,21 @@ type Standby struct {
 	// Promoted is the time of the last promotion. The cluster's history before it has torn transactions.
 	Promoted uint64 `json:"promoted,omitempty"`
 
+	// Promotion is that by which the cluster serves, or has served last. Its number is 0 if there is none.
+	Promotion Promotion `json:"promotion,omitzero"`
+
+	// Rehearsal means that the last promotion was only a test, and that the source has kept serving.
+	Rehearsal bool `json:"rehearsal,omitempty"`
+
+	// Successor is the promotion by which another cluster has taken this one's place, if that is known.
+	// Yielded means that this cluster was still serving then, and so has demoted itself.
+	Successor Promotion `json:"successor,omitzero"`
+	Yielded   bool      `json:"yielded,omitempty"`
+
+	// Unchecked means that the cluster has just started again, and may have a successor that it does not
+	// know yet. It is set only in the copies that clients receive.
+	Unchecked bool `json:"unchecked,omitempty"`
+
 	// Reload permits a follower to replace all keys with those of a backup that ends after ReloadAfter.
 	Reload      bool   `json:"reload,omitempty"`
 	ReloadAfter uint64 `json:"reload_after,omitempty"`
@@ -43,13 +58,20 @@ type Standby struct {
 	Next    Position `json:"next,omitzero"`
 	Loaded  uint64   `json:"loaded,omitempty"` // when the last load began
 
-	// Planned is set if the promotion has made sure that the standby gets the source's last write.
-	Planned bool `json:"planned,omitempty"`
-
-	// Sealed is set once a promotion begins to change rows. No position can follow then.
+	// Sealed is set once a promotion begins to change rows. Only a load can follow then.
 	Sealed bool `json:"sealed,omitempty"`
 
 	Source Source `json:"source,omitzero"`
+}
+
+// Promotion says that one cluster has taken the place of another. The promotions of a pair of sites have
+// rising numbers, so the site with the higher number is the one that should serve.
+type Promotion struct {
+	Number  uint64 `json:"number"`
+	Cluster uint64 `json:"cluster"` // the id of the promoted cluster
+	At      uint64 `json:"at"`      // a timestamp of that cluster
+	Source  uint64 `json:"source"`  // the id of the other cluster
+	Reached uint64 `json:"reached"` // a timestamp of the other cluster, whose later writes are left behind
 }
 
 // Position is the end of a layer in a chain of backups. The zero value is no position.
@@ -75,6 +97,11 @@ type Source struct {
 	// Keyspaces has the standby's id of each keyspace, by its id at the source.
 	Keyspaces map[uint32]uint32 `json:"keyspaces,omitempty"`
 
+	// Number is that of the source's promotion, and Recovered has RecoveredAt of its keyspaces, by the
+	// standby's id. Neither needs a feature level: if an earlier release drops them, the next step copies them again.
+	Number    uint64            `json:"number,omitempty"`
+	Recovered map[uint32]uint64 `json:"recovered,omitempty"`
+
 	Permissions bool     `json:"permissions,omitempty"` // Access.Enabled
 	Raw         []string `json:"raw,omitempty"`         // the keyspaces that have raw keys
 	Dropping    []string `json:"dropping,omitempty"`    // the keyspaces that wait for their deletion
@@ -98,6 +125,7 @@ type CopiedRevocation struct {
 func (s Standby) clone() Standby {
 	from := &s.Source
 	from.Keyspaces, from.Users, from.Tokens = maps.Clone(from.Keyspaces), maps.Clone(from.Users), maps.Clone(from.Tokens)
+	from.Recovered = maps.Clone(from.Recovered)
 	from.Raw, from.Dropping = slices.Clone(from.Raw), slices.Clone(from.Dropping)
 	from.Revoked, from.LostTokens = slices.Clone(from.Revoked), slices.Clone(from.LostTokens)
 	return s
@@ -112,7 +140,20 @@ func (c *Catalog) CheckServing() error {
 	case Serving:
 		return nil
 	case Demoted:
-		return NotEnabled.Errorf("this cluster is demoted, and serves no application: use the cluster that has taken its place")
+		return NotServing("is demoted, and serves no application: use the cluster that has taken its place")
 	}
-	return NotEnabled.Errorf("this cluster is a standby, and serves no application until flotilla standby promote has finished")
+	return NotServing("is a standby, and serves no application until flotilla standby promote has finished")
+}
+
+// CheckSite returns a *Refusal unless probes, and clients that know two sites, should choose this cluster.
+func (c *Catalog) CheckSite() error {
+	switch s := &c.Standby; {
+	case s.Role != Serving:
+		return c.CheckServing()
+	case s.Rehearsal:
+		return NotServing("only rehearses a promotion: use the other site")
+	case s.Unchecked:
+		return NotServing("has just started, and checks whether the other site has taken its place")
+	}
+	return nil
 }

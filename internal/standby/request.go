@@ -32,6 +32,8 @@ const (
 	Resume   Action = "resume"   // serve again after Demote
 	Reload   Action = "reload"   // permit the follower to replace all keys
 	Promote  Action = "promote"  // let the follower begin no further step
+	CallOff  Action = "call-off" // undo Promote, unless the promotion is sealed
+	Yield    Action = "yield"    // record the promotion of another cluster, and stop serving if that has taken this one's place
 )
 
 // The actions of a follower. All but Acquire fail with ErrSuperseded if another has taken its place.
@@ -63,8 +65,17 @@ type Request struct {
 	// is 0 if the follower never has.
 	CurrentAgo time.Duration `json:"current_ago,omitempty"`
 
-	// Planned is for Promote. See keyspace.Standby.
+	// Planned is ignored. The commands of 0.6.0 send it, and the scheduler rejects unknown fields.
 	Planned bool `json:"planned,omitempty"`
+
+	// Rehearsal is for Promote and Open. See keyspace.Standby.
+	Rehearsal bool `json:"rehearsal,omitempty"`
+
+	// Successor is for Yield.
+	Successor keyspace.Promotion `json:"successor,omitzero"`
+
+	// Force lets Resume take the place of a successor.
+	Force bool `json:"force,omitempty"`
 
 	// Empty says in a reload that the cluster has no keys, so a backup of any age will do.
 	Empty bool `json:"empty,omitempty"`

@@ -27,14 +27,13 @@ func (k *Keeper) prepare(ctx context.Context, c *keyspace.Catalog) error {
 	return err
 }
 
-// PrepareEtcdUpgrade puts the level in force that the newest format of etcd's API needs, or names the
-// servers that hold it back.
-func (k *Keeper) PrepareEtcdUpgrade(ctx context.Context) error {
+// Prepare puts the level of a feature in force, or names the servers that hold it back.
+func (k *Keeper) Prepare(ctx context.Context, f feature.Feature) error {
 	if err := k.writing.Acquire(ctx); err != nil {
 		return err
 	}
 	defer k.writing.Release()
-	return k.raiseLevel(ctx, feature.OmittedValues)
+	return k.raiseLevel(ctx, f)
 }
 
 func (k *Keeper) raiseLevel(ctx context.Context, f feature.Feature) error {
@@ -83,6 +82,8 @@ func heldBack(f feature.Feature, who string) error {
 		what = "tokens"
 	case feature.Standby:
 		what = "standby clusters and demotions"
+	case feature.Pair:
+		what = "pairs of sites"
 	case feature.OmittedValues:
 		what = "upgraded etcd keyspaces"
 	}

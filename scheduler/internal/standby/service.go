@@ -15,6 +15,8 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -28,6 +30,7 @@ import (
 type Options struct {
 	Keeper     *catalog.Keeper
 	Recoveries *catalog.Recoveries
+	Cluster    uint64                                // its id
 	Timestamp  func(context.Context) (uint64, error) // fails when the term has ended
 	IsServer   func(user string) bool
 
@@ -69,10 +72,16 @@ func (s *Service) Do(ctx context.Context, decode func(request any) error) (*stan
 		return new(standby.Response), s.report(req)
 	}
 
+	numbered, err := s.prepareNumbers(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+
 	var before keyspace.Standby
 	x, err := s.o.Keeper.ChangeRole(ctx, func(c *keyspace.Catalog) error {
 		before = c.Standby
 		err := role.Apply(c, req, role.World{
+			Cluster: s.o.Cluster, Numbered: numbered,
 			Now: now, FollowerAlive: s.silence() < standby.TakeoverAfter, Recovered: s.o.Recoveries.Latest(),
 			SilentStores: s.o.Keeper.SilentStores(), Caller: caller.From(ctx), IsServer: s.o.IsServer,
 		})
@@ -89,6 +98,20 @@ func (s *Service) Do(ctx context.Context, decode func(request any) error) (*stan
 		events.Record(ctx, "cluster", "%s", text)
 	}
 	return s.finish(ctx, req, x)
+}
+
+// prepareNumbers reports whether a request may record a promotion. Older servers do not prevent a
+// promotion, and no other request raises the level, so a standby can go back to its earlier release.
+func (s *Service) prepareNumbers(ctx context.Context, req standby.Request) (bool, error) {
+	if req.Action != standby.Open && req.Action != standby.Yield && !req.Rehearsal {
+		return false, nil
+	}
+
+	err := s.o.Keeper.Prepare(ctx, feature.Pair)
+	if entry, _ := errcode.Of(err); err != nil && entry.Code == errcode.FailedPrecondition {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // finish does what follows the change of the catalog, also if the request is a repetition.

@@ -90,10 +90,14 @@ func remember(c, source *keyspace.Catalog, rawKeyspaces []string) {
 	s := &c.Standby.Source
 	s.Permissions, s.Raw, s.Revoked = source.Access.Enabled, rawKeyspaces, source.Access.Revoked
 
-	s.Dropping = nil
+	s.Number, s.Dropping, s.Recovered = source.Standby.Promotion.Number, nil, make(map[uint32]uint64)
 	for i := range source.Keyspaces {
-		if k := &source.Keyspaces[i]; k.DropAt != 0 {
+		k := &source.Keyspaces[i]
+		if k.DropAt != 0 {
 			s.Dropping = append(s.Dropping, k.Name)
+		}
+		if id, copied := s.Keyspaces[k.ID]; copied && k.RecoveredAt != 0 {
+			s.Recovered[id] = k.RecoveredAt
 		}
 	}
 

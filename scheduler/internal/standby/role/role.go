@@ -10,7 +10,11 @@ import (
 
 // World is what a decision needs besides the catalog and the request.
 type World struct {
-	Now uint64 // a new timestamp
+	Now     uint64 // a new timestamp
+	Cluster uint64 // the cluster's id
+
+	// Numbered is set if every server has feature.Pair. Otherwise a promotion takes no number.
+	Numbered bool
 
 	// FollowerAlive is set unless the present follower has been silent for standby.TakeoverAfter.
 	FollowerAlive bool
@@ -47,15 +51,23 @@ func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
 	case standby.Finalize:
 		return finalize(s, w)
 	case standby.Resume:
-		return resume(s, w)
+		return resume(s, req, w)
+	case standby.Yield:
+		yield(s, req.Successor, w)
+		return nil
 	case standby.Reload:
 		return reload(s, req)
 	case standby.Promote:
 		return promote(s, req, w)
+	case standby.CallOff:
+		if s.Role == keyspace.Promoting && !s.Sealed {
+			s.Role, s.Follower = keyspace.Following, 0
+		}
+		return nil
 	case standby.Acquire:
 		return acquire(s, req, w)
 	case standby.Open:
-		if s.Role == keyspace.Serving && s.Promoted != 0 {
+		if s.Role == keyspace.Serving && s.Promoted != 0 && s.Rehearsal == req.Rehearsal {
 			return nil
 		}
 	}
@@ -76,7 +88,7 @@ func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
 	case standby.Seal:
 		return seal(s, w)
 	case standby.Open:
-		return open(s, w)
+		return open(s, req, w)
 	}
 	return errcode.New(errcode.InvalidRequest, fmt.Sprintf("the action %.40q is unknown", req.Action))
 }
@@ -92,7 +104,7 @@ func CheckFollower(s *keyspace.Standby, req standby.Request) error {
 func demote(s *keyspace.Standby, w World) error {
 	switch s.Role {
 	case keyspace.Serving:
-		*s = keyspace.Standby{Role: keyspace.Demoted, Since: w.Now, Promoted: s.Promoted}
+		*s = keyspace.Standby{Role: keyspace.Demoted, Since: w.Now, Promoted: s.Promoted, Promotion: s.Promotion, Rehearsal: s.Rehearsal}
 	case keyspace.Following, keyspace.Promoting:
 		return notMet("the cluster is a standby, and serves no application")
 	}
@@ -109,14 +121,39 @@ func finalize(s *keyspace.Standby, w World) error {
 	return nil
 }
 
-func resume(s *keyspace.Standby, w World) error {
-	switch s.Role {
-	case keyspace.Demoted:
-		*s = keyspace.Standby{Since: w.Now, Promoted: s.Promoted}
-	case keyspace.Following, keyspace.Promoting:
+func resume(s *keyspace.Standby, req standby.Request, w World) error {
+	switch {
+	case s.Role == keyspace.Serving:
+		return nil
+	case s.Follows():
 		return notMet("the cluster has become a standby, and needs a promotion")
+	case s.Successor.Number != 0 && !req.Force:
+		return notMet("the other site was promoted, and may have writes that this cluster lacks: " +
+			"run flotilla standby reload to get them, or add --force to give them up")
+	case s.Successor.Number != 0: // clients that have used the successor accept only a higher number
+		s.Promotion = keyspace.Promotion{
+			Number: s.Successor.Number + 1, Cluster: w.Cluster, At: w.Now, Source: s.Successor.Cluster, Reached: s.Successor.At,
+		}
 	}
+	*s = keyspace.Standby{Since: w.Now, Promoted: s.Promoted, Promotion: s.Promotion, Rehearsal: s.Rehearsal}
 	return nil
+}
+
+// yield ignores a promotion that has replaced another cluster, or this cluster before its own last
+// promotion. That one may have taken no number.
+func yield(s *keyspace.Standby, other keyspace.Promotion, w World) {
+	known := max(s.Promotion.Number, s.Successor.Number)
+	if s.Follows() || other.Number <= known || other.Source != w.Cluster || other.Reached < s.Promoted {
+		return
+	}
+
+	if s.Role == keyspace.Serving {
+		_ = demote(s, w) // it fails only for a standby
+		s.Yielded = true
+	}
+	if w.Numbered {
+		s.Successor = other
+	}
 }
 
 func reload(s *keyspace.Standby, req standby.Request) error {
@@ -125,16 +162,19 @@ func reload(s *keyspace.Standby, req standby.Request) error {
 		return notMet("the cluster is serving applications: if it should become a standby, run flotilla standby demote first")
 	case req.Empty && s.Role != keyspace.Demoted: // a delayed request of a second follower
 		return errOutOfOrder
-	case s.Sealed:
-		return notMet("a promotion has begun to change the keys: finish it with flotilla standby promote")
 	case s.Role == keyspace.Promoting:
-		s.Role, s.Follower, s.Planned = keyspace.Following, 0, false
+		s.Role, s.Follower = keyspace.Following, 0
 	}
 
-	// A backup from before the cluster's own keys would replace them with older ones. A standby may load
-	// its own position again, because a lost source adds no layer.
-	s.Reload, s.ReloadAfter = true, max(s.Reached.At, 1)-1
-	if s.Role == keyspace.Demoted && !req.Empty {
+	s.Reload = true
+	switch {
+	case s.Role != keyspace.Demoted: // a standby may load its own position again, because a lost source adds no layer
+		s.ReloadAfter = max(s.Reached.At, 1) - 1
+	case req.Empty || s.Rehearsal: // no key is worth keeping
+		s.ReloadAfter = 0
+	case s.Successor.Number != 0: // unlike Since, this does not depend on the clocks
+		s.ReloadAfter = s.Successor.At
+	default: // a backup from before the cluster's own keys would replace them with older ones
 		s.ReloadAfter = s.Since
 	}
 	return nil
@@ -148,10 +188,11 @@ func promote(s *keyspace.Standby, req standby.Request, w World) error {
 		return errNoPosition
 	case w.Recovered > s.Loaded:
 		return errRecovered
+	case req.Rehearsal && !w.Numbered:
+		return notMet("a rehearsal needs feature level 9 on every store and scheduler: upgrade them")
 	case s.Role == keyspace.Following:
 		s.Role, s.Since, s.Reload = keyspace.Promoting, w.Now, false
 	}
-	s.Planned = s.Planned || req.Planned
 	return nil
 }
 
@@ -180,10 +221,14 @@ func checkStep(s *keyspace.Standby, req standby.Request, w World) error {
 	to, from := req.Position, s.Reached
 	continues := from.IsSet() && to.Cluster == from.Cluster && to.At > from.At && !s.Next.IsSet()
 	switch {
-	case s.Sealed, s.Role == keyspace.Promoting && !req.Promotion:
+	case s.Role == keyspace.Promoting && !req.Promotion:
 		return standby.ErrPromoting
+	case req.Catalog != nil && req.Catalog.Standby.Rehearsal:
+		return notMet("the backup is that of a rehearsal, whose keys must not replace those of another cluster")
 	case to.Load && s.Reload && to.At > s.ReloadAfter:
 		return nil
+	case s.Sealed:
+		return standby.ErrPromoting
 	case to.Load && s.Next.Load && to.At > s.Next.At: // the backup of the open load is gone
 		return nil
 	case !continues:
@@ -205,13 +250,13 @@ func begin(c *keyspace.Catalog, req standby.Request, w World) error {
 
 	consistent := s.Reached.IsSet() && !s.Next.IsSet()
 	if s.Role == keyspace.Demoted {
-		s.Role, s.Since, s.Final = keyspace.Following, w.Now, 0
+		s.Role, s.Since, s.Final, s.Rehearsal, s.Yielded = keyspace.Following, w.Now, 0, false, false
 	}
 	if to.Load && (s.Reload || s.Next.Load) {
 		if to.Cluster != s.Reached.Cluster {
 			s.Source = keyspace.Source{}
 		}
-		s.Reached, s.Reload, s.ReloadAfter = keyspace.Position{}, false, 0
+		s.Reached, s.Reload, s.ReloadAfter, s.Sealed = keyspace.Position{}, false, 0, false
 	}
 	if to.Load {
 		s.Loaded = w.Now
@@ -274,12 +319,19 @@ func seal(s *keyspace.Standby, w World) error {
 	return nil
 }
 
-func open(s *keyspace.Standby, w World) error {
-	if !s.Sealed {
+func open(s *keyspace.Standby, req standby.Request, w World) error {
+	if s.Role != keyspace.Promoting || !s.Sealed {
 		return errOutOfOrder
 	}
 
+	if w.Numbered && !req.Rehearsal {
+		s.Promotion = keyspace.Promotion{
+			Number:  max(s.Promotion.Number, s.Successor.Number, s.Source.Number) + 1,
+			Cluster: w.Cluster, At: w.Now, Source: s.Reached.Cluster, Reached: s.Reached.At,
+		}
+	}
+
 	// Reached stays, so that a repeated command can still print the moment.
-	*s = keyspace.Standby{Since: w.Now, Promoted: w.Now, Reached: s.Reached}
+	*s = keyspace.Standby{Since: w.Now, Promoted: w.Now, Promotion: s.Promotion, Rehearsal: req.Rehearsal, Reached: s.Reached}
 	return nil
 }
