@@ -100,7 +100,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 	o.acceptsTokens = func() bool { return s.service.AcceptsTokens() } // the service exists before the first handshake
 	var err error
-	if s.port, err = listen(o, "server.addr", o.Addr); err != nil {
+	if s.port, err = listen(s.openWhileNotServing(o), "server.addr", o.Addr); err != nil {
 		return nil, err
 	}
 	s.port.SetAdmission(o.connections.Admission(""))
@@ -136,6 +136,14 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	s.tasks.Go(func() { _ = s.rpc.Serve(o.connections.Identify(s.port.RPC(), "", true)) })            // likewise
 	s.tasks.Go(func() { s.accept(ctx, s.port) })
 	return s, nil
+}
+
+// openWhileNotServing returns options with which a site that does not serve admits clients without a
+// certificate. If the site has no tokens yet, a failed handshake would hide from such a client that its
+// write had no effect. The client can get only not_serving and the verdicts of the probes.
+func (s *Server) openWhileNotServing(o Options) Options {
+	o.acceptsTokens = func() bool { return s.service.AcceptsTokens() || !s.service.Catalog().ShouldBeChosen() }
+	return o
 }
 
 func (s *Server) accept(ctx context.Context, port *portmux.Mux) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,11 +27,11 @@ const (
 // withStatus adds the probes, the metrics and the profiles to the API. A ServeMux would clean the keys
 // in its paths.
 func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.Handler {
-	status := security.GuardOrigin(probe.NewMux(probe.Options{
-		Gatherer: metrics,
-		Ready:    probe.Probe{Checks: s.readiness, Format: func(c probe.Check) string { return c.Name + ": " + c.What }},
-	}))
-	verdicts := security.GuardOrigin(probe.NewMux(probe.Options{Ready: probe.Probe{Checks: s.verdict, Format: func(c probe.Check) string { return c.Name }}}))
+	explained := func(checks func() []probe.Check) probe.Probe {
+		return probe.Probe{Checks: checks, Format: func(c probe.Check) string { return c.Name + ": " + c.What }}
+	}
+	status := s.statusRoutes(metrics, explained(s.readiness), explained(s.serving))
+	verdicts := s.statusRoutes(nil, verdict("ready", s.readiness), verdict("serving", s.serving))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if peerlink.Requested(r) {
@@ -41,9 +42,10 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 		switch path := r.URL.Path; {
 		case r.TLS != nil && strings.HasPrefix(path, "/debug/pprof/"):
 			s.serveProfile(w, r, status)
-		case path == "/livez", path == "/readyz", path == "/metrics":
+		case path == "/livez", path == "/readyz", path == "/serving", path == "/metrics":
 			conn, deadline := http.NewResponseController(w), time.Now().Add(statusTimeout)
 			_, _ = conn.SetReadDeadline(deadline), conn.SetWriteDeadline(deadline) // or the client has gone
+			httpapi.SetPromotion(w.Header(), s.service.Catalog().Promotion())
 
 			switch who, err := httpapi.Identify(s.service, r); {
 			case err == nil:
@@ -59,6 +61,17 @@ func (s *Server) withStatus(api http.Handler, metrics prometheus.Gatherer) http.
 			api.ServeHTTP(w, r)
 		}
 	})
+}
+
+// statusRoutes returns the routes that withStatus adds. metrics may be nil.
+func (s *Server) statusRoutes(metrics prometheus.Gatherer, ready, serving probe.Probe) http.Handler {
+	mux := probe.NewMux(probe.Options{Gatherer: metrics, Ready: ready})
+	mux.HandleFunc("GET /serving", func(w http.ResponseWriter, r *http.Request) {
+		checks := serving.Checks() // it may renew the catalog, and so precedes the header
+		httpapi.SetPromotion(w.Header(), s.service.Catalog().Promotion())
+		probe.Probe{Checks: func() []probe.Check { return checks }, Format: serving.Format}.ServeHTTP(w, r)
+	})
+	return security.GuardOrigin(mux)
 }
 
 // serveProfile serves a route under /debug/pprof/ to an administrator. Every client reaches this port,
@@ -77,9 +90,21 @@ func (s *Server) serveProfile(w http.ResponseWriter, r *http.Request, routes htt
 
 func (s *Server) readiness() []probe.Check { return *s.checks.Load() }
 
-// verdict is the readiness for a caller without a credential. The reasons name servers and keyspaces.
-func (s *Server) verdict() []probe.Check {
-	return []probe.Check{{Name: "ready", OK: firstFailure(s.readiness()) == nil}}
+// serving returns the conditions under which a load balancer should use the gateway.
+func (s *Server) serving() []probe.Check {
+	site := probe.Check{Name: "site", OK: true, What: "applications should use this cluster"}
+	if err := s.service.Catalog().CheckSite(); err != nil {
+		site.OK, site.What = false, err.Error()
+	}
+	return append(slices.Clone(s.readiness()), site)
+}
+
+// verdict returns a probe for a caller without a credential. The reasons name servers and keyspaces.
+func verdict(name string, checks func() []probe.Check) probe.Probe {
+	return probe.Probe{
+		Checks: func() []probe.Check { return []probe.Check{{Name: name, OK: firstFailure(checks()) == nil}} },
+		Format: func(c probe.Check) string { return c.Name },
+	}
 }
 
 // setReadiness publishes the conditions of readiness over both protocols, and logs a change.

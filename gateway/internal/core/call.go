@@ -21,6 +21,9 @@ type Call struct {
 	keyspace    string       // of a request that names none
 	warning     atomic.Value // a string
 
+	choice SiteChoice
+	site   atomic.Pointer[site] // nil until checkSite; a watch's comments read it concurrently
+
 	place, parked, list share
 	request, response   share
 	requestBytes        int64
@@ -114,6 +117,10 @@ var errRawKeyspace = errcode.New(errcode.WrongDataKind,
 // open returns the target of a request. The caller must release its client.
 func (c *Call) open(ctx context.Context, req scope) (target, error) {
 	t := target{txn: req.GetTxn(), maxKey: MaxKey}
+	if err := c.checkSite(ctx); err != nil { // first, because a standby may lack the keyspace
+		return t, err
+	}
+
 	key := clientKey{who: c.who, keyspace: cmp.Or(req.GetKeyspace(), c.keyspace, c.who.DefaultKeyspace())}
 	if key.keyspace != "" {
 		k, err := c.service.catalog.keyspace(ctx, key.keyspace)
@@ -203,7 +210,7 @@ func serve[R any](ctx context.Context, c *Call, req scope, attempt func(context.
 			err = c.AwaitTurn(ctx)
 		}
 		if err != nil {
-			return nil, err
+			return nil, c.afterRefusal(ctx, err)
 		}
 	}
 }

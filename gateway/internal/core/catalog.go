@@ -26,7 +26,7 @@ var ErrPermissionsExpired = errors.New("the gateway reaches no scheduler, and ca
 // Catalog is the gateway's copy of the scheduler's catalog. It is safe for concurrent use, and
 // reading a fresh copy needs no lock and no allocation.
 //
-// Its three uses have different rules, because an old copy does different harm to each:
+// Its uses have different rules, because an old copy does different harm to each:
 //
 //   - The name of an enabled keyspace is trusted for catalogLife. Any other name causes a fetch, so
 //     a new keyspace is found at once. In an outage, names keep their meaning, because the stores
@@ -39,6 +39,9 @@ var ErrPermissionsExpired = errors.New("the gateway reaches no scheduler, and ca
 //     reads to a revoked caller for ever. They therefore expire when fetches have failed for
 //     catalogPatience, unless there is no TLS and hence no permissions. With or without TLS, they
 //     expire at once when the scheduler rejects the gateway. Only a successful fetch restores them.
+//   - The cluster's role and the number of its promotion admit requests for siteLife. A rejection needs
+//     a new fetch, so a promotion takes effect at once. In an outage the last copy decides, but the probe
+//     /serving fails after catalogPatience.
 //
 // Tokens follow the rules of revocations and of permissions, and awaitNext has that for a new one.
 //
@@ -55,6 +58,9 @@ type catalogState struct {
 	catalog *keyspace.Catalog // of the last successful fetch, or nil
 	byName  map[string]*keyspace.Keyspace
 	deleted deletedTokens
+	site    *site
+
+	fetchedAt time.Time // when the last successful fetch began
 
 	// checked is when the last fetch began. After a failure it is when that fetch ended, so that
 	// requests get a pause between two timeouts.
@@ -108,6 +114,15 @@ func (c *Catalog) checkCertificate(who caller.Identity) error {
 		return nil
 	}
 
+	c.renewBriefly()
+	if known := c.state.Load().catalog; known != nil {
+		return who.CheckIn(known)
+	}
+	return nil
+}
+
+// renewBriefly starts a fetch if one is due, and then waits no longer than revocationsWait.
+func (c *Catalog) renewBriefly() {
 	if s := c.state.Load(); s.pending == nil && !s.freshAt(time.Now()) {
 		if done, started := c.startFetch(s); started {
 			select {
@@ -116,11 +131,6 @@ func (c *Catalog) checkCertificate(who caller.Identity) error {
 			}
 		}
 	}
-
-	if known := c.state.Load().catalog; known != nil {
-		return who.CheckIn(known)
-	}
-	return nil
 }
 
 // Permissions renews the copy, and returns the catalog against which etcd's callers are checked.
@@ -192,6 +202,32 @@ func (c *Catalog) renewUnless(ctx context.Context, suffices func(*catalogState) 
 	}
 }
 
+// awaitFetch returns the state after a fetch that began or failed during the call, or nil if ctx ends
+// first. It starts no fetch sooner than pause after the last.
+func (c *Catalog) awaitFetch(ctx context.Context, pause time.Duration) *catalogState {
+	// A fetch that is running is older than the call, and the next one is due after it.
+	arrived := time.Now()
+	for s := c.state.Load(); ctx.Err() == nil; s = c.state.Load() {
+		switch due := s.checked.Add(pause); {
+		case s.checked.After(arrived):
+			return s
+		case s.pending != nil:
+			select {
+			case <-s.pending:
+			case <-ctx.Done():
+			}
+		case time.Now().Before(due):
+			select {
+			case <-time.After(time.Until(due)):
+			case <-ctx.Done():
+			}
+		default:
+			c.startFetch(s)
+		}
+	}
+	return nil
+}
+
 // startFetch starts a fetch from a state that has none, unless another call has done so first.
 func (c *Catalog) startFetch(idle *catalogState) (done chan struct{}, started bool) {
 	running := *idle
@@ -201,7 +237,11 @@ func (c *Catalog) startFetch(idle *catalogState) (done chan struct{}, started bo
 	}
 
 	go func() {
-		c.state.Store(c.fetchAfter(idle))
+		next := c.fetchAfter(idle)
+		c.state.Store(next)
+		if idle.site != nil && next.site != idle.site {
+			close(idle.site.replaced)
+		}
 		close(running.pending)
 	}()
 	return running.pending, true
@@ -226,7 +266,7 @@ func (c *Catalog) fetchAfter(last *catalogState) *catalogState {
 	}
 	return &catalogState{
 		catalog: fetched, byName: byName, deleted: last.deleted.after(last.catalog, fetched),
-		checked: began, fetches: last.fetches + 1,
+		site: last.site.after(fetched), fetchedAt: began, checked: began, fetches: last.fetches + 1,
 	}
 }
 

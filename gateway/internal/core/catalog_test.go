@@ -24,6 +24,7 @@ type catalogResponse struct {
 	shop    uint32 // the id of the keyspace "shop", or 0 if there is none
 	state   keyspace.State
 	revoked bool // whether alice is
+	standby keyspace.Standby
 	delay   time.Duration
 	err     error
 }
@@ -52,7 +53,8 @@ func (r *catalogRig) respond(with catalogResponse) { r.response.Store(&with) }
 
 func (r *catalogRig) serve(ctx context.Context) (*keyspace.Catalog, error) {
 	r.fetches.Add(1)
-	response, c := r.response.Load(), new(keyspace.Catalog)
+	response := r.response.Load()
+	c := &keyspace.Catalog{Standby: response.standby}
 	if response.shop != 0 {
 		c.Keyspaces = []keyspace.Keyspace{{ID: response.shop, Name: "shop", State: cmp.Or(response.state, keyspace.Enabled)}}
 	}

@@ -47,7 +47,7 @@ func Secret(headers ...string) string {
 	return ""
 }
 
-// AcceptsTokens reports whether a client may connect without a certificate.
+// AcceptsTokens reports whether the cluster accepts tokens, so that a client may connect without a certificate.
 func (s *Service) AcceptsTokens() bool {
 	c := s.catalog.state.Load().catalog
 	return c != nil && c.Access.AcceptsTokens()
@@ -151,29 +151,14 @@ func (c *Catalog) awaitNext(ctx context.Context) (*keyspace.Catalog, error) {
 		return nil, unavailable("too many requests have an unknown token: try again later")
 	}
 
-	// A fetch that is running is older than the call, and the next one is due after it.
-	arrived := time.Now()
-	for s := c.state.Load(); ctx.Err() == nil; s = c.state.Load() {
-		switch {
-		case s.checked.After(arrived) && s.err != nil:
-			return nil, unavailable("the gateway does not know the token, and reaches no scheduler: try again later")
-		case s.checked.After(arrived):
-			return s.catalog, nil
-		case s.pending != nil:
-			select {
-			case <-s.pending:
-			case <-ctx.Done():
-			}
-		case s.freshAt(time.Now()):
-			select {
-			case <-time.After(time.Until(s.checked.Add(catalogLife))):
-			case <-ctx.Done():
-			}
-		default:
-			c.startFetch(s)
-		}
+	switch s := c.awaitFetch(ctx, catalogLife); {
+	case s == nil:
+		return nil, errcode.New(errcode.FromContext(ctx.Err()), "the call ended before its token was checked")
+	case s.err != nil:
+		return nil, unavailable("the gateway does not know the token, and reaches no scheduler: try again later")
+	default:
+		return s.catalog, nil
 	}
-	return nil, errcode.New(errcode.FromContext(ctx.Err()), "the call ended before its token was checked")
 }
 
 // checkExpiry ends a stream whose token has expired. The stores enforce all else that ends a token.

@@ -63,6 +63,7 @@ var statuses = map[string]struct {
 	errcode.ClusterMismatch:    {http.StatusConflict, codes.FailedPrecondition},
 	errcode.TooOld:             {http.StatusGone, codes.OutOfRange},
 	errcode.OutcomeUnknown:     {http.StatusInternalServerError, codes.Unknown},
+	errcode.NotServing:         {http.StatusServiceUnavailable, codes.Unavailable},
 	errcode.Unavailable:        {http.StatusServiceUnavailable, codes.Unavailable},
 	errcode.Timeout:            {http.StatusServiceUnavailable, codes.DeadlineExceeded},
 	errcode.Canceled:           {http.StatusServiceUnavailable, codes.Canceled},

@@ -22,6 +22,7 @@ func (s *Service) Count(who caller.Identity, portKeyspace, code string) {
 	switch user := cmp.Or(who.User(), portKeyspace); code {
 	case errcode.Unavailable, errcode.Timeout, errcode.OutcomeUnknown:
 		s.usage.Failed(user)
+	case errcode.NotServing: // applications try both sites of a pair, so this is no sign of use or of trouble
 	case errcode.PermissionDenied:
 		if s.secured { // otherwise the request came from a foreign web page
 			s.countRejection(who)

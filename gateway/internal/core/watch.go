@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
-// Watch sends the events of a range until ctx ends, send fails, or the gateway stops.
+// Watch sends the events of a range until ctx ends, send fails, the gateway stops, or the sites switch.
 func (c *Call) Watch(ctx context.Context, req *gatewaypb.WatchRequest, send func(*gatewaypb.WatchResponse) error) error {
 	w, err := watchOf(req)
 	if err != nil {
@@ -35,13 +35,14 @@ func (c *Call) Watch(ctx context.Context, req *gatewaypb.WatchRequest, send func
 	defer context.AfterFunc(s.watching, cancel)()
 	defer context.AfterFunc(placed, cancel)()
 
-	err = c.follow(ctx, req, w, send)
+	err = c.follow(ctx, req, w, send, lose)
 	if errors.Is(err, errNowRaw) { // a raw watch begins with the contents, so it misses no key
-		err = c.follow(ctx, req, w, send)
+		err = c.follow(ctx, req, w, send, lose)
 	}
 	if s.watching.Err() != nil {
 		return errStopping
 	}
+	err = c.afterRefusal(ctx, err)
 	return cmp.Or(context.Cause(placed), err)
 }
 
@@ -65,7 +66,9 @@ func watchOf(req *gatewaypb.WatchRequest) (w client.Watch, err error) {
 // errNowRaw ends the watch of a new cluster whose first write is a raw one.
 var errNowRaw = errors.New("the cluster has become raw")
 
-func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(*gatewaypb.WatchResponse) error) error {
+// follow runs one watch of the stores. It calls end when the site may no longer serve the watch.
+func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(*gatewaypb.WatchResponse) error,
+	end func(cause error)) error {
 	opening, cancel := context.WithTimeout(ctx, c.service.timeout)
 	t, err := c.open(opening, req)
 	cancel()
@@ -73,6 +76,10 @@ func (c *Call) follow(ctx context.Context, req scope, w client.Watch, send func(
 		return err
 	}
 	defer c.service.clients.release(t.pooled)
+	if first := c.site.Load(); first != nil {
+		go c.endAtSwitch(ctx, first, end)
+	}
+
 	if w.After.Time != 0 || w.Transactions {
 		if err := t.needTransactions(); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 )
 
 const healthTimeout = 5 * time.Second
@@ -40,6 +43,8 @@ func (x *jsonExchange) serveProbe(ctx context.Context) bool {
 		x.respond(http.StatusOK, version.Versions{Server: version.Version, Cluster: clusterVersion, Storage: clusterVersion})
 	case "/health":
 		x.serveHealth(ctx)
+	case "/serving":
+		x.serveServing(ctx)
 	default:
 		return x.serveChecks(ctx)
 	}
@@ -61,6 +66,28 @@ func (x *jsonExchange) serveHealth(ctx context.Context) {
 		return
 	}
 	x.respond(http.StatusOK, map[string]string{"health": "true", "reason": ""})
+}
+
+// checkServing returns nil if a load balancer should send the keyspace's clients to this gateway.
+func (e *endpoint) checkServing(ctx context.Context) error {
+	// The site comes first, because checkHealth would poll the scheduler for each probe of a standby.
+	if err := e.server.o.Catalog.CheckSite(); err != nil {
+		return err
+	}
+	if reason := e.withdrawal.reason.Load(); reason != nil {
+		return *reason
+	}
+	return cmp.Or(e.checkIntact(ctx), e.checkHealth(ctx))
+}
+
+func (x *jsonExchange) serveServing(ctx context.Context) {
+	e := x.call.endpoint
+	if err := e.checkServing(ctx); err != nil {
+		x.respondWithText(http.StatusServiceUnavailable, status.Convert(err).Message()+"\n")
+		return
+	}
+	httpapi.SetPromotion(x.Header(), e.server.o.Catalog.Promotion())
+	x.respondWithText(http.StatusOK, "ok\n")
 }
 
 // health is gRPC's health service.

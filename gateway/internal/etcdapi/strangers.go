@@ -3,7 +3,6 @@ package etcdapi
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -109,12 +108,12 @@ func (x *jsonExchange) serveLogin(ctx context.Context) error {
 func (x *jsonExchange) serveStrangerProbe(ctx context.Context) bool {
 	path := x.request.URL.Path
 	root, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	verdict := &probeVerdict{code: http.StatusOK}
+	verdict := &probeVerdict{code: http.StatusOK, header: http.Header{}}
 
 	switch {
 	case path == "/version": // clients ask for it before they log in
 		return x.serveProbe(ctx)
-	case path != "/health" && root != "livez" && root != "readyz":
+	case path != "/health" && path != "/serving" && root != "livez" && root != "readyz":
 		return false
 	case root != "livez" && x.call.endpoint.isClosed():
 		verdict.code = http.StatusServiceUnavailable
@@ -136,15 +135,17 @@ func (x *jsonExchange) serveStrangerProbe(ctx context.Context) bool {
 	if !healthy {
 		text = "failed\n"
 	}
-	x.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	x.WriteHeader(verdict.code)
-	_, _ = io.WriteString(x, text) // or the client has gone
+	httpapi.SetPromotion(x.Header(), verdict.header[core.PromotionHeader])
+	x.respondWithText(verdict.code, text)
 	return true
 }
 
-// probeVerdict is a response that keeps only its status.
-type probeVerdict struct{ code int }
+// probeVerdict is a response that keeps only its status and its header.
+type probeVerdict struct {
+	code   int
+	header http.Header
+}
 
-func (*probeVerdict) Header() http.Header         { return http.Header{} }
+func (v *probeVerdict) Header() http.Header       { return v.header }
 func (*probeVerdict) Write(p []byte) (int, error) { return len(p), nil }
 func (v *probeVerdict) WriteHeader(code int)      { v.code = code }

@@ -57,7 +57,7 @@ func (s *Server) method(name string, serve func(context.Context, *exchange) erro
 			e.call.End()
 		}
 		if err != nil {
-			failure := core.Describe(err)
+			failure := core.Describe(s.service.PreferNotServing(core.SiteChoice{}, err))
 			code, err = failure.Code, status.Error(failure.GRPC, failure.Message)
 			rpc.SetTrailer(metadata.Pairs(errcode.Header, code))
 		}

@@ -16,6 +16,7 @@ type exchange struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	who       caller.Identity
+	choice    core.SiteChoice
 	call      *core.Call // nil until the service has admitted the request
 	unread    bool       // the request may have more of its body to come
 	streaming bool       // a watch has sent its status
@@ -33,6 +34,7 @@ func (x *exchange) admit(bodyBytes int64) (err error) {
 	x.call, err = x.service.Begin(x.r.Context(), x.who, int64(len(x.r.RequestURI))+bodyBytes)
 	if err == nil {
 		x.call.SetDefaultKeyspace(x.r.Header.Get(keyspaceHeader))
+		x.call.ChooseSite(x.choice)
 	}
 	return err
 }
@@ -62,6 +64,11 @@ func (x *exchange) writeHeader(status int, contentType string) {
 	if contentType != "" {
 		h["Content-Type"] = []string{contentType}
 	}
+	if x.call != nil {
+		SetPromotion(h, x.call.Promotion())
+	} else if x.service != nil { // Refuse has none
+		SetPromotion(h, x.service.Catalog().Promotion())
+	}
 	if x.call != nil && x.call.Warning() != "" {
 		h.Set(core.WarningHeader, x.call.Warning())
 	}
@@ -70,6 +77,15 @@ func (x *exchange) writeHeader(status int, contentType string) {
 	}
 	x.setWriteDeadline(x.deadline())
 	x.w.WriteHeader(status)
+}
+
+// SetPromotion gives a response the number of the site's promotion, or none if number is nil.
+func SetPromotion(h http.Header, number []string) {
+	if number == nil {
+		delete(h, core.PromotionHeader)
+		return
+	}
+	h[core.PromotionHeader] = number
 }
 
 // Write sends a part of the body, and gives up on a client that does not read it.

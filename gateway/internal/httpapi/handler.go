@@ -68,7 +68,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{handler: h, w: w, r: r, unread: r.ContentLength != 0}
 	found, code := findRoute(r), "ok"
 	if err := x.run(found); err != nil {
-		failure := describe(err)
+		failure := describe(h.service.PreferNotServing(x.choice, err))
 		code = failure.Code
 		x.fail(failure)
 	}
@@ -81,6 +81,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (x *exchange) run(found route) (err error) {
 	defer x.end()
 	if err := CheckBrowser(x.r); err != nil {
+		return err
+	}
+	if x.choice, err = core.ParseSiteChoice(x.r.Header[core.PromotionHeader]); err != nil {
 		return err
 	}
 	if x.who, err = Identify(x.service, x.r); err != nil {

@@ -11,6 +11,10 @@ info:
 
     In a keyspace with both kinds, a response has the header Flotilla-Warning if the request selects the raw keys
     while the keyspace has only transactional ones, or the reverse.
+
+    Every response, also an error, has the header Flotilla-Promotion if the cluster is the site that applications
+    should use. It is the number of the cluster's last promotion, or 0. A standby, a demoted cluster, a rehearsal
+    and a site that has not checked the other site after a start send none.
 servers:
   - url: http://127.0.0.1:8379
 security:
@@ -26,6 +30,7 @@ paths:
         schema: {type: string}
       - {$ref: "#/components/parameters/keyspace"}
       - {$ref: "#/components/parameters/txn"}
+      - {$ref: "#/components/parameters/Flotilla-Promotion"}
       - {$ref: "#/components/parameters/If-Match"}
       - {$ref: "#/components/parameters/If-None-Match"}
     get:
@@ -78,6 +83,7 @@ paths:
         schema: {type: string}
       - {$ref: "#/components/parameters/keyspace"}
       - {$ref: "#/components/parameters/txn"}
+      - {$ref: "#/components/parameters/Flotilla-Promotion"}
       - {$ref: "#/components/parameters/If-Match"}
       - {$ref: "#/components/parameters/If-None-Match"}
     get:
@@ -143,6 +149,7 @@ paths:
         - {name: key, in: path, required: true, schema: {type: string}}
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/Flotilla-Promotion"}
         - {$ref: "#/components/parameters/delta"}
         - {$ref: "#/components/parameters/ttl_seconds"}
       responses:
@@ -157,6 +164,7 @@ paths:
         - {name: key, in: query, required: true, schema: {type: string}}
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/Flotilla-Promotion"}
         - {$ref: "#/components/parameters/delta"}
         - {$ref: "#/components/parameters/ttl_seconds"}
       responses:
@@ -170,6 +178,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/Flotilla-Promotion"}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/start"}
         - {$ref: "#/components/parameters/end"}
@@ -193,6 +202,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/Flotilla-Promotion"}
       requestBody:
         required: true
         content:
@@ -215,6 +225,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/Flotilla-Promotion"}
         - {$ref: "#/components/parameters/at"}
       requestBody:
         required: true
@@ -235,6 +246,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/keyspace"}
         - {$ref: "#/components/parameters/txn"}
+        - {$ref: "#/components/parameters/Flotilla-Promotion"}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/start"}
         - {$ref: "#/components/parameters/end"}
@@ -283,6 +295,14 @@ components:
       in: query
       description: Selects the transactional keys of a keyspace that has both kinds.
       schema: {type: boolean}
+    Flotilla-Promotion:
+      name: Flotilla-Promotion
+      in: header
+      description: |
+        Says which site of a pair may serve the request. Another site rejects it with not_serving. With any, that is
+        the site that applications should use. With a number, that site must also have this number. With rehearsal,
+        it is a site that rehearses a promotion. Without the header, it is any cluster that serves, also as a rehearsal.
+      schema: {type: string, pattern: "^(any|rehearsal|[0-9]+)$"}
     If-Match:
       name: If-Match
       in: header
@@ -370,6 +390,9 @@ components:
       description: Resumes after the resolved event with this id, and overrides since and contents.
       schema: {type: string}
   headers:
+    Flotilla-Promotion:
+      description: The number of the promotion by which the cluster serves.
+      schema: {type: string, pattern: "^[0-9]+$"}
     ETag:
       required: true
       schema: {type: string, pattern: '^"[0-9a-f]{32}"$'}
@@ -427,7 +450,7 @@ components:
     Error:
       description: |
         This attempt had no effect, unless the code is outcome_unknown. If a proxy or a library has
-        repeated the request, an earlier attempt may have had one.
+        repeated the request, an earlier attempt may have had one. After not_serving, the request may be sent to the other site.
 
         - 400: invalid_request, rejected
         - 401: permission_denied, if the token is missing or not valid
@@ -441,11 +464,12 @@ components:
         - 413: invalid_request, if a limit is exceeded
         - 415: invalid_request, if the body is compressed
         - 500: outcome_unknown
-        - 503: unavailable, timeout, canceled
+        - 503: unavailable, timeout, canceled, not_serving
       headers:
         Flotilla-Error-Code:
           required: true
           schema: {type: string}
+        Flotilla-Promotion: {$ref: "#/components/headers/Flotilla-Promotion"}
         Retry-After:
           description: With status 503, the seconds to wait.
           schema: {type: integer}
