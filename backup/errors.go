@@ -26,6 +26,8 @@ var (
 	ErrWrongKind = errcode.New(errcode.WrongDataKind, "the cluster holds the other kind of data")
 )
 
+var errLaterFormat = errors.New("a later release has written the backup")
+
 // Damaged means that a file of a backup is missing, or is not as it was written.
 type Damaged struct {
 	File string // relative to the URL

@@ -132,7 +132,7 @@ func decodeManifest(id string, data []byte) (*manifest, error) {
 	case err != nil:
 		return nil, damaged("does not begin like a manifest")
 	case version > newestFormat:
-		return nil, problem.NotMet("a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, newestFormat)
+		return nil, problem.Because(errLaterFormat, "a newer release of flotilla", "%s/%s has format %d, and this release reads up to %d", id, manifestName, version, newestFormat)
 	case string(head)+"\n" != fmt.Sprintf(manifestHead, version, seal.Hash(body)):
 		return nil, damaged("has the wrong checksum")
 	case json.Unmarshal(body, m) != nil || !m.valid() || version != m.format():

@@ -124,6 +124,8 @@ type standbyJob struct {
 	foundUsed  bool      // the cluster had keys while it served, so a waiting follower need not look again
 	acquiredAt time.Time // when the follower last took over
 	notedRaw   string    // the last remark about raw keys
+	mirrored   bool      // the follower has given the cluster a catalog since it last took over
+	newest     *step     // the last result of findNewest
 
 	active      atomic.Bool // the scheduler last knew this process as the follower
 	problem     atomic.Pointer[string]
@@ -199,9 +201,8 @@ func (f *standbyJob) keepReporting(ctx context.Context) {
 	}
 }
 
-// setProblem takes the result of an attempt, and tells the user if that differs from the last one.
-func (f *standbyJob) setProblem(err error) {
-	var text string
+// withAdvice returns the text of an error for a report, or "" for nil.
+func withAdvice(err error) (text string) {
 	if err != nil {
 		text = err.Error()
 	}
@@ -211,7 +212,12 @@ func (f *standbyJob) setProblem(err error) {
 	}](err); ok && advised.Advice() != "" {
 		text += "; try: " + advised.Advice()
 	}
+	return text
+}
 
+// setProblem takes the result of an attempt, and tells the user if that differs from the last one.
+func (f *standbyJob) setProblem(err error) {
+	text := withAdvice(err)
 	switch last := *f.problem.Swap(&text); {
 	case text == last:
 	case text == "":
@@ -236,11 +242,13 @@ func (f *standbyJob) advance(ctx context.Context) (bool, error) {
 	case !state.Follows() && !state.Reload:
 		err = f.enlist(ctx, catalog)
 		return err == nil, err
+	case state.Role == keyspace.Promoting && !state.Next.IsSet():
+		f.enlisted = true
+		f.observeNewest(ctx, state.Reached)
+		return false, standby.ErrPromoting
 	case !f.active.Load():
 		err = f.acquire(ctx)
 		return err == nil, err
-	case state.Role == keyspace.Promoting && !state.Next.IsSet():
-		return false, standby.ErrPromoting
 	}
 
 	s, err := f.plan(ctx, catalog)
@@ -262,7 +270,7 @@ func (f *standbyJob) acquire(ctx context.Context) error {
 	waits := standby.Is(err, standby.ErrOccupied) || standby.Is(err, standby.ErrPromoting)
 	f.enlisted = f.enlisted || err == nil || waits
 	if err == nil {
-		f.acquiredAt = time.Now()
+		f.acquiredAt, f.mirrored = time.Now(), false
 		f.active.Store(true)
 	}
 	return err

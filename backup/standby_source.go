@@ -1,10 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +15,6 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
@@ -30,9 +29,6 @@ const (
 // gets its last layer at about the same time as the new chain gets its first.
 const layersOfChangeover = 3
 
-// errGap means that the URL has a newer chain, and lacks the changes up to its beginning.
-var errGap = errcode.New(errcode.FailedPrecondition, "the backups have a gap")
-
 // standbySource chooses the steps of a standby from the chains at a URL. It calls no cluster.
 type standbySource struct {
 	bucket     bucket.Bucket
@@ -45,6 +41,8 @@ type standbySource struct {
 
 	// damage is that of a file of changes, which the next search for a step must stop before.
 	damage *Damaged
+
+	absent map[string]*absence // by the file's path
 
 	// currentAt is when the last search began that found nothing new. The follower's reports read it.
 	currentAt atomic.Pointer[time.Time]
@@ -63,7 +61,7 @@ type step struct {
 }
 
 func openStandbySource(ctx context.Context, url string, o StandbyOptions) (s *standbySource, err error) {
-	s = new(standbySource)
+	s = &standbySource{absent: make(map[string]*absence)}
 	if s.identities, err = seal.ParseIdentities(o.Identities); err != nil {
 		return nil, err
 	}
@@ -141,7 +139,8 @@ func layerAt(ctx context.Context, full *reader, p keyspace.Position) (*layer.Man
 	return m, err
 }
 
-// newestLoad returns the load of another cluster's newest chain, which must reach beyond a time.
+// newestLoad returns the load of another cluster's newest chain, up to its last whole layer. That
+// must end after a time.
 func (s *standbySource) newestLoad(ctx context.Context, state *keyspace.Standby, own, after uint64) (*step, error) {
 	entries, err := list(ctx, s.bucket)
 	if err != nil {
@@ -155,7 +154,7 @@ func (s *standbySource) newestLoad(ctx context.Context, state *keyspace.Standby,
 	switch {
 	case len(entries) == 0:
 		return nil, problem.Because(ErrNotFound, advice, "%s has no continuous backup of all keys of another cluster", s.bucket)
-	case entries[0].Err != nil:
+	case entries[0].Err != nil && !errors.Is(entries[0].Err, entries[0].survey.Fault): // not only a layer is unusable
 		return nil, entries[0].Err
 	}
 
@@ -171,8 +170,8 @@ func (s *standbySource) newestLoad(ctx context.Context, state *keyspace.Standby,
 		}
 	}
 	if last.UpTo <= after || last.Gaps.Contains(last.UpTo) {
-		return nil, problem.NotMet("flotilla status at the source, whose backup job must run",
-			"the newest chain, %s, has no restorable layer after %s yet", newest.ID, showTime(max(after, newest.Timestamp)))
+		return nil, cmp.Or(newest.Err, problem.NotMet("flotilla status at the source, whose backup job must run",
+			"the newest chain, %s, has no restorable layer after %s yet", newest.ID, showTime(max(after, newest.Timestamp))))
 	}
 
 	load, err := newStep(ctx, keyspace.Position{}, full, last)
@@ -182,77 +181,75 @@ func (s *standbySource) newestLoad(ctx context.Context, state *keyspace.Standby,
 	return load, err
 }
 
-// stepAfter returns the next step after a position, or nil if the URL has nothing new. Unless the
-// search is thorough, it may take some seconds to find a new chain, or a gap.
-func (s *standbySource) stepAfter(ctx context.Context, from keyspace.Position, thorough bool) (*step, error) {
+// stepAfter returns the next step after a position, or nil if the URL has nothing new. All files of the
+// step exist. If the URL has only changes that cannot be reached, the error matches errGap. Unless the
+// search is thorough, it may take some seconds to find a new chain, or such changes.
+func (s *standbySource) stepAfter(ctx context.Context, from keyspace.Position, thorough bool) (next *step, err error) {
+	defer func() {
+		if next != nil {
+			clear(s.absent)
+		}
+	}()
+
 	began := time.Now()
-	next, fault := s.stepInChain(ctx, from)
-	if next != nil || fault != nil && !isDamage(fault) {
+	next, fault := s.stepInChain(ctx, from, thorough)
+	if next != nil || fault != nil && !isObstacle(fault) {
 		return next, fault
 	}
 	if fault == nil && !thorough && time.Since(s.listedAt) < 2*pollInterval {
 		return nil, nil
 	}
 
-	next, unreachable, err := s.stepToSuccessor(ctx, from)
-	if next == nil {
-		s.damage = nil // the file may be intact the next time
+	next, unreachable, err := s.stepToSuccessor(ctx, from, thorough)
+	if next != nil {
+		return next, nil
 	}
-	switch {
-	case next != nil || err != nil:
-		return next, err
-	case unreachable != nil && (thorough || fault != nil || s.isEstablished(ctx, unreachable)):
-		return nil, gapBefore(unreachable, from)
-	case fault != nil:
-		return nil, problem.Because(errGap, "the file from another copy, or flotilla standby reload",
-			"the standby stays at %s, because %v", showTime(from.At), fault)
-	case unreachable == nil:
+	s.damage = nil // the file may be intact the next time
+	if err != nil && !isObstacle(err) {
+		return nil, err
+	}
+
+	if fault = cmp.Or(fault, err); fault == nil && unreachable == nil {
 		s.currentAt.Store(&began)
 	}
-	s.listedAt = began
-	return nil, nil
-}
-
-// isEstablished reports whether the predecessor of a chain can get no further layer.
-func (s *standbySource) isEstablished(ctx context.Context, m *manifest) bool {
-	_, err := folder{s.bucket, m.ID}.chain(m, nil).Manifest(ctx, layersOfChangeover)
-	return err == nil
-}
-
-func gapBefore(m *manifest, from keyspace.Position) error {
-	const advice = "flotilla standby reload, which replaces the standby's keys with those of the newest chain"
-	if m.ClusterID != from.Cluster {
-		return problem.Because(errGap, advice, "the standby stays at %s, because the newer chain %s belongs to another cluster than its source",
-			showTime(from.At), m.ID)
+	if err = s.explainStop(ctx, from, fault, unreachable, thorough); err == nil {
+		s.listedAt = began
 	}
-	return problem.Because(errGap, advice, "the standby stays at %s, because the backups lack the changes from then until chain %s begins at %s",
-		showTime(from.At), m.ID, showTime(m.Timestamp))
+	return nil, err
 }
 
-// avoidDamage takes the error of a step that has not begun. It reports whether a shorter step, or one
-// into another chain, may succeed.
-func (s *standbySource) avoidDamage(err error) bool {
-	damage, is := errors.AsType[*Damaged](err)
-	if !is || s.damage != nil && s.damage.File == damage.File {
-		return false
-	}
-	s.damage = damage
-	return true
+// wholeEnd returns the last step that the chains lead to after a position, or nil if there is none. All
+// files on the way exist. The step only describes that end, and cannot be taken. obstacle says why
+// further changes at the URL cannot be reached, and is nil if there are none.
+func (s *standbySource) wholeEnd(ctx context.Context, from keyspace.Position) (end *step, obstacle, err error) {
+	return s.lastStep(ctx, from, true)
 }
 
-// damageOf returns the known damage of a layer's files, or nil.
-func (s *standbySource) damageOf(m *layer.Manifest) error {
-	if s.damage == nil {
-		return nil
+// lastStep is wholeEnd with the choice of stepAfter.
+func (s *standbySource) lastStep(ctx context.Context, from keyspace.Position, thorough bool) (end *step, obstacle, _ error) {
+	for {
+		next, err := s.stepAfter(ctx, from, thorough)
+		switch {
+		case next != nil:
+			end, from = next, next.to
+			continue
+		case !errors.Is(err, errGap):
+			return end, nil, err
+		}
+
+		// A wrong URL lacks the standby's own layer, and must not pass for a URL that has a gap.
+		switch _, fault := s.openStep(ctx, from, from); {
+		case fault == nil:
+			return end, err, nil
+		case isDamage(fault):
+			return end, nil, err
+		default:
+			return end, nil, fault
+		}
 	}
-	chain, name, _ := strings.Cut(s.damage.File, "/")
-	if number, _ := layer.NumberOf(name); chain == m.Chain && number == m.Number {
-		return s.damage
-	}
-	return nil
 }
 
-func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position) (*step, error) {
+func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position, thorough bool) (*step, error) {
 	full, err := s.open(ctx, from.Chain)
 	if err != nil {
 		return nil, err
@@ -262,7 +259,7 @@ func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position)
 		return nil, err
 	}
 
-	last, err := s.laterEnd(ctx, full, reached, from.At)
+	last, err := s.laterEnd(ctx, full, reached, from.At, thorough)
 	if last == nil {
 		return nil, err
 	}
@@ -273,20 +270,23 @@ func (s *standbySource) stepInChain(ctx context.Context, from keyspace.Position)
 	return next, err
 }
 
-// laterEnd returns a layer after m that ends after a time and outside all gaps, or nil. It returns
-// such a layer also if a later one is damaged.
-func (s *standbySource) laterEnd(ctx context.Context, full *reader, m *layer.Manifest, after uint64) (end *layer.Manifest, _ error) {
+// laterEnd returns a whole layer after m that ends after a time and outside all gaps, or nil. It
+// returns such a layer also if a later one is missing or damaged.
+func (s *standbySource) laterEnd(ctx context.Context, full *reader, m *layer.Manifest, after uint64, thorough bool) (end *layer.Manifest, _ error) {
 	var size uint64
 	for count := 0; end == nil || size < stepBytes && count < stepLayers; count++ {
 		next, err := full.layers().Manifest(ctx, m.Number+1)
+		if isMissing(err) && end == nil {
+			if hole, err := s.isHole(ctx, full.folder, m.Number+1, thorough); !hole {
+				return nil, err
+			}
+			next, err = full.layers().Manifest(ctx, m.Number+1)
+		}
 		if err == nil && next.Previous != m.Hash {
 			err = full.Damaged(layer.Name(next.Number), "does not continue %s", layer.Name(m.Number))
 		}
-		if isMissing(err) {
-			return end, nil
-		}
 		if err == nil {
-			err = s.damageOf(next)
+			err = s.checkFiles(ctx, full.folder, next)
 		}
 
 		switch {
@@ -302,35 +302,28 @@ func (s *standbySource) laterEnd(ctx context.Context, full *reader, m *layer.Man
 	return end, nil
 }
 
-func isMissing(err error) bool {
-	damaged, is := errors.AsType[*Damaged](err)
-	return is && damaged.Why == whyMissing
-}
-
 // stepToSuccessor returns a step into a newer chain of the source. If there is none, it returns any
-// chain that begins after the position.
-func (s *standbySource) stepToSuccessor(ctx context.Context, from keyspace.Position) (_ *step, unreachable *manifest, _ error) {
-	newer, err := s.chainsAfter(ctx, from)
-	if err != nil {
-		return nil, nil, err
-	}
-
+// chain that begins after the position, and any fault of the newer chains.
+func (s *standbySource) stepToSuccessor(ctx context.Context, from keyspace.Position, thorough bool) (_ *step, unreachable *manifest, fault error) {
+	newer, fault := s.chainsAfter(ctx, from, thorough)
 	for _, m := range newer {
 		switch {
 		case m.Timestamp > from.At+1:
 			unreachable = m
 		case m.ClusterID == from.Cluster:
-			if next, err := s.stepInto(ctx, m, from); next != nil || err != nil {
+			next, err := s.stepInto(ctx, m, from, thorough)
+			if next != nil || err != nil && !isObstacle(err) {
 				return next, nil, err
 			}
+			fault = cmp.Or(fault, err)
 		}
 	}
-	return nil, unreachable, nil
+	return nil, unreachable, fault
 }
 
 // stepInto returns the first step in a chain that begins at or just after a position, or nil.
-func (s *standbySource) stepInto(ctx context.Context, m *manifest, from keyspace.Position) (*step, error) {
-	last, err := s.laterEnd(ctx, &reader{folder: folder{s.bucket, m.ID}, manifest: m}, m.origin(), from.At)
+func (s *standbySource) stepInto(ctx context.Context, m *manifest, from keyspace.Position, thorough bool) (*step, error) {
+	last, err := s.laterEnd(ctx, &reader{folder: folder{s.bucket, m.ID}, manifest: m}, m.origin(), from.At, thorough)
 	if last == nil {
 		return nil, err
 	}
@@ -341,15 +334,24 @@ func (s *standbySource) stepInto(ctx context.Context, m *manifest, from keyspace
 
 	// After a change of the recipients, a chain begins one timestamp after its predecessor. Only its
 	// full backup has the transactions that have committed at that timestamp.
+	isLoad := m.Timestamp > from.At
+	if isLoad {
+		found, err := full.list(ctx)
+		if err = cmp.Or(err, full.requireFiles(found, m.files())); err != nil {
+			return nil, err
+		}
+	}
+
 	next, err := newStep(ctx, from, full, last)
 	if err == nil {
-		next.to.Load = m.Timestamp > from.At
+		next.to.Load = isLoad
 	}
 	return next, err
 }
 
-// chainsAfter returns the full backups of the chains after that of a position, the newest first.
-func (s *standbySource) chainsAfter(ctx context.Context, p keyspace.Position) (newer []*manifest, _ error) {
+// chainsAfter returns the full backups of the chains after that of a position, the newest first. If
+// the manifest of one is an obstacle, it returns the others together with that fault.
+func (s *standbySource) chainsAfter(ctx context.Context, p keyspace.Position, thorough bool) (newer []*manifest, fault error) {
 	ids, err := listIDs(ctx, s.bucket)
 	if err != nil {
 		return nil, err
@@ -364,16 +366,29 @@ func (s *standbySource) chainsAfter(ctx context.Context, p keyspace.Position) (n
 
 		m := known[id]
 		if m == nil {
-			if m, err = (folder{s.bucket, id}).manifest(ctx); isDamage(err) { // a running backup has no manifest yet
-				continue
-			} else if err != nil {
+			m, err = s.manifestOf(ctx, folder{s.bucket, id}, thorough)
+			if err != nil && !isObstacle(err) {
 				return nil, err
 			}
+			fault = cmp.Or(fault, err)
 		}
 		s.manifests[id] = m
-		if isWholeChain(m.Info) {
+		if m != nil && isWholeChain(m.Info) {
 			newer = append(newer, m)
 		}
 	}
-	return newer, nil
+	return newer, fault
+}
+
+// manifestOf returns nil for a backup that has neither an intact manifest nor layers. Such a backup may
+// still be running.
+func (s *standbySource) manifestOf(ctx context.Context, d folder, thorough bool) (*manifest, error) {
+	m, err := d.manifest(ctx)
+	if !isDamage(err) {
+		return m, err
+	}
+	if hole, err := s.isHole(ctx, d, 0, thorough); !hole {
+		return nil, err
+	}
+	return d.manifest(ctx)
 }

@@ -27,7 +27,9 @@ func (f *standbyJob) take(ctx context.Context, s *step) error {
 		return err
 	}
 
-	if count > 0 || !s.sameCatalog {
+	// An earlier release drops the fields that it does not know from the catalog, so a new follower
+	// cannot rely on what its predecessor has copied.
+	if count > 0 || !s.sameCatalog || !f.mirrored {
 		changes, err := builder.Finish(ctx)
 		if err != nil {
 			return err
@@ -121,6 +123,7 @@ func (f *standbyJob) apply(ctx context.Context, s *step, changes *overlay.Overla
 	if err != nil {
 		return err
 	}
+	f.mirrored = true
 	f.setProblem(nil)
 
 	w := newStandbyWriter(f, own)

@@ -48,6 +48,19 @@ const (
 	Open    Action = "open"    // end a promotion
 )
 
+// Observe is the report of a follower that is not in charge. It changes no catalog, and does not show
+// that the follower in charge is alive.
+const Observe Action = "observe"
+
+// Observation is the result of one look at the URL.
+type Observation struct {
+	Ago time.Duration `json:"ago,omitempty"` // since the look began
+
+	// These describe the newest whole layer during a promotion. See admin.StandbyLayer.
+	End   uint64 `json:"end,omitempty"`
+	Final uint64 `json:"final,omitempty"`
+}
+
 // Request is the body of a request to Route.
 type Request struct {
 	Action Action `json:"action"`
@@ -71,6 +84,9 @@ type Request struct {
 	// Rehearsal is for Promote and Open. See keyspace.Standby.
 	Rehearsal bool `json:"rehearsal,omitempty"`
 
+	// Observation is for Observe.
+	Observation Observation `json:"observation,omitzero"`
+
 	// Successor is for Yield.
 	Successor keyspace.Promotion `json:"successor,omitzero"`
 
@@ -93,7 +109,7 @@ type Response struct {
 	// Waits says what the keyspaces still lack after Mirror, which the follower then repeats.
 	Waits string `json:"waits,omitempty"`
 
-	// Unconfirmed lists the stores that are not known to enforce the role after Demote, Resume or Open.
+	// Unconfirmed lists the stores that are not known to enforce the role after Demote, Yield, Resume or Open.
 	Unconfirmed []uint64 `json:"unconfirmed,omitempty"`
 }
 

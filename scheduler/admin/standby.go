@@ -20,6 +20,22 @@ type Standby struct {
 	Role  string    `json:"role"`
 	Since time.Time `json:"since,omitzero"` // when the role began; zero if the cluster has always served
 
+	// Number is that of the promotion by which the cluster serves, or has served last. Of two sites, the
+	// one with the higher number should serve. It is 0 for a cluster that was never promoted.
+	Number uint64 `json:"number,omitempty"`
+
+	// Rehearsal means that the last promotion was only a test, and that the source has kept serving.
+	Rehearsal bool `json:"rehearsal,omitempty"`
+
+	// Unchecked means that the cluster has just started again, and that its follower has not yet looked
+	// for a promotion of the other site. Probes fail meanwhile.
+	Unchecked bool `json:"unchecked,omitempty"`
+
+	// Successor is the promotion by which another cluster has taken this one's place, or nil. Yielded means
+	// that this cluster was still serving then, and so has demoted itself.
+	Successor *StandbySuccessor `json:"successor,omitempty"`
+	Yielded   bool              `json:"yielded,omitempty"`
+
 	// Reached is the moment of the source whose keys a standby has, or at which it was promoted. It
 	// is zero until the first load has ended. LagSeconds is its age, and is 0 unless the role is
 	// standby or promoting.
@@ -55,6 +71,32 @@ type StandbyFollower struct {
 
 	// Problem says why it cannot advance, and what to do. It is empty if it can.
 	Problem string `json:"problem,omitempty"`
+
+	// Newest is the newest whole layer that a follower has found during a promotion, which lets it apply
+	// none. It is nil in the other roles, and until a follower has looked.
+	Newest *StandbyLayer `json:"newest,omitempty"`
+}
+
+// StandbyLayer describes a layer of the source's backups.
+type StandbyLayer struct {
+	End uint64 `json:"end,string"` // a timestamp of the source
+
+	// Final is a timestamp after the last write of the demoted source. It is 0 if the source was not
+	// demoted at End, or if its writes had not ended.
+	Final uint64 `json:"final,omitempty,string"`
+
+	// LookSeconds is the time since the follower began the look that has found no later layer.
+	LookSeconds float64 `json:"look_seconds"`
+}
+
+// StandbySuccessor describes the promotion of the other site.
+type StandbySuccessor struct {
+	Number    uint64    `json:"number"`
+	ClusterID uint64    `json:"cluster_id,string"`
+	Promoted  time.Time `json:"promoted"` // by that cluster's clock
+
+	// Reached is the moment of this cluster whose keys the successor got. It lacks all later writes.
+	Reached Moment `json:"reached"`
 }
 
 // Standby returns the role of the cluster.

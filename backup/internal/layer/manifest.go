@@ -95,6 +95,9 @@ func (f Features) Any() bool { return f != Features{} }
 // NewestFormat is the highest format of a backup or a layer that this release reads.
 const NewestFormat = 4
 
+// WhyLaterFormat begins the description of the damage if a later release has written a layer.
+const WhyLaterFormat = "has format"
+
 const manifestHead = "flotilla layer %d %s"
 
 // format returns the earliest format that can hold the chain up to this layer.
@@ -160,7 +163,7 @@ func decodeManifest(data []byte) (*Manifest, error) {
 	_, err := fmt.Sscanf(string(head), manifestHead, &format, new(string))
 	switch {
 	case format > NewestFormat:
-		return nil, fmt.Errorf("has format %d, and this release reads up to %d", format, NewestFormat)
+		return nil, fmt.Errorf("%s %d, and this release reads up to %d", WhyLaterFormat, format, NewestFormat)
 	case err != nil || string(head) != fmt.Sprintf(manifestHead, format, seal.Hash(body)):
 		return nil, errors.New("has the wrong checksum")
 	case json.Unmarshal(body, m) != nil || !m.valid() || format != m.format():

@@ -49,6 +49,9 @@ type Service struct {
 	current time.Time // when the follower last found nothing new, or the zero time
 	host    string
 	problem string
+
+	idle   observation
+	newest observation // the last one that had a layer
 }
 
 // New returns the service of a term that begins now.
@@ -68,8 +71,12 @@ func (s *Service) Do(ctx context.Context, decode func(request any) error) (*stan
 	if err != nil {
 		return nil, err
 	}
-	if req.Action == standby.Report {
+	switch req.Action {
+	case standby.Report:
 		return new(standby.Response), s.report(req)
+	case standby.Observe:
+		s.observe(req)
+		return new(standby.Response), nil
 	}
 
 	numbered, err := s.prepareNumbers(ctx, req)
@@ -128,7 +135,7 @@ func (s *Service) finish(ctx context.Context, req standby.Request, x *keyspace.I
 		}
 	case standby.Seal: // an earlier snapshot could show a part of a layer
 		return &resp, s.o.EndHistory(ctx)
-	case standby.Demote, standby.Resume, standby.Open:
+	case standby.Demote, standby.Yield, standby.Resume, standby.Open:
 		resp.Unconfirmed = s.o.Keeper.AwaitStores(ctx, x.Revision)
 	}
 	return &resp, nil
@@ -192,12 +199,16 @@ func (s *Service) Show() (*admin.Standby, error) {
 		Role: cmp.Or(string(stored.Role), admin.RoleServing), Location: stored.Location,
 		Backup: cmp.Or(stored.Next.Chain, stored.Reached.Chain), Loading: stored.Reload || stored.Next.Load,
 		SourceDemoted: stored.Reached.Final, RawKeyspaces: stored.Source.Raw,
+		Number: stored.Promotion.Number, Rehearsal: stored.Rehearsal, Yielded: stored.Yielded,
+	}
+	if p := stored.Successor; p.Number != 0 && !stored.Follows() {
+		shown.Successor = &admin.StandbySuccessor{Number: p.Number, ClusterID: p.Cluster, Promoted: base.Time(p.At).UTC(), Reached: moment(p.Reached)}
 	}
 	if stored.Since != 0 {
 		shown.Since = base.Time(stored.Since).UTC()
 	}
 	if at := stored.Reached.At; at != 0 {
-		shown.Reached = admin.Moment{Timestamp: at, Time: base.Time(at).UTC()}
+		shown.Reached = moment(at)
 		if stored.Follows() {
 			shown.LagSeconds = seconds(s.o.Keeper.Now().Sub(shown.Reached.Time))
 		}
@@ -211,8 +222,15 @@ func (s *Service) Show() (*admin.Standby, error) {
 		if !s.current.IsZero() {
 			shown.Follower.CurrentSeconds = new(seconds(s.o.Env.Now().Sub(s.current)))
 		}
+		if stored.Role == keyspace.Promoting {
+			shown.Follower.Newest = s.showNewest()
+		}
 	}
 	return shown, nil
+}
+
+func moment(timestamp uint64) admin.Moment {
+	return admin.Moment{Timestamp: timestamp, Time: base.Time(timestamp).UTC()}
 }
 
 func seconds(d time.Duration) float64 { return max(d, 0).Round(time.Millisecond).Seconds() }
