@@ -17,13 +17,32 @@ import (
 // connection makes its handshake on the first read and exposes the result (ConnContext).
 // Rejected clients are logged.
 func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (net.Listener, error) {
-	return t.OpenListener(l, log, nil, protocols...)
+	return t.listen(l, log, func(m *material, _ net.Addr) *tls.Config {
+		c := t.server(m)
+		c.NextProtos = protocols
+		return c
+	})
 }
 
-// OpenListener is like Listener, but also admits a client without a certificate if open returns
-// true during its handshake. The server must then identify that client in another way. A client
-// whose certificate is invalid is always rejected. A nil function means false.
+// OpenListener is like Listener for a port that applications use. It also admits the applications of
+// PairCAPath, and a client without a certificate if open returns true during its handshake. The server
+// must then identify that client in another way. A client whose certificate is invalid is always
+// rejected. A nil function means false.
 func (t *TLS) OpenListener(l net.Listener, log *slog.Logger, open func() bool, protocols ...string) (net.Listener, error) {
+	return t.listen(l, log, func(m *material, _ net.Addr) *tls.Config {
+		c := t.applicationServer(m)
+		c.NextProtos = protocols
+		if open != nil && open() {
+			makeCertificateOptional(c)
+		}
+		return c
+	})
+}
+
+// configurer returns the configuration for one client's handshake.
+type configurer func(m *material, client net.Addr) *tls.Config
+
+func (t *TLS) listen(l net.Listener, log *slog.Logger, configure configurer) (net.Listener, error) {
 	if !t.Enabled() {
 		return l, nil
 	}
@@ -31,13 +50,7 @@ func (t *TLS) OpenListener(l net.Listener, log *slog.Logger, open func() bool, p
 	if err != nil {
 		return nil, err
 	}
-
-	return s.listen(l, func(c *tls.Config, _ net.Addr) {
-		c.NextProtos = protocols
-		if open != nil && open() {
-			makeCertificateOptional(c)
-		}
-	}), nil
+	return s.listen(l, configure), nil
 }
 
 func makeCertificateOptional(c *tls.Config) {
@@ -51,15 +64,13 @@ func makeCertificateOptional(c *tls.Config) {
 	}
 }
 
-// listen wraps l in TLS. adjust changes the configuration for one client.
-func (s *source) listen(l net.Listener, adjust func(c *tls.Config, client net.Addr)) net.Listener {
+// listen wraps l in TLS.
+func (s *source) listen(l net.Listener, configure configurer) net.Listener {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			hello.Conn.(*offering).protocols = hello.SupportedProtos
-			c := s.tls.server(s.current())
-			adjust(c, hello.Conn.RemoteAddr())
-			return c, nil
+			return configure(s.current(), hello.Conn.RemoteAddr()), nil
 		},
 	}
 	return &listener{l, config, s}

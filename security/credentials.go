@@ -15,7 +15,7 @@ import (
 
 // Credentials returns the credentials of a gRPC server or connection, plaintext when TLS is off.
 // They reload the files at the first handshake after a change. If that fails, they log an error
-// and keep the last good files.
+// and keep the last good files. A server also admits the applications of PairCAPath.
 func (t *TLS) Credentials(log *slog.Logger) (credentials.TransportCredentials, error) {
 	if !t.Enabled() {
 		return insecure.NewCredentials(), nil
@@ -68,7 +68,7 @@ func (r *reloading) ClientHandshake(ctx context.Context, authority string, raw n
 // ServerHandshake implements credentials.TransportCredentials.
 func (r *reloading) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	below := &records{Conn: raw}
-	conn, info, err := credentials.NewTLS(r.source.tls.server(r.source.current())).ServerHandshake(below)
+	conn, info, err := credentials.NewTLS(r.source.tls.applicationServer(r.source.current())).ServerHandshake(below)
 	if err != nil {
 		r.source.refused(raw.RemoteAddr(), err)
 		return nil, nil, err
@@ -110,8 +110,8 @@ type source struct {
 // changed: a new owner or mode leaves their times as they are.
 const rereadInterval = time.Second
 
-// stamp tells two states of the three files apart.
-type stamp [3]struct {
+// stamp tells two states of the files apart.
+type stamp [4]struct {
 	modified time.Time
 	size     int64
 }
@@ -148,7 +148,7 @@ func (s *source) current() *material {
 }
 
 func (t *TLS) stamp() (st stamp) {
-	for i, path := range []string{t.CAPath, t.CertPath, t.KeyPath} {
+	for i, path := range []string{t.CAPath, t.CertPath, t.KeyPath, t.PairCAPath} {
 		if info, err := os.Stat(path); err == nil {
 			st[i].modified, st[i].size = info.ModTime(), info.Size()
 		}

@@ -65,7 +65,7 @@ func (t *TLS) explain(server net.Addr, ours *material, err error) *HandshakeErro
 
 // refusedWith has the alerts of TLS by which a server refuses a certificate.
 var refusedWith = map[string]string{
-	tls.AlertError(42).Error():  "may not connect: security.cert-allowed-cn of the server does not name it",
+	tls.AlertError(42).Error():  "may not connect: security.cert-allowed-cn of the server does not name it, or only applications of its site may",
 	tls.AlertError(43).Error():  "is of a kind that the server does not support",
 	tls.AlertError(44).Error():  "is revoked",
 	tls.AlertError(45).Error():  "is not valid by the server's clock",

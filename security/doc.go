@@ -12,6 +12,7 @@
 //   - Guard authorizes HTTP: every request but GET and HEAD needs an administrator.
 //   - GuardOrigin keeps web pages out of HTTP ports.
 //   - PeerPort admits only the scheduler's members to each other's etcd.
+//   - PairCAPath admits the applications of another site, and none of its other certificates.
 //   - CheckBinding refuses a plaintext port on a public address, unless insecure is set.
 //
 // The package does not know which RPCs exist: each server writes its own table.

@@ -41,6 +41,7 @@ func (e *BadFile) What() string {
 type material struct {
 	authorities *x509.CertPool
 	trusted     []*x509.Certificate // the same
+	bothSites   *x509.CertPool      // authorities, and those of pair-ca-path
 	certificate tls.Certificate     // ours; Leaf is set
 	chain       []*x509.Certificate // the certificates after it in its file
 }
@@ -62,7 +63,7 @@ func (t *TLS) load() (*material, error) {
 	if badCert == nil && badKey == nil {
 		badKey = t.match(key, certificates)
 	}
-	if err := errors.Join(badCA, badCert, badKey); err != nil {
+	if err := errors.Join(badCA, badCert, badKey, t.loadPair(m)); err != nil {
 		return nil, err
 	}
 	m.certificate = tls.Certificate{PrivateKey: key, Leaf: certificates[0]}

@@ -34,7 +34,8 @@ func (t *TLS) PeerPort(log *slog.Logger) (*PeerPort, error) {
 
 // Listener is like TLS.Listener, and admits only members.
 func (p *PeerPort) Listener(l net.Listener) net.Listener {
-	return p.source.listen(l, func(config *tls.Config, caller net.Addr) {
+	return p.source.listen(l, func(m *material, caller net.Addr) *tls.Config {
+		config := p.source.tls.server(m)
 		config.VerifyConnection = func(state tls.ConnectionState) error {
 			if err := p.checkName(state); err != nil {
 				return err
@@ -44,6 +45,7 @@ func (p *PeerPort) Listener(l net.Listener) net.Listener {
 			}
 			return nil
 		}
+		return config
 	})
 }
 

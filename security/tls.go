@@ -1,11 +1,14 @@
 package security
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
 // TLS is the certificate configuration of one process, for both ends of its
@@ -20,6 +23,12 @@ type TLS struct {
 	CertPath string `toml:"cert-path"`
 	// KeyPath is the PEM file with the private key of that certificate.
 	KeyPath string `toml:"key-path"`
+
+	// PairCAPath is the PEM file with the CA certificate of the other site of a pair. The ports that
+	// applications use also accept that CA's certificates, but only with the common name "client", and
+	// not for the users of jobs. That name then never has a role. This process never connects to a
+	// server of that CA.
+	PairCAPath string `toml:"pair-ca-path"`
 
 	// AllowedCN are the common names of the certificates that may connect. Empty means every
 	// certificate that the CA has signed.
@@ -64,6 +73,9 @@ func (t *TLS) Enabled() bool { return t.CAPath != "" || t.CertPath != "" || t.Ke
 func (t *TLS) Validate() error {
 	if !t.Enabled() {
 		var bad []error
+		if t.PairCAPath != "" {
+			bad = append(bad, &BadFile{Key: "pair-ca-path", Why: "needs TLS: set ca-path, cert-path and key-path"})
+		}
 		for _, list := range slices.Concat([]nameList{{"cert-allowed-cn", t.AllowedCN}}, t.privilegedLists(), []nameList{{"cert-gateway-cn", t.GatewayCN}}) {
 			if len(list.names) > 0 {
 				bad = append(bad, &BadFile{Key: list.key, Why: "names certificates, and there are none: set ca-path, cert-path and key-path"})
@@ -80,12 +92,13 @@ func (t *TLS) Validate() error {
 			}
 		}
 	}
-	return err
+	return errors.Join(err, t.checkPairRoles())
 }
 
 // allows reports whether an identity that may connect is of the wanted class.
 func (t *TLS) allows(name string, wanted Access) bool {
-	if slices.Contains(t.GatewayCN, name) { // even if the other lists are empty
+	mayBeOfOtherSite := t.PairCAPath != "" && name == certinfo.ClientName
+	if mayBeOfOtherSite || slices.Contains(t.GatewayCN, name) { // even if the other lists are empty
 		return wanted != Peer && wanted != Admin
 	}
 	if slices.Contains(t.SchedulerCN, name) {
@@ -115,6 +128,21 @@ func (t *TLS) server(m *material) *tls.Config {
 			return checkListed(state.PeerCertificates[0], "cert-allowed-cn", t.AllowedCN)
 		},
 	}
+}
+
+// applicationServer is like server for a port that applications use, which also admits the other site's.
+func (t *TLS) applicationServer(m *material) *tls.Config {
+	c := t.server(m)
+	if t.PairCAPath == "" {
+		return c
+	}
+
+	checkName := c.VerifyConnection
+	c.ClientCAs = m.bothSites
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		return cmp.Or(m.checkSite(state.VerifiedChains), checkName(state))
+	}
+	return c
 }
 
 // client returns the configuration of a dialling end.

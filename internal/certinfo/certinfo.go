@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"math/big"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,12 @@ import (
 
 // AuthorityPrefix begins the name of each authority that Flotilla creates.
 const AuthorityPrefix = "Flotilla authority "
+
+// ClientName is the common name of a client whose user is its certificate's organizational unit.
+const ClientName = "client"
+
+// clusterUsers are the names under which a cluster's own servers, jobs and first administrator work.
+var clusterUsers = []string{"scheduler", "store", "gateway", "admin", "backup", "standby"}
 
 const (
 	// markPrefix begins the subject's attribute serialNumber, which other authorities use too.
@@ -43,13 +50,19 @@ type Info struct {
 // Of describes a certificate.
 func Of(c *x509.Certificate) Info {
 	info := Info{Holder: c.Subject.CommonName, WarnFrom: WarnFrom(c).Unix(), Expires: c.NotAfter.Unix()}
-	if units := c.Subject.OrganizationalUnit; len(units) > 0 && (info.Holder == "client" || info.Holder == "admin") {
+	if units := c.Subject.OrganizationalUnit; len(units) > 0 && (info.Holder == ClientName || info.Holder == "admin") {
 		info.Holder = units[0]
 	}
 	if digits, marked := strings.CutPrefix(c.Subject.SerialNumber, markPrefix); marked {
 		info.Created = number(digits)
 	}
 	return info
+}
+
+// IsApplication reports whether a certificate is of the kind that both sites of a pair accept.
+func IsApplication(c *x509.Certificate) bool {
+	units := c.Subject.OrganizationalUnit
+	return c.Subject.CommonName == ClientName && len(units) > 0 && !slices.Contains(clusterUsers, units[0])
 }
 
 // WarnFrom returns when less than a quarter of a certificate's validity is left, and less than

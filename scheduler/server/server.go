@@ -245,7 +245,7 @@ func (s *Server) listen() error {
 		return errors.Wrap(err, "client-urls")
 	}
 	// gRPC clients offer only h2; a client that also offers HTTP/1.1 wants the HTTP API.
-	secure, err := s.config.Security.Listener(l, s.log, "http/1.1", "h2")
+	secure, err := s.config.Security.OpenListener(l, s.log, nil, "http/1.1", "h2")
 	if err != nil {
 		_ = l.Close() // nothing was served
 		return err

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/atomicfile"
@@ -50,10 +51,10 @@ type Request struct {
 
 // Issue writes a new key, its certificate and the trusted authorities to Files(dir). It replaces
 // files that exist.
-func (a *Authority) Issue(dir string, r Request) error { return a.issue(dir, r, nil) }
+func (a *Authority) Issue(dir string, r Request) error { return a.issue(dir, r, nil, nil) }
 
-// issue chooses a random serial number if serial is nil.
-func (a *Authority) issue(dir string, r Request, serial *big.Int) error {
+// issue chooses a random serial number if serial is nil. The holder also trusts the other authorities.
+func (a *Authority) issue(dir string, r Request, serial *big.Int, others []*x509.Certificate) error {
 	key, err := newKey()
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (a *Authority) issue(dir string, r Request, serial *big.Int) error {
 		return err
 	}
 	files := Files(dir)
-	if err := write(files.CAPath, nil, a.trusted...); err != nil {
+	if err := write(files.CAPath, nil, slices.Concat(a.trusted, others)...); err != nil {
 		return err
 	}
 	if err := write(files.KeyPath, key); err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -199,7 +200,12 @@ func (d Dir) issue(a *Authority, name string, r Request, serial *big.Int, life t
 	if end := a.trusted[0].NotAfter; r.To.After(end) {
 		r.To = end
 	}
-	return a.issue(d.join(name), r, serial)
+
+	others, err := d.alsoTrusted(&x509.Certificate{Subject: r.Subject})
+	if err != nil {
+		return err
+	}
+	return a.issue(d.join(name), r, serial, others)
 }
 
 // Rotate makes a new authority, which signs from now on. Every ca.pem trusts it and the old one.
@@ -318,7 +324,12 @@ func (d Dir) save(a *Authority) error {
 		return err
 	}
 	for _, name := range names {
-		if err := write(d.Config(name).CAPath, nil, a.trusted...); err != nil {
+		c, _ := d.Certificate(name) // the holder of a damaged one is no application
+		others, err := d.alsoTrusted(c)
+		if err != nil {
+			return err
+		}
+		if err := write(d.Config(name).CAPath, nil, slices.Concat(a.trusted, others)...); err != nil {
 			return err
 		}
 	}

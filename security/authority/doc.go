@@ -3,6 +3,7 @@
 // An Authority signs. A Dir keeps one authority and its certificates in files:
 //
 //	authority.key                     the signing key, and the authorities that are trusted
+//	pair-ca.pem                       the other site's authorities, which only applications trust
 //	NAME/{ca.pem,cert.pem,key.pem}    all that one process needs
 //
 // The directory of flotilla init has its key in admin/authority.key, and also has certificates

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/internal/setup"
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/security/authority"
 )
@@ -57,6 +58,7 @@ only then run flotilla cert renew. To finish the rotation, run flotilla cert ret
 			}
 			fmt.Fprintf(certAdvice(con, f), "%s holds a new authority, and every ca.pem trusts the old and the new one.\n"+
 				"Copy ca.pem to every process. Only then: flotilla cert renew --dir %s\n", d.KeyPath(), command.ShellQuote(f.dir))
+			advisePair(con, f, d)
 			return printAuthorities(con, f, d)
 		}),
 	}, &cobra.Command{
@@ -72,6 +74,7 @@ Renew those first.`,
 				return err
 			}
 			fmt.Fprintln(certAdvice(con, f), "Every ca.pem trusts only the new authority. Copy ca.pem to every process.")
+			advisePair(con, f, d)
 			return printAuthorities(con, f, d)
 		}),
 	})
@@ -131,6 +134,14 @@ configuration. Only the first gateway needs one: the stores must list it in cert
 	return c
 }
 
+// advisePair follows a change of the authorities, of which the other site of a pair has a copy.
+func advisePair(con *command.Console, f *certFlags, d authority.Dir) {
+	if _, err := os.Stat(d.PairPath()); err == nil {
+		fmt.Fprintf(certAdvice(con, f), "The other site needs this change now: run flotilla init for its directory with --pair %s, "+
+			"and copy its folders.\n", command.ShellQuote(f.dir))
+	}
+}
+
 // completeClientDir gives a new certificate the addresses in the administrator's folder.
 func completeClientDir(con *command.Console, f *certFlags, name string) error {
 	settings, err := clientdir.Read(filepath.Join(f.dir, string(authority.Admin)))
@@ -140,6 +151,9 @@ func completeClientDir(con *command.Console, f *certFlags, name string) error {
 
 	dir := filepath.Join(f.dir, name)
 	if err := clientdir.Write(dir, settings); err != nil {
+		return err
+	}
+	if err := setup.WriteOtherSite(f.dir, name); err != nil {
 		return err
 	}
 	fmt.Fprintf(certAdvice(con, f), "\nTo connect with it, add --client-dir %s\n", command.ShellQuote(dir))

@@ -78,7 +78,7 @@ var newerKeys = []string{
 	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
 	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
 	"new-cluster.kind", "new-cluster.permissions", "new-cluster.backup-users",
-	"zone", "replication.leader-zones", "replication.isolation-level", "cluster-name",
+	"zone", "replication.leader-zones", "replication.isolation-level", "cluster-name", "security.pair-ca-path",
 }
 
 // roleConfig is the configuration of a role.

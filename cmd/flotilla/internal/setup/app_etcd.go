@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -39,7 +38,7 @@ func (a *appAdd) openPort(ctx context.Context, api *admin.Client) error {
 
 	settings := a.dir.etcdSettings(opened.Keyspace, opened.Port)
 	a.result.EtcdEndpoints = settings.Gateways
-	return clientdir.Write(a.result.ClientDir, settings)
+	return a.dir.writeSettings(a.result.User, settings)
 }
 
 // awaitGateways waits until the running gateways have tried to open the port. It only warns, because

@@ -142,7 +142,7 @@ func (a *appFolders) write(app admin.App) error {
 	if needsPort {
 		settings.Gateways = a.dir.etcdSettings(app.Keyspace, app.Port).Gateways
 		result.EtcdEndpoints = settings.Gateways
-		if err := clientdir.Write(folder, settings); err != nil {
+		if err := a.dir.writeSettings(app.Name, settings); err != nil {
 			return err
 		}
 	}

@@ -142,7 +142,7 @@ func (a *appRekey) writeKey() (err error) {
 		if a.etcd && a.app.Port != 0 {
 			settings = a.dir.etcdSettings(keyspace, a.app.Port)
 		}
-		err = clientdir.Write(a.result.ClientDir, settings)
+		err = a.dir.writeSettings(name, settings)
 	}
 	if a.etcd {
 		a.result.EtcdEndpoints = settings.Gateways

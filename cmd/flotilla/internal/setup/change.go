@@ -21,6 +21,7 @@ type change struct {
 	backupKeys      []string
 	unencrypted     bool
 	standbyKeys     []byte // the content of sourceKeyFile; nil without --standby-key
+	pair            pairing
 
 	models      []host // those whose settings the new hosts inherit
 	engineGiven bool
@@ -67,6 +68,9 @@ func decide(c cluster, o options) (*change, error) {
 		return nil, err
 	}
 	if err := ch.placeJobs(o); err != nil {
+		return nil, err
+	}
+	if err := ch.decidePair(o); err != nil {
 		return nil, err
 	}
 	return ch, ch.checkEncryption()

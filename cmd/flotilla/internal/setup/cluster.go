@@ -191,7 +191,15 @@ func (c cluster) addUser(name string, role authority.Role, keyspace string) erro
 	if err := c.authority().Add(name, role, nil, certificateLife); err != nil {
 		return err
 	}
-	return clientdir.Write(c.path(name), c.clientSettings(keyspace))
+	return c.writeSettings(name, c.clientSettings(keyspace))
+}
+
+// writeSettings writes the addresses in a client folder.
+func (c cluster) writeSettings(name string, s clientdir.Settings) error {
+	if err := clientdir.Write(c.path(name), s); err != nil {
+		return err
+	}
+	return c.writeOtherSite(name)
 }
 
 // clientCertificate returns the certificate in the folder of a name, if it is that client's.

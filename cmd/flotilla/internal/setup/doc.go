@@ -7,4 +7,5 @@
 // Each host's folder has a file host.toml, from which a later run learns the cluster. A run first
 // decides on a change, which checks all input, and then writes it. A new host inherits the settings
 // of the others (inherit.go). Last, all folders get the present addresses (addresses.go).
+// pair.go lets the folders of applications work at a second site.
 package setup

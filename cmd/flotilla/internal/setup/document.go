@@ -132,6 +132,13 @@ func (d document) rename(k key, name string) document {
 	return d.replace(p.nameStart, p.nameEnd, name)
 }
 
+// remove deletes the line of a key that the document has.
+func (d document) remove(k key) document {
+	p := d.places()[k.String()]
+	rest, _, _ := bytes.Cut(d[p.end:], []byte("\n"))
+	return d.replace(bytes.LastIndexByte(d[:p.nameStart], '\n')+1, min(p.end+len(rest)+1, len(d)), "")
+}
+
 func (d document) replace(start, end int, text string) document {
 	return slices.Concat(d[:start], document(text), d[end:])
 }

@@ -25,7 +25,7 @@ var notInherited = []string{
 	"name", "zone", "only-on-host", "server.only-on-host", "server.labels.zone", "server.staged",
 	"initial-cluster", "initial-cluster-state", "initial-cluster-token", "join", "new-cluster",
 	"moved-members", "recover-cluster-id",
-	"pd.endpoints", "etcd.listen", "security.cert-path", "security.key-path",
+	"pd.endpoints", "etcd.listen", "security.cert-path", "security.key-path", "security.pair-ca-path",
 }
 
 var (

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,11 +31,16 @@ run updates the addresses in all folders, and keeps your other edits.
 keys and keyspaces then becomes its standby. In any other, the service waits for flotilla standby
 reload.
 
+--pair lets the folders and tokens of applications work at both sites. Run it for each site, and
+again when the other site's hosts or CA have changed. Servers, administrators and jobs stay with
+their own site. Upgrade all servers first.
+
 To rehearse on one machine, give loopback addresses as hosts. See docs/run/production.md.`,
 		Example: `  flotilla init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup s3://backups/prod
   flotilla init prod --hosts 10.0.0.4
   flotilla init prod --hosts 10.0.0.5 --replace 10.0.0.3
   flotilla init west --hosts 10.1.0.1,10.1.0.2,10.1.0.3 --standby s3://backups/prod --backup s3://backups/west
+  flotilla init west --pair prod
   flotilla init rehearsal --hosts 127.0.0.1,127.0.0.2,127.0.0.3`,
 		Args: checkInitArguments,
 		RunE: func(_ *cobra.Command, args []string) error { return initialize(con, &format, args[0], o) },
@@ -49,6 +55,8 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 	flags.BoolVar(&o.unencrypted, "unencrypted", false, "do not encrypt the backups, although earlier ones or those of a standby's source are encrypted")
 	flags.StringVar(&o.standby, "standby", "", "follow another cluster's backups at this `URL`, as its standby")
 	flags.StringArrayVar(&o.standbyKeyFiles, "standby-key", nil, "`file` with the secret key of those backups, in place of earlier ones; may be repeated")
+	flags.StringVar(&o.pair, "pair", "", "share the applications' credentials with the site in this `directory`, or a copy of its admin/ca.pem and client.toml")
+	flags.BoolVar(&o.unpair, "unpair", false, "stop accepting the certificates of the other site")
 	flags.StringVar(&o.dnsName, "dns-name", "", "a `name` that you keep pointing to the hosts with a scheduler")
 	flags.StringVar(&o.engine, "engine", "", "storage engine: pebble or badger (default pebble, or that of the other hosts)")
 	flags.StringVar(&o.replace, "replace", "", "the `host` whose zone, scheduler, backup and follower the new one takes over")
@@ -70,11 +78,12 @@ func initialize(con *command.Console, format *command.Format, dir string, o opti
 	}
 
 	ch.updated, err = ch.updateAddresses()
+	paired := slices.Concat(ch.pair.hostsToRestart, ch.pair.hostsToCopy, ch.pair.applications)
 	newKeys := ch.setsEncryption() || len(o.standbyKeyFiles) > 0
-	switch onlyAddresses := len(ch.changed()) == 0 && !newKeys && o.dnsName == ""; {
+	switch onlyAddresses := len(ch.changed()) == 0 && !newKeys && o.dnsName == "" && !ch.pair.requested(); {
 	case onlyAddresses && err != nil:
 		return err
-	case onlyAddresses && len(ch.updated) == 0:
+	case onlyAddresses && len(ch.updated)+len(paired) == 0:
 		return usage("%s has a cluster already: give --hosts to add hosts, or --backup to add a backup", dir)
 	case err != nil:
 		con.Notef("%v", err) // the new folders exist by now, so the user needs the result
@@ -88,7 +97,8 @@ func initialize(con *command.Console, format *command.Format, dir string, o opti
 		ClientDir string   `json:"client_dir"`
 		Hosts     []host   `json:"hosts"`
 		Updated   []string `json:"updated_folders,omitempty"`
-	}{filepath.Join(ch.abs, adminFolder), append([]host{}, ch.changed()...), ch.updated}
+		Paired    []string `json:"paired_folders,omitempty"`
+	}{filepath.Join(ch.abs, adminFolder), append([]host{}, ch.changed()...), ch.updated, paired}
 
 	return con.PrintResult(format, result, func() {
 		if len(ch.changed()) > 0 {
@@ -97,6 +107,7 @@ func initialize(con *command.Console, format *command.Format, dir string, o opti
 			con.Printf("Updated the existing cluster.\n")
 		}
 		ch.printUpdates(con)
+		ch.printPair(con)
 	})
 }
 
@@ -106,7 +117,7 @@ func checkInitArguments(c *cobra.Command, args []string) error {
 	}
 
 	// A script's unset variable would otherwise create a cluster without zones or without a backup.
-	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "standby", "dns-name", "engine", "replace"} {
+	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "standby", "pair", "dns-name", "engine", "replace"} {
 		if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}

@@ -35,6 +35,8 @@ type options struct {
 	dnsName         string
 	engine          string
 	replace         string
+	pair            string
+	unpair          bool
 }
 
 // list is a flag that can be repeated. Commas or white space separate its elements, so that they

@@ -52,6 +52,10 @@ func (w *writer) writeAll() error {
 		}
 	}
 
+	if err := w.writePair(); err != nil {
+		return err
+	}
+
 	// The list of services comes last, so that nobody starts an incomplete folder.
 	for _, h := range w.changed() {
 		if err := w.writeTemplate(h, servicesFile); err != nil {
