@@ -53,6 +53,7 @@ func (s tokenSite) startNginx(name string) string {
 	first, second := strings.TrimPrefix(s.holder.Endpoints[0], "https://"), strings.TrimPrefix(s.holder.Endpoints[1], "https://")
 	text := strings.NewReplacer(
 		"10.0.0.1:8379", first, "10.0.0.2:8379", second, "127.0.0.1:8380", address,
+		"10.0.0.6:8379", first, "10.0.0.7:8379", second, "/var/lib/nginx", dir,
 		"/var/log/nginx", dir, "/etc/nginx/flotilla", s.Path(s.Hosts[0], "gateway"), // its certificate also names 127.0.0.1
 	).Replace(string(shipped))
 

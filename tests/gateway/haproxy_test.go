@@ -20,8 +20,10 @@ func TestHAProxyMovesClientsFromAGatewayThatIsNotReady(t *testing.T) {
 	named := func(name string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Gateway", name)
-			if r.URL.Path == "/readyz" && unready.Load() == name {
-				w.WriteHeader(http.StatusServiceUnavailable)
+			if unready.Load() == name {
+				serveProbe(w, r, "")
+			} else {
+				serveProbe(w, r, "0")
 			}
 		})
 	}

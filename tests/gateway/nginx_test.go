@@ -47,7 +47,7 @@ func losingResponses(g *testGateway, lose *atomic.Bool) string {
 	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: g.Addr()})
 	relay.Transport = g.web.Transport
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if lose.Swap(false) {
+		if r.URL.Path != "/serving" && lose.Swap(false) {
 			relay.ServeHTTP(httptest.NewRecorder(), r)
 			panic(http.ErrAbortHandler)
 		}
@@ -60,6 +60,7 @@ func losingResponses(g *testGateway, lose *atomic.Bool) string {
 func TestNginxNeverRepeatsAWrite(t *testing.T) {
 	needNginx(t)
 	g := startGateway(t, testcluster.Start(t, testcluster.Stores(1)).Endpoint())
+	g.awaitProbe(g.url, 200)
 	var lose atomic.Bool
 	first, second := losingResponses(g, &lose), losingResponses(g, &lose)
 
@@ -92,13 +93,17 @@ func TestNginxNeverRepeatsAWrite(t *testing.T) {
 func TestNginxPassesRequestsOnUnchanged(t *testing.T) {
 	needNginx(t)
 	g := startGateway(t, testcluster.Start(t, testcluster.Stores(1)).Endpoint())
+	g.awaitProbe(g.url, 200)
 
-	// The first gateway is down, so each put needs a second attempt, and the get after it does not.
+	// The first gateway stops after it has passed the probe, so each put needs a second attempt, and the get after it does not.
 	for path, value := range map[string]string{
 		"a/b": "1", "a//b": "2", "a%2F%2F%2Fb": "3", "a%252Fb": "4", "a/%2E%2E/b": "5", "..%2Fwatch": "6", "a+b%20%3F%23%FF/": "7",
 		strings.Repeat("%FE", 8<<10): strings.Repeat("v", maxValue),
 	} {
-		n := startNginx(t, nginxHTTP, refusingAddr(t), g.Addr())
+		stopping := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serveProbe(w, r, "0") }))
+		n := startNginx(t, nginxHTTP, stopping.Listener.Addr().String(), g.Addr())
+		n.expect(200, "GET", "/livez", "")
+		stopping.Close()
 		key, err := url.PathUnescape(path)
 		require.NoError(t, err)
 
@@ -127,7 +132,9 @@ func TestNginxKeepsAnEventSourceConnected(t *testing.T) {
 	scheduler := testcluster.Start(t, testcluster.Stores(1)).Endpoint()
 	first, second := startGateway(t, scheduler), startGateway(t, scheduler)
 	second.expect(204, "PUT", "/v1/kv/a?txn=true", "before")
-	n := startNginx(t, nginxHTTP, first.Addr(), second.Addr())
+	first.awaitProbe(first.url, 200)
+	second.awaitProbe(second.url, 200)
+	n := startNginx(t, nginxHTTP, second.Addr(), first.Addr()) // the probe takes the first turn, and the watch the next
 
 	connect := func(id string) *bufio.Reader {
 		resp := n.send("GET", "/v1/watch?prefix=a", "", "Accept", "text/event-stream", "Last-Event-ID", id)
@@ -159,9 +166,9 @@ func TestNginxKeepsAnEventSourceConnected(t *testing.T) {
 	second.Close()
 	stream = connect(id)
 	require.Equal(t, id, after(stream, "id: "))
-	require.JSONEq(t, `{"event": "error", "code": "unavailable", "error": "no gateway responds"}`, after(stream, "data: "))
-	n.expect(502, "GET", "/v1/watch", "")
-	require.Equal(t, 502, n.send("PUT", "/v1/kv/..%2Fwatch", "", "Accept", "text/event-stream").StatusCode)
+	require.JSONEq(t, `{"event": "error", "code": "unavailable", "error": "no gateway serves"}`, after(stream, "data: "))
+	n.expect(503, "GET", "/v1/watch", "")
+	require.Equal(t, 503, n.send("PUT", "/v1/kv/..%2Fwatch", "", "Accept", "text/event-stream").StatusCode)
 }
 
 func TestNginxPassesTLSThrough(t *testing.T) {

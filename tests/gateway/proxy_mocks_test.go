@@ -6,11 +6,13 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -36,8 +38,33 @@ func newMockSite(t *testing.T, file proxyFile) *mockSite {
 
 // startProxy returns the URL of a new proxy.
 func (s *mockSite) startProxy(t *testing.T, first, second http.Handler) string {
-	addr, _ := s.file.start(t, s.certs, s.listen(t, first), s.listen(t, second))
+	var probed atomic.Bool
+	noting := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		first.ServeHTTP(w, r)
+		probed.Store(true)
+	})
+
+	addr, _ := s.file.start(t, s.certs, s.listen(t, noting), s.listen(t, second))
+	if s.file.program == haproxyProgram { // an earlier connection would wait for a second
+		wait.Until(t, "HAProxy has checked a gateway", probed.Load)
+	}
 	return s.file.url(addr)
+}
+
+// serveProbe responds like a gateway whose site serves by a promotion, or does not serve if that is
+// empty. It reports whether the request was for the probe.
+func serveProbe(w http.ResponseWriter, r *http.Request, promotion string) bool {
+	if r.URL.Path != "/serving" {
+		return false
+	}
+
+	w.Header().Set("Cache-Control", "no-store")
+	if promotion == "" {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	} else {
+		w.Header().Set("Flotilla-Promotion", promotion)
+	}
+	return true
 }
 
 // connKey has the net.Conn of a request in its context.

@@ -83,7 +83,7 @@ func (s *proxiedSite) startGateway(i int) {
 	web := s.client.HTTP()
 	for _, addr := range []string{g.Addr(), g.EtcdAddr("k8s")} {
 		wait.Until(s.t, "the gateway is ready", func() bool {
-			resp, err := web.Get(s.file.url(addr) + "/readyz")
+			resp, err := web.Get(s.file.url(addr) + "/serving")
 			return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 		})
 	}

@@ -19,7 +19,7 @@ import (
 
 var (
 	nginxProgram   = flag.String("nginx", "", "test the files in deploy/nginx with this program")
-	haproxyProgram = flag.String("haproxy", "", "test the file in deploy/haproxy with this program")
+	haproxyProgram = flag.String("haproxy", "", "test the files in deploy/haproxy with this program")
 )
 
 // streamModule is where Debian has the module. Other builds of nginx include it.
@@ -40,8 +40,9 @@ var (
 	nginxStream = proxyFile{path: "nginx/stream.conf", program: nginxProgram, tls: true, grpc: true}
 
 	haproxyHTTPS = proxyFile{path: "haproxy/https.cfg", program: haproxyProgram, tls: true, grpc: true}
+	haproxyTCP   = proxyFile{path: "haproxy/tcp.cfg", program: haproxyProgram, tls: true, grpc: true}
 
-	proxyFiles = []proxyFile{nginxHTTP, nginxHTTPS, nginxStream, haproxyHTTPS}
+	proxyFiles = []proxyFile{nginxHTTP, nginxHTTPS, nginxStream, haproxyHTTPS, haproxyTCP}
 )
 
 func (f proxyFile) url(addr string) string {
@@ -75,22 +76,29 @@ func needNginx(t *testing.T) {
 	t.Parallel()
 }
 
-// start runs the file in front of two gateways, and returns its address and the directory of its logs.
-// It changes only the addresses and the paths. certs is the folder of a certificate for 127.0.0.1,
-// or empty if the file needs none.
+// start is like startForPair, for a cluster with two gateways whose other site is down.
 func (f proxyFile) start(t *testing.T, certs, first, second string) (addr, dir string) {
+	return f.startForPair(t, certs, [4]string{first, second, refusingAddr(t), refusingAddr(t)})
+}
+
+// startForPair runs the file in front of two gateways of each site, and returns its address and the
+// directory of its logs. It changes only the addresses and the paths. certs is the folder of a
+// certificate for 127.0.0.1, or empty if the file needs none.
+func (f proxyFile) startForPair(t *testing.T, certs string, gateways [4]string) (addr, dir string) {
 	addr, dir = unusedAddr(t), t.TempDir()
 	shipped, err := os.ReadFile("../../deploy/" + f.path)
 	require.NoError(t, err)
 
 	text := strings.NewReplacer(
-		"/var/log/nginx", dir, "/etc/nginx/flotilla", certs,
+		"10.0.0.6:8379", gateways[2], "10.0.0.7:8379", gateways[3],
+		"/var/log/nginx", dir, "/var/lib/nginx", dir, "/etc/nginx/flotilla", certs,
 		"/etc/haproxy/flotilla/ca.pem", certs+"/ca.pem", "/etc/haproxy/flotilla", dir,
 	).Replace(string(shipped))
-	for example, own := range map[string]string{"10.0.0.1:8379": first, "10.0.0.2:8379": second, "127.0.0.1:8380": addr} {
+	for example, own := range map[string]string{"10.0.0.1:8379": gateways[0], "10.0.0.2:8379": gateways[1], "127.0.0.1:8380": addr} {
 		require.Contains(t, text, example)
 		text = strings.ReplaceAll(text, example, own)
 	}
+	require.NotContains(t, text, "10.0.0.", "the file has an address that the test does not replace")
 
 	var args []string
 	checkFlag, config := "-t", filepath.Join(dir, "proxy.conf")

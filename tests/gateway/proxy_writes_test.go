@@ -13,12 +13,12 @@ import (
 )
 
 // dyingGateway stands for two gateways, of which one dies after it has received a request. It
-// responds to all further requests, and to those for /readyz.
+// responds to all further requests, and to the probes.
 type dyingGateway struct{ requests atomic.Int32 }
 
-func (g *dyingGateway) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
+func (g *dyingGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body) // or the proxy has gone
-	if !strings.HasSuffix(r.URL.Path, "readyz") && g.requests.Add(1) == 1 {
+	if !serveProbe(w, r, "0") && !strings.HasSuffix(r.URL.Path, "readyz") && g.requests.Add(1) == 1 {
 		_ = r.Context().Value(connKey{}).(net.Conn).Close()
 	}
 }
