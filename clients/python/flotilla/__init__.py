@@ -24,8 +24,10 @@ from ._errors import (
     InvalidRequest,
     LockHeld,
     LockLost,
+    NotServing,
     OutcomeUnknown,
     PermissionDenied,
+    SiteChanged,
     TooOld,
     Unavailable,
 )
@@ -41,5 +43,5 @@ __all__ = [
     "Watch", "Event", "Put", "Delete", "Reset", "Resolved",
     "pack", "unpack", "bounds",
     "FlotillaError", "OutcomeUnknown", "Unavailable", "Conflict", "ConditionFailed", "PermissionDenied",
-    "InvalidRequest", "TooOld", "LockHeld", "LockLost",
+    "InvalidRequest", "TooOld", "LockHeld", "LockLost", "NotServing", "SiteChanged",
 ]

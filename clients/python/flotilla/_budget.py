@@ -11,7 +11,7 @@ jitter = random.SystemRandom()
 class Budget:
     """Divides a call's timeout among its attempts, and pauses between them."""
 
-    def __init__(self, seconds: float, canceled: threading.Event, max_pause: float = 1.0) -> None:
+    def __init__(self, seconds: float, canceled: threading.Event, max_pause: float) -> None:
         self.seconds = seconds
         self.canceled = canceled
         self.outcome_unknown = False  # whether any attempt may have had an effect

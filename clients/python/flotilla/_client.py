@@ -11,6 +11,7 @@ from ._errors import ConditionFailed, InvalidRequest
 from ._gateways import Gateways
 from ._lock import Lock, acquire
 from ._ranges import Range
+from ._sites import Pin
 from ._snapshot import Entry, Snapshot
 from ._transaction import Transaction
 from ._update import update
@@ -44,7 +45,7 @@ class Client:
     def get(self, key: Data) -> bytes | None:
         """Return the value of a key, or None if the key is absent."""
         # Unlike entry, this also works with a cluster that reports no commit timestamps.
-        result = self._gateways.repeatable_txn({"success": [operation("get", to_key(key))]})["results"][0]
+        result = self._gateways.repeatable_txn({"success": [operation("get", to_key(key))]}, Pin())["results"][0]
         return decode(result["value"]) if result["found"] else None
 
     def entry(self, key: Data) -> Entry | None:
@@ -77,13 +78,14 @@ class Client:
         An absent key counts as 0. `ttl` applies only if the increment creates the key.
         """
         increment = operation("increment", to_key(key), ttl=ttl) | {"delta": to_int(delta, "delta", -2**63)}
-        return int(decode(self._gateways.txn({"success": [increment]})["results"][0]["value"]))
+        return int(decode(self._gateways.txn({"success": [increment]}, Pin())["results"][0]["value"]))
 
     def scan(self, prefix: Data = b"", *, start: Data = b"", end: Data = b"", limit: int | None = None,
              reverse: bool = False) -> Iterator[Entry]:
         """Iterate over the keys that have a prefix, from `start` up to, but not including, `end`.
 
         An empty end is no bound. The entries come from one snapshot, and are fetched in pages as they are needed.
+        If another site is promoted between two pages, the iterator raises SiteChanged.
         """
         limit = None if limit is None else to_int(limit, "limit")
         return islice(Snapshot(self._gateways).scan(Range.of(prefix, start, end), reverse, limit), limit)
@@ -102,8 +104,8 @@ class Client:
                 return True  # All reads came from one snapshot, so there is nothing to check.
             request = {"conditions": tx._conditions(None), "success": operations}
             if not operations:
-                return bool(self._gateways.repeatable_txn(request)["succeeded"])
-            return bool(self._gateways.txn(request, hurried=idempotent)["succeeded"])
+                return bool(self._gateways.repeatable_txn(request, tx._snapshot.pin)["succeeded"])
+            return bool(self._gateways.txn(request, tx._snapshot.pin, hurried=idempotent)["succeeded"])
 
         return update(self._gateways, fn, idempotent, commit)
 
@@ -112,7 +114,8 @@ class Client:
         """Watch a range or one key, from now on or after the position `since`.
 
         With `contents`, the watch begins with resets and the existing keys. Each key's changes arrive once and in
-        order. Once it has begun, the watch resumes after failures, and waits through outages of any length.
+        order. Once it has begun, the watch resumes after failures, and waits through outages of any length. After
+        a switch of sites, it continues with a reset and the new site's keys.
         """
         keys = Range.of(prefix, start, end)
         if key is not None and (keys.start or keys.end):
@@ -147,7 +150,7 @@ class Client:
 
     def _write(self, key: bytes, write: Json, if_commit_ts: int | None) -> int:
         conditions = [] if if_commit_ts is None else [committed_at(key, to_int(if_commit_ts, "if_commit_ts"))]
-        reply = self._gateways.txn({"conditions": conditions, "success": [write]})
+        reply = self._gateways.txn({"conditions": conditions, "success": [write]}, Pin())
         if not reply["succeeded"]:
             raise ConditionFailed("the key exists" if if_commit_ts == 0 else "the key has changed, or is absent")
         return int(reply["commit_ts"])

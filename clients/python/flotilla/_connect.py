@@ -9,6 +9,7 @@ import tomllib
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from ._budget import jitter
 from ._client import Client
 from ._errors import FlotillaError
 from ._gateways import Gateways
@@ -41,19 +42,24 @@ def connect(*urls: str, token: str | None = None, ca_file: FilePath | None = Non
         for pool in pools:
             if pool.tls is None and not _is_loopback(pool.host):
                 raise _invalid(f"the token would reach {pool.address} unencrypted: use https://")
-    return _client(pools, token, keyspace, timeout)
+    return _client(pools, [], token, keyspace, timeout)
 
 
 def connect_dir(path: FilePath | None = None, *, keyspace: str | None = None, timeout: Duration = 30) -> Client:
     """Return a client for a folder of `flotilla app add`, by default the folder in FLOTILLA_CLIENT_DIR.
 
-    `keyspace` overrides the folder's keyspace. `timeout` works as in `connect`.
+    `keyspace` overrides the folder's keyspace. `timeout` works as in `connect`. If the folder names both sites of a
+    pair, the client uses the site that serves.
     """
     path = path or os.environ.get("FLOTILLA_CLIENT_DIR")
     if not path:
         raise _invalid("no client folder is given: name one, or set FLOTILLA_CLIENT_DIR")
     folder = Path(path)
-    settings = _read_settings(folder / "client.toml")
+    own_file, other_file = folder / "client.toml", folder / "other-site.toml"
+    settings = _read_settings(own_file, "schedulers", "gateways", "keyspace")
+    if not settings["gateways"]:
+        raise _no_gateways(own_file)
+    other_site = _read_settings(other_file, "schedulers", "gateways")["gateways"] if other_file.exists() else []
 
     tls = _trust(folder / "ca.pem")
     try:
@@ -62,19 +68,27 @@ def connect_dir(path: FilePath | None = None, *, keyspace: str | None = None, ti
     except OSError as error:
         raise _invalid(f"cannot use cert.pem and key.pem in {folder}: {error}; copy the folder again") from None
 
-    pools = [_pool(address if "://" in address else f"https://{address}", tls) for address in settings["gateways"]]
+    pools, other_pools = _tls_pools(settings["gateways"], tls, own_file), _tls_pools(other_site, tls, other_file)
+    keyspace = (settings.get("keyspace") or None) if keyspace is None else keyspace
+    return _client(pools, other_pools, None, keyspace, timeout)
+
+
+def _tls_pools(addresses: list[str], tls: ssl.SSLContext, file: Path) -> list[Pool]:
+    pools = [_pool(address if "://" in address else f"https://{address}", tls) for address in addresses]
     if any(pool.tls is None for pool in pools):
-        raise _invalid(f"a gateway in {folder / 'client.toml'} begins with http://: give only its host and port")
-    return _client(pools, None, (settings.get("keyspace") or None) if keyspace is None else keyspace, timeout)
+        raise _invalid(f"a gateway in {file} begins with http://: give only its host and port")
+    return pools
 
 
-def _client(pools: list[Pool], token: str | None, keyspace: str | None, timeout: Duration) -> Client:
+def _client(pools: list[Pool], other_site: list[Pool], token: str | None, keyspace: str | None,
+            timeout: Duration) -> Client:
     if keyspace is not None and not (isinstance(keyspace, str) and keyspace):
         raise _invalid("the keyspace must be a name: give one, or leave the keyspace out")
-    return Client(Gateways(pools, token, keyspace, to_seconds(timeout, "timeout")))
+    first = jitter.randrange(len(pools))
+    return Client(Gateways(pools + other_site, first, token, keyspace, to_seconds(timeout, "timeout")))
 
 
-def _read_settings(file: Path) -> Json:
+def _read_settings(file: Path, *names: str) -> Json:
     try:
         data = file.read_bytes()
         is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
@@ -86,13 +100,17 @@ def _read_settings(file: Path) -> Json:
 
     # A misspelled "keyspace" would otherwise send the keys elsewhere.
     for name in settings:
-        if name not in ("schedulers", "gateways", "keyspace"):
-            raise _invalid(f"{file} has the unknown setting {name!r}: use schedulers, gateways and keyspace")
+        if name not in names:
+            raise _invalid(f"{file} has the unknown setting {name!r}: use only {', '.join(names)}")
 
-    gateways = settings.get("gateways")
-    if not gateways or not isinstance(gateways, list) or not all(isinstance(address, str) for address in gateways):
-        raise _invalid(f'{file} has no list of gateways: add a line such as gateways = ["10.0.0.1:8379"]')
+    gateways = settings.setdefault("gateways", [])
+    if not isinstance(gateways, list) or not all(isinstance(address, str) for address in gateways):
+        raise _no_gateways(file)
     return settings
+
+
+def _no_gateways(file: Path) -> FlotillaError:
+    return _invalid(f'{file} has no list of gateways: add a line such as gateways = ["10.0.0.1:8379"]')
 
 
 def _trust(ca_file: FilePath | None) -> ssl.SSLContext:

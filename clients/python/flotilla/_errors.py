@@ -24,6 +24,16 @@ class Unavailable(FlotillaError):
     code = "unavailable"
 
 
+class NotServing(Unavailable):
+    """No site has served within the timeout, because the gateways that responded belong to a standby or an old site."""
+
+    code = "not_serving"
+
+
+class SiteChanged(Unavailable):
+    """Another site was promoted during a scan, and does not have its snapshot. Begin the scan again."""
+
+
 class Conflict(FlotillaError):
     """Other transactions kept changing what an update had read, until the timeout. The update had no effect."""
 
@@ -70,7 +80,7 @@ def gateway_error(code: str, message: str) -> FlotillaError:
     """Return the exception for an error that a gateway has reported."""
     if code in ("unavailable", "timeout", "canceled"):
         return Unavailable(message, code)
-    for error_class in (OutcomeUnknown, PermissionDenied, InvalidRequest, TooOld):
+    for error_class in (OutcomeUnknown, NotServing, PermissionDenied, InvalidRequest, TooOld):
         if code == error_class.code:
             return error_class(message)
     return FlotillaError(message, code)

@@ -1,7 +1,6 @@
 """Sends requests, moves to another gateway after a failure, and decides what is safe to repeat."""
 
 import json
-import logging
 import ssl
 import threading
 import time
@@ -11,137 +10,163 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse
 from typing import TypeVar
 from urllib.parse import urlencode
 
-from ._budget import Budget, jitter
-from ._errors import FlotillaError, OutcomeUnknown, Unavailable, gateway_error
-from ._pool import Pool
+from ._budget import Budget
+from ._errors import FlotillaError, NotServing, OutcomeUnknown, SiteChanged, Unavailable, gateway_error
+from ._pool import CONNECT_SECONDS, Pool
+from ._sites import Pin, Sites
 from ._wire import Json
 
 T = TypeVar("T")
 
-log = logging.getLogger("flotilla")
-
-_CONNECT_SECONDS = 3.0
 _REQUIRED_FIELDS = {"/v1/scan": "pairs", "/v1/txn": "succeeded", "/v1/kv": "deleted"}  # of a gateway's response
 MAX_RESPONSE = 64 << 20  # The gateway reads at most 16 MiB for a request, and JSON enlarges them.
 
 # A gateway that has just started does not know yet that the cluster allows tokens, so this failure may pass.
 _NO_TOKENS = "the gateway accepts no tokens: it is starting, or needs flotilla access token enable"
 
+# A standby may lack a credential or a keyspace, so these errors are final only from the site that serves.
+_STANDBY_CODES = ("permission_denied", "failed_precondition")
+
 
 class Gateways:
-    """Uses one gateway until that gateway fails, and then the next."""
+    """Sends the requests of a client. A request with a `Pin` raises SiteChanged instead of going to another site."""
 
-    def __init__(self, pools: list[Pool], token: str | None, keyspace: str | None, timeout: float) -> None:
+    def __init__(self, pools: list[Pool], first: int, token: str | None, keyspace: str | None, timeout: float) -> None:
         self.timeout = timeout
         self.closed = threading.Event()
-        self._pools = pools
-        self._current = jitter.randrange(len(pools))
-        self._headers = {"Authorization": f"Bearer {token}"} if token else {}
+        self.sites = Sites(pools, first, {"Authorization": f"Bearer {token}"} if token else {})
+        self._has_token = bool(token)
         self._scope = {"txn": "true", "keyspace": keyspace} if keyspace else {"txn": "true"}
 
     def close(self) -> None:
         self.closed.set()
-        for pool in self._pools:
+        for pool in self.sites.pools:
             pool.close()
 
     def check_open(self) -> None:
         if self.closed.is_set():
             raise FlotillaError("the client is closed", "canceled")
 
-    def budget(self, seconds: float | None = None) -> Budget:
-        return Budget(self.timeout if seconds is None else seconds, self.closed)
+    def budget(self, seconds: float | None = None, canceled: threading.Event | None = None) -> Budget:
+        """Return a budget with which a call tries all gateways within a second, and so soon finds a promoted site."""
+        max_pause = 1 / (len(self.sites.pools) + 1)
+        return Budget(self.timeout if seconds is None else seconds, canceled or self.closed, max_pause)
 
-    def scan(self, query: Json) -> Json:
-        return self._request("GET", "/v1/scan", query, None, self.budget(), repeatable=True, hurried=True)
+    def scan(self, query: Json, pin: Pin) -> Json:
+        return self._request("GET", "/v1/scan", query, None, pin, self.budget(), repeatable=True, hurried=True)
 
-    def repeatable_txn(self, body: Json, budget: Budget | None = None) -> Json:
-        """Send a transaction that only reads, or whose writes can safely be applied twice."""
-        return self._request("POST", "/v1/txn", {}, body, budget or self.budget(), repeatable=True, hurried=True)
+    def repeatable_txn(self, body: Json, pin: Pin, budget: Budget | None = None) -> Json:
+        """Send a transaction that only reads, or whose writes can safely be applied twice at the site of the pin."""
+        return self._request("POST", "/v1/txn", {}, body, pin, budget or self.budget(), repeatable=True, hurried=True)
 
-    def txn(self, body: Json, hurried: bool = False) -> Json:
+    def txn(self, body: Json, pin: Pin, hurried: bool = False) -> Json:
         """Send a transaction, and repeat it only if it certainly had no effect.
 
         A caller that can resolve an unknown outcome sets `hurried`, and so does not wait long for a silent gateway.
         """
-        return self._request("POST", "/v1/txn", {}, body, self.budget(), repeatable=False, hurried=hurried)
+        return self._request("POST", "/v1/txn", {}, body, pin, self.budget(), repeatable=False, hurried=hurried)
 
     def delete_prefix(self, prefix: bytes) -> Json:
         query = {"prefix": prefix}
-        return self._request("DELETE", "/v1/kv", query, None, self.budget(), repeatable=False, hurried=False)
+        return self._request("DELETE", "/v1/kv", query, None, Pin(), self.budget(), repeatable=False, hurried=False)
 
-    def _request(self, method: str, path: str, query: Json, body: Json | None, budget: Budget, *,
+    def _request(self, method: str, path: str, query: Json, body: Json | None, pin: Pin, budget: Budget, *,
                  repeatable: bool, hurried: bool) -> Json:
         payload = None if body is None else json.dumps(body).encode()
 
-        def exchange(pool: Pool, connection: HTTPConnection) -> Json:
+        def exchange(pool: Pool, connection: HTTPConnection) -> tuple[Json, int]:
             connection.sock.settimeout(budget.attempt_timeout() if hurried else budget.remaining())
-            with self.send(connection, method, path, query, payload, budget) as response:
+            response, promotion = self.send(pool, connection, method, path, query, payload, pin, budget)
+            with response:
                 reply = _read_json(response, budget)
             if _REQUIRED_FIELDS[path] not in reply:
                 raise HTTPException("the response does not come from a gateway")
             pool.give_back(connection)
-            return reply
+            return reply, promotion
 
-        return self.try_in_turn(exchange, budget, repeatable)
+        reply, pin.promotion = self.try_in_turn(exchange, budget, repeatable)
+        return reply
 
-    def send(self, connection: HTTPConnection, method: str, path: str, query: Json, payload: bytes | None,
-             budget: Budget) -> HTTPResponse:
-        """Send a request, and return its response if that has the status 200."""
+    def send(self, pool: Pool, connection: HTTPConnection, method: str, path: str, query: Json, payload: bytes | None,
+             pin: Pin, budget: Budget) -> tuple[HTTPResponse, int]:
+        """Send a request. If its response has the status 200, return that with the promotion that has served it."""
         target = f"{path}?{urlencode(self._scope | query)}"
-        # A gateway that rejects a request early closes the connection. Its reason can still be read.
-        with suppress(ConnectionError, ssl.SSLEOFError):
-            connection.request(method, target, payload, self._headers)
+        highest = self.sites.highest
+        with self.sites.waiting(connection.sock, highest):
+            # A gateway that rejects a request early closes the connection. Its reason can still be read.
+            with suppress(ConnectionError, ssl.SSLEOFError):
+                connection.request(method, target, payload, self.sites.headers(pin))
+            response = connection.getresponse()
 
-        response = connection.getresponse()
+        promotion = self.sites.learn(pool, response)
         if response.status == 200:
-            return response
+            return response, (highest or 0) if promotion is None else promotion
         with response:
             code = response.getheader("Flotilla-Error-Code")
             if code is None:
                 raise HTTPException(f"the status {response.status} has no error code of Flotilla: "
                                     "check the URL's scheme and port, and any proxy")
-            raise gateway_error(code, str(_read_json(response, budget).get("error", code)))
+            error = gateway_error(code, str(_read_json(response, budget).get("error", code)))
+
+        if code in _STANDBY_CODES and promotion is None and not self.sites.rehearses:
+            raise _NotServed(str(error), error)
+        raise error
 
     def try_in_turn(self, exchange: Callable[[Pool, HTTPConnection], T], budget: Budget, repeatable: bool) -> T:
         """Call `exchange` with a connection to one gateway after another, until it succeeds."""
-        rejections: dict[Pool, FlotillaError] = {}  # the gateways whose TLS does not fit the client's files
-        last: Exception
+        failures: dict[Pool, Exception] = {}  # the last failure of each gateway
         while True:
             self.check_open()
-            pool = self._pools[self._current]
+            pool, highest = self.sites.current, self.sites.highest
             began = time.monotonic()
             needed = 0.0  # the time that another attempt would need for a definite outcome
             try:
                 return self._attempt(pool, exchange, budget)
+            except SiteChanged:
+                raise
             except OutcomeUnknown as error:
-                self.fail_over(pool, error)
                 budget.outcome_unknown = True
                 if not repeatable:
+                    self.sites.fail_over(pool, error)
                     raise OutcomeUnknown(f"the write may have taken effect; {pool.address}: {error}") from None
-                last = error
-            except _NotConnected as error:
-                self.fail_over(pool, error)
-                if error.rejection:
-                    rejections[pool] = error.rejection
-                last = error
+                failures[pool] = error
+            except (_NotServed, NotServing) as error:
+                failures[pool] = error
             except Unavailable as error:
-                self.fail_over(pool, error)
                 if not repeatable:
                     needed = time.monotonic() - began
-                last = error
+                failures[pool] = error
 
-            # Waiting does not repair certificates, but a gateway that is down may come back with a good one.
-            if len(rejections) == len(self._pools):
-                raise rejections[pool]
+            # A promoted site rejects the first request, which still names the earlier promotion.
+            if not isinstance(failures[pool], NotServing) or highest == self.sites.highest:
+                self.sites.fail_over(pool, failures[pool])
+
+            self._check_rejections(failures)
             if not budget.pause(needed):
                 self.check_open()
-                causes = "; ".join([f"{pool.address}: {last}", *map(str, rejections.values())])
-                raise Unavailable(f"no gateway has served the request in {budget.seconds:g} s; {causes}")
+                raise _gave_up(failures, budget)
+
+    def _check_rejections(self, failures: dict[Pool, Exception]) -> None:
+        """Raise a gateway's rejection, unless another gateway may still serve the request."""
+        not_served = [error for error in failures.values() if isinstance(error, _NotServed)]
+        rejections = [error.rejection for error in not_served if error.rejection]
+
+        # Waiting does not repair certificates, but a gateway that is down may come back with a good one.
+        if len(rejections) == len(self.sites.pools):
+            raise rejections[-1]
+
+        # If no gateway shows a sign of promotions, the cluster runs 0.6.0, and its errors are final.
+        knows_promotions = self.sites.highest is not None or NotServing in map(type, failures.values())
+        if len(failures) == len(self.sites.pools) and not knows_promotions:
+            for rejection in rejections:
+                if rejection.code in _STANDBY_CODES:
+                    raise rejection
 
     def _attempt(self, pool: Pool, exchange: Callable[[Pool, HTTPConnection], T], budget: Budget) -> T:
         connection = None
         try:
-            connection = pool.take(min(_CONNECT_SECONDS, budget.attempt_timeout()))
+            with self.sites.waiting(None, None):
+                connection = pool.take(min(CONNECT_SECONDS, budget.attempt_timeout()))
             return exchange(pool, connection)
         except BaseException as error:
             if connection is not None:
@@ -152,25 +177,27 @@ class Gateways:
                 budget.extend_attempts()
 
             rejection = _tls_rejection(pool, error, in_handshake=connection is None)
-            if rejection and rejection.code == "certificate_rejected" and "Authorization" in self._headers:
-                raise _NotConnected(_NO_TOKENS, None) from None
+            if rejection and rejection.code == "certificate_rejected" and self._has_token:
+                raise _NotServed(_NO_TOKENS, None) from None
             if connection is None or rejection:
-                raise _NotConnected(str(error), rejection) from None
+                raise _NotServed(str(rejection or error), rejection) from None
             raise OutcomeUnknown(str(error) or type(error).__name__) from None
 
-    def fail_over(self, pool: Pool, error: Exception) -> None:
-        """Move to the next gateway. Threads that see the same gateway fail all choose the same successor."""
-        log.info("%s has failed: %s", pool.address, error)
-        if self._pools[self._current] is pool:
-            self._current = (self._pools.index(pool) + 1) % len(self._pools)
 
-
-class _NotConnected(Exception):
-    """The gateway has not received the request."""
+class _NotServed(Exception):
+    """The gateway has not received the request, or has rejected it for a reason that another gateway may lack."""
 
     def __init__(self, message: str, rejection: FlotillaError | None) -> None:
         super().__init__(message)
         self.rejection = rejection
+
+
+def _gave_up(failures: dict[Pool, Exception], budget: Budget) -> Unavailable:
+    causes = "; ".join(f"{pool.address}: {error}" for pool, error in failures.items())
+    classes = {type(error) for error in failures.values()}
+    if NotServing in classes and Unavailable not in classes:  # An unavailable gateway may be of the site that serves.
+        return NotServing(f"no site has served the request in {budget.seconds:g} s; {causes}")
+    return Unavailable(f"no gateway has served the request in {budget.seconds:g} s; {causes}")
 
 
 def _tls_rejection(pool: Pool, error: BaseException, in_handshake: bool) -> FlotillaError | None:

@@ -1,11 +1,14 @@
 """The connections to one gateway."""
 
 import os
+import socket
 import ssl
 import threading
 import time
+from contextlib import suppress
 from http.client import HTTPConnection, HTTPSConnection
 
+CONNECT_SECONDS = 2.0
 _MAX_IDLE = 32
 _IDLE_SECONDS = 4.0  # Many proxies close an idle connection after five seconds.
 
@@ -57,6 +60,12 @@ class Pool:
             self._closed = True
             while self._idle:
                 self._idle.pop()[0].close()
+
+
+def interrupt(sock: socket.socket) -> None:
+    """Wake a blocked reader. SSLSocket.shutdown would also discard the TLS state that the reader uses."""
+    with suppress(OSError):
+        socket.socket.shutdown(sock, socket.SHUT_RDWR)
 
 
 def _is_open(connection: HTTPConnection) -> bool:

@@ -6,6 +6,7 @@ from datetime import datetime
 
 from ._gateways import Gateways
 from ._ranges import Range
+from ._sites import Pin
 from ._wire import Json, commit_ts_of, deadline_of, decode, operation
 
 _FIRST_PAGE = 100
@@ -27,12 +28,14 @@ class Snapshot:
 
     def __init__(self, gateways: Gateways) -> None:
         self._gateways = gateways
+        self.pin = Pin()
         self.position: str | None = None
 
     def entries(self, keys: list[bytes]) -> Iterator[Entry | None]:
         for offset in range(0, len(keys), _MAX_ITEMS):
             batch = keys[offset:offset + _MAX_ITEMS]
-            reply = self._gateways.repeatable_txn({"success": [operation("get", key) for key in batch]} | self._at())
+            request = {"success": [operation("get", key) for key in batch]} | self._at()
+            reply = self._gateways.repeatable_txn(request, self.pin)
             self.position = self.position or reply["position"]
             for key, result in zip(batch, reply["results"], strict=True):
                 yield _entry(key, result) if result["found"] else None
@@ -45,7 +48,7 @@ class Snapshot:
         query: Json = {"start": keys.start, "end": keys.end, "reverse": "true" if reverse else "false"}
         page_size = min(limit or _FIRST_PAGE, _FIRST_PAGE)
         while True:
-            page = self._gateways.scan(query | {"limit": page_size} | self._at())
+            page = self._gateways.scan(query | {"limit": page_size} | self._at(), self.pin)
             self.position = self.position or page["position"]
             for pair in page["pairs"]:
                 yield _entry(decode(pair["key"]), pair)

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from ._budget import Budget
-from ._errors import Conflict, FlotillaError, OutcomeUnknown
+from ._errors import Conflict, FlotillaError, OutcomeUnknown, SiteChanged
 from ._gateways import Gateways
 from ._snapshot import Snapshot
 from ._transaction import Transaction
@@ -25,14 +25,17 @@ def update(gateways: Gateways, fn: Callable[[Transaction], T], idempotent: bool,
     try:
         while True:
             tx = Transaction(Snapshot(gateways))
-            result = _run(fn, tx)
             try:
-                if commit(tx):
-                    return result
-            except OutcomeUnknown:
-                if not idempotent:
-                    raise
-                budget.outcome_unknown = True
+                result = _run(fn, tx)
+                try:
+                    if commit(tx):
+                        return result
+                except OutcomeUnknown:
+                    if not idempotent:
+                        raise
+                    budget.outcome_unknown = True
+            except SiteChanged:
+                continue  # The whole function runs again at the new site, however long the switch has taken.
 
             if not budget.pause():
                 gateways.check_open()

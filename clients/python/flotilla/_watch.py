@@ -3,19 +3,21 @@
 import socket
 import threading
 from collections.abc import Generator, Iterator
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
 from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPResponse
 from typing import NamedTuple
 
 from ._budget import Budget
-from ._errors import FlotillaError, Unavailable, gateway_error
+from ._errors import FlotillaError, SiteChanged, Unavailable, gateway_error
 from ._events import Event, EventBuffer, Resolved, parse_event
 from ._gateways import MAX_RESPONSE, Gateways, parse_json
-from ._pool import Pool
+from ._pool import Pool, interrupt
+from ._sites import Pin
 from ._wire import Json
 
 _SILENCE_SECONDS = 40.0  # A gateway sends a comment every 25 seconds.
+_PROBE_SECONDS = 3.0  # Marks arrive every second or two, so a longer silence may mean that the site is lost.
 _RESUME_SECONDS = 30.0  # for one round of attempts; a watch that has begun repeats the rounds without a limit
 _RESUME_PAUSE = 0.1
 
@@ -25,6 +27,7 @@ class _Stream(NamedTuple):
     connection: HTTPConnection
     response: HTTPResponse
     first: Event
+    promotion: int
 
 
 class Watch(Iterator[Event]):
@@ -33,6 +36,7 @@ class Watch(Iterator[Event]):
     def __init__(self, gateways: Gateways, query: Json) -> None:
         self._gateways = gateways
         self._query = query
+        self._pin = Pin()
         self._closed = threading.Event()
         self._reading = threading.Lock()
         self._socket: socket.socket | None = None
@@ -60,9 +64,7 @@ class Watch(Iterator[Event]):
         """End the iteration. Another thread may call this."""
         self._closed.set()
         if self._socket is not None:
-            # This wakes a blocked reader. SSLSocket.shutdown would also discard the TLS state that the reader uses.
-            with suppress(OSError):
-                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+            interrupt(self._socket)
 
         # Otherwise the reader is running, and closes the connection itself.
         if self._reading.acquire(blocking=False):
@@ -73,19 +75,31 @@ class Watch(Iterator[Event]):
         buffer = EventBuffer()
         begun = False
         while True:
-            budget = Budget(_RESUME_SECONDS if begun else self._gateways.timeout, self._closed)
+            budget = self._gateways.budget(_RESUME_SECONDS if begun else None, self._closed)
             try:
                 stream = self._gateways.try_in_turn(partial(self._open, budget), budget, repeatable=True)
-                begun = True
+                begun, self._pin.promotion = True, stream.promotion
                 yield from self._read(stream, buffer)
             except FlotillaError as error:
-                is_final = not begun or not isinstance(error, Unavailable)
-                if is_final and not self._closed.is_set():
+                if isinstance(error, SiteChanged) or self._has_foreign_position(error):
+                    # The new site has its own history, so only its contents can follow.
+                    self._query.pop("since", None)
+                    self._query["contents"] = "true"
+                    self._pin, buffer = Pin(), EventBuffer()
+                elif not (begun and isinstance(error, Unavailable)) and not self._closed.is_set():
                     raise
 
             buffer.take_held()  # The next stream repeats these changes.
             if self._closed.wait(_RESUME_PAUSE):
                 return
+
+    def _has_foreign_position(self, error: FlotillaError) -> bool:
+        """Report whether a promoted site may have rejected the caller's position as that of the other site.
+
+        An error with any other cause recurs without the position.
+        """
+        is_callers = "since" in self._query and self._pin.promotion is None
+        return is_callers and error.code == "failed_precondition" and bool(self._gateways.sites.highest)
 
     def _open(self, budget: Budget, pool: Pool, connection: HTTPConnection) -> _Stream:
         """Begin a stream, and wait for its first event."""
@@ -95,7 +109,8 @@ class Watch(Iterator[Event]):
         with ExitStack() as on_failure:
             try:
                 stream_socket.settimeout(budget.attempt_timeout())
-                response = self._gateways.send(connection, "GET", "/v1/watch", self._query, None, budget)
+                response, promotion = self._gateways.send(
+                    pool, connection, "GET", "/v1/watch", self._query, None, self._pin, budget)
                 on_failure.enter_context(response)
                 first = _next_event(response, budget)
             except (OSError, HTTPException):
@@ -104,22 +119,26 @@ class Watch(Iterator[Event]):
             on_failure.pop_all()
 
         stream_socket.settimeout(_SILENCE_SECONDS)
-        return _Stream(pool, connection, response, first)
+        return _Stream(pool, connection, response, first, promotion)
 
     def _read(self, stream: _Stream, buffer: EventBuffer) -> Iterator[Event]:
         """Yield the events of one stream, until the stream fails."""
-        event = stream.first
+        event, sites = stream.first, self._gateways.sites
         with closing(stream.connection), stream.response:
             try:
                 while not self._closed.is_set():
+                    sites.check(self._pin)  # An old site that is cut off may still send events.
                     if isinstance(event, Resolved):
                         self._query["since"] = event.position
                         self._query.pop("contents", None)
                     yield from buffer.add(event)
-                    event = _next_event(stream.response)
+                    with sites.waiting(self._socket, stream.promotion, _PROBE_SECONDS):
+                        event = _next_event(stream.response)
+            except SiteChanged:
+                raise
             except (Unavailable, OSError, HTTPException) as error:
                 self._check_open()
-                self._gateways.fail_over(stream.pool, error)
+                sites.fail_over(stream.pool, error)
 
     def _check_open(self) -> None:
         if self._closed.is_set():

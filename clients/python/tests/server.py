@@ -20,6 +20,9 @@ class Exchange(BaseHTTPRequestHandler):
     server: "Server"
 
     def do_GET(self) -> None:
+        if self.path == "/serving":
+            self.server.probe(self)
+            return
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.queries.append(dict(parse_qsl(urlsplit(self.path).query)))
         step = self.server.script.pop(0) if self.server.script else self.server.then
@@ -29,6 +32,11 @@ class Exchange(BaseHTTPRequestHandler):
 
     def log_message(self, format: str, *args: Any) -> None:
         pass
+
+    def end_headers(self) -> None:
+        if self.server.promotion is not None:
+            self.send_header("Flotilla-Promotion", str(self.server.promotion))
+        super().end_headers()
 
     def respond(self, status: int, body: bytes, code: str | None = None, missing: int = 0) -> None:
         self.send_response(status)
@@ -95,11 +103,16 @@ class Server(ThreadingHTTPServer):
         self.then = then
         self.upstream = upstream
         self.tls = tls
+        self.promotion: int | None = None
         self.queries: list[dict[str, str]] = []
         self.connections: list[socket.socket] = []
         self.stopped = threading.Event()
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def probe(self, exchange: Exchange) -> None:
+        """Respond to /serving, which is not part of the script."""
+        exchange.respond(404, b"")
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         with suppress(OSError):  # Tests make clients disconnect, and handshakes fail.

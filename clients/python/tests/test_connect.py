@@ -85,6 +85,17 @@ class FolderTest(ClientTest):
         self.assertEqual([query["keyspace"] for query in server.queries], ["shop"] * 6 + ["other"])
         self.assertEqual(len(server.connections), 4)
 
+    def test_a_folder_names_the_other_site(self) -> None:
+        own, other = self.gateway(self.folder, self.new_folder()), self.gateway(self.folder, self.folder)
+        self.write_settings(own)
+        file = self.folder / "other-site.toml"
+        file.write_text(f"schedulers = []\ngateways = ['127.0.0.1:{other.server_port}']")
+        with flotilla.connect_dir(self.folder) as db:
+            self.assertEqual(db.put("k", "v"), 7)
+
+        file.write_text("keyspace = 'shop'")
+        self.assertRaisesRegex(flotilla.FlotillaError, "other-site.toml has", flotilla.connect_dir, self.folder)
+
     def test_a_bad_folder_names_the_cause(self) -> None:
         with mock.patch.dict(os.environ, FLOTILLA_CLIENT_DIR=""):
             self.assertRaisesRegex(flotilla.FlotillaError, "FLOTILLA_CLIENT_DIR", flotilla.connect_dir)

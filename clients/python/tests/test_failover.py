@@ -83,7 +83,7 @@ class FailoverTest(ClientTest):
         self.assertEqual(len(server.connections), 1)
 
         server.disconnect()
-        idle_socket = db._gateways._pools[0]._idle[0][0].sock
+        idle_socket = db._gateways.sites.pools[0]._idle[0][0].sock
         self.assertTrue(select.select([idle_socket], [], [], DEADLINE)[0])
         self.assertEqual(db.put("k", "v"), 7)
 
@@ -107,7 +107,7 @@ class FailoverTest(ClientTest):
         db = self.connect(self.serve(then=meet).url)
         with mock.patch("flotilla._pool._MAX_IDLE", 2), ThreadPoolExecutor(3) as threads:
             list(threads.map(db.get, "abc"))
-        self.assertEqual(len(db._gateways._pools[0]._idle), 2)
+        self.assertEqual(len(db._gateways.sites.pools[0]._idle), 2)
 
     def test_close_ends_the_retries(self) -> None:
         server = self.serve(then=fail("unavailable"))

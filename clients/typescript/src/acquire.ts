@@ -1,4 +1,4 @@
-import { Claim, retryPauseMs } from "./claim.js";
+import { Claim, retryPauseMs, siteHasChanged } from "./claim.js";
 import { FlotillaError, LockHeldError, LockLostError, OutcomeUnknownError, UnavailableError } from "./errors.js";
 import type { Gateways } from "./gateways.js";
 import { checkOptions, type Data, toInteger, toKey } from "./input.js";
@@ -36,7 +36,7 @@ export async function acquire(gateways: Gateways, name: Data, options: LockOptio
   };
 
   // These claims may be in the key, for example after an unknown outcome. The next attempt gets the
-  // key, and recognizes such a claim by its value.
+  // key, and recognizes such a claim by its value. At another site, the value is only a copy.
   let candidates: Claim[] = [];
   try {
     for (;;) {
@@ -49,7 +49,8 @@ export async function acquire(gateways: Gateways, name: Data, options: LockOptio
         if (response.succeeded) candidates = [claim];
 
         const holder = foundEntry(key, response);
-        const own = response.succeeded ? claim : candidates.find((candidate) => candidate.owns(holder));
+        const isOwn = (candidate: Claim) => candidate.owns(holder) && !candidate.isOfOldSite;
+        const own = response.succeeded ? claim : candidates.find(isOwn);
         if (own) return await hold(gateways, own, holder ? holder.commitTs : commitTsOf(response), signals);
 
         checkIsLock(holder);
@@ -72,6 +73,7 @@ async function hold(gateways: Gateways, claim: Claim, token: bigint, signals: Si
   // A slow commit has used up the holder's time, and the key may even have expired.
   const isHeld = claim.msUntilRenewal > 0 || (await claim.renew(signals));
   if (!isHeld) throw new LockLostError("the lock is lost: the cluster responds too slowly for this TTL");
+  if (claim.isOfOldSite) throw new LockLostError(`the lock is lost: ${siteHasChanged}`);
   throwIfAborted(signals);
   return new Lock(gateways, claim, token);
 }

@@ -1,8 +1,9 @@
 // The requests of a lock. kv/client/lock/doc.go has the protocol, which all clients share.
+// A claim belongs to one promotion. A copy of its key at another site is left to expire.
 
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import { OutcomeUnknownError } from "./errors.js";
+import { LockLostError, OutcomeUnknownError, outcomeUnknown, SiteChangedError } from "./errors.js";
 import type { Call, Gateways } from "./gateways.js";
 import {
   type Entry,
@@ -13,9 +14,11 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "./protocol.js";
+import type { Pin } from "./sites.js";
 import { type Signals, sleep } from "./waiting.js";
 
 export const retryPauseMs = 100;
+export const siteHasChanged = "another site has been promoted";
 const removeTimeoutMs = 5_000;
 
 /** One holder's value for a lock's key. Each attempt has a new claim, so a value has only one token. */
@@ -25,6 +28,7 @@ export class Claim {
   readonly #value = Buffer.from(`${hostname()}/${process.pid}@${randomBytes(16).toString("hex")}`);
   readonly #put: Operation;
   readonly #ttlMs: number;
+  readonly #pin: Pin = {};
   /** A time before the last successful put was sent. The key stays for at least the TTL after it. */
   #sentAt = performance.now();
 
@@ -43,26 +47,38 @@ export class Claim {
     return this.#sentAt + (this.#ttlMs * 3) / 4 - performance.now();
   }
 
+  get isOfOldSite(): boolean {
+    return this.#gateways.sites.hasPassed(this.#pin.promotion);
+  }
+
   owns(entry: Entry | undefined): boolean {
     return entry?.value.equals(this.#value) ?? false;
   }
 
   /** Puts the value if the key is absent, and otherwise gets the key. */
-  create(signals: Signals): Promise<TxnResponse> {
+  async create(signals: Signals): Promise<TxnResponse> {
     const key = encode(this.key);
     const txn: TxnRequest = {
       conditions: [{ key, exists: false }],
       success: [this.#put],
       failure: [{ op: "get", key }],
     };
-    return sendTxn(this.#gateways, txn, { signals, impatient: true });
+    const promotion = this.#gateways.sites.highest ?? 0;
+    try {
+      return await sendTxn(this.#gateways, txn, { signals, pin: this.#pin, impatient: true });
+    } finally {
+      this.#pin.promotion ??= promotion; // no response has named the site that may have the value
+    }
   }
 
   /** Runs a transaction only while the key has the value. */
   async guard(txn: TxnRequest, call: Call): Promise<"committed" | "conflict" | "gone"> {
     const key = encode(this.key);
     const conditions = [{ key, value: encode(this.#value) }, ...(txn.conditions ?? [])];
-    const response = await sendTxn(this.#gateways, { ...txn, conditions, failure: [{ op: "get", key }] }, call);
+    const guarded: TxnRequest = { ...txn, conditions, failure: [{ op: "get", key }] };
+    const response = await sendTxn(this.#gateways, guarded, { ...call, pin: this.#pin }).catch((error) => {
+      throw error instanceof SiteChangedError ? new LockLostError(`the lock is lost: ${siteHasChanged}`) : error;
+    });
     if (response.succeeded) return "committed";
     return this.owns(foundEntry(this.key, response)) ? "conflict" : "gone";
   }
@@ -87,6 +103,7 @@ export class Claim {
         const outcome = await this.guard(txn, { signals: [], timeoutMs, impatient: true });
         return outcome === "committed" || mayHaveDeleted;
       } catch (error) {
+        if (mayHaveDeleted && this.isOfOldSite) throw outcomeUnknown(error);
         if (!(error instanceof OutcomeUnknownError) || performance.now() >= deadline) throw error;
       }
       await sleep(retryPauseMs, []);

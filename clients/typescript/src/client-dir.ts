@@ -1,11 +1,14 @@
 // Reads a client folder. Node.js has no parser of TOML, and client.toml needs only a small part of it.
 
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, invalidConfig } from "./errors.js";
 
 export interface ClientDir {
   gateways: string[];
+  /** The gateways of the other site of a pair. */
+  otherSite: string[];
   keyspace: string | undefined;
   files: { ca: Buffer; cert: Buffer; key: Buffer };
 }
@@ -24,14 +27,18 @@ export async function readClientDir(dir: string | undefined): Promise<ClientDir>
     });
 
   const path = join(dir, "client.toml");
-  const settings = parseSettings(decodeText(await read("client.toml")), path);
+  const settings = parseSettings(decodeText(await read("client.toml")), path, ["schedulers", "gateways", "keyspace"]);
   const gateways = settings.get("gateways") ?? [];
   if (gateways.length === 0) {
     throw invalidConfig(`${path} names no gateway: add a line such as gateways = ["10.0.0.1:8379"]`);
   }
 
+  const otherPath = join(dir, "other-site.toml");
+  const otherText = existsSync(otherPath) ? decodeText(await read("other-site.toml")) : "";
+  const otherSite = parseSettings(otherText, otherPath, ["schedulers", "gateways"]).get("gateways") ?? [];
+
   const files = { ca: await read("ca.pem"), cert: await read("cert.pem"), key: await read("key.pem") };
-  return { gateways, keyspace: settings.get("keyspace")?.[0] || undefined, files };
+  return { gateways, otherSite, keyspace: settings.get("keyspace")?.[0] || undefined, files };
 }
 
 /** Editors on Windows may save UTF-16. The decoder drops the byte order mark. */
@@ -41,7 +48,7 @@ function decodeText(file: Buffer): string {
 }
 
 /** Returns the strings of each setting. */
-function parseSettings(file: string, path: string): Map<string, string[]> {
+function parseSettings(file: string, path: string, names: string[]): Map<string, string[]> {
   if (file.includes("\0")) throw invalidConfig(`${path} is not text, or is UTF-16 without a mark: save it as UTF-8`);
   const text = file.replace(new RegExp(`(${quoted})|#[^\n]*`, "g"), "$1"); // without the comments
   const settings = new Map<string, string[]>();
@@ -54,9 +61,7 @@ function parseSettings(file: string, path: string): Map<string, string[]> {
     if (!match)
       throw invalid('expected name = "text" or name = ["text", "text"], with plain quotes and spaces, and no escapes');
     const { name = "", value = "" } = match.groups ?? {};
-    if (!["schedulers", "gateways", "keyspace"].includes(name)) {
-      throw invalid(`${name} is not one of the settings schedulers, gateways and keyspace`);
-    }
+    if (!names.includes(name)) throw invalid(`${name} is not one of the settings ${names.join(", ")}`);
     if (settings.has(name)) throw invalid(`${name} is set twice`);
     if (value.startsWith("[") === (name === "keyspace")) {
       throw invalid(`${name} must be ${name === "keyspace" ? "a string" : "a list in brackets"}`);

@@ -87,9 +87,9 @@ export class Client {
     return (await this.#gateways.send(request, { signals: [options.signal] })).result;
   }
 
-  /** Yields the entries of a range in key order, all from one snapshot. */
+  /** Yields the entries of a range in key order, all from one snapshot. A switch of sites ends the scan. */
   scan(options: ScanOptions = {}): AsyncGenerator<Entry> {
-    return scanPages(this.#gateways, new Snapshot(), toScan(options), { signals: [options.signal] });
+    return scanPages(this.#gateways, new Snapshot(), toScan(options), { signals: [options.signal], pin: {} });
   }
 
   /**

@@ -24,21 +24,30 @@ export interface ConnectOptions {
 export function connect(urls: string | readonly string[], options: ConnectOptions = {}): Client {
   checkOptions(options, "token", "ca", "keyspace", "timeoutMs");
   const secureContext = options.ca === undefined ? undefined : toSecureContext({ ca: readCa(options.ca) });
-  return newClient([urls].flat(), options, secureContext);
+  return newClient([urls].flat(), [], options, secureContext);
 }
 
-/** Returns a client for a folder of flotilla app add. The default folder is FLOTILLA_CLIENT_DIR. */
+/**
+ * Returns a client for a folder of flotilla app add. The default folder is FLOTILLA_CLIENT_DIR. If the
+ * folder names both sites of a pair, the client uses the site that serves.
+ */
 export async function connectDir(
   dir?: string,
   options: Pick<ConnectOptions, "keyspace" | "timeoutMs"> = {},
 ): Promise<Client> {
   checkOptions(options, "keyspace", "timeoutMs");
-  const { gateways, keyspace, files } = await readClientDir(dir || process.env.FLOTILLA_CLIENT_DIR);
-  const urls = gateways.map((address) => (address.includes("://") ? address : `https://${address}`));
-  return newClient(urls, { ...options, keyspace: options.keyspace ?? keyspace }, toSecureContext(files));
+  const { gateways, otherSite, keyspace, files } = await readClientDir(dir || process.env.FLOTILLA_CLIENT_DIR);
+  const withScheme = (address: string) => (address.includes("://") ? address : `https://${address}`);
+  const settings = { ...options, keyspace: options.keyspace ?? keyspace };
+  return newClient(gateways.map(withScheme), otherSite.map(withScheme), settings, toSecureContext(files));
 }
 
-function newClient(addresses: string[], options: ConnectOptions, secureContext: SecureContext | undefined): Client {
+function newClient(
+  addresses: string[],
+  otherSite: string[],
+  options: ConnectOptions,
+  secureContext: SecureContext | undefined,
+): Client {
   const { keyspace, timeoutMs = 30_000 } = options;
   if (keyspace !== undefined && (typeof keyspace !== "string" || keyspace === "")) {
     throw invalidConfig("keyspace must be a name: give one, or leave out the option");
@@ -48,7 +57,7 @@ function newClient(addresses: string[], options: ConnectOptions, secureContext: 
   }
 
   const token = options.token === undefined ? undefined : toToken(options.token);
-  const urls = addresses.map(toUrl);
+  const urls = [...addresses, ...otherSite].map(toUrl);
   if (urls.length === 0) throw invalidConfig("no gateway is given: give a URL such as https://10.0.0.1:8379");
   for (const url of urls.filter(({ protocol }) => protocol === "http:")) {
     if (secureContext) throw invalidConfig(`${url.origin} would not use the certificates: use https`);
@@ -56,7 +65,8 @@ function newClient(addresses: string[], options: ConnectOptions, secureContext: 
   }
 
   const bases = urls.map((url) => url.origin + url.pathname.replace(/\/$/, ""));
-  return new Client(new Gateways({ urls: bases, token, keyspace, secureContext, timeoutMs }));
+  const first = Math.floor(Math.random() * addresses.length);
+  return new Client(new Gateways({ urls: bases, first, token, keyspace, secureContext, timeoutMs }));
 }
 
 /** The error does not quote the text, which may have a password. */

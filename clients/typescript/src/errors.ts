@@ -24,6 +24,18 @@ export class UnavailableError extends FlotillaError {
   }
 }
 
+/** No site has served in time, because the gateways that responded belong to a standby or an old site. */
+export class NotServingError extends UnavailableError {
+  override readonly code = "not_serving";
+}
+
+/** Another site was promoted during a scan, and does not have its snapshot. Begin the scan again. */
+export class SiteChangedError extends UnavailableError {
+  constructor() {
+    super("another site has been promoted since the first read: begin again");
+  }
+}
+
 /** Other transactions kept changing what an update had read, until its timeout. */
 export class ConflictError extends FlotillaError {
   constructor(message: string) {
@@ -82,6 +94,8 @@ export function gatewayError(code: string, message: string): FlotillaError {
     case "timeout":
     case "canceled":
       return new UnavailableError(message);
+    case "not_serving":
+      return new NotServingError(message);
     case "permission_denied":
       return new PermissionDeniedError(message);
     case "invalid_request":

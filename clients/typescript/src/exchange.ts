@@ -10,12 +10,18 @@ import { onAbort, type Signals } from "./waiting.js";
 /** Exceeds the JSON of the 16 MiB that a gateway reads for a request. */
 export const maxMessageBytes = 64 << 20;
 
+/** May give up a wait for a gateway, until the returned function is called. */
+export type Monitor = (giveUp: () => void) => () => void;
+
 export interface Attempt<T> {
   url: string;
   options: https.RequestOptions;
   body: string | undefined;
   /** Turns a successful response into the result. */
   read: (response: http.IncomingMessage) => Promise<T>;
+  /** Sees every response first, whatever its status. */
+  observe: (response: http.IncomingMessage) => void;
+  monitor?: Monitor;
   /** The time to get a connection. */
   connectMs: number;
   /** The time from sending the request until the result. */
@@ -46,6 +52,7 @@ export function exchange<T>(attempt: Attempt<T>): Promise<{ result: T } | Failur
       settled = true;
       clearTimeout(timer);
       stopListening();
+      stopMonitoring?.();
       resolve(outcome);
       if ("error" in outcome) request.destroy();
     };
@@ -55,6 +62,7 @@ export function exchange<T>(attempt: Attempt<T>): Promise<{ result: T } | Failur
       timer = setTimeout(() => fail("silent", new Error(problem)), Math.min(ms, attempt.deadline - performance.now()));
     };
     const stopListening = onAbort(attempt.signals, (reason) => fail("aborted", reason));
+    const stopMonitoring = attempt.monitor?.(() => fail("failed", new Error("another site has been promoted")));
 
     // Not even the headers leave before the connection is known to work. An earlier failure
     // therefore proves that the request had no effect.
@@ -76,6 +84,7 @@ export function exchange<T>(attempt: Attempt<T>): Promise<{ result: T } | Failur
 
     request.on("response", async (response) => {
       try {
+        attempt.observe(response);
         if (response.statusCode === 200) return settle({ result: await attempt.read(response) });
         const code = response.headers["flotilla-error-code"];
         if (typeof code === "string") {

@@ -13,8 +13,10 @@ export {
   InvalidRequestError,
   LockHeldError,
   LockLostError,
+  NotServingError,
   OutcomeUnknownError,
   PermissionDeniedError,
+  SiteChangedError,
   TooOldError,
   UnavailableError,
 } from "./errors.js";

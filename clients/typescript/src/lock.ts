@@ -1,4 +1,4 @@
-import { type Claim, retryPauseMs } from "./claim.js";
+import { type Claim, retryPauseMs, siteHasChanged } from "./claim.js";
 import { describe, LockLostError } from "./errors.js";
 import type { Call, Gateways } from "./gateways.js";
 import type { TxnRequest } from "./protocol.js";
@@ -16,6 +16,9 @@ export class Lock {
   readonly #claim: Claim;
   readonly #ending = new AbortController();
   readonly #stopListening: () => void;
+  readonly #endAfterSwitch = () => {
+    if (this.#claim.isOfOldSite) this.#end(siteHasChanged);
+  };
   #renewalTimer: NodeJS.Timeout | undefined;
   #giveUpTimer: NodeJS.Timeout | undefined;
   #renewalFailure = "";
@@ -27,6 +30,7 @@ export class Lock {
     this.#gateways = gateways;
     this.#claim = claim;
     this.#stopListening = onAbort([gateways.closed], () => this.#end("the client is closed"));
+    gateways.sites.listeners.add(this.#endAfterSwitch);
     this.#schedule();
   }
 
@@ -123,6 +127,7 @@ export class Lock {
     clearTimeout(this.#renewalTimer);
     clearTimeout(this.#giveUpTimer);
     this.#stopListening();
+    this.#gateways.sites.listeners.delete(this.#endAfterSwitch);
     this.#ending.abort(new LockLostError(`the lock is lost: ${reason}`));
   }
 }

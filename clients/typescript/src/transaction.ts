@@ -59,7 +59,7 @@ export class BufferedTransaction implements Transaction {
   scan(options: ScanOptions = {}): AsyncGenerator<Entry> {
     this.#checkOpen();
     const scan = toScan(options);
-    const call = { signals: [...this.#call.signals, options.signal] };
+    const call = { ...this.#call, signals: [...this.#call.signals, options.signal] };
 
     // The writes may hide stored entries, so the limit applies only to the merged result. They are
     // copied, so that a loop that puts keys does not meet them again.

@@ -1,4 +1,4 @@
-import { ConflictError, InvalidRequestError, OutcomeUnknownError, outcomeUnknown } from "./errors.js";
+import { ConflictError, InvalidRequestError, OutcomeUnknownError, outcomeUnknown, SiteChangedError } from "./errors.js";
 import type { Call, Gateways } from "./gateways.js";
 import { checkOptions } from "./input.js";
 import { sendTxn, type TxnRequest } from "./protocol.js";
@@ -36,14 +36,15 @@ export async function update<T>(
   if (typeof fn !== "function") throw new InvalidRequestError("update needs a function");
   checkOptions(options, "idempotent", "signal");
   const signals = [options.signal, gateways.closed];
-  const commitCall = { signals, impatient: Boolean(options.idempotent) };
 
   /** Returns undefined after a conflict. */
   async function runOnce(): Promise<{ result: T } | undefined> {
     throwIfAborted(signals);
     guard?.check();
 
-    const tx = new BufferedTransaction(gateways, { signals });
+    const call = { signals, pin: {} };
+    const commitCall = { ...call, impatient: Boolean(options.idempotent) };
+    const tx = new BufferedTransaction(gateways, call);
     let result: T;
     try {
       result = await fn(tx);
@@ -75,8 +76,14 @@ export async function update<T>(
   let mayHaveCommitted = false;
   try {
     for (let runs = 1; ; runs++) {
-      const done = await runOnce();
-      if (done) return done.result;
+      try {
+        const done = await runOnce();
+        if (done) return done.result;
+      } catch (error) {
+        // The whole function runs again at the new site, however long the switch has taken.
+        if (error instanceof SiteChangedError) continue;
+        throw error;
+      }
       if (performance.now() >= deadline) {
         throw new ConflictError(`the update has not committed in ${runs} runs and ${gateways.timeoutMs} ms`);
       }

@@ -1,14 +1,16 @@
 import type { IncomingMessage } from "node:http";
-import { FlotillaError, gatewayError, InvalidRequestError, UnavailableError } from "./errors.js";
-import { maxMessageBytes, notFromGateway, parseJson } from "./exchange.js";
+import { FlotillaError, gatewayError, InvalidRequestError, SiteChangedError, UnavailableError } from "./errors.js";
+import { type Monitor, maxMessageBytes, notFromGateway, parseJson } from "./exchange.js";
 import type { Gateways } from "./gateways.js";
 import { checkOptions, type Data, toKey } from "./input.js";
 import { commitTsOf, decode, type Entry, type JsonData, type JsonValue, toEntry } from "./protocol.js";
 import { type RangeOptions, toRange } from "./range.js";
+import type { Pin } from "./sites.js";
 import { backoffMs, onAbort, type Signals, sleep, throwIfAborted } from "./waiting.js";
 import { WatchProgress } from "./watch-progress.js";
 
 const maxSilenceMs = 35_000; // a gateway sends a comment every 25 seconds
+const lateMs = 3_000; // marks arrive every second or two, so a longer silence may mean that the site is lost
 
 export interface WatchOptions extends RangeOptions {
   /** Selects one key, instead of a range. */
@@ -36,7 +38,9 @@ export async function* watch(gateways: Gateways, options: WatchOptions): AsyncGe
   checkOptions(options, "prefix", "start", "end", "key", "since", "contents", "signal");
   const keys = selectKeys(options);
   const signals = [options.signal, gateways.closed];
-  const progress = new WatchProgress(options.since, Boolean(options.contents));
+  const { sites } = gateways;
+  let pin: Pin = {};
+  let progress = new WatchProgress(options.since, Boolean(options.contents));
   let hasBegun = false;
 
   for (let failures = 0; ; failures++) {
@@ -46,13 +50,15 @@ export async function* watch(gateways: Gateways, options: WatchOptions): AsyncGe
       const query = { ...keys, ...progress.resumeQuery() };
       const opened = await gateways.send(
         { path: "/v1/watch", query, writes: false, read: acceptStream },
-        { signals, ownConnection: true },
+        { signals, pin, ownConnection: true },
       );
       gateway = opened.gateway;
       hasBegun = true;
 
-      for await (const line of lines(opened.result, signals)) {
+      const monitor = (giveUp: () => void) => sites.whileWaiting(pin.promotion, lateMs, giveUp);
+      for await (const line of lines(opened.result, signals, monitor)) {
         throwIfAborted(signals);
+        sites.check(pin); // an old site that is cut off may still send events
         const event = line.startsWith("data:") ? toEvent(parseJson(line.slice("data:".length), "event")) : undefined;
         if (event?.type === "resolved") failures = 0;
         if (event && progress.accept(event)) yield event;
@@ -61,11 +67,22 @@ export async function* watch(gateways: Gateways, options: WatchOptions): AsyncGe
       options.signal?.throwIfAborted();
       if (gateways.closed.aborted) return;
 
+      // A promoted site rejects a position of the other site. Any other cause recurs without the position.
+      const hasCallersPosition = !hasBegun && progress.resumeQuery().since !== undefined;
+      const isRejected = error instanceof FlotillaError && error.code === "failed_precondition";
+      if (error instanceof SiteChangedError || (hasCallersPosition && isRejected && sites.highest)) {
+        // The new site has its own history, so only its contents can follow.
+        pin = {};
+        progress = new WatchProgress(undefined, true);
+        failures = 0;
+        continue;
+      }
+
       // A watch that has begun waits through any outage. Before that, the address may be wrong.
       const isFinal = error instanceof FlotillaError && !(error instanceof UnavailableError);
       if (isFinal || !hasBegun) throw error;
     }
-    if (gateway !== undefined) gateways.leave(gateway);
+    if (gateway !== undefined) sites.leave(gateway);
   }
 }
 
@@ -83,24 +100,33 @@ async function acceptStream(response: IncomingMessage): Promise<IncomingMessage>
 }
 
 /** Yields the complete lines of a response, and closes its connection at the end. */
-async function* lines(response: IncomingMessage, signals: Signals): AsyncGenerator<string> {
+async function* lines(response: IncomingMessage, signals: Signals, monitor: Monitor): AsyncGenerator<string> {
   const close = () => response.destroy();
   const stopListening = onAbort(signals, close);
-  let silence = setTimeout(close, maxSilenceMs);
+  const beginSilence = () => {
+    const timer = setTimeout(close, maxSilenceMs);
+    const stopMonitoring = monitor(close);
+    return () => {
+      clearTimeout(timer);
+      stopMonitoring();
+    };
+  };
+
+  let endSilence = beginSilence();
   try {
     throwIfAborted(signals);
     let unfinished = "";
     for await (const chunk of response.setEncoding("utf8")) {
-      clearTimeout(silence); // the time that the caller takes is not the gateway's silence
+      endSilence(); // the time that the caller takes is not the gateway's silence
       const parts: string[] = chunk.split("\n");
       parts[0] = unfinished + parts[0];
       unfinished = parts.pop() ?? "";
       if (unfinished.length > maxMessageBytes) throw new FlotillaError("failed", "an event is too large");
       yield* parts;
-      silence = setTimeout(close, maxSilenceMs);
+      endSilence = beginSilence();
     }
   } finally {
-    clearTimeout(silence);
+    endSilence();
     stopListening();
     close();
   }

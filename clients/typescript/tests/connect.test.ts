@@ -39,6 +39,25 @@ test("a client folder gives the gateways, the certificate and the keyspace", asy
   assert.equal(mock.connections, 1);
 });
 
+test("a client folder names the other site", async (t) => {
+  const { dir, save, tls } = newFolder(t);
+  const own = await serveTls(t, { ...tls, ca: newFolder(t).tls.ca, requestCert: true }, fail("not_serving"));
+  const other = await serveTls(t, { ...tls, requestCert: true }, succeed);
+  save(`gateways = ['${new URL(own.url).host}']`);
+  writeFileSync(
+    join(dir, "other-site.toml"),
+    `# a comment\nschedulers = []\ngateways = ['${new URL(other.url).host}']`,
+  );
+
+  const db = await connectDir(dir);
+  t.after(() => db.close());
+  assert.equal(await db.get("a"), undefined);
+  assert.deepEqual([own.connections, other.requests.length], [1, 1]);
+
+  writeFileSync(join(dir, "other-site.toml"), "keyspace = 'shop'");
+  await assert.rejects(connectDir(dir), { code: "invalid_config", message: /other-site.toml, line 1/ });
+});
+
 test("client.toml may be saved and formatted in any usual way", async (t) => {
   const { dir, save } = newFolder(t);
   const text = `# it's a comment\nschedulers=[]\n gateways = [\n "a:1", # not "c:3"\n '[::1]:2',\n]\n"keyspace" = 'x#y' # z`;

@@ -10,7 +10,14 @@ import { gatewayUrl } from "./cluster.js";
 
 export type Request = { url: URL; method: string; headers: http.IncomingHttpHeaders; body: string };
 export type Handler = (response: http.ServerResponse, request: Request) => unknown;
-export type Mock = { url: string; server: http.Server; requests: Request[]; connections: number };
+export type Mock = {
+  url: string;
+  server: http.Server;
+  requests: Request[];
+  connections: number;
+  /** Responds to /serving, which does not count as a request. */
+  probe: Handler;
+};
 
 /** Gives each request to the next handler, and all further requests to the last. */
 export function serve(t: TestContext, ...handlers: Handler[]): Promise<Mock> {
@@ -24,13 +31,14 @@ export function serveTls(t: TestContext, options: https.ServerOptions, ...handle
 async function listen(t: TestContext, server: http.Server, scheme: string, handlers: Handler[]): Promise<Mock> {
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const mock: Mock = { url, server, requests: [], connections: 0 };
+  const mock: Mock = { url, server, requests: [], connections: 0, probe: fail("no_route") };
   t.after(() => server.close().closeAllConnections());
 
   server.on("connection", () => mock.connections++);
   server.on("request", async (incoming, response) => {
     const { method = "", headers } = incoming;
     const request = { url: new URL(`${url}${incoming.url}`), method, headers, body: `${await buffer(incoming)}` };
+    if (request.url.pathname === "/serving") return void mock.probe(response, request);
     const count = mock.requests.push(request);
     handlers[Math.min(count, handlers.length) - 1]?.(response, request);
   });
@@ -54,6 +62,15 @@ export function json(body: object): Handler {
 
 export function fail(code: string): Handler {
   return (response) => response.writeHead(503, { "Flotilla-Error-Code": code }).end(`{"code":"${code}","error":"no"}`);
+}
+
+/** Sends the events, and then a part of another. The connection stays open unless the last is "cut". */
+export function stream(...events: (object | "cut")[]): Handler {
+  const lines = events.filter((event) => event !== "cut").map((event) => `data: ${JSON.stringify(event)}\n\n`);
+  return (response) => {
+    response.writeHead(200, { "Content-Type": "text/event-stream" });
+    response.write(`: comment\n\n${lines.join("")}data: {"eve`, () => events.includes("cut") && response.end());
+  };
 }
 
 export const forward: Handler = (response, request) => {

@@ -4,21 +4,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { TooOldError, UnavailableError, type WatchEvent } from "../src/index.js";
 import { WatchProgress } from "../src/watch-progress.js";
 import { open, openInOrder, unique, until } from "./cluster.js";
-import { fail, type Handler, type Mock, serve, stopped } from "./servers.js";
+import { fail, type Mock, serve, stopped, stream } from "./servers.js";
 
 const put = (key: string, ts: number, contents = false) => ({ event: "put", key, commit_ts: `${ts}`, contents });
 const mark = (ts: number) => ({ event: "resolved", position: `1:${ts}:k5` });
 const reset = { event: "reset", start: "", end: "" };
 const tooOld = { event: "error", code: "too_old", error: "too old" };
-
-/** Sends the events, and then a part of another. The connection stays open unless the last is "cut". */
-function stream(...events: (object | "cut")[]): Handler {
-  const lines = events.filter((event) => event !== "cut").map((event) => `data: ${JSON.stringify(event)}\n\n`);
-  return (response) => {
-    response.writeHead(200, { "Content-Type": "text/event-stream" });
-    response.write(`: comment\n\n${lines.join("")}data: {"eve`, () => events.includes("cut") && response.end());
-  };
-}
 
 /** Describes the events up to the error too_old, with which the mocks end. */
 async function describeAll(events: AsyncIterable<WatchEvent>): Promise<string> {
