@@ -127,8 +127,8 @@ func (c *Client) readElsewhere(ctx context.Context, t target, r *region) (answer
 func (c *Client) afterLookup(ctx context.Context, p *retrier, err error) error {
 	var final *Refused
 	switch {
-	case errors.Is(err, ErrClosed):
-		return ErrClosed
+	case errors.Is(err, ErrClosed), errors.Is(err, errMoved):
+		return closedError(c.ctx, ErrClosed)
 	case errors.As(err, &final):
 		return final
 	}
@@ -150,7 +150,7 @@ func (c *Client) afterFailure(ctx context.Context, p *retrier, r *region, cmd co
 		}
 	}
 	if closed {
-		return ErrClosed
+		return closedError(c.ctx, err)
 	}
 	if e := ctxError(ctx, p); e != nil {
 		return e

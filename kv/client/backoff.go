@@ -98,7 +98,7 @@ func (p *retrier) pause(ctx context.Context, kind obstacle, cause error, hint ti
 	if err := ctxError(ctx, p); err != nil {
 		return err
 	}
-	return ErrClosed
+	return closedError(p.client, ErrClosed)
 }
 
 func (p *retrier) note(cause error) {

@@ -59,6 +59,9 @@ func (c *Client) rawBatchGet(ctx context.Context, keys [][]byte) ([][]byte, erro
 // than once, the last value wins. BatchPut is not atomic: after an error any of the pairs
 // may have been set, and after [*OutcomeUnknown] some may still be set later.
 func (c *Client) BatchPut(ctx context.Context, pairs []Pair, ttl time.Duration) error {
+	if c.pair != nil {
+		return onSite(ctx, c, func(c *Client) error { return c.BatchPut(ctx, pairs, ttl) })
+	}
 	seconds, err := ttlSeconds("batch put", ttl)
 	if err != nil {
 		return err
@@ -101,6 +104,9 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.
 
 // BatchDelete removes raw keys. Like [Client.BatchPut], it is not atomic.
 func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
+	if c.pair != nil {
+		return onSite(ctx, c, func(c *Client) error { return c.BatchDelete(ctx, keys) })
+	}
 	in, err := c.rawKeys(ctx)
 	if err != nil {
 		return err

@@ -19,6 +19,9 @@ import (
 // BatchDelete, CompareAndSwap, CompareAndDelete, DeleteRange, GetKeyTTL and Checksum are only for raw
 // keys. The methods about locks and histories, and Peek, are for tools that inspect or repair a cluster.
 type Client struct {
+	pair     *pair  // nil unless Options.OtherSite is set, and then the only field in use
+	promoted uint64 // Standby.Promoted of the cluster, if a pair has chosen it
+
 	options    Options
 	locator    closing
 	regions    *cache.Cache
@@ -36,7 +39,7 @@ type Client struct {
 	decidedCluster, transactionalCluster atomic.Bool // as far as the client knows; see kind.go
 
 	ctx       context.Context // of streams, look-ups and pauses; ends with Close
-	cancel    context.CancelFunc
+	cancel    context.CancelCauseFunc
 	following sync.WaitGroup // the watch of the topology
 	once      sync.Once
 	owned     func() // closes the scheduler client that Dial opened
@@ -50,7 +53,7 @@ type region = cache.Region
 func New(l Locator, o Options) *Client {
 	o = o.withDefaults()
 	c := &Client{options: o, scope: scope.New(o.Keyspace, o.AllKeyspaces, l, o.Env), owned: func() {}}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.locator = closing{Locator: l, client: c.ctx}
 	c.followUps.Env, c.followUps.Client = c.options.Env, c.ctx
 	c.regions = cache.New(c.locator, c.options.ClusterID, c.options.Env)
@@ -71,9 +74,13 @@ func New(l Locator, o Options) *Client {
 // then closes the connections. Operations in progress fail with [ErrClosed], or with
 // [*OutcomeUnknown] if they have already sent a write.
 func (c *Client) Close() {
+	if c.pair != nil {
+		c.pair.close()
+		return
+	}
 	c.once.Do(func() {
 		c.followUps.Wait()
-		c.cancel()
+		c.cancel(ErrClosed)
 		c.following.Wait()
 		c.stores.Close()
 		c.owned()

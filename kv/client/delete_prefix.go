@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -18,6 +19,14 @@ const deletePrefixKeys = 4096
 // that the deletion has found. So up to that number, a key that is renamed does not escape. If new
 // keys keep changing before the call can lock them, it fails when Options.Budget ends.
 func (k TxnKeys) DeletePrefix(ctx context.Context, prefix []byte) (deleted int, last Timestamp, _ error) {
+	if k.client.pair != nil { // the other site may still have the keys that this call has deleted
+		err := onSite(ctx, k.client, func(c *Client) error {
+			n, commit, err := c.Txn().DeletePrefix(ctx, prefix)
+			deleted, last = deleted+n, cmp.Or(commit, last)
+			return err
+		})
+		return deleted, last, err
+	}
 	if len(prefix) == 0 {
 		return 0, 0, refused("delete prefix", "the prefix is empty, which would delete all keys")
 	}

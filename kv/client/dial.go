@@ -29,18 +29,20 @@ func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options)
 	if tls == nil {
 		tls = &security.TLS{}
 	}
-	o = o.withDefaults()
-	creds, err := tls.Credentials(o.Logger)
-	if err != nil {
-		return nil, err
-	}
-	s, err := scheduler.New(ctx, endpoints, scheduler.Options{Logger: o.Logger, TLS: tls, Env: o.Env})
+	creds, err := tls.Credentials(o.withDefaults().Logger)
 	if err != nil {
 		return nil, err
 	}
 	o.DialOptions = append([]grpc.DialOption{grpc.WithTransportCredentials(creds)}, o.DialOptions...)
-	c := New(Scheduler(s), withCluster(o, s.ClusterID()))
-	c.owned, c.locator.owned = s.Close, true
+	if len(o.OtherSite) > 0 {
+		return dialPair(ctx, endpoints, tls, o)
+	}
+
+	s, err := scheduler.New(ctx, endpoints, scheduler.Options{Logger: o.Logger, TLS: tls, Env: o.Env})
+	if err != nil {
+		return nil, err
+	}
+	c := newOwning(s, o)
 	if _, err := c.Keyspace(ctx); err != nil {
 		c.Close()
 		return nil, err
@@ -54,7 +56,8 @@ func Dial(ctx context.Context, endpoints []string, tls *security.TLS, o Options)
 
 // DialDir is like [Dial], with the addresses and the certificate of a client folder, such as one
 // that flotilla app add has written. If dir is empty, the variable FLOTILLA_CLIENT_DIR names the
-// folder. The client works in the folder's keyspace, unless o names another.
+// folder. The client works in the folder's keyspace, unless o names another. With the folder of an
+// application of a pair of sites, it uses the site that serves.
 func DialDir(ctx context.Context, dir string, o Options) (*Client, error) {
 	dir = cmp.Or(dir, os.Getenv(clientdir.Variable))
 	settings, err := clientdir.Read(dir)
@@ -62,14 +65,25 @@ func DialDir(ctx context.Context, dir string, o Options) (*Client, error) {
 		return nil, err
 	}
 
+	other, err := clientdir.ReadOtherSite(dir)
+	if err != nil {
+		return nil, err
+	}
+	if other != nil && len(o.OtherSite) == 0 {
+		o.OtherSite = other.Schedulers
+	}
+
 	tls := clientdir.TLS(dir)
 	o.Keyspace = cmp.Or(o.Keyspace, settings.Keyspace)
 	return Dial(ctx, settings.Schedulers, &tls, o)
 }
 
-func withCluster(o Options, id uint64) Options {
-	o.ClusterID = id
-	return o
+// newOwning returns a client of the cluster of s, whose Close closes s.
+func newOwning(s *scheduler.Client, o Options) *Client {
+	o.ClusterID = s.ClusterID()
+	c := New(Scheduler(s), o)
+	c.owned, c.locator.owned = s.Close, true
+	return c
 }
 
 // Scheduler returns a [Locator] that queries s. It also implements [Timestamps].

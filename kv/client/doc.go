@@ -48,6 +48,20 @@
 // These error types, and the errors such as [ErrConflict], have a method Code() string. It returns a
 // stable name for logs and metrics, which docs/reference/errors.md explains.
 //
+// # A pair of sites
+//
+// A cluster and its standby form a pair. With the client folder of a pair, or with Options.OtherSite,
+// the client asks both sites for their roles once a second. It uses the site that serves, and never one
+// whose promotion has a lower number than it has seen. During a switch, calls wait.
+//
+//   - A call that had no effect is repeated at the new site. Update and View call their function again.
+//   - An [*OutcomeUnknown] is returned, and the new site cannot settle it.
+//   - A transaction from Begin, a view of a chosen time and an iterator that has begun fail with
+//     [ErrNotServing]. Timestamps of the old site mean nothing at the new one.
+//   - A watch continues with [EventReset], and locks are lost.
+//
+// If the variable FLOTILLA_REHEARSAL is 1, such a client uses only a site that rehearses a promotion.
+//
 // # Transactional and raw keys
 //
 // Clusters and keyspaces have transactional keys unless somebody has chosen raw ones. Each call of

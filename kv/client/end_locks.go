@@ -75,6 +75,7 @@ func (e *Stuck) Unwrap() error { return e.Cause }
 // SweepLocks is like [Client.EndLocks], but describes the locks that remain. A transaction that the
 // stores refuse to end is no error.
 func (c *Client) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (LocksLeft, error) {
+	c = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return LocksLeft{}, err

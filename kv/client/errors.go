@@ -57,6 +57,10 @@ func (e *Deadlock) Is(target error) bool { return target == ErrDeadlock }
 // that it needs. A new transaction can succeed.
 var ErrTooOld = errcode.New(errcode.TooOld, "the transaction "+request.TooOldText)
 
+// ErrNotServing matches the error of a request to a standby or a demoted cluster, and to a site that
+// the client of a pair has left. The request had no effect, so it may be sent to the other site.
+var ErrNotServing = errcode.New(errcode.NotServing, "the site does not serve")
+
 // These match the [*Refused] of a request that the cluster's keyspaces and rights do not allow.
 var (
 	ErrPermissionDenied = errcode.New(errcode.PermissionDenied, string(keyspace.Denied))
@@ -129,25 +133,30 @@ type Refused struct {
 	Reason string
 }
 
-func (e *Refused) Error() string { return e.Op + ": refused: " + e.Reason }
+func (e *Refused) Error() string { return e.Op + ": refused: " + withoutWireReason(e.Reason) }
 
-// Code returns "wrong_data_kind", "too_old", "permission_denied", "failed_precondition" or "rejected".
-func (e *Refused) Code() string {
-	switch r := keyspace.ParseRefusal(e.Reason); {
-	case r == nil:
-		return errcode.FromStoreText(e.Reason)
-	case r.Reason == keyspace.Denied:
-		return errcode.PermissionDenied
-	case r.Reason == keyspace.WrongKind:
-		return errcode.WrongDataKind
+// withoutWireReason removes the words about a keyspace with which a cluster that does not serve begins
+// its refusal. They are only for the clients of TiKV and of earlier releases.
+func withoutWireReason(text string) string {
+	if r := keyspace.ParseRefusal(text); r != nil && r.Code() == errcode.NotServing {
+		return r.Detail
 	}
-	return errcode.FailedPrecondition
+	return text
+}
+
+// Code returns "wrong_data_kind", "too_old", "permission_denied", "not_serving", "failed_precondition"
+// or "rejected".
+func (e *Refused) Code() string {
+	if r := keyspace.ParseRefusal(e.Reason); r != nil {
+		return r.Code()
+	}
+	return errcode.FromStoreText(e.Reason)
 }
 
 // Is reports whether target is the reason, such as [ErrTooOld] or [ErrPermissionDenied].
 func (e *Refused) Is(target error) bool {
 	if r := keyspace.ParseRefusal(e.Reason); r != nil {
-		return target == catalogErrors[r.Reason]
+		return target == catalogErrors[r.Reason] || target == ErrNotServing && r.Code() == errcode.NotServing
 	}
 	return target == ErrTooOld && e.Code() == errcode.TooOld
 }

@@ -75,6 +75,9 @@ func expiring(p Pair, seconds uint64, now int64) PairTTL {
 // TTL if that is 0. It thus copies what [Client.ScanTTL] returns. A pair that has expired already
 // removes its key.
 func (c *Client) BatchPutTTL(ctx context.Context, pairs []PairTTL) error {
+	if c.pair != nil {
+		return onSite(ctx, c, func(c *Client) error { return c.BatchPutTTL(ctx, pairs) })
+	}
 	type expiry struct {
 		at    int64  // a Unix time, or else
 		after uint64 // seconds, which the store counts on its own clock

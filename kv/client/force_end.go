@@ -80,6 +80,7 @@ type EndingPart struct {
 // PlanEnd returns what [Client.ForceEnd] would do with the transaction that started at start. It
 // changes nothing. It asks every region that the client sees for its locks.
 func (c *Client) PlanEnd(ctx context.Context, start Timestamp) (*Ending, error) {
+	c = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return nil, err
@@ -126,6 +127,7 @@ func (c *Client) planEnd(ctx context.Context, in *scope.Keys, start Timestamp) (
 //
 // After an error any of the locks may remain, and another call continues the work.
 func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) (*Ending, error) {
+	c = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return nil, err

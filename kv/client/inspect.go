@@ -80,6 +80,7 @@ func (c *Client) History(ctx context.Context, key []byte) (History, error) {
 // history asks the store to stop after about limit bytes, unless that is 0. Stores of earlier
 // releases ignore the limit.
 func (c *Client) history(ctx context.Context, key []byte, limit int) (History, error) {
+	c = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return History{}, err
@@ -131,6 +132,7 @@ func historyOf(in *scope.Keys, key []byte, info *kvrpcpb.MvccInfo) (h History) {
 func (c *Client) Locks(ctx context.Context, from, to []byte, upTo Timestamp) iter.Seq2[Lock, error] {
 	from, to = bytes.Clone(from), bytes.Clone(to)
 	return func(yield func(Lock, error) bool) {
+		c := c.lastSite()
 		in, err := c.txnKeys(ctx)
 		if err != nil {
 			yield(Lock{}, err)

@@ -28,6 +28,9 @@ type Keyspace struct {
 
 // Keyspace returns the keyspace that Options.Keyspace names, or the zero value if that is empty.
 func (c *Client) Keyspace(ctx context.Context) (Keyspace, error) {
+	if c.pair != nil {
+		return onSite1(ctx, c, func(c *Client) (Keyspace, error) { return c.Keyspace(ctx) })
+	}
 	txn, err := c.txnKeys(ctx)
 	k := c.scope.Keyspace()
 	if err != nil || k == nil {

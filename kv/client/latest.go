@@ -22,6 +22,9 @@ func (k TxnKeys) GetLatest(ctx context.Context, key []byte) (value []byte, found
 // GetLatestEntry is like [TxnKeys.GetLatest], and also returns when the key was committed, and its
 // deadline.
 func (k TxnKeys) GetLatestEntry(ctx context.Context, key []byte) (e Entry, found bool, err error) {
+	if k.client.pair != nil {
+		return onSite2(ctx, k.client, func(c *Client) (Entry, bool, error) { return c.Txn().GetLatestEntry(ctx, key) })
+	}
 	c := k.client
 	in, err := c.txnKeys(ctx)
 	if err != nil {

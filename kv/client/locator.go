@@ -79,10 +79,10 @@ func either(ctx, client context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// closedError returns err, or ErrClosed for any error of a closed client.
+// closedError returns err, or for any error of a closed client the reason: ErrClosed or errMoved.
 func closedError(client context.Context, err error) error {
 	if err != nil && client.Err() != nil {
-		return ErrClosed
+		return context.Cause(client)
 	}
 	return err
 }

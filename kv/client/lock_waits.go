@@ -35,6 +35,7 @@ type LockWait struct {
 // the waits on the others together with the error. The client must come from [Dial], or have the
 // Locator from [Scheduler].
 func (c *Client) LockWaits(ctx context.Context) ([]LockWait, error) {
+	c = c.lastSite()
 	p := c.newRetrier("lock waits")
 	l, ok := c.locator.Locator.(locator)
 	if !ok || c.options.Transport != nil {

@@ -26,6 +26,10 @@ type Options struct {
 	// client sees all keys but those of V2 keyspaces.
 	Keyspace string
 
+	// OtherSite has the schedulers of the other cluster of a pair of sites. The client then uses the site
+	// that serves, as the package comment explains. [DialDir] takes it from the folder, and [New] ignores it.
+	OtherSite []string
+
 	// AllKeyspaces is for tools that cover the whole cluster. Stores then hide no keyspace, refuse
 	// what the caller may not read, and let an administrator into disabled and full keyspaces. Unless
 	// Keyspace is set too, keys include their prefixes, and the raw keys of a transactional cluster
@@ -47,6 +51,7 @@ type Options struct {
 
 	// Budget limits how long a request is retried after its first failure, unless its
 	// context ends earlier. It is checked between attempts. The default is 20 seconds.
+	// With OtherSite it also limits the wait for a site that serves, whose default is a minute.
 	Budget time.Duration
 
 	// Patience limits how long one attempt waits for its response. The default is 30 seconds.

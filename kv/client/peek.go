@@ -26,6 +26,9 @@ func (c *Client) PeekEntries(ctx context.Context, s Scan) iter.Seq2[Entry, error
 }
 
 func peek[T any](ctx context.Context, c *Client, s Scan, read func(*Tx, context.Context, Scan) iter.Seq2[T, error]) iter.Seq2[T, error] {
+	if c.pair != nil {
+		return rangeOnSite(ctx, c, func(c *Client) iter.Seq2[T, error] { return peek(ctx, c, s, read) })
+	}
 	return func(yield func(T, error) bool) {
 		if err := c.View(ctx, func(tx *Tx) error {
 			tx.ignoresLocks = true

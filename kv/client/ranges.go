@@ -13,6 +13,9 @@ import (
 // bound. After an error any of the keys may have been removed. For transactional keys, use
 // [Tx.DeleteRange] or [TxnKeys.DeletePrefix].
 func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
+	if c.pair != nil {
+		return onSite(ctx, c, func(c *Client) error { return c.DeleteRange(ctx, from, to) })
+	}
 	err := c.overRange(ctx, "delete range", from, to,
 		func(start, end []byte) command { return &wire.RawDeleteRange{Start: start, End: end} },
 		func(a answer) error { return refused("delete range", a.(*kvrpcpb.RawDeleteRangeResponse).Error) })
@@ -30,6 +33,9 @@ type Checksum struct {
 // Checksum returns the checksum of the raw pairs in [from, to), which the stores compute
 // region by region. An empty to means no upper bound.
 func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, err error) {
+	if c.pair != nil {
+		return onSite1(ctx, c, func(c *Client) (Checksum, error) { return c.Checksum(ctx, from, to) })
+	}
 	err = c.overRange(ctx, "checksum", from, to,
 		func(start, end []byte) command { return &wire.RawChecksum{Start: start, End: end} },
 		func(a answer) error {

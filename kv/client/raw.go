@@ -70,6 +70,9 @@ func (c *Client) rawDelete(ctx context.Context, key []byte) error {
 // GetKeyTTL returns the remaining time to live of a raw key, or 0 if the key does not expire. The
 // time is rounded down to whole seconds, but is at least one second.
 func (c *Client) GetKeyTTL(ctx context.Context, key []byte) (ttl time.Duration, found bool, err error) {
+	if c.pair != nil {
+		return onSite2(ctx, c, func(c *Client) (time.Duration, bool, error) { return c.GetKeyTTL(ctx, key) })
+	}
 	seconds, found, err := c.secondsLeft(ctx, key)
 	return rawTimeLeft(seconds), found, c.advise(err, "Tx.GetEntry in Client.View")
 }
@@ -102,6 +105,9 @@ type Swap struct {
 // CompareAndSwap sets a raw key to value if its current value equals previous. A nil previous
 // requires that the key does not exist. The ttl works as in [Client.PutTTL].
 func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte, ttl time.Duration) (Swap, error) {
+	if c.pair != nil {
+		return onSite1(ctx, c, func(c *Client) (Swap, error) { return c.CompareAndSwap(ctx, key, previous, value, ttl) })
+	}
 	seconds, err := ttlSeconds("compare and swap", ttl)
 	if err != nil {
 		return Swap{}, err
@@ -113,6 +119,9 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 // CompareAndDelete removes a raw key if its current value equals previous. A nil previous requires
 // that the key does not exist. It returns [*Refused] if the store runs the first release, which lacks it.
 func (c *Client) CompareAndDelete(ctx context.Context, key, previous []byte) (Swap, error) {
+	if c.pair != nil {
+		return onSite1(ctx, c, func(c *Client) (Swap, error) { return c.CompareAndDelete(ctx, key, previous) })
+	}
 	swap, err := c.swap(ctx, &wire.RawSwap{Delete: true}, key, previous, nil)
 	return swap, c.advise(err, "Client.Txn().CompareAndDelete")
 }

@@ -16,6 +16,7 @@ import (
 // A [*Refused] means that only [Client.ForceEnd] may be able to end a transaction. After an error,
 // any of the locks may remain.
 func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err error) {
+	c = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return 0, err

@@ -32,6 +32,9 @@ func (t Timestamp) Time() time.Time { return base.Time(uint64(t)) }
 // Now returns a new timestamp. It is later than the commit of every transaction that
 // succeeded before the call.
 func (c *Client) Now(ctx context.Context) (Timestamp, error) {
+	if c.pair != nil {
+		return onSite1(ctx, c, func(c *Client) (Timestamp, error) { return c.Now(ctx) })
+	}
 	// A commit timestamp that a store has calculated may equal the scheduler's next one.
 	if _, err := c.timestamp(ctx); err != nil {
 		return 0, err

@@ -125,7 +125,8 @@ func (k *committer) afterDoubt(ctx context.Context, cause error) (version uint64
 }
 
 func (k *committer) unknown(cause error) error {
-	return &OutcomeUnknown{Op: "commit", Cause: &undecided{cause: cause, start: k.tx.start, primary: k.primary}}
+	cluster := k.tx.client.options.ClusterID
+	return &OutcomeUnknown{Op: "commit", Cause: &undecided{cause: cause, cluster: cluster, start: k.tx.start, primary: k.primary}}
 }
 
 // A reader pushes the commit timestamp of a lock that it meets, and the writer must then get a

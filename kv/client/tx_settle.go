@@ -12,6 +12,7 @@ import (
 // undecided is the cause of a commit's unknown outcome. It names the transaction for Settle.
 type undecided struct {
 	cause   error
+	cluster uint64 // the id of the only cluster that can know the outcome, or 0
 	start   uint64
 	primary []byte
 	final   bool // Settle has found that the stores no longer know the outcome
@@ -35,17 +36,41 @@ func (e *undecided) Is(target error) bool {
 //
 // Once the GC safe point has passed the transaction's start, the stores may have deleted its traces.
 // Unless they still have its commit, the *OutcomeUnknown then matches [ErrTooOld], and is final.
-// The same holds after a range deletion has covered the transaction's primary key.
+// The same holds after a range deletion has covered the transaction's primary key, and after a switch
+// of sites.
 func (c *Client) Settle(ctx context.Context, unknown error) (commit Timestamp, err error) {
+	c = c.lastSite()
 	var tx *undecided
 	if !errors.As(unknown, &tx) {
 		return 0, &Refused{Op: "settle", Reason: "the error is not the unknown outcome of a transaction"}
 	}
+
+	// A standby copies keys without their transactions, so it would report every one as rolled back.
+	otherCluster := tx.cluster != 0 && c.options.ClusterID != 0 && tx.cluster != c.options.ClusterID
+	if otherCluster || tx.start < c.promoted {
+		return 0, tx.remains(otherSiteError{})
+	}
+
 	version, err := c.settle(ctx, tx.start, tx.primary)
 	if err != nil {
-		return 0, &OutcomeUnknown{Op: "settle", Cause: &undecided{cause: err, start: tx.start, primary: tx.primary, final: errors.Is(err, ErrTooOld)}}
+		return 0, tx.remains(err)
 	}
 	return Timestamp(version), nil
+}
+
+// otherSiteError matches ErrTooOld, by which callers recognize an unknown outcome that is final.
+type otherSiteError struct{}
+
+func (otherSiteError) Is(target error) bool { return target == ErrTooOld }
+func (otherSiteError) Error() string {
+	return "it ran at another site or before the last promotion, so only the keys can show whether it has committed"
+}
+
+// remains returns the error of an attempt to settle the transaction that has failed.
+func (e *undecided) remains(cause error) error {
+	next := *e
+	next.cause, next.final = cause, errors.Is(cause, ErrTooOld)
+	return &OutcomeUnknown{Op: "settle", Cause: &next}
 }
 
 // isUndecided reports whether err is the unknown outcome of this transaction's commit. A function of
@@ -74,7 +99,7 @@ func (tx *Tx) awaitOutcome(ctx context.Context, unknown error) (committed bool, 
 
 		// Settle gives up at once if a busy store asks for a pause that exceeds the budget.
 		if ended := p.pause(ctx, connection, u.cause, 0); ended != nil {
-			return false, &OutcomeUnknown{Op: "settle", Cause: &undecided{cause: ended, start: u.start, primary: u.primary}}
+			return false, u.remains(ended)
 		}
 	}
 }

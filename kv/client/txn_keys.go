@@ -137,6 +137,9 @@ var errDiffers = errors.New("the value differs")
 // update runs fn in an optimistic transaction, which is cheapest. After a conflict it waits for its
 // turn: a key that clients increment all the time is always locked, so each new try would fail too.
 func (k TxnKeys) update(ctx context.Context, o TxOptions, fn func(*Tx) error) (Timestamp, error) {
+	if k.client.pair != nil {
+		return onSite1(ctx, k.client, func(c *Client) (Timestamp, error) { return c.Txn().update(ctx, o, fn) })
+	}
 	tx, err := k.client.BeginWith(ctx, o)
 	if err != nil {
 		return 0, err
@@ -149,6 +152,9 @@ func (k TxnKeys) update(ctx context.Context, o TxOptions, fn func(*Tx) error) (T
 
 // updateInTurn runs fn in a pessimistic transaction.
 func (k TxnKeys) updateInTurn(ctx context.Context, fn func(*Tx) error) (Timestamp, error) {
+	if k.client.pair != nil {
+		return onSite1(ctx, k.client, func(c *Client) (Timestamp, error) { return c.Txn().updateInTurn(ctx, fn) })
+	}
 	var last *Tx
 	err := k.client.UpdateWith(ctx, TxOptions{Pessimistic: true}, func(tx *Tx) error {
 		last = tx

@@ -52,6 +52,11 @@ type ViewOptions struct {
 // transaction sees a consistent snapshot, but may miss the client's own latest commits, and data
 // that an earlier one has seen.
 func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) error) error {
+	if c.pair != nil && o.At == 0 {
+		return onSite(ctx, c, func(c *Client) error { return c.ViewWith(ctx, o, fn) })
+	}
+	c = c.lastSite()
+
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return err

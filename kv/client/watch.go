@@ -71,7 +71,13 @@ type FeedStream interface {
 // The watch continues through splits, merges, moves and restarts. Once it has begun, it waits for an
 // unavailable cluster until ctx ends. A slow caller delays only its own watch, but fails with
 // [ErrTooOld] if it falls behind the GC safe point.
+//
+// The client of a pair continues at the other site with resets, which have the present contents. It
+// also begins with resets if Watch.After is from the other site, or from before the last promotion.
 func (c *Client) Watch(ctx context.Context, w Watch) iter.Seq2[Event, error] {
+	if c.pair != nil {
+		return func(yield func(Event, error) bool) { c.pair.watch(ctx, w, yield) }
+	}
 	return func(yield func(Event, error) bool) {
 		running, cancel := either(ctx, c.ctx)
 		defer cancel()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/sitehook"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -69,13 +70,22 @@ func processName() string {
 }
 
 // try makes one attempt. Each has a new value, so a value belongs to one token.
-func try(ctx context.Context, c *client.Client, name, holder string, o Options) (*Lock, error) {
+func try(ctx context.Context, c *client.Client, name, holder string, o Options) (l *Lock, _ error) {
 	ttl := cmp.Or(o.TTL, defaultTTL)
 	if ttl < minTTL {
 		return nil, &client.Refused{Op: "lock", Reason: fmt.Sprintf("the TTL is %v; give at least %v", ttl, minTTL)}
 	}
 
-	k := claim{client: c, key: []byte(name), value: newValue(holder), ttl: ttl}
+	err := sitehook.OnSite(ctx, c, func(site any, serving context.Context) (err error) {
+		k := claim{client: site.(*client.Client), caller: c, key: []byte(name), value: newValue(holder), ttl: ttl}
+		l, err = k.acquire(ctx, serving)
+		return err
+	})
+	return l, err
+}
+
+// acquire returns a lock that is lost when serving ends.
+func (k claim) acquire(ctx, serving context.Context) (*Lock, error) {
 	token, sent, err := k.create(ctx)
 	if client.IsOutcomeUnknown(err) {
 		_ = k.remove(ctx) // otherwise the key expires
@@ -89,11 +99,11 @@ func try(ctx context.Context, c *client.Client, name, holder string, o Options) 
 		sent, err = k.renew(ctx)
 	}
 	if err == nil && time.Since(sent) > k.giveUpAfter() {
-		err = fmt.Errorf("%w: the cluster responds too slowly for a TTL of %v", ErrLost, ttl)
+		err = fmt.Errorf("%w: the cluster responds too slowly for a TTL of %v", ErrLost, k.ttl)
 	}
 	if err != nil {
 		_ = k.remove(ctx) // otherwise the key expires
 		return nil, err
 	}
-	return hold(ctx, k, token, sent), nil
+	return hold(ctx, serving, k, token, sent), nil
 }

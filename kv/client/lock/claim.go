@@ -17,7 +17,8 @@ var pessimistic = client.TxOptions{Pessimistic: true}
 
 // A claim is one holder's value for a lock's key. Its methods are the steps of the protocol.
 type claim struct {
-	client *client.Client
+	client *client.Client // of one cluster, because a lock does not move to another site
+	caller *client.Client // the program's client, which may be that of a pair
 	key    []byte
 	value  string
 	ttl    time.Duration
@@ -75,14 +76,15 @@ func (k claim) renew(ctx context.Context) (sent time.Time, err error) {
 	return sent, err
 }
 
-// remove deletes the key if it has the value, even if ctx has ended.
+// remove deletes the key if it has the value, even if ctx has ended. After a switch of sites it deletes
+// the new site's copy, for which the next holder would otherwise have to wait.
 func (k claim) remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout)
 	defer cancel()
 
 	found := false
 	for {
-		err := k.client.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error {
+		err := k.caller.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error {
 			if err := k.guard(ctx, tx); err != nil {
 				return err
 			}

@@ -20,6 +20,8 @@ var (
 	errGone     = fmt.Errorf("%w: its key has expired, or was deleted or overwritten", ErrLost)
 	errReleased = fmt.Errorf("%w: it was released", ErrLost)
 
+	errSiteStopped = fmt.Errorf("%w: its site has stopped serving", ErrLost)
+
 	errNoDeadline = errcode.New(errcode.FailedPrecondition,
 		"the key is not a lock, because it never expires; choose another name, or delete the key")
 	errNoValue = errcode.New(errcode.FailedPrecondition,

@@ -27,11 +27,15 @@ type Lock struct {
 }
 
 // hold begins to renew a claim, whose last put was sent at the given time.
-func hold(ctx context.Context, k claim, token client.Timestamp, sent time.Time) *Lock {
+func hold(ctx, serving context.Context, k claim, token client.Timestamp, sent time.Time) *Lock {
 	l := &Lock{claim: k, token: token, turns: newTurns(), deadline: sent.Add(k.ttl)}
 	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	l.release = sync.OnceValue(l.stopAndRemove)
-	l.renewing.Go(func() { l.keepRenewed(sent) })
+	l.renewing.Go(func() {
+		stop := context.AfterFunc(serving, func() { l.end(errSiteStopped) })
+		defer stop()
+		l.keepRenewed(sent)
+	})
 	return l
 }
 
@@ -39,7 +43,8 @@ func hold(ctx context.Context, k claim, token client.Timestamp, sent time.Time) 
 // [context.Cause] matches [ErrLost].
 //
 // If renewals fail, it ends a quarter of the TTL before [Lock.Deadline]. If somebody deletes or
-// overwrites the key, it ends at the next renewal or guarded write.
+// overwrites the key, it ends at the next renewal or guarded write. It also ends as soon as the client
+// learns that the site has stopped serving.
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Token returns the fencing token, which is greater than that of every earlier holder. Another
@@ -109,6 +114,8 @@ func (l *Lock) keepRenewed(sent time.Time) {
 			timer.Reset(l.claim.giveUpAfter() - time.Since(sent))
 		case errors.Is(err, errGone):
 			l.end(err)
+		case errors.Is(err, client.ErrNotServing):
+			l.end(errSiteStopped)
 		case errors.Is(err, client.ErrClosed):
 			l.giveUp()
 		}

@@ -48,6 +48,10 @@ func (l *Lock) UpdateWith(ctx context.Context, o client.TxOptions, fn func(tx *c
 		return l.guard(ctx, tx)
 	})
 
+	if errors.Is(err, client.ErrNotServing) {
+		l.end(errSiteStopped)
+		return l.checkHeld()
+	}
 	if errors.As(err, new(*client.Canceled)) { // ctx may be the lock's own
 		return cmp.Or(l.checkHeld(), err)
 	}

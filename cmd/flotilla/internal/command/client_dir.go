@@ -55,6 +55,8 @@ func UseClientDir(c *cobra.Command) error {
 	}
 	files := clientdir.TLS(f.ClientDir)
 	take(&f.Scheduler, strings.Join(settings.Schedulers, ","), "scheduler", SchedulerVariable)
+	// The variable may repeat the folder's addresses, as it does for the child of flotilla lock.
+	f.folderSite = !c.Flags().Changed("scheduler") && f.Scheduler == strings.Join(settings.Schedulers, ",")
 	take(&f.tls.CAPath, files.CAPath, "ca-path", config.EnvName("security.ca-path"))
 	take(&f.tls.CertPath, files.CertPath, "cert-path", config.EnvName("security.cert-path"))
 	take(&f.tls.KeyPath, files.KeyPath, "key-path", config.EnvName("security.key-path"))

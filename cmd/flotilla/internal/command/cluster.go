@@ -41,6 +41,9 @@ type Cluster struct {
 	tls       security.TLS
 	session   *Session // nil outside the shell
 	allowEtcd bool     // see AllowingEtcd
+
+	folderSite bool // Scheduler has the addresses of the client folder, and no flag has named them
+	eitherSite bool // see OnEitherSite
 }
 
 // defaultTimeout is the time-out of the commands that do not wait for long operations.
@@ -247,25 +250,25 @@ func (f *Cluster) Connect(ctx context.Context, o client.Options, do func(*schedu
 	if err != nil {
 		return err
 	}
-	if f.session != nil {
+	other, err := f.otherSite()
+	if err != nil {
+		return err
+	}
+	if f.session != nil && (f.eitherSite || other == nil) { // the shell's client uses either site
 		return do(f.session.Scheduler, f.session.Client)
 	}
 
-	dialling, dialled := context.WithTimeout(ctx, cmp.Or(f.connect, f.Timeout))
-	s, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
-	dialled()
+	o.Keyspace = f.Keyspace
+	o.RawOnly = true // each command chooses the kind of keys itself, and some are only for raw keys
+	connect := f.connectCluster
+	if f.eitherSite && other != nil {
+		connect, o.OtherSite = f.connectPair, other
+	}
+	s, c, err := connect(ctx, endpoints, o)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	creds, err := f.tls.Credentials(nil)
-	if err != nil {
-		return &badCertificate{err}
-	}
-	o.ClusterID, o.DialOptions = s.ClusterID(), append(o.DialOptions, grpc.WithTransportCredentials(creds))
-	o.Keyspace = f.Keyspace
-	o.RawOnly = true // each command chooses the kind of keys itself, and some are only for raw keys
-	c := client.New(client.Scheduler(s), o)
 	defer c.Close()
 
 	k, err := c.Keyspace(ctx)
@@ -276,6 +279,24 @@ func (f *Cluster) Connect(ctx context.Context, o client.Options, do func(*schedu
 		return onlyForEtcd(k.Name)
 	}
 	return do(s, c)
+}
+
+// connectCluster returns the clients of one cluster.
+func (f *Cluster) connectCluster(ctx context.Context, endpoints []string, o client.Options) (*scheduler.Client, *client.Client, error) {
+	dialling, dialled := context.WithTimeout(ctx, cmp.Or(f.connect, f.Timeout))
+	defer dialled()
+	s, err := scheduler.New(dialling, endpoints, scheduler.Options{TLS: &f.tls, FailFast: true})
+	if err != nil {
+		return nil, nil, err
+	}
+
+	creds, err := f.tls.Credentials(nil)
+	if err != nil {
+		s.Close()
+		return nil, nil, &badCertificate{err}
+	}
+	o.ClusterID, o.DialOptions = s.ClusterID(), append(o.DialOptions, grpc.WithTransportCredentials(creds))
+	return s, client.New(client.Scheduler(s), o), nil
 }
 
 // WithScheduler is like WithClient for a client of the scheduler.

@@ -29,7 +29,7 @@ func (f *kvFlags) transactional() bool { return f.txn || f.at.Given() }
 
 // withKeys is like WithClient, but first sets f.txn unless the command works on raw keys.
 func (f *kvFlags) withKeys(do func(context.Context, *client.Client) error) error {
-	return f.WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
+	return f.OnEitherSite().WithClients(f.Timeout, client.Options{}, func(ctx context.Context, s *scheduler.Client, c *client.Client) error {
 		if f.transactional() {
 			f.halves.warn(ctx, c, true)
 		} else {

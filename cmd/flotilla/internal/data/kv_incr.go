@@ -56,7 +56,7 @@ expires keeps its deadline. Concurrent increments wait for each other, so none i
 			}
 			return f.increment(ctx, con, c, keys[0], delta)
 		}
-		return f.WithClients(f.Timeout, client.Options{}, run)
+		return f.OnEitherSite().WithClients(f.Timeout, client.Options{}, run)
 	}
 	return c
 }

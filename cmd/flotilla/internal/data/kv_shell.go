@@ -37,7 +37,7 @@ See docs/build/command-line.md#the-interactive-shell.`,
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 			defer cancel()
-			return f.Connect(ctx, client.Options{}, func(s *scheduler.Client, c *client.Client) error {
+			return f.OnEitherSite().Connect(ctx, client.Options{}, func(s *scheduler.Client, c *client.Client) error {
 				o.Client, o.Txn = c, f.txn
 				o.Kind = func(ctx context.Context) (kind.Kind, error) { return f.kindOfKeys(ctx, s, c) }
 				o.KV = func(ctx context.Context, transactional bool) *cobra.Command {

@@ -78,7 +78,7 @@ Use that form to keep a copy of the keys. See docs/build/watches.md.`,
 		w.prefix = command.Prefix(*prefix)
 		f.txn = f.txn || w.times.since.given() || w.watch.Transactions
 		f.WaitLong(c, command.NoTimeLimit)
-		return w.end(f.WithClients(f.Timeout, client.Options{}, w.run))
+		return w.end(f.OnEitherSite().WithClients(f.Timeout, client.Options{}, w.run))
 	}
 	return c
 }

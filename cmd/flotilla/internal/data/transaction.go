@@ -56,7 +56,7 @@ func printCommit(con *command.Console, f *kvFlags, at client.Timestamp) error {
 func (f *kvFlags) view(ctx context.Context, c *client.Client, fn func(*client.Tx) error) (err error) {
 	defer func() { err = adviseBlocked(err) }()
 	if !f.at.Given() {
-		return c.View(ctx, fn)
+		return transaction.ViewOnce(ctx, c, fn)
 	}
 	now, err := c.Now(ctx)
 	if err != nil {

@@ -64,7 +64,7 @@ func txnRun(con *command.Console, f *kvFlags) *cobra.Command {
 			if write >= 0 && f.at.Given() {
 				return command.Usage(fmt.Errorf("line %d: %s writes, and --at is only for scripts that read", statements[write].Line, statements[write].Verb))
 			}
-			return f.WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
+			return f.OnEitherSite().WithClient(client.Options{}, func(ctx context.Context, c *client.Client) error {
 				f.halves.warn(ctx, c, true)
 				if write >= 0 {
 					return commitScript(ctx, con, c, f, statements)

@@ -120,7 +120,7 @@ func (v *invocation) acquireAndRun() error {
 	}()
 
 	acquired := false
-	err := v.Connect(ctx, client.Options{}, func(_ *scheduler.Client, c *client.Client) error {
+	err := v.OnEitherSite().Connect(ctx, client.Options{}, func(_ *scheduler.Client, c *client.Client) error {
 		l, err := v.acquire(ctx, c)
 		if err != nil {
 			return err

@@ -153,7 +153,7 @@ func (s *session) statement(ctx context.Context, runner transaction.Runner, line
 	case !transactional:
 		return runOn(script.Raw{Client: s.Client})
 	case !statement.Writes():
-		return s.Client.View(ctx, func(tx *client.Tx) error { return runIn(&transaction.Attempt{Tx: tx}) })
+		return transaction.ViewOnce(ctx, s.Client, func(tx *client.Tx) error { return runIn(&transaction.Attempt{Tx: tx}) })
 	}
 
 	runner.Mode.WriteOnly = !statement.Reads()

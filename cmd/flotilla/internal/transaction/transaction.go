@@ -160,3 +160,14 @@ func (r Runner) settle(ctx context.Context, t *Attempt, unknown *client.OutcomeU
 	return 0, command.Advise(unknown,
 		fmt.Sprintf("flotilla txn key%s %s: the transaction has committed if a put or a delete has the start %d, and is undecided while it holds the lock", r.Flags.KeyspaceArgument(), cmp.Or(command.ShellWord(t.primary), "text:"), t.Tx.StartTS()))
 }
+
+// ViewOnce is like c.View for a function that prints, and so must not run again at another site.
+func ViewOnce(ctx context.Context, c *client.Client, fn func(*client.Tx) error) (result error) {
+	if err := c.View(ctx, func(tx *client.Tx) error {
+		result = fn(tx)
+		return nil
+	}); err != nil {
+		return err
+	}
+	return result
+}
