@@ -14,8 +14,8 @@ import (
 // laterRelease lists the changes that turn this checkout into a release of the next feature level.
 // They are all that such a release must do: a row in the table, and a store that asks for it.
 var laterRelease = []struct{ file, old, new string }{
-	{"internal/feature/feature.go", "const Newest = 8\n", "const Newest = 9\n\nconst Later Feature = 100 // above all real ones\n"},
-	{"internal/feature/feature.go", "var levels = [...]uint64{\n", "var levels = [...]uint64{\nLater: 9,\n"},
+	{"internal/feature/feature.go", "const Newest = 9\n", "const Newest = 10\n\nconst Later Feature = 100 // above all real ones\n"},
+	{"internal/feature/feature.go", "var levels = [...]uint64{\n", "var levels = [...]uint64{\nLater: 10,\n"},
 	{"kv/node/node.go", "\tn.tasks.Go(n.collect)\n", `n.tasks.Go(n.collect)
 n.tasks.Go(func() {
 	for !n.level.Need(feature.Later) && env.Real().Sleep(n.ctx, 50*time.Millisecond) == nil {

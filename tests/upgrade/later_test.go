@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// A cluster at level 7 is upgraded to a release of level 9, whose stores ask for that level all the
+// A cluster at level 7 is upgraded to a release of level 10, whose stores ask for that level all the
 // time.
 func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	skipIfShort(t)
@@ -41,7 +41,7 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	roles := b.Roles()
 	upgraded, last := b.Stores[:2], b.Stores[2]
 
-	// One store holds level 9 back, whether it runs or not. The others keep all of level 7.
+	// One store holds level 10 back, whether it runs or not. The others keep all of level 7.
 	b.roll(next, roles[:len(roles)-1]...)
 	require.NoError(t, last.Stop(30*time.Second))
 	b.requireOneRound(upgraded)
@@ -57,15 +57,15 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.roll(next, upgraded[0])
 
 	b.roll(next, last)
-	awaitFormat(t, b.Cluster, b.dir, 10)
-	requireLevel(9)
+	awaitFormat(t, b.Cluster, b.dir, 11)
+	requireLevel(10)
 	b.requireOneRound(b.Stores)
 	b.finish()
 
-	requireRefusedDirectories(t, b.Cluster, current(t), "format 10 is newer than 9")
+	requireRefusedDirectories(t, b.Cluster, current(t), "format 11 is newer than 10")
 	b.startAll(next)
-	requireLevel(9)
+	requireLevel(10)
 	b.check()
 	b.requireCollection()
-	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 9")
+	ends(t, startNewStore(t, b.Cluster, current(t), b.dir), "this cluster writes data of level 10")
 }
