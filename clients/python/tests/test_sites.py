@@ -138,6 +138,11 @@ class SitesTest(ClientTest):
         self.assertRaises(flotilla.OutcomeUnknown, self.db.update, lambda tx: tx.put("k", "v"))
         self.assertEqual(self.west.choices, [])
 
+    def test_an_idempotent_update_that_fails_at_the_new_site_stays_unknown(self) -> None:
+        self.east.steps, self.west.steps = [self.switch_and_hang_up], [fail("invalid_request", 400)]
+        self.assertRaises(flotilla.OutcomeUnknown, self.db.update, lambda tx: tx.put("k", "v"), idempotent=True)
+        self.assertEqual(len(self.west.served), 1)
+
     def test_a_transaction_runs_again_whole(self) -> None:
         for reads_again in (False, True):
             def copy(tx: flotilla.Transaction) -> bytes | None:

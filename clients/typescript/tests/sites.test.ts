@@ -121,6 +121,14 @@ test("an unknown write is not sent to the new site", limit, async (t) => {
   assert.deepEqual(west.choices, []);
 });
 
+test("an idempotent update that fails at the new site stays unknown", limit, async (t) => {
+  const { east, west, db, switchAndDisconnect } = await newPair(t);
+  [east.steps, west.steps] = [[switchAndDisconnect], [fail("invalid_request")]];
+  const update = db.update((tx) => tx.put("a", "b"), { idempotent: true });
+  await assert.rejects(update, OutcomeUnknownError);
+  assert.equal(west.served.length, 1);
+});
+
 for (const next of ["commit", "get", "scan"]) {
   test(`a transaction runs again whole if its ${next} meets a switch`, limit, async (t) => {
     const { west, db, switchSites } = await newPair(t);
