@@ -8,12 +8,17 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 const (
 	// confirmInterval is how often a job confirms a mark while changes arrive.
 	confirmInterval = time.Second
+
+	// For this long after a demotion, a job adds a layer after each confirmInterval. The applications are
+	// down until a planned promotion has seen a new one.
+	switchTime = 10 * time.Minute
 
 	// clusterTimeout is how long an unavailable cluster can delay a layer.
 	clusterTimeout = 10 * time.Second
@@ -43,6 +48,7 @@ type layerLoop struct {
 	confirmedAt time.Time // the last attempt
 	committedAt time.Time
 	waiting     bool // the user has been told that the cluster does not respond
+	switching   bool // the cluster has just been demoted
 }
 
 // run returns when ctx ends, or with an error. In both cases it first writes what it can.
@@ -184,7 +190,8 @@ func (l *layerLoop) step(ctx, writing context.Context) error {
 	defer l.mu.Unlock()
 
 	caughtUp := l.end() < l.begun && l.mark >= l.begun
-	due := l.mark > l.end() && !l.inReset && (caughtUp || time.Since(l.committedAt) >= l.interval)
+	age := time.Since(l.committedAt)
+	due := l.mark > l.end() && !l.inReset && (caughtUp || age >= l.interval || l.switching && age >= confirmInterval)
 	pending := l.lastChange > max(l.confirmed.mark, l.end())
 
 	idle := time.Since(l.confirmedAt)
@@ -207,6 +214,9 @@ func (l *layerLoop) confirmMark(ctx context.Context) error {
 	b, err := l.confirm(ctx, max(l.mark, l.end()))
 	if err == nil {
 		l.confirmed = b
+	}
+	if c := b.catalog; c != nil {
+		l.switching = c.Standby.Role == keyspace.Demoted && b.mark.Time().Sub(timeOf(c.Standby.Since)) < switchTime
 	}
 	if errors.Is(err, errLaterDrop) {
 		return nil

@@ -30,7 +30,7 @@ var pollInterval = time.Second
 var (
 	errPromoted = errcode.New(errcode.FailedPrecondition, "the standby was promoted")
 	errInUse    = problem.Because(ErrNotEmpty,
-		"a new cluster; to replace the keys of this one, flotilla standby demote and flotilla standby reload",
+		"a new cluster; to replace the keys of this one, flotilla standby demote --force and flotilla standby reload",
 		"the cluster is in use, and so does not become a standby")
 )
 

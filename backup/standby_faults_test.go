@@ -183,7 +183,7 @@ func TestAPromotionWaitsForTheDifferenceOfTheClocks(t *testing.T) {
 	began := client.Timestamp(copied.now()).Time()
 	_, err := Promote(t.Context(), copied.address, dir, PromoteOptions{ClockDifference: time.Second})
 	require.NoError(t, err)
-	require.Greater(t, timeOf(copied.catalog().Standby.Promoted).Sub(began), time.Second+timestampLead)
+	require.Greater(t, timeOf(copied.catalog().Standby.Promoted).Sub(began), 4*time.Second)
 }
 
 func TestNothingExpiresBeforeThePromotion(t *testing.T) {

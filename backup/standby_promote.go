@@ -5,37 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
-	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/internal/standby/promotion"
 )
 
 // DefaultClockDifference is how far the source's clock may be ahead, unless PromoteOptions say otherwise.
 const DefaultClockDifference = 5 * time.Second
 
-const (
-	// timestampLead is how far timestamps run ahead of their clock after a scheduler of 0.6.0 is elected.
-	timestampLead = 3 * time.Second
-
-	// maxSourceLead is the longest that a promotion waits for a moment in the standby's future.
-	maxSourceLead = time.Minute
-)
-
-// A planned promotion waits this long for the source's last layer, and any other for a follower that
-// is applying layers.
-var (
-	plannedTimeout  = time.Minute
-	followerTimeout = 10 * time.Second
-)
+// plannedTimeout is how long a planned promotion waits for the source's last layer.
+var plannedTimeout = time.Minute
 
 // PromoteOptions configure Promote.
 type PromoteOptions struct {
@@ -48,9 +31,21 @@ type PromoteOptions struct {
 	// If that takes more than a minute, Promote fails and changes nothing.
 	Planned bool
 
+	// Demotion is the timestamp that flotilla standby demote has printed, or 0. A planned promotion then
+	// waits for that demotion, and does not rely on the clocks or on how soon files arrive at the URL.
+	Demotion uint64
+
+	// Rehearsal promotes the standby for a test, while its source keeps serving. The promotion takes no
+	// number, so neither probes nor the clients of the pair choose the cluster, and the source stays in service.
+	Rehearsal bool
+
 	// ClockDifference is how far the source's clock may be ahead of the standby's. Promote waits that
 	// long, so that later timestamps and revisions of etcd's API exceed those that the source has given out.
 	ClockDifference time.Duration
+
+	// AllowFuture promotes at once although the clocks are wrong. Otherwise Promote fails if it would have
+	// to wait too long for the source's last moment. Fencing tokens may then be lower than the source's.
+	AllowFuture bool
 
 	// WithoutPermissions leaves permissions off although the source has them on. Otherwise Promote
 	// turns them on, and fails if it cannot.
@@ -68,6 +63,10 @@ type Promotion struct {
 	// Lossless means that a planned promotion has found the source's last write.
 	Lossless bool `json:"lossless,omitempty"`
 
+	// Number is higher than that of every earlier promotion of the two sites. It is 0 in a preview, for a
+	// rehearsal, and while a server has an earlier release.
+	Number uint64 `json:"number,omitempty"`
+
 	// Warnings has a sentence for each thing that the standby lacks, or that needs the operator.
 	Warnings []string `json:"warnings,omitempty"`
 
@@ -78,11 +77,19 @@ type Promotion struct {
 	Earlier bool `json:"earlier,omitempty"`
 }
 
-// promoter is one run of Promote.
+// promoter carries out the steps of one run of Promote, which package promotion decides.
 type promoter struct {
 	*standbyJob
-	o      PromoteOptions
-	behind string // why the backups may have later changes than the standby can reach, or ""
+	o     PromoteOptions
+	run   *promotion.Run
+	began time.Time
+
+	catalog *keyspace.Catalog  // of the last view
+	backups *promotion.Backups // the last look at the URL, or nil
+	stuck   error              // why a step to the end of the backups has failed, or nil
+
+	revisions map[string]int64 // see Promotion
+	stopped   []string         // the etcd keyspaces that stay out of service
 }
 
 // Promote lets a standby serve applications, or continues a promotion that was interrupted. The
@@ -92,273 +99,107 @@ type promoter struct {
 // neither the backups nor their key, but only a running follower can finish a step that is open.
 //
 // Keys keep their deadlines. In an etcd keyspace, leases get their full time again, and the
-// history starts again above all revisions of the source. Nothing stops the source, unless it is demoted.
+// history starts again above all revisions of the source. A source that is not demoted keeps serving
+// until its follower has read of the promotion.
 func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions) (Promotion, error) {
+	if o.Planned = o.Planned || o.Demotion != 0; o.Planned && o.Rehearsal {
+		return Promotion{}, problem.Invalid("either --rehearsal or --planned", "a rehearsal leaves the source in service, and so is no planned switch")
+	}
 	f, err := openStandbyJob(ctx, cluster, url, StandbyOptions{Options: o.Options, Identities: o.Identities})
 	if err != nil {
 		return Promotion{}, err
 	}
 	defer f.close(ctx)
 	f.identity.Promotion = true
-	p := &promoter{standbyJob: f, o: o}
 
-	catalog, goal, err := p.preview(ctx)
-	if err != nil {
-		return Promotion{}, err
+	p := &promoter{standbyJob: f, o: o, began: time.Now(), run: promotion.New(promotion.Options{
+		Planned: o.Planned, Rehearsal: o.Rehearsal, Demotion: o.Demotion, AllowFuture: o.AllowFuture,
+		ClockDifference: cmp.Or(max(o.ClockDifference, 0), DefaultClockDifference), Patience: plannedTimeout,
+	})}
+	result, err := p.promote(ctx)
+	if err != nil && p.run.Begun() && !standby.Is(err, standby.ErrSuperseded) {
+		p.giveUp(ctx)
 	}
-	if !catalog.Standby.Follows() {
-		return Promotion{Reached: reachedAt(goal), Earlier: true}, nil
-	}
-	if catalog.Standby.Next.Load {
-		p.notef("the standby is comparing all keys with a new chain, and the promotion has to wait for that")
-	}
-	if o.Confirm != nil {
-		if err := o.Confirm(p.describe(catalog, goal)); err != nil {
+	return result, err
+}
+
+func (p *promoter) promote(ctx context.Context) (Promotion, error) {
+	for {
+		view, err := p.observe(ctx)
+		if err != nil {
 			return Promotion{}, err
 		}
-	}
 
-	if err := p.protectKeys(ctx, catalog); err != nil {
-		return Promotion{}, err
-	}
-	if _, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Promote}); err != nil {
-		return Promotion{}, err
-	}
-	result, err := p.finish(ctx, goal)
-	if err != nil {
-		f.notef("the promotion has not finished, and the standby no longer follows; the same command continues")
-	}
-	return result, err
-}
-
-// preview returns the position that a promotion would reach, and rejects what cannot succeed.
-func (p *promoter) preview(ctx context.Context) (*keyspace.Catalog, keyspace.Position, error) {
-	now, err := p.cluster.Now(ctx)
-	if err != nil {
-		return nil, keyspace.Position{}, err
-	}
-	if p.source == nil && !p.o.Planned {
-		if err := p.awaitLastLayer(ctx); err != nil {
-			return nil, keyspace.Position{}, err
-		}
-	}
-
-	// An earlier layer may show a demotion that was called off, after which the source has taken writes.
-	recent := now.Time().Add(p.clockDifference())
-	for began, noted := time.Now(), false; ; noted = true {
-		catalog, err := p.cluster.ReadCatalog(ctx)
-		if err != nil {
-			return nil, keyspace.Position{}, err
-		}
-
-		state := &catalog.Standby
-		goal, err := p.goal(ctx, state)
-		hasLastWrite := goal.Final && timeOf(goal.At).After(recent)
-		switch {
-		case err != nil || !p.o.Planned || hasLastWrite || !state.Follows():
-			return catalog, goal, err
-		case time.Since(began) > plannedTimeout+p.clockDifference() || state.Sealed:
-			return nil, goal, errNotFinal(goal)
-		case !noted:
-			p.notef("waiting for the next layer of the demoted source")
-		}
-		if err := env.Real().Sleep(ctx, pollInterval/2); err != nil {
-			return nil, goal, err
-		}
-	}
-}
-
-func (p *promoter) clockDifference() time.Duration {
-	return cmp.Or(max(p.o.ClockDifference, 0), DefaultClockDifference)
-}
-
-func errNotFinal(at keyspace.Position) error {
-	const advice = "flotilla standby demote at the source, and flotilla status in both clusters; or no --planned, which may lose writes"
-	if at.Final {
-		return problem.NotMet(advice, "the standby is not promoted, because it has no layer after %s that shows that the source is still demoted", showTime(at.At))
-	}
-	return problem.NotMet(advice, "the standby is not promoted, because the source was not demoted by %s, the last moment that the standby can reach", showTime(at.At))
-}
-
-// awaitLastLayer waits briefly until the follower has looked at the URL, and has found nothing new.
-// Otherwise it sets p.behind.
-func (p *promoter) awaitLastLayer(ctx context.Context) error {
-	const advice = "; with the URL, this command applies them first"
-	for began := time.Now(); ; {
-		asked := time.Since(began)
-		role, err := p.cluster.Role(ctx)
-		if err != nil || role.Role != admin.RoleStandby || role.Reached.Timestamp == 0 {
-			return err
-		}
-
-		switch f := role.Follower; {
-		case f.CurrentSeconds != nil && *f.CurrentSeconds < asked.Seconds():
-			return nil
-		case f.SilentSeconds > standby.TakeoverAfter.Seconds():
-			p.behind = "the backups may have later layers, because the follower is not running" + advice
-		case f.Problem != "":
-			p.behind = "the backups may have later changes, because the follower reports this: " + f.Problem
-		case asked > followerTimeout:
-			p.behind = "the backups have later layers, which the follower is still applying" + advice
-		}
-		if p.behind != "" {
-			return nil
-		}
-		if err := env.Real().Sleep(ctx, pollInterval/10); err != nil {
-			return err
-		}
-	}
-}
-
-func (p *promoter) goal(ctx context.Context, state *keyspace.Standby) (goal keyspace.Position, err error) {
-	switch {
-	case state.Role == keyspace.Serving && state.Reached.IsSet():
-		return state.Reached, nil
-	case state.Role == keyspace.Demoted:
-		return goal, problem.NotMet("flotilla standby resume, if no other cluster has taken its place", "the cluster is demoted, and is no standby")
-	case state.Role == keyspace.Serving:
-		return goal, problem.NotMet("--client-dir with the standby's administrator", "the cluster is serving applications, and is no standby")
-	case !state.Reached.IsSet():
-		return goal, problem.NotMet("again when flotilla status shows that the load has ended", "the standby has not loaded a backup yet")
-	}
-
-	goal = cmp.Or(state.Next, state.Reached)
-	switch {
-	case p.source != nil && !state.Sealed:
-		goal, err = p.endOfBackups(ctx, goal)
-	case state.Next.IsSet():
-		err = p.checkFollower(ctx, state)
-	}
-	if err != nil {
-		return goal, err
-	}
-
-	now, err := p.cluster.Now(ctx)
-	if err == nil && timeOf(goal.At).Sub(now.Time()) > maxSourceLead {
-		err = problem.NotMet("correct the clocks of the standby's hosts", "the standby's time, %s, is before the source's, %s",
-			showTime(uint64(now)), showTime(goal.At))
-	}
-	return goal, err
-}
-
-// endOfBackups returns the last position that the chains at the URL lead to.
-func (p *promoter) endOfBackups(ctx context.Context, from keyspace.Position) (keyspace.Position, error) {
-	for end := from; ; {
-		s, err := p.source.stepAfter(ctx, end, true)
-		if s != nil {
-			end = s.to
-			continue
-		}
-
-		// A wrong URL lacks the standby's own layer, and must not pass for one that has a gap.
-		p.behind = ""
-		if _, fault := p.source.openStep(ctx, end, end); fault == nil && errors.Is(err, errGap) {
-			p.behind, err = fmt.Sprint("the backups have later changes, but ", err), nil
-		}
-		if err != nil {
-			return end, p.withoutURL(err)
-		}
-		return end, nil
-	}
-}
-
-// withoutURL explains that a promotion can do without backups that it cannot read.
-func (p *promoter) withoutURL(err error) error {
-	if errors.Is(err, ErrWrongKey) || errors.Is(err, context.Canceled) || standby.Is(err, standby.ErrSuperseded) {
-		return err
-	}
-	return problem.NotMet("the same command again; without the URL, it promotes the standby at the moment that flotilla status shows",
-		"the layers at %s cannot be applied: %v", p.source.bucket, err)
-}
-
-// checkFollower fails unless a follower is finishing the open step.
-func (p *promoter) checkFollower(ctx context.Context, state *keyspace.Standby) error {
-	role, err := p.cluster.Role(ctx)
-	if err != nil || role.Follower == nil {
-		return err
-	}
-
-	const advice = "the same command with the URL of the backups, or when the follower has finished that layer"
-	switch {
-	case state.Follower == 0 || role.Follower.SilentSeconds > standby.TakeoverAfter.Seconds():
-		return problem.NotMet(advice, "the standby has only a part of a layer, and its follower is not running")
-	case role.Follower.Problem != "":
-		return problem.NotMet(advice, "the standby has only a part of a layer, and its follower reports this: %s", role.Follower.Problem)
-	}
-	return nil
-}
-
-// finish takes all steps after the promotion has been recorded. Each of them can be repeated.
-func (p *promoter) finish(ctx context.Context, goal keyspace.Position) (Promotion, error) {
-	catalog, err := p.catchUp(ctx, goal)
-	if err != nil {
-		return Promotion{}, err
-	}
-	state := &catalog.Standby
-	if p.o.Planned && !state.Reached.Final {
-		return Promotion{}, errNotFinal(state.Reached)
-	}
-	if err := p.protectKeys(ctx, catalog); err != nil { // the last layers may have turned the source's permissions on
-		return Promotion{}, err
-	}
-
-	if err := p.send(ctx, standby.Seal, keyspace.Position{}); err != nil {
-		return Promotion{}, err
-	}
-	if err := p.passSource(ctx, state); err != nil {
-		return Promotion{}, err
-	}
-
-	result := p.describe(catalog, state.Reached)
-	if err := p.restartHistories(ctx, catalog, &result); err != nil {
-		return Promotion{}, err
-	}
-
-	resp, err := p.cluster.ChangeRole(ctx, p.request(standby.Open, keyspace.Position{}))
-	if len(resp.Unconfirmed) > 0 {
-		result.Warnings = append(result.Warnings,
-			fmt.Sprintf("the stores %v have not confirmed the promotion, and reject applications until they reach a scheduler", resp.Unconfirmed))
-	}
-	return result, err
-}
-
-// catchUp takes the follower's place, and returns the catalog once the standby has reached a goal.
-func (p *promoter) catchUp(ctx context.Context, goal keyspace.Position) (*keyspace.Catalog, error) {
-	for began := time.Now(); ; {
-		catalog, err := p.cluster.ReadCatalog(ctx)
-		if err != nil {
-			return nil, err
-		}
-
-		state := &catalog.Standby
-		switch {
-		case p.source == nil && state.Next.IsSet():
-			err = p.awaitFollower(ctx, state, began)
-		case !p.active.Load():
-			err = p.acquire(ctx)
-		case !state.Next.IsSet() && state.Reached.At >= goal.At:
-			return catalog, nil
+		switch step, err := p.run.Next(view); {
+		case err != nil:
+			return Promotion{}, err
+		case step.Action == promotion.Done:
+			return Promotion{Reached: reachedAt(step.Goal), Number: p.number(), Earlier: true}, nil
+		case step.Action == promotion.Open:
+			return p.open(ctx, step)
 		default:
-			err = p.takeNext(ctx, state)
-		}
-		if err != nil {
-			return nil, err
+			if err := p.act(ctx, step); err != nil {
+				return Promotion{}, err
+			}
 		}
 	}
 }
 
-// awaitFollower pauses while a follower finishes the open step. At first it also allows for a follower
-// that restarts, or is replaced by a second one.
-func (p *promoter) awaitFollower(ctx context.Context, state *keyspace.Standby, began time.Time) error {
-	if time.Since(began) > 3*standby.TakeoverAfter {
-		if err := p.checkFollower(ctx, state); err != nil {
+func (p *promoter) act(ctx context.Context, step promotion.Step) error {
+	switch step.Action {
+	case promotion.CallOff:
+		_ = p.callOff(ctx) // a scheduler of 0.6.0 cannot, and the run then does without the follower
+		return nil
+	case promotion.Ask:
+		return p.ask(ctx, step)
+	case promotion.Begin:
+		if err := p.protectKeys(ctx, p.catalog); err != nil {
 			return err
 		}
+		_, err := p.cluster.ChangeRole(ctx, standby.Request{Action: standby.Promote, Rehearsal: p.o.Rehearsal})
+		return err
+	case promotion.Acquire:
+		return p.acquire(ctx)
+	case promotion.Apply:
+		return p.applyLayers(ctx)
+	case promotion.Seal:
+		if err := p.protectKeys(ctx, p.catalog); err != nil { // the last layers may have turned the source's permissions on
+			return err
+		}
+		return p.send(ctx, standby.Seal, keyspace.Position{})
+	case promotion.Restart:
+		return p.restartHistories(ctx, step.Ahead)
+	default:
+		if step.Note != "" {
+			p.notef("%s", step.Note)
+		}
+		return env.Real().Sleep(ctx, pollInterval/5)
 	}
-	return env.Real().Sleep(ctx, pollInterval/10)
 }
 
-func (p *promoter) takeNext(ctx context.Context, state *keyspace.Standby) (err error) {
+func (p *promoter) ask(ctx context.Context, step promotion.Step) error {
+	if p.catalog.Standby.Next.Load {
+		p.notef("the standby is comparing all keys with a new chain, and the promotion has to wait for that")
+	}
+	if err := p.previewHistories(ctx); err != nil || p.o.Confirm == nil {
+		return err
+	}
+	return p.o.Confirm(p.result(step))
+}
+
+func (p *promoter) result(step promotion.Step) Promotion {
+	result := p.describe(p.catalog, step.Goal)
+	result.Warnings = append(step.Warnings, result.Warnings...)
+	for _, name := range p.stopped {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("gateways do not serve keyspace %q, because the source did not serve it "+
+			"at that moment, or it is damaged: see docs/run/standby.md#after-a-promotion", name))
+	}
+	return result
+}
+
+// applyLayers takes one step. If the next layer turns out to be damaged, the backups end before it.
+func (p *promoter) applyLayers(ctx context.Context) (err error) {
+	state := &p.catalog.Standby
 	var s *step
 	if state.Next.IsSet() {
 		s, err = p.source.openStep(ctx, state.Reached, state.Next)
@@ -366,79 +207,79 @@ func (p *promoter) takeNext(ctx context.Context, state *keyspace.Standby) (err e
 		s, err = p.source.stepAfter(ctx, state.Reached, true)
 	}
 
-	if s != nil {
+	switch {
+	case s != nil:
 		err = p.take(ctx, s)
 		if !s.to.Load && !state.Next.IsSet() && p.source.avoidDamage(err) {
 			return nil
 		}
-	} else if err == nil {
+	case err == nil:
 		err = errors.New("the last of them have vanished")
 	}
-	if isDamage(err) || isUnreadable(err) || s == nil {
+
+	switch {
+	case s != nil && !isDamage(err) && !isUnreadable(err):
+		return err
+	case state.Next.IsSet() || p.stuck != nil || ctx.Err() != nil:
 		return p.withoutURL(err)
 	}
+	p.stuck = err
+	return nil
+}
+
+// withoutURL explains that a promotion can do without backups that it cannot read.
+func (p *promoter) withoutURL(err error) error {
+	if errors.Is(err, ErrWrongKey) || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return problem.NotMet("the same command again; without the URL, it promotes the standby at the moment that flotilla status shows",
+		"the layers at %s cannot be applied: %v", p.source.bucket, err)
+}
+
+func (p *promoter) open(ctx context.Context, step promotion.Step) (Promotion, error) {
+	result := p.result(step)
+	result.EtcdRevisions = p.revisions
+
+	req := p.request(standby.Open, keyspace.Position{})
+	req.Rehearsal = p.o.Rehearsal
+	resp, err := p.cluster.ChangeRole(ctx, req)
+	if err != nil {
+		return Promotion{}, err
+	}
+	if len(resp.Unconfirmed) > 0 {
+		result.Warnings = append(result.Warnings,
+			fmt.Sprintf("the stores %v have not confirmed the promotion, and reject applications until they reach a scheduler", resp.Unconfirmed))
+	}
+
+	if p.catalog, err = p.cluster.ReadCatalog(ctx); err != nil {
+		return Promotion{}, err
+	}
+	if result.Number = p.number(); result.Number == 0 && !p.o.Rehearsal {
+		result.Warnings = append(result.Warnings, "the promotion has no number, because a server of this cluster has an earlier release: "+
+			"the old site will not demote itself, and clients that have seen a number reject this cluster until they are restarted")
+	}
+	return result, nil
+}
+
+// number returns that of the last promotion. A cluster keeps an earlier number if it has taken none.
+func (p *promoter) number() uint64 {
+	if state := &p.catalog.Standby; state.Promotion.At >= state.Promoted {
+		return state.Promotion.Number
+	}
+	return 0
+}
+
+func (p *promoter) callOff(ctx context.Context) error {
+	_, err := p.cluster.ChangeRole(ctx, standby.Request{Action: standby.CallOff})
 	return err
 }
 
-// passSource waits until the standby's timestamps exceed those that the source had given out when the
-// promotion began. Fencing tokens are timestamps, and a restarted history takes its revision from them.
-func (p *promoter) passSource(ctx context.Context, state *keyspace.Standby) error {
-	until := timeOf(state.Reached.At)
-	if !p.o.Planned {
-		until = timeOf(max(state.Since, state.Reached.At)).Add(p.clockDifference() + timestampLead)
+// giveUp lets the standby follow again if that is possible, and otherwise tells the operator.
+func (p *promoter) giveUp(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), standby.TakeoverAfter/2)
+	defer cancel()
+	_ = p.callOff(ctx) // the catalog shows the result
+	if catalog, err := p.cluster.ReadCatalog(ctx); err != nil || catalog.Standby.Role == keyspace.Promoting {
+		p.notef("the promotion has not finished, and the standby no longer follows; the same command continues, and flotilla standby reload calls it off")
 	}
-
-	for noted := false; ; noted = true {
-		now, err := p.cluster.Now(ctx)
-		if err != nil || now.Time().After(until) {
-			return err
-		}
-
-		left := until.Sub(now.Time())
-		if !noted && left > time.Second {
-			p.notef("waiting %v for the difference between the clocks of the two clusters", left.Round(time.Second))
-		}
-		if err := env.Real().Sleep(ctx, left+10*time.Millisecond); err != nil {
-			return err
-		}
-	}
-}
-
-// restartHistories prepares the etcd keyspaces. It reads only their leases and last entries.
-func (p *promoter) restartHistories(ctx context.Context, catalog *keyspace.Catalog, result *Promotion) error {
-	all := slices.DeleteFunc(slices.Clone(catalog.Keyspaces), func(k keyspace.Keyspace) bool { return !k.Etcd() || !area.Exists(&k) })
-	revisions := make([]int64, len(all))
-	err := Options{Parallel: keyspacesAtOnce}.each(ctx, len(all), func(ctx context.Context, i int) error {
-		err := p.cluster.InKeyspace(all[i].Name, func(c *client.Client) error {
-			return bulk.Retry(ctx, func() (err error) {
-				if err = p.confirm(ctx); err == nil {
-					err = etcdstore.RenewLeases(ctx, c)
-				}
-				if err == nil {
-					revisions[i], err = etcdstore.Restart(ctx, c)
-				}
-				return err
-			})
-		})
-
-		// One keyspace that the source could not serve either must not keep all others closed.
-		if etcdstore.IsIncomplete(err) || etcdstore.IsDamaged(err) {
-			revisions[i], err = 0, nil
-		}
-		if err != nil {
-			return fmt.Errorf("restart the history of keyspace %q: %w", all[i].Name, err)
-		}
-		return nil
-	})
-
-	result.EtcdRevisions = make(map[string]int64)
-	for i, k := range all {
-		if revisions[i] != 0 {
-			result.EtcdRevisions[k.Name] = revisions[i]
-			continue
-		}
-		result.Warnings = append(result.Warnings, fmt.Sprintf("gateways do not serve keyspace %q, because the source was creating, "+
-			"loading or undoing it at that moment, or it is damaged: see docs/run/standby.md#after-a-promotion", k.Name))
-	}
-	return err
 }

@@ -51,7 +51,7 @@ type standbySource struct {
 // step leads from one position to the end of a later layer.
 type step struct {
 	from, to keyspace.Position // to lacks Replay until the changes are read
-	replaces bool              // it is a load, and gives up an open step
+	replaces bool              // it is a load, and gives up an open step or a sealed promotion
 
 	full    *reader
 	last    *layer.Manifest
@@ -176,7 +176,7 @@ func (s *standbySource) newestLoad(ctx context.Context, state *keyspace.Standby,
 
 	load, err := newStep(ctx, keyspace.Position{}, full, last)
 	if err == nil {
-		load.to.Load, load.replaces = true, state.Next.IsSet()
+		load.to.Load, load.replaces = true, state.Next.IsSet() || state.Sealed
 	}
 	return load, err
 }

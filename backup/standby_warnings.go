@@ -18,9 +18,6 @@ func (p *promoter) describe(catalog *keyspace.Catalog, at keyspace.Position) Pro
 	}
 
 	source, access := &catalog.Standby.Source, &catalog.Access
-	if p.behind != "" {
-		warnf("%s", p.behind)
-	}
 	if len(source.Raw) > 0 {
 		warnf("%s", lacksRawKeys(source.Raw))
 	}

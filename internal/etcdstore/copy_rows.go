@@ -9,7 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// copyReserve covers the time from RenewLeases until gateways serve the copy.
+// copyReserve covers the time from renewCopiedLeases until gateways serve the copy.
 const copyReserve = time.Minute
 
 // changeCopy changes the rows of a copy that no gateway serves, in as many transactions as that
@@ -50,16 +50,16 @@ func changeCopy(ctx context.Context, kv *client.Client, from []byte, change func
 	return nil
 }
 
-// RenewLeases gives every lease of a copy its full time to live again, before Restart. The holders
-// could not renew their leases there. RenewLeases can be repeated, also after Restart.
+// renewCopiedLeases gives every lease of a copy its full time to live again, before Restart. The holders
+// could not renew their leases there. The call can be repeated, also after Restart.
 // REQUIRES: no gateway has served the copy, and none does so before the next Restart.
-func RenewLeases(ctx context.Context, kv *client.Client) error {
+func renewCopiedLeases(ctx context.Context, kv *client.Client) error {
 	// The history of an earlier Restart becomes a copy again.
 	err := updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
 		if st.revision == 0 || st.base.history.checkServable(ctx, kv) != nil {
 			return nil
 		}
-		return putSuspended(tx, st.base.history)
+		return putAsCopy(tx, st.base.history)
 	})
 	if err != nil {
 		return err

@@ -33,10 +33,16 @@ type history struct {
 	// These are zero unless an Undo has begun the history.
 	undo       int64            // its id
 	lastServed client.Timestamp // the snapshot of the keyspace from before the Undo
+
+	// suspended means that the keyspace has lost writes, or is being repaired. See putSuspended.
+	suspended bool
 }
 
 func (h history) encode() []byte {
-	if h.undo != 0 {
+	switch {
+	case h.suspended: // earlier releases ignore the last number
+		return rowValue(nil, int64(h.id), h.firstEvent, h.origin, h.undo, int64(h.lastServed), 1)
+	case h.undo != 0:
 		return rowValue(nil, int64(h.id), h.firstEvent, h.origin, h.undo, int64(h.lastServed))
 	}
 	return rowValue(nil, int64(h.id), h.firstEvent, h.origin)
@@ -46,7 +52,8 @@ func decodeHistory(value []byte) (h history, err error) {
 	var id, lastServed int64
 	rest, err := parseRowValue(value, &id, &h.firstEvent, &h.origin)
 	if len(rest) > 0 {
-		_, err = parseNumbers(rest, []*int64{&h.undo, &lastServed})
+		rest, err = parseNumbers(rest, []*int64{&h.undo, &lastServed})
+		h.suspended = len(rest) > 0
 	}
 	h.id, h.lastServed = client.Timestamp(id), client.Timestamp(lastServed)
 	return h, err
@@ -113,7 +120,7 @@ func expectHistory(ctx context.Context, get func(context.Context, []byte) ([]byt
 // beginHistory writes a history and its first entry, which follows st and leads to a revision. The
 // entry conflicts with the next one of any open store, which then finds the new history.
 func beginHistory(tx *client.Tx, st *state, h history, revision, compacted int64) (*entry, error) {
-	h.id = tx.StartTS()
+	h.id, h.suspended = tx.StartTS(), false
 	e := st.nextEntry(h.id)
 	e.history, e.to.revision, e.compacted = h.id, revision, compacted
 	return e, errors.Join(tx.Put(rowKey(etcdrow.History), h.encode()), putEntry(tx, e))
@@ -202,12 +209,16 @@ func Create(ctx context.Context, kv *client.Client) error {
 // every revision that any copy of the keyspace has had, also if one backup is restored twice. All
 // earlier revisions are compacted, so their watchers start again.
 func Restart(ctx context.Context, kv *client.Client) (revision int64, err error) {
-	if err := checkClocks(ctx, kv); err != nil {
+	if err := CheckClocks(ctx, kv); err != nil {
 		return 0, err
 	}
+	return restart(ctx, kv, 0)
+}
 
+// restart allows for a copy whose clock is ahead of this cluster's, by moving the origin back.
+func restart(ctx context.Context, kv *client.Client, ahead time.Duration) (revision int64, err error) {
 	err = updateHistory(ctx, kv, func(tx *client.Tx, st *state) error {
-		origin := st.base.history.origin
+		origin := st.base.history.origin - ahead.Microseconds()
 		revision = revisionSince(tx, origin)
 
 		switch {
@@ -225,9 +236,9 @@ func Restart(ctx context.Context, kv *client.Client) (revision int64, err error)
 	return revision, err
 }
 
-// checkClocks returns when the later of the two clocks is plausible, and running. Revisions from a
+// CheckClocks returns when the later of the two clocks is plausible, and running. Revisions from a
 // clock that is ahead, or stands still, would repeat after the next restore.
-func checkClocks(ctx context.Context, kv *client.Client) error {
+func CheckClocks(ctx context.Context, kv *client.Client) error {
 	const pause = 200 * time.Millisecond
 
 	for last := client.Timestamp(0); ; time.Sleep(pause) {

@@ -234,9 +234,15 @@ func suspend(ctx context.Context, kv *client.Client, tx *client.Tx, h history) e
 	return commitAndSettle(ctx, kv, tx)
 }
 
-// putSuspended writes a history with another id. The row then looks like a copy, which earlier
-// releases do not serve either.
+// putSuspended is like putAsCopy, and marks the row. A standby's rows are all copies, so only the mark
+// tells its promotion that the source has stopped serving them.
 func putSuspended(tx *client.Tx, h history) error {
+	h.suspended = true
+	return putAsCopy(tx, h)
+}
+
+// putAsCopy writes a history with another id. The row then looks like a copy, which no release serves.
+func putAsCopy(tx *client.Tx, h history) error {
 	h.id--
 	return tx.Put(rowKey(etcdrow.History), h.encode())
 }

@@ -28,7 +28,7 @@ type RebuildOptions struct {
 
 // Rebuild runs Repair and Restart. The revision is 0 after a dry run.
 func Rebuild(ctx context.Context, kv *client.Client, o RebuildOptions) (revision int64, _ Repairs, _ error) {
-	if err := checkClocks(ctx, kv); err != nil { // Restart would fail, and leave the history suspended
+	if err := CheckClocks(ctx, kv); err != nil { // Restart would fail, and leave the history suspended
 		return 0, Repairs{}, err
 	}
 

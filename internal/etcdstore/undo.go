@@ -99,7 +99,7 @@ func leaseOf(value []byte) (id int64) {
 
 // Suspend stops gateways from serving the keyspace, unless this Undo has done so before.
 func (u *Undo) Suspend(ctx context.Context) error {
-	if err := checkClocks(ctx, u.Client); err != nil {
+	if err := CheckClocks(ctx, u.Client); err != nil {
 		return err
 	}
 

@@ -96,7 +96,7 @@ type Request struct {
 	// Empty says in a reload that the cluster has no keys, so a backup of any age will do.
 	Empty bool `json:"empty,omitempty"`
 
-	// Position is for Begin, Mirror and Commit.
+	// Position is for Begin, Mirror and Commit. For Finalize, its field At is Since of the demotion.
 	Position keyspace.Position `json:"position,omitzero"`
 
 	// Catalog and RawKeyspaces are the source's, for Begin and Mirror.

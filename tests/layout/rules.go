@@ -82,7 +82,7 @@ var deterministic = []string{
 	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
-	"scheduler/internal/catalog/lifecycle", "scheduler/internal/standby/role", "kv/client/internal/changes", "internal/fitness", "internal/canstop",
+	"scheduler/internal/catalog/lifecycle", "scheduler/internal/standby/role", "internal/standby/promotion", "kv/client/internal/changes", "internal/fitness", "internal/canstop",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -311,6 +311,8 @@ var suites = []suite{
 		mutants: Standbys,
 		rigs: []rig{
 			{name: "role", pkg: "./scheduler/internal/standby/role", run: ".", below: []string{"scheduler/internal/standby/role"}},
+			{name: "exploration", pkg: "./scheduler/internal/standby/exploration", run: ".", below: []string{"scheduler/internal/standby/role", "internal/standby/promotion"}},
+			{name: "etcd", pkg: "./internal/etcdstore", run: "Promot", below: []string{"internal/etcdstore"}},
 			{name: "tail", pkg: "./backup/internal/layer", run: "Tail|EveryListed", below: []string{"backup/internal/layer"}},
 			{name: "stories", pkg: "./backup", run: "Standby|Promotion|Demotion|PlannedSwitch"},
 		},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // Standby returns the command standby.
@@ -104,8 +105,16 @@ func printReached(con *command.Console, r backup.Reached) {
 	con.Printf("reached %s with layer %d of backup %s%s\n", command.WallTime(r.Time), r.Layer, r.Backup, final)
 }
 
+// roleChanged is the result of a command that changes the role.
+type roleChanged struct {
+	Text     string `json:"result"`
+	Demotion uint64 `json:"demotion,omitempty,string"`
+}
+
+type roleAction func(context.Context, backup.Cluster, *command.Flags) (roleChanged, error)
+
 // roleChange returns a command that warns, asks, and then changes the role of a cluster.
-func roleChange(con *command.Console, c *cobra.Command, warning, question string, do func(context.Context, backup.Cluster) (string, error)) *cobra.Command {
+func roleChange(con *command.Console, c *cobra.Command, warning, question string, do roleAction) *cobra.Command {
 	var f command.Flags
 	var yes bool
 	f.Add(c)
@@ -119,14 +128,14 @@ func roleChange(con *command.Console, c *cobra.Command, warning, question string
 			}
 		}
 
-		var done string
+		var done roleChanged
 		if err := f.WithTarget(func(ctx context.Context, t command.Target) (err error) {
-			done, err = do(ctx, clusterAt(t))
+			done, err = do(ctx, clusterAt(t), &f)
 			return err
 		}); err != nil {
 			return err
 		}
-		return con.PrintResult(&f.Format, map[string]string{"result": done}, func() { con.Printf("%s\n", done) })
+		return con.PrintResult(&f.Format, done, func() { con.Printf("%s\n", done.Text) })
 	}
 	return command.AddYes(c, &yes)
 }
@@ -138,13 +147,33 @@ func demote(con *command.Console) *cobra.Command {
 		Long: `Make all stores and gateways reject the applications, and wait for the open transactions. The
 cluster keeps its keys, and none of them expires. It stays demoted after a restart.
 
-Its backup job continues, and tells a standby that it has the last write. The standby does not
-become demoted, and gets the grants as they are. flotilla standby resume undoes a demotion.`,
+Its backup job continues, and tells a standby that it has the last write. So the command first waits
+for that job's next layer, and changes nothing if none comes, or if a store is down. The standby does
+not become demoted, and gets the grants as they are. flotilla standby resume undoes a demotion.`,
 	}
+	force := c.Flags().Bool("force", false, "demote the cluster although no standby could take over with --planned")
 	const warning = "no application can read or write afterwards"
-	return roleChange(con, c, warning, "Demote the cluster?", func(ctx context.Context, cluster backup.Cluster) (string, error) {
-		final, err := backup.Demote(ctx, cluster, backup.Options{Notify: func(text string) { con.Notef("%s", text) }})
-		return fmt.Sprintf("the cluster is demoted, and has no write after %s", command.WallTime(final.Truncate(time.Millisecond))), err
+	return roleChange(con, c, warning, "Demote the cluster?", func(ctx context.Context, cluster backup.Cluster, f *command.Flags) (done roleChanged, _ error) {
+		o := backup.Options{Notify: func(text string) { con.Notef("%s", text) }}
+		if !*force {
+			if err := backup.CheckSwitch(ctx, cluster, o); err != nil {
+				return done, err
+			}
+		}
+
+		final, err := backup.Demote(ctx, cluster, o)
+		if err == nil {
+			err = f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
+				catalog, err := s.Catalog(ctx)
+				if err == nil {
+					done.Demotion = catalog.Standby.Final
+				}
+				return err
+			})
+		}
+		done.Text = fmt.Sprintf("the cluster is demoted, and has no write after %s (timestamp %d)",
+			command.WallTime(final.Truncate(time.Millisecond)), done.Demotion)
+		return done, err
 	})
 }
 
@@ -153,11 +182,19 @@ func resume(con *command.Console) *cobra.Command {
 		Use:   "resume",
 		Short: "Let a demoted cluster serve again",
 		Long: `Undo flotilla standby demote, to call off a switch. The cluster serves the keys that it had.
-If its standby was promoted, use flotilla standby reload instead.`,
+
+If its standby was promoted, use flotilla standby reload instead. The command fails if the cluster's
+follower has read of such a promotion. With --force, the cluster takes the other site's place again,
+which then demotes itself. The writes that the other site has taken are left behind there.`,
 	}
+	force := c.Flags().Bool("force", false, "serve although the other site was promoted")
 	const warning = "applications can write again; if a standby was promoted meanwhile, the two clusters will differ, and nothing can merge them"
-	return roleChange(con, c, warning, "Serve applications again?", func(ctx context.Context, cluster backup.Cluster) (string, error) {
-		return "the cluster serves applications", backup.Resume(ctx, cluster)
+	return roleChange(con, c, warning, "Serve applications again?", func(ctx context.Context, cluster backup.Cluster, _ *command.Flags) (roleChanged, error) {
+		resume := backup.Resume
+		if *force {
+			resume = backup.ForceResume
+		}
+		return roleChanged{Text: "the cluster serves applications"}, resume(ctx, cluster)
 	})
 }
 
@@ -166,14 +203,15 @@ func reload(con *command.Console) *cobra.Command {
 		Use:   "reload",
 		Short: "Replace the keys of a standby or a demoted cluster",
 		Long: `Permit flotilla standby follow to compare the cluster with the newest chain at its URL, and to write
-the differences. That makes a demoted cluster a standby, and lets a standby continue after a gap.
+the differences. That makes a demoted cluster a standby, lets a standby continue after a gap, and
+calls off a promotion that has not finished.
 
 Transactional keys and keyspaces that the backup lacks are deleted. The follower first verifies the
 files, and waits for a chain that is newer than the cluster's keys. The cluster cannot be promoted
 from the first write until the load has ended.`,
 	}
 	const warning = "the follower deletes all transactional keys and keyspaces that its backup lacks, and no promotion is possible until it has finished"
-	return roleChange(con, c, warning, "Replace the cluster's keys?", func(ctx context.Context, cluster backup.Cluster) (string, error) {
-		return "the follower may replace the keys now; flotilla status shows its progress", backup.ReloadStandby(ctx, cluster)
+	return roleChange(con, c, warning, "Replace the cluster's keys?", func(ctx context.Context, cluster backup.Cluster, _ *command.Flags) (roleChanged, error) {
+		return roleChanged{Text: "the follower may replace the keys now; flotilla status shows its progress"}, backup.ReloadStandby(ctx, cluster)
 	})
 }

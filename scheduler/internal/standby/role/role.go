@@ -49,7 +49,7 @@ func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
 	case standby.Demote:
 		return demote(s, w)
 	case standby.Finalize:
-		return finalize(s, w)
+		return finalize(s, req, w)
 	case standby.Resume:
 		return resume(s, req, w)
 	case standby.Yield:
@@ -111,9 +111,10 @@ func demote(s *keyspace.Standby, w World) error {
 	return nil
 }
 
-func finalize(s *keyspace.Standby, w World) error {
-	if s.Role != keyspace.Demoted {
-		return notMet("the cluster is no longer demoted")
+// finalize rejects the request of an earlier demotion, which has waited for other transactions.
+func finalize(s *keyspace.Standby, req standby.Request, w World) error {
+	if s.Role != keyspace.Demoted || req.Position.IsSet() && req.Position.At != s.Since {
+		return notMet("the demotion was called off")
 	}
 	if s.Final == 0 {
 		s.Final = w.Now
