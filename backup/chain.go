@@ -30,6 +30,8 @@ type chainJob struct {
 	frequent bool   // the scheduler may expect a layer every minute
 	started  bool   // it has found or begun a chain
 
+	announcementFails bool // the user has been told that the file of the promotion cannot be written
+
 	suspect *suspectChain // the last error of that kind
 
 	successorAt client.Timestamp // the time of the next full backup, or 0 for the present
@@ -68,6 +70,7 @@ func (j *chainJob) continued(ctx context.Context) (*chainWriter, error) {
 	if err := j.checkDestination(ctx); err != nil {
 		return nil, err
 	}
+	j.announcePromotion(ctx, &catalog.Standby)
 	if err := j.checkEncryption(ctx); err != nil {
 		return nil, err
 	}

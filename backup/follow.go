@@ -110,11 +110,20 @@ type following struct {
 // attempt follows the newest chain and its successors until an error, given that of the last attempt.
 func (f following) attempt(ctx context.Context, last error) error {
 	c, err := f.continued(ctx)
-	if c == nil && err == nil {
-		c, err = f.beginChain(ctx, nil)
-	}
 	if err != nil {
 		return err
+	}
+
+	announcing, stopAnnouncing := context.WithCancel(ctx)
+	var announcer sync.WaitGroup
+	announcer.Go(func() { f.keepAnnouncing(announcing) })
+	defer announcer.Wait()
+	defer stopAnnouncing()
+
+	if c == nil {
+		if c, err = f.beginChain(ctx, nil); err != nil {
+			return err
+		}
 	}
 	if winner := c.layers.Last.Follower; errors.Is(last, errOtherWriter) && winner != "" && winner != f.follower {
 		return problem.NotMet("one job for each URL", "another job follows chain %s, so this one ends", c.full.ID)

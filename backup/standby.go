@@ -45,7 +45,8 @@ type StandbyOptions struct {
 	Identities []string
 
 	// Wait suits a service. The call then also outlasts the errors before the first load, waits until the
-	// source has keys or keyspaces, and keeps running while the cluster is no standby.
+	// source has keys or keyspaces, and keeps running while the cluster is no standby. Meanwhile it
+	// demotes the cluster if the URL shows that another cluster was promoted in its place.
 	Wait bool
 
 	// Reached is called with each moment of the source that the standby has reached. It may be nil.
@@ -126,6 +127,9 @@ type standbyJob struct {
 	notedRaw   string    // the last remark about raw keys
 	mirrored   bool      // the follower has given the cluster a catalog since it last took over
 	newest     *step     // the last result of findNewest
+
+	checkedAt  time.Time // when the follower last looked for a promotion of the other site
+	cannotLoad error     // why the last attempt has not made the unused cluster a standby, or nil
 
 	active      atomic.Bool // the scheduler last knew this process as the follower
 	problem     atomic.Pointer[string]
@@ -238,6 +242,10 @@ func (f *standbyJob) advance(ctx context.Context) (bool, error) {
 
 	state := &catalog.Standby
 	f.active.Store(state.Follower == f.identity.Follower)
+	if f.Wait && !state.Follows() {
+		f.checkOtherSite(ctx, state)
+	}
+
 	switch {
 	case !state.Follows() && !state.Reload:
 		err = f.enlist(ctx, catalog)
@@ -255,6 +263,10 @@ func (f *standbyJob) advance(ctx context.Context) (bool, error) {
 	if s == nil {
 		return false, err
 	}
+	if state.Source.Number != s.catalog.Standby.Promotion.Number { // a scheduler of an earlier release has dropped it
+		s.sameCatalog = false
+	}
+
 	err = f.take(ctx, s)
 	switch {
 	case isDamage(err) && state.Next.Load:
@@ -310,6 +322,7 @@ func (f *standbyJob) loadNewest(ctx context.Context, state *keyspace.Standby) er
 func (f *standbyJob) enlist(ctx context.Context, catalog *keyspace.Catalog) error {
 	state := &catalog.Standby
 	serves := state.Role == keyspace.Serving
+	f.cannotLoad = nil
 	switch {
 	case serves && state.Reached.IsSet():
 		return errPromoted
@@ -333,13 +346,13 @@ func (f *standbyJob) enlist(ctx context.Context, catalog *keyspace.Catalog) erro
 	}
 
 	load, err := f.source.newestLoad(ctx, state, f.cluster.Scheduler.ClusterID(), 0)
-	if err != nil {
-		return err
-	}
 
 	// Two new clusters may each have a service that follows the other. The first to be used is the source.
-	if f.Wait && isUnusedSource(load) {
-		return errSourceUnused
+	if err == nil && f.Wait && isUnusedSource(load) {
+		err = errSourceUnused
+	}
+	if f.cannotLoad = err; err != nil {
+		return err
 	}
 	return stopServing(ctx, f.cluster)
 }

@@ -1,15 +1,52 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 )
 
-// observeTimeout limits how much older a look can be than its report says.
-const observeTimeout = 3 * time.Second
+const (
+	// observeTimeout limits how much older a look can be than its report says.
+	observeTimeout = 3 * time.Second
+
+	// otherSiteTimeout lets a follower report storage that does not respond, and not seem stopped.
+	otherSiteTimeout = 20 * time.Second
+)
+
+// checkOtherSite demotes the cluster if the URL shows that another cluster has taken its place. It also
+// tells the scheduler that the follower runs, and why an unused cluster is no standby yet.
+func (f *standbyJob) checkOtherSite(ctx context.Context, state *keyspace.Standby) {
+	began := time.Now()
+	if began.Sub(f.checkedAt) < 2*pollInterval {
+		return
+	}
+	f.checkedAt = began
+
+	err := f.yield(ctx, state)
+	seen := standby.Observation{Idle: true, Checked: err == nil, Unused: f.cannotLoad != nil}
+	if err == nil && !errors.Is(f.cannotLoad, errSourceUnused) {
+		err = f.cannotLoad
+	}
+	f.observe(ctx, began, seen, err)
+}
+
+// yield sends any promotion that the cluster does not know. The scheduler decides what follows from it.
+func (f *standbyJob) yield(ctx context.Context, state *keyspace.Standby) error {
+	ctx, cancel := context.WithTimeout(ctx, otherSiteTimeout)
+	defer cancel()
+
+	other, failure := f.source.successorOf(ctx, f.cluster.Scheduler.ClusterID())
+	if other.Number <= max(state.Promotion.Number, state.Successor.Number) {
+		return failure
+	}
+	_, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Yield, Successor: other})
+	return cmp.Or(err, failure)
+}
 
 // observe reports a look at the URL, and why that has failed. The next look repeats a lost report, and
 // a scheduler of an earlier release rejects all of them.

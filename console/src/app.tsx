@@ -72,7 +72,7 @@ export function App() {
   const findings = usePoll<Findings>(own("findings"), 1000);
   const { data: figures, at, failure } = usePoll<Figures>(own("figures"), 1000);
   const health = useHealth(figures?.cluster_id);
-  const standby = useStandby();
+  const { data: standby } = usePoll<Standby>(own("standby"), 3000);
   const name = health?.cluster_name ?? figures?.cluster_id;
   const outdatedBy = failure && at ? (Date.now() - at) / 1000 : 0;
   const samples = useSamples(figures);
@@ -159,12 +159,6 @@ export function App() {
 /** Starts afresh for another cluster at the same address, so that no dialog has the name of the earlier cluster. */
 function useHealth(clusterID: string | undefined): Health | undefined {
   return usePoll<Health>(clusterID && own(`health#${clusterID}`), 10_000).data;
-}
-
-/** Returns undefined for a cluster that serves, as one does whose leader is too old to have the route. */
-function useStandby(): Standby | undefined {
-  const { data } = usePoll<Standby>(own("standby"), 3000);
-  return data?.role === "serving" ? undefined : data;
 }
 
 function useSamples(figures: Figures | undefined): Sample[] {

@@ -79,4 +79,5 @@ test("the banner moves to the old site in a planned switch", async () => {
   await west.paste(`${line} --yes --clock-difference 1s --state-dir state`);
   await banner(westTab).waitFor({ state: "detached" });
   assert.equal(await westTab.card(/Standby|Promotion/).count(), 0);
+  await westTab.card("Site").getByText("By promotion 1.").waitFor();
 });

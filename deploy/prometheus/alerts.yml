@@ -730,3 +730,58 @@ groups:
           summary: A standby is more than two minutes behind its source.
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#standby-lagging
+
+      - alert: FlotillaClusterDemotedItself
+        expr: max by (job, code) (flotilla_scheduler_findings{code="cluster-demoted-itself"}) > 0
+        for: 1m
+        keep_firing_for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster has demoted itself, and may have writes that the other site lacks.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#cluster-demoted-itself
+
+      - alert: FlotillaStandbyNotBegun
+        expr: max by (job, code) (flotilla_scheduler_findings{code="standby-not-begun"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The follower of a new standby cannot load a backup.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#standby-not-begun
+
+      - alert: FlotillaStandbySourceAhead
+        expr: max by (job, code) (flotilla_scheduler_findings{code="standby-source-ahead"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The time of a standby's source is ahead, so the lag is unknown.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#standby-source-ahead
+
+      - alert: FlotillaPromotionRehearsed
+        expr: max by (job, code) (flotilla_scheduler_findings{code="promotion-rehearsed"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A standby rehearses a promotion, and gets no changes of its source.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#promotion-rehearsed
+
+      - alert: FlotillaOtherSiteUnchecked
+        expr: max by (job, code) (flotilla_scheduler_findings{code="other-site-unchecked"}) > 0
+        for: 10m
+        keep_firing_for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster would not notice a promotion of the other site.
+          description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
+          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#other-site-unchecked

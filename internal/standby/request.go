@@ -56,6 +56,14 @@ const Observe Action = "observe"
 type Observation struct {
 	Ago time.Duration `json:"ago,omitempty"` // since the look began
 
+	// Idle means that the follower is a service, and has nothing to follow. Checked means that it has
+	// read all promotions at the URL, and has sent Yield if that is needed.
+	Idle    bool `json:"idle,omitempty"`
+	Checked bool `json:"checked,omitempty"`
+
+	// Unused means that the cluster is empty, and becomes a standby when the follower can load a backup.
+	Unused bool `json:"unused,omitempty"`
+
 	// These describe the newest whole layer during a promotion. See admin.StandbyLayer.
 	End   uint64 `json:"end,omitempty"`
 	Final uint64 `json:"final,omitempty"`

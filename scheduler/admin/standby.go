@@ -42,6 +42,10 @@ type Standby struct {
 	Reached    Moment  `json:"reached,omitzero"`
 	LagSeconds float64 `json:"lag_seconds"`
 
+	// AheadSeconds is how far Reached lies in this cluster's future. The clocks of the two sites differ
+	// then, so the true lag is unknown, and LagSeconds is 0.
+	AheadSeconds float64 `json:"ahead_seconds,omitempty"`
+
 	Location string `json:"location,omitempty"` // the URL of the backups, without secrets
 	Backup   string `json:"backup,omitempty"`   // the id of the chain
 
@@ -56,6 +60,26 @@ type Standby struct {
 
 	// Follower is nil unless the cluster is a standby, or may become one.
 	Follower *StandbyFollower `json:"follower,omitempty"`
+
+	// Idle is nil if Follower is set, and if no idle follower has reported for a day.
+	Idle *IdleFollower `json:"idle_follower,omitempty"`
+}
+
+// IdleFollower describes the process of flotilla standby follow --wait in a cluster that is no standby.
+// That process demotes the cluster when the backups of the other site show a promotion.
+type IdleFollower struct {
+	// These are empty if no follower has reported to this leader.
+	Host     string `json:"host,omitempty"`
+	Location string `json:"location,omitempty"` // the URL of the other site's backups, without secrets
+
+	// SilentSeconds is the time since its last report, or since the scheduler became the leader.
+	SilentSeconds float64 `json:"silent_seconds"`
+
+	// Unused means that the cluster is empty, and becomes a standby when the follower can load a backup.
+	Unused bool `json:"unused,omitempty"`
+
+	// Problem says why it cannot read the URL or load a backup, and what to do. It is empty if it can.
+	Problem string `json:"problem,omitempty"`
 }
 
 // StandbyFollower describes the process of flotilla standby follow.
@@ -95,8 +119,8 @@ type StandbySuccessor struct {
 	ClusterID uint64    `json:"cluster_id,string"`
 	Promoted  time.Time `json:"promoted"` // by that cluster's clock
 
-	// Reached is the moment of this cluster whose keys the successor got. It lacks all later writes.
-	Reached Moment `json:"reached"`
+	// Copied is the moment of this cluster whose keys the successor got. It lacks all later writes.
+	Copied Moment `json:"copied"`
 }
 
 // Standby returns the role of the cluster.

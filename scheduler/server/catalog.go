@@ -61,7 +61,7 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 		if s.access.FromGateway(ctx) {
 			visible = s.access.CatalogForGateway(visible, x.Catalog)
 		}
-		return keyspace.Update{Catalog: t.recoveries.AddTo(visible).Encode()}, nil
+		return keyspace.Update{Catalog: t.startCheck.AddTo(t.recoveries.AddTo(visible)).Encode()}, nil
 	})
 }
 

@@ -14,7 +14,8 @@ import (
 
 func (s *Server) newStandbyService(t *term) *standby.Service {
 	return standby.New(standby.Options{
-		Cluster: s.ClusterID(), Keeper: t.catalog, Recoveries: t.recoveries, Timestamp: t.timestamp, IsServer: s.access.IsServer, Env: s.env,
+		Cluster: s.ClusterID(), Keeper: t.catalog, Recoveries: t.recoveries, Start: t.startCheck,
+		Timestamp: t.timestamp, IsServer: s.access.IsServer, Env: s.env,
 		EndHistory: func(ctx context.Context) error {
 			_, err := t.gc.Change(ctx, func(state *safepoint.State, now uint64) error { return state.AdvanceBoth(now, now) })
 			return err

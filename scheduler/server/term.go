@@ -53,6 +53,7 @@ type term struct {
 	backups     *lastBackups
 	checks      *backupChecks
 	standby     *standby.Service
+	startCheck  *standby.StartCheck
 	topology    *topology.Feed
 	events      *events.Log
 	stores      *storecall.Pool
@@ -93,6 +94,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.inspector.Run(ctx) })
 	loops.Go(func() { t.figures.Run(ctx) })
 	loops.Go(func() { t.inventory.Run(ctx) })
+	loops.Go(func() { t.startCheck.Run(ctx) })
 	loops.Go(t.catalog.Run)
 	loops.Go(observe)
 	loops.Go(func() { probeStores(ctx, t.cluster, s.streams, s.storeDialOptions(), s.env, s.log) })

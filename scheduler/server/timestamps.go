@@ -7,6 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/outages"
+	"github.com/flotillakv/flotilla/scheduler/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 	"github.com/flotillakv/flotilla/scheduler/tso"
 )
@@ -31,6 +32,9 @@ func (s *Server) openTimestamps(ctx context.Context, t *term) error {
 	}
 
 	if err := outages.Record(ctx, t.kv, t.clocks.outageEnd(), s.window()); err != nil {
+		return err
+	}
+	if t.startCheck, err = standby.OpenStartCheck(ctx, t.kv, s.env, t.clocks.outageEnd().Sub(bound)); err != nil {
 		return err
 	}
 	t.oracle, err = tso.New(ctx, tso.Options{KV: t.kv, Valid: t.valid, Window: s.window(), Env: t.clocks.env(), Logger: s.log})

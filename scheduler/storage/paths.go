@@ -55,6 +55,10 @@ const (
 	// RecoveriesPath holds the times at which keys may have lost writes in a recovery.
 	RecoveriesPath = root + "recoveries"
 
+	// FollowerPath exists if the cluster has an idle follower. It holds whether that has looked for a
+	// promotion of the other site since the cluster's last start.
+	FollowerPath = root + "follower"
+
 	// LostPath holds the members without which the schedulers were recovered.
 	LostPath = root + "lost"
 

@@ -73,6 +73,11 @@ var histories = []struct {
 	{"a follower has stopped", "15m", "StandbyFollowerStopped", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-follower-stopped"}`: always1}},
 	{"a follower has met a gap", "15m", "StandbyFollowerBlocked", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-follower-blocked"}`: always1}},
 	{"a standby lags", "15m", "StandbyLagging", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-lagging"}`: always1}},
+	{"an old site has demoted itself", "5m", "ClusterDemotedItself", samples{`flotilla_scheduler_findings{job="flotilla",code="cluster-demoted-itself"}`: always1}},
+	{"a follower never begins", "15m", "StandbyNotBegun", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-not-begun"}`: always1}},
+	{"a source's clock is ahead", "15m", "StandbySourceAhead", samples{`flotilla_scheduler_findings{job="flotilla",code="standby-source-ahead"}`: always1}},
+	{"a standby rehearses", "15m", "PromotionRehearsed", samples{`flotilla_scheduler_findings{job="flotilla",code="promotion-rehearsed"}`: always1}},
+	{"an idle follower has stopped", "15m", "OtherSiteUnchecked", samples{`flotilla_scheduler_findings{job="flotilla",code="other-site-unchecked"}`: always1}},
 	{"a clock was ahead", "15m", "TimestampsAhead", samples{`flotilla_scheduler_findings{job="flotilla",code="timestamps-ahead"}`: always1}},
 	{"an engine is behind", "15m", "WritesSlowed", samples{debt: "0.6x20"}},
 

@@ -406,13 +406,20 @@ export interface BackupList {
 export interface Standby {
   role: "serving" | "demoted" | "standby" | "promoting";
   since?: Time;
+  number?: number;
+  rehearsal?: boolean;
+  unchecked?: boolean;
+  successor?: { number: number; cluster_id: string; copied: { time: Time } };
+  yielded?: boolean;
   reached?: { time: Time };
   lag_seconds: number;
+  ahead_seconds?: number;
   location?: string;
   loading?: boolean;
   source_demoted?: boolean;
   raw_keyspaces?: string[];
   follower?: StandbyFollower;
+  idle_follower?: StandbyFollower & { location?: string; unused?: boolean };
 }
 
 export interface StandbyFollower {

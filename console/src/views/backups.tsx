@@ -22,7 +22,7 @@ export function Backups() {
 
   return (
     <>
-      <FindingList matches={(f) => /^(backup|standby|promotion)-/.test(f.code)} />
+      <FindingList matches={(f) => /^(backup|standby|promotion|other-site)-/.test(f.code)} />
       <RoleCard />
       <Card title="Backups of all keys" tools={<a href={manualAddress("run/restore.md")}>How to restore</a>}>
         <Loaded answer={answer}>

@@ -1,4 +1,4 @@
-// The role of a cluster that serves no application, and how far a standby has followed its source.
+// The role of a cluster as one of two sites, and how far a standby has followed its source.
 
 import type { Standby, StandbyFollower } from "../api/types";
 import { useCluster } from "../cluster";
@@ -16,10 +16,10 @@ const silentAfter = 5;
 
 const isSilent = (f: StandbyFollower): boolean => f.silent_seconds >= silentAfter;
 
-/** Tells on every page that the cluster serves no application. */
+/** Tells on every page that the cluster serves no application, or only rehearses. */
 export function RoleBanner() {
   const { standby } = useCluster();
-  if (!standby) return null;
+  if (!standby || (standby.role === "serving" && !standby.rehearsal)) return null;
 
   const fault = standby.role === "standby" && followerFault(standby.follower);
   return (
@@ -34,12 +34,29 @@ export function RoleBanner() {
   );
 }
 
-function describeRole({ role, reached, lag_seconds: lag }: Standby): string {
+function describeRole({ role, yielded, reached, lag_seconds: lag, ahead_seconds: ahead = 0 }: Standby): string {
+  if (role === "serving") return "This cluster rehearses a promotion, and gets no changes of its source.";
+  if (yielded) return "This cluster has demoted itself, because the other site was promoted. It keeps its keys.";
   if (role === "demoted") return "This cluster is demoted. It keeps its keys, and serves no application.";
   if (role === "promoting") return "This standby is being promoted, and serves no application until that has finished.";
 
-  const progress = reached ? `It is ${duration(lag)} behind its source.` : "It has not loaded a backup yet.";
-  return `This cluster is a standby, and serves no application. ${progress}`;
+  const text = "This cluster is a standby, and serves no application.";
+  if (!reached) return `${text} It has not loaded a backup yet.`;
+  return `${text} ${ahead >= 1 ? sentence(unknownLag(ahead)) : `It is ${duration(lag)} behind its source.`}`;
+}
+
+const unknownLag = (ahead: number): string => `the source's time is ${duration(ahead)} ahead, so the lag is unknown`;
+
+function describeReached({ reached, lag_seconds: lag, ahead_seconds: ahead = 0 }: Standby): string {
+  if (!reached) return "No moment of the source yet, so the standby cannot be promoted.";
+  return `${new Date(reached.time).toISOString()}, ${ahead >= 1 ? `but ${unknownLag(ahead)}` : `a lag of ${duration(lag)}`}`;
+}
+
+function describeService({ rehearsal, unchecked, number, idle_follower: idle }: Standby): string {
+  if (rehearsal) return "Only as a rehearsal. Probes do not choose this site.";
+  if (unchecked) return "Probes do not choose this site until its follower has checked the other site's backups.";
+  if (idle?.unused) return "Until the follower can load a backup, which makes this empty cluster a standby.";
+  return number ? `By promotion ${number}.` : "Until the other site is promoted.";
 }
 
 function followerFault(follower: StandbyFollower | undefined): string | undefined {
@@ -47,14 +64,18 @@ function followerFault(follower: StandbyFollower | undefined): string | undefine
   return follower?.problem ? "Its follower cannot advance." : undefined;
 }
 
-const titles = { standby: "Standby", promoting: "Promotion", demoted: "Demotion" };
+const titles = { serving: "Site", standby: "Standby", promoting: "Promotion", demoted: "Demotion" };
 
-/** Shows nothing while the cluster serves applications. */
+/** Shows nothing for a cluster that serves, and has neither a follower nor a promotion. */
 export function RoleCard() {
   const { standby } = useCluster();
-  if (!standby || standby.role === "serving") return null;
+  if (!standby) return null;
 
-  const { role, since, reached, location, follower, raw_keyspaces: raw } = standby;
+  const { role, since, successor, idle_follower: idle, raw_keyspaces: raw } = standby;
+  if (role === "serving" && !idle && !standby.number && !standby.rehearsal) return null;
+
+  const follower = standby.follower ?? idle;
+  const location = standby.location ?? idle?.location;
   return (
     <Card title={titles[role]} tools={<a href={manualAddress("run/standby.md")}>How to switch</a>}>
       <dl class="properties single">
@@ -66,14 +87,25 @@ export function RoleCard() {
             </dd>
           </>
         )}
-        {role !== "demoted" && (
+        {role === "serving" && (
+          <>
+            <dt>Serves</dt>
+            <dd>{describeService(standby)}</dd>
+          </>
+        )}
+        {successor && (
+          <>
+            <dt>Replaced</dt>
+            <dd>
+              By cluster {successor.cluster_id} in promotion {successor.number}, with the keys of{" "}
+              {new Date(successor.copied.time).toISOString()}
+            </dd>
+          </>
+        )}
+        {(role === "standby" || role === "promoting") && (
           <>
             <dt>Reached</dt>
-            <dd>
-              {reached
-                ? `${new Date(reached.time).toISOString()}, a lag of ${duration(standby.lag_seconds)}`
-                : "No moment of the source yet, so the standby cannot be promoted."}
-            </dd>
+            <dd>{describeReached(standby)}</dd>
           </>
         )}
         {standby.loading && (
@@ -136,9 +168,13 @@ function Follower({ of: follower }: { of: StandbyFollower }) {
 }
 
 /** Returns the command that ends a passing state, after the words that introduce it. */
-function nextCommand({ role, loading, source_demoted: complete }: Standby): [string, string] | undefined {
+function nextCommand(standby: Standby): [string, string] | undefined {
+  const { role, loading, yielded, successor, rehearsal, source_demoted: complete } = standby;
+  if (role === "serving") return rehearsal ? ["After the test, stop serving:", "flotilla standby demote"] : undefined;
   if (role === "promoting") return ["Unless the promotion is still running, continue it:", "flotilla standby promote"];
   if (loading) return undefined;
+  if (yielded) return ["Save the writes that the other site lacks at a new URL:", "flotilla backup create URL"];
+  if (successor || rehearsal) return ["Let this cluster become a standby:", "flotilla standby reload"];
   if (role === "demoted")
     return ["Once its standby is promoted, let this cluster become a standby in turn:", "flotilla standby reload"];
   return complete ? ["Finish the switch:", "flotilla standby promote --planned"] : undefined;

@@ -102,6 +102,11 @@ var (
 	responseTooLarge   = newKind("response-too-large", admin.SeverityWarning, 0, 0)
 
 	promotionUnfinished = newKind("promotion-unfinished", admin.SeverityCritical, 0, 0)
+	demotedItself       = newKind("cluster-demoted-itself", admin.SeverityCritical, 0, 0)
+	rehearsing          = newKind("promotion-rehearsed", admin.SeverityWarning, 0, 0)
+	standbyNotBegun     = newKind("standby-not-begun", admin.SeverityWarning, time.Minute, 0)
+	otherSiteUnchecked  = newKind("other-site-unchecked", admin.SeverityWarning, time.Minute, 0)
+	sourceAhead         = newKind("standby-source-ahead", admin.SeverityWarning, 0, maxStandbyLag)
 	followerStopped     = newKind("standby-follower-stopped", admin.SeverityWarning, twoHeartbeats, 0)
 	followerBlocked     = newKind("standby-follower-blocked", admin.SeverityWarning, time.Minute, 0)
 	standbyLags         = newKind("standby-lagging", admin.SeverityWarning, twoHeartbeats, 0)
@@ -117,13 +122,13 @@ var (
 // effects. A released code keeps its name and its severity, because alerts match them.
 var Kinds = []*Kind{
 	noMajority, noLeader, noRegion, diskFull, inconsistent, keyspacesUnknown, keyspaceFull, unsecured,
-	gatewaysDown, applicationLockedOut, promotionUnfinished,
+	gatewaysDown, applicationLockedOut, promotionUnfinished, demotedItself,
 	noStores, hostDown, storeDown, schedulerDown, gatewayDown, linkBroken, short, singleReplica,
 	quarantined, storeSlow, unconfirmed, settingsDiffer,
 	drainStalled, paused, gcFailing,
 	safePointHeld, certificate, tokenExpiring, clocksDiffer, timestampsAhead, hotRegion, zoneShared, labelMissing, labelUnused,
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, checkFailed, checkOverdue, diskFilling, keyspaceNearlyFull,
 	etcdPortUnopened, etcdUnserved, responseTooLarge, applicationLimited, applicationRejected,
-	followerStopped, followerBlocked, standbyLags,
+	standbyNotBegun, followerStopped, followerBlocked, standbyLags, sourceAhead, rehearsing, otherSiteUnchecked,
 	noReports, diskLow, noBackup, settingTemporary, revokedUsed, demoted, standbyLacksRawKeys,
 }

@@ -274,6 +274,22 @@ var faults = []struct {
 	{"a demoted cluster waits for a follower", func(w *world) {
 		w.state.Standby = admin.Standby{Role: admin.RoleDemoted, Loading: true, Follower: &admin.StandbyFollower{SilentSeconds: 600}}
 	}},
+	{"the other site has taken a demoted cluster's place", func(w *world) {
+		w.state.Standby = admin.Standby{Role: admin.RoleDemoted, Successor: &admin.StandbySuccessor{Number: 1}}
+	}},
+	{"an old site has demoted itself", func(w *world) {
+		successor := &admin.StandbySuccessor{Number: 1, Copied: admin.Moment{Time: dawn}}
+		w.state.Standby = admin.Standby{Role: admin.RoleDemoted, Successor: successor, Yielded: true}
+	}},
+	{"a standby rehearses a promotion", func(w *world) { w.state.Standby = admin.Standby{Role: admin.RoleServing, Rehearsal: true} }},
+	{"the source's clock is ahead", func(w *world) {
+		s := w.follow()
+		s.LagSeconds, s.AheadSeconds = 0, 600
+	}},
+	{"an idle follower runs", func(w *world) { w.idle(admin.IdleFollower{}) }},
+	{"an idle follower has stopped", func(w *world) { w.idle(admin.IdleFollower{SilentSeconds: 600}) }},
+	{"an idle follower cannot read its URL", func(w *world) { w.idle(admin.IdleFollower{Problem: "access is denied"}) }},
+	{"a follower never begins", func(w *world) { w.idle(admin.IdleFollower{Unused: true, Problem: "/mnt has no continuous backup"}) }},
 	{"only a prefix has a backup", func(w *world) { w.state.Backups = health.Backups{Partial: &health.Backup{Time: dawn}} }},
 }
 

@@ -15,6 +15,12 @@ const (
 	// maxStandbyLag is twice the longest interval of a continuous backup.
 	maxStandbyLag = 2 * time.Minute
 
+	// maxSourceLead is the difference of the clocks for which a promotion allows by default.
+	maxSourceLead = 5 * time.Second
+
+	// maxIdleSilence is longer than an idle follower waits for storage that does not respond.
+	maxIdleSilence = 30 * time.Second
+
 	// maxPromotion is ten times as long as a promotion should take.
 	maxPromotion = 5 * time.Minute
 
@@ -35,18 +41,51 @@ func (s *State) expectsBackups() bool {
 	return !s.follows() && !justPromoted
 }
 
-// role observes a cluster that serves no application.
+// role observes the cluster as one of two sites.
 func (o *observer) role() {
 	switch o.Standby.Role {
+	case admin.RoleServing:
+		o.servingSite()
 	case admin.RoleDemoted:
 		o.demotion()
 	case admin.RoleStandby:
 		o.standbyLag(o.follower())
+		o.sourceLead()
 		o.rawKeysAtSource()
 	case admin.RolePromoting:
 		o.promotion()
 		o.rawKeysAtSource()
 	}
+}
+
+func (o *observer) servingSite() {
+	if o.Standby.Rehearsal {
+		o.add(rehearsing, theCluster, "flotilla standby demote",
+			"the cluster rehearses a promotion, so it gets no changes of its source and protects nothing; "+
+				"after the test, demote it and run flotilla standby reload")
+		return
+	}
+
+	const keepsServing = "so this cluster would keep serving if the other site were promoted"
+	switch f := o.Standby.Idle; {
+	case f == nil:
+	case fromSeconds(f.SilentSeconds) >= maxIdleSilence:
+		o.add(otherSiteUnchecked, theCluster, "flotilla standby follow URL --wait", "%s has not reported for at least %s, %s; start it",
+			onHost("the idle follower", f.Host), span(fromSeconds(f.SilentSeconds)), keepsServing)
+	case f.Problem != "" && f.Unused:
+		o.add(standbyNotBegun, theCluster, "flotilla backup list URL", "the cluster is empty and is no standby yet, because %s cannot load a backup: %s",
+			onHost("its follower", f.Host), f.Problem)
+	case f.Problem != "":
+		o.add(otherSiteUnchecked, theCluster, "flotilla backup list URL", "%s cannot check the other site's backups, %s: %s",
+			onHost("the idle follower", f.Host), keepsServing, f.Problem)
+	}
+}
+
+func onHost(name, host string) string {
+	if host == "" {
+		return name
+	}
+	return fmt.Sprintf("%s on %.64s", name, host)
 }
 
 func (o *observer) demotion() {
@@ -57,9 +96,23 @@ func (o *observer) demotion() {
 		return
 	}
 
-	o.add(demoted, theCluster, "flotilla standby reload",
-		"the cluster is demoted and serves no application; once its standby is promoted, make it a standby in turn, "+
-			"or call the switch off with flotilla standby resume")
+	switch successor := o.Standby.Successor; {
+	case o.Standby.Yielded:
+		var after string
+		if successor != nil { // the servers of an earlier release cannot record it
+			after = " after " + successor.Copied.Time.Format(time.RFC3339)
+		}
+		o.add(demotedItself, theCluster, "flotilla backup create URL",
+			"the cluster has demoted itself, because the other site was promoted; it keeps its keys, and may have writes%s "+
+				"which the other site lacks; save them at a new URL, and then run flotilla standby reload, which deletes them", after)
+	case successor != nil:
+		o.add(demoted, theCluster, "flotilla standby reload",
+			"the cluster is demoted and serves no application, and the other site has taken its place; make it a standby in turn")
+	default:
+		o.add(demoted, theCluster, "flotilla standby reload",
+			"the cluster is demoted and serves no application; once its standby is promoted, make it a standby in turn, "+
+				"or call the switch off with flotilla standby resume")
+	}
 }
 
 // follower observes the process of flotilla standby follow. It returns the end of a sentence about the
@@ -70,10 +123,7 @@ func (o *observer) follower() (fault string) {
 		return ""
 	}
 
-	name := "the standby's follower"
-	if f.Host != "" {
-		name = fmt.Sprintf("%s on %.64s", name, f.Host)
-	}
+	name := onHost("the standby's follower", f.Host)
 
 	// The problem of a silent follower may have been solved since its last report.
 	switch silence := fromSeconds(f.SilentSeconds); {
@@ -106,6 +156,15 @@ func (o *observer) standbyLag(followerFault string) {
 	default:
 		o.add(standbyLags, theCluster, "flotilla backup list URL",
 			behind+"; check that the source and its backup job run, and that the follower keeps up", span(lag))
+	}
+}
+
+// sourceLead sees the lead best just after each layer, so its kind lingers until the next one.
+func (o *observer) sourceLead() {
+	if lead := fromSeconds(o.Standby.AheadSeconds); lead > maxSourceLead {
+		o.add(sourceAhead, theCluster, "flotilla status",
+			"the source's time is at least %s ahead of the standby's, so the lag is unknown, and a promotion would have to wait; "+
+				"check the clocks and the findings of both sites", span(lead))
 	}
 }
 

@@ -18,6 +18,12 @@ func (w *world) follow() *admin.Standby {
 	return &w.state.Standby
 }
 
+// idle gives the serving cluster a follower.
+func (w *world) idle(f admin.IdleFollower) {
+	f.Host = "east-1"
+	w.state.Standby = admin.Standby{Role: admin.RoleServing, Idle: &f}
+}
+
 func TestAFollowerHasAMinuteToReport(t *testing.T) {
 	w := newWorld(t, 3)
 	f := w.follow().Follower

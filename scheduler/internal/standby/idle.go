@@ -1,6 +1,8 @@
 package standby
 
 import (
+	"context"
+	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/standby"
@@ -13,12 +15,33 @@ type observation struct {
 	heard time.Time
 }
 
-func (s *Service) observe(req standby.Request) {
+func (s *Service) observe(ctx context.Context, req standby.Request) error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.idle = observation{req, s.o.Env.Now()}
-	if req.Observation.End != 0 {
-		s.newest = s.idle
+	switch report := (observation{req, s.o.Env.Now()}); {
+	case req.Observation.Idle:
+		s.idle = report
+	case req.Observation.End != 0:
+		s.newest = report
+	}
+	s.mu.Unlock()
+
+	if !req.Observation.Idle {
+		return nil
+	}
+	return s.o.Start.hear(ctx, req.Observation.Checked)
+}
+
+// showIdle returns nil if the site has no follower. REQUIRES: s.mu.
+func (s *Service) showIdle() *admin.IdleFollower {
+	if !s.o.Start.hasFollower() {
+		return nil
+	}
+
+	// The same process has reported as the follower in charge until a promotion.
+	silence := min(s.o.Start.silence(), s.o.Env.Now().Sub(s.heard))
+	return &admin.IdleFollower{
+		Host: s.idle.Host, Location: s.idle.Location, SilentSeconds: seconds(silence),
+		Unused: s.idle.Observation.Unused, Problem: strings.TrimSpace(s.idle.Problem),
 	}
 }
 

@@ -30,6 +30,7 @@ import (
 type Options struct {
 	Keeper     *catalog.Keeper
 	Recoveries *catalog.Recoveries
+	Start      *StartCheck
 	Cluster    uint64                                // its id
 	Timestamp  func(context.Context) (uint64, error) // fails when the term has ended
 	IsServer   func(user string) bool
@@ -50,8 +51,8 @@ type Service struct {
 	host    string
 	problem string
 
-	idle   observation
-	newest observation // the last one that had a layer
+	idle   observation // the last report of an idle follower
+	newest observation // the last report with a layer
 }
 
 // New returns the service of a term that begins now.
@@ -75,8 +76,7 @@ func (s *Service) Do(ctx context.Context, decode func(request any) error) (*stan
 	case standby.Report:
 		return new(standby.Response), s.report(req)
 	case standby.Observe:
-		s.observe(req)
-		return new(standby.Response), nil
+		return new(standby.Response), s.observe(ctx, req)
 	}
 
 	numbered, err := s.prepareNumbers(ctx, req)
@@ -156,7 +156,7 @@ func (s *Service) hear(req standby.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.heard, s.host, s.problem = s.o.Env.Now(), req.Host, req.Problem
-	s.current = time.Time{}
+	s.current, s.idle = time.Time{}, observation{}
 	if req.CurrentAgo > 0 {
 		s.current = s.heard.Add(-req.CurrentAgo)
 	}
@@ -175,12 +175,20 @@ func describeChange(before, after *keyspace.Standby) string {
 		return fmt.Sprintf("the cluster is a standby, and loads backup %s of cluster %d", after.Next.Chain, after.Next.Cluster)
 	case after.Reload && !before.Reload:
 		return "a follower may replace all keys with those of a backup"
+	case after.Yielded && !before.Yielded:
+		return "the cluster has demoted itself, because the other site was promoted in its place"
+	case after.Successor.Number > before.Successor.Number:
+		return fmt.Sprintf("cluster %d has taken this cluster's place with promotion %d", after.Successor.Cluster, after.Successor.Number)
 	case after.Role == before.Role:
 		return ""
 	case after.Role == keyspace.Demoted:
 		return "the cluster is demoted, and serves no application"
 	case after.Role == keyspace.Promoting:
 		return "the promotion of the standby begins"
+	case after.Role == keyspace.Following:
+		return "the promotion of the standby is called off"
+	case before.Role == keyspace.Promoting && after.Rehearsal:
+		return "the standby rehearses a promotion with the keys of " + base.Time(after.Reached.At).UTC().Format(time.RFC3339Nano)
 	case before.Role == keyspace.Promoting:
 		return "the standby is promoted with the keys of " + base.Time(after.Reached.At).UTC().Format(time.RFC3339Nano)
 	}
@@ -199,10 +207,10 @@ func (s *Service) Show() (*admin.Standby, error) {
 		Role: cmp.Or(string(stored.Role), admin.RoleServing), Location: stored.Location,
 		Backup: cmp.Or(stored.Next.Chain, stored.Reached.Chain), Loading: stored.Reload || stored.Next.Load,
 		SourceDemoted: stored.Reached.Final, RawKeyspaces: stored.Source.Raw,
-		Number: stored.Promotion.Number, Rehearsal: stored.Rehearsal, Yielded: stored.Yielded,
+		Number: stored.Promotion.Number, Rehearsal: stored.Rehearsal, Yielded: stored.Yielded, Unchecked: s.o.Start.waits(stored),
 	}
 	if p := stored.Successor; p.Number != 0 && !stored.Follows() {
-		shown.Successor = &admin.StandbySuccessor{Number: p.Number, ClusterID: p.Cluster, Promoted: base.Time(p.At).UTC(), Reached: moment(p.Reached)}
+		shown.Successor = &admin.StandbySuccessor{Number: p.Number, ClusterID: p.Cluster, Promoted: base.Time(p.At).UTC(), Copied: moment(p.Reached)}
 	}
 	if stored.Since != 0 {
 		shown.Since = base.Time(stored.Since).UTC()
@@ -210,21 +218,25 @@ func (s *Service) Show() (*admin.Standby, error) {
 	if at := stored.Reached.At; at != 0 {
 		shown.Reached = moment(at)
 		if stored.Follows() {
-			shown.LagSeconds = seconds(s.o.Keeper.Now().Sub(shown.Reached.Time))
+			lag := s.o.Keeper.Now().Sub(shown.Reached.Time)
+			shown.LagSeconds, shown.AheadSeconds = seconds(lag), seconds(-lag)
 		}
 	}
 
-	if stored.Follows() || stored.Reload {
-		silent := seconds(s.silence())
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		shown.Follower = &admin.StandbyFollower{Host: s.host, SilentSeconds: silent, Problem: strings.TrimSpace(s.problem)}
-		if !s.current.IsZero() {
-			shown.Follower.CurrentSeconds = new(seconds(s.o.Env.Now().Sub(s.current)))
-		}
-		if stored.Role == keyspace.Promoting {
-			shown.Follower.Newest = s.showNewest()
-		}
+	silent := seconds(s.silence())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !stored.Follows() && !stored.Reload {
+		shown.Idle = s.showIdle()
+		return shown, nil
+	}
+
+	shown.Follower = &admin.StandbyFollower{Host: s.host, SilentSeconds: silent, Problem: strings.TrimSpace(s.problem)}
+	if !s.current.IsZero() {
+		shown.Follower.CurrentSeconds = new(seconds(s.o.Env.Now().Sub(s.current)))
+	}
+	if stored.Role == keyspace.Promoting {
+		shown.Follower.Newest = s.showNewest()
 	}
 	return shown, nil
 }

@@ -61,6 +61,7 @@ type clusterStatus struct {
 	Apps   []admin.App         `json:"apps,omitzero"`
 
 	Standby *admin.Standby `json:"standby,omitempty"` // nil while the cluster serves applications
+	Site    siteStatus     `json:"site,omitzero"`     // zero unless it serves
 
 	Unknown []string `json:"unknown,omitempty"` // which of these could not be fetched, and why
 
@@ -286,6 +287,7 @@ func (s *clusterStatus) print(w io.Writer) error {
 	if s.Standby != nil {
 		printRole(w, s.Standby)
 	}
+	printSite(w, s.Site)
 	if len(s.Members) > 1 {
 		command.PrintMembers(w, s.Members)
 		fmt.Fprintln(w)

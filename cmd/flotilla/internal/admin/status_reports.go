@@ -26,7 +26,11 @@ func (f *statusFlags) addReports(ctx context.Context, s *scheduler.Client, statu
 
 	fetch("the role and the lag of the cluster", func(api *admin.Client) error {
 		shown, _, err := api.Standby(ctx)
-		if err == nil && shown.Role != admin.RoleServing {
+		switch {
+		case err != nil:
+		case shown.Role == admin.RoleServing:
+			status.Site = siteOf(shown)
+		default:
 			status.Standby = shown
 		}
 		return err

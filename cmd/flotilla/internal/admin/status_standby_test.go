@@ -34,7 +34,11 @@ func TestStatusShowsTheRoleBelowItsFirstLine(t *testing.T) {
 		"all its writes are here":             func(s *admin.Standby) { s.SourceDemoted = true },
 		"except those of raw keys":            func(s *admin.Standby) { s.SourceDemoted, s.RawKeyspaces = true, []string{"cache"} },
 		"promote, unless that is still":       func(s *admin.Standby) { s.Role = admin.RolePromoting },
-		"no application.\n  next: ":           func(s *admin.Standby) { *s = admin.Standby{Role: admin.RoleDemoted} },
+		"10m0s ahead of this cluster's clock": func(s *admin.Standby) { s.LagSeconds, s.AheadSeconds = 0, 600 },
+		"replaced: by cluster 9 in promotion 2": func(s *admin.Standby) {
+			*s = admin.Standby{Role: admin.RoleDemoted, Yielded: true, Successor: &admin.StandbySuccessor{Number: 2, ClusterID: 9}}
+		},
+		"no application.\n  next: ": func(s *admin.Standby) { *s = admin.Standby{Role: admin.RoleDemoted} },
 	} {
 		var text strings.Builder
 		require.NoError(t, statusOfStandby(change).print(&text))
@@ -49,6 +53,21 @@ func TestAServingClusterShowsNoRole(t *testing.T) {
 	require.NoError(t, status.print(&text))
 	require.NoError(t, json.NewEncoder(&text).Encode(status))
 	require.NotContains(t, text.String(), "standby")
+}
+
+func TestStatusShowsAServingSite(t *testing.T) {
+	for want, site := range map[string]siteStatus{
+		"by promotion 2.\n  follower: running on east-1": {Number: 2, Idle: &admin.IdleFollower{Host: "east-1"}},
+		"rehearses a promotion":                          {Number: 2, Rehearsal: true},
+		"has just started":                               {Unchecked: true},
+		"problem:  it has no backup":                     {Idle: &admin.IdleFollower{Unused: true, Problem: "it has no backup"}},
+	} {
+		status := newStatus(7, kind.Transactional, &health.Report{}, nil)
+		status.Site = site
+		var text strings.Builder
+		require.NoError(t, status.print(&text))
+		require.Contains(t, text.String(), want)
+	}
 }
 
 func TestAWatchOfAStandbyIgnoresThePassingOfTime(t *testing.T) {

@@ -113,7 +113,7 @@ func withoutAges(s *clusterStatus, failure error) string {
 		steady.Findings[i].Text = "" // it may have an age or a rate in it
 	}
 	steady.Backups = health.Backups{Whole: withoutAge(s.Backups.Whole), Partial: withoutAge(s.Backups.Partial)}
-	steady.Standby = roleWithoutAges(s.Standby)
+	steady.Standby, steady.Site.Idle = roleWithoutAges(s.Standby), idleWithoutAges(s.Site.Idle)
 	text, _ := json.Marshal(steady) // it has no value without a JSON form
 	return string(text)
 }
