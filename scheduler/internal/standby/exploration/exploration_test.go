@@ -256,13 +256,8 @@ func (w *world) recover() {
 		}
 	}
 	w.dateSetAt = w.now
-	finish := func(p process) {
-		w.start(p)
-		w.await("the end of a command", func() bool { return len(w.commands) == 0 })
-	}
+	w.pass(30 * time.Second)
 
-	settled := w.now + 30*time.Second
-	w.await("the time", func() bool { return w.now >= settled })
 	serves := func(s *site) bool { return s.catalog.CheckSite() == nil }
 	w.check(!serves(w.sites[0]) || !serves(w.sites[1]), "both sites still serve")
 
@@ -271,14 +266,14 @@ func (w *world) recover() {
 	w.check(source.request(standby.Request{Action: standby.Resume}) == nil, "the last source cannot serve")
 	next := source.other
 	if !next.state().Follows() {
-		finish(&demotion{site: next})
+		w.finish(&demotion{site: next})
 	}
 	w.check(next.request(standby.Request{Action: standby.Reload}) == nil, "the other site cannot be reloaded")
 	w.await("the load", func() bool { return !next.state().Reload && next.state().Reached.IsSet() })
 
-	finish(&demotion{site: source})
+	w.finish(&demotion{site: source})
 	p := next.newPromoter(promotion.Options{Planned: true, ClockDifference: clockDifference}, w.chance(2))
-	finish(p)
+	w.finish(p)
 	w.check(p.succeeded && next.keys == source.keys, "a planned switch without faults does not bring all writes")
 }
 
