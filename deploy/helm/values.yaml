@@ -136,3 +136,13 @@ standby:
   identitySecret: ""
   # Further flags of flotilla standby follow, such as --rate-limit=0.
   flags: []
+
+# With this value at both sites, an application's certificate or token works at either. Servers, Jobs
+# and administrators stay with their own site.
+pair:
+  # The CA certificates of both sites, in PEM format. Use --set-file.
+  authorities: ""
+  # The names, without ports, under which applications reach the other site's gateways.
+  gateways: []
+  # The other site's schedulers, such as scheduler-0.scheduler.west.svc:2379. Only Go programs call them.
+  schedulers: []

@@ -47,6 +47,31 @@ func TestChartStandby(t *testing.T) {
 	})
 }
 
+// The other site has only certificates. Its client folders trust both authorities.
+func TestChartPair(t *testing.T) {
+	const pairing = "Pair two releases"
+	withKubernetes(t, "kv", threeZones, func(r *release) {
+		r.follow("Create the certificates")
+		r.restrict()
+		r.addValues(installing)
+		r.backUpToClaim()
+		r.follow(installing)
+		r.checkApplications()
+
+		r.run("flotilla cert init --dir west-certs; flotilla cert add shop --role client --dir west-certs")
+		r.addValues(pairing)
+		r.follow(pairing)
+		r.run("for user in shop admin; do cp -r west-certs/$user certs/west-$user; cp both.pem certs/west-$user/ca.pem; done")
+
+		r.await("the other site's application", func() error {
+			_, err := r.clientOf("west-shop", 8379).call(http.MethodGet, orderPath, "")
+			return err
+		})
+		_, err := r.clientOf("west-admin", 8379).call(http.MethodGet, orderPath, "")
+		require.Error(t, err)
+	})
+}
+
 // leaveDemotedSource leaves only the Secrets, and a chain that ends after the demotion. The values
 // then have an application that the chain lacks.
 func (r *release) leaveDemotedSource() {

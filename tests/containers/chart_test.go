@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -248,6 +249,44 @@ func TestChartRendersTheFollower(t *testing.T) {
 	pods = podTemplates(t, applications+"standby: null")
 	require.NotContains(t, pods, "standby")
 	require.NotContains(t, pods["applications"].Spec.Containers[0].Args, "--standby")
+}
+
+func TestChartPairsOnlyTheServersAndApplications(t *testing.T) {
+	const authority = `-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n`
+	const values = `
+applications: [{name: "1", etcdPort: 8380}, {name: reports, keyspace: "1", readOnly: true}]
+backup: {claim: own}
+standby: {claim: other}
+pair: {authorities: "%s", gateways: [kv.west], schedulers: [%s]}`
+	paired := fmt.Sprintf(values, authority+authority, "pd.west:2379")
+
+	schemas := kubernetesSchemas(t)
+	for _, document := range renderDocuments(t, paired, "--set=image=flotilla") {
+		require.NoError(t, validate(schemas, document), document)
+	}
+	for role, pod := range podTemplates(t, paired) {
+		hasFlag := slices.Contains(pod.Spec.Containers[0].Args, "--set=security.pair-ca-path=/etc/flotilla/pair/ca.pem")
+		require.Equal(t, role == "scheduler" || role == "store" || role == "gateway", hasFlag, role)
+	}
+
+	var files struct{ Data map[string]string }
+	document := renderDocuments(t, paired, "--set=image=flotilla", "--namespace=east", "--show-only=templates/pair.yaml")[0]
+	require.NoError(t, yaml.Unmarshal([]byte(document), &files))
+	require.Contains(t, files.Data["reports.client.toml"], "gateways = [\"https://gateway.east.svc:8380\"]\nkeyspace = \"1\"\n")
+	require.Equal(t, "schedulers = [\"pd.west:2379\"]\ngateways = [\"https://kv.west:8380\"]\n", files.Data["1.other-site.toml"])
+
+	for values, want := range map[string]string{
+		fmt.Sprintf(values, authority, "pd.west:2379"):                                                "of both sites",
+		fmt.Sprintf(values, authority+authority, ""):                                                  "all three",
+		fmt.Sprintf(values, authority+authority, "pd.west"):                                           "/pair/schedulers/0",
+		fmt.Sprintf(values, authority+authority+"-----BEGIN PRIVATE KEY-----1SECRET", "pd.west:2379"): "has a private key",
+	} {
+		out, err := render(t, values, "--set=image=flotilla")
+		require.Error(t, err, want)
+		require.Contains(t, out, want)
+		require.NotContains(t, out, "1SECRET")
+	}
+	require.Contains(t, podTemplates(t, "pair: null"), "store", "the values of an earlier chart lack pair")
 }
 
 // A check whose pod cannot start must end before the next night's check is due.

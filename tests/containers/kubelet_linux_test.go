@@ -279,7 +279,7 @@ func (k *kubelet) volumesOf(p pod) (map[string]string, bool) {
 	return volumes, true
 }
 
-// filesOf returns the files of a secret or of the service account, or nil.
+// filesOf returns the files of a secret, a ConfigMap or the service account, or nil.
 func (k *kubelet) filesOf(p pod, v volume) map[string][]byte {
 	if v.Projected != nil {
 		var request struct{ Status struct{ Token string } }
@@ -289,6 +289,18 @@ func (k *kubelet) filesOf(p pod, v volume) map[string][]byte {
 		return map[string][]byte{
 			"token": []byte(request.Status.Token), "namespace": []byte(k.namespace), "ca.crt": []byte(readFile(k.t, k.authority)),
 		}
+	}
+
+	if v.ConfigMap != nil {
+		var o object
+		if !k.call(http.MethodGet, k.path("configmaps/"+v.ConfigMap.Name), nil, &o) {
+			return nil
+		}
+		files := make(map[string][]byte)
+		for name, text := range o.Data {
+			files[name] = []byte(text)
+		}
+		return files
 	}
 
 	data := k.secret(v.Secret.SecretName)

@@ -84,6 +84,7 @@ type volume struct {
 		Optional    bool
 	}
 	EmptyDir, Projected   *struct{}
+	ConfigMap             *struct{ Name string }
 	PersistentVolumeClaim *struct{ ClaimName string }
 }
 

@@ -27,6 +27,17 @@ metadata:
 scheduler-0.{{ $rest }},scheduler-1.{{ $rest }},scheduler-2.{{ $rest }}
 {{- end }}
 
+{{/* The port of the Service for an application's keyspace. */}}
+{{- define "flotilla.applicationPort" -}}
+{{- $root := index . 0 }}{{ $app := index . 1 }}{{ $port := 8379 }}
+{{- range $root.Values.applications }}
+  {{- if and .etcdPort (eq (.keyspace | default .name) ($app.keyspace | default $app.name)) }}
+    {{- $port = .etcdPort }}
+  {{- end }}
+{{- end -}}
+{{ $port }}
+{{- end }}
+
 {{/* A user's text as an argument. Kubernetes would replace $(NAME) in it with a variable. */}}
 {{- define "flotilla.argument" -}}
 {{ replace "$" "$$" . | toJson }}

@@ -52,6 +52,24 @@ the store knows it. A store without a named engine may have pebble.
   {{- end }}
 {{- end }}
 
+{{- $pair := .Values.pair | default dict }}
+{{- if or $pair.authorities $pair.gateways $pair.schedulers }}
+  {{- if not (and $pair.authorities $pair.gateways $pair.schedulers) }}
+    {{- fail "pair needs authorities, gateways and schedulers: set all three, or none" }}
+  {{- end }}
+  {{- if contains "PRIVATE KEY" $pair.authorities }}
+    {{- fail "pair.authorities has a private key, which a ConfigMap would publish: give only the files ca.pem" }}
+  {{- end }}
+  {{- if lt (regexFindAll "(?m)^-----BEGIN CERTIFICATE-----" $pair.authorities -1 | len) 2 }}
+    {{- fail "pair.authorities needs the CA certificates of both sites, in PEM format: join their files ca.pem" }}
+  {{- end }}
+  {{- range .Values.applications }}
+    {{- if eq .name "standby" }}
+      {{- fail "applications: the sites of a pair do not share the name standby: choose another" }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- /* The messages do not repeat a key, which may be a secret one. */}}
 {{- $keyKinds := dict }}
 {{- range .Values.backup.recipients }}

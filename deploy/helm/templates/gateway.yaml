@@ -50,6 +50,9 @@ spec:
             # certificate does not name the pods.
             - --set=etcd.advertise-client-urls={{ join "," . }}
             {{- end }}
+            {{- if include "flotilla.paired" . }}
+            {{- include "flotilla.pairFlag" . | nindent 12 }}
+            {{- end }}
             {{- with .Values.gateway.settings }}
             {{- include "flotilla.settings" . | trim | nindent 12 }}
             {{- end }}
@@ -66,9 +69,15 @@ spec:
             preStop:
               sleep: {seconds: 5}
           volumeMounts:
+            {{- if include "flotilla.paired" . }}
+            {{- include "flotilla.pairMount" . | nindent 12 }}
+            {{- end }}
             {{- include "flotilla.certificateMount" "gateway" | nindent 12 }}
             # Snapshots of etcd's API are prepared here.
             - {name: tmp, mountPath: /tmp}
       volumes:
+        {{- if include "flotilla.paired" . }}
+        {{- include "flotilla.pairVolume" . | nindent 8 }}
+        {{- end }}
         {{- include "flotilla.certificateVolume" (list . "gateway") | nindent 8 }}
         - {name: tmp, emptyDir: {}}

@@ -49,6 +49,9 @@ spec:
             {{- if eq .Values.placement "zones" }}
             - --set=replication.location-labels=zone
             {{- end }}
+            {{- if include "flotilla.paired" . }}
+            {{- include "flotilla.pairFlag" . | nindent 12 }}
+            {{- end }}
             {{- with .Values.scheduler.settings }}
             {{- include "flotilla.settings" . | trim | nindent 12 }}
             {{- end }}
@@ -71,12 +74,18 @@ spec:
             - {name: status, containerPort: 2381}
           {{- include "flotilla.probes" "scheduler" | nindent 10 }}
           volumeMounts:
+            {{- if include "flotilla.paired" . }}
+            {{- include "flotilla.pairMount" . | nindent 12 }}
+            {{- end }}
             - {name: data, mountPath: /var/lib/flotilla}
             {{- range $members }}
             {{- include "flotilla.certificateMount" . | nindent 12 }}
             {{- end }}
       # Each member has its own certificate, so an outdated DNS record cannot lead to another member.
       volumes:
+        {{- if include "flotilla.paired" . }}
+        {{- include "flotilla.pairVolume" . | nindent 8 }}
+        {{- end }}
         {{- range $members }}
         {{- include "flotilla.certificateVolume" (list $ .) | nindent 8 }}
         {{- end }}

@@ -43,6 +43,9 @@ spec:
             - --engine={{ . }}
             {{- end }}
             - --set=storage.memory-limit={{ include "flotilla.half" .Values.store.memory }} # half of the container's, which includes the page cache
+            {{- if include "flotilla.paired" . }}
+            {{- include "flotilla.pairFlag" . | nindent 12 }}
+            {{- end }}
             {{- with .Values.store.settings }}
             {{- include "flotilla.settings" . | trim | nindent 12 }}
             {{- end }}
@@ -63,9 +66,15 @@ spec:
             - {name: status, containerPort: 20180}
           {{- include "flotilla.probes" "store" | nindent 10 }}
           volumeMounts:
+            {{- if include "flotilla.paired" . }}
+            {{- include "flotilla.pairMount" . | nindent 12 }}
+            {{- end }}
             - {name: data, mountPath: /var/lib/flotilla}
             {{- include "flotilla.certificateMount" "store" | nindent 12 }}
       volumes:
+        {{- if include "flotilla.paired" . }}
+        {{- include "flotilla.pairVolume" . | nindent 8 }}
+        {{- end }}
         {{- include "flotilla.certificateVolume" (list . "store") | nindent 8 }}
   volumeClaimTemplates:
     {{- include "flotilla.claim" .Values.store | nindent 4 }}
