@@ -6,7 +6,8 @@ import (
 )
 
 // leaveOutTokens removes the tokens from the catalog that is restored, and names their users. No
-// backup can know of a revocation after its end, so a restored token might be a stolen one.
+// backup can know of a revocation after its end, so a restored token might be a stolen one. That also
+// holds for the backups of a paired cluster, which have the hashes.
 func (r *restoration) leaveOutTokens() {
 	access := &r.backup.Catalog.Access
 	var users []string

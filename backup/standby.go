@@ -291,6 +291,10 @@ func (f *standbyJob) acquire(ctx context.Context) error {
 // plan returns the next step, or nil.
 func (f *standbyJob) plan(ctx context.Context, catalog *keyspace.Catalog) (*step, error) {
 	state := &catalog.Standby
+	if state.Source.Paired != catalog.Access.Pair.On { // an idle source would never send its tokens again
+		f.mirrored = false
+	}
+
 	switch {
 	case state.Reload:
 		return f.source.newestLoad(ctx, state, f.cluster.Scheduler.ClusterID(), state.ReloadAfter)

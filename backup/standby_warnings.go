@@ -34,12 +34,24 @@ func (p *promoter) describe(catalog *keyspace.Catalog, at keyspace.Position) Pro
 		warnf("permissions are off at the source, and on here: applications need grants")
 	}
 
+	warnOfRevocations(catalog, warnf)
+	warnOfTokens(source, access, warnf)
+	return result
+}
+
+// warnOfRevocations names what only one of the two clusters has revoked.
+func warnOfRevocations(catalog *keyspace.Catalog, warnf func(format string, args ...any)) {
+	source, access := &catalog.Standby.Source, &catalog.Access
+	if names := catalog.RevokedOnlyHere(); len(names) > 0 {
+		warnf("these credentials are revoked here, although they may have worked at the source: %s", strings.Join(names, ", "))
+	}
+
 	var rekeyed, spared []string
 	for _, user := range slices.Sorted(maps.Keys(source.Users)) {
 		switch own, _ := access.RevokedUser(user); {
 		case source.Users[user].Spared:
 			spared = append(spared, user)
-		case own.ExceptSerial != "" && own.Until == source.Users[user].Applied:
+		case !access.Pair.On && own.ExceptSerial != "" && own.Until == source.Users[user].Applied:
 			rekeyed = append(rekeyed, user)
 		}
 	}
@@ -51,32 +63,42 @@ func (p *promoter) describe(catalog *keyspace.Catalog, at keyspace.Position) Pro
 		warnf("the source has revoked these users, whose folders here stay valid because this cluster needs them; "+
 			"if their keys were stolen too, use flotilla access revoke: %s", quoteAll(spared))
 	}
-	if len(source.Revoked) > 0 {
+	if len(source.Revoked) > 0 && !access.Pair.On {
 		warnf("the source has revoked these single certificates, which says nothing about this cluster's; if their holders have "+
 			"folders here, use flotilla access revoke: %s", strings.Join(source.Revoked, ", "))
 	}
+}
 
-	hasToken := func(user string) bool {
-		return slices.ContainsFunc(access.Tokens, func(t keyspace.Token) bool { return t.User == user })
+// warnOfTokens names the users whose tokens differ between the two clusters.
+func warnOfTokens(source *keyspace.Source, access *keyspace.Access, warnf func(format string, args ...any)) {
+	var ownTokens, lacking []string
+	for _, t := range access.Tokens {
+		if source.Tokens[t.Serial] == "" && slices.Contains(source.LostTokens, t.User) {
+			ownTokens = append(ownTokens, t.User)
+		}
 	}
-	if users := slices.DeleteFunc(slices.Clone(source.LostTokens), func(user string) bool { return !hasToken(user) }); len(users) > 0 {
+	if len(ownTokens) > 0 {
 		warnf("the source has revoked or replaced tokens of these users, whose tokens here stay valid; "+
-			"see flotilla access token list: %s", quoteAll(users))
+			"see flotilla access token list: %s", quoteAll(ownTokens))
 	}
 
-	var lacking []string
 	for _, user := range source.Tokens {
-		if !hasToken(user) {
+		if !slices.ContainsFunc(access.Tokens, func(t keyspace.Token) bool { return t.User == user }) {
 			lacking = append(lacking, user)
 		}
 	}
-	if slices.Sort(lacking); len(lacking) > 0 {
-		warnf("these users have a token at the source, and need flotilla access token add here: %s", quoteAll(slices.Compact(lacking)))
+	if len(lacking) > 0 {
+		warnf("these users have a token at the source, and need flotilla access token add here: %s", quoteAll(lacking))
 	}
-	return result
+
+	if access.Pair.On && !source.SharesTokens && len(source.Tokens) > 0 {
+		warnf("this cluster is paired, but has not copied the source's latest tokens: the source or its backup job was not paired or upgraded")
+	}
 }
 
+// quoteAll lists each name once, in order.
 func quoteAll(names []string) string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	quoted := make([]string, len(names))
 	for i, name := range names {
 		quoted[i] = fmt.Sprintf("%q", name)

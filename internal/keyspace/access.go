@@ -32,10 +32,12 @@ type Access struct {
 
 	TokensEnabled bool    `json:"tokens_enabled,omitempty"` // see AcceptsTokens
 	Tokens        []Token `json:"tokens,omitempty"`         // sorted by serial number
+
+	Pair Pair `json:"pair,omitzero"`
 }
 
 func (a Access) clone() Access {
-	a.Outside = maps.Clone(a.Outside)
+	a.Outside, a.Pair.Issued = maps.Clone(a.Outside), maps.Clone(a.Pair.Issued)
 	a.Hold, a.Backup, a.Revoked = slices.Clone(a.Hold), slices.Clone(a.Backup), slices.Clone(a.Revoked)
 	a.RevokedUsers, a.Tokens = slices.Clone(a.RevokedUsers), slices.Clone(a.Tokens)
 	return a

@@ -21,7 +21,7 @@ func (k *Keyspace) CheckMode(m Mode) error {
 
 // FeatureOf returns the newest feature that a server needs to enforce a catalog.
 func FeatureOf(c *Catalog) feature.Feature {
-	if s := &c.Standby; s.Promotion.Number != 0 || s.Successor.Number != 0 || s.Rehearsal {
+	if s := &c.Standby; s.Promotion.Number != 0 || s.Successor.Number != 0 || s.Rehearsal || c.Access.Pair.Site != 0 {
 		return feature.Pair
 	}
 	if c.Standby.Role != Serving {

@@ -109,7 +109,11 @@ type Source struct {
 	// Users has the source's revocations of users that the standby has seen, by name.
 	Users map[string]CopiedRevocation `json:"users,omitempty"`
 
-	// The standby has other certificates and tokens, so it cannot enforce these revocations.
+	// Paired is the standby's own Pair.On at its last step. SharesTokens means that the source was paired too.
+	Paired       bool `json:"paired,omitempty"`
+	SharesTokens bool `json:"shares_tokens,omitempty"`
+
+	// Without a pair, the standby has other certificates and tokens, and cannot enforce these revocations.
 	Revoked    []string          `json:"revoked,omitempty"`     // serial numbers of certificates
 	Tokens     map[string]string `json:"tokens,omitempty"`      // the user of each token, by serial number
 	LostTokens []string          `json:"lost_tokens,omitempty"` // the users of tokens that have ended, sorted
@@ -118,7 +122,7 @@ type Source struct {
 // CopiedRevocation says what a standby has done about a RevokedUser of its source.
 type CopiedRevocation struct {
 	Until   int64 `json:"until"`             // of the source's entry
-	Applied int64 `json:"applied,omitempty"` // Until of the standby's own entry, if the revocation has set that
+	Applied int64 `json:"applied,omitempty"` // Until of the standby's own entry, if the source need not repeat that
 	Spared  bool  `json:"spared,omitempty"`  // the standby itself needs the user with this name
 }
 

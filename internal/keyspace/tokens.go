@@ -34,8 +34,13 @@ type Token struct {
 	Expires  int64  `json:"expires,omitempty"`  // 0 is never
 	Replaced bool   `json:"replaced,omitempty"` // a rotation has set Expires
 
-	// Hash is the secret's SHA-256 in hexadecimal. Only the copies of servers have it.
+	// Hash is the secret's SHA-256 in hexadecimal. Only the copies of servers have it, and the backups
+	// of a paired cluster.
 	Hash string `json:"hash,omitempty"`
+
+	// Site is the id of the cluster that has issued the token. Both are 0 unless the cluster has a Pair.
+	Site   uint64 `json:"site,omitempty"`
+	Number uint64 `json:"number,omitempty"`
 }
 
 // NewSecret returns a random secret, and the serial number and the hash of its token. read must be
@@ -102,6 +107,9 @@ func (a *Access) Token(serial string) *Token {
 
 // AddToken adds a token whose serial number is new.
 func (a *Access) AddToken(t Token) {
+	if t.Site == 0 && a.Pair.Site != 0 {
+		a.Pair.number(&t)
+	}
 	i, _ := slices.BinarySearchFunc(a.Tokens, t, bySerial)
 	a.Tokens = slices.Insert(a.Tokens, i, t)
 }

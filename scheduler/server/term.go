@@ -96,6 +96,7 @@ func (s *Server) lead(ctx context.Context, l *election.Leadership) error {
 	loops.Go(func() { t.inventory.Run(ctx) })
 	loops.Go(func() { t.startCheck.Run(ctx) })
 	loops.Go(t.catalog.Run)
+	loops.Go(func() { s.recordPair(ctx, t) })
 	loops.Go(observe)
 	loops.Go(func() { probeStores(ctx, t.cluster, s.streams, s.storeDialOptions(), s.env, s.log) })
 	loops.Go(func() { t.copies.Run(ctx, t.takeover.Run(ctx)) })

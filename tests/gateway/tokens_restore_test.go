@@ -2,11 +2,15 @@ package gateway
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
+	"github.com/flotillakv/flotilla/scheduler/server"
+	"github.com/flotillakv/flotilla/security/securitytest"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
 
@@ -14,6 +18,7 @@ import (
 func TestARestoreRevivesNoToken(t *testing.T) {
 	t.Parallel()
 	from := startTokenCluster(t)
+	from.pair(t) // so the backup has the hashes
 	from.putKeys(t)
 
 	var notes string
@@ -29,4 +34,20 @@ func TestARestoreRevivesNoToken(t *testing.T) {
 	require.NotEmpty(t, access.Grants)
 	require.Empty(t, access.Tokens)
 	require.False(t, access.TokensEnabled)
+}
+
+// pair restarts the scheduler with another site's CA. Only a caller who may back up then sees hashes.
+func (c *securedCluster) pair(t *testing.T) {
+	other := securitytest.New(t).Write(t, t.TempDir(), "admin", -time.Hour, time.Hour)
+	require.NoError(t, c.Schedulers[0].Close(c.ctx))
+	c.StartScheduler(0, func(config *server.Config) { config.Security.PairCAPath = other.CAPath })
+
+	admin := c.As("admin").Scheduler()
+	wait.Until(t, "the catalog has the hashes", func() bool {
+		catalog, err := admin.Catalog(c.ctx)
+		return err == nil && catalog.Access.Tokens[0].Hash != ""
+	})
+	visible, err := c.As("shop").Scheduler().Catalog(c.ctx)
+	require.NoError(t, err)
+	require.Empty(t, visible.Access.Tokens)
 }

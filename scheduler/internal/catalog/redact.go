@@ -8,12 +8,16 @@ import (
 )
 
 // VisibleTo returns the catalog as a caller may see it. While rights are on, an unprivileged caller
-// sees only its own grants, unless it may back up. Nobody sees the hashes of tokens, so no backup
-// can bring a token back.
+// sees only its own grants, unless it may back up. Only the backups of a paired cluster get the hashes
+// of tokens, which its standby needs. No restore uses them.
 func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
-	if !c.Access.Enabled || who.Privileged || c.MayBackUp(who) {
+	switch seesAll := who.Privileged || c.MayBackUp(who); {
+	case seesAll && c.Access.Pair.On:
+		return c
+	case seesAll || !c.Access.Enabled:
 		return withoutHashes(c)
 	}
+
 	c = c.Clone()
 	foreign := func(user string, _ keyspace.Right) bool { return user != who.User }
 	for i := range c.Keyspaces {
@@ -22,7 +26,7 @@ func VisibleTo(c *keyspace.Catalog, who keyspace.Caller) *keyspace.Catalog {
 	maps.DeleteFunc(c.Access.Outside, foreign)
 	c.Access.Hold = slices.DeleteFunc(c.Access.Hold, func(user string) bool { return user != who.User })
 	c.Access.Backup, c.Access.Revoked, c.Access.RevokedUsers, c.Access.Tokens = nil, nil, nil, nil
-	c.Standby.Source = keyspace.Source{}
+	c.Access.Pair, c.Standby.Source = keyspace.Pair{}, keyspace.Source{}
 	return c
 }
 
@@ -32,6 +36,7 @@ func withoutHashes(c *keyspace.Catalog) *keyspace.Catalog {
 	}
 
 	visible := *c
+	visible.Access.Pair.On = false // a standby must not copy these tokens
 	visible.Access.Tokens = slices.Clone(c.Access.Tokens)
 	for i := range visible.Access.Tokens {
 		visible.Access.Tokens[i].Hash = ""

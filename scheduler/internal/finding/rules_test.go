@@ -261,6 +261,10 @@ var faults = []struct {
 		s := w.follow()
 		s.LagSeconds, s.RawKeyspaces = 600, []string{"cache", "sessions"}
 	}},
+	{"a paired standby has revoked what its source has not", func(w *world) {
+		w.follow()
+		w.state.RevokedOnlyHere = []string{`user "shop"`, "token 9f2c41d07be35a68"}
+	}},
 	{"the source of a standby was demoted and stopped", func(w *world) {
 		s := w.follow()
 		s.LagSeconds, s.SourceDemoted = 600, true

@@ -52,6 +52,7 @@ func (o *observer) role() {
 		o.standbyLag(o.follower())
 		o.sourceLead()
 		o.rawKeysAtSource()
+		o.unsharedRevocations()
 	case admin.RolePromoting:
 		o.promotion()
 		o.rawKeysAtSource()
@@ -188,6 +189,13 @@ func (o *observer) rawKeysAtSource() {
 	}
 	o.add(standbyLacksRawKeys, theCluster, "flotilla keyspace list",
 		"the source has raw keys in %s %s, which a standby does not copy; they will be missing after a promotion", noun, enumerate(names))
+}
+
+func (o *observer) unsharedRevocations() {
+	if len(o.RevokedOnlyHere) > 0 {
+		o.add(revokedOnStandby, theCluster, "flotilla access show",
+			"the standby has revoked %s, which the site that serves may still accept; revoke the same there", enumerate(o.RevokedOnlyHere))
+	}
 }
 
 func fromSeconds(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }

@@ -50,6 +50,8 @@ type State struct {
 	Standby  admin.Standby // the zero value while the role is unknown
 	Promoted time.Time     // the last promotion; zero if there was none
 
+	RevokedOnlyHere []string // the credentials that a paired standby rejects, and its source may accept
+
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them
 	CatalogLost    bool // no running store knows them either
 }

@@ -28,7 +28,8 @@ func appFoldersCommand(con *command.Console) *cobra.Command {
 		Short: "Write the missing folders of all applications",
 		Long: `Write a client folder for each application that has none beside the administrator's, as after a
 restore into a new cluster, or on a standby. Permissions and earlier certificates stay as they are.
-Users whose certificates were all revoked get no folder.
+Users whose certificates were all revoked get no folder, and a folder whose certificate is revoked
+needs flotilla app rekey. The standby of a pair accepts the source's folders, and needs none.
 
 An etcd application that has no port gets one. If its folder lists the gateways' own port,
 the command corrects that. It can be repeated.`,
@@ -97,7 +98,7 @@ func (a *appFolders) writeAll(ctx context.Context, api *admin.Client) error {
 
 		// A standby revokes the folder when the source replaces the application's key.
 		if certificate, err := a.dir.clientCertificate(app.Name); err == nil && revokes(access, certificate) {
-			a.con.Notef("the certificate in %s is revoked: flotilla app rekey %s replaces it", a.dir.path(app.Name), app.Name)
+			a.con.Notef("the certificate in %s is revoked: %s", a.dir.path(app.Name), a.dir.adviseRekey(app.Name, role))
 		}
 	}
 	a.noteRole(role)

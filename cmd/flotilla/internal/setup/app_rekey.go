@@ -39,6 +39,8 @@ The application is locked out until it has the new folder, or a new token from -
 asks first. In a script it needs --yes. After an interruption, run it again. It exits with 4 if a
 store or a scheduler has not confirmed the revocation.
 
+In a pair of sites, run it at the site that serves. The new folder then works at both.
+
 To renew a certificate without an interruption, use flotilla cert renew.`,
 		Example: `  flotilla app rekey shop
   flotilla app rekey patroni --token --yes`,
@@ -97,6 +99,9 @@ func (a *appRekey) plan(ctx context.Context, api *admin.Client) error {
 	}
 
 	if a.role, err = readRole(ctx, api); err != nil {
+		return err
+	}
+	if err := a.checkNoPairedStandby(); err != nil {
 		return err
 	}
 

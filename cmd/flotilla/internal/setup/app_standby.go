@@ -51,12 +51,34 @@ func (a *appAdd) checkServing(ctx context.Context, api *admin.Client) error {
 		return err
 	case r.follows():
 		return notMet("this cluster is a standby, which copies the applications of its source: " +
-			"add the application there, and then run flotilla app folders here")
+			"add the application there, and then run flotilla app folders here, unless the sites are paired")
 	case !r.serves():
 		return notMet("this cluster is demoted: add the application to the cluster that has taken its place, " +
 			"or run flotilla standby resume first")
 	}
 	return nil
+}
+
+// checkNoPairedStandby fails before flotilla app rekey revokes, at one site only, the folder that the
+// application uses.
+func (a *appRekey) checkNoPairedStandby() error {
+	if a.dir.has(pairFolder) && !a.role.serves() {
+		return notMet("this cluster does not serve, and is paired: run the command at the site that serves, whose new folder " +
+			"works at both; to lock the application out here only, run flotilla access revoke --user")
+	}
+	return nil
+}
+
+// adviseRekey says what to do about an application whose folder in this directory is revoked.
+func (c cluster) adviseRekey(name string, r clusterRole) string {
+	switch {
+	case c.has(pairFolder):
+		return "the folder from the site that has replaced its key works at both; where applications are served, " +
+			"flotilla app rekey " + name + " writes another"
+	case r.follows():
+		return "flotilla app rekey " + name + " writes a new one for this cluster, and changes nothing at the source"
+	}
+	return "flotilla app rekey " + name + " replaces it"
 }
 
 // checkNoStandby fails before flotilla app remove revokes an application that it could not remove.

@@ -36,8 +36,12 @@ func (ch *change) print(con *command.Console) {
 
 	switch {
 	case ch.standby.url != "" && ch.isNew:
-		con.Printf("\nThe cluster becomes a standby as soon as it finds a backup at the URL of --standby, unless it has keys or\n" +
-			"keyspaces by then. flotilla app folders then writes the folders of the other cluster's applications.\n")
+		folders := " flotilla app folders then writes the folders of the other cluster's applications."
+		if ch.pair.site != nil {
+			folders = ""
+		}
+		con.Printf("\nThe cluster becomes a standby as soon as it finds a backup at the URL of --standby, unless it has keys or\n"+
+			"keyspaces by then.%s\n", folders)
 	case ch.standby.url != "":
 		con.Printf("\nOnly a cluster without keys and keyspaces becomes a standby by itself. Any other goes on serving, and\n" +
 			"its follower waits for flotilla standby demote and flotilla standby reload.\n")

@@ -261,6 +261,6 @@ If a load balancer is in front of both sites, each gateway's certificate needs t
 	}
 	if p.site != nil && len(p.hostsToRestart) > 0 {
 		con.Notef("this cluster will accept the other site's applications: revoke here too what was revoked only there; " +
-			"flotilla access show lists that at the other site")
+			"flotilla status lists that on a paired standby")
 	}
 }

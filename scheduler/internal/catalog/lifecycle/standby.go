@@ -32,5 +32,6 @@ func copied(c *keyspace.Catalog) []byte {
 	if c.Standby.Source.Permissions {
 		part.Access.Outside = c.Access.Outside
 	}
+	part.Access.TokensEnabled = c.Standby.Source.SharesTokens && c.Access.TokensEnabled
 	return part.Encode()
 }

@@ -3,7 +3,6 @@ package role
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -40,17 +39,18 @@ func mirrorGrants(own, source *keyspace.Access) {
 	own.Hold, own.Backup = slices.Clone(source.Hold), backup
 }
 
-// mirrorRevocations applies each of the source's revocations of a user once. It never admits a user.
+// needs reports whether the standby itself works under a user's name.
+func needs(w World, user string) bool {
+	return user == firstAdmin || user == backupJob || user == w.Caller.Certificate.Holder
+}
+
+// mirrorRevocations applies each of the source's revocations of a user once, to a standby that has
+// folders of its own. It never admits a user.
 func mirrorRevocations(c, source *keyspace.Catalog, w World) {
 	copies := c.Standby.Source.Users
-	if copies == nil {
-		copies = make(map[string]keyspace.CopiedRevocation)
-	}
-	c.Standby.Source.Users = copies
-
 	for _, r := range source.Access.RevokedUsers {
 		_, known := c.Access.RevokedUser(r.User)
-		needed := r.User == firstAdmin || r.User == backupJob || r.User == w.Caller.Certificate.Holder
+		needed := needs(w, r.User)
 		switch {
 		case w.IsServer(r.User) || r.Until <= copies[r.User].Until:
 		case r.Precaution: // as in a restore, a precaution never replaces the cluster's own entry
@@ -78,7 +78,7 @@ func revoke(c *keyspace.Catalog, r keyspace.RevokedUser, sourcePromoted uint64, 
 		return 0
 	}
 
-	c.Access.DeleteTokens(func(t keyspace.Token) bool { return t.User == r.User && t.Created <= time.Unix(0, r.Until).Unix() })
+	c.Access.DeleteTokens(func(t keyspace.Token) bool { return covers(r, t) })
 	if !c.Access.RevokeUser(r) {
 		return 0
 	}

@@ -44,7 +44,7 @@ func mirror(c *keyspace.Catalog, req standby.Request, w World) error {
 	c.SetEtcdPorts(ports)
 
 	mirrorGrants(&c.Access, &source.Access)
-	mirrorRevocations(c, source, w)
+	mirrorCredentials(c, source, w)
 	remember(c, source, req.RawKeyspaces)
 	return nil
 }
