@@ -147,7 +147,7 @@ var Table = []Entry{
 		"A lock of `flotilla lock` or `kv/client/lock` was not renewed in time, or its key was changed.",
 		"Acquire it again, and check for unfinished work. A longer TTL survives longer outages."},
 	{TooOld, ExitFailed, 0,
-		"The read, transaction or watch is older than the GC safe point, or than a recovery of its keys.",
+		"The read, transaction or watch is older than the GC safe point, a recovery of its keys, or the cluster's promotion.",
 		"Begin a new transaction. Before a long one, run `flotilla gc hold`. Begin a watch again with its contents."},
 	{Rejected, ExitFailed, 0,
 		"A store, the scheduler, an S3 service or the client rejected the request, and would do so again.",

@@ -53,8 +53,8 @@ func (e *Deadlock) Code() string { return errcode.Deadlock }
 func (e *Deadlock) Is(target error) bool { return target == ErrDeadlock }
 
 // ErrTooOld matches the [*Refused] of a read or commit whose transaction started before the GC
-// safe point, or before its keys were recovered from a lost majority. The stores may lack the versions
-// that it needs. A new transaction can succeed.
+// safe point, before its keys were recovered from a lost majority, or before the cluster was promoted.
+// The stores may lack the versions that it needs. A new transaction can succeed.
 var ErrTooOld = errcode.New(errcode.TooOld, "the transaction "+request.TooOldText)
 
 // ErrNotServing matches the error of a request to a standby or a demoted cluster, and to a site that

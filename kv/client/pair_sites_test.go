@@ -28,8 +28,8 @@ type site struct {
 	api       *admin.Client
 }
 
-func startSite(t *testing.T, name string) *site {
-	s := &site{Cluster: testcluster.Start(t, testcluster.Stores(1)), t: t}
+func newSite(t *testing.T, cluster *testcluster.Cluster, name string) *site {
+	s := &site{Cluster: cluster, t: t}
 	require.NoError(t, s.Client().Put(t.Context(), []byte("site"), []byte(name)))
 
 	var err error
@@ -45,7 +45,8 @@ func startSite(t *testing.T, name string) *site {
 
 // startPair returns a site that serves, and a demoted one.
 func startPair(t *testing.T) (ctx context.Context, east, west *site) {
-	east, west = startSite(t, "east"), startSite(t, "west")
+	east = newSite(t, testcluster.Start(t, testcluster.Stores(1)), "east")
+	west = newSite(t, testcluster.Start(t, testcluster.Stores(1)), "west")
 	west.do(standby.Request{Action: standby.Demote})
 
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)

@@ -48,7 +48,7 @@ type ViewOptions struct {
 //
 // With MaxStaleness, reads continue while a region has no leader, or the scheduler does not respond,
 // until the data is older than that. For this, and to read before a lock, ViewWith may let a read
-// fail and call fn again with an earlier timestamp, so fn must have no side effects. Such a
+// fail and call fn again with another timestamp, so fn must have no side effects. Such a
 // transaction sees a consistent snapshot, but may miss the client's own latest commits, and data
 // that an earlier one has seen.
 func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) error) error {
@@ -65,15 +65,24 @@ func (c *Client) ViewWith(ctx context.Context, o ViewOptions, fn func(tx *Tx) er
 	if err != nil {
 		return err
 	}
-	for {
+	for mayAdvance := o.MaxStaleness > 0; ; {
 		tx := &Tx{client: c, keys: in, start: at, managed: true, past: o.At > 0 || o.MaxStaleness > 0}
 		if o.Replica != Leader || o.MaxStaleness > 0 {
 			tx.route = &route{replica: o.Replica, stale: o.MaxStaleness > 0 || o.At > 0, oldest: oldest}
 		}
-		if err := fn(tx); err == nil || tx.route == nil || tx.route.earlier == 0 {
+		switch err := fn(tx); {
+		case err == nil || tx.route == nil:
+			return err
+		case tx.route.earlier != 0:
+			at = tx.route.earlier
+		case mayAdvance && errors.Is(err, ErrTooOld): // the history has just begun, as after a promotion
+			if at, err = c.timestamp(ctx); err != nil {
+				return err
+			}
+			oldest, mayAdvance = at, false
+		default:
 			return err
 		}
-		at = tx.route.earlier
 	}
 }
 

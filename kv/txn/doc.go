@@ -20,6 +20,7 @@
 //   - A client's timestamp raises calculated commit times only in the keyspace of the region
 //     that its request names (max_ts.go).
 //   - No read below the region's floor is served, and no lock at or below it is written.
+//     The same holds before the cluster's promotion, but earlier locks can still be resolved.
 //   - A read at or above a region's reset time sees the range deletion that raised it.
 //   - A transaction prewrites no key that is being deleted as a range (fences.go), or that was
 //     deleted so after its start (deleted_keys.go).

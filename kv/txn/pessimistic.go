@@ -78,6 +78,9 @@ func (kv *KV) checkPessimisticLock(p *PessimisticLock) error {
 	if err := checkStart(p.Start); err != nil {
 		return err
 	}
+	if err := request.CheckPromotion(kv.catalog(), p.Start); err != nil {
+		return err
+	}
 	if err := kv.limits.CheckKey(p.Primary); err != nil {
 		return request.Invalidf("primary lock: %v", err)
 	}

@@ -327,6 +327,9 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	if err := checkStart(p.Start); err != nil {
 		return err
 	}
+	if err := request.CheckPromotion(kv.catalog(), p.Start); err != nil {
+		return err
+	}
 	if p.ForUpdate == Newest {
 		return request.Invalidf("%d is not the for_update_ts of a transaction", p.ForUpdate)
 	}

@@ -121,8 +121,12 @@ func (kv *KV) viewAfter(ctx context.Context, ref region.Ref, flights []*flight) 
 	return kv.viewAt(ctx, ref, 0)
 }
 
-// reaches returns TooOld if garbage collection may have deleted versions that a read needs.
+// reaches returns TooOld if garbage collection may have deleted versions that a read needs, or if the
+// read is from before the cluster's promotion.
 func (v *View) reaches(at uint64) error {
+	if err := request.CheckPromotion(v.kv.catalog(), at); err != nil {
+		return err
+	}
 	if floor := v.view.Floor(); at < floor {
 		return &TooOld{Asked: at, Floor: floor}
 	}

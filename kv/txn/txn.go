@@ -104,6 +104,7 @@ type KV struct {
 	recent  recent
 	writers writers
 	steps   Steps
+	catalog func() *keyspace.Index
 
 	beginScan func(from, to []byte, at, now uint64) (mvcc.DeletedRuns, func()) // may be nil
 	keepsHead func(key []byte) bool                                            // likewise
@@ -160,7 +161,7 @@ func New(b backend.Backend, o Options) *KV {
 		settler: newSettler(o.Env, o.Now, o.Locks), unrecorded: unrecordedResets{keyspaces: newKeyspaceTimes(o.Catalog)},
 		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines, date: o.Date,
-		beginScan: o.BeginScan, keepsHead: o.KeepsHead, slowScans: slowScans{env: o.Env},
+		beginScan: o.BeginScan, keepsHead: o.KeepsHead, slowScans: slowScans{env: o.Env}, catalog: o.Catalog,
 	}
 	kv.flights = newFlights(o.Env, &kv.maxTS)
 	if o.Closed != nil {

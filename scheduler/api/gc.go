@@ -100,7 +100,7 @@ func (h *handler) runGC(r *http.Request, c *gc.Collector) (any, error) {
 	return h.showGC(r, c)
 }
 
-func setHold(r *http.Request, c *gc.Collector) (any, error) {
+func (h *handler) setHold(r *http.Request, c *gc.Collector) (any, error) {
 	var req admin.HoldRequest
 	if err := readBody(r, "a hold", &req); err != nil {
 		return nil, err
@@ -112,17 +112,34 @@ func setHold(r *http.Request, c *gc.Collector) (any, error) {
 		return nil, badRequest("ttl %q is not a duration such as 24h or 7d, or forever", req.TTL)
 	}
 	from, _, _ := net.SplitHostPort(r.RemoteAddr) // empty if the address has another form
-	var h safepoint.Hold
+	var hold safepoint.Hold
 	state, err := c.Change(r.Context(), func(s *safepoint.State, now uint64) (err error) {
-		h, err = s.SetHold(now, safepoint.Hold{Kind: safepoint.Barrier, Name: req.Name, From: from, At: cmp.Or(req.At, now)}, ttl)
+		hold = safepoint.Hold{Kind: safepoint.Barrier, Name: req.Name, From: from, At: cmp.Or(req.At, now)}
+		if err := hold.CheckPromotion(h.promoted()); err != nil {
+			return err
+		}
+		hold, err = s.SetHold(now, hold, ttl)
 		return err
 	})
 	if err == nil {
-		events.Record(r.Context(), "gc", "barrier %q is set at %s with the ttl %s", h.Name, safepoint.Time(h.At).UTC().Format(time.RFC3339), req.TTL)
+		events.Record(r.Context(), "gc", "barrier %q is set at %s with the ttl %s", hold.Name, safepoint.Time(hold.At).UTC().Format(time.RFC3339), req.TTL)
 	}
-	shown := showHold(&h)
-	shown.Warning = lateHoldWarning(&state, c.Keyspaces(), h.At)
+	shown := showHold(&hold)
+	shown.Warning = lateHoldWarning(&state, c.Keyspaces(), hold.At)
 	return shown, err
+}
+
+// promoted returns the time of the cluster's last promotion. It is 0 while the catalog is unknown,
+// because the stores reject the reads in any case.
+func (h *handler) promoted() uint64 {
+	if h.CatalogIndex == nil {
+		return 0
+	}
+	x, err := h.CatalogIndex()
+	if err != nil {
+		return 0
+	}
+	return x.Standby.Promoted
 }
 
 func releaseHold(r *http.Request, c *gc.Collector) (any, error) {

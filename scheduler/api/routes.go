@@ -422,7 +422,7 @@ func (h *handler) addGCRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/run", h.withGC(h.runGC))
 	// Sets or renews a GC barrier, as in `{"name": "backup", "ttl": "24h"}`. An optional
 	// `at` is a timestamp as a JSON string; the default is the present.
-	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(setHold))
+	mux.HandleFunc("POST /pd/api/v1/flotilla/gc/holds", h.withGC(h.setHold))
 	// Releases the barrier `?name=`.
 	mux.HandleFunc("DELETE /pd/api/v1/flotilla/gc/holds", h.withGC(releaseHold))
 	// Lists the barriers and service safe points in PD's format.

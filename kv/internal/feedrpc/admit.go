@@ -43,6 +43,11 @@ func (s *stream) admit(ctx context.Context, req *feedpb.WatchRequest) error {
 	if err := s.rights.AdmitRanges(ctx, ranges); err != nil {
 		return err
 	}
+	for _, r := range req.Ranges {
+		if err := s.rights.AdmitTime(r.GetAfter()); err != nil {
+			return err
+		}
+	}
 	return s.charge(ctx, ranges)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/request"
 )
 
 // ErrLater means that a watch may read a region only after it has been split, or with a newer catalog.
@@ -58,6 +59,14 @@ func (w Watch) decideRanges(x *keyspace.Index, ranges []keyspace.Range) error {
 		}
 	}
 	return nil
+}
+
+// AdmitTime returns nil if a watch of versions may begin after a time, where 0 is the present.
+func (w Watch) AdmitTime(after uint64) error {
+	if after == 0 || w.request.Mode == keyspace.Raw {
+		return nil
+	}
+	return request.CheckPromotion(w.gate.o.Catalog.Index(), after)
 }
 
 // AdmitRegion returns nil if the watch may read a region now. Otherwise it returns ErrEmpty, ErrLater,

@@ -104,6 +104,14 @@ func (s *State) SetHold(now uint64, h Hold, ttl time.Duration) (Hold, error) {
 	return h, nil
 }
 
+// CheckPromotion refuses a hold of a time before the cluster's promotion, which no store serves.
+func (h *Hold) CheckPromotion(promoted uint64) error {
+	if h.At < promoted {
+		return Refuse(TooLate, "%v is before the cluster's promotion at %d (%s), where its history begins", h, promoted, text(promoted))
+	}
+	return nil
+}
+
 // Release removes a hold and returns it, or nil if there is none of that name.
 func (s *State) Release(kind Kind, name string) (*Hold, error) {
 	if err := checkName(name); err != nil {

@@ -68,7 +68,7 @@ func (s *Service) UpdateServiceGCSafePoint(ctx context.Context, req *pdpb.Update
 		}
 
 		// Otherwise the minimum stays the cluster's, because callers may move the safe point to it.
-		if passed := r.keyspacePointFor(string(req.ServiceId)); req.TTL > 0 && req.SafePoint < passed {
+		if passed := max(r.keyspacePointFor(string(req.ServiceId)), r.promoted()); req.TTL > 0 && req.SafePoint < passed {
 			resp.MinSafePoint = max(resp.MinSafePoint, passed)
 		}
 		return nil

@@ -102,7 +102,18 @@ func (r request) hold(kind safepoint.Kind, name string, at uint64, ttl time.Dura
 		return safepoint.Hold{}, safepoint.Refuse(safepoint.TooLate,
 			"%v is behind the safe point %d of a keyspace with a shorter history: older versions may be deleted already", &h, passed)
 	}
+	if err := h.CheckPromotion(r.promoted()); err != nil {
+		return safepoint.Hold{}, err
+	}
 	return r.state.SetHold(r.now, h, ttl)
+}
+
+// promoted returns the time of the cluster's last promotion, or 0.
+func (r request) promoted() uint64 {
+	if r.index == nil {
+		return 0
+	}
+	return r.index.Standby.Promoted
 }
 
 func (r request) release(kind safepoint.Kind, name string) (*safepoint.Hold, error) {

@@ -36,7 +36,7 @@ func (u *Unavailable) Error() string { return u.Cause.Error() }
 
 const beginAgain = "begin again with the current contents"
 
-// tooOld takes the safe point's time with a leading space, or nothing if that is unknown.
+// tooOld takes the words that follow "the GC safe point", with a leading space.
 func tooOld(safePoint string) error {
 	return Refused("the position " + request.TooOldText + safePoint + ", so changes after it may be gone; " + beginAgain)
 }
@@ -53,7 +53,7 @@ func (c *Config) final(store uint64, err error) error {
 	known := keyspace.ParseRefusal(text) != nil || errcode.FromStoreText(text) == errcode.WrongDataKind
 	switch st.Code() {
 	case codes.OutOfRange:
-		return tooOld("")
+		return tooOld(" or the cluster's promotion")
 	case codes.Unimplemented:
 		return fmt.Errorf("watch: %w: store %d runs TiKV or a release without watches; upgrade all members", ErrCannotWatch, store)
 	case codes.InvalidArgument:
