@@ -96,9 +96,10 @@ func (c *creation) omissions(ctx context.Context) (area.Changes, error) {
 	return ch, nil
 }
 
-// storedCatalog returns what the index keeps of the catalog, which is the zero value if a restore needs nothing.
+// storedCatalog returns what the index keeps of the catalog, which is the zero value if no reader needs it.
 func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
 	stored := area.Lasting(&c.Catalog, dropped)
+	promoted := stored.Standby.Promoted != 0 // a standby needs the number, and must not load a rehearsal
 	switch {
 	case c.Keyspace != "":
 		k := stored.Named(c.Keyspace)
@@ -107,7 +108,7 @@ func (c *creation) storedCatalog(dropped []string) keyspace.Catalog {
 			stored.Keyspaces[0].Config = map[string]string{keyspace.ConfigAPI: keyspace.APIEtcd}
 		}
 		stored.Access = keyspace.Access{}
-	case !c.whole() || len(stored.Keyspaces) == 0 && !remote.HasRights(stored):
+	case !c.whole() || len(stored.Keyspaces) == 0 && !remote.HasRights(stored) && !promoted:
 		return keyspace.Catalog{}
 	}
 	return *stored

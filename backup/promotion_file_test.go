@@ -72,6 +72,9 @@ func TestAnOldSiteDemotesItself(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, beforeTheCopy, 3)
 	requireVerified(t, westDir)
+	load, err := east.stepped(westDir, StandbyOptions{}).source.newestLoad(t.Context(), new(keyspace.Standby), 0, 0)
+	require.NoError(t, err)
+	require.Equal(t, west.role().Number, load.catalog.Standby.Promotion.Number, "the full backup has the number")
 
 	wait.Until(t, "the old site demotes itself", func() bool { return east.role().Yielded })
 	require.Equal(t, west.role().Number, east.role().Successor.Number)

@@ -58,7 +58,7 @@ func (j *steppedJob) awaitObstacle() string {
 	return withAdvice(err)
 }
 
-func TestAFollowerOfAReplicatedBucket(t *testing.T) {
+func TestAStandbyFollowsAReplicatedBucket(t *testing.T) {
 	t.Parallel()
 	source, copied, dir := newSite(t, true), newSite(t, true), t.TempDir()
 	source.write(row("k", "first"))

@@ -314,7 +314,8 @@ var suites = []suite{
 			{name: "exploration", pkg: "./scheduler/internal/standby/exploration", run: ".", below: []string{"scheduler/internal/standby/role", "internal/standby/promotion"}},
 			{name: "etcd", pkg: "./internal/etcdstore", run: "Promot", below: []string{"internal/etcdstore"}},
 			{name: "tail", pkg: "./backup/internal/layer", run: "Tail|EveryListed", below: []string{"backup/internal/layer"}},
-			{name: "stories", pkg: "./backup", run: "Standby|Promotion|Demotion|PlannedSwitch"},
+			{name: "start", pkg: "./scheduler/internal/standby", run: ".", below: []string{"scheduler/internal/standby/start_check.go"}},
+			{name: "stories", pkg: "./backup", run: "Standby|Promotion|Demotion|PlannedSwitch|OldSite"},
 		},
 	},
 

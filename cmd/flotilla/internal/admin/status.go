@@ -304,7 +304,11 @@ func (s *clusterStatus) print(w io.Writer) error {
 		fmt.Fprintf(w, "; level %d needs an upgrade of these stores: %s", kind.Level, ids(s.Older))
 	}
 	fmt.Fprintln(w, ".")
-	printBackups(w, s.Backups)
+	if s.follows() {
+		fmt.Fprintln(w, "the backups of a standby begin after its promotion.")
+	} else {
+		printBackups(w, s.Backups)
+	}
 	s.printChecks(w)
 	for _, text := range s.Unknown {
 		fmt.Fprintln(w, text)

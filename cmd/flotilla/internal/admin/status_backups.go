@@ -13,6 +13,12 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
+// follows reports whether the cluster has the keys of another cluster. Its own last backup is then from
+// before its load, and is empty if the backup job has started before the follower.
+func (s *clusterStatus) follows() bool {
+	return s.Standby != nil && s.Standby.Role != admin.RoleDemoted
+}
+
 // printBackups prints the age of the last backups, and nothing if none was reported.
 func printBackups(w io.Writer, b health.Backups) {
 	switch {
@@ -52,7 +58,7 @@ func hasLayers(b *health.Backup) bool {
 
 // printChecks prints the results of flotilla backup check, if the scheduler's release keeps them.
 func (s *clusterStatus) printChecks(w io.Writer) {
-	if s.Checks != nil && len(s.Checks) == 0 && s.Backups.Whole != nil {
+	if s.Checks != nil && len(s.Checks) == 0 && s.Backups.Whole != nil && !s.follows() {
 		fmt.Fprintln(w, "no check of the backups has been reported yet.")
 	}
 	for _, c := range s.Checks {

@@ -47,6 +47,14 @@ func TestStatusShowsTheRoleBelowItsFirstLine(t *testing.T) {
 	}
 }
 
+func TestAStandbyShowsNoBackupFromBeforeItsLoad(t *testing.T) {
+	status := statusOfStandby(func(*admin.Standby) {})
+	status.Backups.Whole = new(health.Backup)
+	var text strings.Builder
+	require.NoError(t, status.print(&text))
+	require.NotContains(t, text.String(), "the last backup")
+}
+
 func TestAServingClusterShowsNoRole(t *testing.T) {
 	status := newStatus(7, kind.Transactional, &health.Report{}, nil)
 	var text strings.Builder
