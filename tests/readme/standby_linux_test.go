@@ -4,11 +4,14 @@ import "testing"
 
 const standbyPage = "docs/run/standby.md"
 
-// TestProductionStandby switches to the second site and back, and then loses the first site.
+// TestProductionStandby rehearses a promotion, switches to the second site and back, and then loses the first site.
 func TestProductionStandby(t *testing.T) {
 	w := newWorkstation(t)
 	w.run("install -d -o flotilla /mnt/west-backups")
-	w.follow(w.sectionOf(standbyPage, "Switch back").allSteps()...)
+	w.follow(w.sectionOf(standbyPage, "Rehearse a promotion").allSteps()...)
+	w.await(`flotilla status --client-dir west/admin -o json | grep '"reached"' | grep -v '"loading"'`)
+	w.follow(w.sectionOf(standbyPage, "Switch as planned").steps...)
+	w.follow(w.sectionOf(standbyPage, "Switch back").steps...)
 	w.awaitServices("10.0.0.1")
 
 	// The follower gets a key that only root has copied, and the source begins to encrypt.
@@ -28,5 +31,5 @@ func TestProductionStandby(t *testing.T) {
 
 	w.run("for host in 10.0.0.1 10.0.0.2 10.0.0.3; do power-off $host; done")
 	w.follow(w.sectionOf(standbyPage, "Promote the standby").steps...)
-	w.await("flotilla kv get order/4 --client-dir west/shop", "encrypted")
+	w.await("flotilla kv get order/4 --client-dir prod/shop", "encrypted")
 }

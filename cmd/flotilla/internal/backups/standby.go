@@ -171,6 +171,9 @@ not become demoted, and gets the grants as they are. flotilla standby resume und
 				return err
 			})
 		}
+		if err == nil && !*force {
+			con.Notef("at the standby, continue with: flotilla standby promote --demotion %d", done.Demotion)
+		}
 		done.Text = fmt.Sprintf("the cluster is demoted, and has no write after %s (timestamp %d)",
 			command.WallTime(final.Truncate(time.Millisecond)), done.Demotion)
 		return done, err
