@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,6 +19,7 @@ type mockCluster struct {
 	promotion atomic.Value // as for serveProbe
 	probes    atomic.Int32
 	requests  atomic.Int32
+	lost      atomic.Bool // it closes connections without a response
 }
 
 func newMockCluster(name, promotion string) *mockCluster {
@@ -27,8 +29,13 @@ func newMockCluster(name, promotion string) *mockCluster {
 }
 
 func (c *mockCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if serveProbe(w, r, c.promotion.Load().(string)) {
+	if r.URL.Path == "/serving" {
 		c.probes.Add(1)
+	}
+	if c.lost.Load() {
+		panic(http.ErrAbortHandler)
+	}
+	if serveProbe(w, r, c.promotion.Load().(string)) {
 		return
 	}
 
@@ -117,6 +124,26 @@ func TestProxiesSendNothingToARehearsalAfterTheirStart(t *testing.T) {
 		p.await("west")
 		require.Zero(t, rehearsal.requests.Load())
 	})
+}
+
+func TestNginxDoesNotKeepAskingALostSite(t *testing.T) {
+	needNginx(t)
+	east, west := newMockCluster("east", "2"), newMockCluster("west", "1")
+	east.lost.Store(true)
+	p := startProxiedPair(t, nginxHTTP, east, west)
+	p.await("west")
+
+	probes := east.probes.Load()
+	wait.Until(t, "nginx has checked the second site several times", func() bool {
+		require.Equal(t, "west", p.reached("/v1/txn"))
+		return west.probes.Load() > 3
+	})
+	require.Equal(t, probes, east.probes.Load())
+
+	// A switch back does not have to wait until nginx has forgotten the failure.
+	east.lost.Store(false)
+	west.promotion.Store("")
+	require.Eventually(t, func() bool { return p.reached("/v1/txn") == "east" }, 30*time.Second, 50*time.Millisecond)
 }
 
 func TestProxiesAvoidAnOldSiteThatStillServes(t *testing.T) {
