@@ -557,6 +557,7 @@ var suites = []suite{
 		mutants: HTTP,
 		rigs: []rig{
 			{name: "unit", pkg: "./gateway/internal/httpapi", run: "Conditions|IncompleteBody|ForeignPages", args: brief},
+			{name: "sites", pkg: "./gateway/internal/core", run: "Site|NotServing", args: brief},
 		},
 	},
 	{
