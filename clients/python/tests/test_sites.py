@@ -161,6 +161,7 @@ class SitesTest(ClientTest):
 
     def test_a_scan_does_not_continue_at_the_new_site(self) -> None:
         self.east.steps = [reply(pairs=[{"key": "a", "value": "", "commit_ts": "5"}], next_page_token="b")]
+        self.west.steps = [reply(pairs=[])]
         entries = self.db.scan()
         next(entries)
         self.switch()
