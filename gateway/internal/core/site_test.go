@@ -95,17 +95,17 @@ func TestRejectionNeedsANewCopy(t *testing.T) {
 		r.expectAdmission("1", "ok", rejectionPause)
 
 		// However many requests are rejected, the scheduler gets few questions.
-		before, end := r.fetches.Load(), time.Now().Add(10*rejectionPause)
+		before, began := r.fetches.Load(), time.Now()
 		var clients sync.WaitGroup
 		for range 100 {
 			clients.Go(func() {
-				for time.Now().Before(end) {
+				for range 10 {
 					assert.Equal(t, errcode.NotServing, codeOf(r.admit(t.Context(), SiteChoice{chooseNumber, 2})))
 				}
 			})
 		}
 		clients.Wait()
-		require.LessOrEqual(t, r.fetches.Load()-before, int64(11))
+		require.LessOrEqual(t, r.fetches.Load()-before, int64(time.Since(began)/rejectionPause)+1)
 	})
 }
 
