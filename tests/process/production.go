@@ -43,6 +43,18 @@ const behindJunction = 1000
 
 // StartProduction runs `flotilla init`, starts the processes and waits until all are ready.
 func StartProduction(ctx context.Context, o ProductionOptions) (*Production, error) {
+	p, err := InitProduction(ctx, o)
+	if err == nil {
+		err = p.Start(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// InitProduction only runs `flotilla init`, so that the caller can change the folders before Start.
+func InitProduction(ctx context.Context, o ProductionOptions) (*Production, error) {
 	// The ports are the usual ones, so the offset serves to choose addresses that nobody else has.
 	offset, err := FreeOffset(0)
 	if err != nil {
@@ -55,10 +67,25 @@ func StartProduction(ctx context.Context, o ProductionOptions) (*Production, err
 	}
 	p.TLS = p.Certificate("admin")
 
-	if err := p.startHosts(ctx); err != nil {
-		return nil, errors.Join(err, p.Kill())
+	if err := os.MkdirAll(p.BackupDir(), 0o700); err != nil {
+		return nil, err
+	}
+	args := []string{"init", p.Path(), "--hosts", strings.Join(p.Hosts, ","), "--backup", p.BackupDir()}
+	if o.Engine != "" {
+		args = append(args, "--engine", o.Engine)
+	}
+	if _, err := run(ctx, o.Binary, args); err != nil {
+		return nil, err
 	}
 	return p, nil
+}
+
+// Start starts the processes and waits until all are ready. After an error, none is left running.
+func (p *Production) Start(ctx context.Context) error {
+	if err := p.startHosts(ctx); err != nil {
+		return errors.Join(err, p.Kill())
+	}
+	return nil
 }
 
 // Path returns the path of a file or folder that `flotilla init` or `flotilla app add` has written.
@@ -77,20 +104,10 @@ func (p *Production) Run(ctx context.Context, args ...string) ([]byte, error) {
 	return run(ctx, p.options.Binary, args, "--client-dir", p.Path("admin"))
 }
 
-func (p *Production) backupDir() string { return filepath.Join(p.options.Dir, "backups") }
+// BackupDir returns the directory that `flotilla init` has got as --backup.
+func (p *Production) BackupDir() string { return filepath.Join(p.options.Dir, "backups") }
 
 func (p *Production) startHosts(ctx context.Context) error {
-	if err := os.MkdirAll(p.backupDir(), 0o700); err != nil {
-		return err
-	}
-	args := []string{"init", p.Path(), "--hosts", strings.Join(p.Hosts, ","), "--backup", p.backupDir()}
-	if p.options.Engine != "" {
-		args = append(args, "--engine", p.options.Engine)
-	}
-	if _, err := run(ctx, p.options.Binary, args); err != nil {
-		return err
-	}
-
 	for _, host := range p.Hosts {
 		if err := errors.Join(p.startHostScheduler(host), p.startHostStore(host)); err != nil {
 			return err
