@@ -31,6 +31,10 @@
 // Clusters of the last release go through the same two upgrades. The one with TLS has a revoked user
 // from the start.
 //
+// A standby of the last release follows a source of this checkout. It can be promoted in the middle of
+// its upgrade, and can go back until a promotion takes a number. Its follower must stop with a finding
+// before a layer of a later format. tests/standby switches between the two releases.
+//
 // One test upgrades this checkout to a release of the next feature level, which it derives from the
 // source ([BuildLater]). The cluster must keep its features while one store holds that level back.
 //
