@@ -190,7 +190,7 @@ backup: build ## ten backups of a bank under the faults of chaos, on each engine
 	$(GO) test -count=1 -timeout 30m -v ./backup/internal/layer -run TestALongChain -layers 60480
 
 .PHONY: standby
-standby: build ## a bank and Kubernetes move to a standby after faults of both clusters and of S3; a planned switch and the way back (needs Linux and Kubernetes; three seeds of 2 to 4 minutes; STANDBY_FLAGS="-plant -run Planted")
+standby: build console/node_modules ## a standby after faults of both clusters and of S3; banks in three languages and Kubernetes follow planned and unplanned switches; a pair with one site at 0.6.0 (needs Linux, Kubernetes, HAProxy, Python and Node.js; 8 minutes, and three seeds of 2 to 4 minutes; STANDBY_FLAGS="-plant -run Planted")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 2h -v ./tests/standby -campaign -seeds 3 $(STANDBY_FLAGS)
 
 .PHONY: chaos-long
@@ -302,19 +302,21 @@ examples: console/node_modules clients/typescript/node_modules ## lint, type-che
 clients-lint: clients/typescript/node_modules
 	$(call LINT_PYTHON,clients/python/flotilla clients/python/tests)
 	$(call LINT_PYTHON,tests/clients/python)
+	$(call LINT_PYTHON,tests/standby/banks)
 	npm --prefix clients/typescript --silent run lint
 	cd tests/clients/typescript && $(CLIENT_TOOLS)/biome ci --error-on-warnings
+	cd tests/standby/banks && $(CLIENT_TOOLS)/biome ci --error-on-warnings && $(CLIENT_TOOLS)/tsc
 
 .PHONY: clients
 clients: build clients-lint ## lint, install and test the packages for Python and TypeScript, and run a bank and a queue with them while gateways are killed (Linux; needs Node.js, mypy, flake8 and Debian's pip; 90 seconds; CLIENTS_FLAGS="-scale 5 -plant")
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 1h -v ./tests/clients -clients $(CLIENTS_FLAGS)
 
 .PHONY: nginx
-nginx: ## a real nginx runs the files in deploy/nginx in front of gateways, also through a rolling restart (20 seconds)
+nginx: ## a real nginx runs the files in deploy/nginx in front of gateways, also through a rolling restart (30 seconds)
 	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run 'TestNginx|TestProxies' -nginx nginx
 
 .PHONY: haproxy
-haproxy: ## the same for HAProxy and the file in deploy/haproxy (10 seconds)
+haproxy: ## the same for HAProxy and the files in deploy/haproxy (40 seconds)
 	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run 'TestHAProxy|TestProxies' -haproxy haproxy
 
 .PHONY: transfers

@@ -68,27 +68,39 @@ func openBank(s *site) *bank {
 	return &bank{t: s.t, acknowledged: make(map[string]client.Timestamp)}
 }
 
+type transfer struct{ from, to, amount int }
+
+func newTransfer(intN func(int) int) transfer {
+	from := intN(accounts)
+	return transfer{from: from, to: (from + 1 + intN(accounts-1)) % accounts, amount: 1 + intN(50)}
+}
+
+// apply changes both balances, and writes a line of the ledger.
+func (t transfer) apply(ctx context.Context, tx *client.Tx, line string) error {
+	if _, err := tx.Increment(ctx, accountKey(t.from), -int64(t.amount)); err != nil {
+		return err
+	}
+	if _, err := tx.Increment(ctx, accountKey(t.to), int64(t.amount)); err != nil {
+		return err
+	}
+	return tx.Put([]byte(line), fmt.Append(nil, t.from, t.to, t.amount))
+}
+
 // teller returns a step that makes one transfer.
 func (b *bank) teller(c *client.Client, seed uint64) step {
 	random := rand.New(rand.NewPCG(seed, 0))
 	return func(ctx context.Context) error {
-		id, from, amount := b.lastID.Add(1), random.IntN(accounts), 1+random.Int64N(50)
-		to := (from + 1 + random.IntN(accounts-1)) % accounts
+		id, t := b.lastID.Add(1), newTransfer(random.IntN)
 		life := time.Second + time.Duration(random.Int64N(int64(longestReceipt-time.Second)))
 		line := fmt.Sprintf("ledger/%07d", id)
 
 		var last *client.Tx
 		err := c.Update(ctx, func(tx *client.Tx) error {
 			last = tx
-			if _, err := tx.Increment(ctx, accountKey(from), -amount); err != nil {
+			if err := t.apply(ctx, tx, line); err != nil {
 				return err
 			}
-			if _, err := tx.Increment(ctx, accountKey(to), amount); err != nil {
-				return err
-			}
-			return errors.Join(
-				tx.Put([]byte(line), fmt.Append(nil, from, to, amount)),
-				tx.PutTTL(fmt.Appendf(nil, "receipt/%07d", id), []byte(line), life))
+			return tx.PutTTL(fmt.Appendf(nil, "receipt/%07d", id), []byte(line), life)
 		})
 		if err != nil {
 			return err
@@ -101,9 +113,9 @@ func (b *bank) teller(c *client.Client, seed uint64) step {
 	}
 }
 
-// audit checks the balances in the bank's rows against the ledger. The ledger must have all transfers that
-// were acknowledged with a commit up to a time, and none of the later ones.
-func (b *bank) audit(rows map[string]row, upTo client.Timestamp) {
+// auditBalances checks the balances in the bank's rows against the ledger. A transfer that was applied
+// twice has only one line there.
+func (b *bank) auditBalances(rows map[string]row) {
 	b.t.Helper()
 	var moved [accounts]int
 	for key, r := range rows {
@@ -126,6 +138,13 @@ func (b *bank) audit(rows map[string]row, upTo client.Timestamp) {
 	}
 	require.Equal(b.t, accounts*openingBalance, total, "the bank's total")
 	require.Equal(b.t, moved, changes, "the balances must follow from the ledger")
+}
+
+// audit checks the balances. The ledger must also have all transfers that were acknowledged with a
+// commit up to a time, and none of the later ones.
+func (b *bank) audit(rows map[string]row, upTo client.Timestamp) {
+	b.t.Helper()
+	b.auditBalances(rows)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()

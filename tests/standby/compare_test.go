@@ -157,12 +157,10 @@ func (s *site) servedEtcdRows() map[string]row {
 	return rows
 }
 
-// requireSame fails with the first few differences of each keyspace.
-func (p *pair) requireSame(want, got contents, when string) {
-	p.t.Helper()
+// differences describes the first few differences of each keyspace.
+func differences(want, got contents) (found []string) {
 	const shown = 4
 
-	var report []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		both := maps.Clone(want[name])
 		maps.Copy(both, got[name])
@@ -170,12 +168,17 @@ func (p *pair) requireSame(want, got contents, when string) {
 
 		for _, key := range slices.Sorted(maps.Keys(both))[:min(shown, len(both))] {
 			w, g := want[name][key], got[name][key]
-			report = append(report, fmt.Sprintf("keyspace %q, one of %d: %q has %.80q until %d, and should have %.80q until %d",
+			found = append(found, fmt.Sprintf("keyspace %q, one of %d: %q has %.80q until %d, and should have %.80q until %d",
 				name, len(both), key, g.value, g.deadline, w.value, w.deadline))
 		}
 	}
-	if len(report) > 0 {
-		p.t.Fatalf("%s %s:\n%s", differs, when, strings.Join(report, "\n"))
+	return found
+}
+
+func (p *pair) requireSame(want, got contents, when string) {
+	p.t.Helper()
+	if found := differences(want, got); len(found) > 0 {
+		p.t.Fatalf("%s %s:\n%s", differs, when, strings.Join(found, "\n"))
 	}
 }
 

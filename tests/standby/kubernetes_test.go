@@ -51,12 +51,12 @@ type pod struct {
 	Metadata struct{ DeletionTimestamp string }
 }
 
-func startKubernetes(s *site) *kubernetes {
+func startKubernetes(s *site, storage *process.App) *kubernetes {
 	offset, err := process.FreeOffset(1)
 	require.NoError(s.t, err)
 
 	k := &kubernetes{t: s.t, plane: controlplane.New(s.t, process.Loopback(process.StorePort+offset))}
-	k.startServer(s)
+	k.startServer(s, storage)
 
 	// The controllers exit if they cannot renew their lease, so the lease must outlast the promotion.
 	k.controllers = s.start(k.plane.Controllers("controllers", s.dir,
@@ -67,9 +67,8 @@ func startKubernetes(s *site) *kubernetes {
 	return k
 }
 
-// startServer starts an API server on a site's keyspace. The previous server must have ended.
-func (k *kubernetes) startServer(s *site) {
-	app := s.etcdApp()
+// startServer starts an API server, whose log is in a site's directory. The previous server must have ended.
+func (k *kubernetes) startServer(s *site, app *process.App) {
 	k.server = s.start(k.plane.Server("apiserver", s.dir,
 		"--etcd-servers="+strings.Join(app.Endpoints, ","), "--etcd-compaction-interval=15s",
 		"--etcd-cafile="+app.Certificate.CAPath, "--etcd-certfile="+app.Certificate.CertPath, "--etcd-keyfile="+app.Certificate.KeyPath))

@@ -52,7 +52,7 @@ type loss struct {
 }
 
 func (l *loss) follow() {
-	l.kubernetes = startKubernetes(l.source)
+	l.kubernetes = startKubernetes(l.source, l.source.etcdApp())
 	changes := l.prepareChanges(l.kubernetes)
 	l.load = l.startLoad(l.source)
 
@@ -201,7 +201,7 @@ func (l *loss) checkPromotion() {
 func (l *loss) moveApplications() {
 	// The API server has run until now, because informers pause for up to a minute after a long absence.
 	require.NoError(l.t, errors.Join(l.kubernetes.server.Kill(), l.source.Kill()))
-	l.kubernetes.startServer(l.standby)
+	l.kubernetes.startServer(l.standby, l.standby.etcdApp())
 
 	load := l.startLoad(l.standby)
 	load.awaitProgress()

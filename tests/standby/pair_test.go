@@ -28,6 +28,7 @@ const (
 // A pair is two sites, and what they share. A planned switch exchanges source and standby.
 type pair struct {
 	t      *testing.T
+	dir    string
 	random *rand.Rand
 	began  time.Time
 
@@ -43,8 +44,8 @@ type pair struct {
 	writer *etcdWriter
 }
 
-// startPair starts both clusters, and gives the source its applications. It starts no job and no load.
-func startPair(t *testing.T, seed uint64) *pair {
+// newPair returns a pair without sites. Its directory is kept if the test fails.
+func newPair(t *testing.T, seed uint64) *pair {
 	dir, err := os.MkdirTemp("", "flotilla-standby-")
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -54,21 +55,33 @@ func startPair(t *testing.T, seed uint64) *pair {
 		}
 		assert.NoError(t, os.RemoveAll(dir))
 	})
+	return &pair{t: t, dir: dir, random: rand.New(rand.NewPCG(seed, 0)), began: time.Now()}
+}
 
-	p := &pair{t: t, random: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), storage: startStorage(t)}
-	p.source = startSite(t, dir, "east", p.storage.Env())
-	p.standby = startSite(t, dir, "west", p.storage.Env())
+// startPair starts two clusters with encrypted backups in S3. It starts no job and no load.
+func startPair(t *testing.T, seed uint64) *pair {
+	p := newPair(t, seed)
+	p.storage = startStorage(t)
+	p.source = initSite(t, p.dir, "east", currentBinary(t), p.storage.Env())
+	p.standby = initSite(t, p.dir, "west", currentBinary(t), p.storage.Env())
 
-	p.identity, p.recipient = filepath.Join(dir, "backup.key"), filepath.Join(dir, "backup.pub")
+	p.identity, p.recipient = filepath.Join(p.dir, "backup.key"), filepath.Join(p.dir, "backup.pub")
 	require.NoError(t, os.WriteFile(p.recipient, []byte(p.source.run("backup", "keygen", p.identity)), 0o600))
+	p.startSites()
+	return p
+}
+
+// startSites starts the servers of both clusters, and gives the source its applications.
+func (p *pair) startSites() {
+	p.source.startServers()
+	p.standby.startServers()
 
 	p.source.run("app", "add", bankApp, "--yes")
 	p.source.run("app", "add", reportsApp, "--keyspace", bankApp, "--yes")
 	p.source.run("app", "add", kubeApp, "--etcd", "--yes")
 	p.source.run("gc", "hold", "comparisons", "--yes")
 
-	p.bank, p.holder, p.writer = openBank(p.source), &lockHolder{t: t}, newEtcdWriter(p.source)
-	return p
+	p.bank, p.holder, p.writer = openBank(p.source), &lockHolder{t: p.t}, newEtcdWriter(p.source)
 }
 
 func (p *pair) logf(format string, args ...any) {

@@ -40,22 +40,26 @@ type site struct {
 	backupJob, follower *process.Role // nil until they are started
 }
 
-func startSite(t *testing.T, dir, name string, env []string) *site {
-	s := &site{t: t, name: name, dir: filepath.Join(dir, name), binary: os.Getenv(process.BinaryVariable)}
-	require.NotEmpty(t, s.binary, "set %s, or run the test through make", process.BinaryVariable)
+// initSite writes a site's folders with a binary, and starts nothing.
+func initSite(t *testing.T, dir, name, binary string, env []string) *site {
+	s := &site{t: t, name: name, dir: filepath.Join(dir, name), binary: binary}
 	s.env = append(slices.Clone(env), "XDG_STATE_HOME="+filepath.Join(s.dir, "state"))
 
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Deadline)
-	defer cancel()
-
 	var err error
-	s.Production, err = process.StartProduction(ctx, process.ProductionOptions{Binary: s.binary, Dir: s.dir})
+	s.Production, err = process.InitProduction(t.Context(), process.ProductionOptions{Binary: s.binary, Dir: s.dir})
 	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, errors.Join(s.Exited(), s.Kill())) })
 	return s
 }
 
-// url returns the place of the site's own backups.
+func (s *site) startServers() {
+	ctx, cancel := context.WithTimeout(s.t.Context(), wait.Deadline)
+	defer cancel()
+
+	require.NoError(s.t, s.Start(ctx))
+	s.t.Cleanup(func() { assert.NoError(s.t, errors.Join(s.Exited(), s.Kill())) })
+}
+
+// url returns the place of the site's own backups in S3.
 func (s *site) url() string { return "s3://backups/" + s.name }
 
 // try runs a command once as the administrator, and returns its standard output.
@@ -134,11 +138,13 @@ func (s *site) dial(user string, o client.Options) (c *client.Client) {
 	return c
 }
 
+func (s *site) etcdAddress(host int) string { return fmt.Sprintf("%s:%d", s.Hosts[host], etcdPort) }
+
 // etcdApp returns the credentials and the endpoints of Kubernetes's keyspace.
 func (s *site) etcdApp() *process.App {
 	app := &process.App{Name: kubeApp, Certificate: s.Certificate(kubeApp)}
-	for _, host := range s.Hosts {
-		app.Endpoints = append(app.Endpoints, fmt.Sprintf("https://%s:%d", host, etcdPort))
+	for host := range s.Hosts {
+		app.Endpoints = append(app.Endpoints, "https://"+s.etcdAddress(host))
 	}
 
 	var err error

@@ -19,7 +19,7 @@ func TestAPlannedSwitchAndTheWayBack(t *testing.T) {
 		p.startBackupJob(p.standby)
 		p.source.follower = p.startFollower(p.source, "follower", p.standby, "--wait")
 
-		load = p.switchSites(load)
+		load = p.switchAfterFaults(load)
 
 		p.source.createKeyspace("late", "--kind=transactional")
 		p.source.fill("late", "new/", 100)
@@ -27,7 +27,7 @@ func TestAPlannedSwitchAndTheWayBack(t *testing.T) {
 		p.standby.run("standby", "reload", "--yes")
 		p.compareWhileFollowing()
 
-		load = p.switchSites(load)
+		load = p.switchAfterFaults(load)
 		p.source.requireShutOut(reportsApp, isRevoked)
 
 		load.stop()
@@ -37,23 +37,34 @@ func TestAPlannedSwitchAndTheWayBack(t *testing.T) {
 	})
 }
 
-// switchSites demotes the source under its load, and promotes the standby. It returns the load there.
-func (p *pair) switchSites(old *load) *load {
+// switchAfterFaults lets the seed choose the faults, and whether the promotion has the URL.
+func (p *pair) switchAfterFaults(old *load) *load {
 	p.during(p.nextFaults(), func() {})
+	if p.random.IntN(2) == 0 {
+		return p.switchLoad(old, p.source.url(), "--identity="+p.identity)
+	}
+	return p.switchLoad(old)
+}
+
+// handOver runs the two commands of a planned switch.
+func (p *pair) handOver(promoteArgs ...string) moment {
+	began := time.Now()
+	p.source.run("standby", "demote", "--yes")
+	p.logf("%s is demoted after %.1f s", p.source.name, time.Since(began).Seconds())
+
+	result := p.promote(append([]string{"standby", "promote", "--planned", "--yes"}, promoteArgs...)...)
+	require.True(p.t, result.SourceDemoted)
+	return result
+}
+
+// switchLoad demotes the source under its load, and promotes the standby. It returns the load there.
+func (p *pair) switchLoad(old *load, promoteArgs ...string) *load {
 	p.standby.requireClosed(isStandby)
 	old.awaitProgress()
 	p.pause(time.Second)
 
 	began := time.Now()
-	p.source.run("standby", "demote", "--yes")
-	p.logf("%s is demoted after %.1f s", p.source.name, time.Since(began).Seconds())
-
-	args := []string{"standby", "promote", "--planned", "--yes"}
-	if p.random.IntN(2) == 0 {
-		args = append(args, p.source.url(), "--identity="+p.identity)
-	}
-	result := p.promote(args...)
-	require.True(p.t, result.SourceDemoted)
+	result := p.handOver(promoteArgs...)
 
 	// The load has kept trying the old site, so the comparison with its present finds any late write.
 	old.stop()

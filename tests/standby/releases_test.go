@@ -1,0 +1,109 @@
+//go:build linux
+
+package standby
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/release"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/tests/process"
+	"github.com/flotillakv/flotilla/tests/upgrade"
+)
+
+// earlierRelease has standbys, but neither numbered promotions nor shared credentials.
+const earlierRelease = "0.6.0"
+
+// shortInterval keeps the many waits for a layer short.
+const shortInterval = "--interval=1s"
+
+func TestAPairWithOneSiteOfAnEarlierRelease(t *testing.T) {
+	requireCampaign(t)
+	older, current := earlierBinary(t), currentBinary(t)
+	t.Run("old standby", func(t *testing.T) { switchAndUpgrade(initPair(t, current, older)) })
+	t.Run("old source", func(t *testing.T) { switchAndUpgrade(initPair(t, older, current)) })
+}
+
+func earlierBinary(t *testing.T) string {
+	if *earlier != "" {
+		return *earlier
+	}
+
+	all := release.All()
+	commit := all[slices.IndexFunc(all, func(r release.Release) bool { return r.Number == earlierRelease })].Commit
+	binary := filepath.Join(t.TempDir(), "flotilla")
+	require.NoError(t, upgrade.Build(binary, commit))
+	return binary
+}
+
+// switchAndUpgrade switches there and back, upgrades the old site, and then shares the credentials.
+func switchAndUpgrade(p *pair) {
+	p.startSites()
+	load := p.startLoad(p.source)
+	p.startAllServices(shortInterval)
+	for range 2 {
+		load = p.switchLoad(load)
+		p.reload()
+	}
+
+	for _, s := range []*site{p.standby, p.source} {
+		if s.binary != currentBinary(p.t) {
+			p.upgrade(s)
+		}
+	}
+
+	// A site that was promoted without a number must not take the other's earlier promotion for a later one.
+	p.compareWhileFollowing()
+	load.awaitProgress()
+	require.Equal(p.t, admin.RoleServing, p.source.role().Role)
+
+	p.shareCredentials()
+	p.restartServers(p.standby)
+	p.restartServers(p.source)
+	p.catchUp()
+	load.stop()
+
+	c := p.source.dial(bankApp, client.Options{})
+	load = newLoad(p.t)
+	load.repeat(p.bank.teller(c, p.random.Uint64()), c.Close)
+	load.awaitProgress()
+	p.handOver()
+	load.awaitProgress()
+	load.stop()
+
+	now := p.standby.now()
+	p.bank.audit(p.standby.rows(bankApp, now), now)
+	p.writer.requireAll(p.standby.servedEtcdRows())
+}
+
+// upgrade restarts a site's servers with this checkout's binary, and then its jobs.
+func (p *pair) upgrade(s *site) {
+	s.binary = currentBinary(p.t)
+	p.restartServers(s)
+	p.catchUp()
+
+	require.NoError(p.t, errors.Join(s.backupJob.Stop(wait.Deadline), s.follower.Stop(wait.Deadline)))
+	s.startServices(shortInterval)
+	p.catchUp()
+	p.logf("%s is upgraded", s.name)
+}
+
+// restartServers restarts one host after another with the site's binary. The host of the jobs is the last.
+func (p *pair) restartServers(s *site) {
+	for host := range slices.Backward(s.Hosts) {
+		s.run("host", "can-stop", s.Hosts[host], "--wait")
+		for _, r := range []*process.Role{s.Members[host].Role, s.Stores[host], s.Gateways[host].Role} {
+			require.NoError(p.t, r.Stop(wait.Deadline))
+			r.Path = s.binary
+			require.NoError(p.t, r.Restart())
+		}
+		s.awaitReady()
+	}
+}
