@@ -256,7 +256,7 @@ func (p *promoter) open(ctx context.Context, step promotion.Step) (Promotion, er
 	}
 	if result.Number = p.number(); result.Number == 0 && !p.o.Rehearsal {
 		result.Warnings = append(result.Warnings, "the promotion has no number, because a server of this cluster has an earlier release: "+
-			"the old site will not demote itself, and clients that have seen a number reject this cluster until they are restarted")
+			"the old site may not demote itself, and clients that have seen a number may reject this cluster until it is upgraded")
 	}
 	return result, nil
 }

@@ -140,11 +140,18 @@ func resume(s *keyspace.Standby, req standby.Request, w World) error {
 	return nil
 }
 
-// yield ignores a promotion that has replaced another cluster, or this cluster before its own last
-// promotion. That one may have taken no number.
+// yield ignores a promotion that has replaced another cluster, or one that is known.
 func yield(s *keyspace.Standby, other keyspace.Promotion, w World) {
 	known := max(s.Promotion.Number, s.Successor.Number)
-	if s.Follows() || other.Number <= known || other.Source != w.Cluster || other.Reached < s.Promoted {
+	if s.Follows() || other.Number <= known || other.Source != w.Cluster {
+		return
+	}
+
+	// This cluster was promoted later, and an earlier release has given that no number. Clients need one.
+	if other.Reached < s.Promoted {
+		if from := s.Reached; w.Numbered && !s.Rehearsal && from.Cluster == other.Cluster && from.At >= other.At {
+			s.Promotion = keyspace.Promotion{Number: other.Number + 1, Cluster: w.Cluster, At: s.Promoted, Source: from.Cluster, Reached: from.At}
+		}
 		return
 	}
 
