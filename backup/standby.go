@@ -341,6 +341,9 @@ func (f *standbyJob) enlist(ctx context.Context, catalog *keyspace.Catalog) erro
 	case used && serves:
 		f.foundUsed = true
 		return errInUse
+	case used && (state.Yielded || state.Successor.Number != 0):
+		return problem.Because(ErrNotEmpty, "flotilla status, and then flotilla standby reload to replace them",
+			"the other site was promoted, so this cluster is demoted, and keeps its keys")
 	case used:
 		return problem.Because(ErrNotEmpty, "flotilla standby reload to replace them, or flotilla standby resume to serve them",
 			"the demoted cluster has keys or keyspaces of its own")

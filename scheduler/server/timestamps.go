@@ -34,7 +34,8 @@ func (s *Server) openTimestamps(ctx context.Context, t *term) error {
 	if err := outages.Record(ctx, t.kv, t.clocks.outageEnd(), s.window()); err != nil {
 		return err
 	}
-	if t.startCheck, err = standby.OpenStartCheck(ctx, t.kv, s.env, t.clocks.outageEnd().Sub(bound)); err != nil {
+	withoutLeader := t.clocks.outageEnd().Sub(bound)
+	if t.startCheck, err = standby.OpenStartCheck(ctx, t.kv, s.env, withoutLeader, s.config.leaseTime()); err != nil {
 		return err
 	}
 	t.oracle, err = tso.New(ctx, tso.Options{KV: t.kv, Valid: t.valid, Window: s.window(), Env: t.clocks.env(), Logger: s.log})

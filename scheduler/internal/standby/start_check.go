@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// maxElection is clearly longer than a cluster lacks a leading scheduler in an election.
-	maxElection = 10 * time.Second
+	// An election takes less than two of the leader's leases. With electionMargin, the default lease gives
+	// ten seconds, after which a cluster without a leader counts as having been down.
+	electionMargin = 4 * time.Second
 
 	// checkTimeout is how long a site that starts again waits for its follower. The follower's host or
 	// the other site's storage may be down for good.
@@ -48,7 +49,7 @@ type StartCheck struct {
 // OpenStartCheck loads the state for a term that follows some time without a leader.
 //
 // REQUIRES: the term has not raised the bound of timestamps yet, which would hide that time from the next term.
-func OpenStartCheck(ctx context.Context, kv storage.KV, e env.Env, withoutLeader time.Duration) (*StartCheck, error) {
+func OpenStartCheck(ctx context.Context, kv storage.KV, e env.Env, withoutLeader, lease time.Duration) (*StartCheck, error) {
 	item, err := kv.Get(ctx, storage.FollowerPath)
 	if err != nil {
 		return nil, err
@@ -60,7 +61,7 @@ func OpenStartCheck(ctx context.Context, kv storage.KV, e env.Env, withoutLeader
 	if item != nil {
 		c.state.Store(new(checkState(item.Value)))
 	}
-	if withoutLeader > maxElection {
+	if withoutLeader > 2*lease+electionMargin {
 		err = c.change(ctx, checked, unchecked)
 	}
 	return c, err

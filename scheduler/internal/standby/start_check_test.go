@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-const anElection, anOutage = 5 * time.Second, time.Hour
+const lease, anElection, anOutage = 15 * time.Second, 20 * time.Second, time.Hour
 
 // terms runs the terms of one cluster in virtual time.
 type terms struct {
@@ -35,7 +35,7 @@ func newTerms(t *testing.T) *terms {
 func (s *terms) begin(withoutLeader time.Duration) {
 	s.stop()
 	s.clock.Advance(withoutLeader)
-	check, err := OpenStartCheck(s.t.Context(), s.kv, s.clock, withoutLeader)
+	check, err := OpenStartCheck(s.t.Context(), s.kv, s.clock, withoutLeader, lease)
 	require.NoError(s.t, err)
 
 	ctx, cancel := context.WithCancel(s.t.Context())
