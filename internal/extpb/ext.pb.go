@@ -498,6 +498,23 @@ func (f *GetClusterConfigRequestFields) AddCatalog(v []byte) {
 	addBytes(f, fieldGetClusterConfigRequestCatalog, v)
 }
 
+const fieldGetClusterConfigRequestRoleOnly = 52110
+
+// RoleOnly returns the field "optional bool GetClusterConfigRequest.role_only = 52110".
+func (f *GetClusterConfigRequestFields) RoleOnly() bool {
+	return getBool(f, fieldGetClusterConfigRequestRoleOnly)
+}
+
+// HasRoleOnly reports whether the field is present.
+func (f *GetClusterConfigRequestFields) HasRoleOnly() bool {
+	return has(f, fieldGetClusterConfigRequestRoleOnly)
+}
+
+// AddRoleOnly appends a value of the field.
+func (f *GetClusterConfigRequestFields) AddRoleOnly(v bool) {
+	addBool(f, fieldGetClusterConfigRequestRoleOnly, v)
+}
+
 // StoreStatsFields are the encoded fields of the schema's message StoreStats.
 type StoreStatsFields []byte
 

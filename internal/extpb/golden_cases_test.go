@@ -291,6 +291,9 @@ var goldenCases = []goldenCase{
 	viewCase("cluster time",
 		func(f *extpb.ClusterFields, n uint64) { f.AddClusterTime(n) },
 		func(f *extpb.ClusterFields) any { return f.ClusterTime() }),
+	viewCase("role only",
+		func(f *extpb.GetClusterConfigRequestFields, n uint64) { f.AddRoleOnly(n != 0) },
+		func(f *extpb.GetClusterConfigRequestFields) any { return f.RoleOnly() }),
 }
 
 // viewCase returns a case that uses the accessors of a view.

@@ -132,6 +132,12 @@ func (l locator) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
 	return l.scheduler.Catalog(ctx)
 }
 
+func (l locator) role(ctx context.Context) (*keyspace.Catalog, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	return l.scheduler.Role(ctx)
+}
+
 func (l locator) Kind(ctx context.Context) (kind.Kind, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	siteInterval = time.Second // between the requests for one site's catalog
+	siteInterval = time.Second // between the requests for one site's role
 	pairBudget   = time.Minute // the default limit of a call's wait for a site that serves
 
 	// siteGrace is how long Dial waits for a site after the other one has responded. The silent site
@@ -37,7 +37,7 @@ var errMoved = fmt.Errorf("%w: another promotion or a demotion has ended its ser
 // That ordinary Client is closed when the pair chooses again, even the same cluster. So no cached
 // region or keyspace id outlives a promotion, and a transaction or scan can never reach another site.
 type pair struct {
-	options   Options // of the ordinary clients
+	options   Options // the options of the ordinary clients
 	tls       *security.TLS
 	budget    time.Duration
 	rehearsal bool
@@ -56,8 +56,8 @@ type pair struct {
 type site struct {
 	endpoints []string
 	cluster   uint64
-	catalog   *keyspace.Catalog // the last that it has sent, with only Standby; nil before the first
-	failure   error             // of the last request
+	catalog   *keyspace.Catalog // the last response, of which only Standby counts; nil before the first
+	failure   error             // the error of the last request
 }
 
 // service is the time for which one site serves without a change of its role.
@@ -72,7 +72,7 @@ type service struct {
 
 // choice is immutable.
 type choice struct {
-	*service       // the present or last one; nil only during Dial
+	*service       // the present or last service; nil only during Dial
 	obstacle error // why new calls must wait, or nil
 }
 
@@ -147,15 +147,15 @@ func (p *pair) open(i int, cluster uint64) (*scheduler.Client, error) {
 	return scheduler.Open(p.sites[i].endpoints, o)
 }
 
-// poll asks one site for its catalog until the pair is closed. It closes s.
+// poll asks one site for its role until the pair is closed. It closes s.
 func (p *pair) poll(i int, s *scheduler.Client) {
 	defer func() { s.Close() }()
 	for ; p.ctx.Err() == nil; _ = p.options.Env.Sleep(p.ctx, siteInterval) {
-		catalog, err := locator{s}.Catalog(p.ctx)
+		catalog, err := locator{s}.role(p.ctx)
 
 		p.mu.Lock()
 		if p.sites[i].failure = err; err == nil {
-			p.sites[i].cluster, p.sites[i].catalog = s.ClusterID(), &keyspace.Catalog{Standby: catalog.Standby}
+			p.sites[i].cluster, p.sites[i].catalog = s.ClusterID(), catalog
 			p.highest = max(p.highest, catalog.Standby.Promotion.Number)
 		}
 		if p.choice.Load() != nil { // start makes the first choice

@@ -62,7 +62,7 @@ func (s *service) endedBy(ctx context.Context, err error) bool {
 		return true
 	case errors.Is(err, ErrTooOld), errors.Is(err, ErrKeyspaceNotFound), errors.Is(err, ErrWrongKeyspace):
 		// A client that was paused or cut off may have missed a switch there and back.
-		catalog, err := s.client.locator.Locator.(locator).Catalog(ctx)
+		catalog, err := s.client.locator.Locator.(locator).role(ctx)
 		return s.ctx.Err() != nil || err == nil && catalog.Standby.Since != s.since
 	}
 	return false

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
@@ -101,6 +103,44 @@ func TestPairFollowsSwitchThereAndBack(t *testing.T) {
 	require.NotErrorIs(t, err, client.ErrClosed)
 }
 
+// pausedPolls is the clock of a client that asks each site for its role only once.
+type pausedPolls struct{ env.Env }
+
+func (p pausedPolls) Sleep(ctx context.Context, d time.Duration) error {
+	if d == time.Second {
+		d = time.Hour
+	}
+	return p.Env.Sleep(ctx, d)
+}
+
+func TestPairThatHasMissedTwoSwitchesRunsAgain(t *testing.T) {
+	t.Parallel()
+	ctx, east, west := startPair(t)
+	c := dialPair(ctx, east, west, client.Options{Env: pausedPolls{env.Real()}})
+
+	runs := 0
+	require.NoError(t, c.Update(ctx, func(tx *client.Tx) error {
+		if runs++; runs == 1 {
+			east.switchTo(west)
+			west.switchTo(east)
+		}
+		return tx.Put([]byte("key"), nil)
+	}))
+	require.Equal(t, 2, runs)
+}
+
+func TestRoleHasNoKeyspaces(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, testcluster.Start(t, testcluster.Stores(1)), "east")
+	s.Keyspace("shop")
+	s.demote()
+
+	role, err := s.scheduler.Role(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, role.Keyspaces)
+	require.Equal(t, s.role(), role.Standby)
+}
+
 func TestPairLeavesSiteThatHangs(t *testing.T) {
 	t.Parallel()
 	ctx, east, west := startPair(t)
@@ -131,6 +171,25 @@ func TestPairLeavesSiteThatHangs(t *testing.T) {
 		require.True(t, client.IsOutcomeUnknown(err), "%v", err)
 		require.ErrorIs(t, err, client.ErrTooOld)
 	}
+}
+
+func TestCommitInDoubtIsNeverNotServing(t *testing.T) {
+	t.Parallel()
+	store := startRealStore(t)
+	east, r := newSite(t, store.Cluster, "east"), store.relay(t, client.Options{})
+	r.once(isPrewrite, func(ctx context.Context, q *request) (*response, error) {
+		_, err := store.call(ctx, q)
+		east.demote() // so the store rejects the repeated prewrite
+		return nil, cmp.Or(err, errLost)
+	})
+
+	unknown := r.Update(t.Context(), func(tx *client.Tx) error { return tx.Put([]byte("key"), nil) })
+	requireCode(t, errcode.OutcomeUnknown, unknown)
+	require.NotErrorIs(t, unknown, client.ErrNotServing)
+
+	commit, err := r.Settle(t.Context(), unknown)
+	require.NoError(t, err)
+	require.NotZero(t, commit)
 }
 
 func TestPairNeverUsesLowerNumber(t *testing.T) {

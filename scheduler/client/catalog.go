@@ -17,7 +17,18 @@ const noCatalogPause = 2 * time.Second
 // Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
 // its own grants, unless it may back up. The catalog is empty if the scheduler's release has none.
 func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
+	return c.catalog(ctx, nil)
+}
+
+// Role returns a catalog that has only the cluster's role, for callers that ask often. Its cost does
+// not grow with the keyspaces and users, unless the scheduler is of release 0.6.0 or earlier.
+func (c *Client) Role(ctx context.Context) (*keyspace.Catalog, error) {
 	var args extpb.GetClusterConfigRequestFields
+	args.AddRoleOnly(true)
+	return c.catalog(ctx, args)
+}
+
+func (c *Client) catalog(ctx context.Context, args extpb.GetClusterConfigRequestFields) (*keyspace.Catalog, error) {
 	args.AddLevel(feature.Newest)
 	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.GetCatalog, args)
 	switch {

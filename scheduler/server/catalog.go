@@ -57,6 +57,12 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 		if err != nil {
 			return u, err
 		}
+		if extpb.GetClusterConfigRequest(req).RoleOnly() { // every client of a pair asks once a second
+			role := &keyspace.Catalog{Standby: x.Standby}
+			role.Standby.Source = keyspace.Source{}
+			return keyspace.Update{Catalog: t.startCheck.AddTo(role).Encode()}, nil
+		}
+
 		visible := catalog.VisibleTo(x.Catalog, caller.From(ctx))
 		if s.access.FromGateway(ctx) {
 			visible = s.access.CatalogForGateway(visible, x.Catalog)

@@ -316,6 +316,7 @@ var suites = []suite{
 			{name: "tail", pkg: "./backup/internal/layer", run: "Tail|EveryListed", below: []string{"backup/internal/layer"}},
 			{name: "start", pkg: "./scheduler/internal/standby", run: ".", below: []string{"scheduler/internal/standby/start_check.go"}},
 			{name: "stories", pkg: "./backup", run: "Standby|Promotion|Demotion|PlannedSwitch|OldSite"},
+			{name: "pair", pkg: "./kv/client", run: "Pair|Promotion", below: []string{"kv/client", "kv/request"}},
 		},
 	},
 
