@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
@@ -78,9 +79,15 @@ type choice struct {
 
 // dialPair returns a client as soon as one site serves.
 func dialPair(ctx context.Context, endpoints []string, tls *security.TLS, o Options) (*Client, error) {
+	// A misspelled value must not send the writes of a rehearsal to production.
+	rehearsal := os.Getenv(rehearsalVariable)
+	if !slices.Contains([]string{"", "0", "1"}, rehearsal) {
+		return nil, errcode.New(errcode.InvalidConfig, rehearsalVariable+" must be 1, 0 or unset")
+	}
+
 	p := &pair{
 		options: o.withDefaults(), tls: tls, budget: cmp.Or(max(o.Budget, 0), pairBudget),
-		rehearsal: os.Getenv(rehearsalVariable) == "1",
+		rehearsal: rehearsal == "1",
 		sites:     [2]site{{endpoints: slices.Clone(endpoints)}, {endpoints: slices.Clone(o.OtherSite)}},
 	}
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())

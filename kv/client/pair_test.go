@@ -173,10 +173,11 @@ func TestPairLeavesSiteThatHangs(t *testing.T) {
 	}
 }
 
-func TestCommitInDoubtIsNeverNotServing(t *testing.T) {
+func TestOnlyOneSiteOfPairSettlesCommitInDoubt(t *testing.T) {
 	t.Parallel()
 	store := startRealStore(t)
-	east, r := newSite(t, store.Cluster, "east"), store.relay(t, client.Options{})
+	east := newSite(t, store.Cluster, "east")
+	r := store.relay(t, client.Options{ClusterID: east.scheduler.ClusterID()})
 	r.once(isPrewrite, func(ctx context.Context, q *request) (*response, error) {
 		_, err := store.call(ctx, q)
 		east.demote() // so the store rejects the repeated prewrite
@@ -186,6 +187,11 @@ func TestCommitInDoubtIsNeverNotServing(t *testing.T) {
 	unknown := r.Update(t.Context(), func(tx *client.Tx) error { return tx.Put([]byte("key"), nil) })
 	requireCode(t, errcode.OutcomeUnknown, unknown)
 	require.NotErrorIs(t, unknown, client.ErrNotServing)
+
+	// This cluster serves reads at the transaction's start, like a site that was promoted before then.
+	west := newSite(t, testcluster.Start(t, testcluster.Stores(1)), "west")
+	_, err := west.Client().Settle(t.Context(), unknown)
+	require.True(t, client.IsOutcomeUnknown(err), "%v", err)
 
 	commit, err := r.Settle(t.Context(), unknown)
 	require.NoError(t, err)
@@ -219,6 +225,10 @@ func TestPairUsesRehearsalOnlyOnRequest(t *testing.T) {
 	ctx, east, west := startPair(t)
 	west.promote(east, true)
 	require.Equal(t, "east", siteOf(ctx, t, dialPair(ctx, west, east, client.Options{})))
+
+	t.Setenv("FLOTILLA_REHEARSAL", "true")
+	_, err := client.Dial(ctx, []string{east.Endpoint()}, nil, client.Options{OtherSite: []string{west.Endpoint()}})
+	requireCode(t, errcode.InvalidConfig, err)
 
 	t.Setenv("FLOTILLA_REHEARSAL", "1")
 	require.Equal(t, "west", siteOf(ctx, t, dialPair(ctx, east, west, client.Options{})))
