@@ -46,16 +46,13 @@ func warnOfRevocations(catalog *keyspace.Catalog, warnf func(format string, args
 		warnf("these credentials are revoked here, although they may have worked at the source: %s", strings.Join(names, ", "))
 	}
 
-	var rekeyed, spared []string
+	var spared []string
 	for _, user := range slices.Sorted(maps.Keys(source.Users)) {
-		switch own, _ := access.RevokedUser(user); {
-		case source.Users[user].Spared:
+		if source.Users[user].Spared {
 			spared = append(spared, user)
-		case !access.Pair.On && own.ExceptSerial != "" && own.Until == source.Users[user].Applied:
-			rekeyed = append(rekeyed, user)
 		}
 	}
-	if len(rekeyed) > 0 {
+	if rekeyed := catalog.RekeyedAtSource(); len(rekeyed) > 0 {
 		warnf("the source has replaced the keys of these users, so their earlier folders and tokens are revoked here too; "+
 			"flotilla app rekey writes new ones: %s", quoteAll(rekeyed))
 	}

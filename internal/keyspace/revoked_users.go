@@ -71,6 +71,17 @@ func (a *Access) RevokesUsers() bool {
 	return slices.ContainsFunc(a.RevokedUsers, func(r RevokedUser) bool { return !r.Precaution })
 }
 
+// RekeyedAtSource returns the users whose folders a standby has revoked because its source has replaced
+// their keys, and who have no new folder here. A paired standby accepts the source's new folders.
+func (c *Catalog) RekeyedAtSource() (users []string) {
+	for _, r := range c.Access.RevokedUsers {
+		if !c.Access.Pair.On && r.ExceptSerial != "" && r.Until == c.Standby.Source.Users[r.User].Applied {
+			users = append(users, r.User)
+		}
+	}
+	return users
+}
+
 func (a *Access) revokesHolder(who Caller) bool {
 	r, found := a.RevokedUser(who.Certificate.Holder)
 	return found && r.Covers(who)

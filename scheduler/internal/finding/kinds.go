@@ -111,6 +111,7 @@ var (
 	followerBlocked     = newKind("standby-follower-blocked", admin.SeverityWarning, time.Minute, 0)
 	standbyLags         = newKind("standby-lagging", admin.SeverityWarning, twoHeartbeats, 0)
 	standbyLacksRawKeys = newKind("standby-lacks-raw-keys", admin.SeverityInfo, 0, 0)
+	standbyNeedsRekey   = newKind("standby-folder-revoked", admin.SeverityInfo, 0, 0)
 	revokedOnStandby    = newKind("revoked-only-on-standby", admin.SeverityInfo, 0, 0)
 	demoted             = newKind("cluster-demoted", admin.SeverityInfo, 0, 0)
 
@@ -131,5 +132,6 @@ var Kinds = []*Kind{
 	leaderZoneUnknown, isolationUnmet, backupStalled, backupOld, checkFailed, checkOverdue, diskFilling, keyspaceNearlyFull,
 	etcdPortUnopened, etcdUnserved, responseTooLarge, applicationLimited, applicationRejected,
 	standbyNotBegun, followerStopped, followerBlocked, standbyLags, sourceAhead, rehearsing, otherSiteUnchecked,
-	noReports, diskLow, noBackup, settingTemporary, revokedUsed, demoted, revokedOnStandby, standbyLacksRawKeys,
+	noReports, diskLow, noBackup, settingTemporary, revokedUsed, demoted,
+	standbyNeedsRekey, revokedOnStandby, standbyLacksRawKeys,
 }

@@ -261,6 +261,10 @@ var faults = []struct {
 		s := w.follow()
 		s.LagSeconds, s.RawKeyspaces = 600, []string{"cache", "sessions"}
 	}},
+	{"the source of a standby has replaced a key", func(w *world) {
+		w.follow()
+		w.state.RekeyedAtSource = []string{"shop"}
+	}},
 	{"a paired standby has revoked what its source has not", func(w *world) {
 		w.follow()
 		w.state.RevokedOnlyHere = []string{`user "shop"`, "token 9f2c41d07be35a68"}

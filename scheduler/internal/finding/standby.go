@@ -52,7 +52,7 @@ func (o *observer) role() {
 		o.standbyLag(o.follower())
 		o.sourceLead()
 		o.rawKeysAtSource()
-		o.unsharedRevocations()
+		o.credentials()
 	case admin.RolePromoting:
 		o.promotion()
 		o.rawKeysAtSource()
@@ -191,7 +191,13 @@ func (o *observer) rawKeysAtSource() {
 		"the source has raw keys in %s %s, which a standby does not copy; they will be missing after a promotion", noun, enumerate(names))
 }
 
-func (o *observer) unsharedRevocations() {
+// credentials observes what a standby rejects, although its source accepts it.
+func (o *observer) credentials() {
+	if len(o.RekeyedAtSource) > 0 {
+		o.add(standbyNeedsRekey, theCluster, "flotilla app rekey NAME",
+			"the source has replaced the key of %s, so the standby has revoked its own folders and tokens too; "+
+				"write new ones before a promotion", enumerate(o.RekeyedAtSource))
+	}
 	if len(o.RevokedOnlyHere) > 0 {
 		o.add(revokedOnStandby, theCluster, "flotilla access show",
 			"the standby has revoked %s, which the site that serves may still accept; revoke the same there", enumerate(o.RevokedOnlyHere))

@@ -50,6 +50,7 @@ type State struct {
 	Standby  admin.Standby // the zero value while the role is unknown
 	Promoted time.Time     // the last promotion; zero if there was none
 
+	RekeyedAtSource []string // the users who need a new folder of this standby
 	RevokedOnlyHere []string // the credentials that a paired standby rejects, and its source may accept
 
 	CatalogUnknown bool // the cluster has used keyspaces or rights, and the scheduler does not know them

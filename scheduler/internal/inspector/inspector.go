@@ -211,7 +211,7 @@ func (in *Inspector) addRole(s *finding.State, c *keyspace.Catalog) {
 	if at := c.Standby.Promoted; at != 0 {
 		s.Promoted = safepoint.Time(at)
 	}
-	s.RevokedOnlyHere = c.RevokedOnlyHere()
+	s.RekeyedAtSource, s.RevokedOnlyHere = c.RekeyedAtSource(), c.RevokedOnlyHere()
 	if in.o.Standby == nil {
 		return
 	}

@@ -228,7 +228,9 @@ func TestAnExistingStandbyKeepsItsCredentials(t *testing.T) {
 	east.revoke(stolen[2])
 	west.follow(east.backup())
 	stolen = append(stolen, west.newFolder("shop"))
+	require.Equal(t, []string{"shop"}, west.RekeyedAtSource())
 	valid = append(valid, west.rekey("shop"), west.newToken("shop"))
+	require.Empty(t, west.RekeyedAtSource())
 	require.False(t, west.accepts(valid[1]), "without a pair, no token is copied")
 
 	west.pair(true)
