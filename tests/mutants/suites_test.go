@@ -313,6 +313,7 @@ var suites = []suite{
 			{name: "role", pkg: "./scheduler/internal/standby/role", run: ".", below: []string{"scheduler/internal/standby/role"}},
 			{name: "exploration", pkg: "./scheduler/internal/standby/exploration", run: ".", below: []string{"scheduler/internal/standby/role", "internal/standby/promotion"}},
 			{name: "etcd", pkg: "./internal/etcdstore", run: "Promot", below: []string{"internal/etcdstore"}},
+			{name: "handshake", pkg: "./security", run: "OtherSite", below: []string{"security"}},
 			{name: "tail", pkg: "./backup/internal/layer", run: "Tail|EveryListed", below: []string{"backup/internal/layer"}},
 			{name: "start", pkg: "./scheduler/internal/standby", run: ".", below: []string{"scheduler/internal/standby/start_check.go"}},
 			{name: "stories", pkg: "./backup", run: "Standby|Promotion|Demotion|PlannedSwitch|OldSite"},
