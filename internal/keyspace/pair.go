@@ -68,6 +68,13 @@ func (a *Access) RevokeCertificates(serials []string) {
 	a.Revoked = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Revoked, serials))))
 }
 
+// IsUnused reports whether the cluster has never changed its role, and has nothing that an application
+// could use. REQUIRES: c has all grants.
+func (c *Catalog) IsUnused() bool {
+	isUsed := func(k Keyspace) bool { return k.ID != DefaultID || len(k.Grants) > 0 }
+	return c.Standby.Since == 0 && c.Access.Enabled && len(c.Access.Outside) == 0 && !slices.ContainsFunc(c.Keyspaces, isUsed)
+}
+
 // RevokedOnlyHere names the credentials that a paired standby rejects, and its source may still accept.
 // The source learns of them only when it becomes the standby.
 func (c *Catalog) RevokedOnlyHere() (names []string) {

@@ -44,6 +44,10 @@ type Standby struct {
 	// know yet. It is set only in the copies that clients receive.
 	Unchecked bool `json:"unchecked,omitempty"`
 
+	// Unused means that the cluster is a new site of a pair, which may be about to become the standby. It
+	// too is set only in the copies that clients receive.
+	Unused bool `json:"unused,omitempty"`
+
 	// Reload permits a follower to replace all keys with those of a backup that ends after ReloadAfter.
 	Reload      bool   `json:"reload,omitempty"`
 	ReloadAfter uint64 `json:"reload_after,omitempty"`
@@ -156,6 +160,8 @@ func (c *Catalog) CheckSite() error {
 		return c.CheckServing()
 	case s.Rehearsal:
 		return NotServing("only rehearses a promotion: use the other site")
+	case s.Unused:
+		return NotServing("is a new site of a pair, and has no application yet: use the other site")
 	case s.Unchecked:
 		return NotServing("has just started, and checks whether the other site has taken its place")
 	}

@@ -53,7 +53,7 @@ func (s schedulerService) GetCatalog(ctx context.Context, req *pdpb.GetClusterCo
 	}
 
 	return s.serveCatalog(req, func(k *catalog.Keeper) (u keyspace.Update, err error) {
-		x, err := k.Index()
+		x, err := s.indexForClients(k)
 		if err != nil {
 			return u, err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
+	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 )
 
 const pairPause = time.Second
@@ -43,4 +44,17 @@ func (s *Server) recordPair(ctx context.Context, t *term) {
 			return
 		}
 	}
+}
+
+// indexForClients returns the catalog with the field Standby.Unused. The setting decides, because a new
+// cluster records its pair only when it has stores.
+func (s *Server) indexForClients(k *catalog.Keeper) (*keyspace.Index, error) {
+	x, err := k.Index()
+	if err != nil || s.config.Security.PairCAPath == "" || !x.IsUnused() {
+		return x, err
+	}
+
+	marked := x.Clone()
+	marked.Standby.Unused = true
+	return keyspace.NewIndex(marked), nil
 }

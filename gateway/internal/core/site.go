@@ -32,14 +32,14 @@ type site struct {
 }
 
 type siteFacts struct {
-	role                 keyspace.Role
-	number               uint64
-	rehearsal, unchecked bool
+	role                         keyspace.Role
+	number                       uint64
+	rehearsal, unchecked, unused bool
 }
 
 // after returns the site of a fetched catalog. s is nil before the first fetch.
 func (s *site) after(c *keyspace.Catalog) *site {
-	facts := siteFacts{c.Standby.Role, c.Standby.Promotion.Number, c.Standby.Rehearsal, c.Standby.Unchecked}
+	facts := siteFacts{c.Standby.Role, c.Standby.Promotion.Number, c.Standby.Rehearsal, c.Standby.Unchecked, c.Standby.Unused}
 	if s != nil && s.siteFacts == facts {
 		return s
 	}
