@@ -9,6 +9,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
@@ -31,6 +32,8 @@ type chainJob struct {
 	started  bool   // it has found or begun a chain
 
 	announcementFails bool // the user has been told that the file of the promotion cannot be written
+
+	switching atomic.Bool // the cluster has just been demoted
 
 	suspect *suspectChain // the last error of that kind
 

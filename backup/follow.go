@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 
 // DefaultInterval is the time between the layers of Follow, unless FollowOptions say otherwise.
@@ -76,11 +77,7 @@ func Follow(ctx context.Context, cluster Cluster, url string, o FollowOptions) e
 // awaitPromotion returns when the cluster is no standby any more, or ctx has ended.
 func (j *chainJob) awaitPromotion(ctx context.Context) {
 	j.notef("the cluster is a standby, so its backups begin after its promotion")
-	for env.Real().Sleep(ctx, time.Second) == nil {
-		if catalog, err := j.ReadCatalog(ctx); err == nil && !catalog.Standby.Follows() {
-			return
-		}
-	}
+	j.watchRole(ctx, func(state *keyspace.Standby) bool { return !state.Follows() })
 }
 
 func serialized[T any](mu *sync.Mutex, f func(T)) func(T) {
@@ -116,7 +113,7 @@ func (f following) attempt(ctx context.Context, last error) error {
 
 	announcing, stopAnnouncing := context.WithCancel(ctx)
 	var announcer sync.WaitGroup
-	announcer.Go(func() { f.keepAnnouncing(announcing) })
+	announcer.Go(func() { f.watchRole(announcing, func(*keyspace.Standby) bool { return false }) })
 	defer announcer.Wait()
 	defer stopAnnouncing()
 

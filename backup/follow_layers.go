@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
-	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -48,7 +47,6 @@ type layerLoop struct {
 	confirmedAt time.Time // the last attempt
 	committedAt time.Time
 	waiting     bool // the user has been told that the cluster does not respond
-	switching   bool // the cluster has just been demoted
 }
 
 // run returns when ctx ends, or with an error. In both cases it first writes what it can.
@@ -191,7 +189,7 @@ func (l *layerLoop) step(ctx, writing context.Context) error {
 
 	caughtUp := l.end() < l.begun && l.mark >= l.begun
 	age := time.Since(l.committedAt)
-	due := l.mark > l.end() && !l.inReset && (caughtUp || age >= l.interval || l.switching && age >= confirmInterval)
+	due := l.mark > l.end() && !l.inReset && (caughtUp || age >= l.interval || l.switching.Load() && age >= confirmInterval)
 	pending := l.lastChange > max(l.confirmed.mark, l.end())
 
 	idle := time.Since(l.confirmedAt)
@@ -214,9 +212,6 @@ func (l *layerLoop) confirmMark(ctx context.Context) error {
 	b, err := l.confirm(ctx, max(l.mark, l.end()))
 	if err == nil {
 		l.confirmed = b
-	}
-	if c := b.catalog; c != nil {
-		l.switching = c.Standby.Role == keyspace.Demoted && b.mark.Time().Sub(timeOf(c.Standby.Since)) < switchTime
 	}
 	if errors.Is(err, errLaterDrop) {
 		return nil

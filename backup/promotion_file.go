@@ -9,6 +9,9 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
@@ -18,7 +21,8 @@ import (
 )
 
 // A promoted cluster's backup job writes a file about the promotion at its URL. The follower of the
-// other site reads that file, and so learns that its own cluster must stop serving. See FORMAT.md.
+// other site reads that file, and so learns that its own cluster must stop serving. A standby's job writes
+// a file that withdraws the cluster's last promotion. See FORMAT.md.
 const (
 	promotionHead     = "flotilla promotion %d %s\n"
 	promotionFormat   = 1
@@ -27,11 +31,21 @@ const (
 	pollsBetweenAnnouncements = 5
 )
 
-var promotionForm = regexp.MustCompile(`^promotion-\d{8,20}-\d{1,20}$`)
+var promotionForm = regexp.MustCompile(`^(promotion|standby)-\d{8,20}-\d{1,20}$`)
 
-// promotionName includes the cluster, because a cluster that replaces another one at a URL may repeat its numbers.
-func promotionName(p keyspace.Promotion) string {
-	return fmt.Sprintf("promotion-%08d-%d", p.Number, p.Cluster)
+// announcement is what one of these files says.
+type announcement struct {
+	keyspace.Promotion
+	withdrawn bool // the cluster has become a standby since; the number is 0 if it was never promoted
+}
+
+// name includes the cluster, because a cluster that replaces another one at a URL may repeat its numbers.
+func (a announcement) name() string {
+	kind := "promotion"
+	if a.withdrawn {
+		kind = "standby"
+	}
+	return fmt.Sprintf("%s-%08d-%d", kind, a.Number, a.Cluster)
 }
 
 func encodePromotion(p keyspace.Promotion) []byte {
@@ -40,7 +54,8 @@ func encodePromotion(p keyspace.Promotion) []byte {
 	return append(fmt.Appendf(nil, promotionHead, promotionFormat, seal.Hash(body)), body...)
 }
 
-func decodePromotion(name string, data []byte) (p keyspace.Promotion, _ error) {
+func decodePromotion(name string, data []byte) (p announcement, _ error) {
+	p.withdrawn = strings.HasPrefix(name, "standby")
 	head, body, _ := bytes.Cut(data, []byte("\n"))
 	var format int
 	_, err := fmt.Sscanf(string(head)+"\n", promotionHead, &format, new(string))
@@ -50,49 +65,64 @@ func decodePromotion(name string, data []byte) (p keyspace.Promotion, _ error) {
 		return p, problem.NotMet("a newer release of flotilla", "%s has format %d, and this release reads up to %d", name, format, promotionFormat)
 	case err != nil || string(head)+"\n" != fmt.Sprintf(promotionHead, promotionFormat, seal.Hash(body)):
 		return p, &Damaged{name, "has the wrong checksum"}
-	case json.Unmarshal(body, &p) != nil || promotionName(p) != name:
-		return keyspace.Promotion{}, &Damaged{name, "is malformed"}
+	case json.Unmarshal(body, &p.Promotion) != nil || p.name() != name:
+		return announcement{}, &Damaged{name, "is malformed"}
 	}
 	return p, nil
 }
 
-// announcePromotion writes the file of the cluster's promotion, unless the URL has it. A failure is only
-// a remark, because it must not prevent a backup.
+// announcePromotion writes the file of the cluster's promotion, or of its withdrawal, unless the URL has it.
+// A failure is only a remark, because it must not prevent a backup.
 func (j *chainJob) announcePromotion(ctx context.Context, state *keyspace.Standby) {
-	if state.Promotion.Number == 0 || state.Rehearsal || !j.whole() {
+	a := announcement{state.Promotion, state.Follows()}
+	if a.Number == 0 && !a.withdrawn || state.Rehearsal || !j.whole() {
 		return
 	}
 
-	name := promotionName(state.Promotion)
+	a.Cluster = j.Scheduler.ClusterID()
+	name := a.name()
 	_, err := j.bucket.Get(ctx, name, maxPromotionBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = j.bucket.Create(ctx, name, encodePromotion(state.Promotion))
+		err = j.bucket.Create(ctx, name, encodePromotion(a.Promotion))
 	}
 	if err != nil && ctx.Err() == nil && !j.announcementFails {
-		j.notef("warning: the other site cannot learn that this cluster has taken its place, and may keep serving: %v", err)
+		j.notef("warning: the other site cannot learn whether this cluster has taken its place, and may keep serving: %v", err)
 	}
 	j.announcementFails = err != nil
 }
 
-// keepAnnouncing notices a new number until ctx ends, also during a full backup, which may take hours.
-func (j *chainJob) keepAnnouncing(ctx context.Context) {
-	for env.Real().Sleep(ctx, pollsBetweenAnnouncements*pollInterval) == nil {
-		if catalog, err := j.ReadCatalog(ctx); err == nil { // the job reports an outage itself
-			j.announcePromotion(ctx, &catalog.Standby)
+// watchRole announces each new role, also during a full backup, which may take hours. It returns when ctx
+// has ended, or if done returns true. It also notes a demotion, of which an idle chain would learn too late.
+func (j *chainJob) watchRole(ctx context.Context, done func(*keyspace.Standby) bool) {
+	for polls := 0; env.Real().Sleep(ctx, pollInterval) == nil; polls++ {
+		brief, cancel := context.WithTimeout(ctx, clusterTimeout)
+		role, err := j.Scheduler.Role(brief)
+		cancel()
+		if err != nil { // the job reports an outage itself
+			continue
+		}
+
+		state := &role.Standby
+		if done(state) {
+			return
+		}
+		j.switching.Store(state.Role == keyspace.Demoted && role.ClusterTime(time.Now()).Sub(timeOf(state.Since)) < switchTime)
+		if polls%pollsBetweenAnnouncements == 0 {
+			j.announcePromotion(ctx, state)
 		}
 	}
 }
 
 // successorOf returns the highest promotion at the URL that has replaced a cluster, or the zero value.
 // If some files cannot be read, it returns the result of the others together with an error.
-func (s *standbySource) successorOf(ctx context.Context, cluster uint64) (highest keyspace.Promotion, failure error) {
-	objects, _, err := s.bucket.List(ctx, "")
+func (s *standbySource) successorOf(ctx context.Context, cluster uint64) (highest announcement, failure error) {
+	objects, folders, err := s.bucket.List(ctx, "")
 	if err != nil {
 		return highest, err
 	}
 
 	known := s.promotions
-	s.promotions = make(map[string]keyspace.Promotion)
+	s.promotions = make(map[string]announcement)
 	for _, o := range objects {
 		if !promotionForm.MatchString(o.Name) {
 			continue
@@ -106,17 +136,23 @@ func (s *standbySource) successorOf(ctx context.Context, cluster uint64) (highes
 			}
 		}
 		s.promotions[o.Name] = p
-		if p.Source == cluster && p.Number > highest.Number {
+		if p.Source == cluster && (p.Number > highest.Number || p.Number == highest.Number && p.withdrawn) {
 			highest = p
 		}
+	}
+
+	// A mistyped path, or a mount that is down, must not pass for a site that was never promoted.
+	if len(s.promotions) == 0 && !slices.ContainsFunc(folders, idForm.MatchString) {
+		failure = cmp.Or(failure, problem.NotMet("check the URL and its mount, and that the other site's backup job runs",
+			"%s has no file of the other site", s.bucket))
 	}
 	return highest, failure
 }
 
-func readPromotion(ctx context.Context, b bucket.Bucket, name string) (keyspace.Promotion, error) {
+func readPromotion(ctx context.Context, b bucket.Bucket, name string) (announcement, error) {
 	data, err := b.Get(ctx, name, maxPromotionBytes)
 	if err != nil {
-		return keyspace.Promotion{}, err
+		return announcement{}, err
 	}
 	return decodePromotion(name, data)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,7 @@ func (s *site) awaitIdle(what string, wanted func(admin.IdleFollower) bool) {
 func TestTheFormatOfAPromotion(t *testing.T) {
 	t.Parallel()
 	p := keyspace.Promotion{Number: 2, Cluster: 7600000000000000002, At: 463960735547424770, Source: 7600000000000000001, Reached: 463960735547424768}
-	name, data := promotionName(p), encodePromotion(p)
+	name, data := announcement{Promotion: p}.name(), encodePromotion(p)
 	described, err := os.ReadFile("FORMAT.md")
 	require.NoError(t, err)
 	require.Contains(t, string(described), name)
@@ -39,7 +40,7 @@ func TestTheFormatOfAPromotion(t *testing.T) {
 
 	decoded, err := decodePromotion(name, data)
 	require.NoError(t, err)
-	require.Equal(t, p, decoded)
+	require.Equal(t, announcement{Promotion: p}, decoded)
 
 	_, err = decodePromotion("promotion-00000003-7600000000000000002", data)
 	require.ErrorContains(t, err, "is malformed")
@@ -58,7 +59,7 @@ func TestAnOldSiteDemotesItself(t *testing.T) {
 
 	// Neither a damaged file nor a higher promotion of another pair hides the right one.
 	foreign := keyspace.Promotion{Number: 9, Cluster: 1, At: east.now(), Source: 2, Reached: east.now()}
-	require.NoError(t, os.WriteFile(filepath.Join(westDir, promotionName(foreign)), encodePromotion(foreign), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(westDir, announcement{Promotion: foreign}.name()), encodePromotion(foreign), 0o600))
 	east.standBy(westDir, StandbyOptions{Wait: true})
 	east.awaitIdle("a URL without backups is no problem", func(f admin.IdleFollower) bool { return f.Host != "" && f.Problem == "" })
 	require.NoError(t, os.WriteFile(filepath.Join(westDir, "promotion-00000007-1"), nil, 0o600))
@@ -108,5 +109,34 @@ func TestAFollowerThatCannotBeginSaysWhy(t *testing.T) {
 	s.awaitIdle("the follower reports the empty URL", func(f admin.IdleFollower) bool { return f.Unused && f.Problem != "" })
 
 	s.write(row("k", "v"))
-	s.awaitIdle("an empty URL is normal for a source", func(f admin.IdleFollower) bool { return !f.Unused && f.Problem == "" })
+	s.awaitIdle("the URL may be the wrong one", func(f admin.IdleFollower) bool {
+		return !f.Unused && strings.Contains(f.Problem, "no file of the other site")
+	})
+}
+
+func TestAnAbandonedPromotionDemotesNobody(t *testing.T) {
+	t.Parallel()
+	east, west, eastDir, j := newPair(t)
+	westDir := t.TempDir()
+	awaitFile := func(pattern string) {
+		wait.Until(t, "the job writes "+pattern, func() bool {
+			found, _ := filepath.Glob(filepath.Join(westDir, pattern))
+			return len(found) == 1
+		})
+	}
+	west.follow(westDir, ChainOptions{})
+	awaitFile("standby-00000000-*")
+
+	// East has no follower yet, and keeps serving.
+	west.mustPromote(eastDir, PromoteOptions{})
+	awaitFile("promotion-00000001-*")
+	west.demote()
+	require.NoError(t, ReloadStandby(t.Context(), west.address))
+	east.increment(eastDir, ChainOptions{}, 1)
+	require.NoError(t, j.catchUp())
+	awaitFile("standby-00000001-*")
+
+	east.standBy(westDir, StandbyOptions{Wait: true})
+	wait.Until(t, "east takes the number", func() bool { return east.role().Number == 1 })
+	require.Equal(t, admin.RoleServing, east.role().Role)
 }

@@ -29,8 +29,8 @@ func (f *standbyJob) checkOtherSite(ctx context.Context, state *keyspace.Standby
 
 	err := f.yield(ctx, state)
 	seen := standby.Observation{Idle: true, Checked: err == nil, Unused: f.cannotLoad != nil}
-	if err == nil && !errors.Is(f.cannotLoad, errSourceUnused) {
-		err = f.cannotLoad
+	if !errors.Is(f.cannotLoad, errSourceUnused) {
+		err = cmp.Or(f.cannotLoad, err)
 	}
 	f.observe(ctx, began, seen, err)
 }
@@ -44,7 +44,7 @@ func (f *standbyJob) yield(ctx context.Context, state *keyspace.Standby) error {
 	if other.Number <= max(state.Promotion.Number, state.Successor.Number) {
 		return failure
 	}
-	_, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Yield, Successor: other})
+	_, err := f.cluster.ChangeRole(ctx, standby.Request{Action: standby.Yield, Successor: other.Promotion, Withdrawn: other.withdrawn})
 	return cmp.Or(err, failure)
 }
 

@@ -31,8 +31,8 @@ type PromoteOptions struct {
 	// If that takes more than a minute, Promote fails and changes nothing.
 	Planned bool
 
-	// Demotion is the timestamp that flotilla standby demote has printed, or 0. A planned promotion then
-	// waits for that demotion, and does not rely on the clocks or on how soon files arrive at the URL.
+	// Demotion is the timestamp that flotilla standby demote has printed, or 0. It implies Planned, and rules
+	// out the layers of earlier demotions, however wrong the clocks are. With AllowFuture, the clocks are ignored.
 	Demotion uint64
 
 	// Rehearsal promotes the standby for a test, while its source keeps serving. The promotion takes no

@@ -44,7 +44,7 @@ type standbySource struct {
 
 	absent map[string]*absence // by the file's path
 
-	promotions map[string]keyspace.Promotion // the files at the URL, by name
+	promotions map[string]announcement // the files at the URL, by name
 
 	// currentAt is when the last search began that found nothing new. The follower's reports read it.
 	currentAt atomic.Pointer[time.Time]

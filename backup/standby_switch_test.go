@@ -48,7 +48,8 @@ func TestACancelledPlannedSwitchLosesNothingWhenItIsRepeated(t *testing.T) {
 
 	require.NoError(t, ReloadStandby(t.Context(), copied.address))
 	require.NoError(t, j.catchUp())
-	result := copied.mustPromote("", planned)
+	source.follow(dir, ChainOptions{})
+	result := copied.mustPromote(dir, planned)
 	require.True(t, result.Lossless)
 	require.EqualValues(t, 1, result.Number)
 	copied.requireRows("k", []bulk.Row{row("k", "acknowledged")})
@@ -114,6 +115,16 @@ func TestARehearsedPromotionTakesNoNumber(t *testing.T) {
 	require.NoError(t, j.catchUp())
 	require.EqualValues(t, 1, copied.mustPromote(dir, PromoteOptions{}).Number)
 	copied.requireContentsOf(source, 0)
+}
+
+func TestAnIdleJobHurriesAfterADemotion(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, true)
+	s.write(row("k", "v"))
+	job := s.followEvery(time.Hour, t.TempDir(), ChainOptions{})
+	job.await(func(a Added) bool { return a.Layer > 0 })
+	s.demote()
+	job.reach(s.now())
 }
 
 func TestADemotionNeedsARunningBackupJob(t *testing.T) {

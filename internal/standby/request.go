@@ -95,8 +95,9 @@ type Request struct {
 	// Observation is for Observe.
 	Observation Observation `json:"observation,omitzero"`
 
-	// Successor is for Yield.
+	// These are for Yield. Withdrawn means that the promoted cluster has become a standby again.
 	Successor keyspace.Promotion `json:"successor,omitzero"`
+	Withdrawn bool               `json:"withdrawn,omitempty"`
 
 	// Force lets Resume take the place of a successor.
 	Force bool `json:"force,omitempty"`

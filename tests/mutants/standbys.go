@@ -58,7 +58,7 @@ var Standbys = []Mutant{
 	{"standby-awaits-tail", "no load begins while a layer is on its way", "backup/standby_source.go",
 		"!errors.Is(entries[0].Err, entries[0].survey.Fault):", "!errors.Is(entries[0].Err, errGap):"},
 	{"standby-hides-promotion", "the promotion of another pair hides that of the other site", "backup/promotion_file.go",
-		"p.Source == cluster && p.Number", "p.Number"},
+		"p.Source == cluster && (p.Number", "(p.Number"},
 	{"standby-skips-start-check", "a follower that cannot read its URL ends the wait after a start", "scheduler/internal/standby/start_check.go",
 		"hasChecked && c.hasFollower()", "c.hasFollower()"},
 	{"standby-serves-torn-history", "a store serves a time before the promotion", "kv/request/too_old.go",

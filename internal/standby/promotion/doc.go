@@ -23,7 +23,8 @@
 // If the run is delayed afterwards, it waits for another such layer.
 //
 // A clock that is too far ahead goes unnoticed only if every layer arrives as much too late. The layers
-// then look exactly like punctual ones. Options.Demotion needs no clock.
+// then look exactly like punctual ones. Options.Demotion rules them out. With Options.AllowFuture too, the
+// run ignores the clocks, and waits for a layer that arrives well after its beginning.
 //
 // scheduler/internal/standby/exploration tests these decisions together with those of the scheduler.
 package promotion

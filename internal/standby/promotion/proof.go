@@ -17,6 +17,9 @@ type proof struct {
 	began     time.Duration // as View.Elapsed
 	date      time.Time     // then
 
+	// before is the end of the newest layer once the search has run for ClockDifference, or 0.
+	before uint64
+
 	foundAt time.Duration
 	final   uint64 // Layer.Final of the layer that was found, or 0
 }
@@ -37,12 +40,16 @@ func (p *proof) check(v *View, o *Options, at keyspace.Position) (bool, error) {
 
 	recent, lead := base.Time(newest.At).After(began.Add(o.ClockDifference)), base.Time(newest.At).Sub(v.Date)
 	switch {
-	case o.Demotion != 0:
-		recent = newest.At >= o.Demotion
+	case o.Demotion != 0 && o.AllowFuture: // the clocks say nothing, so only the layer's arrival can
+		if p.before == 0 && v.Elapsed-p.began >= o.ClockDifference {
+			p.before = newest.At
+		}
+		recent = p.before != 0 && newest.At > p.before
 	case lead > o.ClockDifference:
-		return false, refuse(withDemotion+", or correct the clocks", "the standby is not promoted, because the source's clock is at least %v ahead "+
-			"of the standby's, so a layer from an earlier demotion could pass for a new one", lead.Round(time.Second))
+		return false, refuse("correct the clocks, or add "+withoutClocks, "the standby is not promoted, because the source's clock is at least %v "+
+			"ahead of the standby's, so a layer from an earlier demotion could pass for a new one", lead.Round(time.Second))
 	}
+	recent = recent && newest.At >= o.Demotion
 	if recent && newest.Final != 0 && p.final == 0 {
 		p.final, p.foundAt = newest.Final, v.Elapsed
 	}
@@ -62,7 +69,7 @@ func (p *proof) check(v *View, o *Options, at keyspace.Position) (bool, error) {
 	return false, nil
 }
 
-const withDemotion = "--demotion with the timestamp that flotilla standby demote prints"
+const withoutClocks = "--allow-future and --demotion with the timestamp that the last flotilla standby demote has printed"
 
 func errNoProof(v *View, o *Options, newest Layer) error {
 	const text = "the standby is not promoted, because "
@@ -75,11 +82,11 @@ func errNoProof(v *View, o *Options, newest Layer) error {
 	case newest.Final == 0:
 		return refuse("flotilla standby demote at the source; if that is done, check the source's backup job and the standby's follower",
 			text+"the source was not demoted by %s, the last moment that the standby can reach, which is %v ago", show(newest.At), age)
-	case o.Demotion != 0:
+	case newest.At < o.Demotion:
 		return refuse("flotilla status in both clusters, for the source's backup job and the standby's follower",
 			text+"its last layer ends at %s, before the demotion at %s", show(newest.At), show(o.Demotion))
 	}
-	return refuse("the URL of the source's own backups, or "+withDemotion,
+	return refuse("flotilla status in both clusters; the URL of the source's own backups; or for wrong clocks, "+withoutClocks,
 		text+"no layer shows that the source is still demoted: the last one ends at %s, which is %v ago, so the source's backup job or "+
 			"the follower has stopped, the files arrive late, or the source's clock is behind", show(newest.At), age)
 }

@@ -11,13 +11,15 @@ type Options struct {
 	Planned   bool
 	Rehearsal bool
 
-	// Demotion is the timestamp that flotilla standby demote has printed, or 0. It needs Planned.
+	// Demotion is the timestamp that flotilla standby demote has printed, or 0. It needs Planned, and
+	// rules out the layers of earlier demotions. That demotion may itself have been cancelled.
 	Demotion uint64
 
 	// ClockDifference is how far the source's clock may be ahead. It must be positive.
 	ClockDifference time.Duration
 
-	// AllowFuture skips the wait for a moment of the source that is in the standby's future.
+	// AllowFuture skips the wait for a moment of the source that is in the standby's future. With
+	// Demotion, it also keeps a planned run from judging layers by the clocks.
 	AllowFuture bool
 
 	// Patience is how long a planned run waits for a layer, besides ClockDifference.

@@ -56,7 +56,7 @@ revisions exceed those that the source gave out before the promotion began, if i
 	addStandbyFlags(c, &p.job, &p.files)
 	c.Flags().BoolVar(&p.options.Planned, "planned", false, "wait for a new layer in which the source is demoted, and fail instead of losing a write")
 	c.Flags().Uint64Var(&p.options.Demotion, "demotion", 0,
-		"like --planned, for the `timestamp` that flotilla standby demote has printed; needs neither right clocks nor punctual files")
+		"like --planned, for the `timestamp` that flotilla standby demote has printed; with --allow-future, it needs no right clocks")
 	c.Flags().BoolVar(&p.options.Rehearsal, "rehearsal", false, "promote for a test, which attracts no client or probe, and leaves the source in service")
 	c.Flags().BoolVar(&p.options.AllowFuture, "allow-future", false, "serve at once although the clocks are wrong; fencing tokens may be lower than the source's")
 	c.Flags().DurationVar(&p.options.ClockDifference, "clock-difference", backup.DefaultClockDifference,

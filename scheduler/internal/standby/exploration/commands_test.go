@@ -78,6 +78,9 @@ type promoter struct {
 	futureLayer    bool   // when the run began, the source had written a layer that seemed later
 	sawFuture      bool   // a view has shown that the source's clock is too far ahead
 	given          uint64 // the source's last timestamp at the step Begin, if its clock was as promised
+	namesPresent   bool   // Options.Demotion was that of the source's present demotion
+	lateLayer      bool   // a layer has taken longer than ClockDifference to reach the run
+	newest         uint64 // the end of the last layer that it has seen
 	wrongClocks    bool
 	succeeded      bool
 }
@@ -86,6 +89,7 @@ func (s *site) newPromoter(o promotion.Options, withURL bool) *promoter {
 	o.Patience = time.Minute
 	p := &promoter{site: s, o: o, withURL: withURL, run: promotion.New(o), began: s.now}
 	p.sender = standby.Request{Follower: 2 + uint64(s.now), Promotion: true, Rehearsal: o.Rehearsal}
+	p.namesPresent = o.Demotion != 0 && o.Demotion == s.other.state().Final
 	p.futureLayer = slices.ContainsFunc(s.other.layers, p.isFuture)
 	return p
 }
@@ -150,6 +154,11 @@ func (p *promoter) view() promotion.View {
 		}
 		v.Backups, newest = p.backups, max(newest, p.backups.End.At)
 	}
+	if newest > p.newest && v.Elapsed > p.o.ClockDifference {
+		i := slices.IndexFunc(p.other.layers, func(l *layer) bool { return l.At == newest })
+		p.lateLayer = p.lateLayer || p.now-p.other.layers[i].written > p.o.ClockDifference
+	}
+	p.newest = newest
 	p.sawFuture = p.sawFuture || base.Time(newest).After(v.Date.Add(p.o.ClockDifference))
 	return v
 }
@@ -217,16 +226,20 @@ func (p *promoter) checkPromotion(before *keyspace.Standby) {
 
 func (p *promoter) checkLossless() {
 	// A search for a layer ends within Patience and ClockDifference, and its result lasts for ProofLife.
-	since := p.began
-	if p.o.Demotion == 0 && p.dateSetAt < p.began {
+	since, ignoresClocks := p.began, p.o.Demotion != 0 && p.o.AllowFuture
+	if p.dateSetAt < p.began && !p.lateLayer {
 		since = max(since, p.decided-promotion.ProofLife-p.o.Patience-p.o.ClockDifference-p.pausedFor)
 	}
+	source := p.other
+	ahead := p.futureLayer || since > p.began && source.skew-p.skew > p.o.ClockDifference || p.dateSetAt >= p.began
 
 	// The other site has the keys of its own term only until it is reloaded.
-	switch source := p.other; {
+	switch excusable := !p.namesPresent || p.keys.includes(source.keys.until(p.began)); {
 	case source.state().Follows() || p.keys.includes(source.keys.until(since)):
 		p.seenCases["planned switch"]++
-	case p.o.Demotion == 0 && !p.sawFuture && (p.futureLayer || since > p.began && source.skew-p.skew > p.o.ClockDifference || p.dateSetAt >= p.began):
+	case excusable && ignoresClocks && p.lateLayer:
+		p.seenCases[lateLayers]++
+	case excusable && !ignoresClocks && ahead && !p.sawFuture:
 		p.seenCases[hiddenClock]++
 	default:
 		p.check(false, "the planned promotion of %v has lost a write", p.began)

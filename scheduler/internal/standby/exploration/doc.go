@@ -17,8 +17,13 @@
 //   - Its number exceeds the other site's, and a rehearsal takes none.
 //   - Every command ends, and of two sites that serve, the one with the lower number stops.
 //
-// One loss is beyond any command without --demotion, and is only counted: the source's clock is too far
-// ahead, and every layer that the command sees is late enough to hide that.
+// No command can notice a cancelled switch if both a clock and the files mislead it, and the operator does
+// not give the timestamp of the last demotion. These losses are only counted:
+//
+//   - The source's clock is too far ahead, and every layer that the command sees is late enough to hide that.
+//   - The operator tells the command to ignore the clocks, repeats an earlier timestamp, and layers are late.
+//
+// To run more seeds, or one:
 //
 //	go test ./scheduler/internal/standby/exploration -seeds 100000
 //	go test ./scheduler/internal/standby/exploration -seed 7 -seeds 1

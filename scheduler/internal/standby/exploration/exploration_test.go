@@ -1,6 +1,7 @@
 package exploration
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -32,6 +33,7 @@ const (
 	longestCommand = 5 * time.Minute
 
 	hiddenClock = "loss by a wrong clock that late layers hide"
+	lateLayers  = "loss by late layers, with the timestamp of a cancelled demotion and --allow-future"
 )
 
 // world is the state of one seed.
@@ -46,7 +48,8 @@ type world struct {
 	commands []*command
 	faulty   bool
 
-	printed   uint64        // by the last demotion, unless the switch was cancelled since
+	printed   uint64        // by the last demotion that has ended
+	typed     uint64        // the last value of --demotion
 	dateSetAt time.Duration // when a clock has last jumped
 	pausedFor time.Duration // the longest pause of a command
 
@@ -221,7 +224,6 @@ func (w *world) cancelSwitch(s *site) {
 	if s.request(standby.Request{Action: standby.Resume}) != nil {
 		return
 	}
-	w.printed = 0
 	w.seenCases["cancelled switch"]++
 	if s.other.state().Sealed {
 		w.seenCases["cancelled switch after the seal"]++
@@ -234,12 +236,15 @@ func (w *world) promote(s *site) {
 	case kind == 0:
 		o.Rehearsal = true
 	case kind == 1:
-	case kind < 5 && w.printed == s.other.state().Final:
+	case kind < 4:
 		o.Planned, o.Demotion = true, w.printed
+	case kind < 6: // the operator repeats a command of an earlier switch
+		o.Planned, o.Demotion = true, w.typed
 	default:
 		o.Planned = true
 	}
 
+	w.typed = cmp.Or(o.Demotion, w.typed)
 	withURL := w.chance(2)
 	w.logf("site %d: promote %+v, with the URL %v", s.id, o, withURL)
 	w.start(s.newPromoter(o, withURL))

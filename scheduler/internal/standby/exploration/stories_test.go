@@ -46,6 +46,20 @@ func TestADelayedPromotionLooksAtTheSourceAgain(t *testing.T) {
 	require.False(t, p.succeeded)
 }
 
+func TestTheTimestampOfACancelledDemotionPromotesNothing(t *testing.T) {
+	for _, allowFuture := range []bool{false, true} {
+		w, source, standby := newStory(t)
+		w.finish(&demotion{site: source})
+		w.pass(time.Minute)
+
+		standby.followerStopped = true
+		w.cancelSwitch(source)
+		p := standby.newPromoter(promotion.Options{Planned: true, Demotion: w.printed, AllowFuture: allowFuture, ClockDifference: clockDifference}, false)
+		w.finish(p)
+		require.False(t, p.succeeded)
+	}
+}
+
 func TestADelayedDemotionDoesNotEndTheNext(t *testing.T) {
 	w, source, _ := newStory(t)
 	first := &demotion{site: source}

@@ -36,11 +36,15 @@ func TestASiteYieldsOnlyToItsSuccessor(t *testing.T) {
 	require.Equal(t, keyspace.Serving, yielded(keyspace.Standby{Promotion: keyspace.Promotion{Number: 1}}, ofWest).Role)
 
 	// An earlier release has promoted east again, without a number.
-	back := yielded(keyspace.Standby{Promoted: 40, Reached: keyspace.Position{Cluster: west, At: 30}}, ofWest)
-	require.Equal(t, keyspace.Serving, back.Role)
-	require.EqualValues(t, 2, back.Promotion.Number)
+	require.Equal(t, keyspace.Standby{Promoted: 40}, *yielded(keyspace.Standby{Promoted: 40}, ofWest))
 
-	_, err := after(*old, standby.Request{Action: standby.Resume})
+	// West has become the standby again, so nobody else would serve.
+	kept, err := after(keyspace.Standby{}, standby.Request{Action: standby.Yield, Successor: ofWest, Withdrawn: true})
+	require.NoError(t, err)
+	require.Equal(t, keyspace.Serving, kept.Role)
+	require.Equal(t, ofWest.Number, kept.Promotion.Number)
+
+	_, err = after(*old, standby.Request{Action: standby.Resume})
 	require.ErrorContains(t, err, "--force")
 	forced, err := after(*old, standby.Request{Action: standby.Resume, Force: true}, standby.Request{Action: standby.Yield, Successor: ofWest})
 	require.NoError(t, err)

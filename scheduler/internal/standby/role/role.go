@@ -53,7 +53,7 @@ func Apply(c *keyspace.Catalog, req standby.Request, w World) error {
 	case standby.Resume:
 		return resume(s, req, w)
 	case standby.Yield:
-		yield(s, req.Successor, w)
+		yield(s, req, w)
 		return nil
 	case standby.Reload:
 		return reload(s, req)
@@ -140,18 +140,20 @@ func resume(s *keyspace.Standby, req standby.Request, w World) error {
 	return nil
 }
 
-// yield ignores a promotion that has replaced another cluster, or one that is known.
-func yield(s *keyspace.Standby, other keyspace.Promotion, w World) {
-	known := max(s.Promotion.Number, s.Successor.Number)
-	if s.Follows() || other.Number <= known || other.Source != w.Cluster {
+// yield ignores a promotion that is known, or that has replaced another cluster.
+func yield(s *keyspace.Standby, req standby.Request, w World) {
+	other := req.Successor
+	switch {
+	case s.Follows() || other.Number <= max(s.Promotion.Number, s.Successor.Number) || other.Source != w.Cluster:
 		return
-	}
-
-	// This cluster was promoted later, and an earlier release has given that no number. Clients need one.
-	if other.Reached < s.Promoted {
-		if from := s.Reached; w.Numbered && !s.Rehearsal && from.Cluster == other.Cluster && from.At >= other.At {
-			s.Promotion = keyspace.Promotion{Number: other.Number + 1, Cluster: w.Cluster, At: s.Promoted, Source: from.Cluster, Reached: from.At}
+	case req.Withdrawn:
+		// The promotion was abandoned, or an earlier release has promoted this cluster since, without a
+		// number. Clients accept no lower number, and the other site's next promotion takes a higher one.
+		if w.Numbered && !s.Rehearsal {
+			s.Promotion = keyspace.Promotion{Number: other.Number, Cluster: w.Cluster, At: w.Now, Source: other.Cluster, Reached: other.At}
 		}
+		return
+	case other.Reached < s.Promoted: // this cluster was promoted later
 		return
 	}
 
