@@ -163,7 +163,9 @@ func (p *pair) poll(i int, s *scheduler.Client) {
 		p.mu.Lock()
 		if p.sites[i].failure = err; err == nil {
 			p.sites[i].cluster, p.sites[i].catalog = s.ClusterID(), catalog
-			p.highest = max(p.highest, catalog.Standby.Promotion.Number)
+			if !catalog.Standby.Follows() { // a standby keeps its old number, also beside a new source
+				p.highest = max(p.highest, catalog.Standby.Promotion.Number)
+			}
 		}
 		if p.choice.Load() != nil { // start makes the first choice
 			p.choose()

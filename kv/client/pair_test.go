@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -219,6 +220,20 @@ func TestPairNeverUsesLowerNumber(t *testing.T) {
 	west.do(standby.Request{Action: standby.Resume})
 	east.Kill(testcluster.Scheduler)
 	require.Equal(t, "west", siteOf(ctx, t, dialPair(ctx, east, west, client.Options{})))
+}
+
+// East stands for a cluster that was restored from a backup, and so has no number.
+func TestPairIgnoresTheNumberOfAStandby(t *testing.T) {
+	t.Parallel()
+	ctx, east, west := startPair(t)
+	west.promote(east, false)
+	west.demote()
+	west.do(
+		standby.Request{Action: standby.Reload, Empty: true},
+		standby.Request{Action: standby.Acquire, Follower: 1},
+		standby.Request{Action: standby.Begin, Follower: 1, Position: keyspace.Position{Cluster: 1, At: 1, Load: true}},
+	)
+	require.Equal(t, "east", siteOf(ctx, t, dialPair(ctx, west, east, client.Options{})))
 }
 
 func TestPairUsesRehearsalOnlyOnRequest(t *testing.T) {

@@ -114,7 +114,7 @@ func (c *Connection) ReadCatalog(ctx context.Context) (catalog *keyspace.Catalog
 	}); err != nil {
 		return nil, fmt.Errorf("list the keyspaces: %w", err)
 	}
-	catalog.Standby.Unchecked = false // a backup would keep that passing state until the next revision
+	catalog.Standby.Unchecked, catalog.Standby.Unused = false, false // a backup would keep these passing states until the next revision
 	return catalog, nil
 }
 
