@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/standby"
@@ -31,6 +32,9 @@ func (c *Connection) Role(ctx context.Context) (role *admin.Standby, err error) 
 func explainOldScheduler(err error) error {
 	if errors.As(err, new(*admin.NoRoute)) {
 		return problem.NotMet("an upgrade of every store and scheduler", "the cluster's release can be neither demoted nor a standby")
+	}
+	if err != nil && strings.Contains(err.Error(), "json: unknown field") {
+		return problem.NotMet("an upgrade of every store and scheduler", "the leading scheduler's release does not know this request: %v", err)
 	}
 	return err
 }
