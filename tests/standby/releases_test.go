@@ -59,7 +59,8 @@ func switchAndUpgrade(p *pair) {
 		}
 	}
 
-	// A site that was promoted without a number must not take the other's earlier promotion for a later one.
+	// A site that was promoted without a number finds the other's earlier promotion, and must not yield to it.
+	wait.Until(p.t, "the source has the highest number", func() bool { return p.source.role().Number >= p.standby.role().Number })
 	p.compareWhileFollowing()
 	load.awaitProgress()
 	require.Equal(p.t, admin.RoleServing, p.source.role().Role)
