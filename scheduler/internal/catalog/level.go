@@ -27,8 +27,18 @@ func (k *Keeper) prepare(ctx context.Context, c *keyspace.Catalog) error {
 	return err
 }
 
-// Prepare puts the level of a feature in force, or names the servers that hold it back.
-func (k *Keeper) Prepare(ctx context.Context, f feature.Feature) error {
+// PrepareEtcdUpgrade puts the level in force that the newest format of etcd's API needs, or names the
+// servers that hold it back.
+func (k *Keeper) PrepareEtcdUpgrade(ctx context.Context) error {
+	return k.prepareFeature(ctx, feature.OmittedValues)
+}
+
+// PrepareNumbers is like PrepareEtcdUpgrade for the numbers of promotions.
+func (k *Keeper) PrepareNumbers(ctx context.Context) error {
+	return k.prepareFeature(ctx, feature.Pair)
+}
+
+func (k *Keeper) prepareFeature(ctx context.Context, f feature.Feature) error {
 	if err := k.writing.Acquire(ctx); err != nil {
 		return err
 	}

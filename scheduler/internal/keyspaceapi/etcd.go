@@ -3,7 +3,6 @@ package keyspaceapi
 import (
 	"context"
 
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 )
@@ -36,7 +35,7 @@ func (s Service) PrepareUpgrade(ctx context.Context, name string) (*keyspaceadmi
 		return nil, invalidf("keyspace %s is not for etcd's API, and has no format to upgrade", k.Name)
 	}
 
-	if err := s.Keeper.Prepare(ctx, feature.OmittedValues); err != nil {
+	if err := s.Keeper.PrepareEtcdUpgrade(ctx); err != nil {
 		return nil, err
 	}
 	return s.describe(k, s.Keeper.Usage()[k.ID], nil), nil

@@ -16,7 +16,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -114,7 +113,7 @@ func (s *Service) prepareNumbers(ctx context.Context, req standby.Request) (bool
 		return false, nil
 	}
 
-	err := s.o.Keeper.Prepare(ctx, feature.Pair)
+	err := s.o.Keeper.PrepareNumbers(ctx)
 	if entry, _ := errcode.Of(err); err != nil && entry.Code == errcode.FailedPrecondition {
 		return false, nil
 	}
