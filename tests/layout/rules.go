@@ -58,6 +58,7 @@ var dialers = []string{
 // sentenceReaders lists the files that may search a text for literal words, with the writer of each
 // text. No change of this source can reword those texts.
 var sentenceReaders = []string{
+	"backup/internal/remote/standby.go",       // encoding/json, in schedulers of earlier releases
 	"cmd/flotilla/internal/command/kind.go",   // the released names of commands
 	"cmd/flotilla/internal/ready/prober.go",   // net/http
 	"engine/badgerdb/logger.go",               // Badger
