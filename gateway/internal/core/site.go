@@ -54,10 +54,10 @@ func (s *site) after(c *keyspace.Catalog) *site {
 	return next
 }
 
-// withoutReason drops the words about a keyspace, with which a refusal begins only for TiKV's clients.
+// withoutReason drops the words about a keyspace, with which a site's refusal begins only for TiKV's clients.
 func withoutReason(err error) error {
 	if r, is := errors.AsType[*keyspace.Refusal](err); is {
-		return errcode.New(r.Code(), r.Detail)
+		return errcode.New(errcode.NotServing, r.Detail)
 	}
 	return err
 }

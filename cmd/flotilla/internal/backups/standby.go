@@ -148,8 +148,8 @@ func demote(con *command.Console) *cobra.Command {
 cluster keeps its keys, and none of them expires. It stays demoted after a restart.
 
 Its backup job continues, and tells a standby that it has the last write. So the command first waits
-for that job's next layer, and changes nothing if none comes, or if a store is down. The standby does
-not become demoted, and gets the grants as they are. flotilla standby resume undoes a demotion.`,
+for that job's next layer, and changes nothing if none comes, or if a store is down. The standby
+does not become demoted, and gets the grants as they are. flotilla standby resume undoes a demotion.`,
 	}
 	force := c.Flags().Bool("force", false, "demote the cluster although no standby could take over with --planned")
 	const warning = "no application can read or write afterwards"

@@ -32,9 +32,9 @@ func promote(con *command.Console) *cobra.Command {
 		Short: "Let a standby serve applications",
 		Long: `Show the moment of the source that the standby has reached, ask, and open the cluster to its
 applications. It then has exactly the source's transactional keys of the moment that the command
-prints. The promotion takes a number, by which the clients of a pair know which site serves. A source
-that still serves demotes itself when its follower reads of the promotion. With --rehearsal the
-promotion takes no number, and the source stays in service.
+prints. The promotion takes a number, by which the clients of a pair know which site serves. A
+source that still serves demotes itself when its follower reads of the promotion. With --rehearsal
+the promotion takes no number, and the source stays in service.
 
 With the URL, the command first applies the layers that the standby lacks. Without it, the command
 gives the follower ten seconds for that, and warns if the backups may have later changes.
@@ -44,7 +44,7 @@ If the source has permissions on, the command turns them on here, and fails if i
 Keys keep their deadlines, and etcd's leases get their full time again. New fencing tokens and
 revisions exceed those that the source gave out before the promotion began, if its clock is at most
 --clock-difference ahead. If the command is interrupted, run it again, and it continues. With
---planned, every run checks anew that the source is demoted, and that the standby has its last write.`,
+--planned, every run checks anew that the source is demoted, and that its last write is here.`,
 		Example: `  flotilla standby promote
   flotilla standby promote --planned
   flotilla standby promote s3://backups/east --identity backup.key`,

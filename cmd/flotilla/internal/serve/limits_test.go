@@ -61,7 +61,7 @@ var bothLimits = map[string]limits{
 	"log.file.max-days":    countsFrom0,
 	"log.file.max-backups": countsFrom0,
 
-	"security.ca-path": files, "security.cert-path": files, "security.key-path": files,
+	"security.ca-path": files, "security.cert-path": files, "security.key-path": files, "security.pair-ca-path": files,
 	"security.cert-allowed-cn": commonNames, "security.cert-peer-cn": commonNames, "security.cert-admin-cn": commonNames, "security.cert-scheduler-cn": commonNames,
 	"security.cert-gateway-cn": commonNames,
 }
