@@ -147,10 +147,17 @@ func withoutWireReason(text string) string {
 // Code returns "wrong_data_kind", "too_old", "permission_denied", "not_serving", "failed_precondition"
 // or "rejected".
 func (e *Refused) Code() string {
-	if r := keyspace.ParseRefusal(e.Reason); r != nil {
-		return r.Code()
+	switch r := keyspace.ParseRefusal(e.Reason); {
+	case r == nil:
+		return errcode.FromStoreText(e.Reason)
+	case r.Reason == keyspace.Denied:
+		return errcode.PermissionDenied
+	case r.Reason == keyspace.WrongKind:
+		return errcode.WrongDataKind
+	case r.Code() == errcode.NotServing:
+		return errcode.NotServing
 	}
-	return errcode.FromStoreText(e.Reason)
+	return errcode.FailedPrecondition
 }
 
 // Is reports whether target is the reason, such as [ErrTooOld] or [ErrPermissionDenied].
