@@ -104,6 +104,21 @@ func (h history) checkServable(ctx context.Context, kv *client.Client) error {
 	return errCopied
 }
 
+// readHistory returns the present history, unless its row is missing or cannot be decoded.
+func readHistory(ctx context.Context, kv *client.Client) (h history, readable bool, _ error) {
+	tx, err := kv.BeginWith(ctx, snapshotIsolation)
+	if err != nil {
+		return h, false, err
+	}
+	value, _, err := tx.Get(ctx, rowKey(etcdrow.History))
+	if err != nil {
+		return h, false, err
+	}
+
+	h, err = decodeHistory(value)
+	return h, err == nil, nil
+}
+
 // expectHistory reads the history with a method of a transaction, and checks its id.
 func expectHistory(ctx context.Context, get func(context.Context, []byte) ([]byte, bool, error), id client.Timestamp) error {
 	value, _, err := get(ctx, rowKey(etcdrow.History))

@@ -82,17 +82,11 @@ func (s *Store) NeedsRepair() bool {
 
 // AwaitsRebuild reports whether gateways do not serve a keyspace since a recovery at a time.
 func AwaitsRebuild(ctx context.Context, kv *client.Client, recovery client.Timestamp) (bool, error) {
-	tx, err := kv.BeginWith(ctx, snapshotIsolation)
+	h, readable, err := readHistory(ctx, kv)
 	if err != nil {
 		return false, err
 	}
-	value, _, err := tx.Get(ctx, rowKey(etcdrow.History))
-	if err != nil {
-		return false, err
-	}
-
-	h, err := decodeHistory(value)
-	if err != nil || h.endedBy(recovery) { // a history that cannot be read may have been lost
+	if !readable || h.endedBy(recovery) { // a history that cannot be read may have been lost
 		return true, nil
 	}
 

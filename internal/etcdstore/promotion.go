@@ -4,24 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
 // WasStopped reports whether the source of a standby had stopped serving a keyspace at the moment that
 // the standby has copied. recovery is the keyspace's field RecoveredAt in the source's catalog.
 func WasStopped(ctx context.Context, kv *client.Client, recovery client.Timestamp) (bool, error) {
-	tx, err := kv.BeginWith(ctx, snapshotIsolation)
-	if err != nil {
-		return false, err
-	}
-	value, _, err := tx.Get(ctx, rowKey(etcdrow.History))
-	if err != nil {
-		return false, err
-	}
-
-	h, err := decodeHistory(value)
-	return err != nil || h.firstEvent == unfinished || h.suspended || h.endedBy(recovery), nil
+	h, readable, err := readHistory(ctx, kv)
+	return err == nil && (!readable || h.firstEvent == unfinished || h.suspended || h.endedBy(recovery)), err
 }
 
 // Promote prepares a standby's copy of a keyspace for the gateways, and returns the revision at which
