@@ -1,5 +1,6 @@
 import json
 import os
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 from typing import Any
@@ -30,6 +31,7 @@ class Site(Server):
         self.promotion = promotion
         self.steps = list(steps)
         self.hangs = False
+        self.probed = threading.Event()
         self.choices: list[str] = []
         self.served: list[bytes] = []
 
@@ -45,6 +47,7 @@ class Site(Server):
             (self.steps.pop(0) if self.steps else reply(succeeded=True, results=found("1"), commit_ts="7"))(exchange)
 
     def probe(self, exchange: Exchange) -> None:
+        self.probed.set()
         if self.hangs:
             exchange.freeze()
         else:
@@ -110,8 +113,15 @@ class SitesTest(ClientTest):
 
     def test_a_silent_gateway_is_skipped_until_it_responds_again(self) -> None:
         second = self.site(0)
-        db = self.connect(self.east.url, second.url, self.west.url, timeout=8)
-        self.east.hangs = second.hangs = True
+        second.hangs = True
+
+        def stop_after_the_probe(exchange: Exchange) -> None:
+            second.probed.wait(DEADLINE)
+            self.east.promotion = None
+            exchange.hang_up()
+
+        self.east.steps = [stop_after_the_probe]
+        db = self.connect(self.east.url, second.url, self.west.url, timeout=LONG)
         read = self.threads.submit(db.get, "k")
         self.wait_until(lambda: len(self.west.choices) > 1)
         self.assertEqual(second.choices, [])
