@@ -33,7 +33,7 @@ COURSE_PKGS := ./tests/labs/grade ./tests/labs/solutions/...
 # go test starts packages in the order of its arguments. The slowest come first, so that the cores
 # have other work until these end. Those that mostly wait alternate with those that compute.
 SLOW_PKGS := ./cmd/flotilla/cli ./backup ./engine/badgerdb ./raftstore ./tests/gateway ./tests/keyspaces \
-	./tests/sim ./kv/client ./gateway/internal/etcdapi ./internal/etcdstore ./tests/placement ./tests/roles \
+	./tests/sim ./kv/client ./gateway/internal/etcdapi ./etcd/etcdstore ./tests/placement ./tests/roles \
 	./gateway/internal/roundtrips ./raft ./scheduler/server ./engine/pebbledb ./embedded ./testcluster \
 	./kv/txn ./tests/aging ./tests/watches
 
@@ -138,7 +138,7 @@ reference: ## generate the pages in docs/reference from the code
 
 KVPROTO        = $(shell $(GO) list -m -f '{{.Dir}}' github.com/pingcap/kvproto)
 KVPROTO_FILES  = $(basename $(notdir $(wildcard $(KVPROTO)/proto/*.proto))) eraftpb
-PROTO_FILES    = $(filter-out internal/extpb/%,$(wildcard proto/*/*.proto internal/*/*.proto))
+PROTO_FILES    = $(filter-out internal/pb/extpb/%,$(wildcard proto/*/*.proto internal/pb/*/*.proto etcd/*/*.proto))
 PROTO_IMPORTS  = -I . -I $(KVPROTO)/proto -I $(KVPROTO)/include
 PROTO_PACKAGES = $(foreach p,$(KVPROTO_FILES),$(p).proto=github.com/pingcap/kvproto/pkg/$(p)) \
 	$(foreach p,gogoproto/gogo rustproto google/protobuf/descriptor,$(p).proto=unused/$(p))
@@ -146,8 +146,8 @@ PROTO_PACKAGES = $(foreach p,$(KVPROTO_FILES),$(p).proto=github.com/pingcap/kvpr
 # The stubs of feedpb and topologypb go to internal packages, whose comments give the reason.
 .PHONY: proto
 proto: ## generate the Go code of our .proto files (needs protoc)
-	$(GO) build -o bin/protoc-gen-ext ./internal/extpb/generator
-	protoc --plugin=bin/protoc-gen-ext --ext_out=paths=source_relative:. internal/extpb/ext.proto
+	$(GO) build -o bin/protoc-gen-ext ./internal/pb/extpb/generator
+	protoc --plugin=bin/protoc-gen-ext --ext_out=paths=source_relative:. internal/pb/extpb/ext.proto
 	$(GO) build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
 	@protoc --plugin=bin/protoc-gen-go $(PROTO_IMPORTS) --go_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go_opt=M%) $(PROTO_FILES)
 	GOBIN=$(CURDIR)/bin $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2

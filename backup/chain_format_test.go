@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // goldenChain was written once. Every later release must restore it.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 

@@ -21,9 +21,9 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )

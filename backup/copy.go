@@ -13,8 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // A file of rows ends before the row that would take it beyond one of these sizes.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/testcluster"
 )

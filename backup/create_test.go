@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 

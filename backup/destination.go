@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/problem"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // destinationMemos have the id of the last backup that any job with this state directory has written

@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // DefaultInterval is the time between the layers of Follow, unless FollowOptions say otherwise.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 var writeGolden = flag.Bool("write-golden", false, "add backups of this release to testdata")

@@ -7,7 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/remote"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // fullHoldName returns the name of a full backup's hold. A chain uses it again for its second hold.

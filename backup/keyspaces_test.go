@@ -16,8 +16,8 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/remote"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/overlay"
+	"github.com/flotillakv/flotilla/kv/bulk"
+	"github.com/flotillakv/flotilla/kv/overlay"
 )
 
 // mergedPart says how the rows of a part result from a full backup and its layers.

@@ -10,9 +10,9 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/overlay"
+	"github.com/flotillakv/flotilla/kv/bulk"
+	"github.com/flotillakv/flotilla/kv/overlay"
 )
 
 // sortBytes is the memory in which a restore sorts changes.

@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/overlay"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/overlay"
 )
 
 // SnapshotOptions configure OpenSnapshot. StateDir must exist, and defaults to that of temporary files.

@@ -14,8 +14,8 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // A step of a standby that is behind takes layers up to one of these limits. That bounds its

@@ -13,8 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/overlay"
 	"github.com/flotillakv/flotilla/internal/standby"
+	"github.com/flotillakv/flotilla/kv/overlay"
 )
 
 // take reads all changes of a step, and only then changes the cluster. A step whose files are damaged

@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
-	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/overlay"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/overlay"
 )
 
 // A follower may be paused at any point, and continue after another follower or a promotion has taken

@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"

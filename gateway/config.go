@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/internal/machine"
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/network"

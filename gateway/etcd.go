@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/gateway/internal/etcdapi"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/quantity"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 

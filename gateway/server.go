@@ -18,10 +18,10 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/etcdapi"
 	"github.com/flotillakv/flotilla/gateway/internal/grpcapi"
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/probe"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
-	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/security"
 )
 

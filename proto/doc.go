@@ -5,6 +5,6 @@
 // is served; the test here compares it with the service descriptors. Package
 // codec turns messages into bytes.
 //
-// The schema internal/extpb/ext.proto declares the fields that Flotilla adds to these messages.
+// The schema internal/pb/extpb/ext.proto declares the fields that Flotilla adds to these messages.
 // Packages such as kind and storefacts wrap some of them for other programs.
 package proto

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

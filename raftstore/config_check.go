@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 )

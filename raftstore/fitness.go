@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/fitness"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"

@@ -11,8 +11,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/fitness"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 )

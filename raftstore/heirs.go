@@ -11,7 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/raftstore/peer"

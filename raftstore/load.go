@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/figurespb"
+	"github.com/flotillakv/flotilla/internal/pb/figurespb"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )

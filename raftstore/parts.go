@@ -3,7 +3,7 @@ package raftstore
 import (
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/internal/splitter"

@@ -3,11 +3,11 @@ package raftstore
 import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/internal/mailbox"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

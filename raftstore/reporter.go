@@ -7,8 +7,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/fitness"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"

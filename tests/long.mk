@@ -33,7 +33,7 @@ cross-check: ## type-checks our code for the same platforms, which is much faste
 # These are the oldest release that go.mod accepts, and the newest that we have tried. The go command
 # downloads them as modules.
 GO_RELEASES  := go$(shell awk '$$1 == "go" { print $$2 }' go.mod) go1.27.5
-NETWORK_PKGS := ./network ./probe ./security/... ./internal/rpc/... ./internal/caller ./gateway ./gateway/internal/grpcapi \
+NETWORK_PKGS := ./network ./internal/probe ./security/... ./internal/rpc/... ./internal/caller ./gateway ./gateway/internal/grpcapi \
 	./gateway/internal/httpapi ./scheduler/internal/member ./tests/gateway ./tests/roles
 
 .PHONY: go-releases
@@ -84,7 +84,7 @@ RACE_MODELS := Model|Simulation|Equals?The|Table(Of|$$)
 # In these packages most tests start the same servers, or write until tables are compacted. It takes
 # only those that start a goroutine themselves, or have one of these words in their names.
 RACE_SAMPLED := backup scheduler/server kv/node engine/badgerdb engine/pebbledb embedded snap \
-	gateway/internal/core gateway/internal/httpapi kv/internal/expiry raftstore/logstore
+	gateway/internal/core gateway/internal/httpapi kv/expiry raftstore/logstore
 RACE_WORDS := Suite|Beside|Concurren|Context|Stopped|During|AtOnce|Stream|Watch|Followers|Leaders
 
 .PHONY: race-short

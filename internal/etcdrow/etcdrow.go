@@ -1,5 +1,5 @@
 // Package etcdrow has what gateways, stores and schedulers share of the rows of a keyspace with etcd's
-// API. internal/etcdstore/FORMAT.md describes these rows.
+// API. etcd/etcdstore/FORMAT.md describes these rows.
 package etcdrow
 
 import "encoding/binary"

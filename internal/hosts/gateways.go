@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/flotillakv/flotilla/internal/canstop"
+	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 )
 
 // AddReportedGateway adds a gateway from the scheduler's list, in the state that it has unless it

@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/flotillakv/flotilla/internal/extpb"
+import "github.com/flotillakv/flotilla/internal/pb/extpb"
 
 // EncodeReport returns a report as the arguments of the scheduler's SyncCatalog.
 func EncodeReport(r Report) (f extpb.GetClusterConfigRequestFields) {

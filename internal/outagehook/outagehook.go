@@ -3,7 +3,7 @@ package outagehook
 import (
 	"context"
 
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 )
 
 // Sync reports when a store has run, and returns the times at which the cluster has not. It sets the

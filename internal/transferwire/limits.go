@@ -5,7 +5,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // Limit bounds the snapshots of one store in one direction.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/clientdir"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"

@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/internal/scantrace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/erased"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 

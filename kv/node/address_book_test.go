@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/datadir"
 )
 
 func TestAddressesArePinned(t *testing.T) {

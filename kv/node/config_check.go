@@ -6,7 +6,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore/logstore"

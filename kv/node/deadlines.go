@@ -6,7 +6,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/kv/internal/expiry"
+	"github.com/flotillakv/flotilla/kv/expiry"
 	"github.com/flotillakv/flotilla/kv/server"
 )
 

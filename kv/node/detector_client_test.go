@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
-	"github.com/flotillakv/flotilla/internal/waitpb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
 

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
-	"github.com/flotillakv/flotilla/internal/waitgraph"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/kv/waitgraph"
 )
 
 func TestTheDetectorRejectsWhatIsNotForIt(t *testing.T) {

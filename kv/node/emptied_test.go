@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/datadir"
 )
 
 // A log that had regions and has none is refused, whoever emptied it.

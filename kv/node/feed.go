@@ -7,7 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/outagehook"
 	"github.com/flotillakv/flotilla/kv/backend"
-	"github.com/flotillakv/flotilla/kv/internal/feed"
+	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/uptime"

@@ -9,10 +9,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/raftstore/fsck"
 	"github.com/flotillakv/flotilla/raftstore/logstore"

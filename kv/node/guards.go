@@ -5,8 +5,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/proto/kind"

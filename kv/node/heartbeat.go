@@ -14,7 +14,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/kv/internal/level"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 )
 
 // The labels that a scheduler accepts.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 

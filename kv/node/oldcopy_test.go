@@ -15,7 +15,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/proto/oldcopy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/flotillakv/flotilla/complaint"
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/logging"
 )

@@ -9,10 +9,10 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/network"
-	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/raftstore"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 )
 
 // survey tells the scheduler whether regions can rely on this store while another one is stopped.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
 	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/request"

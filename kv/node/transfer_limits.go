@@ -3,7 +3,7 @@ package node
 import (
 	"reflect"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/snap"
 )

@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/claims"
 	"github.com/flotillakv/flotilla/raftstore/region"

@@ -6,7 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/claimpb"
+	"github.com/flotillakv/flotilla/internal/pb/claimpb"
 )
 
 func TestOnlyAPossibleWriteEndsASuspendedClaim(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/figurespb"
+	"github.com/flotillakv/flotilla/internal/pb/figurespb"
 	"github.com/flotillakv/flotilla/kv/server"
 )
 

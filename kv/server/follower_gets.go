@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/internal/workers"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 )
 
 // startFollowerGets starts the groups that must ask their leader's store, and returns the others.

@@ -13,11 +13,11 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/closedpb"
-	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/backend/local"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"

@@ -9,9 +9,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/internal/workers"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore/region"

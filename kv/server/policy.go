@@ -1,11 +1,11 @@
 package server
 
 import (
-	"github.com/flotillakv/flotilla/internal/claimpb"
-	"github.com/flotillakv/flotilla/internal/closedpb"
-	"github.com/flotillakv/flotilla/internal/figurespb"
-	"github.com/flotillakv/flotilla/internal/inspectpb"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/internal/pb/claimpb"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
+	"github.com/flotillakv/flotilla/internal/pb/figurespb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/security"
 )

@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/claimpb"
-	"github.com/flotillakv/flotilla/internal/closedpb"
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/claimpb"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/internal/workers"
 	"github.com/flotillakv/flotilla/kv/backend"

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/internal/phase"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/server"

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/kv/server"
-	"github.com/flotillakv/flotilla/probe"
 )
 
 func page(t *testing.T, h http.Handler, path string) (int, string) {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/closedpb"
-	"github.com/flotillakv/flotilla/internal/closedtime"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

@@ -3,7 +3,7 @@ package decided
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // Mark states that a secondary key is committed at the request's commit timestamp.

@@ -1,6 +1,6 @@
 package gcpb
 
-import "github.com/flotillakv/flotilla/internal/extpb"
+import "github.com/flotillakv/flotilla/internal/pb/extpb"
 
 // AppendCollectPoint adds the time up to which stores may delete to the unknown fields of a
 // pdpb.GetGCSafePointResponse.

@@ -1,6 +1,6 @@
 package kind
 
-import "github.com/flotillakv/flotilla/internal/extpb"
+import "github.com/flotillakv/flotilla/internal/pb/extpb"
 
 // Kind is the kind of data in a cluster. Messages, the scheduler's storage and the directories
 // of stores contain this text. The empty Kind means that the sender's release has no kinds.

@@ -3,8 +3,8 @@ package kind
 import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // Level is the feature level of this release. The scheduler allows no data that a registered

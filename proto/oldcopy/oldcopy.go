@@ -1,6 +1,6 @@
 package oldcopy
 
-import "github.com/flotillakv/flotilla/internal/extpb"
+import "github.com/flotillakv/flotilla/internal/pb/extpb"
 
 // WithPosition returns the unknown fields of a pdpb.StoreStats or a metapb.Store with the
 // position of the store's log in the place of an earlier one.

@@ -3,7 +3,7 @@ package refusal
 import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // Refusal is an answer to a marked command.

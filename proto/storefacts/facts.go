@@ -3,7 +3,7 @@ package storefacts
 import (
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // Facts accompany a store heartbeat. A zero field is unknown.

@@ -1,6 +1,6 @@
 package storefacts
 
-import "github.com/flotillakv/flotilla/internal/extpb"
+import "github.com/flotillakv/flotilla/internal/pb/extpb"
 
 // AppendRelease adds Flotilla's release to the unknown fields of a metapb.Store. The store's
 // version is that of TiKV, because clients choose their protocol by it.

@@ -6,9 +6,9 @@ import (
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/admission"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 )
 
 type message = raft_serverpb.RaftMessage

@@ -4,8 +4,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_cmdpb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/apply"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

@@ -1,6 +1,6 @@
 package traffic
 
-import "github.com/flotillakv/flotilla/internal/figurespb"
+import "github.com/flotillakv/flotilla/internal/pb/figurespb"
 
 // Sums are the part of Counts that the scheduler's heat map shows.
 type Sums struct{ reads, writes, readBytes, writtenBytes uint64 }

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 )
 

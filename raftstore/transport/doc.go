@@ -6,7 +6,7 @@
 // Receiver is the other end: it checks the sender when a stream opens and passes
 // messages to the Handler. If the Handler can take them, the Receiver offers compact
 // messages in the stream's header, and the link then sends appends and their
-// acknowledgements in that form (internal/raftframe).
+// acknowledgements in that form (raftstore/raftframe).
 //
 //	Send ──► queue (bytes bounded) ──► link ── BatchRaft ──► Receiver ──► Handler
 //

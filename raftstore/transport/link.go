@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 )
 
 // link sends to one store: at most one connection with one stream.

@@ -3,7 +3,7 @@ package transport
 import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 )
 
 // queued is a message with its approximate size.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 )
 
 // Handler receives incoming messages and owns them. An error means that the message was dropped.

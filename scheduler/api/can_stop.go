@@ -7,7 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/canstop"
+	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
 // BackupReport describes a backup that has succeeded.

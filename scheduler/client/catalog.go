@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 )
 
 // noCatalogPause replaces the wait of a scheduler whose release has no catalog.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // CollectPoint returns the time up to which stores may delete old versions: the GC safe point,

@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
-	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/security"

@@ -15,8 +15,8 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )

@@ -3,7 +3,7 @@ package cluster
 import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // A store's heartbeats report the durable position of its log. A disk whose log ends

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // contradictsFor is how long a store's own heartbeat disproves another store's report that it cannot

@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/flotillakv/flotilla/internal/extpb"
+import "github.com/flotillakv/flotilla/internal/pb/extpb"
 
 // Release returns the release of Flotilla with which the store registered last, or "" if it
 // reported none.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // Staged reports whether the store waits for a plan to admit it. It receives nothing until then.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 )
 

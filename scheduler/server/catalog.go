@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog/storedata"
 	"github.com/flotillakv/flotilla/scheduler/storage"

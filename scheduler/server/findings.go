@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/security"

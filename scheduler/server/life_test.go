@@ -26,8 +26,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/datadir"
-	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/internal/datadir"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/server"

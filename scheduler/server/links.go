@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/outages"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/complaint"
-	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/internal/complaint"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/election"

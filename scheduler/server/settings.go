@@ -9,7 +9,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/quantity"

@@ -12,10 +12,10 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/flotillakv/flotilla/internal/demohook"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
 	"github.com/flotillakv/flotilla/internal/rpc/eventsource"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
-	"github.com/flotillakv/flotilla/probe"
 	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/takeover"
 	"github.com/flotillakv/flotilla/scheduler/storage"

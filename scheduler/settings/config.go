@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/quantity"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 )
 
 // Settings are the settings in force. They are shared, and must not be changed.

@@ -16,9 +16,9 @@ import (
 // pinned lists the internal packages whose types can be reached from released signatures. Those
 // types can neither move nor lose an exported field or method. Do not add to this list.
 var pinned = []string{
-	"internal/caller", "internal/closedpb", "internal/closedtime", "internal/figurespb",
-	"internal/inspectpb", "internal/keyspace", "internal/phase", "internal/raftframe",
-	"internal/transferwire", "internal/waitpb",
+	"internal/caller", "internal/pb/closedpb", "kv/closedtime", "internal/pb/figurespb",
+	"internal/pb/inspectpb", "internal/keyspace", "internal/phase", "raftstore/raftframe",
+	"internal/transferwire", "internal/pb/waitpb",
 	"kv/internal/figures", "kv/internal/gate", "kv/internal/lockwait", "kv/internal/slowlog",
 	"scheduler/internal/access", "scheduler/internal/catalog",
 	"scheduler/internal/catalog/lifecycle", "scheduler/internal/figures", "scheduler/internal/heat",

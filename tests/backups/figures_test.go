@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/tests/measure"
 	"github.com/flotillakv/flotilla/tests/process"
 )

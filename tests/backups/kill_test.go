@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 const (

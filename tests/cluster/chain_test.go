@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/backup"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )

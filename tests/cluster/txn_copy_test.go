@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 

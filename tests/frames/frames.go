@@ -3,8 +3,8 @@ package frames
 import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raftstore"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 )
 
 // Deliver passes m to a store, in its compact form if it has one and compact is true.

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/claimpb"
+	"github.com/flotillakv/flotilla/internal/pb/claimpb"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 

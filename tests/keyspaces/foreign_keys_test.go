@@ -23,9 +23,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -185,8 +185,8 @@ func (s *foreignStory) searchRoutes(t *testing.T) {
 	}
 
 	routes := map[string][]string{
-		api:                            securitytest.Routes(t, "../../probe", "../../scheduler/api"),
-		s.Addr(rig.StoreStatusPort, 0): securitytest.Routes(t, "../../probe", "../../kv/server"),
+		api:                            securitytest.Routes(t, "../../internal/probe", "../../scheduler/api"),
+		s.Addr(rig.StoreStatusPort, 0): securitytest.Routes(t, "../../internal/probe", "../../kv/server"),
 	}
 	wildcard := regexp.MustCompile(`\{\w+\}`)
 	for _, r := range []*metapb.Region{s.secrets[0], s.secrets[3]} {

@@ -80,7 +80,7 @@ func checkStdout(name string, fset *token.FileSet, file *ast.File) (findings []s
 func checkUnknownFields(fset *token.FileSet, file *ast.File) (findings []string) {
 	for n := range ast.Preorder(file) {
 		if id, ok := n.(*ast.Ident); ok && id.Name == "XXX_unrecognized" {
-			findings = append(findings, fmt.Sprintf("%s: uses %s; declare the field in internal/extpb/ext.proto",
+			findings = append(findings, fmt.Sprintf("%s: uses %s; declare the field in internal/pb/extpb/ext.proto",
 				fset.Position(id.Pos()), id.Name))
 		}
 	}

@@ -9,12 +9,15 @@ type prohibition struct {
 
 const (
 	// foundation is what every layer may use.
-	foundation set = "complaint datadir env logging network probe quantity proto/... security/..."
+	foundation set = "env logging network quantity proto/... security/..."
 
 	// clients know the protocol, and nothing of the servers. The keys of regions are encoded by
 	// kv/mvcc, and kv/request has the limits of requests, so both belong to the protocol.
 	clients    set = "kv/client/... scheduler/client scheduler/admin/..."
-	notClients set = "-kv/client/... -scheduler/client -scheduler/admin/... -kv/mvcc -kv/request"
+	notClients set = "-kv/client/... -scheduler/client -scheduler/admin/... -kv/mvcc -kv/request -kv/bulk -kv/overlay -kv/otherhalf"
+
+	// aboveClients work on keys through a client, for the commands, the gateway and backups.
+	aboveClients set = "kv/bulk kv/overlay kv/otherhalf etcd/..."
 
 	storage set = "raft/... engine/... snap raftstore/..."
 	servers set = storage + " kv/... scheduler/... " + notClients
@@ -32,7 +35,7 @@ var prohibitions = []prohibition{
 		"the foundation is below all servers and clients"},
 	{"internal/...", servers + " -raftstore/region",
 		"shared code does not depend on a server"},
-	{"internal/... -internal/bulk -internal/etcdstore -internal/etcdupgrade -internal/otherhalf", clients,
+	{"internal/... -internal/etcdupgrade", clients + " " + aboveClients,
 		"the clients build on the shared code"},
 
 	// Consensus and storage.
@@ -66,7 +69,7 @@ var prohibitions = []prohibition{
 		"the rules of transactions neither wait nor write"},
 	{"kv/... -kv/node", "kv/server kv/node",
 		"kv/node assembles a store"},
-	{"kv/...", "scheduler/... -scheduler/client",
+	{"kv/... -kv/bulk", "scheduler/... -scheduler/client",
 		"stores call the scheduler over the network"},
 
 	// The scheduler.
@@ -78,8 +81,10 @@ var prohibitions = []prohibition{
 		"scheduler/server assembles a scheduler"},
 
 	// Clients, and the programs that join everything.
-	{clients + " backup/...", servers,
+	{clients + " backup/... " + aboveClients, servers,
 		"a client does not link a server"},
+	{clients + " " + servers, aboveClients,
+		"servers and clients do not depend on what is built on a client"},
 	{"gateway/...", servers + " -kv/raw",
 		"the gateway is a client of the cluster"},
 	{"... -gateway/... -backup/... -cmd/... -tests/...", "gateway/... backup/...",

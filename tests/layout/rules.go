@@ -11,12 +11,12 @@ var fences = []fence{
 	{"github.com/dgraph-io/badger/...", nil, []string{"engine/badgerdb"}},
 	{"github.com/cockroachdb/pebble/...", []string{"github.com/cockroachdb/pebble/v2/vfs/..."}, []string{"engine/pebbledb"}},
 	{"go.etcd.io/etcd/...", []string{"go.etcd.io/etcd/api/..."}, []string{
-		"scheduler/storage", "scheduler/internal/member", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
-		"internal/etcdsnapshot",
+		"scheduler/storage", "scheduler/internal/member", "etcd/etcdstore", "gateway/internal/etcdapi", "tests/...",
+		"etcd/etcdsnapshot",
 	}},
 	{"go.etcd.io/etcd/api/...", nil, []string{ // messages only
 		"scheduler/storage", "scheduler/internal/member", "scheduler/server", "cmd/flotilla/internal/etcdsource",
-		"cmd/flotilla/internal/data", "internal/etcdsnapshot", "internal/etcdstore", "gateway/internal/etcdapi", "tests/...",
+		"cmd/flotilla/internal/data", "etcd/etcdsnapshot", "etcd/etcdstore", "gateway/internal/etcdapi", "tests/...",
 	}},
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{
@@ -34,7 +34,7 @@ var fences = []fence{
 	{"github.com/spf13/cobra/...", nil, []string{"cmd/..."}},
 	{"github.com/spf13/pflag/...", nil, []string{"cmd/..."}},
 	{"github.com/pelletier/go-toml/...", nil, []string{"cmd/...", "kv/node", "scheduler/server", "internal/clientdir", "internal/textfile"}},
-	{"go.uber.org/zap/...", nil, []string{"scheduler/internal/member", "internal/etcdstore", "tests/..."}}, // etcd's logger, bridged to slog
+	{"go.uber.org/zap/...", nil, []string{"scheduler/internal/member", "etcd/etcdstore", "tests/..."}}, // etcd's logger, bridged to slog
 	{"log", nil, nil},
 	{"C", nil, nil},
 }
@@ -42,9 +42,9 @@ var fences = []fence{
 // fileAccess lists who may open, create, rename or remove files through package
 // os or atomicfile. Everybody else is given a vfs.FS, a reader, or bytes.
 var fileAccess = []string{
-	"cmd/...", "tests/...", "embedded", "datadir", "internal/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
+	"cmd/...", "tests/...", "embedded", "internal/datadir", "kv/bulk", "kv/node", "scheduler/internal/member", "scheduler/storage", "security", "security/authority", "security/securitytest", "network", "logging", "engine/badgerdb", "engine/pebbledb",
 	"engine/enginetest", // a suite: it makes the directories its engines live in
-	"backup/internal/bucket", "internal/overlay", "internal/etcdsnapshot", "internal/atomicfile", "tools/packages",
+	"backup/internal/bucket", "kv/overlay", "etcd/etcdsnapshot", "internal/atomicfile", "tools/packages",
 	"internal/clientdir", "internal/textfile", // a client's configuration
 }
 
@@ -70,20 +70,20 @@ var sentenceReaders = []string{
 }
 
 // unknownFieldUsers lists who may touch the unknown fields of kvproto's messages. Everybody else
-// uses the accessors of internal/extpb, so that its schema is complete.
+// uses the accessors of internal/pb/extpb, so that its schema is complete.
 var unknownFieldUsers = []string{
-	"internal/extpb", "tests/...",
-	"internal/etcdsnapshot", // in etcd's messages, an unknown field shows damage
-	"internal/raftframe",    // a message with any unknown field has no compact form
+	"internal/pb/extpb", "tests/...",
+	"etcd/etcdsnapshot",   // in etcd's messages, an unknown field shows damage
+	"raftstore/raftframe", // a message with any unknown field has no compact form
 }
 
 // deterministic lists the packages that must do the same for the same input,
 // byte for byte: one seed replays them.
 var deterministic = []string{
-	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "internal/raftframe", "internal/keyspace", "internal/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
+	"raft/...", "raftstore/peer", "raftstore/apply", "raftstore/admission", "raftstore/internal/backlog", "raftstore/internal/lease", "raftstore/raftframe", "internal/keyspace", "kv/waitgraph", "tests/sim", "tests/sim/groups", "tests/isolation",
 	"scheduler/placement", "scheduler/operator", "scheduler/checker", "scheduler/schedulers", "scheduler/recovery", "scheduler/health",
 	"scheduler/gc/safepoint", "scheduler/load", "scheduler/verdict", "scheduler/internal/plan", "scheduler/internal/finding", "scheduler/internal/replica",
-	"scheduler/internal/catalog/lifecycle", "scheduler/internal/standby/role", "internal/standby/promotion", "kv/client/internal/changes", "internal/fitness", "internal/canstop",
+	"scheduler/internal/catalog/lifecycle", "scheduler/internal/standby/role", "internal/standby/promotion", "kv/client/internal/changes", "internal/fitness", "internal/hosts/canstop",
 }
 
 // Deterministic reports whether a package, by its import path, is one of them.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )

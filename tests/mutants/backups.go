@@ -4,7 +4,7 @@ package mutants
 var Backups = []Mutant{
 	{"backup-reads-the-present", "a backup reads each range at its own time", "backup/copy.go",
 		".Rows(traced, k.Timestamp, from, to)", ".Rows(traced, 0, from, to)"},
-	{"backup-holds-nothing", "the hold of a backup expires at once", "internal/bulk/hold.go",
+	{"backup-holds-nothing", "the hold of a backup expires at once", "kv/bulk/hold.go",
 		"uint64(h.At), h.ttl)", "uint64(h.At), 0)"},
 	{"backup-keeps-its-hold", "a finished backup leaves its hold", "backup/create.go",
 		"\tc.release(ctx)\n\treturn m.Info", "\treturn m.Info"},
@@ -58,7 +58,7 @@ var Backups = []Mutant{
 		"r.backup.ClusterID == r.cluster.Scheduler.ClusterID()", "false"},
 	{"restore-into-foreign-keyspace", "a key of V1 is restored into the ranges of API V2", "backup/sections.go",
 		"if !mayStray && ", "if _ = mayStray; "},
-	{"backup-ignores-deletion", "a backup lacks a part of a range that was deleted meanwhile", "internal/bulk/deletions.go",
+	{"backup-ignores-deletion", "a backup lacks a part of a range that was deleted meanwhile", "kv/bulk/deletions.go",
 		"p.DeletedAt != 0", "p.DeletedAt == 1"},
 	{"backup-compares-with-itself", "a comparison reads the same store again", "backup/compare.go",
 		"Avoid: c.pending.Store, ", ""},

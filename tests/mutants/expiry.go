@@ -1,10 +1,10 @@
 package mutants
 
 const (
-	expirerFile   = "kv/internal/expiry/expirer.go"
-	deletionFile  = "kv/internal/expiry/delete.go"
-	contendedFile = "kv/internal/expiry/contended.go"
-	indexFile     = "kv/internal/expiry/index.go"
+	expirerFile   = "kv/expiry/expirer.go"
+	deletionFile  = "kv/expiry/delete.go"
+	contendedFile = "kv/expiry/contended.go"
+	indexFile     = "kv/expiry/index.go"
 	overdueFile   = "kv/txn/overdue.go"
 	lifetimeFile  = "kv/client/tx_deadline.go"
 )
@@ -48,7 +48,7 @@ var Expiry = []Mutant{
 		"e.o.Index.add(s)", ""},
 	{"expiry-span-keeps-time", "an earlier deadline within a span is ignored", indexFile,
 		"if due < s.due {", "if false {"},
-	{"expiry-merge-loses-keys", "a merged span ends too early", "kv/internal/expiry/span.go",
+	{"expiry-merge-loses-keys", "a merged span ends too early", "kv/expiry/span.go",
 		"s.last = other.last", ""},
 	{"expiry-overflow-drops", "a full index forgets a span", indexFile,
 		"own.absorb(s)", ""},

@@ -6,7 +6,7 @@ var Recovery = []Mutant{
 		"\tc.raiseFloors(r)\n", ""},
 	{"S22-heir-floor", "a new region has its floor only in memory", "raftstore/apply/heirs.go",
 		"applied.Floor, applied.ResetTime = h.Floor, h.ResetTime", "applied.ResetTime = h.ResetTime"},
-	{"S22-watch-fails", "a watch fails at the floor of a recovery", "kv/internal/feed/scan.go",
+	{"S22-watch-fails", "a watch fails at the floor of a recovery", "kv/feed/scan.go",
 		"if point < floor {", "if point > floor {"},
 	{"S22-pessimistic", "a floor rolls back a transaction that has another primary key by now", "kv/txn/percolator/status.go",
 		" && !c.Pessimistic:\n\t\t// It can lock", ":\n\t\t// It can lock"},

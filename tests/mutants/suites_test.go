@@ -173,7 +173,7 @@ var suites = []suite{
 		title:   "the deadlines of transactional keys",
 		mutants: Expiry,
 		rigs: []rig{
-			unit("kv/internal/expiry"),
+			unit("kv/expiry"),
 			{name: "unit", pkg: "./kv/internal/resolvelock", run: "StalePessimisticLock", args: brief,
 				below: []string{"kv/internal/resolvelock"}},
 			{name: "sim", pkg: "./tests/sim", run: "TestExpiry$", args: []string{"-last=200", "-shrink=1"},
@@ -187,7 +187,7 @@ var suites = []suite{
 		rigs: []rig{
 			{name: "model", pkg: "./kv/internal/lockwait", run: ".", args: brief,
 				below: []string{"kv/internal/lockwait"}},
-			{name: "model", pkg: "./internal/waitgraph", run: ".", args: brief, below: []string{"internal/waitgraph"}},
+			{name: "model", pkg: "./kv/waitgraph", run: ".", args: brief, below: []string{"kv/waitgraph"}},
 			{name: "unit", pkg: "./kv/server", run: "Waiter", args: brief, below: []string{"kv/server", "kv/txn"}},
 			{name: "stores", pkg: "./tests/lockwaits", run: "TestRings", args: brief,
 				below: []string{"kv/internal/txnwire"}},
@@ -199,7 +199,7 @@ var suites = []suite{
 		title:   "closed times and reads on followers",
 		mutants: ClosedTime,
 		rigs: []rig{
-			{name: "model", pkg: "./internal/closedtime", run: ".", args: brief, below: []string{"internal/closedtime"}},
+			{name: "model", pkg: "./kv/closedtime", run: ".", args: brief, below: []string{"kv/closedtime"}},
 			{name: "story", pkg: "./raftstore", run: "ClosedTime", args: brief},
 			{name: "unit", pkg: "./kv/server", run: "Follower", args: brief,
 				below: []string{"kv/server", "kv/txn/replica_read.go"}},
@@ -231,7 +231,7 @@ var suites = []suite{
 		title:   "the change feed and kv watch",
 		mutants: slices.Concat(Feed, WatchCommand),
 		rigs: []rig{
-			{name: "unit", pkg: "./kv/internal/feed", run: ".", args: brief},
+			{name: "unit", pkg: "./kv/feed", run: ".", args: brief},
 			{name: "sim", pkg: "./tests/sim", run: "TestWatches$", args: []string{"-last=100", "-shrink=1"},
 				long: []string{"-last=1000", "-shrink=1"}},
 			{name: "seed", pkg: "./tests/sim", run: "TestSeed$", args: []string{"-tenant=watches", "-seed=233"}},
@@ -255,7 +255,7 @@ var suites = []suite{
 		mutants: Outages,
 		rigs: []rig{
 			{name: "unit", pkg: "./scheduler/internal/outages", run: "Outage", args: brief, below: []string{"scheduler"}},
-			{name: "story", pkg: "./kv/internal/feed", run: "Outage|MarksAreRecorded", args: brief, below: []string{"kv/internal/feed"}},
+			{name: "story", pkg: "./kv/feed", run: "Outage|MarksAreRecorded", args: brief, below: []string{"kv/feed"}},
 			{name: "cluster", pkg: "./tests/watches", run: "RestartsResetNoWatch", args: brief, below: []string{"kv/node"}},
 		},
 	},
@@ -265,7 +265,7 @@ var suites = []suite{
 		mutants: Recovery,
 		rigs: []rig{
 			unit("scheduler/recovery"),
-			{name: "unit", pkg: "./kv/internal/feed", run: "Floor", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./kv/feed", run: "Floor", args: brief, below: []string{"kv/internal"}},
 			{name: "unit", pkg: "./kv/txn", run: "AFloor", args: brief, below: []string{"kv/txn"}},
 			{name: "exploration", pkg: "./raftstore", run: "EveryRangeIsServed", args: []string{"-loss-seeds=12"},
 				long: []string{"-loss-seeds=100"}, below: []string{"raftstore", "scheduler/recovery"}},
@@ -312,7 +312,7 @@ var suites = []suite{
 		rigs: []rig{
 			{name: "role", pkg: "./scheduler/internal/standby/role", run: ".", below: []string{"scheduler/internal/standby/role"}},
 			{name: "exploration", pkg: "./scheduler/internal/standby/exploration", run: ".", below: []string{"scheduler/internal/standby/role", "internal/standby/promotion"}},
-			{name: "etcd", pkg: "./internal/etcdstore", run: "Promot", below: []string{"internal/etcdstore"}},
+			{name: "etcd", pkg: "./etcd/etcdstore", run: "Promot", below: []string{"etcd/etcdstore"}},
 			{name: "handshake", pkg: "./security", run: "OtherSite", below: []string{"security"}},
 			{name: "tail", pkg: "./backup/internal/layer", run: "Tail|EveryListed", below: []string{"backup/internal/layer"}},
 			{name: "start", pkg: "./scheduler/internal/standby", run: ".", below: []string{"scheduler/internal/standby/start_check.go"}},
@@ -510,8 +510,8 @@ var suites = []suite{
 		title:   "the check before a restart",
 		mutants: CanStop,
 		rigs: []rig{
-			{name: "unit", pkg: "./internal/canstop", run: ".", args: brief,
-				below: []string{"internal/canstop"}},
+			{name: "unit", pkg: "./internal/hosts/canstop", run: ".", args: brief,
+				below: []string{"internal/hosts/canstop"}},
 		},
 	},
 
@@ -567,7 +567,7 @@ var suites = []suite{
 		title:   "the store behind etcd's API",
 		mutants: Etcd,
 		rigs: []rig{
-			{name: "unit", pkg: "./internal/etcdstore", run: "Test", args: []string{"-test.timeout=5m"}},
+			{name: "unit", pkg: "./etcd/etcdstore", run: "Test", args: []string{"-test.timeout=5m"}},
 			{name: "virtual time", pkg: "./gateway/internal/roundtrips", run: "Lease|Sequencer", args: brief},
 			{name: "watches", pkg: "./gateway/internal/etcdapi", run: "QuietWatch", args: brief},
 		},

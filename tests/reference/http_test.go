@@ -20,7 +20,7 @@ import (
 
 // The packages that register routes.
 const (
-	sharedRoutes    = "probe"
+	sharedRoutes    = "internal/probe"
 	storeRoutes     = "kv/server"
 	schedulerRoutes = "scheduler/api"
 )

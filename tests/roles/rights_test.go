@@ -25,7 +25,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/gcpb"
@@ -135,7 +135,7 @@ func showsSecret(text string) bool {
 
 func (c *shared) everyUserTriesEverything(t *testing.T) {
 	rights, methods := readRights(t), c.Schedulers[0].Methods()
-	storeRoutes, memberRoutes := securitytest.Routes(t, "../../probe", "../../kv/server"), securitytest.Routes(t, "../../probe", "../../scheduler/api")
+	storeRoutes, memberRoutes := securitytest.Routes(t, "../../internal/probe", "../../kv/server"), securitytest.Routes(t, "../../internal/probe", "../../scheduler/api")
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(methods, storeRoutes, memberRoutes))))
 	for _, name := range all {
 		assert.NotEmpty(t, rights[name], "testdata/rights.txt has no row for %s", name)

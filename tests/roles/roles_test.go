@@ -164,7 +164,7 @@ var etcdRoutes = []string{
 func TestEveryRoleTriesEverything(t *testing.T) {
 	t.Parallel()
 	c, rows := startCluster(t), readTable(t)
-	storeRoutes, memberRoutes := securitytest.Routes(t, "../../probe", "../../kv/server"), securitytest.Routes(t, "../../probe", "../../scheduler/api")
+	storeRoutes, memberRoutes := securitytest.Routes(t, "../../internal/probe", "../../kv/server"), securitytest.Routes(t, "../../internal/probe", "../../scheduler/api")
 	ports := []struct {
 		kind            rig.Port
 		of              int    // how many of them are tried

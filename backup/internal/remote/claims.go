@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
-	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/claimpb"
+	"github.com/flotillakv/flotilla/internal/pb/claimpb"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // ClaimOn opens a claim on some areas. The caller must close it.

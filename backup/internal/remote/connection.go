@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/backup/internal/area"
-	"github.com/flotillakv/flotilla/internal/bulk"
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/kind"

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/otherhalf"
+	"github.com/flotillakv/flotilla/kv/otherhalf"
 )
 
 // WarningHeader is the HTTP header, and the key of gRPC's metadata, that carries Call.Warning.

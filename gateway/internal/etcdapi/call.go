@@ -11,10 +11,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 )
 

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/etcdstore"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"

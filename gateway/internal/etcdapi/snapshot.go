@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/etcdsnapshot"
+	"github.com/flotillakv/flotilla/etcd/etcdsnapshot"
 	"github.com/flotillakv/flotilla/quantity"
 )
 

@@ -8,8 +8,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/gateway/internal/core"
-	"github.com/flotillakv/flotilla/internal/etcdstore"
 )
 
 var errSeveralMessages = errors.New("the range needs more than one message")

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/sequencerpb"
+	"github.com/flotillakv/flotilla/etcd/sequencerpb"
 )
 
 // fate is what happens to a message.

@@ -1,5 +1,5 @@
 // Package claims keeps other writers out of the ranges that a restore loads. ADR 0058 gives the
-// reasons, and internal/bulk has the restore's side.
+// reasons, and kv/bulk has the restore's side.
 //
 // A restore sends its claim to every store, because any of them may lead a region of its ranges. On
 // each store, the claim is in one of three states:

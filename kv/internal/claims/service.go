@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/claimpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/claimpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 )

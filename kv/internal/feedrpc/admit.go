@@ -8,7 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/phrase"
-	"github.com/flotillakv/flotilla/kv/internal/feed"
+	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/kv/internal/feed"
+	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )

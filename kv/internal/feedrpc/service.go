@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/feedgrpc"
-	"github.com/flotillakv/flotilla/kv/internal/feed"
+	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/proto/kind"
 )

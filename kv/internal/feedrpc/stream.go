@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/kv/internal/feed"
+	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )

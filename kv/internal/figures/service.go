@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/internal/figurespb"
+	"github.com/flotillakv/flotilla/internal/pb/figurespb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 )
 

@@ -3,8 +3,8 @@ package gate
 import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // In TiKV's protocol, a store believes a reader that says whether a lock has expired, and whether

@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// This is all that stores know of the rows that internal/etcdstore/FORMAT.md describes.
+// This is all that stores know of the rows that etcd/etcdstore/FORMAT.md describes.
 const (
 	journalKeyBytes = 1 + 3*8
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/mvcc"

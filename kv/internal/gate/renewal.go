@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"golang.org/x/time/rate"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // sinceTimeout ends a watch that waits for the scheduler, before its client finds it silent.

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/waitgraph"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
+	"github.com/flotillakv/flotilla/kv/waitgraph"
 )
 
 // model is clients that lock keys on three stores, in any order and in both wake-up modes.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
-	"github.com/flotillakv/flotilla/internal/waitgraph"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/kv/waitgraph"
 )
 
 const (

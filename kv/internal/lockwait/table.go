@@ -13,9 +13,9 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/waitgraph"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
+	"github.com/flotillakv/flotilla/kv/waitgraph"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/deadlock"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 )
 

@@ -6,8 +6,8 @@ import (
 	"math"
 	"sync"
 
-	"github.com/flotillakv/flotilla/datadir"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/datadir"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/kv/internal/textsum"
 )
 

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/datadir"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 )
 
 const (

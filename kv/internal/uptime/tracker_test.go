@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/datadir"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 )
 
 // rig is a store's directory, clock and scheduler. The scheduler has the outage (10, 50).

@@ -3,7 +3,7 @@
 package expiry
 
 import (
-	"github.com/flotillakv/flotilla/kv/internal/expiry"
+	"github.com/flotillakv/flotilla/kv/expiry"
 	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
 )
 

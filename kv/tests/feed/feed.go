@@ -2,7 +2,7 @@
 // outside kv. Like everything in a tests directory, it is not for users and may change at any time.
 package feed
 
-import "github.com/flotillakv/flotilla/kv/internal/feed"
+import "github.com/flotillakv/flotilla/kv/feed"
 
 // The types that the simulation uses.
 type (

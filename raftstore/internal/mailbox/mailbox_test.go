@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/raftframe"
 	"github.com/flotillakv/flotilla/raftstore/peer"
+	"github.com/flotillakv/flotilla/raftstore/raftframe"
 )
 
 var (

@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/security"
 )
 

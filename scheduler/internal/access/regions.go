@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/figurespb"
+	"github.com/flotillakv/flotilla/internal/pb/figurespb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/heat"

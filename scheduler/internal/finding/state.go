@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )

@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/apps"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"

@@ -10,8 +10,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
 )
 
 type request = schedulerpb.ReportLinksRequest

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/hosts"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )

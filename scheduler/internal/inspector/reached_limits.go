@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
-	"github.com/flotillakv/flotilla/internal/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
 )
 

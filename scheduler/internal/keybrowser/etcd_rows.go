@@ -18,7 +18,7 @@ const maxTailBytes = 64 << 20
 var errUnreadable = errcode.New(errcode.FailedPrecondition, "an etcd keyspace cannot be shown: it is damaged, has the "+
 	"format of a later release, or has just had very large writes; try again, or read it with etcdctl")
 
-// etcdRows is a snapshot of a keyspace with etcd's API, as internal/etcdstore/FORMAT.md describes it.
+// etcdRows is a snapshot of a keyspace with etcd's API, as etcd/etcdstore/FORMAT.md describes it.
 // That package builds on the cluster, so the scheduler does not import it. The keys of rows lack the
 // keyspace's prefix here.
 type etcdRows struct {

@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
-	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/internal/feature"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/internal/probe"
 )
 
 // A member that has lost its directory looks like one that starts for the first time. etcd would

@@ -13,7 +13,7 @@ import (
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )

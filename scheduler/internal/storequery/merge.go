@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
-	"github.com/flotillakv/flotilla/internal/closedpb"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 

@@ -17,8 +17,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/closedpb"
-	"github.com/flotillakv/flotilla/internal/inspectpb"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
+	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 )

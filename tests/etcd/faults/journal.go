@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// This file decodes the rows of internal/etcdstore/FORMAT.md by itself. With the gateways' decoder,
+// This file decodes the rows of etcd/etcdstore/FORMAT.md by itself. With the gateways' decoder,
 // a bug would change the expected events along with the delivered ones.
 
 // The first bytes of the keys of some rows.

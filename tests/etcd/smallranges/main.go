@@ -5,7 +5,7 @@ package main
 
 import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/cli"
-	"github.com/flotillakv/flotilla/internal/etcdstore"
+	"github.com/flotillakv/flotilla/etcd/etcdstore"
 )
 
 func main() {

@@ -76,8 +76,8 @@ func generate(source, dir, solution string) error {
 
 // top lists what belongs to the product at the root of its source. Anything else there, such as a
 // class's work, stays out of the module.
-var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd complaint console datadir deploy docs embedded engine env examples
-	gateway internal kv logging network probe proto quantity raft raftstore scheduler security snap testcluster tests`)
+var top = strings.Fields(`CHANGELOG.md CONTRIBUTING.md LICENSE README.md SECURITY.md go.mod go.sum backup cmd console deploy docs embedded engine env etcd examples
+	gateway internal kv logging network proto quantity raft raftstore scheduler security snap testcluster tests`)
 
 // read returns the code and the pages of the source's main module, with Unix line ends.
 func read(source fs.FS) (files, error) {

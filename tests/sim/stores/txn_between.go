@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/closedpb"
-	"github.com/flotillakv/flotilla/internal/waitgraph"
-	"github.com/flotillakv/flotilla/internal/waitpb"
+	"github.com/flotillakv/flotilla/internal/pb/closedpb"
+	"github.com/flotillakv/flotilla/internal/pb/waitpb"
+	"github.com/flotillakv/flotilla/kv/waitgraph"
 )
 
 // Stores call each other for closed times, follower reads and deadlocks. These calls suffer from

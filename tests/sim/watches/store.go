@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/closedtime"
 	"github.com/flotillakv/flotilla/kv/backend"
+	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/tests/feed"
 	"github.com/flotillakv/flotilla/kv/txn"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/survivor"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )

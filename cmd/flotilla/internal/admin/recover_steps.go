@@ -13,8 +13,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/phrase"
-	"github.com/flotillakv/flotilla/internal/survivor"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 const (

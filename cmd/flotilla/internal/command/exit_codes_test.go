@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
-	"github.com/flotillakv/flotilla/complaint"
-	"github.com/flotillakv/flotilla/datadir"
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/complaint"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/kv/request"

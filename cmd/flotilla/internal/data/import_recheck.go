@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 

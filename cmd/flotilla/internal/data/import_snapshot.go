@@ -10,7 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
-	"github.com/flotillakv/flotilla/internal/etcdsnapshot"
+	"github.com/flotillakv/flotilla/etcd/etcdsnapshot"
 )
 
 func (im *importer) fromSnapshot(ctx context.Context, prefix []byte) error {

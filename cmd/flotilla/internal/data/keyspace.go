@@ -8,8 +8,8 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/otherhalf"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )

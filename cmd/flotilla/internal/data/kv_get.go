@@ -10,8 +10,8 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
-	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/otherhalf"
 )
 
 func kvGet(con *command.Console, f *kvFlags) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/etcdsource"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // importer holds the flags of kv import.

@@ -11,8 +11,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/etcdsnapshot"
+	"github.com/flotillakv/flotilla/etcd/etcdsnapshot"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // Snapshot is like a Reader, for a snapshot file. The times of its leases count from its creation.

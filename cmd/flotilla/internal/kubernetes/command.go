@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/canstop"
+	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/canstop"
+	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 )
 
 const roundPause = time.Second

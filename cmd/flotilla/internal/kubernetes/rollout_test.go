@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/canstop"
+	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 )
 
 // ServeHTTP stands in for Kubernetes, which here replaces a deleted pod at once.

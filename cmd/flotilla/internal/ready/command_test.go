@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/probe"
+	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
-	"github.com/flotillakv/flotilla/complaint"
+	"github.com/flotillakv/flotilla/internal/complaint"
 )
 
 // locate adds the origin of the value to each validation error. It drops errors that involve a key

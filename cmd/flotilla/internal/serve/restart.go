@@ -11,7 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/datadir"
+	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/kv/node"

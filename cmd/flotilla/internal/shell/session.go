@@ -11,8 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/script"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/transaction"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/otherhalf"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/otherhalf"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/lineedit"
-	"github.com/flotillakv/flotilla/internal/bulk"
-	"github.com/flotillakv/flotilla/internal/otherhalf"
+	"github.com/flotillakv/flotilla/kv/bulk"
+	"github.com/flotillakv/flotilla/kv/otherhalf"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 const (

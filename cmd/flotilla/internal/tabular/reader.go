@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/quantity"
 )

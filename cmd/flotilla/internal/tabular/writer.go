@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/internal/bulk"
+	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
 // Excel's limits. It drops what exceeds them.

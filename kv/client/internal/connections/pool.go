@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/extpb"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 	"github.com/flotillakv/flotilla/proto/kind"

@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // forCAS is set in every raw write. Without it, TiKV and stores of 0.6.0 let a concurrent

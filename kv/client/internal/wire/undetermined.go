@@ -5,7 +5,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 
-	"github.com/flotillakv/flotilla/internal/extpb"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
 )
 

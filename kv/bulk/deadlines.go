@@ -1,0 +1,37 @@
+package bulk
+
+import (
+	"context"
+
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/client"
+)
+
+// InForce reports whether the cluster has begun to use the level of a feature.
+func (c Cluster) InForce(ctx context.Context, f feature.Feature) (inForce bool, err error) {
+	err = Retry(ctx, func() error {
+		described, err := c.Scheduler.GetClusterConfig(ctx)
+		inForce = err == nil && f.In(extpb.Cluster(described).LevelInForce())
+		return err
+	})
+	return inForce, err
+}
+
+// HasDeadlines reports whether a transactional key in [from, to) has a deadline as of at. It reads
+// the keys up to the first such one, unless the cluster cannot have any.
+func (c Cluster) HasDeadlines(ctx context.Context, at client.Timestamp, from, to []byte, l *Limiter) (bool, error) {
+	if possible, err := c.InForce(ctx, feature.Deadlines); !possible {
+		return false, err
+	}
+
+	for row, err := range c.rows(ctx, at, client.Scan{From: from, To: to, KeyOnly: true}) {
+		if err == nil {
+			err = l.Wait(ctx, row.Size())
+		}
+		if err != nil || row.Deadline != 0 {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
