@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/frames"
@@ -137,18 +138,18 @@ type written struct {
 	ended  func() bool
 }
 
-func (c *closing) beginPrewrite(store, start uint64, protocol txn.Protocol, key, value string) *written {
+func (c *closing) beginPrewrite(store, start uint64, protocol percolator.Protocol, key, value string) *written {
 	w, ref := &written{}, c.refAt(store, key)
 	w.ended = c.task(func() {
-		w.commit, w.err = c.kvs[store].Prewrite(c.t.Context(), ref, txn.Prewrite{
+		w.commit, w.err = c.kvs[store].Prewrite(c.t.Context(), ref, percolator.Prewrite{
 			Start: start, Primary: []byte(key), TTL: 3000, Protocol: protocol,
-			Mutations: []txn.Mutation{{Op: txn.Put, Key: []byte(key), Value: []byte(value)}},
+			Mutations: []percolator.Mutation{{Op: percolator.Put, Key: []byte(key), Value: []byte(value)}},
 		})
 	})
 	return w
 }
 
-func (c *closing) prewrite(store, start uint64, protocol txn.Protocol, key, value string) (commit uint64) {
+func (c *closing) prewrite(store, start uint64, protocol percolator.Protocol, key, value string) (commit uint64) {
 	c.t.Helper()
 	w := c.beginPrewrite(store, start, protocol, key, value)
 	c.until("a prewrite", w.ended)
@@ -159,7 +160,7 @@ func (c *closing) prewrite(store, start uint64, protocol txn.Protocol, key, valu
 // commit writes a key in one phase.
 func (c *closing) commit(store uint64, key, value string) (at uint64) {
 	c.t.Helper()
-	at = c.prewrite(store, c.timestamp(), txn.OnePhase, key, value)
+	at = c.prewrite(store, c.timestamp(), percolator.OnePhase, key, value)
 	c.last = max(c.last, at)
 	return at
 }
@@ -216,7 +217,7 @@ func (c *closing) closeAll() (at uint64) {
 	c.t.Helper()
 	at = c.timestamp()
 	c.until("all replicas closed", func() bool {
-		oldest := txn.Newest
+		oldest := percolator.Newest
 		for _, n := range c.nodes {
 			oldest = min(oldest, c.kvs[n.id].SafeTime(nil, nil))
 		}
@@ -235,10 +236,10 @@ func TestClosedTimeFollowersAnswerLikeTheLeader(t *testing.T) {
 	c := newClosing(t, 3, oneRegion)
 	first := c.commit(1, "a", "1")
 	c.commit(1, "b", "2")
-	c.prewrite(1, c.timestamp(), txn.TwoPhase, "c", "3")
+	c.prewrite(1, c.timestamp(), percolator.TwoPhase, "c", "3")
 	closed := c.closeAll()
 	c.commit(1, "a", "4")
-	c.prewrite(1, c.timestamp(), txn.Async, "d", "5")
+	c.prewrite(1, c.timestamp(), percolator.Async, "d", "5")
 	answers := func(store uint64, ref region.Ref, at uint64) (text string) {
 		c.until("the reads", c.task(func() {
 			kv, read := c.kvs[store], txn.Read{At: at}
@@ -251,7 +252,7 @@ func TestClosedTimeFollowersAnswerLikeTheLeader(t *testing.T) {
 		}))
 		return text
 	}
-	for _, at := range []uint64{first - 1, first, closed, c.timestamp() + 1, txn.Newest} {
+	for _, at := range []uint64{first - 1, first, closed, c.timestamp() + 1, percolator.Newest} {
 		asks, want := c.asks, answers(1, firstRef, at)
 		require.Contains(t, want, "<nil> <nil>")
 		for store := range uint64(3) {
@@ -280,7 +281,7 @@ func TestClosedTimeEndsStaleReadsOnlyOnFollowers(t *testing.T) {
 	c.raise("k", at)
 	c.until("the floor", func() bool { return c.nodes[1].status().Applied == c.nodes[0].status().Applied })
 	_, err = c.get(2, asStale, closed, "k")
-	errorAs[*txn.TooOld](t, err)
+	errorAs[*percolator.TooOld](t, err)
 }
 
 // A leader does not send its commit index for its own sake until the next heartbeat.
@@ -305,12 +306,12 @@ func TestClosedTimeAndQuestionsLiftCalculatedCommits(t *testing.T) {
 	c.commit(1, "k", "old")
 	start := c.timestamp()
 	closed := c.closeAll()
-	require.Greater(t, c.prewrite(1, start, txn.OnePhase, "a", "v"), closed)
+	require.Greater(t, c.prewrite(1, start, percolator.OnePhase, "a", "v"), closed)
 
 	c.timestamp()
 	read := c.timestamp()
 	c.requireGet("old", 2, asFollower, read, "k")
-	require.Greater(t, c.prewrite(1, start, txn.OnePhase, "k", "new"), read)
+	require.Greater(t, c.prewrite(1, start, percolator.OnePhase, "k", "new"), read)
 }
 
 func TestClosedTimeAndQuestionsWaitForAFlight(t *testing.T) {
@@ -319,7 +320,7 @@ func TestClosedTimeAndQuestionsWaitForAFlight(t *testing.T) {
 	c.commit(1, "other", "v")
 	c.closeAll()
 	c.lost = func(m *raft_serverpb.RaftMessage) bool { return m.Message.MsgType == eraftpb.MessageType_MsgAppend }
-	w := c.beginPrewrite(1, c.timestamp(), txn.OnePhase, "k", "new")
+	w := c.beginPrewrite(1, c.timestamp(), percolator.OnePhase, "k", "new")
 	c.pass(4 * pullTicks)
 	closed, at := c.closedOn(2, "k"), c.timestamp()
 	waiting := c.beginGet(2, asFollower(firstRef), at, "k")
@@ -359,7 +360,7 @@ func TestClosedTimeWaitsOnlyOnceForAFlight(t *testing.T) {
 	c.commit(1, "a", "old")
 	c.closeAll()
 	c.lost = func(m *raft_serverpb.RaftMessage) bool { return m.RegionId == source }
-	c.beginPrewrite(1, c.timestamp(), txn.OnePhase, "a", "new")
+	c.beginPrewrite(1, c.timestamp(), percolator.OnePhase, "a", "new")
 	c.pass(4 * pullTicks)
 	c.now = c.now.Add(c.config.TickInterval.Std()) // the last round is too old to be shared
 	pulled := c.task(func() {
@@ -528,7 +529,7 @@ func TestClosedTimeOfAMergedRegionBeginsAnew(t *testing.T) {
 	c.pass(2 * pullTicks)
 	require.Greater(t, c.kvs[3].SafeTime([]byte("n"), nil), start, "the target is ahead of the source")
 	require.Less(t, c.kvs[3].SafeTime([]byte("a"), []byte("n")), start)
-	least := c.prewrite(1, start, txn.Async, "a", "new")
+	least := c.prewrite(1, start, percolator.Async, "a", "new")
 
 	c.older[2], c.nodes[1].lags = true, true // the target's leader cannot finish the merge
 	c.begin(source, target)
@@ -543,7 +544,7 @@ func TestClosedTimeOfAMergedRegionBeginsAnew(t *testing.T) {
 	c.closeAll()
 	for _, n := range c.nodes {
 		_, err := c.get(n.id, asStale, least, "a")
-		errorAs[*txn.Locked](t, err)
+		errorAs[*percolator.Locked](t, err)
 	}
 }
 
@@ -596,7 +597,7 @@ func TestClosedTimeIsResolvedUpToTheOldestLock(t *testing.T) {
 	resolved, _ := c.kvs[2].ResolvedTime()
 	require.GreaterOrEqual(t, resolved, closed)
 	start := c.timestamp()
-	c.prewrite(1, start, txn.TwoPhase, "k", "v")
+	c.prewrite(1, start, percolator.TwoPhase, "k", "v")
 	c.closeAll()
 	resolved, _ = c.kvs[2].ResolvedTime()
 	require.Equal(t, start, resolved)

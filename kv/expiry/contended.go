@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -61,9 +62,9 @@ func (e *Expirer) deleteContended(ctx context.Context, ref region.Ref, user []by
 }
 
 // lock waits until ctx ends. All attempts have one start, and so keep their place in the key's queue.
-func (e *Expirer) lock(ctx context.Context, ref region.Ref, start uint64, user []byte) (txn.LockResult, error) {
-	request := txn.PessimisticLock{
-		Start: start, ForUpdate: start, Primary: user, Keys: []txn.LockKey{{Key: user}},
+func (e *Expirer) lock(ctx context.Context, ref region.Ref, start uint64, user []byte) (percolator.LockResult, error) {
+	request := percolator.PessimisticLock{
+		Start: start, ForUpdate: start, Primary: user, Keys: []percolator.LockKey{{Key: user}},
 		TTL: uint64(lockTTL.Milliseconds()), Force: true,
 	}
 	for {
@@ -73,12 +74,12 @@ func (e *Expirer) lock(ctx context.Context, ref region.Ref, start uint64, user [
 		}
 		timeout, ok := errors.AsType[*lockwait.Timeout](err)
 		if !ok {
-			return txn.LockResult{}, err
+			return percolator.LockResult{}, err
 		}
 
 		now, err := e.o.Timestamp(ctx)
 		if err != nil {
-			return txn.LockResult{}, err
+			return percolator.LockResult{}, err
 		}
 		e.o.Resolve(ctx, txnwire.LockInfo(&timeout.Locked), now)
 	}

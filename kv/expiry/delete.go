@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -129,11 +130,11 @@ func (e *Expirer) confirm(user []byte, deadline, now uint64) bool {
 // commit deletes keys in one phase. forUpdate is that of their pessimistic lock, or 0.
 func (e *Expirer) commit(ctx context.Context, ref region.Ref, start, forUpdate uint64, due []txn.Pair) error {
 	// Without MaxCommit, the prewrite fails instead of falling back to two phases.
-	p := txn.Prewrite{Start: start, ForUpdate: forUpdate, Primary: due[0].Key, Protocol: txn.OnePhase}
+	p := percolator.Prewrite{Start: start, ForUpdate: forUpdate, Primary: due[0].Key, Protocol: percolator.OnePhase}
 	for _, pair := range due {
-		m := txn.Mutation{Op: txn.Delete, Key: pair.Key}
+		m := percolator.Mutation{Op: percolator.Delete, Key: pair.Key}
 		if forUpdate != 0 {
-			m.Check, m.LockedAt = txn.CheckLock, forUpdate
+			m.Check, m.LockedAt = percolator.CheckLock, forUpdate
 		}
 		p.Mutations = append(p.Mutations, m)
 	}
@@ -150,11 +151,11 @@ func (e *Expirer) commit(ctx context.Context, ref region.Ref, start, forUpdate u
 
 // keysInUse returns the user keys on which a prewrite has met locks or conflicts, in order.
 func keysInUse(err error) (users [][]byte) {
-	all, _ := errors.AsType[txn.KeyErrors](err)
+	all, _ := errors.AsType[percolator.KeyErrors](err)
 	for _, err := range all {
-		if locked, ok := errors.AsType[*txn.Locked](err); ok {
+		if locked, ok := errors.AsType[*percolator.Locked](err); ok {
 			users = append(users, locked.Key)
-		} else if conflict, ok := errors.AsType[*txn.WriteConflict](err); ok {
+		} else if conflict, ok := errors.AsType[*percolator.WriteConflict](err); ok {
 			if conflict.RolledBack { // a range deletion has ended the whole transaction
 				return nil
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 func numbered(prefix string, from, to int) (keys []string) {
@@ -97,7 +97,7 @@ func (h hourAhead) Now() time.Time { return h.Coroutines.Now().Add(time.Hour) }
 func TestARenewalThatHoldsItsLockPastTheDeadlineWins(t *testing.T) {
 	s := newStore(t, IndexBytes)
 	s.put(time.Second, "key", "other")
-	start, commit := s.prewrite(txn.TwoPhase, time.Minute, "key"), s.timestamp()
+	start, commit := s.prewrite(percolator.TwoPhase, time.Minute, "key"), s.timestamp()
 	s.pass(2 * time.Second)
 	require.Equal(t, map[string]bool{"key": true}, s.keys())
 

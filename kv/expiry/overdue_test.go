@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // The store implements txn.Deadlines.
@@ -77,7 +78,7 @@ func TestACurrentReadWaitsForAnOverdueKeyAndNeverHidesIt(t *testing.T) {
 			requireSeen(true, early)
 
 			s.pass(2 * time.Second)
-			current, newest := txn.Read{At: s.timestamp(), Current: true}, txn.Read{At: txn.Newest, Current: true}
+			current, newest := txn.Read{At: s.timestamp(), Current: true}, txn.Read{At: percolator.Newest, Current: true}
 			for _, r := range []txn.Read{current, newest} {
 				_, err := attempt(r)
 				require.ErrorAs(t, err, new(*txn.Overdue))
@@ -90,7 +91,7 @@ func TestACurrentReadWaitsForAnOverdueKeyAndNeverHidesIt(t *testing.T) {
 			s.kept, s.follows = false, false
 			s.pass(time.Second)
 			_, err := attempt(current)
-			require.ErrorAs(t, err, new(*txn.WriteConflict), "the snapshot has the key")
+			require.ErrorAs(t, err, new(*percolator.WriteConflict), "the snapshot has the key")
 			requireSeen(false, newest)
 			requireSeen(false, txn.Read{At: s.timestamp(), Current: true})
 
@@ -112,8 +113,8 @@ func TestACopyHasOverdueKeys(t *testing.T) {
 func TestInsertsAndLocksWaitForAnOverdueKey(t *testing.T) {
 	for name, write := range map[string]func(context.Context, *store) error{
 		"insert": func(ctx context.Context, s *store) error {
-			_, err := s.o.KV.Prewrite(ctx, s.ref, txn.Prewrite{
-				Start: s.timestamp(), Primary: late, Mutations: []txn.Mutation{{Op: txn.Insert, Key: late}},
+			_, err := s.o.KV.Prewrite(ctx, s.ref, percolator.Prewrite{
+				Start: s.timestamp(), Primary: late, Mutations: []percolator.Mutation{{Op: percolator.Insert, Key: late}},
 			})
 			return err
 		},
@@ -133,8 +134,8 @@ func TestInsertsAndLocksWaitForAnOverdueKey(t *testing.T) {
 }
 
 func (s *store) lockLate(ctx context.Context, start uint64) error {
-	_, err := s.o.KV.PessimisticLock(ctx, s.ref, txn.PessimisticLock{
-		Start: start, ForUpdate: s.timestamp(), Primary: late, Keys: []txn.LockKey{{Key: late}}, Current: true,
+	_, err := s.o.KV.PessimisticLock(ctx, s.ref, percolator.PessimisticLock{
+		Start: start, ForUpdate: s.timestamp(), Primary: late, Keys: []percolator.LockKey{{Key: late}}, Current: true,
 	})
 	return err
 }
@@ -157,7 +158,7 @@ func TestOneClockThatIsAheadDelaysNoRead(t *testing.T) {
 			s.world.SetNow(s.world.Now().Add(max(-schedulerAhead, 0)))
 			s.pass(time.Second)
 
-			for _, at := range []uint64{s.timestamp(), txn.Newest} {
+			for _, at := range []uint64{s.timestamp(), percolator.Newest} {
 				s.run(func(ctx context.Context) error {
 					_, found, err := s.o.KV.Get(ctx, s.ref, txn.Read{At: at, Current: true}, late)
 					require.True(t, found)

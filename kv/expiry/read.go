@@ -5,7 +5,7 @@ import (
 	"cmp"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // stepKeys is how many keys the Expirer reads before it turns to other work. That takes milliseconds.
@@ -43,7 +43,7 @@ func (e *Expirer) visit(from, to []byte, limit int, f func([]byte, uint64)) (las
 	view := e.o.Engine.Snapshot()
 	defer view.Close()
 
-	cursor := mvcc.NewCursor(view, from, to, txn.Newest, false)
+	cursor := mvcc.NewCursor(view, from, to, percolator.Newest, false)
 	for ; count < limit && cursor.Next(); count++ {
 		key, version := cursor.Key()
 		last = append(last[:0], key...)

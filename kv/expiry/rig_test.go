@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -93,10 +94,10 @@ func (s *store) pass(d time.Duration) {
 }
 
 // prewrite puts keys with a time to live, and returns the transaction's start.
-func (s *store) prewrite(protocol txn.Protocol, ttl time.Duration, keys ...string) uint64 {
-	p := txn.Prewrite{Start: s.timestamp(), Primary: []byte(keys[0]), Protocol: protocol, Unchecked: true}
+func (s *store) prewrite(protocol percolator.Protocol, ttl time.Duration, keys ...string) uint64 {
+	p := percolator.Prewrite{Start: s.timestamp(), Primary: []byte(keys[0]), Protocol: protocol, Unchecked: true}
 	for _, key := range keys {
-		p.Mutations = append(p.Mutations, txn.Mutation{Key: []byte(key), TTL: uint64(ttl.Milliseconds())})
+		p.Mutations = append(p.Mutations, percolator.Mutation{Key: []byte(key), TTL: uint64(ttl.Milliseconds())})
 	}
 	s.run(func(ctx context.Context) error {
 		_, err := s.o.KV.Prewrite(ctx, s.ref, p)
@@ -105,12 +106,12 @@ func (s *store) prewrite(protocol txn.Protocol, ttl time.Duration, keys ...strin
 	return p.Start
 }
 
-func (s *store) put(ttl time.Duration, keys ...string) { s.prewrite(txn.OnePhase, ttl, keys...) }
+func (s *store) put(ttl time.Duration, keys ...string) { s.prewrite(percolator.OnePhase, ttl, keys...) }
 
 func (s *store) keys() map[string]bool {
 	present := map[string]bool{}
 	s.run(func(ctx context.Context) error {
-		pairs, err := s.o.KV.Scan(ctx, s.ref, txn.Read{At: txn.Newest, ReadCommitted: true}, txn.Scan{Limit: 100_000})
+		pairs, err := s.o.KV.Scan(ctx, s.ref, txn.Read{At: percolator.Newest, ReadCommitted: true}, txn.Scan{Limit: 100_000})
 		for _, p := range pairs {
 			present[string(p.Key)] = true
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/fsck"
@@ -93,7 +94,7 @@ func visitPages(next func(from []byte) ([]raw.Pair, error), from []byte, visit f
 // committed reads the newest values that transactions have committed.
 func committed(ctx context.Context, b *local.Backend, ref region.Ref, from []byte) (pairs []raw.Pair, err error) {
 	kv := txn.New(b, txn.Options{Locks: memlock.NewTable(0)})
-	rows, err := kv.Scan(ctx, ref, txn.Read{At: txn.Newest, ReadCommitted: true}, txn.Scan{Start: from, Limit: rowsAtOnce})
+	rows, err := kv.Scan(ctx, ref, txn.Read{At: percolator.Newest, ReadCommitted: true}, txn.Scan{Start: from, Limit: rowsAtOnce})
 	for _, row := range rows {
 		pairs = append(pairs, raw.Pair{Key: row.Key, Value: row.Value})
 	}

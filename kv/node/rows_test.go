@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -35,14 +36,14 @@ func TestRowsOfARegion(t *testing.T) {
 		} else {
 			r.StartKey, r.EndKey = mvcc.EncodeKey(r.StartKey), mvcc.EncodeKey(r.EndKey)
 			kv := txn.New(b, txn.Options{Locks: memlock.NewTable(0)})
-			p, keys := txn.Prewrite{Start: 5, Primary: keyOf(0), TTL: 1000}, [][]byte{}
+			p, keys := percolator.Prewrite{Start: 5, Primary: keyOf(0), TTL: 1000}, [][]byte{}
 			for i := range rows {
-				p.Mutations, keys = append(p.Mutations, txn.Mutation{Key: keyOf(i), Value: keyOf(i)}), append(keys, keyOf(i))
+				p.Mutations, keys = append(p.Mutations, percolator.Mutation{Key: keyOf(i), Value: keyOf(i)}), append(keys, keyOf(i))
 			}
 			require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, p)))
 			_, err := kv.Commit(t.Context(), ref, 5, 6, keys)
 			require.NoError(t, err)
-			p = txn.Prewrite{Start: 7, Primary: keyOf(20), TTL: 1000, Mutations: []txn.Mutation{{Key: keyOf(20), Value: []byte("not committed")}}}
+			p = percolator.Prewrite{Start: 7, Primary: keyOf(20), TTL: 1000, Mutations: []percolator.Mutation{{Key: keyOf(20), Value: []byte("not committed")}}}
 			require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, p)))
 		}
 		at := 10

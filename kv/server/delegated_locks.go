@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/request"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -19,7 +19,7 @@ import (
 // transaction. Their primary keys may be on any store.
 type DelegateFunc func(ctx context.Context, locks []*kvrpcpb.LockInfo) (alive bool, err error)
 
-// resolveDelegated ends a transaction's locks on some keys, or returns one of them as *txn.Locked
+// resolveDelegated ends a transaction's locks on some keys, or returns one of them as *percolator.Locked
 // if the transaction is alive. The caller only selects the locks: their primary keys and their
 // times to live come from the region.
 func (s *Server) resolveDelegated(ctx context.Context, ref region.Ref, start uint64, keys [][]byte) error {
@@ -27,7 +27,7 @@ func (s *Server) resolveDelegated(ctx context.Context, ref region.Ref, start uin
 		return request.Invalidf("a delegated resolution needs 1 to %d keys, not %d", keyspace.MaxDelegatedKeys, len(keys))
 	}
 
-	var held []txn.Locked
+	var held []percolator.Locked
 	for _, key := range keys {
 		found, err := s.o.Txn.ScanLocks(ctx, ref, start, key, base.NextKey(key), 1)
 		if err != nil {

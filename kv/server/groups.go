@@ -7,7 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/workers"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // groups gather the small commands of one frame by the region they are for. A group of
@@ -118,7 +118,7 @@ func (g *groups) change(c call, commits bool) *txnGroup {
 // addGet puts a get into a group for the current call.
 func (g *groups) addGet(c *incoming) {
 	l, kind := g.byRegion[g.call.ref.Region], 0
-	if c.single.at == txn.Newest { // such a view records no read time
+	if c.single.at == percolator.Newest { // such a view records no read time
 		kind = 1
 	}
 	if group := l.gets[kind]; group == nil || group.call != g.call || group.commands[0].kind != c.kind || len(group.commands) == groupGets {

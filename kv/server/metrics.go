@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/flotillakv/flotilla/kv/internal/figures"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // Metrics holds the metrics of a server. A family has TiKV's name if it has the same meaning.
@@ -22,7 +22,7 @@ type Metrics struct {
 	prewrite  groupMetric
 	commit    groupMetric
 
-	prewrites [txn.OnePhase + 1]prometheus.Counter // by protocol
+	prewrites [percolator.OnePhase + 1]prometheus.Counter // by protocol
 	fallbacks prometheus.Counter
 }
 
@@ -58,7 +58,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		Name: "flotilla_txn_prewrites_total",
 		Help: "Successful prewrites, by protocol: two_phase, async, one_phase, or fallback (to two phases from one of the others).",
 	}, []string{"protocol"})
-	for protocol, name := range [...]string{txn.TwoPhase: "two_phase", txn.Async: "async", txn.OnePhase: "one_phase"} {
+	for protocol, name := range [...]string{percolator.TwoPhase: "two_phase", percolator.Async: "async", percolator.OnePhase: "one_phase"} {
 		m.prewrites[protocol] = prewrites.WithLabelValues(name)
 	}
 	m.fallbacks = prewrites.WithLabelValues("fallback")

@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -47,7 +47,7 @@ func (r reader) pessimisticRollback(ctx context.Context, req *kvrpcpb.Pessimisti
 
 func (r reader) checkTxnStatus(ctx context.Context, req *kvrpcpb.CheckTxnStatusRequest) (*kvrpcpb.CheckTxnStatusResponse, error) {
 	status, err := r.status(ctx, statusCheckOf(req))
-	if status.Lock != nil && req.CurrentTs == txn.Newest {
+	if status.Lock != nil && req.CurrentTs == percolator.Newest {
 		return nil, keyspace.Denied.Errorf("a user who may only read cannot end transaction %d before it has expired: "+
 			"wait, or ask an administrator to run flotilla txn end", req.LockTs)
 	}
@@ -55,8 +55,8 @@ func (r reader) checkTxnStatus(ctx context.Context, req *kvrpcpb.CheckTxnStatusR
 }
 
 func (r reader) cleanup(ctx context.Context, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
-	status, err := r.status(ctx, txn.CheckStatus{
-		Primary: req.Key, Start: req.StartVersion, Now: cmp.Or(req.CurrentTs, txn.Newest), RollbackIfNotExist: true,
+	status, err := r.status(ctx, percolator.CheckStatus{
+		Primary: req.Key, Start: req.StartVersion, Now: cmp.Or(req.CurrentTs, percolator.Newest), RollbackIfNotExist: true,
 	})
 	if status.Lock != nil {
 		return nil, status.Lock
@@ -85,11 +85,11 @@ func (r reader) checkSecondaryLocks(ctx context.Context, req *kvrpcpb.CheckSecon
 
 // status returns the status of a transaction. If the check claims that the transaction is over, the
 // store first tries to end it.
-func (r reader) status(ctx context.Context, c txn.CheckStatus) (txn.Status, error) {
+func (r reader) status(ctx context.Context, c percolator.CheckStatus) (percolator.Status, error) {
 	status, err := r.readStatus(ctx, c)
 	if lock := lockIn(status, err); lock != nil && claimedAge(c) > lock.Lock.TTL {
 		if _, err := r.s.delegate(ctx, txnwire.LockInfo(lock)); err != nil {
-			return txn.Status{}, err
+			return percolator.Status{}, err
 		}
 		status, err = r.readStatus(ctx, c)
 	}
@@ -104,14 +104,14 @@ func (r reader) status(ctx context.Context, c txn.CheckStatus) (txn.Status, erro
 
 	// A mismatch is reported only if a writer would get it too. Clients fail at any other.
 	if err != nil && c.VerifyPrimary && (c.Pessimistic || lock.Lock.Kind != mvcc.Pessimistic) {
-		return txn.Status{}, err
+		return percolator.Status{}, err
 	}
 	return liveStatus(c, lock, status.Action), nil
 }
 
 // statusWithoutPrimary serves a caller who claims to have met an expired lock whose primary key has
 // no trace of the transaction. The request does not say where that lock is.
-func (r reader) statusWithoutPrimary(ctx context.Context, c txn.CheckStatus) (txn.Status, error) {
+func (r reader) statusWithoutPrimary(ctx context.Context, c percolator.CheckStatus) (percolator.Status, error) {
 	// A failure leaves the transaction undecided, which the response below allows for.
 	_, _ = r.s.resolveAnywhere(ctx, c.Start, c.Primary, r.keys)
 
@@ -123,18 +123,18 @@ func (r reader) statusWithoutPrimary(ctx context.Context, c txn.CheckStatus) (tx
 	// client-go would repeat the request without a pause after TxnNotFound. It may pass the lock
 	// instead: the check counts as a read of the primary key, so the transaction can only commit
 	// after the caller's timestamp.
-	action := txn.NoAction
+	action := percolator.NoAction
 	if c.Caller != 0 {
-		action = txn.MinCommitPushed
+		action = percolator.MinCommitPushed
 	}
-	awaited := &txn.Locked{Key: c.Primary, Lock: mvcc.Lock{Kind: mvcc.Put, Start: c.Start, Primary: c.Primary, TTL: 1}}
+	awaited := &percolator.Locked{Key: c.Primary, Lock: mvcc.Lock{Kind: mvcc.Put, Start: c.Start, Primary: c.Primary, TTL: 1}}
 	return liveStatus(c, awaited, action), nil
 }
 
 // readStatus makes a check that can end no lock and writes no rollback; gate's isNeutral says why.
 // For a pessimistic lock, RollbackIfNotExist changes only the response.
-func (r reader) readStatus(ctx context.Context, c txn.CheckStatus) (txn.Status, error) {
-	return r.s.o.Txn.CheckStatus(ctx, r.ref, txn.CheckStatus{
+func (r reader) readStatus(ctx context.Context, c percolator.CheckStatus) (percolator.Status, error) {
+	return r.s.o.Txn.CheckStatus(ctx, r.ref, percolator.CheckStatus{
 		Primary: c.Primary, Start: c.Start, Caller: c.Caller,
 		Pessimistic: true, VerifyPrimary: true, RollbackIfNotExist: c.RollbackIfNotExist && c.Pessimistic,
 	})
@@ -145,24 +145,24 @@ const recheckMillis = 1000
 
 // liveStatus returns the status of a transaction that has not ended. Clients compare the time to live
 // with their own time, and must not conclude that they can end the transaction.
-func liveStatus(c txn.CheckStatus, lock *txn.Locked, action txn.Action) txn.Status {
-	if age := claimedAge(c); age > lock.Lock.TTL && c.Now != txn.Newest {
+func liveStatus(c percolator.CheckStatus, lock *percolator.Locked, action percolator.Action) percolator.Status {
+	if age := claimedAge(c); age > lock.Lock.TTL && c.Now != percolator.Newest {
 		lock.Lock.TTL = age + recheckMillis
 	}
-	return txn.Status{TTL: lock.Lock.TTL, Action: action, Lock: lock}
+	return percolator.Status{TTL: lock.Lock.TTL, Action: action, Lock: lock}
 }
 
 // claimedAge returns the age of a transaction by the caller's time, in milliseconds.
-func claimedAge(c txn.CheckStatus) uint64 {
+func claimedAge(c percolator.CheckStatus) uint64 {
 	return base.Physical(max(c.Now, c.Start)) - base.Physical(c.Start)
 }
 
 // lockIn returns the lock that a status check has found, or nil.
-func lockIn(status txn.Status, err error) *txn.Locked {
-	if other, ok := errors.AsType[*txn.PrimaryMismatch](err); ok {
-		return &txn.Locked{Key: other.Key, Lock: other.Lock}
+func lockIn(status percolator.Status, err error) *percolator.Locked {
+	if other, ok := errors.AsType[*percolator.PrimaryMismatch](err); ok {
+		return &percolator.Locked{Key: other.Key, Lock: other.Lock}
 	}
 	return status.Lock
 }
 
-func notFound(err error) bool { return errors.As(err, new(*txn.NotFound)) }
+func notFound(err error) bool { return errors.As(err, new(*percolator.NotFound)) }

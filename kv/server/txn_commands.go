@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/proto/decided"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -124,13 +125,13 @@ func (s *Server) KvPrewrite(ctx context.Context, req *kvrpcpb.PrewriteRequest) (
 
 // prewritten answers a prewrite with the commit time that the store has calculated. Without
 // one, both fields are 0, which tells the client to go on in two phases.
-func (s *Server) prewritten(asked txn.Protocol, commit uint64) *kvrpcpb.PrewriteResponse {
-	if asked != txn.TwoPhase && commit == 0 {
+func (s *Server) prewritten(asked percolator.Protocol, commit uint64) *kvrpcpb.PrewriteResponse {
+	if asked != percolator.TwoPhase && commit == 0 {
 		s.metrics.fallbacks.Inc()
 	} else {
 		s.metrics.prewrites[asked].Inc()
 	}
-	if asked == txn.OnePhase {
+	if asked == percolator.OnePhase {
 		return &kvrpcpb.PrewriteResponse{OnePcCommitTs: commit}
 	}
 	return &kvrpcpb.PrewriteResponse{MinCommitTs: commit}
@@ -178,7 +179,7 @@ var kvCleanup = register(&command[*kvrpcpb.CleanupRequest, *kvrpcpb.CleanupRespo
 	unwrap: (*fromClient).GetCleanup, forReader: reader.cleanup,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
 		err := s.o.Txn.Cleanup(ctx, ref, req.StartVersion, req.Key, req.CurrentTs)
-		if committed := (*txn.Committed)(nil); errors.As(err, &committed) {
+		if committed := (*percolator.Committed)(nil); errors.As(err, &committed) {
 			return &kvrpcpb.CleanupResponse{CommitVersion: committed.Commit}, nil
 		}
 		return &kvrpcpb.CleanupResponse{}, err
@@ -193,7 +194,7 @@ var kvCleanup = register(&command[*kvrpcpb.CleanupRequest, *kvrpcpb.CleanupRespo
 
 func (s *Server) KvCleanup(ctx context.Context, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
 	response, err := unary(ctx, s, kvCleanup, req)
-	if s.endAsyncCommit(ctx, response.GetError().GetLocked(), cmp.Or(req.CurrentTs, txn.Newest)) {
+	if s.endAsyncCommit(ctx, response.GetError().GetLocked(), cmp.Or(req.CurrentTs, percolator.Newest)) {
 		return unary(ctx, s, kvCleanup, req)
 	}
 	return response, err

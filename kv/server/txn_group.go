@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 )
 
@@ -39,8 +40,8 @@ type txnGroup struct {
 type member struct {
 	id       uint64
 	request  *fromClient
-	protocol txn.Protocol // of a prewrite
-	outcome  *txn.Outcome // nil: it is served apart
+	protocol percolator.Protocol // of a prewrite
+	outcome  *txn.Outcome        // nil: it is served apart
 }
 
 // smallChange returns a prewrite or a commit that is small enough for a

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -224,16 +225,16 @@ func TestTheFateOfTransactions(t *testing.T) {
 // The numbers of the protocol and of kv/txn are the same where the server does not
 // translate them.
 func TestNumbersOfTheProtocol(t *testing.T) {
-	for theirs, ours := range map[kvrpcpb.Action]txn.Action{
-		kvrpcpb.Action_NoAction: txn.NoAction, kvrpcpb.Action_TTLExpireRollback: txn.TTLExpireRollback,
-		kvrpcpb.Action_LockNotExistRollback: txn.LockNotExistRollback, kvrpcpb.Action_MinCommitTSPushed: txn.MinCommitPushed,
-		kvrpcpb.Action_TTLExpirePessimisticRollback: txn.TTLExpirePessimisticRollback,
-		kvrpcpb.Action_LockNotExistDoNothing:        txn.LockNotExistDoNothing,
+	for theirs, ours := range map[kvrpcpb.Action]percolator.Action{
+		kvrpcpb.Action_NoAction: percolator.NoAction, kvrpcpb.Action_TTLExpireRollback: percolator.TTLExpireRollback,
+		kvrpcpb.Action_LockNotExistRollback: percolator.LockNotExistRollback, kvrpcpb.Action_MinCommitTSPushed: percolator.MinCommitPushed,
+		kvrpcpb.Action_TTLExpirePessimisticRollback: percolator.TTLExpirePessimisticRollback,
+		kvrpcpb.Action_LockNotExistDoNothing:        percolator.LockNotExistDoNothing,
 	} {
 		require.EqualValues(t, theirs, ours)
 	}
-	for theirs, ours := range map[kvrpcpb.Assertion]txn.Assertion{
-		kvrpcpb.Assertion_None: txn.NoAssertion, kvrpcpb.Assertion_Exist: txn.Exists, kvrpcpb.Assertion_NotExist: txn.NotExists,
+	for theirs, ours := range map[kvrpcpb.Assertion]percolator.Assertion{
+		kvrpcpb.Assertion_None: percolator.NoAssertion, kvrpcpb.Assertion_Exist: percolator.Exists, kvrpcpb.Assertion_NotExist: percolator.NotExists,
 	} {
 		require.EqualValues(t, theirs, ours)
 	}

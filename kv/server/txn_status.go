@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -16,15 +16,15 @@ import (
 // done so. The lock's primary key may be on any store.
 type ResolveFunc func(ctx context.Context, lock *kvrpcpb.LockInfo, now uint64) (ended bool)
 
-func statusCheckOf(req *kvrpcpb.CheckTxnStatusRequest) txn.CheckStatus {
-	return txn.CheckStatus{
+func statusCheckOf(req *kvrpcpb.CheckTxnStatusRequest) percolator.CheckStatus {
+	return percolator.CheckStatus{
 		Primary: req.PrimaryKey, Start: req.LockTs, Caller: req.CallerStartTs, Now: req.CurrentTs,
 		RollbackIfNotExist: req.RollbackIfNotExist, Pessimistic: req.ResolvingPessimisticLock, VerifyPrimary: req.VerifyIsPrimary,
 		TwoPhase: req.ForceSyncCommit,
 	}
 }
 
-func statusResponseOf(status txn.Status) *kvrpcpb.CheckTxnStatusResponse {
+func statusResponseOf(status percolator.Status) *kvrpcpb.CheckTxnStatusResponse {
 	return &kvrpcpb.CheckTxnStatusResponse{
 		LockTtl: status.TTL, CommitVersion: status.Commit, Action: kvrpcpb.Action(status.Action), LockInfo: txnwire.LockInfo(status.Lock),
 	}
@@ -33,13 +33,13 @@ func statusResponseOf(status txn.Status) *kvrpcpb.CheckTxnStatusResponse {
 // checkStatus serves CheckTxnStatus. TiKV's clients give up if the lock on a primary key names
 // another key, so the store resolves that lock for them once it has expired. It must not just roll
 // the lock back, because the key that the lock names may be committed.
-func (s *Server) checkStatus(ctx context.Context, ref region.Ref, c txn.CheckStatus) (txn.Status, error) {
+func (s *Server) checkStatus(ctx context.Context, ref region.Ref, c percolator.CheckStatus) (percolator.Status, error) {
 	status, err := s.o.Txn.CheckStatus(ctx, ref, c)
-	var other *txn.PrimaryMismatch
+	var other *percolator.PrimaryMismatch
 	if s.o.Resolve == nil || c.Pessimistic || !errors.As(err, &other) {
 		return status, err
 	}
-	if !s.o.Resolve(ctx, txnwire.LockInfo(&txn.Locked{Key: other.Key, Lock: other.Lock}), c.Now) {
+	if !s.o.Resolve(ctx, txnwire.LockInfo(&percolator.Locked{Key: other.Key, Lock: other.Lock}), c.Now) {
 		return status, err
 	}
 	return s.o.Txn.CheckStatus(ctx, ref, c)

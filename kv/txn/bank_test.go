@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -183,7 +184,7 @@ func (b *bank) audit() {
 func (b *bank) balance(at uint64, account []byte) int {
 	for {
 		p, found, err := b.kv.Get(context.Background(), b.one(account), txn.Read{At: at}, account)
-		var locked *txn.Locked
+		var locked *percolator.Locked
 		switch {
 		case errors.As(err, &locked):
 			b.end(locked)
@@ -201,10 +202,10 @@ func (b *bank) balance(at uint64, account []byte) int {
 }
 
 // end asks for the fate of a transaction, and does not always wait until it is decided.
-func (b *bank) end(l *txn.Locked) {
-	c := txn.CheckStatus{Primary: l.Lock.Primary, Start: l.Lock.Start, RollbackIfNotExist: true}
+func (b *bank) end(l *percolator.Locked) {
+	c := percolator.CheckStatus{Primary: l.Lock.Primary, Start: l.Lock.Start, RollbackIfNotExist: true}
 	if b.env.Rand().IntN(4) == 0 {
-		c.Now = txn.Newest
+		c.Now = percolator.Newest
 	}
 	s, err := b.kv.CheckStatus(context.Background(), b.one(c.Primary), c)
 	if err != nil {
@@ -229,7 +230,7 @@ func (b *bank) transfer() {
 }
 
 // write commits a transaction if it can. Without finish it ends after the primary key.
-func (b *bank) write(p txn.Prewrite, finish bool) {
+func (b *bank) write(p percolator.Prewrite, finish bool) {
 	locked := true
 	b.each(keysOf(p), func(ref region.Ref, keys [][]byte) {
 		locked = locked && errOf(b.kv.Prewrite(context.Background(), ref, only(p, keys))) == nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // BenchmarkMaxTS runs gets and one-phase puts in one of some keyspaces, on an engine in memory.
@@ -20,7 +21,7 @@ func BenchmarkMaxTS(b *testing.B) {
 			return err
 		},
 		"put": func(b *testing.B, kv *txn.KV, r *metapb.Region, at uint64) error {
-			return errOf(kv.Prewrite(b.Context(), refOf(r), oneRound(txn.OnePhase, at, fmt.Sprint("0001/", at))))
+			return errOf(kv.Prewrite(b.Context(), refOf(r), oneRound(percolator.OnePhase, at, fmt.Sprint("0001/", at))))
 		},
 	}
 	for _, name := range []string{"get", "put"} {

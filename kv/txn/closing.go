@@ -7,6 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/closedpb"
 	"github.com/flotillakv/flotilla/kv/closedtime"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -75,7 +76,7 @@ func (c commits) Clear(q *closedpb.Question) bool {
 	if !kv.times.plausible(at) {
 		return false
 	}
-	if at != Newest && !kv.maxTS.tryRaise(q.GetRegionId(), q.GetVersion(), at) {
+	if at != percolator.Newest && !kv.maxTS.tryRaise(q.GetRegionId(), q.GetVersion(), at) {
 		return false
 	}
 	return len(kv.flights.ofRange(q.GetRegionId(), q.GetLower(), q.GetUpper(), at)) == 0

@@ -44,7 +44,7 @@ const (
 // the region is consistent, and a later call deletes the rest.
 // REQUIRES: every transaction that began at or before safe has ended on all of its keys.
 func (kv *KV) Collect(ctx context.Context, ref region.Ref, safe uint64, o CollectOptions) (Collected, error) {
-	if safe == Newest {
+	if safe == percolator.Newest {
 		return Collected{}, request.Invalidf("%d is not a safe point", safe)
 	}
 	if o.Batch == nil {

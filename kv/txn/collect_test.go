@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 func batchesOf(rows int) func() int { return func() int { return rows } }
@@ -29,7 +30,7 @@ func TestCollectionKeepsWhatCanBeRead(t *testing.T) {
 				if _, locked := h.open[key]; locked {
 					h.end(key, rapid.IntRange(0, 3).Draw(t, "commit") > 0)
 				} else {
-					h.lock(key, rapid.SampledFrom([]txn.Op{txn.Put, txn.Put, txn.Delete, txn.LockOnly}).Draw(t, "op"), rapid.Bool().Draw(t, "long"))
+					h.lock(key, rapid.SampledFrom([]percolator.Op{percolator.Put, percolator.Put, percolator.Delete, percolator.LockOnly}).Draw(t, "op"), rapid.Bool().Draw(t, "long"))
 				}
 			}
 		}
@@ -122,12 +123,12 @@ func (it *steppingIterator) follow(live, past bool) bool {
 func TestCollectionStepsOverDeletedRowsOnce(t *testing.T) {
 	h := newHeap(t)
 	for i := range 1000 {
-		h.commit("hot", txn.Put, true)
-		h.lock("hot", txn.Put, false)
+		h.commit("hot", percolator.Put, true)
+		h.lock("hot", percolator.Put, false)
 		h.end("hot", false)
-		h.commit(fmt.Sprint("gone", i), txn.Delete, false)
+		h.commit(fmt.Sprint("gone", i), percolator.Delete, false)
 	}
-	h.commit("hot", txn.Delete, false)
+	h.commit("hot", percolator.Delete, false)
 	rows, past := h.rows(engine.Write, engine.Default), h.engine.Snapshot()
 	defer past.Close()
 	h.beforeWrite = func(w *backend.Write) {
@@ -144,13 +145,13 @@ func TestCollectionStepsOverDeletedRowsOnce(t *testing.T) {
 
 func TestRolledBackTransactionStaysDeadAfterCollection(t *testing.T) {
 	h := newHeap(t)
-	h.lock("k", txn.Put, false)
-	late := txn.Prewrite{Start: h.now, Primary: []byte("k"), TTL: 1, Mutations: []txn.Mutation{{Key: []byte("k")}}}
+	h.lock("k", percolator.Put, false)
+	late := percolator.Prewrite{Start: h.now, Primary: []byte("k"), TTL: 1, Mutations: []percolator.Mutation{{Key: []byte("k")}}}
 	h.end("k", false)
 	_, err := h.kv.Collect(t.Context(), h.one(late.Primary), late.Start, txn.CollectOptions{})
 	require.NoError(t, err)
 	require.Zero(t, h.rows(engine.Write, engine.Default))
-	require.ErrorAs(t, h.prewrite(late), new(*txn.TooOld))
+	require.ErrorAs(t, h.prewrite(late), new(*percolator.TooOld))
 }
 
 // A recovery raises the floor of a region past a running transaction, which has given up its primary
@@ -164,8 +165,8 @@ func TestAFloorDoesNotEndAPessimisticTransaction(t *testing.T) {
 	_, err := o.Collect(t.Context(), o.ref, 25, txn.CollectOptions{}) // only for the floor
 	require.NoError(t, err)
 
-	c := txn.CheckStatus{Primary: []byte("a"), Start: 10, Now: txn.Newest, Pessimistic: true, RollbackIfNotExist: true}
-	require.Equal(t, txn.Status{Action: txn.LockNotExistDoNothing}, o.status(c))
+	c := percolator.CheckStatus{Primary: []byte("a"), Start: 10, Now: percolator.Newest, Pessimistic: true, RollbackIfNotExist: true}
+	require.Equal(t, percolator.Status{Action: percolator.LockNotExistDoNothing}, o.status(c))
 }
 
 // A resolver meets a lock and stalls. Meanwhile the transaction commits, and collection takes its
@@ -178,7 +179,7 @@ func TestLateResolverOfACollectedTransaction(t *testing.T) {
 	o.commit(20, 21, "a")
 	_, err := o.Collect(t.Context(), o.ref, 25, txn.CollectOptions{})
 	require.NoError(t, err)
-	status, err := o.CheckStatus(t.Context(), o.ref, txn.CheckStatus{Primary: []byte("a"), Start: 10, Now: 30})
+	status, err := o.CheckStatus(t.Context(), o.ref, percolator.CheckStatus{Primary: []byte("a"), Start: 10, Now: 30})
 	require.NoError(t, err)
 	require.NoError(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: 10, Commit: status.Commit}}, [][]byte{[]byte("a"), []byte("b")}))
 	require.Equal(t, "a20 b10", o.scan(txn.Read{At: 30}, false))
@@ -186,6 +187,6 @@ func TestLateResolverOfACollectedTransaction(t *testing.T) {
 	// Half of a committed transaction is still not undone.
 	o.lock(40, "a", "b")
 	o.commit(40, 41, "a")
-	require.ErrorAs(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: 40}}, [][]byte{[]byte("a"), []byte("b")}), new(*txn.Committed))
+	require.ErrorAs(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: 40}}, [][]byte{[]byte("a"), []byte("b")}), new(*percolator.Committed))
 	require.Equal(t, "a40 b!40", o.scan(txn.Read{At: 50}, false))
 }

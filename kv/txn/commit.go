@@ -43,7 +43,7 @@ func (kv *KV) newCommit(start, commit uint64, users [][]byte, at *uint64) (*endi
 
 	// Clients take a missing lock for a rollback, but a range deletion may have removed the commit.
 	amend := func(d *draft, k percolator.Key, err error) error {
-		if _, missing := err.(*LockNotFound); missing && kv.deletedSince(d.view, start, k, k) {
+		if _, missing := err.(*percolator.LockNotFound); missing && kv.deletedSince(d.view, start, k, k) {
 			return &erased.Error{Start: start}
 		}
 		return err
@@ -61,7 +61,7 @@ func checkCommit(start, commit uint64) error {
 	if err := checkStart(start); err != nil {
 		return err
 	}
-	if commit <= start || commit == Newest {
+	if commit <= start || commit == percolator.Newest {
 		return request.Invalidf("commit time %d does not follow the start time %d", commit, start)
 	}
 	return nil
@@ -91,7 +91,7 @@ func (kv *KV) Rollback(ctx context.Context, ref region.Ref, start uint64, users 
 		start: start, users: users,
 		step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 			err := kv.steps.Rollback(r, w, k, start)
-			if _, old := err.(*TooOld); old {
+			if _, old := err.(*percolator.TooOld); old {
 				tooOld = err
 				return nil
 			}
@@ -126,7 +126,7 @@ func (kv *KV) Cleanup(ctx context.Context, ref region.Ref, start uint64, user []
 	spared, err := kv.changeExpiring(ctx, ref, start, user, now, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, now uint64) error {
 		return percolator.Cleanup(r, w, k, start, now)
 	})
-	if locked, ok := errors.AsType[*Locked](err); ok && spared {
+	if locked, ok := errors.AsType[*percolator.Locked](err); ok && spared {
 		locked.Lock.TTL = max(locked.Lock.TTL, sparedTTL(start, now))
 	}
 	return err

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // leading is the engine of a leader whose writes reach only a follower, so that it can lead again.
@@ -90,7 +91,7 @@ func commitAll(lock mvcc.Lock) *engine.Batch {
 }
 
 func readAll(t *testing.T, e engine.Engine) int {
-	rows, err := over(e).Scan(t.Context(), refOf(wholeRegion), txn.Read{At: txn.Newest}, txn.Scan{Limit: damagedKeys})
+	rows, err := over(e).Scan(t.Context(), refOf(wholeRegion), txn.Read{At: percolator.Newest}, txn.Scan{Limit: damagedKeys})
 	require.NoError(t, err)
 	return len(rows)
 }
@@ -123,7 +124,7 @@ func TestRangeDeletionOnADamagedLeaderLeavesNoVersionWithoutItsValue(t *testing.
 func TestADamagedLeaderTakesNoCommitForARollback(t *testing.T) {
 	for name, commitOf := range map[string]func(leader *txn.KV, key []byte) (uint64, error){
 		"primary key": func(leader *txn.KV, key []byte) (uint64, error) {
-			s, err := leader.CheckStatus(t.Context(), refOf(wholeRegion), txn.CheckStatus{Primary: key, Start: 10, Now: 20, RollbackIfNotExist: true})
+			s, err := leader.CheckStatus(t.Context(), refOf(wholeRegion), percolator.CheckStatus{Primary: key, Start: 10, Now: 20, RollbackIfNotExist: true})
 			return s.Commit, err
 		},
 		"secondary key": func(leader *txn.KV, key []byte) (uint64, error) {

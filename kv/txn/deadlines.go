@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -34,15 +35,15 @@ const (
 	overdueAfter = time.Second
 )
 
-func hasDeadlines(p *Prewrite) bool {
-	return slices.ContainsFunc(p.Mutations, func(m Mutation) bool { return m.Deadline != 0 || m.TTL != 0 })
+func hasDeadlines(p *percolator.Prewrite) bool {
+	return slices.ContainsFunc(p.Mutations, func(m percolator.Mutation) bool { return m.Deadline != 0 || m.TTL != 0 })
 }
 
-func checkDeadline(m *Mutation) error {
+func checkDeadline(m *percolator.Mutation) error {
 	switch {
 	case m.Deadline == 0 && m.TTL == 0:
 		return nil
-	case m.Op != Put && m.Op != Insert:
+	case m.Op != percolator.Put && m.Op != percolator.Insert:
 		return request.Invalidf("only a put can have a deadline")
 	case max(m.Deadline, m.TTL) > maxDeadline:
 		return request.Invalidf("a deadline is after the year 9999: give an earlier one, or none")
@@ -51,12 +52,12 @@ func checkDeadline(m *Mutation) error {
 }
 
 // mustAskForDeadlines reports whether a prewrite has to wait for allowDeadlines.
-func (kv *KV) mustAskForDeadlines(p *Prewrite) bool {
+func (kv *KV) mustAskForDeadlines(p *percolator.Prewrite) bool {
 	return kv.deadlines != nil && !kv.deadlinesAllowed.Load() && hasDeadlines(p)
 }
 
 // allowDeadlines returns an error if a prewrite has deadlines, and some store cannot read them.
-func (kv *KV) allowDeadlines(ctx context.Context, p *Prewrite) error {
+func (kv *KV) allowDeadlines(ctx context.Context, p *percolator.Prewrite) error {
 	if !kv.mustAskForDeadlines(p) {
 		return nil
 	}
@@ -75,7 +76,7 @@ func (kv *KV) allowDeadlines(ctx context.Context, p *Prewrite) error {
 
 // setDeadlines converts times to live to deadlines, by this store's date. It only ever postpones a
 // deadline, so it may be repeated.
-func (kv *KV) setDeadlines(mutations []Mutation) {
+func (kv *KV) setDeadlines(mutations []percolator.Mutation) {
 	var now uint64
 	for i := range mutations {
 		m := &mutations[i]

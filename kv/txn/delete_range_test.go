@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -30,7 +31,7 @@ func TestDeleteRangeLeavesNoPointerWithoutItsValue(t *testing.T) {
 			if history.Lock != nil {
 				h.end(key, rapid.IntRange(0, 3).Draw(t, "commit") > 0)
 			} else {
-				h.lock(key, rapid.SampledFrom([]txn.Op{txn.Put, txn.Put, txn.Delete, txn.LockOnly}).Draw(t, "op"), true)
+				h.lock(key, rapid.SampledFrom([]percolator.Op{percolator.Put, percolator.Put, percolator.Delete, percolator.LockOnly}).Draw(t, "op"), true)
 			}
 		}
 		for range rapid.IntRange(0, 30).Draw(t, "before") {
@@ -82,7 +83,7 @@ func TestDeleteRangeLeavesNoPointerWithoutItsValue(t *testing.T) {
 // meanwhile, the commit would add a version whose long value is gone.
 func TestDeleteRangeWaitsForACommitInFlight(t *testing.T) {
 	h := newHeap(t)
-	h.lock("b", txn.Put, true)
+	h.lock("b", percolator.Put, true)
 	ref, kv := h.one([]byte("b")), h.store.kv()
 	h.hold = true
 	leaves := func(do func(context.Context) error) {
@@ -126,7 +127,7 @@ func (b interrupted) Write(ctx context.Context, ref region.Ref, w *backend.Write
 
 func TestDeleteRangeRefusesBadBounds(t *testing.T) {
 	h := newHeap(t)
-	h.commit("c", txn.Put, false)
+	h.commit("c", percolator.Put, false)
 	h.split([]byte("b"))
 	h.split([]byte("d"))
 	ref := h.one([]byte("c"))

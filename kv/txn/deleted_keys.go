@@ -51,7 +51,7 @@ func (c *prewrite) checkDeletions(d *draft) error {
 	for i, k := range c.keys {
 		deleted := anyDeleted && c.kv.deletedSince(d.view, start, k, k)
 		behindFence := slices.ContainsFunc(fenced, func(r engine.Range) bool { return r.Contains(k.Stored) })
-		if !deleted && !behindFence || c.request.Mutations[i].Op == CheckNotExists {
+		if !deleted && !behindFence || c.request.Mutations[i].Op == percolator.CheckNotExists {
 			continue
 		}
 
@@ -71,7 +71,7 @@ func (c *prewrite) checkDeletions(d *draft) error {
 //
 // The transaction must not wait instead: it may hold a lock that the deletion waits for. The record
 // is needed because clients take a conflict as final, while a fence can end without a deletion.
-func (kv *KV) abort(ctx context.Context, ref region.Ref, p *Prewrite, met *metDeletion) error {
+func (kv *KV) abort(ctx context.Context, ref region.Ref, p *percolator.Prewrite, met *metDeletion) error {
 	found, err := kv.CheckSecondaries(ctx, ref, p.Start, [][]byte{met.key})
 	if err != nil {
 		return err
@@ -84,11 +84,11 @@ func (kv *KV) abort(ctx context.Context, ref region.Ref, p *Prewrite, met *metDe
 
 	// An earlier attempt may have committed the transaction in one round. After a conflict, the
 	// client would then run the transaction a second time.
-	if met.deleted && p.Retry && (p.Protocol != TwoPhase || p.MaxCommit != 0) {
+	if met.deleted && p.Retry && (p.Protocol != percolator.TwoPhase || p.MaxCommit != 0) {
 		return &erased.Error{Start: p.Start}
 	}
 
-	return KeyErrors{&WriteConflict{
+	return percolator.KeyErrors{&percolator.WriteConflict{
 		Start: p.Start, ConflictStart: p.Start, ConflictCommit: p.Start,
 		Key: met.key, Primary: p.Primary, RolledBack: true,
 	}}

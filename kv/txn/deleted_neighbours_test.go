@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // askedContext counts the calls of Err. An iterator of Badger makes one every few hundred rows,
@@ -106,7 +107,7 @@ func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, a
 	// least of several attempts leaves out what a compaction reads meanwhile.
 	var start uint64
 	var keys [][]byte
-	var p txn.Prewrite
+	var p percolator.Prewrite
 	cost := func(prepare, request func() error) uint64 {
 		least := uint64(math.MaxUint64)
 		for range attempts {
@@ -144,12 +145,12 @@ func testDeletedNeighbours(ctx context.Context, t *testing.T, e engine.Engine, a
 			return err
 		}},
 		{"check of the status", nil, func() error {
-			_, err := kv.CheckStatus(ctx, ref, txn.CheckStatus{Primary: keys[0], Start: start, RollbackIfNotExist: true})
+			_, err := kv.CheckStatus(ctx, ref, percolator.CheckStatus{Primary: keys[0], Start: start, RollbackIfNotExist: true})
 			return err
 		}},
 		{"commit", func() error {
 			for i := range p.Mutations {
-				p.Mutations[i].Op, p.Mutations[i].Value = txn.LockOnly, nil // its commit reads the front row
+				p.Mutations[i].Op, p.Mutations[i].Value = percolator.LockOnly, nil // its commit reads the front row
 			}
 			return prewrite()
 		}, func() error { return errOf(kv.Commit(ctx, ref, start, start+1, keys)) }},

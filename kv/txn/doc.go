@@ -27,6 +27,6 @@
 //   - A current read neither returns nor hides a key that is long past its deadline (overdue.go).
 //   - A scan's answer is shorter than its limit only when the region has no more rows.
 //
-// Errors are request.Invalid for requests that can never succeed, the types in errors.go,
-// region errors, and engine failures. The package knows neither gRPC nor Raft.
+// Errors are request.Invalid for requests that can never succeed, the types in errors.go and in package
+// percolator, region errors, and engine failures. The package knows neither gRPC nor Raft.
 package txn

@@ -1,27 +1,6 @@
 package txn
 
-import (
-	"fmt"
-
-	"github.com/flotillakv/flotilla/kv/txn/percolator"
-)
-
-// The errors about keys and transactions. Clients act on each of them, so every one has
-// its own form on the wire.
-type (
-	Locked          = percolator.Locked
-	WriteConflict   = percolator.WriteConflict
-	AlreadyExists   = percolator.AlreadyExists
-	AssertionFailed = percolator.AssertionFailed
-	LockNotFound    = percolator.LockNotFound
-	LockRejected    = percolator.LockRejected
-	NotFound        = percolator.NotFound
-	CommitExpired   = percolator.CommitExpired
-	PrimaryMismatch = percolator.PrimaryMismatch
-	Committed       = percolator.Committed
-	TooOld          = percolator.TooOld
-	KeyErrors       = percolator.KeyErrors
-)
+import "fmt"
 
 // NotUpgraded means that a store or scheduler of an older release holds back the feature level of
 // pessimistic locks. Clients look for the beginning of its text.

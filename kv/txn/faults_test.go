@@ -13,6 +13,7 @@ import (
 
 	kvrequest "github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -34,10 +35,10 @@ import (
 //	a latch, or room for answers, is never given back             TestCommandsEndAtEveryStep
 //	a time of the future ends the store, or lifts commit times    TestTimesOfTheFutureAreRefused
 
-func write(start uint64, keys ...string) txn.Prewrite {
-	p := txn.Prewrite{Start: start, Primary: []byte(keys[0]), TTL: 1000}
+func write(start uint64, keys ...string) percolator.Prewrite {
+	p := percolator.Prewrite{Start: start, Primary: []byte(keys[0]), TTL: 1000}
 	for _, key := range keys {
-		p.Mutations = append(p.Mutations, txn.Mutation{Key: []byte(key), Value: fmt.Append(nil, start)})
+		p.Mutations = append(p.Mutations, percolator.Mutation{Key: []byte(key), Value: fmt.Append(nil, start)})
 	}
 	return p
 }
@@ -57,7 +58,7 @@ func TestSecondPrewriteSeesTheFirst(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, first)
 		require.Len(t, b.held, 1)
-		require.ErrorAs(t, second, new(txn.KeyErrors))
+		require.ErrorAs(t, second, new(percolator.KeyErrors))
 		require.Equal(t, `"k" locked by 10 at "a", kind 1, ttl 1000, size 0, min 0`, show(second))
 	})
 }
@@ -98,9 +99,9 @@ func TestAbandonedPrewriteStillLocks(t *testing.T) {
 		require.Len(t, b.held, 1, "the second one waits")
 		b.held[0]()
 		synctest.Wait()
-		require.ErrorAs(t, second, new(txn.KeyErrors))
+		require.ErrorAs(t, second, new(percolator.KeyErrors))
 		_, _, err := b.kv.Get(t.Context(), b.ref, txn.Read{At: 20}, []byte("k"))
-		require.ErrorAs(t, err, new(*txn.Locked))
+		require.ErrorAs(t, err, new(*percolator.Locked))
 		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, "k"))), "it has succeeded before")
 	})
 }
@@ -150,7 +151,7 @@ func TestManyLocksAreResolvedAtOnce(t *testing.T) {
 		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(10, keys...))))
 	}
 	require.NoError(t, b.kv.ResolveLocks(t.Context(), b.ref, []txn.Resolution{{Start: 10, Commit: 11}}, nil))
-	locks, err := b.kv.ScanLocks(t.Context(), b.ref, txn.Newest, nil, nil, 0)
+	locks, err := b.kv.ScanLocks(t.Context(), b.ref, percolator.Newest, nil, nil, 0)
 	require.NoError(t, err)
 	require.Empty(t, locks)
 	found := 0
@@ -188,7 +189,7 @@ func TestLocksAreScannedUnderWrites(t *testing.T) {
 		}
 	})
 	for range 300 {
-		locks, err := b.kv.ScanLocks(t.Context(), b.ref, txn.Newest, nil, nil, 0)
+		locks, err := b.kv.ScanLocks(t.Context(), b.ref, percolator.Newest, nil, nil, 0)
 		require.NoError(t, err)
 		var stayed []string
 		for i, l := range locks {
@@ -272,7 +273,7 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 			return kv.Cleanup(ctx, ref, 20, key, 0)
 		},
 		"status": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
-			_, err := kv.CheckStatus(ctx, ref, txn.CheckStatus{Primary: key, Start: 20, Now: txn.Newest})
+			_, err := kv.CheckStatus(ctx, ref, percolator.CheckStatus{Primary: key, Start: 20, Now: percolator.Newest})
 			return err
 		},
 		"heartbeat": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
@@ -283,7 +284,7 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 			return kv.ResolveLocks(ctx, ref, []txn.Resolution{{Start: 20}}, nil)
 		},
 		"scan locks": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
-			_, err := kv.ScanLocks(ctx, ref, txn.Newest, nil, nil, 0)
+			_, err := kv.ScanLocks(ctx, ref, percolator.Newest, nil, nil, 0)
 			return err
 		},
 		"history": func(ctx context.Context, kv *txn.KV, ref region.Ref) error {
@@ -334,7 +335,7 @@ func TestCommandsEndAtEveryStep(t *testing.T) {
 // What no client sends is refused, and nothing is written.
 func TestSenselessRequestsAreRefused(t *testing.T) {
 	key, long := []byte("k"), make([]byte, 9<<10)
-	prewrite := func(change func(*txn.Prewrite)) func(*both) error {
+	prewrite := func(change func(*percolator.Prewrite)) func(*both) error {
 		return func(b *both) error {
 			p := write(10, "k")
 			change(&p)
@@ -351,37 +352,37 @@ func TestSenselessRequestsAreRefused(t *testing.T) {
 		return func(b *both) error { return b.kv.ResolveLocks(b.t.Context(), b.ref, ended, keys) }
 	}
 	for name, request := range map[string]func(*both) error{
-		"start 0":          prewrite(func(p *txn.Prewrite) { p.Start = 0 }),
-		"start newest":     prewrite(func(p *txn.Prewrite) { p.Start = txn.Newest }),
-		"no primary":       prewrite(func(p *txn.Prewrite) { p.Primary = nil }),
-		"no key":           prewrite(func(p *txn.Prewrite) { p.Mutations[0].Key = nil }),
-		"long key":         prewrite(func(p *txn.Prewrite) { p.Mutations[0].Key = long }),
-		"key twice":        prewrite(func(p *txn.Prewrite) { p.Mutations = append(p.Mutations, p.Mutations...) }),
-		"unknown mutation": prewrite(func(p *txn.Prewrite) { p.Mutations[0].Op = 9 }),
-		"large value":      prewrite(func(p *txn.Prewrite) { p.Mutations[0].Value = make([]byte, 7<<20) }),
-		"many copies of the primary key": prewrite(func(p *txn.Prewrite) {
+		"start 0":          prewrite(func(p *percolator.Prewrite) { p.Start = 0 }),
+		"start newest":     prewrite(func(p *percolator.Prewrite) { p.Start = percolator.Newest }),
+		"no primary":       prewrite(func(p *percolator.Prewrite) { p.Primary = nil }),
+		"no key":           prewrite(func(p *percolator.Prewrite) { p.Mutations[0].Key = nil }),
+		"long key":         prewrite(func(p *percolator.Prewrite) { p.Mutations[0].Key = long }),
+		"key twice":        prewrite(func(p *percolator.Prewrite) { p.Mutations = append(p.Mutations, p.Mutations...) }),
+		"unknown mutation": prewrite(func(p *percolator.Prewrite) { p.Mutations[0].Op = 9 }),
+		"large value":      prewrite(func(p *percolator.Prewrite) { p.Mutations[0].Value = make([]byte, 7<<20) }),
+		"many copies of the primary key": prewrite(func(p *percolator.Prewrite) {
 			*p = numbered(10, 32<<10+1)
 			p.Primary = long[:8<<10]
 		}),
-		"large primary lock": prewrite(func(p *txn.Prewrite) {
-			p.Protocol, p.Secondaries = txn.Async, slices.Repeat([][]byte{long[:8<<10]}, 200)
+		"large primary lock": prewrite(func(p *percolator.Prewrite) {
+			p.Protocol, p.Secondaries = percolator.Async, slices.Repeat([][]byte{long[:8<<10]}, 200)
 			p.Mutations[0].Value = make([]byte, 6<<20)
 		}),
 		"commit at start":       commit(10, 10),
 		"commit before start":   commit(10, 9),
 		"commit at 0":           commit(10, 0),
-		"commit at newest":      commit(10, txn.Newest),
+		"commit at newest":      commit(10, percolator.Newest),
 		"end before start":      resolve(nil, txn.Resolution{Start: 10, Commit: 9}),
 		"end of no transaction": resolve(nil, txn.Resolution{}),
 		"two ends for keys":     resolve([][]byte{key}, txn.Resolution{Start: 10}, txn.Resolution{Start: 11}),
 		"roll back start 0":     func(b *both) error { return b.kv.Rollback(b.t.Context(), b.ref, 0, [][]byte{key}) },
 		"clean up no key":       func(b *both) error { return b.kv.Cleanup(b.t.Context(), b.ref, 10, nil, 0) },
 		"status of no key": func(b *both) error {
-			_, err := b.kv.CheckStatus(b.t.Context(), b.ref, txn.CheckStatus{Start: 10})
+			_, err := b.kv.CheckStatus(b.t.Context(), b.ref, percolator.CheckStatus{Start: 10})
 			return err
 		},
 		"status of start 0": func(b *both) error {
-			_, err := b.kv.CheckStatus(b.t.Context(), b.ref, txn.CheckStatus{Primary: key})
+			_, err := b.kv.CheckStatus(b.t.Context(), b.ref, percolator.CheckStatus{Primary: key})
 			return err
 		},
 		"heartbeat of no key": func(b *both) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/erased"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -20,18 +21,18 @@ func (r *resetting) deleteAfter(ctx context.Context, finish func() error) error 
 }
 
 // begin returns the prewrite of a new transaction.
-func (r *resetting) begin(key string, protocol txn.Protocol) txn.Prewrite {
-	return txn.Prewrite{
-		Start: r.clock.Add(1), Primary: []byte(key), Protocol: protocol, Mutations: []txn.Mutation{{Key: []byte(key)}},
+func (r *resetting) begin(key string, protocol percolator.Protocol) percolator.Prewrite {
+	return percolator.Prewrite{
+		Start: r.clock.Add(1), Primary: []byte(key), Protocol: protocol, Mutations: []percolator.Mutation{{Key: []byte(key)}},
 	}
 }
 
-func (r *resetting) send(p txn.Prewrite) error {
+func (r *resetting) send(p percolator.Prewrite) error {
 	return errOf(r.kv.Prewrite(r.t.Context(), r.ref, p))
 }
 
 func TestFenceRejectsOnlyNewPrewritesInItsRange(t *testing.T) {
-	for _, protocol := range []txn.Protocol{txn.TwoPhase, txn.Async, txn.OnePhase} {
+	for _, protocol := range []percolator.Protocol{percolator.TwoPhase, percolator.Async, percolator.OnePhase} {
 		r := newResetting(t, 11)
 		earlier := r.begin("k1", protocol)
 		require.NoError(t, r.send(earlier))
@@ -55,7 +56,7 @@ func TestFenceWaitsForAPrewriteInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newResetting(t, 11)
 		r.hold = true
-		go func() { _ = r.send(r.begin("k1", txn.TwoPhase)) }()
+		go func() { _ = r.send(r.begin("k1", percolator.TwoPhase)) }()
 		synctest.Wait()
 		defer r.held[0]()
 
@@ -87,16 +88,16 @@ func TestFenceStaysBetweenTwoAttempts(t *testing.T) {
 		r := newResetting(t, 11)
 		fail := func() error { return errCut }
 		require.ErrorIs(t, r.deleteAfter(t.Context(), fail), errCut)
-		rejected := r.begin("k1", txn.Async)
+		rejected := r.begin("k1", percolator.Async)
 		require.ErrorContains(t, r.send(rejected), "write conflict")
 
 		<-time.After(time.Minute) // of the test's own clock
 		require.ErrorContains(t, r.send(rejected), "write conflict", "a late copy must not commit")
-		require.NoError(t, r.send(r.begin("k1", txn.Async)))
+		require.NoError(t, r.send(r.begin("k1", percolator.Async)))
 
 		require.ErrorIs(t, r.deleteAfter(t.Context(), fail), errCut)
 		require.NoError(t, r.deleteAfter(t.Context(), func() error { return nil }))
-		require.NoError(t, r.send(r.begin("k2", txn.Async)))
+		require.NoError(t, r.send(r.begin("k2", percolator.Async)))
 	})
 }
 
@@ -110,7 +111,7 @@ func TestFenceLastsUntilTheDeletionIsApplied(t *testing.T) {
 
 		r.hold = false
 		outcome := make(chan error, 1)
-		go func() { outcome <- r.send(r.begin("k1", txn.TwoPhase)) }()
+		go func() { outcome <- r.send(r.begin("k1", percolator.TwoPhase)) }()
 		synctest.Wait()
 		require.Empty(t, outcome)
 		r.held[0]()
@@ -120,7 +121,7 @@ func TestFenceLastsUntilTheDeletionIsApplied(t *testing.T) {
 
 func TestResetTimeReplacesTheDeletedRecords(t *testing.T) {
 	r := newResetting(t, 11)
-	committed, rolledBack := r.begin("k1", txn.OnePhase), r.begin("k2", txn.TwoPhase)
+	committed, rolledBack := r.begin("k1", percolator.OnePhase), r.begin("k2", percolator.TwoPhase)
 	require.NoError(t, r.send(committed))
 	require.NoError(t, r.kv.Rollback(t.Context(), r.ref, rolledBack.Start, keysOf(rolledBack)))
 	require.NoError(t, r.delete(t.Context()))

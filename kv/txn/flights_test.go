@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // A read of several keys waits for the writes of all of them, whichever ends last.
@@ -26,7 +27,7 @@ func TestReadsWaitForEveryWriteInFlight(t *testing.T) {
 					b := newBoth(t)
 					b.hold = true
 					for i, key := range keys {
-						go b.kv.Prewrite(t.Context(), b.ref, oneRound(txn.OnePhase, uint64(10+i), string(key)))
+						go b.kv.Prewrite(t.Context(), b.ref, oneRound(percolator.OnePhase, uint64(10+i), string(key)))
 						synctest.Wait()
 					}
 					found := make(chan int, 1)

@@ -20,7 +20,7 @@ func (kv *KV) changeExpiring(ctx context.Context, ref region.Ref, start uint64, 
 	decide func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, now uint64) error) (spared bool, err error) {
 	var ttl uint64
 	err = kv.changeOne(ctx, ref, start, user, func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
-		if kv.spare != nil && start < now && now != Newest {
+		if kv.spare != nil && start < now && now != percolator.Newest {
 			lock, locked, err := r.Lock(k.Stored)
 			if err != nil {
 				return err

@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // The store has become the leader after the lock was written, and has no timestamp.
 func TestAHeartbeatNeedsNoScheduler(t *testing.T) {
 	s, key := newStore(t, 1000), []byte("k")
-	_, err := s.kv().Prewrite(t.Context(), s.one(key), txn.Prewrite{Start: 5, Primary: key, TTL: 1, Mutations: []txn.Mutation{{Key: key}}})
+	_, err := s.kv().Prewrite(t.Context(), s.one(key), percolator.Prewrite{Start: 5, Primary: key, TTL: 1, Mutations: []percolator.Mutation{{Key: key}}})
 	require.NoError(t, err)
 
 	kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return 0, errors.New("down") }})
@@ -30,12 +31,12 @@ func TestOnlyExpiryConsultsSpare(t *testing.T) {
 	o.lock(5, "a")
 	o.lock(6, "b")
 
-	s, err := o.CheckStatus(t.Context(), o.ref, txn.CheckStatus{Primary: []byte("a"), Start: 5, Now: txn.Timestamp(1000, 0)})
+	s, err := o.CheckStatus(t.Context(), o.ref, percolator.CheckStatus{Primary: []byte("a"), Start: 5, Now: txn.Timestamp(1000, 0)})
 	require.NoError(t, err)
 	require.EqualValues(t, 1000, s.TTL)
 
-	s, err = o.CheckStatus(t.Context(), o.ref, txn.CheckStatus{Primary: []byte("a"), Start: 5, Now: txn.Newest})
+	s, err = o.CheckStatus(t.Context(), o.ref, percolator.CheckStatus{Primary: []byte("a"), Start: 5, Now: percolator.Newest})
 	require.NoError(t, err)
-	require.Equal(t, txn.TTLExpireRollback, s.Action)
+	require.Equal(t, percolator.TTLExpireRollback, s.Action)
 	require.NoError(t, o.Cleanup(t.Context(), o.ref, 6, []byte("b"), 0))
 }

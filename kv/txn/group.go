@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -36,7 +37,7 @@ func (kv *KV) Group() *Group { return &Group{kv: kv} }
 // A request that the group serves never passes [KV.Prewrite], so a new check belongs in both
 // methods, or in checkPrewrite, which both call. Here a failed check returns nil, and KV.Prewrite
 // then reports the error.
-func (g *Group) Prewrite(p Prewrite) *Outcome {
+func (g *Group) Prewrite(p percolator.Prewrite) *Outcome {
 	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) || g.kv.mustAskForDeadlines(&p) {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -23,7 +24,7 @@ func TestGroupThatCannotWrite(t *testing.T) {
 		b := newBoth(t)
 		b.failing, b.failure = c.call, c.failure
 		g := b.kv.Group()
-		outcomes := []*txn.Outcome{g.Prewrite(oneRound(txn.OnePhase, 10, "b")), g.Prewrite(oneRound(txn.Async, 11, "a"))}
+		outcomes := []*txn.Outcome{g.Prewrite(oneRound(percolator.OnePhase, 10, "b")), g.Prewrite(oneRound(percolator.Async, 11, "a"))}
 		require.Nil(t, g.Prewrite(write(12, "a", "c")), "its key is latched")
 		g.Execute(t.Context(), b.ref)
 		for _, o := range outcomes {
@@ -43,7 +44,7 @@ func TestGroupLeavesOutWhatMustWait(t *testing.T) {
 	require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, write(10, "a"))))
 	require.Nil(t, g.Prewrite(write(1<<50, "b")), "only the scheduler knows whether this time has come")
 	require.Nil(t, g.Commit(10, 1<<50, [][]byte{[]byte("a")}))
-	p := oneRound(txn.Async, 20, "b")
+	p := oneRound(percolator.Async, 20, "b")
 	p.MaxCommit = 0
 	o := g.Prewrite(p)
 	g.Execute(t.Context(), ref)

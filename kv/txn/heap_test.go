@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -31,7 +32,7 @@ type heap struct {
 
 // deed is what one transaction has done to a key.
 type deed struct {
-	op            txn.Op
+	op            percolator.Op
 	start, commit uint64 // commit is 0 after a rollback
 	value         []byte
 }
@@ -57,19 +58,19 @@ func (h *heap) Submit(ref region.Ref, w *backend.Write, done func(error)) {
 func (h *heap) tick() uint64 { h.now++; return h.now }
 
 // lock prewrites a key, with a long value if asked.
-func (h *heap) lock(key string, op txn.Op, long bool) {
+func (h *heap) lock(key string, op percolator.Op, long bool) {
 	e := deed{op: op, start: h.tick()}
-	if op == txn.Put {
+	if op == percolator.Put {
 		if e.value = fmt.Append(nil, e.start); long {
 			e.value = append(e.value, make([]byte, mvcc.ValueInline)...)
 		}
 	}
-	p := txn.Prewrite{Start: e.start, Primary: []byte(key), TTL: 1, Mutations: []txn.Mutation{{Op: op, Key: []byte(key), Value: e.value}}}
+	p := percolator.Prewrite{Start: e.start, Primary: []byte(key), TTL: 1, Mutations: []percolator.Mutation{{Op: op, Key: []byte(key), Value: e.value}}}
 	require.NoError(h.t, h.prewrite(p))
 	h.open[key] = e
 }
 
-func (h *heap) prewrite(p txn.Prewrite) error {
+func (h *heap) prewrite(p percolator.Prewrite) error {
 	_, err := h.kv.Prewrite(context.Background(), h.one(p.Primary), p)
 	return err
 }
@@ -87,9 +88,12 @@ func (h *heap) end(key string, commit bool) {
 	h.ends[key] = append(h.ends[key], e)
 }
 
-func (h *heap) commit(key string, op txn.Op, long bool) { h.lock(key, op, long); h.end(key, true) }
+func (h *heap) commit(key string, op percolator.Op, long bool) {
+	h.lock(key, op, long)
+	h.end(key, true)
+}
 
-func (e deed) isVersion() bool { return e.commit != 0 && e.op != txn.LockOnly }
+func (e deed) isVersion() bool { return e.commit != 0 && e.op != percolator.LockOnly }
 
 // visible returns the version that a read at a time sees; the zero value if there is none.
 func (h *heap) visible(key string, at uint64) (v deed) {
@@ -107,7 +111,7 @@ func (h *heap) needed(safe uint64) (rows int) {
 		front := 0
 		for _, e := range ends {
 			switch later := max(e.start, e.commit) > safe; {
-			case e.isVersion() && (later || e.op == txn.Put && e.commit == h.visible(key, safe).commit):
+			case e.isVersion() && (later || e.op == percolator.Put && e.commit == h.visible(key, safe).commit):
 				rows += 1 + len(e.value)/mvcc.ValueInline
 			case !e.isVersion() && later:
 				rows, front = rows+1, 1

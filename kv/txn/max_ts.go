@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -62,7 +63,7 @@ func (m *maxTS) tryRaise(id, version, at uint64) bool {
 
 // noteRead validates and records the timestamp of a read.
 func (kv *KV) noteRead(ctx context.Context, ref region.Ref, at uint64) error {
-	if at == Newest {
+	if at == percolator.Newest {
 		return nil
 	}
 	if err := kv.times.check(ctx, at); err != nil {

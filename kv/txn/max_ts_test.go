@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/closedpb"
 	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -92,7 +93,7 @@ func (s *sharedStore) raised(prefixes ...string) (found []string) {
 	for _, prefix := range prefixes {
 		s.start++
 		key := fmt.Sprint(prefix, "/", s.start)
-		commit, err := s.kv.Prewrite(s.t.Context(), s.one([]byte(key)), oneRound(txn.OnePhase, s.start, key))
+		commit, err := s.kv.Prewrite(s.t.Context(), s.one([]byte(key)), oneRound(percolator.OnePhase, s.start, key))
 		require.NoError(s.t, err)
 		if commit > earlyTime {
 			found = append(found, prefix)
@@ -105,7 +106,7 @@ func (s *sharedStore) raised(prefixes ...string) (found []string) {
 // others name the key b1.
 func earlyReads() map[string]func(s *sharedStore, ref region.Ref) error {
 	ctx, key, read := context.Background(), []byte("b1"), txn.Read{At: earlyTime}
-	status := func(c txn.CheckStatus) func(*sharedStore, region.Ref) error {
+	status := func(c percolator.CheckStatus) func(*sharedStore, region.Ref) error {
 		c.Primary, c.RollbackIfNotExist = key, true
 		return func(s *sharedStore, ref region.Ref) error {
 			_, err := s.kv.CheckStatus(ctx, ref, c)
@@ -143,19 +144,19 @@ func earlyReads() map[string]func(s *sharedStore, ref region.Ref) error {
 		},
 		"question":            question(false),
 		"question that waits": question(true),
-		"status: start":       status(txn.CheckStatus{Start: earlyTime}),
-		"status: caller":      status(txn.CheckStatus{Start: 100, Caller: earlyTime}),
-		"status: now":         status(txn.CheckStatus{Start: 100, Now: earlyTime}),
+		"status: start":       status(percolator.CheckStatus{Start: earlyTime}),
+		"status: caller":      status(percolator.CheckStatus{Start: 100, Caller: earlyTime}),
+		"status: now":         status(percolator.CheckStatus{Start: 100, Now: earlyTime}),
 		"secondaries": func(s *sharedStore, ref region.Ref) error {
 			_, err := s.kv.CheckSecondaries(ctx, ref, earlyTime, [][]byte{key})
 			return err
 		},
 		"pessimistic lock": func(s *sharedStore, ref region.Ref) error {
-			_, err := s.kv.PessimisticLock(ctx, ref, txn.PessimisticLock{Start: 100, ForUpdate: earlyTime, Primary: key, Keys: []txn.LockKey{{Key: key}}})
+			_, err := s.kv.PessimisticLock(ctx, ref, percolator.PessimisticLock{Start: 100, ForUpdate: earlyTime, Primary: key, Keys: []percolator.LockKey{{Key: key}}})
 			return err
 		},
 		"check of existence": func(s *sharedStore, ref region.Ref) error {
-			return errOf(s.kv.Prewrite(ctx, ref, txn.Prewrite{Start: earlyTime, Primary: key, Mutations: []txn.Mutation{{Op: txn.CheckNotExists, Key: key}}}))
+			return errOf(s.kv.Prewrite(ctx, ref, percolator.Prewrite{Start: earlyTime, Primary: key, Mutations: []percolator.Mutation{{Op: percolator.CheckNotExists, Key: key}}}))
 		},
 	}
 }

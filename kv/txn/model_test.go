@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // model is what a store should know and answer: TiKV's protocol for transactions, as plainly as it
@@ -45,7 +46,7 @@ func (m *model) at(key []byte) *history {
 var errTime = errors.New("time makes no sense")
 
 func (m *model) raise(ts uint64) {
-	if ts != txn.Newest {
+	if ts != percolator.Newest {
 		m.largest = max(m.largest, ts)
 	}
 }
@@ -85,11 +86,11 @@ func (h *history) version(at uint64) txn.Pair {
 	return txn.Pair{}
 }
 
-func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
-	var writes, fresh []txn.Mutation
+func (m *model) prewrite(p percolator.Prewrite) (uint64, error) {
+	var writes, fresh []percolator.Mutation
 	var committed, promised, own uint64
-	calculated := p.Protocol != txn.TwoPhase
-	for _, u := range slices.SortedFunc(slices.Values(p.Mutations), func(a, b txn.Mutation) int { return bytes.Compare(a.Key, b.Key) }) {
+	calculated := p.Protocol != percolator.TwoPhase
+	for _, u := range slices.SortedFunc(slices.Values(p.Mutations), func(a, b percolator.Mutation) int { return bytes.Compare(a.Key, b.Key) }) {
 		if mustBeAbsent(u.Op) {
 			m.raise(max(p.Start, p.ForUpdate)) // the answer tells what was there at that time
 		}
@@ -99,12 +100,12 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 		}
 		l := h.prewritten(p.Start)
 		committed = cmp.Or(committed, h.ends[p.Start])
-		calculated = calculated && (l == nil || l.Async && p.Protocol == txn.Async)
+		calculated = calculated && (l == nil || l.Async && p.Protocol == percolator.Async)
 		if l != nil {
 			own = max(own, l.MinCommit)
 		}
 		switch {
-		case u.Op == txn.CheckNotExists:
+		case u.Op == percolator.CheckNotExists:
 			continue
 		case l == nil:
 			fresh = append(fresh, u)
@@ -116,7 +117,7 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 	commit := max(p.Start+1, p.ForUpdate+1, p.MinCommit, own)
 	switch {
 	case committed != 0: // the request has come before, and so has the commit
-		commit, calculated = committed, p.Protocol != txn.TwoPhase
+		commit, calculated = committed, p.Protocol != percolator.TwoPhase
 	case len(writes) > 0 && len(fresh) == 0: // the request has come before
 		commit = promised
 	default:
@@ -137,12 +138,12 @@ func (m *model) prewrite(p txn.Prewrite) (uint64, error) {
 	return commit, nil
 }
 
-func mustBeAbsent(op txn.Op) bool {
-	return op == txn.Insert || op == txn.CheckNotExists || op == txn.LockNotExists
+func mustBeAbsent(op percolator.Op) bool {
+	return op == percolator.Insert || op == percolator.CheckNotExists || op == percolator.LockNotExists
 }
 
 // calculate returns a time after every read, and after every commit of the keys.
-func (m *model) calculate(fresh []txn.Mutation) uint64 {
+func (m *model) calculate(fresh []percolator.Mutation) uint64 {
 	commit := m.largest + 1
 	for _, u := range fresh {
 		for _, other := range m.at(u.Key).ends {
@@ -152,7 +153,7 @@ func (m *model) calculate(fresh []txn.Mutation) uint64 {
 	return commit
 }
 
-func (m *model) lock(p *txn.Prewrite, u txn.Mutation, commit uint64, calculated bool) {
+func (m *model) lock(p *percolator.Prewrite, u percolator.Mutation, commit uint64, calculated bool) {
 	h := m.at(u.Key)
 	early := h.pessimistic(p.Start)
 	h.lock = &mvcc.Lock{Kind: mvcc.Put, Start: p.Start, Primary: p.Primary, TTL: p.TTL, TxnSize: p.TxnSize, MinCommit: p.MinCommit}
@@ -160,16 +161,16 @@ func (m *model) lock(p *txn.Prewrite, u txn.Mutation, commit uint64, calculated 
 		h.lock.TTL, h.lock.MinCommit = max(p.TTL, early.TTL), max(p.MinCommit, early.MinCommit)
 	}
 	switch u.Op {
-	case txn.Delete:
+	case percolator.Delete:
 		h.lock.Kind = mvcc.Delete
-	case txn.LockOnly, txn.LockNotExists:
+	case percolator.LockOnly, percolator.LockNotExists:
 		h.lock.Kind = mvcc.LockOnly
 	default:
 		h.lock.Value = append([]byte{}, u.Value...)
 	}
 	switch {
 	case !calculated:
-	case p.Protocol == txn.OnePhase:
+	case p.Protocol == percolator.OnePhase:
 		h.end(p.Start, commit)
 	default:
 		if h.lock.Async, h.lock.MinCommit = true, commit; bytes.Equal(u.Key, p.Primary) {
@@ -179,14 +180,14 @@ func (m *model) lock(p *txn.Prewrite, u txn.Mutation, commit uint64, calculated 
 }
 
 // obstacles returns what is in the way of a prewrite.
-func (m *model) obstacles(p *txn.Prewrite) error {
-	var met, assertions txn.KeyErrors
+func (m *model) obstacles(p *percolator.Prewrite) error {
+	var met, assertions percolator.KeyErrors
 	for _, u := range p.Mutations {
 		switch err := m.mayLock(p, &u); err.(type) {
 		case nil:
-		case *txn.TooOld:
+		case *percolator.TooOld:
 			return err
-		case *txn.AssertionFailed:
+		case *percolator.AssertionFailed:
 			assertions = append(assertions, err)
 		default:
 			met = append(met, err)
@@ -208,23 +209,23 @@ func (h *history) forgotten(start uint64) bool {
 }
 
 // mayLock returns what is in the way of one mutation.
-func (m *model) mayLock(p *txn.Prewrite, u *txn.Mutation) error {
+func (m *model) mayLock(p *percolator.Prewrite, u *percolator.Mutation) error {
 	h := m.at(u.Key)
 	if h.prewritten(p.Start) != nil {
 		return nil // the request has come before
 	}
 	if _, ended := h.ends[p.Start]; ended {
-		return &txn.WriteConflict{RolledBack: true}
+		return &percolator.WriteConflict{RolledBack: true}
 	}
 	if err := h.conflict(p, u); err != nil {
 		return err
 	}
-	exists := h.version(txn.Newest).Value != nil
+	exists := h.version(percolator.Newest).Value != nil
 	if exists && mustBeAbsent(u.Op) {
-		return &txn.AlreadyExists{Key: u.Key}
+		return &percolator.AlreadyExists{Key: u.Key}
 	}
-	if p.Assert && (exists && u.Assertion == txn.NotExists || !exists && u.Assertion == txn.Exists) {
-		return &txn.AssertionFailed{Key: u.Key}
+	if p.Assert && (exists && u.Assertion == percolator.NotExists || !exists && u.Assertion == percolator.Exists) {
+		return &percolator.AssertionFailed{Key: u.Key}
 	}
 	return nil
 }
@@ -241,19 +242,19 @@ func (m *model) commit(start, commit uint64, keys [][]byte) (uint64, error) {
 		h := m.at(key)
 		if l := h.locked(start); l != nil {
 			if l.Kind == mvcc.Pessimistic && bytes.Equal(key, l.Primary) { // the prewrite has not come
-				return 0, &txn.LockNotFound{Start: start, Commit: commit, Key: key}
+				return 0, &percolator.LockNotFound{Start: start, Commit: commit, Key: key}
 			}
 			if commit < l.MinCommit && bytes.Equal(key, l.Primary) { // which decides for all keys
-				return 0, &txn.CommitExpired{Start: start, Commit: commit, MinCommit: l.MinCommit, Key: key}
+				return 0, &percolator.CommitExpired{Start: start, Commit: commit, MinCommit: l.MinCommit, Key: key}
 			}
 			at = commit
 			continue
 		}
 		if h.forgotten(start) {
-			return 0, &txn.TooOld{Asked: start, Floor: h.floor}
+			return 0, &percolator.TooOld{Asked: start, Floor: h.floor}
 		}
 		if h.ends[start] == 0 { // rolled back, or never here
-			return 0, &txn.LockNotFound{Start: start, Commit: commit, Key: key}
+			return 0, &percolator.LockNotFound{Start: start, Commit: commit, Key: key}
 		}
 		at = h.ends[start]
 	}
@@ -262,17 +263,17 @@ func (m *model) commit(start, commit uint64, keys [][]byte) (uint64, error) {
 			h.end(start, commit)
 		}
 	}
-	m.pessimisticRollback(start, txn.Newest, keys)
+	m.pessimisticRollback(start, percolator.Newest, keys)
 	return at, nil
 }
 
 func (m *model) rollback(start uint64, keys [][]byte) error {
 	for _, key := range inOrder(keys) {
 		if commit := m.at(key).ends[start]; commit != 0 {
-			return &txn.Committed{Start: start, Commit: commit}
+			return &percolator.Committed{Start: start, Commit: commit}
 		}
 	}
-	var err error = &txn.TooOld{Asked: start, Floor: m.at(keys[0]).floor}
+	var err error = &percolator.TooOld{Asked: start, Floor: m.at(keys[0]).floor}
 	for _, key := range keys {
 		if h := m.at(key); !h.forgotten(start) {
 			h.end(start, 0)
@@ -284,28 +285,28 @@ func (m *model) rollback(start uint64, keys [][]byte) error {
 
 // rollbackMet is a rollback by a client that has met the transaction's lock.
 func (m *model) rollbackMet(start uint64, keys [][]byte) error {
-	if err := m.rollback(start, keys); !errors.As(err, new(*txn.TooOld)) {
+	if err := m.rollback(start, keys); !errors.As(err, new(*percolator.TooOld)) {
 		return err
 	}
 	return nil
 }
 
-func (m *model) checkSecondaries(start uint64, keys [][]byte) (s txn.Secondaries) {
+func (m *model) checkSecondaries(start uint64, keys [][]byte) (s percolator.Secondaries) {
 	m.raise(start)
 	var missing [][]byte
 	for _, key := range inOrder(keys) {
 		h := m.at(key)
 		if l := h.prewritten(start); l != nil {
-			s.Locks = append(s.Locks, txn.Locked{Key: key, Lock: *l})
+			s.Locks = append(s.Locks, percolator.Locked{Key: key, Lock: *l})
 		} else if commit := h.ends[start]; commit != 0 {
-			return txn.Secondaries{Commit: commit}
+			return percolator.Secondaries{Commit: commit}
 		} else {
 			missing = append(missing, key)
 		}
 	}
 	if len(missing) > 0 {
 		_ = m.rollback(start, missing[:1]) // one is enough to stop the transaction
-		return txn.Secondaries{}
+		return percolator.Secondaries{}
 	}
 	return s
 }
@@ -313,17 +314,17 @@ func (m *model) checkSecondaries(start uint64, keys [][]byte) (s txn.Secondaries
 // expired compares times only: no store's clock matters.
 func expired(l *mvcc.Lock, now uint64) bool {
 	age := int64(now>>18) - int64(l.Start>>18) // milliseconds
-	return now == txn.Newest || age > 0 && uint64(age) > l.TTL
+	return now == percolator.Newest || age > 0 && uint64(age) > l.TTL
 }
 
 func (m *model) cleanup(start uint64, key []byte, now uint64) error {
 	if l := m.at(key).locked(start); l != nil && (l.Async || now != 0 && !expired(l, now)) {
-		return &txn.Locked{Key: key, Lock: *l}
+		return &percolator.Locked{Key: key, Lock: *l}
 	}
 	return m.rollbackMet(start, [][]byte{key})
 }
 
-func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
+func (m *model) checkStatus(c percolator.CheckStatus) (percolator.Status, error) {
 	m.raise(c.Start)
 	m.raise(c.Caller)
 	m.raise(c.Now)
@@ -340,46 +341,46 @@ func (m *model) checkStatus(c txn.CheckStatus) (txn.Status, error) {
 	if l := h.locked(c.Start); l != nil {
 		switch {
 		case c.VerifyPrimary && !bytes.Equal(l.Primary, c.Primary):
-			return txn.Status{}, &txn.PrimaryMismatch{Key: c.Primary, Lock: *l}
+			return percolator.Status{}, &percolator.PrimaryMismatch{Key: c.Primary, Lock: *l}
 		case c.Pessimistic && early == nil && !bytes.Equal(l.Primary, c.Primary):
-			return txn.Status{Action: txn.LockNotExistDoNothing}, nil
+			return percolator.Status{Action: percolator.LockNotExistDoNothing}, nil
 		case c.Pessimistic && early != nil && expired(l, c.Now):
 			h.lock = nil
-			return txn.Status{Action: txn.TTLExpirePessimisticRollback}, nil
+			return percolator.Status{Action: percolator.TTLExpirePessimisticRollback}, nil
 		case l.Async && !c.TwoPhase:
-			return txn.Status{TTL: l.TTL, Lock: &txn.Locked{Key: c.Primary, Lock: *l}}, nil
+			return percolator.Status{TTL: l.TTL, Lock: &percolator.Locked{Key: c.Primary, Lock: *l}}, nil
 		case expired(l, c.Now):
 			h.end(c.Start, 0)
-			return txn.Status{Action: txn.TTLExpireRollback}, nil
+			return percolator.Status{Action: percolator.TTLExpireRollback}, nil
 		}
-		s := txn.Status{TTL: l.TTL}
+		s := percolator.Status{TTL: l.TTL}
 		switch {
-		case c.Caller == txn.Newest || c.Caller != 0 && l.MinCommit > c.Caller:
-			s.Action = txn.MinCommitPushed // it is high enough
+		case c.Caller == percolator.Newest || c.Caller != 0 && l.MinCommit > c.Caller:
+			s.Action = percolator.MinCommitPushed // it is high enough
 		case c.Caller != 0 && l.MinCommit != 0:
 			l.MinCommit = max(c.Caller+1, c.Now)
-			s.Action = txn.MinCommitPushed
+			s.Action = percolator.MinCommitPushed
 		}
-		s.Lock = &txn.Locked{Key: c.Primary, Lock: *l}
+		s.Lock = &percolator.Locked{Key: c.Primary, Lock: *l}
 		return s, nil
 	}
 	commit, ended := h.ends[c.Start]
 	switch {
 	case ended, h.forgotten(c.Start) && !c.Pessimistic: // a pessimistic lock may name a former primary key
-		return txn.Status{Commit: commit}, nil
+		return percolator.Status{Commit: commit}, nil
 	case !c.RollbackIfNotExist:
-		return txn.Status{}, &txn.NotFound{Start: c.Start, Primary: c.Primary}
+		return percolator.Status{}, &percolator.NotFound{Start: c.Start, Primary: c.Primary}
 	case c.Pessimistic:
-		return txn.Status{Action: txn.LockNotExistDoNothing}, nil
+		return percolator.Status{Action: percolator.LockNotExistDoNothing}, nil
 	}
 	h.end(c.Start, 0)
-	return txn.Status{Action: txn.LockNotExistRollback}, nil
+	return percolator.Status{Action: percolator.LockNotExistRollback}, nil
 }
 
 func (m *model) heartbeat(start uint64, key []byte, ttl, minCommit uint64) (uint64, error) {
 	l := m.at(key).locked(start)
 	if l == nil {
-		return 0, &txn.NotFound{Start: start, Primary: key}
+		return 0, &percolator.NotFound{Start: start, Primary: key}
 	}
 	if l.TTL = max(l.TTL, ttl); !l.Async {
 		l.MinCommit = max(l.MinCommit, minCommit)
@@ -411,7 +412,7 @@ func (m *model) resolve(e txn.Resolution, keys [][]byte, decided bool) error {
 		return !ended && m.at(key).prewritten(e.Start) == nil
 	}))
 	if err == nil {
-		m.pessimisticRollback(e.Start, txn.Newest, keys)
+		m.pessimisticRollback(e.Start, percolator.Newest, keys)
 	}
 	return err
 }
@@ -447,7 +448,7 @@ func (m *model) collect(safe uint64, keys [][]byte) {
 func (m *model) tooOld(at uint64, key []byte) error {
 	m.raise(at)
 	if floor := m.at(key).floor; at < floor {
-		return &txn.TooOld{Asked: at, Floor: floor}
+		return &percolator.TooOld{Asked: at, Floor: floor}
 	}
 	return nil
 }
@@ -465,9 +466,9 @@ func (m *model) get(r txn.Read, key []byte) (p txn.Pair, found bool) {
 		case contains(r.Committed, l):
 			p.Value = l.Value
 			return p, l.Kind == mvcc.Put
-		case r.At == txn.Newest && !l.Async && bytes.Equal(key, l.Primary):
+		case r.At == percolator.Newest && !l.Async && bytes.Equal(key, l.Primary):
 		default:
-			p.Locked = &txn.Locked{Key: key, Lock: *l}
+			p.Locked = &percolator.Locked{Key: key, Lock: *l}
 			return p, true
 		}
 	}
@@ -510,11 +511,11 @@ func (m *model) scan(r txn.Read, s txn.Scan, from, to []byte) (pairs []txn.Pair)
 	return pairs
 }
 
-func (m *model) scanLocks(upTo uint64, limit uint32, from, to []byte) (found []txn.Locked) {
+func (m *model) scanLocks(upTo uint64, limit uint32, from, to []byte) (found []percolator.Locked) {
 	m.raise(upTo)
 	for _, key := range m.within(from, to) {
 		if l := m.at(key).lock; l != nil && l.Start <= upTo && (limit == 0 || len(found) < int(limit)) {
-			found = append(found, txn.Locked{Key: key, Lock: *l})
+			found = append(found, percolator.Locked{Key: key, Lock: *l})
 			found[len(found)-1].Lock.Secondaries = nil
 		}
 	}
@@ -527,14 +528,14 @@ func show(answer any) string {
 	switch a := answer.(type) {
 	case nil:
 		return "done"
-	case txn.KeyErrors:
+	case percolator.KeyErrors:
 		var all []string
 		for _, err := range a {
 			all = append(all, show(err))
 		}
 		slices.Sort(all)
 		return strings.Join(all, ", ")
-	case *txn.Locked:
+	case *percolator.Locked:
 		if a == nil {
 			return "no lock"
 		}
@@ -547,32 +548,32 @@ func show(answer any) string {
 			text += fmt.Sprintf(", async with %q", l.Secondaries)
 		}
 		return text
-	case txn.Locked:
+	case percolator.Locked:
 		return show(&a)
-	case *txn.WriteConflict:
+	case *percolator.WriteConflict:
 		return fmt.Sprintf("conflict (rolled back: %t, reason %d)", a.RolledBack, a.Reason)
-	case *txn.AssertionFailed:
+	case *percolator.AssertionFailed:
 		return fmt.Sprintf("assertion about %q", a.Key)
-	case *txn.LockNotFound:
+	case *percolator.LockNotFound:
 		return fmt.Sprintf("lock of %d on %q not found", a.Start, a.Key)
 	case error:
 		return fmt.Sprintf("%T %v", a, a)
-	case txn.Status:
+	case percolator.Status:
 		return fmt.Sprintf("ttl %d, commit %d, action %d, %s", a.TTL, a.Commit, a.Action, show(a.Lock))
-	case txn.Secondaries:
+	case percolator.Secondaries:
 		return fmt.Sprintf("commit %d, %s", a.Commit, show(a.Locks))
 	case txn.Pair:
 		if a.Locked != nil {
 			return show(a.Locked)
 		}
 		return fmt.Sprintf("%q = %d bytes %q at %d", a.Key, len(a.Value), a.Value[:min(len(a.Value), 20)], a.Commit)
-	case txn.LockResult:
+	case percolator.LockResult:
 		return showResult(a)
-	case []txn.LockResult:
+	case []percolator.LockResult:
 		return showAll(a)
 	case []txn.Pair:
 		return showAll(a)
-	case []txn.Locked:
+	case []percolator.Locked:
 		return showAll(a)
 	}
 	return fmt.Sprint(answer)

@@ -14,7 +14,7 @@ import (
 // horizon returns the latest time of the locks and versions that a read looks at.
 func (r *Read) horizon() uint64 {
 	if r.NewestOnly {
-		return Newest
+		return percolator.Newest
 	}
 	return r.At
 }
@@ -27,5 +27,5 @@ func (r *Read) mayOutdate(l *mvcc.Lock) bool {
 
 // outdated returns the error of a read with NewestOnly. commit is 0 for a lock.
 func (r *Read) outdated(user []byte, start, commit uint64) error {
-	return &WriteConflict{Start: r.At, ConflictStart: start, ConflictCommit: commit, Key: user, Reason: percolator.NewerThanRead}
+	return &percolator.WriteConflict{Start: r.At, ConflictStart: start, ConflictCommit: commit, Key: user, Reason: percolator.NewerThanRead}
 }

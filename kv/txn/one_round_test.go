@@ -13,11 +13,12 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // oneRound returns a prewrite whose client can fall back to two phases.
-func oneRound(protocol txn.Protocol, start uint64, keys ...string) txn.Prewrite {
+func oneRound(protocol percolator.Protocol, start uint64, keys ...string) percolator.Prewrite {
 	p := write(start, keys...)
 	p.Protocol, p.MaxCommit = protocol, 1<<40
 	return p
@@ -27,7 +28,7 @@ func oneRound(protocol txn.Protocol, start uint64, keys ...string) txn.Prewrite 
 var readers = map[string]func(ctx context.Context, b *both, at uint64) (bool, error){
 	"get": func(ctx context.Context, b *both, at uint64) (bool, error) {
 		_, found, err := b.kv.Get(ctx, b.ref, txn.Read{At: at}, []byte("k"))
-		if errors.As(err, new(*txn.Locked)) {
+		if errors.As(err, new(*percolator.Locked)) {
 			return true, nil
 		}
 		return found, err
@@ -54,7 +55,7 @@ var readers = map[string]func(ctx context.Context, b *both, at uint64) (bool, er
 // above that time wait for it, even if its client has left.
 func TestReadsWaitForCalculatedWrites(t *testing.T) {
 	for name, read := range readers {
-		for _, protocol := range []txn.Protocol{txn.Async, txn.OnePhase} {
+		for _, protocol := range []percolator.Protocol{percolator.Async, percolator.OnePhase} {
 			for _, keys := range [][]string{{"k"}, {"a", "k"}, {"k", "z"}, {"z", "k", "a"}} {
 				t.Run(fmt.Sprint(name, protocol, keys), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
@@ -69,7 +70,7 @@ func TestReadsWaitForCalculatedWrites(t *testing.T) {
 						require.False(t, met, "a read below the commit time does not wait")
 
 						results := make(chan bool, 2)
-						for _, at := range []uint64{11, txn.Newest} {
+						for _, at := range []uint64{11, percolator.Newest} {
 							go func() {
 								met, err := read(t.Context(), b, at)
 								results <- met && err == nil
@@ -95,9 +96,9 @@ func TestReadsWaitNoLongerThanNeeded(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newBoth(t)
 				b.hold = true
-				late := oneRound(txn.OnePhase, 10, "k")
+				late := oneRound(percolator.OnePhase, 10, "k")
 				late.MaxCommit = 10
-				for _, p := range []txn.Prewrite{oneRound(txn.OnePhase, 10, "a", "m"), late} {
+				for _, p := range []percolator.Prewrite{oneRound(percolator.OnePhase, 10, "a", "m"), late} {
 					go b.kv.Prewrite(t.Context(), b.ref, p)
 					synctest.Wait()
 				}
@@ -106,7 +107,7 @@ func TestReadsWaitNoLongerThanNeeded(t *testing.T) {
 				b.failing, b.failure = 1, &region.StaleCommand{}
 				b.held[1]()
 
-				go b.kv.Prewrite(t.Context(), b.ref, oneRound(txn.OnePhase, 30, "k"))
+				go b.kv.Prewrite(t.Context(), b.ref, oneRound(percolator.OnePhase, 30, "k"))
 				synctest.Wait()
 				short, cancel := context.WithTimeout(t.Context(), 1)
 				defer cancel()
@@ -156,7 +157,7 @@ func TestCommitTimesWaitForANewTimestamp(t *testing.T) {
 		commit := func(prefix string) uint64 {
 			n++
 			key := fmt.Sprint(prefix, n)
-			at, err := kv.Prewrite(t.Context(), s.one([]byte(key)), oneRound(txn.OnePhase, 10, key))
+			at, err := kv.Prewrite(t.Context(), s.one([]byte(key)), oneRound(percolator.OnePhase, 10, key))
 			require.NoError(t, err)
 			synctest.Wait()
 			return at
@@ -198,14 +199,14 @@ func TestPrewriteThatCannotFallBack(t *testing.T) {
 		kv := txn.New(s, txn.Options{
 			Locks: s.locks, Upgraded: func() bool { return upgraded }, Now: func(context.Context) (uint64, error) { return 100, nil },
 		})
-		p := oneRound(txn.Async, 10, "k")
+		p := oneRound(percolator.Async, 10, "k")
 		p.MaxCommit = 0
 		_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
 		require.ErrorAs(t, err, new(*region.Busy))
 		require.ErrorContains(t, err, "this release on every store")
 		require.Zero(t, s.engine.LastSeq())
 
-		at, err := kv.Prewrite(t.Context(), s.one(p.Primary), oneRound(txn.Async, 10, "other"))
+		at, err := kv.Prewrite(t.Context(), s.one(p.Primary), oneRound(percolator.Async, 10, "other"))
 		require.NoError(t, err)
 		require.Zero(t, at, "older stores cannot read the lock of an async commit")
 
@@ -232,7 +233,7 @@ func TestPrewriteWaitsBeforeItFallsBack(t *testing.T) {
 		commit := func() (at uint64, waited time.Duration) {
 			n++
 			began := time.Now()
-			at, err := kv.Prewrite(t.Context(), s.one([]byte("k")), oneRound(txn.OnePhase, 10, fmt.Sprint(n)))
+			at, err := kv.Prewrite(t.Context(), s.one([]byte("k")), oneRound(percolator.OnePhase, 10, fmt.Sprint(n)))
 			require.NoError(t, err)
 			synctest.Wait()
 			return at, time.Since(began)
@@ -266,7 +267,7 @@ func TestPrewriteWaitsBeforeItFallsBack(t *testing.T) {
 func TestMinCommitOfTheFutureIsRefused(t *testing.T) {
 	s := newStore(t, 1000)
 	kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return 100, nil }})
-	p := oneRound(txn.OnePhase, 10, "k")
+	p := oneRound(percolator.OnePhase, 10, "k")
 	p.MinCommit = 1 << 39
 	_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
 	require.ErrorAs(t, err, new(*txn.FutureTime))
@@ -318,7 +319,7 @@ func TestReadOfTheFutureLiftsNoCommit(t *testing.T) {
 		kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return now, nil }})
 		ref := s.one([]byte("k"))
 		commit := func(start uint64, key string) uint64 {
-			at, err := kv.Prewrite(t.Context(), ref, oneRound(txn.OnePhase, start, key))
+			at, err := kv.Prewrite(t.Context(), ref, oneRound(percolator.OnePhase, start, key))
 			require.NoError(t, err)
 			synctest.Wait()
 			return at
@@ -355,7 +356,7 @@ func TestSlowPrewriteThatCannotFallBackCatchesUpWithReads(t *testing.T) {
 		commitAfterOutage := func(key string, outage time.Duration) error {
 			time.Sleep(time.Second) //sleep: moves the clock of synctest
 			downUntil.Store(time.Now().Add(outage).UnixMilli())
-			p := oneRound(txn.OnePhase, start, key)
+			p := oneRound(percolator.OnePhase, start, key)
 			p.MaxCommit = 0
 			return errOf(kv.Prewrite(t.Context(), ref, p))
 		}

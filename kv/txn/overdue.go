@@ -67,7 +67,7 @@ func (v *View) checkOverdue(r *Read, stored []byte, deadline uint64) error {
 
 	reader := mvcc.NewReader(v.view, stored, stored) // moving the view's reader would invalidate the caller's value
 	defer func() { _ = reader.Close() }()
-	switch newest, _, err := reader.Version(stored, Newest); {
+	switch newest, _, err := reader.Version(stored, percolator.Newest); {
 	case err != nil:
 		return err
 	case newest.Commit <= r.At:
@@ -92,8 +92,8 @@ func (d *draft) checkOverdue(kv *KV, k percolator.Key) error {
 	if _, locked, err := d.reader.Lock(k.Stored); err != nil || locked {
 		return err
 	}
-	newest, _, err := d.reader.Version(k.Stored, Newest)
-	if err != nil || !kv.isOverdue(newest.Deadline, Newest) || kv.deadlines.Kept(k.User) {
+	newest, _, err := d.reader.Version(k.Stored, percolator.Newest)
+	if err != nil || !kv.isOverdue(newest.Deadline, percolator.Newest) || kv.deadlines.Kept(k.User) {
 		return err
 	}
 	return kv.awaitDeletion(k.Stored, newest.Deadline)
@@ -101,9 +101,9 @@ func (d *draft) checkOverdue(kv *KV, k percolator.Key) error {
 
 // checkExisting returns Overdue if an overdue key has failed a prewrite with AlreadyExists.
 func (c *prewrite) checkExisting(d *draft, failure error) (err error) {
-	all, _ := failure.(KeyErrors)
+	all, _ := failure.(percolator.KeyErrors)
 	for _, e := range all {
-		if exists, ok := errors.AsType[*AlreadyExists](e); ok {
+		if exists, ok := errors.AsType[*percolator.AlreadyExists](e); ok {
 			err = cmp.Or(err, d.checkOverdue(c.kv, percolator.KeyOf(exists.Key)))
 		}
 	}
@@ -112,8 +112,8 @@ func (c *prewrite) checkExisting(d *draft, failure error) (err error) {
 
 // checkOverdue returns Overdue if a lock request has found an overdue key. Otherwise it returns
 // failure, the request's own error for that key, which may be nil.
-func (l *locking) checkOverdue(d *draft, k percolator.Key, found *LockResult, failure error) error {
-	if !l.request.Current || !l.kv.isOverdue(found.Deadline, Newest) {
+func (l *locking) checkOverdue(d *draft, k percolator.Key, found *percolator.LockResult, failure error) error {
+	if !l.request.Current || !l.kv.isOverdue(found.Deadline, percolator.Newest) {
 		return failure
 	}
 	return cmp.Or(d.checkOverdue(l.kv, k), failure)

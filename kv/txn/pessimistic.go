@@ -12,25 +12,18 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// The types of a pessimistic lock, documented in package percolator.
-type (
-	PessimisticLock = percolator.PessimisticLock
-	LockKey         = percolator.LockKey
-	LockResult      = percolator.LockResult
-)
-
 // PessimisticLock locks keys before their prewrite, and returns a result for each, in the order of
 // the request. It never waits for another transaction. It fails with Locked, WriteConflict,
 // AlreadyExists, LockRejected, Committed, TooOld, NotUpgraded, Overdue or a store error.
 //
 // It checks all keys before it locks any. A request that exceeds one write is written in pieces,
 // so a store error, or a transaction that comes between two pieces, may leave some keys locked.
-func (kv *KV) PessimisticLock(ctx context.Context, ref region.Ref, p PessimisticLock) ([]LockResult, error) {
+func (kv *KV) PessimisticLock(ctx context.Context, ref region.Ref, p percolator.PessimisticLock) ([]percolator.LockResult, error) {
 	return kv.attemptLock(ctx, ref, p, nil)
 }
 
 // attemptLock is one attempt of a request. w is nil unless the request takes part in the queues.
-func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p PessimisticLock, w *lockwait.Waiter) ([]LockResult, error) {
+func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p percolator.PessimisticLock, w *lockwait.Waiter) ([]percolator.LockResult, error) {
 	if err := kv.checkPessimisticLock(&p); err != nil {
 		return nil, err
 	}
@@ -46,7 +39,7 @@ func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p PessimisticLock
 		return nil, err
 	}
 
-	l := &locking{kv: kv, request: &p, waiter: w, results: make([]LockResult, len(p.Keys))}
+	l := &locking{kv: kv, request: &p, waiter: w, results: make([]percolator.LockResult, len(p.Keys))}
 	order := make([]int, len(p.Keys))
 	for i := range order {
 		order[i] = i
@@ -74,7 +67,7 @@ func (kv *KV) checkLevel(ctx context.Context) error {
 	return &region.Busy{Reason: "cannot ask the scheduler for the feature level of pessimistic locks"}
 }
 
-func (kv *KV) checkPessimisticLock(p *PessimisticLock) error {
+func (kv *KV) checkPessimisticLock(p *percolator.PessimisticLock) error {
 	if err := checkStart(p.Start); err != nil {
 		return err
 	}
@@ -94,7 +87,7 @@ func (kv *KV) checkPessimisticLock(p *PessimisticLock) error {
 	switch {
 	case len(p.Keys) == 0:
 		return request.Invalidf("a pessimistic lock needs a key")
-	case p.ForUpdate == 0 || p.ForUpdate == Newest:
+	case p.ForUpdate == 0 || p.ForUpdate == percolator.Newest:
 		return request.Invalidf("%d is not the for_update_ts of a pessimistic lock", p.ForUpdate)
 	case p.OnlyIfExists && !p.ReturnValues:
 		return request.Invalidf("lock_only_if_exists needs return_values")
@@ -110,9 +103,9 @@ func (kv *KV) checkPessimisticLock(p *PessimisticLock) error {
 // sorted by key.
 type locking struct {
 	kv      *KV
-	request *PessimisticLock
+	request *percolator.PessimisticLock
 	waiter  *lockwait.Waiter
-	results []LockResult
+	results []percolator.LockResult
 }
 
 func (l *locking) run(ctx context.Context, ref region.Ref, all []int) error {

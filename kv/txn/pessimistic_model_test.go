@@ -42,9 +42,9 @@ func (h *history) lastCommit() (last uint64) {
 	return last
 }
 
-func (m *model) pessimisticLock(p txn.PessimisticLock) (results []txn.LockResult, err error) {
+func (m *model) pessimisticLock(p percolator.PessimisticLock) (results []percolator.LockResult, err error) {
 	m.raise(max(p.Start, p.ForUpdate))
-	byKey := func(a, b txn.LockKey) int { return bytes.Compare(a.Key, b.Key) }
+	byKey := func(a, b percolator.LockKey) int { return bytes.Compare(a.Key, b.Key) }
 	for _, k := range slices.SortedFunc(slices.Values(p.Keys), byKey) {
 		if err := m.mayLockEarly(&p, k); err != nil {
 			return nil, err
@@ -52,13 +52,13 @@ func (m *model) pessimisticLock(p txn.PessimisticLock) (results []txn.LockResult
 	}
 	for _, k := range p.Keys {
 		h := m.at(k.Key)
-		value := h.version(txn.Newest).Value
+		value := h.version(percolator.Newest).Value
 		if h.lock == nil && (value != nil || !p.OnlyIfExists) {
 			h.lock = &mvcc.Lock{Kind: mvcc.Pessimistic, Start: p.Start, Primary: p.Primary, ForUpdate: max(p.ForUpdate, h.lastCommit())}
 		}
-		result := txn.LockResult{Exists: value != nil}
+		result := percolator.LockResult{Exists: value != nil}
 		if result.Exists {
-			result.Commit = h.version(txn.Newest).Commit
+			result.Commit = h.version(percolator.Newest).Commit
 		}
 		if l := h.lock; l != nil {
 			if p.ForUpdate > l.ForUpdate {
@@ -78,28 +78,28 @@ func (m *model) pessimisticLock(p txn.PessimisticLock) (results []txn.LockResult
 }
 
 // mayLockEarly returns what is in the way of a pessimistic lock.
-func (m *model) mayLockEarly(p *txn.PessimisticLock, k txn.LockKey) error {
+func (m *model) mayLockEarly(p *percolator.PessimisticLock, k percolator.LockKey) error {
 	h := m.at(k.Key)
-	exists := h.version(txn.Newest).Value != nil
+	exists := h.version(percolator.Newest).Value != nil
 	commit, ended := h.ends[p.Start]
 	wouldLock := !(k.NotExists && exists) && !(p.OnlyIfExists && !exists)
 	switch {
 	case p.Start <= h.floor:
-		return &txn.TooOld{Asked: p.Start, Floor: h.floor}
+		return &percolator.TooOld{Asked: p.Start, Floor: h.floor}
 	case h.prewritten(p.Start) != nil:
-		return &txn.LockRejected{Start: p.Start, Why: percolator.Prewritten}
+		return &percolator.LockRejected{Start: p.Start, Why: percolator.Prewritten}
 	case h.pessimistic(p.Start) != nil:
 	case h.lock != nil:
-		return &txn.Locked{Key: k.Key, Lock: *h.lock}
+		return &percolator.Locked{Key: k.Key, Lock: *h.lock}
 	case h.lastCommit() > p.ForUpdate && !(p.Force && wouldLock):
-		return &txn.WriteConflict{Reason: percolator.PessimisticRetry}
+		return &percolator.WriteConflict{Reason: percolator.PessimisticRetry}
 	case commit != 0:
-		return &txn.Committed{Start: p.Start, Commit: commit}
+		return &percolator.Committed{Start: p.Start, Commit: commit}
 	case ended:
-		return &txn.LockRejected{Start: p.Start, Why: percolator.RolledBack}
+		return &percolator.LockRejected{Start: p.Start, Why: percolator.RolledBack}
 	}
 	if k.NotExists && exists {
-		return &txn.AlreadyExists{Key: k.Key}
+		return &percolator.AlreadyExists{Key: k.Key}
 	}
 	return nil
 }
@@ -114,33 +114,33 @@ func (m *model) pessimisticRollback(start, forUpdate uint64, keys [][]byte) {
 
 // conflict returns what other transactions, or the loss of a lock, put in the way of a mutation.
 // The transaction has neither prewritten nor ended on the key.
-func (h *history) conflict(p *txn.Prewrite, u *txn.Mutation) error {
+func (h *history) conflict(p *percolator.Prewrite, u *percolator.Mutation) error {
 	own := h.pessimistic(p.Start)
 	switch {
 	case own != nil && p.ForUpdate == 0:
-		return &txn.LockRejected{Start: p.Start, Why: percolator.NotOptimistic}
+		return &percolator.LockRejected{Start: p.Start, Why: percolator.NotOptimistic}
 	case p.Start <= h.floor:
-		return &txn.TooOld{Asked: p.Start, Floor: h.floor}
+		return &percolator.TooOld{Asked: p.Start, Floor: h.floor}
 	case own != nil && u.LockedAt != 0 && u.LockedAt != own.ForUpdate:
-		return &txn.LockRejected{Start: p.Start, Why: percolator.Replaced}
-	case own != nil && u.Check == txn.CheckLock:
+		return &percolator.LockRejected{Start: p.Start, Why: percolator.Replaced}
+	case own != nil && u.Check == percolator.CheckLock:
 		return nil
-	case u.Check == txn.CheckLock && (h.lock != nil || h.lastCommit() > p.Start || bytes.Equal(u.Key, p.Primary)):
-		return &txn.LockRejected{Start: p.Start, Why: percolator.Lost}
+	case u.Check == percolator.CheckLock && (h.lock != nil || h.lastCommit() > p.Start || bytes.Equal(u.Key, p.Primary)):
+		return &percolator.LockRejected{Start: p.Start, Why: percolator.Lost}
 	case h.lock != nil && own == nil:
-		met := &txn.Locked{Key: u.Key, Lock: *h.lock}
+		met := &percolator.Locked{Key: u.Key, Lock: *h.lock}
 		if p.ForUpdate != 0 && h.lock.Kind == mvcc.Pessimistic {
 			met.Lock.TTL = 0
 		}
 		return met
 	case p.ForUpdate == 0:
 		if h.lastCommit() > p.Start && !p.Unchecked {
-			return &txn.WriteConflict{}
+			return &percolator.WriteConflict{}
 		}
-	case u.Check == txn.CheckConflict && h.lastCommit() > p.Start:
-		return &txn.WriteConflict{Reason: percolator.LazyCheck}
-	case u.Check == txn.CheckNothing && p.Retry && h.lastCommit() > p.ForUpdate:
-		return &txn.WriteConflict{Reason: percolator.NotLocked}
+	case u.Check == percolator.CheckConflict && h.lastCommit() > p.Start:
+		return &percolator.WriteConflict{Reason: percolator.LazyCheck}
+	case u.Check == percolator.CheckNothing && p.Retry && h.lastCommit() > p.ForUpdate:
+		return &percolator.WriteConflict{Reason: percolator.NotLocked}
 	}
 	return nil
 }
@@ -153,10 +153,10 @@ func (m *model) newestOnly(r txn.Read, keys [][]byte, limit int) (rows []txn.Pai
 			break
 		}
 		h := m.at(key)
-		v := h.version(txn.Newest)
+		v := h.version(percolator.Newest)
 		writes := h.lock != nil && h.lock.Kind != mvcc.LockOnly && h.lock.Kind != mvcc.Pessimistic
 		if v.Commit > r.At || writes && !contains(r.Resolved, h.lock) {
-			return nil, &txn.WriteConflict{Reason: percolator.NewerThanRead}
+			return nil, &percolator.WriteConflict{Reason: percolator.NewerThanRead}
 		}
 		if v.Key = key; v.Value != nil {
 			rows = append(rows, v)
@@ -165,21 +165,21 @@ func (m *model) newestOnly(r txn.Read, keys [][]byte, limit int) (rows []txn.Pai
 	return rows, nil
 }
 
-func showResult(r txn.LockResult) string {
+func showResult(r percolator.LockResult) string {
 	return fmt.Sprintf("exists %t, conflict %d, %s", r.Exists, r.Conflict, show(txn.Pair{Value: r.Value}))
 }
 
 // forUpdate returns a time for a transaction's lock: mostly a new one, as clients fetch it. It is
 // not before the start, so it is above the floor, below which the model forgets more than a store.
 func (m *machine) forUpdate(rt *rapid.T, start uint64) uint64 {
-	if at := m.anyTime(rt); at != txn.Newest {
+	if at := m.anyTime(rt); at != percolator.Newest {
 		return max(at, start)
 	}
 	return start
 }
 
 func (m *machine) pessimisticLock(rt *rapid.T) {
-	p := txn.PessimisticLock{
+	p := percolator.PessimisticLock{
 		Start: m.aStart(rt), TTL: rapid.SampledFrom([]uint64{1, 3, 8, 1000}).Draw(rt, "ttl"),
 		ReturnValues: rapid.Bool().Draw(rt, "values"), Force: rapid.Bool().Draw(rt, "force"),
 	}
@@ -199,7 +199,7 @@ func (m *machine) pessimisticLock(rt *rapid.T) {
 		m.each(keys, func(ref region.Ref, keys [][]byte) {
 			part := p
 			for _, key := range keys {
-				part.Keys = append(part.Keys, txn.LockKey{Key: key, NotExists: bytes.Equal(key, absent)})
+				part.Keys = append(part.Keys, percolator.LockKey{Key: key, NotExists: bytes.Equal(key, absent)})
 			}
 			got, err := m.kv.PessimisticLock(context.Background(), ref, part)
 			want, wantErr := m.model.pessimisticLock(part)
@@ -226,13 +226,13 @@ func (m *machine) pessimisticRollback(rt *rapid.T) {
 }
 
 // makePessimistic turns a prewrite into one of a pessimistic transaction.
-func (m *machine) makePessimistic(rt *rapid.T, p *txn.Prewrite) {
+func (m *machine) makePessimistic(rt *rapid.T, p *percolator.Prewrite) {
 	p.ForUpdate, p.Retry = m.forUpdate(rt, p.Start), rapid.Bool().Draw(rt, "retry")
 	for i := range p.Mutations {
 		u := &p.Mutations[i]
-		u.Check = rapid.SampledFrom([]txn.Check{txn.CheckLock, txn.CheckNothing, txn.CheckConflict}).Draw(rt, "check")
-		if u.Op == txn.CheckNotExists && u.Check == txn.CheckLock {
-			u.Op = txn.LockNotExists
+		u.Check = rapid.SampledFrom([]percolator.Check{percolator.CheckLock, percolator.CheckNothing, percolator.CheckConflict}).Draw(rt, "check")
+		if u.Op == percolator.CheckNotExists && u.Check == percolator.CheckLock {
+			u.Op = percolator.LockNotExists
 		}
 		if l := m.model.at(u.Key).pessimistic(p.Start); l != nil {
 			u.LockedAt = rapid.SampledFrom([]uint64{0, l.ForUpdate, l.ForUpdate, p.ForUpdate}).Draw(rt, "locked at")
@@ -262,7 +262,7 @@ func (m *machine) readNewest(rt *rapid.T) {
 			same(rt, want, wantErr, got, err)
 		} else {
 			_, _, err := m.kv.Get(context.Background(), ref, r, keys[0])
-			require.ErrorAs(rt, err, new(*txn.TooOld))
+			require.ErrorAs(rt, err, new(*percolator.TooOld))
 		}
 	})
 	g := rapid.SampledFrom(m.regions).Draw(rt, "region")

@@ -21,20 +21,20 @@ import (
 )
 
 // early returns a request for pessimistic locks. The first key is the primary one.
-func early(start, forUpdate uint64, keys ...string) txn.PessimisticLock {
-	p := txn.PessimisticLock{Start: start, ForUpdate: forUpdate, Primary: []byte(keys[0]), TTL: 1000, MinCommit: forUpdate + 1}
+func early(start, forUpdate uint64, keys ...string) percolator.PessimisticLock {
+	p := percolator.PessimisticLock{Start: start, ForUpdate: forUpdate, Primary: []byte(keys[0]), TTL: 1000, MinCommit: forUpdate + 1}
 	for _, key := range keys {
-		p.Keys = append(p.Keys, txn.LockKey{Key: []byte(key)})
+		p.Keys = append(p.Keys, percolator.LockKey{Key: []byte(key)})
 	}
 	return p
 }
 
 // writeLocked returns the prewrite of keys that the transaction has locked.
-func writeLocked(start, forUpdate uint64, keys ...string) txn.Prewrite {
+func writeLocked(start, forUpdate uint64, keys ...string) percolator.Prewrite {
 	p := write(start, keys...)
 	p.ForUpdate = forUpdate
 	for i := range p.Mutations {
-		p.Mutations[i].Check = txn.CheckLock
+		p.Mutations[i].Check = percolator.CheckLock
 	}
 	return p
 }
@@ -46,19 +46,19 @@ func byteKeys(keys ...string) (all [][]byte) {
 	return all
 }
 
-func (o *one) tryEarly(p txn.PessimisticLock) error {
+func (o *one) tryEarly(p percolator.PessimisticLock) error {
 	_, err := o.PessimisticLock(o.t.Context(), o.ref, p)
 	return err
 }
 
-func (o *one) takeEarly(p txn.PessimisticLock) []txn.LockResult {
+func (o *one) takeEarly(p percolator.PessimisticLock) []percolator.LockResult {
 	o.t.Helper()
 	results, err := o.PessimisticLock(o.t.Context(), o.ref, p)
 	require.NoError(o.t, err)
 	return results
 }
 
-func (o *one) prewriteOK(p txn.Prewrite) uint64 {
+func (o *one) prewriteOK(p percolator.Prewrite) uint64 {
 	o.t.Helper()
 	commit, err := o.Prewrite(o.t.Context(), o.ref, p)
 	require.NoError(o.t, err)
@@ -66,12 +66,12 @@ func (o *one) prewriteOK(p txn.Prewrite) uint64 {
 }
 
 // rejected requires that a prewrite fails on one key for a reason.
-func (o *one) rejected(p txn.Prewrite, why percolator.Rejection) {
+func (o *one) rejected(p percolator.Prewrite, why percolator.Rejection) {
 	o.t.Helper()
-	require.Equal(o.t, txn.KeyErrors{&txn.LockRejected{Start: p.Start, Why: why}}, errOf(o.Prewrite(o.t.Context(), o.ref, p)))
+	require.Equal(o.t, percolator.KeyErrors{&percolator.LockRejected{Start: p.Start, Why: why}}, errOf(o.Prewrite(o.t.Context(), o.ref, p)))
 }
 
-func (o *one) status(c txn.CheckStatus) txn.Status {
+func (o *one) status(c percolator.CheckStatus) percolator.Status {
 	o.t.Helper()
 	s, err := o.CheckStatus(o.t.Context(), o.ref, c)
 	require.NoError(o.t, err)
@@ -87,7 +87,7 @@ func (o *one) history(key string) txn.History {
 
 func (o *one) lockedKeys() (keys []string) {
 	o.t.Helper()
-	locks, err := o.ScanLocks(o.t.Context(), o.ref, txn.Newest, nil, nil, 0)
+	locks, err := o.ScanLocks(o.t.Context(), o.ref, percolator.Newest, nil, nil, 0)
 	require.NoError(o.t, err)
 	for _, l := range locks {
 		keys = append(keys, string(l.Key))
@@ -96,27 +96,27 @@ func (o *one) lockedKeys() (keys []string) {
 }
 
 func TestPessimisticWriteOverALaterCommit(t *testing.T) {
-	for _, protocol := range []txn.Protocol{txn.TwoPhase, txn.Async, txn.OnePhase} {
+	for _, protocol := range []percolator.Protocol{percolator.TwoPhase, percolator.Async, percolator.OnePhase} {
 		o := newOne(t, txn.Options{})
 		o.lock(20, "a")
 		o.commit(20, 30, "a")
-		var conflict *txn.WriteConflict
+		var conflict *percolator.WriteConflict
 		require.ErrorAs(t, o.tryEarly(early(10, 29, "b", "a")), &conflict)
 		require.EqualValues(t, 30, conflict.ConflictCommit)
 		require.Empty(t, o.lockedKeys(), "all keys or none")
 
 		p := early(10, 40, "b", "a", "b")
 		p.ReturnValues, p.MinCommit = true, 0
-		require.Equal(t, []txn.LockResult{{}, {Value: []byte("a20"), Exists: true, Commit: 30}, {}}, o.takeEarly(p))
+		require.Equal(t, []percolator.LockResult{{}, {Value: []byte("a20"), Exists: true, Commit: 30}, {}}, o.takeEarly(p))
 		require.Equal(t, "a20", o.scan(txn.Read{At: 35}, false), "reads ignore the locks")
-		require.ErrorAs(t, o.tryEarly(early(11, 41, "a")), new(*txn.Locked))
+		require.ErrorAs(t, o.tryEarly(early(11, 41, "a")), new(*percolator.Locked))
 
 		w := writeLocked(10, 60, "b", "a")
 		w.Protocol = protocol
-		if commit := o.prewriteOK(w); protocol != txn.TwoPhase {
+		if commit := o.prewriteOK(w); protocol != percolator.TwoPhase {
 			require.EqualValues(t, 61, commit, "it follows the transaction's latest lock, on whatever store that is")
 		}
-		if protocol != txn.OnePhase {
+		if protocol != percolator.OnePhase {
 			o.commit(10, 61, "a", "b")
 		}
 		require.Empty(t, o.lockedKeys())
@@ -129,9 +129,9 @@ func TestPessimisticReadOfAMissingKeyIsRepeatable(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	p := early(10, 50, "k")
 	p.ReturnValues, p.OnlyIfExists = true, true
-	require.Equal(t, []txn.LockResult{{}}, o.takeEarly(p))
+	require.Equal(t, []percolator.LockResult{{}}, o.takeEarly(p))
 	w := write(20, "k")
-	w.Protocol = txn.OnePhase
+	w.Protocol = percolator.OnePhase
 	require.EqualValues(t, 51, o.prewriteOK(w))
 }
 
@@ -140,7 +140,7 @@ func TestPessimisticLockWaitsForACommitInFlight(t *testing.T) {
 		b := newBoth(t)
 		b.hold = true
 		w, p := write(10, "k"), early(20, 20, "k")
-		w.Protocol, p.Keys[0].NotExists = txn.OnePhase, true
+		w.Protocol, p.Keys[0].NotExists = percolator.OnePhase, true
 		var first, second error
 		go func() { first = errOf(b.kv.Prewrite(t.Context(), b.ref, w)) }()
 		synctest.Wait()
@@ -150,7 +150,7 @@ func TestPessimisticLockWaitsForACommitInFlight(t *testing.T) {
 		b.held[0]()
 		synctest.Wait()
 		require.NoError(t, first)
-		require.ErrorAs(t, second, new(*txn.AlreadyExists))
+		require.ErrorAs(t, second, new(*percolator.AlreadyExists))
 	})
 }
 
@@ -176,10 +176,10 @@ func TestPessimisticLockConflictsWithACommittedLock(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	o.takeEarly(early(10, 10, "k"))
 	w := writeLocked(10, 10, "k")
-	w.Mutations[0].Op, w.Mutations[0].Value = txn.LockOnly, nil
+	w.Mutations[0].Op, w.Mutations[0].Value = percolator.LockOnly, nil
 	o.prewriteOK(w)
 	o.commit(10, 30, "k")
-	require.ErrorAs(t, o.tryEarly(early(20, 20, "k")), new(*txn.WriteConflict))
+	require.ErrorAs(t, o.tryEarly(early(20, 20, "k")), new(*percolator.WriteConflict))
 	require.ErrorContains(t, errOf(o.Prewrite(t.Context(), o.ref, write(20, "k"))), "write conflict")
 	o.takeEarly(early(20, 30, "k"))
 }
@@ -191,15 +191,15 @@ func TestPessimisticLockThatWasTakenAgainIsFound(t *testing.T) {
 	o.takeEarly(early(10, 11, "a"))
 	p := early(10, 11, "k")
 	p.Force, p.Primary = true, []byte("a")
-	require.Equal(t, []txn.LockResult{{}}, o.takeEarly(p))
-	require.NoError(t, o.PessimisticRollback(t.Context(), o.ref, 10, txn.Newest, byteKeys("k")))
+	require.Equal(t, []percolator.LockResult{{}}, o.takeEarly(p))
+	require.NoError(t, o.PessimisticRollback(t.Context(), o.ref, 10, percolator.Newest, byteKeys("k")))
 	o.lock(20, "k")
 	o.commit(20, 30, "k")
 	w := writeLocked(10, 11, "a", "k")
 	w.Mutations[1].LockedAt = 11
 	o.rejected(w, percolator.Lost)
 	for range 2 {
-		require.Equal(t, []txn.LockResult{{Value: []byte("k20"), Exists: true, Conflict: 30, Commit: 30}}, o.takeEarly(p))
+		require.Equal(t, []percolator.LockResult{{Value: []byte("k20"), Exists: true, Conflict: 30, Commit: 30}}, o.takeEarly(p))
 	}
 	o.rejected(w, percolator.Replaced)
 	w.Mutations[1].LockedAt = 30
@@ -210,8 +210,8 @@ func TestPessimisticLockThatWasTakenAgainIsFound(t *testing.T) {
 func TestPessimisticPrimaryLockThatExpiredStaysLost(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	o.takeEarly(early(10, 11, "a", "b"))
-	s := o.status(txn.CheckStatus{Primary: []byte("a"), Start: 10, Now: txn.Newest, Pessimistic: true})
-	require.Equal(t, txn.Status{Action: txn.TTLExpirePessimisticRollback}, s)
+	s := o.status(percolator.CheckStatus{Primary: []byte("a"), Start: 10, Now: percolator.Newest, Pessimistic: true})
+	require.Equal(t, percolator.Status{Action: percolator.TTLExpirePessimisticRollback}, s)
 	require.Equal(t, txn.History{}, o.history("a"), "the transaction may go on with another primary key")
 	require.NoError(t, o.PessimisticRollback(t.Context(), o.ref, 10, 11, nil))
 	o.rejected(writeLocked(10, 11, "a", "b"), percolator.Lost)
@@ -223,15 +223,15 @@ func TestPessimisticLockDoesNotFollowItsOwnOutcome(t *testing.T) {
 	p.Force = true
 	o.takeEarly(p)
 	o.prewriteOK(writeLocked(10, 11, "k"))
-	require.Equal(t, &txn.LockRejected{Start: 10, Why: percolator.Prewritten}, o.tryEarly(p))
+	require.Equal(t, &percolator.LockRejected{Start: 10, Why: percolator.Prewritten}, o.tryEarly(p))
 	o.commit(10, 20, "k")
 	o.lock(30, "k")
 	o.commit(30, 40, "k")
-	require.Equal(t, &txn.Committed{Start: 10, Commit: 20}, o.tryEarly(p))
-	require.Equal(t, txn.Status{Commit: 20}, o.status(txn.CheckStatus{Primary: []byte("k"), Start: 10, Now: txn.Newest}))
+	require.Equal(t, &percolator.Committed{Start: 10, Commit: 20}, o.tryEarly(p))
+	require.Equal(t, percolator.Status{Commit: 20}, o.status(percolator.CheckStatus{Primary: []byte("k"), Start: 10, Now: percolator.Newest}))
 
 	require.NoError(t, o.Rollback(t.Context(), o.ref, 50, byteKeys("k")))
-	require.Equal(t, &txn.LockRejected{Start: 50, Why: percolator.RolledBack}, o.tryEarly(early(50, 51, "k")))
+	require.Equal(t, &percolator.LockRejected{Start: 50, Why: percolator.RolledBack}, o.tryEarly(early(50, 51, "k")))
 }
 
 // A store knows from memory which transactions it has committed, but not those of other leaders.
@@ -255,7 +255,7 @@ func TestPessimisticLockLooksForItsCommitOnlyIfNeeded(t *testing.T) {
 	first.commit(10, 20, "k")
 	first.lock(30, "k")
 	first.commit(30, 40, "k")
-	require.ErrorAs(t, first.tryEarly(late), new(*txn.Committed))
+	require.ErrorAs(t, first.tryEarly(late), new(*percolator.Committed))
 
 	// A request that stepped over the versions would meet this damaged one.
 	row := binary.BigEndian.AppendUint64(mvcc.EncodeKey([]byte("k")), ^uint64(15))
@@ -266,9 +266,9 @@ func TestPessimisticLockLooksForItsCommitOnlyIfNeeded(t *testing.T) {
 	waiter := late
 	waiter.Start = 9
 	first.takeEarly(waiter)
-	require.NoError(t, first.PessimisticRollback(t.Context(), first.ref, 9, txn.Newest, nil))
+	require.NoError(t, first.PessimisticRollback(t.Context(), first.ref, 9, percolator.Newest, nil))
 
-	require.ErrorAs(t, lead(50).tryEarly(late), new(*txn.Committed))
+	require.ErrorAs(t, lead(50).tryEarly(late), new(*percolator.Committed))
 }
 
 // The transaction has given up the primary key "a", and commits with "c". Its lock on "b" is left.
@@ -282,11 +282,11 @@ func TestPessimisticLockOfAFormerPrimaryKey(t *testing.T) {
 	o.prewriteOK(writeLocked(10, 12, "c", "a"))
 	o.commit(10, 20, "c")
 
-	c := txn.CheckStatus{Primary: []byte("a"), Start: 10, Now: txn.Newest, Pessimistic: true, RollbackIfNotExist: true}
-	require.Equal(t, txn.Status{Action: txn.LockNotExistDoNothing}, o.status(c))
+	c := percolator.CheckStatus{Primary: []byte("a"), Start: 10, Now: percolator.Newest, Pessimistic: true, RollbackIfNotExist: true}
+	require.Equal(t, percolator.Status{Action: percolator.LockNotExistDoNothing}, o.status(c))
 	c.VerifyPrimary = true
 	_, err := o.CheckStatus(t.Context(), o.ref, c)
-	require.ErrorAs(t, err, new(*txn.PrimaryMismatch))
+	require.ErrorAs(t, err, new(*percolator.PrimaryMismatch))
 
 	require.NoError(t, o.ResolveLocks(t.Context(), o.ref, []txn.Resolution{{Start: 10, Commit: 20}}, nil))
 	require.Equal(t, "10 10", o.scan(txn.Read{At: 20}, false))
@@ -297,29 +297,29 @@ func TestPessimisticLockOfAFormerPrimaryKey(t *testing.T) {
 func TestPessimisticLockOnALaterPrimaryKey(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	o.takeEarly(early(10, 11, "a", "b"))
-	s := o.status(txn.CheckStatus{Primary: []byte("b"), Start: 10, Now: 12, VerifyPrimary: true, RollbackIfNotExist: true})
-	require.Equal(t, txn.Status{Action: txn.LockNotExistRollback}, s)
+	s := o.status(percolator.CheckStatus{Primary: []byte("b"), Start: 10, Now: 12, VerifyPrimary: true, RollbackIfNotExist: true})
+	require.Equal(t, percolator.Status{Action: percolator.LockNotExistRollback}, s)
 	require.Equal(t, txn.History{RolledBack: []uint64{10}}, o.history("b"))
 }
 
 func TestPessimisticLockPassesItsTimesOn(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	o.takeEarly(early(10, 11, "k"))
-	require.Equal(t, txn.MinCommitPushed, o.status(txn.CheckStatus{Primary: []byte("k"), Start: 10, Caller: 50, Now: 50}).Action)
+	require.Equal(t, percolator.MinCommitPushed, o.status(percolator.CheckStatus{Primary: []byte("k"), Start: 10, Caller: 50, Now: 50}).Action)
 	_, err := o.Heartbeat(t.Context(), o.ref, 10, []byte("k"), 5000, 0)
 	require.NoError(t, err)
 	o.takeEarly(early(10, 12, "k"))
 	o.prewriteOK(writeLocked(10, 12, "k"))
 	require.EqualValues(t, 5000, o.history("k").Lock.TTL)
 	_, err = o.Commit(t.Context(), o.ref, 10, 50, byteKeys("k"))
-	require.ErrorAs(t, err, new(*txn.CommitExpired))
+	require.ErrorAs(t, err, new(*percolator.CommitExpired))
 }
 
 func TestPessimisticLockIsNoPrewrite(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	o.takeEarly(early(10, 11, "a", "b", "c"))
 	_, err := o.Commit(t.Context(), o.ref, 10, 20, byteKeys("a"))
-	require.ErrorAs(t, err, new(*txn.LockNotFound))
+	require.ErrorAs(t, err, new(*percolator.LockNotFound))
 	o.commit(10, 20, "c")
 	require.Equal(t, txn.History{}, o.history("c"))
 	o.rejected(write(10, "a"), percolator.NotOptimistic)
@@ -350,21 +350,21 @@ func TestPessimisticPrewriteOfKeysWithoutLocks(t *testing.T) {
 	o.lock(20, "k")
 	o.commit(20, 30, "k")
 	o.takeEarly(early(9, 9, "held"))
-	try := func(key string, check txn.Check, retry bool) string {
+	try := func(key string, check percolator.Check, retry bool) string {
 		p := write(10, key)
 		p.ForUpdate, p.Retry, p.Mutations[0].Check = 11, retry, check
 		return show(errOf(o.Prewrite(t.Context(), o.ref, p)))
 	}
-	require.Contains(t, try("held", txn.CheckNothing, false), "ttl 0,")
-	require.Contains(t, try("held", txn.CheckLock, false), percolator.Lost)
-	require.Equal(t, show(&txn.WriteConflict{Reason: percolator.LazyCheck}), try("k", txn.CheckConflict, false))
-	require.Equal(t, show(&txn.WriteConflict{Reason: percolator.NotLocked}), try("k", txn.CheckNothing, true))
+	require.Contains(t, try("held", percolator.CheckNothing, false), "ttl 0,")
+	require.Contains(t, try("held", percolator.CheckLock, false), percolator.Lost)
+	require.Equal(t, show(&percolator.WriteConflict{Reason: percolator.LazyCheck}), try("k", percolator.CheckConflict, false))
+	require.Equal(t, show(&percolator.WriteConflict{Reason: percolator.NotLocked}), try("k", percolator.CheckNothing, true))
 
 	leftover := early(10, 11, "k")
 	leftover.Force = true
 	o.takeEarly(leftover)
-	require.Equal(t, show(&txn.WriteConflict{Reason: percolator.LazyCheck}), try("k", txn.CheckConflict, false), "the lock hides no conflict")
-	require.Equal(t, "done", try("k", txn.CheckNothing, false))
+	require.Equal(t, show(&percolator.WriteConflict{Reason: percolator.LazyCheck}), try("k", percolator.CheckConflict, false), "the lock hides no conflict")
+	require.Equal(t, "done", try("k", percolator.CheckNothing, false))
 }
 
 func TestPessimisticLockBelowTheFloor(t *testing.T) {
@@ -373,8 +373,8 @@ func TestPessimisticLockBelowTheFloor(t *testing.T) {
 	require.NoError(t, o.Rollback(t.Context(), o.ref, 10, byteKeys("k")))
 	_, err := o.Collect(t.Context(), o.ref, 20, txn.CollectOptions{})
 	require.NoError(t, err)
-	require.ErrorAs(t, o.tryEarly(early(10, 30, "k")), new(*txn.TooOld))
-	require.ErrorAs(t, errOf(o.Prewrite(t.Context(), o.ref, writeLocked(15, 15, "held"))), new(*txn.TooOld))
+	require.ErrorAs(t, o.tryEarly(early(10, 30, "k")), new(*percolator.TooOld))
+	require.ErrorAs(t, errOf(o.Prewrite(t.Context(), o.ref, writeLocked(15, 15, "held"))), new(*percolator.TooOld))
 }
 
 func TestPessimisticLockInPieces(t *testing.T) {
@@ -384,7 +384,7 @@ func TestPessimisticLockInPieces(t *testing.T) {
 	require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(5, "f"))))
 	before := b.engine.LastSeq()
 	_, err := b.kv.PessimisticLock(t.Context(), b.ref, early(10, 11, keys...))
-	require.ErrorAs(t, err, new(*txn.Locked))
+	require.ErrorAs(t, err, new(*percolator.Locked))
 	require.Equal(t, before, b.engine.LastSeq(), "all keys are checked first")
 	_, err = b.kv.Commit(t.Context(), b.ref, 5, 6, byteKeys("f"))
 	require.NoError(t, err)
@@ -395,7 +395,7 @@ func TestPessimisticLockInPieces(t *testing.T) {
 		b.failing = int(before)
 		results, err := b.kv.PessimisticLock(t.Context(), b.ref, p)
 		if err == nil {
-			require.Equal(t, append(make([]txn.LockResult, 7), txn.LockResult{Value: []byte("5"), Exists: true, Commit: 6}), results)
+			require.Equal(t, append(make([]percolator.LockResult, 7), percolator.LockResult{Value: []byte("5"), Exists: true, Commit: 6}), results)
 			break
 		}
 		if view := b.locks.View(); view.Len() > 0 {
@@ -425,16 +425,16 @@ func TestPessimisticLockNeedsItsLevel(t *testing.T) {
 
 func TestPessimisticLocksThatMakeNoSense(t *testing.T) {
 	long := make([]byte, 8<<10)
-	for name, change := range map[string]func(*txn.PessimisticLock){
-		"start 0":               func(p *txn.PessimisticLock) { p.Start = 0 },
-		"for update newest":     func(p *txn.PessimisticLock) { p.ForUpdate = txn.Newest },
-		"no primary":            func(p *txn.PessimisticLock) { p.Primary = nil },
-		"no keys":               func(p *txn.PessimisticLock) { p.Keys = nil },
-		"empty key":             func(p *txn.PessimisticLock) { p.Keys[1].Key = nil },
-		"forced keys":           func(p *txn.PessimisticLock) { p.Force = true },
-		"exists without values": func(p *txn.PessimisticLock) { p.OnlyIfExists = true },
-		"many bytes":            func(p *txn.PessimisticLock) { p.Keys = slices.Repeat([]txn.LockKey{{Key: long}}, 1000) },
-		"many primary keys":     func(p *txn.PessimisticLock) { p.Primary, p.Keys = long, slices.Repeat(p.Keys, 20_000) },
+	for name, change := range map[string]func(*percolator.PessimisticLock){
+		"start 0":               func(p *percolator.PessimisticLock) { p.Start = 0 },
+		"for update newest":     func(p *percolator.PessimisticLock) { p.ForUpdate = percolator.Newest },
+		"no primary":            func(p *percolator.PessimisticLock) { p.Primary = nil },
+		"no keys":               func(p *percolator.PessimisticLock) { p.Keys = nil },
+		"empty key":             func(p *percolator.PessimisticLock) { p.Keys[1].Key = nil },
+		"forced keys":           func(p *percolator.PessimisticLock) { p.Force = true },
+		"exists without values": func(p *percolator.PessimisticLock) { p.OnlyIfExists = true },
+		"many bytes":            func(p *percolator.PessimisticLock) { p.Keys = slices.Repeat([]percolator.LockKey{{Key: long}}, 1000) },
+		"many primary keys":     func(p *percolator.PessimisticLock) { p.Primary, p.Keys = long, slices.Repeat(p.Keys, 20_000) },
 	} {
 		p := early(10, 11, "a", "b")
 		change(&p)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -80,7 +81,7 @@ func (kv *KV) keysFit(users [][]byte) bool {
 
 // mutationsFit estimates whether one write can take some mutations of a prewrite. Each lock has a
 // copy of the primary key.
-func (kv *KV) mutationsFit(p *Prewrite, some []Mutation) bool {
+func (kv *KV) mutationsFit(p *percolator.Prewrite, some []percolator.Mutation) bool {
 	if len(some) > kv.limits.WriteKeys/rowsOfKey {
 		return false
 	}
@@ -95,4 +96,6 @@ func (kv *KV) mutationsFit(p *Prewrite, some []Mutation) bool {
 }
 
 // indivisible reports whether a prewrite must commit all of its keys in one write, without locks.
-func indivisible(p *Prewrite) bool { return p.Protocol == OnePhase && p.MaxCommit == 0 }
+func indivisible(p *percolator.Prewrite) bool {
+	return p.Protocol == percolator.OnePhase && p.MaxCommit == 0
+}

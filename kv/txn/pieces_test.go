@@ -13,11 +13,12 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // numbered returns a prewrite of n keys, of which the first is the primary key.
-func numbered(start uint64, n int) txn.Prewrite {
+func numbered(start uint64, n int) percolator.Prewrite {
 	names := make([]string, n)
 	for i := range names {
 		names[i] = fmt.Sprintf("%05d", i)
@@ -49,7 +50,7 @@ func newSmall(t *testing.T) *both {
 
 // locked returns the keys that have a lock.
 func (b *both) locked() (keys []string) {
-	locks, err := b.kv.ScanLocks(b.t.Context(), b.ref, txn.Newest, nil, nil, 0)
+	locks, err := b.kv.ScanLocks(b.t.Context(), b.ref, percolator.Newest, nil, nil, 0)
 	require.NoError(b.t, err)
 	for _, l := range locks {
 		keys = append(keys, string(l.Key))
@@ -77,16 +78,16 @@ func TestBatchesOfOtherClients(t *testing.T) {
 
 // The rows of a request may exceed a log entry although its keys are few.
 func TestRequestsWithLargeRows(t *testing.T) {
-	for name, change := range map[string]func(*txn.Prewrite){
-		"long primary key": func(p *txn.Prewrite) { p.Primary = bytes.Repeat([]byte("p"), 8<<10) },
-		"long keys": func(p *txn.Prewrite) {
+	for name, change := range map[string]func(*percolator.Prewrite){
+		"long primary key": func(p *percolator.Prewrite) { p.Primary = bytes.Repeat([]byte("p"), 8<<10) },
+		"long keys": func(p *percolator.Prewrite) {
 			p.Mutations = p.Mutations[:850]
 			for i := range p.Mutations {
 				p.Mutations[i].Key = append(p.Mutations[i].Key, make([]byte, 8000)...)
 			}
 		},
-		"long list of secondaries": func(p *txn.Prewrite) { // client-rust sets no limit
-			p.Protocol, p.Secondaries = txn.Async, keysOf(numbered(10, 70_000))[1:]
+		"long list of secondaries": func(p *percolator.Prewrite) { // client-rust sets no limit
+			p.Protocol, p.Secondaries = percolator.Async, keysOf(numbered(10, 70_000))[1:]
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -167,9 +168,9 @@ func TestAllKeysAreCheckedBeforeAnyPiece(t *testing.T) {
 			b, p := newSmall(t), numbered(10, 15)
 			keys := keysOf(p)
 			require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, p)))
-			opposite, want := "commit", any(new(*txn.Committed))
+			opposite, want := "commit", any(new(*percolator.Committed))
 			if name == "commit" || name == "resolve to a commit" {
-				opposite, want = "rollback", new(*txn.LockNotFound)
+				opposite, want = "rollback", new(*percolator.LockNotFound)
 			}
 			require.NoError(t, endings[opposite](t.Context(), b, keys[14:]))
 			require.ErrorAs(t, end(t.Context(), b, keys), want)
@@ -184,29 +185,29 @@ func TestAllKeysAreCheckedBeforeAnyPiece(t *testing.T) {
 	t.Run("prewrite", func(t *testing.T) {
 		b := newSmall(t)
 		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, write(9, "00014"))))
-		require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), b.ref, numbered(10, 15))), new(txn.KeyErrors))
+		require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), b.ref, numbered(10, 15))), new(percolator.KeyErrors))
 		require.Equal(t, []string{"00014"}, b.locked())
 	})
 }
 
 func TestOneRoundInPieces(t *testing.T) {
-	prewrite := func(b *both, protocol txn.Protocol, most uint64) (uint64, error) {
+	prewrite := func(b *both, protocol percolator.Protocol, most uint64) (uint64, error) {
 		p := numbered(10, 15)
 		p.Protocol, p.MaxCommit = protocol, most
 		return b.kv.Prewrite(t.Context(), b.ref, p)
 	}
 	for _, c := range []struct {
 		name       string
-		protocol   txn.Protocol
+		protocol   percolator.Protocol
 		most, want uint64
 	}{
-		{"the largest minimum of all pieces", txn.Async, 100, 51},
-		{"one piece falls back", txn.Async, 50, 0},
-		{"one phase needs one write", txn.OnePhase, 100, 0},
+		{"the largest minimum of all pieces", percolator.Async, 100, 51},
+		{"one piece falls back", percolator.Async, 50, 0},
+		{"one phase needs one write", percolator.OnePhase, 100, 0},
 	} {
 		b := newSmall(t)
 		early := write(10, "00005") // a piece in the middle has the largest minimum, or has fallen back
-		early.Primary, early.Protocol, early.MinCommit, early.MaxCommit = []byte("00000"), txn.Async, 51, c.most
+		early.Primary, early.Protocol, early.MinCommit, early.MaxCommit = []byte("00000"), percolator.Async, 51, c.most
 		require.NoError(t, errOf(b.kv.Prewrite(t.Context(), b.ref, early)))
 		for range 2 {
 			got, err := prewrite(b, c.protocol, c.most)
@@ -216,16 +217,16 @@ func TestOneRoundInPieces(t *testing.T) {
 		}
 	}
 	b := newSmall(t)
-	require.ErrorAs(t, errOf(prewrite(b, txn.OnePhase, 0)), new(*request.Invalid), "its client cannot fall back")
+	require.ErrorAs(t, errOf(prewrite(b, percolator.OnePhase, 0)), new(*request.Invalid), "its client cannot fall back")
 	require.Empty(t, b.locked())
 }
 
 // checking returns an async prewrite that locks its first four keys, and only checks the other four.
-func checking() txn.Prewrite {
+func checking() percolator.Prewrite {
 	p := numbered(10, 8)
-	p.Protocol, p.MaxCommit, p.Secondaries = txn.Async, 1000, keysOf(p)[1:4]
+	p.Protocol, p.MaxCommit, p.Secondaries = percolator.Async, 1000, keysOf(p)[1:4]
 	for i := 4; i < 8; i++ {
-		p.Mutations[i].Op, p.Mutations[i].Value = txn.CheckNotExists, nil
+		p.Mutations[i].Op, p.Mutations[i].Value = percolator.CheckNotExists, nil
 	}
 	return p
 }
@@ -253,7 +254,7 @@ func TestChecksComeBeforeTheLastLock(t *testing.T) {
 
 	b := newSmall(t)
 	insert(b)
-	require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), b.ref, checking())), new(txn.KeyErrors))
+	require.ErrorAs(t, errOf(b.kv.Prewrite(t.Context(), b.ref, checking())), new(percolator.KeyErrors))
 	require.Empty(t, b.locked())
 
 	for call := 1; ; call++ {
@@ -306,7 +307,7 @@ func TestLongListsOfKeysAreNotCopied(t *testing.T) {
 // A commit in one phase writes no lock, and so no copy of the primary key.
 func TestOnePhaseWithALongPrimaryKey(t *testing.T) {
 	b, p := newBoth(t), numbered(10, 1100)
-	p.Protocol, p.Primary = txn.OnePhase, bytes.Repeat([]byte("p"), 8<<10)
+	p.Protocol, p.Primary = percolator.OnePhase, bytes.Repeat([]byte("p"), 8<<10)
 	p.Mutations[0].Key = p.Primary
 	got, err := b.kv.Prewrite(t.Context(), b.ref, p)
 	require.NoError(t, err)
@@ -324,7 +325,7 @@ func TestSecondariesInPieces(t *testing.T) {
 	require.NoError(t, endings["commit"](t.Context(), b, keys[9:10]))
 	found, err = b.kv.CheckSecondaries(t.Context(), b.ref, 10, keys)
 	require.NoError(t, err)
-	require.Equal(t, txn.Secondaries{Commit: 20}, found)
+	require.Equal(t, percolator.Secondaries{Commit: 20}, found)
 }
 
 // After a prewrite was rejected for a key, clients roll back all keys, also that one.

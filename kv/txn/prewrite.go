@@ -17,38 +17,6 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// The types of a prewrite, documented in package percolator.
-type (
-	Prewrite  = percolator.Prewrite
-	Mutation  = percolator.Mutation
-	Op        = percolator.Op
-	Assertion = percolator.Assertion
-	Protocol  = percolator.Protocol
-	Check     = percolator.Check
-)
-
-// The protocols of a prewrite, and the operations, checks and assertions of a mutation.
-const (
-	TwoPhase = percolator.TwoPhase
-	Async    = percolator.Async
-	OnePhase = percolator.OnePhase
-
-	Put            = percolator.Put
-	Delete         = percolator.Delete
-	LockOnly       = percolator.LockOnly
-	Insert         = percolator.Insert
-	CheckNotExists = percolator.CheckNotExists
-	LockNotExists  = percolator.LockNotExists
-
-	CheckConflict = percolator.CheckConflict
-	CheckLock     = percolator.CheckLock
-	CheckNothing  = percolator.CheckNothing
-
-	NoAssertion = percolator.NoAssertion
-	Exists      = percolator.Exists
-	NotExists   = percolator.NotExists
-)
-
 // Prewrite locks the keys of the request. For OnePhase it commits them instead, and returns the
 // commit time; for Async it returns the smallest commit time that these keys allow. It returns 0
 // if the transaction must go on in two phases. It fails with KeyErrors, TooOld or a store error.
@@ -58,7 +26,7 @@ const (
 //
 // Small prewrites in a batch pass [Group.Prewrite] instead, so a new check belongs in both methods,
 // or in checkPrewrite, which both call.
-func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
+func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p percolator.Prewrite) (commit uint64, err error) {
 	if err := kv.checkPrewrite(&p); err != nil {
 		return 0, err
 	}
@@ -77,7 +45,7 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p Prewrite) (commit 
 }
 
 // prewriteChecked serves a checked request, in one write if it can.
-func (kv *KV) prewriteChecked(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
+func (kv *KV) prewriteChecked(ctx context.Context, ref region.Ref, p percolator.Prewrite) (commit uint64, err error) {
 	if kv.mutationsFit(&p, p.Mutations) {
 		if commit, err := kv.prewriteAtOnce(ctx, ref, p); !tooLarge(err) || indivisible(&p) {
 			return commit, err
@@ -87,7 +55,7 @@ func (kv *KV) prewriteChecked(ctx context.Context, ref region.Ref, p Prewrite) (
 }
 
 // prewriteAtOnce serves a checked request in one write.
-func (kv *KV) prewriteAtOnce(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
+func (kv *KV) prewriteAtOnce(ctx context.Context, ref region.Ref, p percolator.Prewrite) (commit uint64, err error) {
 	c := kv.newPrewrite(p)
 	for {
 		err := kv.execute(ctx, ref, &c.command)
@@ -105,38 +73,38 @@ func (kv *KV) prewriteAtOnce(ctx context.Context, ref region.Ref, p Prewrite) (c
 
 // prewriteInPieces serves a checked request that is too large for one write. One phase needs one
 // write, so it falls back. A failure may leave locks, which end like those in other regions.
-func (kv *KV) prewriteInPieces(ctx context.Context, ref region.Ref, p Prewrite) (commit uint64, err error) {
-	if p.Protocol == OnePhase {
-		p.Protocol = TwoPhase
+func (kv *KV) prewriteInPieces(ctx context.Context, ref region.Ref, p percolator.Prewrite) (commit uint64, err error) {
+	if p.Protocol == percolator.OnePhase {
+		p.Protocol = percolator.TwoPhase
 	}
 	// An async commit has committed with its last lock. So keys that get no lock are checked only
 	// before the first, and their errors do not count if an earlier copy has written all locks.
-	var checks []Mutation
+	var checks []percolator.Mutation
 	p.Mutations, checks = separateChecks(p.Mutations)
 	_, failed := kv.rehearsePrewrite(ctx, ref, p, checks)
 	writes, err := kv.rehearsePrewrite(ctx, ref, p, p.Mutations)
 	if err != nil || writes && failed != nil {
 		return 0, cmp.Or(err, failed)
 	}
-	fits := func(some []Mutation) bool { return kv.mutationsFit(&p, some) }
-	err = inPieces(p.Mutations, primaryIndex(&p), fits, func(some []Mutation) error {
+	fits := func(some []percolator.Mutation) bool { return kv.mutationsFit(&p, some) }
+	err = inPieces(p.Mutations, primaryIndex(&p), fits, func(some []percolator.Mutation) error {
 		p.Mutations = some
 		least, err := kv.prewriteAtOnce(ctx, ref, p)
 		if commit = max(commit, least); err == nil && least == 0 {
-			p.Protocol = TwoPhase
+			p.Protocol = percolator.TwoPhase
 		}
 		return err
 	})
-	if err != nil || p.Protocol == TwoPhase {
+	if err != nil || p.Protocol == percolator.TwoPhase {
 		return 0, err
 	}
 	return commit, nil
 }
 
 // separateChecks takes out the mutations that lock nothing, unless no other would be left.
-func separateChecks(all []Mutation) (rest, checks []Mutation) {
-	isCheck := func(m Mutation) bool { return m.Op == CheckNotExists }
-	locks := func(m Mutation) bool { return !isCheck(m) }
+func separateChecks(all []percolator.Mutation) (rest, checks []percolator.Mutation) {
+	isCheck := func(m percolator.Mutation) bool { return m.Op == percolator.CheckNotExists }
+	locks := func(m percolator.Mutation) bool { return !isCheck(m) }
 	if !slices.ContainsFunc(all, isCheck) || !slices.ContainsFunc(all, locks) {
 		return all, nil
 	}
@@ -145,13 +113,13 @@ func separateChecks(all []Mutation) (rest, checks []Mutation) {
 
 // rehearsePrewrite decides some mutations of a prewrite without writing, and reports whether any
 // of them would write.
-func (kv *KV) rehearsePrewrite(ctx context.Context, ref region.Ref, p Prewrite, all []Mutation) (writes bool, err error) {
+func (kv *KV) rehearsePrewrite(ctx context.Context, ref region.Ref, p percolator.Prewrite, all []percolator.Mutation) (writes bool, err error) {
 	if len(all) == 0 {
 		return false, nil
 	}
-	p.Protocol = TwoPhase // which calculates no commit time
-	fits := func(some []Mutation) bool { return kv.mutationsFit(&p, some) }
-	err = inPieces(all, noPrimary, fits, func(some []Mutation) error {
+	p.Protocol = percolator.TwoPhase // which calculates no commit time
+	fits := func(some []percolator.Mutation) bool { return kv.mutationsFit(&p, some) }
+	err = inPieces(all, noPrimary, fits, func(some []percolator.Mutation) error {
 		p.Mutations = some
 		pieceWrites, err := kv.rehearse(ctx, ref, &kv.newPrewrite(p).command)
 		writes = writes || pieceWrites
@@ -161,8 +129,8 @@ func (kv *KV) rehearsePrewrite(ctx context.Context, ref region.Ref, p Prewrite, 
 }
 
 // primaryIndex returns the index of the primary key among sorted mutations, or noPrimary.
-func primaryIndex(p *Prewrite) int {
-	i, found := slices.BinarySearchFunc(p.Mutations, p.Primary, func(m Mutation, key []byte) int { return bytes.Compare(m.Key, key) })
+func primaryIndex(p *percolator.Prewrite) int {
+	i, found := slices.BinarySearchFunc(p.Mutations, p.Primary, func(m percolator.Mutation, key []byte) int { return bytes.Compare(m.Key, key) })
 	if !found {
 		return noPrimary
 	}
@@ -173,13 +141,13 @@ func primaryIndex(p *Prewrite) int {
 type prewrite struct {
 	command
 	kv      *KV
-	request Prewrite // its mutations are in the order of the keys
+	request percolator.Prewrite // its mutations are in the order of the keys
 
 	waits    int // pauses so far
 	confirms int // those for a timestamp that confirms a commit time
 }
 
-func (kv *KV) newPrewrite(p Prewrite) *prewrite {
+func (kv *KV) newPrewrite(p percolator.Prewrite) *prewrite {
 	c := &prewrite{kv: kv, request: p}
 	c.keys, c.decide = make([]percolator.Key, len(p.Mutations)), c.plan
 	if kv.steps.Prewrite != nil {
@@ -192,15 +160,15 @@ func (kv *KV) newPrewrite(p Prewrite) *prewrite {
 }
 
 // latest returns the largest timestamp that a request could make a commit time follow.
-func latest(p *Prewrite) uint64 {
-	if p.Protocol == TwoPhase || p.MinCommit == 0 {
+func latest(p *percolator.Prewrite) uint64 {
+	if p.Protocol == percolator.TwoPhase || p.MinCommit == 0 {
 		return max(p.Start, p.ForUpdate)
 	}
 	return max(p.Start, p.ForUpdate, p.MinCommit-1) // clients send a timestamp plus one
 }
 
 func (c *prewrite) plan(d *draft) error {
-	if slices.ContainsFunc(c.request.Mutations, func(m Mutation) bool { return m.Op.NeedsAbsence() }) {
+	if slices.ContainsFunc(c.request.Mutations, func(m percolator.Mutation) bool { return m.Op.NeedsAbsence() }) {
 		c.kv.maxTS.raise(d.view.Region(), max(c.request.Start, c.request.ForUpdate)) // an existence check is a read
 	}
 	if d.reader.Quiet == nil { // the first prewrite of the draft
@@ -210,7 +178,7 @@ func (c *prewrite) plan(d *draft) error {
 	plan, err := c.request.Plan(d.reader, c.keys)
 
 	// A repeated request that finds its own records keeps its response, whatever is being deleted.
-	if _, blocked := err.(KeyErrors); blocked || err == nil && !plan.Done() {
+	if _, blocked := err.(percolator.KeyErrors); blocked || err == nil && !plan.Done() {
 		if met := c.checkDeletions(d); met != nil {
 			return met
 		}
@@ -219,7 +187,7 @@ func (c *prewrite) plan(d *draft) error {
 	switch {
 	case err != nil:
 		return cmp.Or(c.checkExisting(d, err), err)
-	case plan.Protocol == TwoPhase:
+	case plan.Protocol == percolator.TwoPhase:
 		c.Commit = 0
 	case plan.Done():
 		c.Commit = plan.Least
@@ -323,17 +291,17 @@ func (c *prewrite) awaitCalculation(ctx context.Context) error {
 }
 
 // checkPrewrite checks a request, except for its times, and sorts its mutations.
-func (kv *KV) checkPrewrite(p *Prewrite) error {
+func (kv *KV) checkPrewrite(p *percolator.Prewrite) error {
 	if err := checkStart(p.Start); err != nil {
 		return err
 	}
 	if err := request.CheckPromotion(kv.catalog(), p.Start); err != nil {
 		return err
 	}
-	if p.ForUpdate == Newest {
+	if p.ForUpdate == percolator.Newest {
 		return request.Invalidf("%d is not the for_update_ts of a transaction", p.ForUpdate)
 	}
-	if p.Protocol != TwoPhase && len(p.Mutations) == 0 {
+	if p.Protocol != percolator.TwoPhase && len(p.Mutations) == 0 {
 		return request.Invalidf("a prewrite without mutations has no commit time")
 	}
 	if err := kv.limits.CheckKey(p.Primary); err != nil {
@@ -344,7 +312,7 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	}
 	for i := range p.Mutations {
 		m := &p.Mutations[i]
-		if m.Op > LockNotExists {
+		if m.Op > percolator.LockNotExists {
 			return request.Invalidf("unknown mutation %d", m.Op)
 		}
 		if err := cmp.Or(kv.limits.CheckValue(m.Value), kv.limits.CheckKey(m.Key), checkDeadline(m)); err != nil {
@@ -354,7 +322,7 @@ func (kv *KV) checkPrewrite(p *Prewrite) error {
 	if err := kv.checkPrewriteSize(p); err != nil {
 		return err
 	}
-	byKey := func(a, b Mutation) int { return bytes.Compare(a.Key, b.Key) }
+	byKey := func(a, b percolator.Mutation) int { return bytes.Compare(a.Key, b.Key) }
 	if !slices.IsSortedFunc(p.Mutations, byKey) {
 		p.Mutations = slices.SortedFunc(slices.Values(p.Mutations), byKey)
 	}
@@ -378,7 +346,7 @@ func checkPrimaryCopies(locks int, primary []byte) error {
 	return nil
 }
 
-func (kv *KV) checkPrewriteSize(p *Prewrite) error {
+func (kv *KV) checkPrewriteSize(p *percolator.Prewrite) error {
 	size, primaryLock := 0, 0
 	for _, other := range p.Secondaries {
 		primaryLock += len(other)

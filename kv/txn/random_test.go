@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -97,7 +98,7 @@ func TestTransactionsAgreeWithModel(t *testing.T) {
 			"find":         m.findStart,
 			"":             m.check,
 		})
-		for _, at := range append(m.times, txn.Newest) {
+		for _, at := range append(m.times, percolator.Newest) {
 			for _, key := range userKeys {
 				m.get(rt, txn.Read{At: at}, key)
 			}
@@ -126,7 +127,7 @@ func (m *machine) settle() {
 	for _, g := range m.regions {
 		key, before := m.anyKeyOf(g), m.locks.LargestRead()
 		for range 2 { // the second finds the answer
-			_, _ = m.kv.Prewrite(context.Background(), refOf(g), txn.Prewrite{Start: 1, Primary: key, Mutations: []txn.Mutation{{Op: txn.CheckNotExists, Key: key}}})
+			_, _ = m.kv.Prewrite(context.Background(), refOf(g), percolator.Prewrite{Start: 1, Primary: key, Mutations: []percolator.Mutation{{Op: percolator.CheckNotExists, Key: key}}})
 		}
 		if m.locks.LargestRead() != before {
 			m.model.raise(m.clock + tick/2)
@@ -157,7 +158,7 @@ func (m *machine) now(rt *rapid.T) uint64 {
 func (m *machine) anyTime(rt *rapid.T) uint64 {
 	switch rapid.IntRange(0, 5).Draw(rt, "which time") {
 	case 0:
-		return txn.Newest
+		return percolator.Newest
 	case 1:
 		return rapid.SampledFrom(m.times).Draw(rt, "old time")
 	case 2, 3:
@@ -210,7 +211,7 @@ func (m *machine) tell(rt *rapid.T, start uint64, key []byte, fate outcome) {
 }
 
 func (m *machine) prewrite(rt *rapid.T) {
-	p := txn.Prewrite{
+	p := percolator.Prewrite{
 		Start: m.aStart(rt), TTL: rapid.SampledFrom([]uint64{1, 2, 3, 5, 8, 1<<64 - 1}).Draw(rt, "ttl"), TxnSize: 5,
 		Assert: rapid.Bool().Draw(rt, "assert"), Unchecked: rapid.IntRange(0, 9).Draw(rt, "unchecked") == 0,
 	}
@@ -222,18 +223,18 @@ func (m *machine) prewrite(rt *rapid.T) {
 		p.MinCommit = p.Start + 1
 	}
 	p.Primary = keys[0]
-	if p.Protocol = rapid.SampledFrom([]txn.Protocol{txn.TwoPhase, txn.Async, txn.OnePhase}).Draw(rt, "protocol"); p.Protocol != txn.TwoPhase {
+	if p.Protocol = rapid.SampledFrom([]percolator.Protocol{percolator.TwoPhase, percolator.Async, percolator.OnePhase}).Draw(rt, "protocol"); p.Protocol != percolator.TwoPhase {
 		p.MinCommit = rapid.SampledFrom([]uint64{0, m.clock + 1}).Draw(rt, "min commit")
 		p.MaxCommit = rapid.SampledFrom([]uint64{0, m.clock, m.clock + 1, m.clock + 9<<18}).Draw(rt, "max commit")
 		p.Secondaries = keys[1:]
 	}
 	for _, key := range keys {
-		u := txn.Mutation{
+		u := percolator.Mutation{
 			Key:       key,
-			Op:        rapid.SampledFrom([]txn.Op{txn.Put, txn.Put, txn.Put, txn.Delete, txn.LockOnly, txn.Insert, txn.CheckNotExists}).Draw(rt, "op"),
-			Assertion: rapid.SampledFrom([]txn.Assertion{txn.NoAssertion, txn.NoAssertion, txn.Exists, txn.NotExists}).Draw(rt, "assertion"),
+			Op:        rapid.SampledFrom([]percolator.Op{percolator.Put, percolator.Put, percolator.Put, percolator.Delete, percolator.LockOnly, percolator.Insert, percolator.CheckNotExists}).Draw(rt, "op"),
+			Assertion: rapid.SampledFrom([]percolator.Assertion{percolator.NoAssertion, percolator.NoAssertion, percolator.Exists, percolator.NotExists}).Draw(rt, "assertion"),
 		}
-		if u.Op == txn.Put || u.Op == txn.Insert {
+		if u.Op == percolator.Put || u.Op == percolator.Insert {
 			u.Value = bytes.Repeat(fmt.Append(nil, p.Start), rapid.SampledFrom([]int{0, 1, mvcc.ValueInline + 1}).Draw(rt, "length"))
 		}
 		p.Mutations = append(p.Mutations, u)
@@ -260,7 +261,7 @@ func (m *machine) prewrite(rt *rapid.T) {
 }
 
 // prewriteSomehow serves a prewrite by itself, or in a group as a stream does.
-func (m *machine) prewriteSomehow(rt *rapid.T, ref region.Ref, p txn.Prewrite) (uint64, error) {
+func (m *machine) prewriteSomehow(rt *rapid.T, ref region.Ref, p percolator.Prewrite) (uint64, error) {
 	if g := m.kv.Group(); rapid.Bool().Draw(rt, "in a group") {
 		outcome := g.Prewrite(p)
 		if g.Execute(context.Background(), ref); outcome != nil && !errors.Is(outcome.Err, txn.ErrApart) {
@@ -331,7 +332,7 @@ func (m *machine) cleanup(rt *rapid.T) {
 }
 
 func (m *machine) status(rt *rapid.T) {
-	c := txn.CheckStatus{
+	c := percolator.CheckStatus{
 		Primary: oneKey.Draw(rt, "key"), Start: m.aStart(rt), Caller: m.anyTime(rt), Now: m.anyTime(rt),
 		RollbackIfNotExist: rapid.Bool().Draw(rt, "rollback if not exist"),
 		Pessimistic:        rapid.Bool().Draw(rt, "pessimistic"),
@@ -353,7 +354,7 @@ func (m *machine) status(rt *rapid.T) {
 		got, err := m.kv.CheckStatus(context.Background(), m.one(c.Primary), c)
 		want, wantErr := m.model.checkStatus(c)
 		same(rt, want, wantErr, got, err)
-		if err == nil && got.TTL == 0 && got.Action != txn.LockNotExistDoNothing && got.Action != txn.TTLExpirePessimisticRollback {
+		if err == nil && got.TTL == 0 && got.Action != percolator.LockNotExistDoNothing && got.Action != percolator.TTLExpirePessimisticRollback {
 			m.tell(rt, c.Start, c.Primary, outcome(got.Commit))
 		}
 	})
@@ -400,9 +401,9 @@ func (m *machine) deleteRange(rt *rapid.T) {
 
 // overwrite sends short transactions to one key. After many of them, scans have to seek.
 func (m *machine) overwrite(rt *rapid.T) {
-	u := txn.Mutation{Key: oneKey.Draw(rt, "key"), Op: rapid.SampledFrom([]txn.Op{txn.Put, txn.Delete, txn.LockOnly}).Draw(rt, "op")}
+	u := percolator.Mutation{Key: oneKey.Draw(rt, "key"), Op: rapid.SampledFrom([]percolator.Op{percolator.Put, percolator.Delete, percolator.LockOnly}).Draw(rt, "op")}
 	for range rapid.SampledFrom([]int{1, 1, 2, 36}).Draw(rt, "transactions") {
-		p := txn.Prewrite{Start: m.now(rt), Primary: u.Key, TTL: 1, Mutations: []txn.Mutation{u}}
+		p := percolator.Prewrite{Start: m.now(rt), Primary: u.Key, TTL: 1, Mutations: []percolator.Mutation{u}}
 		err := errOf(m.kv.Prewrite(context.Background(), m.one(u.Key), p))
 		same(rt, nil, errOf(m.model.prewrite(p)), nil, err)
 		if err != nil {

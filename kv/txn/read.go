@@ -13,10 +13,6 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Newest is a special timestamp. A read at Newest returns the newest versions, and a
-// CheckStatus at Newest treats every lock as expired.
-const Newest = percolator.Newest
-
 // Read selects the versions and locks that a read sees.
 type Read struct {
 	At            uint64   // commit times up to this one
@@ -32,9 +28,9 @@ type Read struct {
 // Pair is a row of an answer.
 type Pair struct {
 	Key, Value []byte
-	Commit     uint64  // 0: not known, because the value is that of a lock
-	Locked     *Locked // then there is no value
-	Deadline   uint64  // in Unix milliseconds; 0 if the value does not expire
+	Commit     uint64             // 0: not known, because the value is that of a lock
+	Locked     *percolator.Locked // then there is no value
+	Deadline   uint64             // in Unix milliseconds; 0 if the value does not expire
 }
 
 // lockEffect is the effect of a lock on a read.
@@ -58,7 +54,7 @@ func (r *Read) meets(key []byte, l *mvcc.Lock) lockEffect {
 		return ignored
 	case slices.Contains(r.Committed, l.Start):
 		return through
-	case r.At == Newest && !l.Async && bytes.Equal(l.Primary, key):
+	case r.At == percolator.Newest && !l.Async && bytes.Equal(l.Primary, key):
 		// The transaction has not committed at its primary key, so this key's old value is
 		// still the newest. Clients read only single keys at Newest, because several would
 		// not form a consistent snapshot.
@@ -128,7 +124,7 @@ func (v *View) reaches(at uint64) error {
 		return err
 	}
 	if floor := v.view.Floor(); at < floor {
-		return &TooOld{Asked: at, Floor: floor}
+		return &percolator.TooOld{Asked: at, Floor: floor}
 	}
 	return nil
 }
@@ -177,7 +173,7 @@ func (v *View) get(r *Read, k percolator.Key) (p Pair, found bool, err error) {
 	} else if locked {
 		switch r.meets(k.User, &lock) {
 		case blocked:
-			return p, false, &Locked{Key: k.User, Lock: lock}
+			return p, false, &percolator.Locked{Key: k.User, Lock: lock}
 		case outdates:
 			return p, false, r.outdated(k.User, lock.Start, 0)
 		case through:
@@ -218,7 +214,7 @@ func (v *View) lock(r *Read, k percolator.Key) (l mvcc.Lock, found bool, err err
 	if r.ReadCommitted {
 		return l, false, nil
 	}
-	if r.At != Newest {
+	if r.At != percolator.Newest {
 		if v.locks.Unlocked(k.Stored) {
 			return l, false, nil
 		}
@@ -271,7 +267,7 @@ func (kv *KV) BatchGet(ctx context.Context, ref region.Ref, r Read, keys [][]byt
 			return nil, err
 		}
 		p, found, err := v.get(&r, k)
-		if locked, ok := err.(*Locked); ok {
+		if locked, ok := err.(*percolator.Locked); ok {
 			p, found, err = Pair{Key: user, Locked: locked}, true, nil
 		}
 		if isWait(err) {

@@ -154,7 +154,7 @@ func (kv *KV) locksOf(ctx context.Context, ref region.Ref, start uint64, from []
 
 // view is View for requests that read no versions.
 func (kv *KV) view(ctx context.Context, ref region.Ref) (*View, error) {
-	return kv.View(ctx, ref, Newest, nil)
+	return kv.View(ctx, ref, percolator.Newest, nil)
 }
 
 // resolve resolves locks of one transaction. A lock that is already resolved is not an error.
@@ -168,7 +168,7 @@ func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, users [
 		start: e.Start, users: users,
 		step: func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) error {
 			err := step(r, w, k, e.Start, e.Commit)
-			if _, late := err.(*Committed); late {
+			if _, late := err.(*percolator.Committed); late {
 				committed = cmp.Or(committed, err)
 				return nil
 			}
@@ -185,7 +185,7 @@ func (kv *KV) resolve(ctx context.Context, ref region.Ref, e Resolution, users [
 
 // ScanLocks returns up to limit locks (0: all) that begin at or before upTo, in the order of
 // their keys. Empty bounds are those of the region.
-func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start, end []byte, limit uint32) ([]Locked, error) {
+func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start, end []byte, limit uint32) ([]percolator.Locked, error) {
 	v, err := kv.viewOfRange(ctx, ref, upTo, start, end)
 	if err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 	}
 	size := request.NewAnswer(kv.limits.AnswerBytes, kv.room)
 	defer size.Done()
-	var locks []Locked
+	var locks []percolator.Locked
 	var full error
 	err = v.eachLock(ctx, 0, from, to, func(stored []byte, l mvcc.Lock) (more bool) {
 		user, ok := mvcc.DecodeKey(stored)
@@ -213,7 +213,7 @@ func (kv *KV) ScanLocks(ctx context.Context, ref region.Ref, upTo uint64, start,
 			return false
 		}
 		l.Value, l.Secondaries = nil, nil // a page must stay small; CheckStatus returns the secondaries
-		locks = append(locks, Locked{Key: user, Lock: l})
+		locks = append(locks, percolator.Locked{Key: user, Lock: l})
 		return limit == 0 || uint32(len(locks)) < limit
 	})
 	if err == nil {

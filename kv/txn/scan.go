@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -135,7 +136,7 @@ func (kv *KV) scanOnce(ctx context.Context, ref region.Ref, r Read, s Scan, atte
 
 // recentTime returns the timestamp of a scan of encoded keys, or for Newest a recent one.
 func (kv *KV) recentTime(from, to []byte, at uint64) uint64 {
-	if at == Newest {
+	if at == percolator.Newest {
 		return kv.maxTS.of(from, to)
 	}
 	return at
@@ -302,7 +303,7 @@ func (w *scanner) addLocked(stored []byte) (handled bool, err error) {
 	}
 	switch w.read.meets(user, &lock) {
 	case blocked:
-		return true, w.add(Pair{Key: user, Locked: &Locked{Key: user, Lock: lock}})
+		return true, w.add(Pair{Key: user, Locked: &percolator.Locked{Key: user, Lock: lock}})
 	case outdates:
 		return true, w.read.outdated(user, lock.Start, 0)
 	case through:

@@ -7,6 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // lockedKeys are the keys of a range that may be locked, in the order of a scan.
@@ -24,7 +25,7 @@ type lockedKeys struct {
 // read is at Newest (see lock).
 func (v *View) lockedKeys(r *Read, from, to []byte, back bool) *lockedKeys {
 	l := &lockedKeys{view: v, read: r, from: from, to: to, back: back, none: r.ReadCommitted}
-	if !l.none && (r.At == Newest || !v.locks.Complete(from, to)) {
+	if !l.none && (r.At == percolator.Newest || !v.locks.Complete(from, to)) {
 		l.engine = v.view.Iterator(engine.Lock, engine.IterOptions{Lower: from, Upper: to, Reverse: back, KeyOnly: true})
 	}
 	return l

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // settler knows the regions for which the store's max_ts is settled.
@@ -46,7 +47,7 @@ func newSettler(e env.Env, now func(context.Context) (uint64, error), reads *mem
 // there is none yet, it returns 0 and has one requested in the background.
 func (s *settler) settled(r *metapb.Region, term uint64) uint64 {
 	if s.now == nil {
-		return Newest
+		return percolator.Newest
 	}
 	s.mu.Lock()
 	seen, known := s.regions[r.Id]

@@ -9,27 +9,9 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// The types of a status check, documented in package percolator.
-type (
-	CheckStatus = percolator.CheckStatus
-	Status      = percolator.Status
-	Action      = percolator.Action
-	Secondaries = percolator.Secondaries
-)
-
-// The actions that a CheckStatus reports.
-const (
-	NoAction                     = percolator.NoAction
-	TTLExpireRollback            = percolator.TTLExpireRollback
-	LockNotExistRollback         = percolator.LockNotExistRollback
-	MinCommitPushed              = percolator.MinCommitPushed
-	TTLExpirePessimisticRollback = percolator.TTLExpirePessimisticRollback
-	LockNotExistDoNothing        = percolator.LockNotExistDoNothing
-)
-
 // CheckStatus returns a transaction's status, and rolls it back if its lock has expired.
 // It fails with NotFound, PrimaryMismatch or a store error.
-func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s Status, err error) {
+func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c percolator.CheckStatus) (s percolator.Status, err error) {
 	for _, at := range []uint64{c.Start, c.Caller, c.Now} { // the check counts as a read at each
 		if err := kv.noteRead(ctx, ref, at); err != nil {
 			return s, err
@@ -43,7 +25,7 @@ func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s
 		return err
 	})
 	if err != nil {
-		return Status{}, err
+		return percolator.Status{}, err
 	}
 
 	if spared && s.Lock != nil {
@@ -55,27 +37,27 @@ func (kv *KV) CheckStatus(ctx context.Context, ref region.Ref, c CheckStatus) (s
 
 // CheckSecondaries returns the state of an async commit on keys, and rolls the transaction
 // back if it has not reached one of them.
-func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (s Secondaries, err error) {
+func (kv *KV) CheckSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (s percolator.Secondaries, err error) {
 	return kv.secondaries(ctx, ref, start, users, percolator.CheckSecondaries)
 }
 
 // ReadSecondaries is like CheckSecondaries, but fails with NotFound instead of writing a rollback.
-func (kv *KV) ReadSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (Secondaries, error) {
+func (kv *KV) ReadSecondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte) (percolator.Secondaries, error) {
 	return kv.secondaries(ctx, ref, start, users, readSecondaries)
 }
 
-func readSecondaries(r *mvcc.Reader, _ *mvcc.Writes, keys []percolator.Key, start uint64) (Secondaries, error) {
+func readSecondaries(r *mvcc.Reader, _ *mvcc.Writes, keys []percolator.Key, start uint64) (percolator.Secondaries, error) {
 	var discarded mvcc.Writes
 	s, err := percolator.CheckSecondaries(r, &discarded, keys, start)
 	if err == nil && discarded.Len() > 0 {
-		err = &NotFound{Start: start, Primary: keys[0].User}
+		err = &percolator.NotFound{Start: start, Primary: keys[0].User}
 	}
 	return s, err
 }
 
-type secondariesStep func(r *mvcc.Reader, w *mvcc.Writes, keys []percolator.Key, start uint64) (Secondaries, error)
+type secondariesStep func(r *mvcc.Reader, w *mvcc.Writes, keys []percolator.Key, start uint64) (percolator.Secondaries, error)
 
-func (kv *KV) secondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte, step secondariesStep) (s Secondaries, err error) {
+func (kv *KV) secondaries(ctx context.Context, ref region.Ref, start uint64, users [][]byte, step secondariesStep) (s percolator.Secondaries, err error) {
 	if err := checkStart(start); err != nil {
 		return s, err
 	}
@@ -107,14 +89,14 @@ func (kv *KV) secondaries(ctx context.Context, ref region.Ref, start uint64, use
 	})
 	switch {
 	case err != nil:
-		return Secondaries{}, err
+		return percolator.Secondaries{}, err
 	case len(s.Locks) < len(users): // one piece has found the outcome
 		s.Locks = nil
 	}
 	return s, nil
 }
 
-func (kv *KV) checkSecondaries(ctx context.Context, ref region.Ref, start uint64, keys []percolator.Key, step secondariesStep) (s Secondaries, err error) {
+func (kv *KV) checkSecondaries(ctx context.Context, ref region.Ref, start uint64, keys []percolator.Key, step secondariesStep) (s percolator.Secondaries, err error) {
 	if err := ctx.Err(); err != nil {
 		return s, err
 	}

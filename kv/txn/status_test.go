@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -32,19 +33,19 @@ func newBoth(t *testing.T) *both {
 	return &both{store: s, kv: s.kv(), model: newModel(), t: t, ref: refOf(s.regions[0])}
 }
 
-func (b *both) write(p txn.Prewrite) {
+func (b *both) write(p percolator.Prewrite) {
 	err := errOf(b.kv.Prewrite(b.t.Context(), b.ref, p))
 	same(b.t, nil, errOf(b.model.prewrite(p)), nil, err)
 }
 
 // prewrite locks "k" for the transaction.
-func (b *both) prewrite(op txn.Op, primary string, minCommit uint64) {
-	b.write(txn.Prewrite{Start: begun, Primary: []byte(primary), TTL: 1000, MinCommit: minCommit, Mutations: []txn.Mutation{{Op: op, Key: []byte("k")}}})
+func (b *both) prewrite(op percolator.Op, primary string, minCommit uint64) {
+	b.write(percolator.Prewrite{Start: begun, Primary: []byte(primary), TTL: 1000, MinCommit: minCommit, Mutations: []percolator.Mutation{{Op: op, Key: []byte("k")}}})
 }
 
 // other lets another transaction write "k", and commits it if commit is not 0.
 func (b *both) other(start, commit uint64) {
-	b.write(txn.Prewrite{Start: start, Primary: []byte("k"), TTL: 1, Mutations: []txn.Mutation{{Key: []byte("k")}}})
+	b.write(percolator.Prewrite{Start: start, Primary: []byte("k"), TTL: 1, Mutations: []percolator.Mutation{{Key: []byte("k")}}})
 	if commit != 0 {
 		b.commit(start, commit)
 	}
@@ -64,13 +65,13 @@ func (b *both) rollback(start uint64) {
 // states are all that a store can know of the transaction at the key "k".
 var states = map[string]func(b *both){
 	"nothing":                  func(b *both) {},
-	"live lock":                func(b *both) { b.prewrite(txn.Put, "k", 0) },
-	"live lock of a secondary": func(b *both) { b.prewrite(txn.Put, "another", 0) },
-	"live lock, large":         func(b *both) { b.prewrite(txn.Delete, "k", begun+1) },
-	"committed":                func(b *both) { b.prewrite(txn.Put, "k", 0); b.commit(begun, committed) },
-	"committed, only locked":   func(b *both) { b.prewrite(txn.LockOnly, "k", 0); b.commit(begun, committed) },
+	"live lock":                func(b *both) { b.prewrite(percolator.Put, "k", 0) },
+	"live lock of a secondary": func(b *both) { b.prewrite(percolator.Put, "another", 0) },
+	"live lock, large":         func(b *both) { b.prewrite(percolator.Delete, "k", begun+1) },
+	"committed":                func(b *both) { b.prewrite(percolator.Put, "k", 0); b.commit(begun, committed) },
+	"committed, only locked":   func(b *both) { b.prewrite(percolator.LockOnly, "k", 0); b.commit(begun, committed) },
 	"committed, overwritten": func(b *both) {
-		b.prewrite(txn.Put, "k", 0)
+		b.prewrite(percolator.Put, "k", 0)
 		b.commit(begun, committed)
 		b.other(committed+1, committed+2)
 	},
@@ -89,10 +90,10 @@ var states = map[string]func(b *both){
 func TestCheckStatusTable(t *testing.T) {
 	var asked int
 	for state, reach := range states {
-		for _, now := range []uint64{0, begun, ended, ended + 1<<18, txn.Newest} {
-			for _, caller := range []uint64{0, begun - 1, begun + 1, ended, txn.Newest} {
+		for _, now := range []uint64{0, begun, ended, ended + 1<<18, percolator.Newest} {
+			for _, caller := range []uint64{0, begun - 1, begun + 1, ended, percolator.Newest} {
 				for flags := range 8 {
-					c := txn.CheckStatus{
+					c := percolator.CheckStatus{
 						Primary: []byte("k"), Start: begun, Caller: caller, Now: now,
 						RollbackIfNotExist: flags&1 != 0, Pessimistic: flags&2 != 0, VerifyPrimary: flags&4 != 0,
 					}
@@ -109,7 +110,7 @@ func TestCheckStatusTable(t *testing.T) {
 						b.commit(begun, l.MinCommit-1) // it was pushed above this one
 						b.commit(begun, l.MinCommit)
 					}
-					b.prewrite(txn.Put, "k", 0)
+					b.prewrite(percolator.Put, "k", 0)
 					require.NoError(t, b.engine.Close())
 					asked++
 				}
@@ -122,7 +123,7 @@ func TestCheckStatusTable(t *testing.T) {
 // A heartbeat never shortens the life of a lock, and never allows an earlier commit.
 func TestHeartbeatTakesNothingBack(t *testing.T) {
 	b, key := newBoth(t), []byte("k")
-	b.prewrite(txn.Put, "k", begun+5)
+	b.prewrite(percolator.Put, "k", begun+5)
 	for _, beat := range []struct{ ttl, minCommit uint64 }{{500, begun + 9}, {2000, begun + 2}, {1, 0}} {
 		got, err := b.kv.Heartbeat(t.Context(), b.ref, begun, key, beat.ttl, beat.minCommit)
 		want, wantErr := b.model.heartbeat(begun, key, beat.ttl, beat.minCommit)
@@ -134,12 +135,12 @@ func TestHeartbeatTakesNothingBack(t *testing.T) {
 // An async commit may have succeeded already, which its primary lock alone does not show.
 func TestCheckStatusLeavesAnAsyncCommitAlone(t *testing.T) {
 	b := newBoth(t)
-	minCommit, err := b.kv.Prewrite(t.Context(), b.ref, oneRound(txn.Async, 10, "k"))
+	minCommit, err := b.kv.Prewrite(t.Context(), b.ref, oneRound(percolator.Async, 10, "k"))
 	require.NoError(t, err)
 	require.NotZero(t, minCommit, "the prewrite fell back to two phases")
 
-	for _, now := range []uint64{minCommit + 2, txn.Newest} { // the lock is alive, then expired
-		check := txn.CheckStatus{Primary: []byte("k"), Start: 10, Caller: minCommit + 1, Now: now}
+	for _, now := range []uint64{minCommit + 2, percolator.Newest} { // the lock is alive, then expired
+		check := percolator.CheckStatus{Primary: []byte("k"), Start: 10, Caller: minCommit + 1, Now: now}
 		status, err := b.kv.CheckStatus(t.Context(), b.ref, check)
 		require.NoError(t, err)
 		require.NotNil(t, status.Lock, "the transaction was rolled back")

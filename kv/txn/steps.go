@@ -9,11 +9,11 @@ import (
 // percolator, which documents each of them. The course runs a student's steps in their place.
 type Steps struct {
 	// Prewrite, if set, makes every transaction commit in two phases.
-	Prewrite func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, p *Prewrite, m *Mutation) error
+	Prewrite func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, p *percolator.Prewrite, m *percolator.Mutation) error
 	Commit   func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, start, commit uint64) (uint64, error)
 	Rollback func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, start uint64) error
 	Resolve  func(r *mvcc.Reader, w *mvcc.Writes, k percolator.Key, start, commit uint64) error
-	Status   func(c *CheckStatus, r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) (Status, error)
+	Status   func(c *percolator.CheckStatus, r *mvcc.Reader, w *mvcc.Writes, k percolator.Key) (percolator.Status, error)
 }
 
 func (s Steps) withDefaults() Steps {
@@ -27,7 +27,7 @@ func (s Steps) withDefaults() Steps {
 		s.Resolve = percolator.Resolve
 	}
 	if s.Status == nil {
-		s.Status = (*CheckStatus).Key
+		s.Status = (*percolator.CheckStatus).Key
 	}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -113,14 +114,14 @@ func (s *store) each(keys [][]byte, f func(ref region.Ref, keys [][]byte)) {
 }
 
 // only returns the part of a prewrite that is about some keys.
-func only(p txn.Prewrite, keys [][]byte) txn.Prewrite {
-	p.Mutations = slices.DeleteFunc(slices.Clone(p.Mutations), func(u txn.Mutation) bool {
+func only(p percolator.Prewrite, keys [][]byte) percolator.Prewrite {
+	p.Mutations = slices.DeleteFunc(slices.Clone(p.Mutations), func(u percolator.Mutation) bool {
 		return !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, u.Key) })
 	})
 	return p
 }
 
-func keysOf(p txn.Prewrite) (keys [][]byte) {
+func keysOf(p percolator.Prewrite) (keys [][]byte) {
 	for _, u := range p.Mutations {
 		keys = append(keys, u.Key)
 	}
@@ -195,7 +196,7 @@ func holds(t require.TestingT, m *model, kv *txn.KV, ref region.Ref, key []byte,
 	want := m.at(key)
 	require.Equal(t, want.lock != nil, got.Lock != nil, what...)
 	if want.lock != nil {
-		require.Equal(t, show(txn.Locked{Key: key, Lock: *want.lock}), show(txn.Locked{Key: key, Lock: *got.Lock}), what...)
+		require.Equal(t, show(percolator.Locked{Key: key, Lock: *want.lock}), show(percolator.Locked{Key: key, Lock: *got.Lock}), what...)
 		through := txn.Read{At: max(want.lock.Start, want.lock.MinCommit, want.floor), Committed: []uint64{want.lock.Start}}
 		p, found, err := kv.Get(context.Background(), ref, through, key)
 		require.NoError(t, err, what...)

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -39,9 +40,9 @@ func newOne(t *testing.T, o txn.Options) *one {
 
 func (o *one) lock(start uint64, keys ...string) {
 	o.t.Helper()
-	p := txn.Prewrite{Start: start, Primary: []byte(keys[0]), TTL: 1000}
+	p := percolator.Prewrite{Start: start, Primary: []byte(keys[0]), TTL: 1000}
 	for _, k := range keys {
-		p.Mutations = append(p.Mutations, txn.Mutation{Key: []byte(k), Value: fmt.Appendf(nil, "%s%d", k, start)})
+		p.Mutations = append(p.Mutations, percolator.Mutation{Key: []byte(k), Value: fmt.Appendf(nil, "%s%d", k, start)})
 	}
 	require.NoError(o.t, errOf(o.Prewrite(context.Background(), o.ref, p)))
 }
@@ -83,7 +84,7 @@ func TestReadersSeeAllOfATransactionOrNothing(t *testing.T) {
 	require.Equal(t, "d!30 c10 b!30 a10", o.scan(txn.Read{At: 35}, true))
 	require.Equal(t, "a10 b10 c10", o.scan(txn.Read{At: 35, Resolved: []uint64{30}}, false))
 	require.Equal(t, "a10 b30 c10 d30", o.scan(txn.Read{At: 35, Committed: []uint64{30}}, false))
-	require.Equal(t, "a10 b10 c10 d!30", o.scan(txn.Read{At: txn.Newest}, false), "b is the primary key")
+	require.Equal(t, "a10 b10 c10 d!30", o.scan(txn.Read{At: percolator.Newest}, false), "b is the primary key")
 	o.commit(30, 40, "b")
 	require.Equal(t, "d!30 c10 b10 a10", o.scan(txn.Read{At: 39}, true))
 	require.Equal(t, "a10 b30 c10 d!30", o.scan(txn.Read{At: 40}, false))
@@ -97,23 +98,23 @@ func TestARolledBackTransactionStaysSo(t *testing.T) {
 	o.lock(10, "a")
 	require.NoError(t, o.Rollback(t.Context(), o.ref, 10, [][]byte{[]byte("a"), []byte("b")}))
 	for _, key := range []string{"a", "b"} {
-		err := errOf(o.Prewrite(t.Context(), o.ref, txn.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []txn.Mutation{{Key: []byte(key)}}}))
-		var met txn.KeyErrors
+		err := errOf(o.Prewrite(t.Context(), o.ref, percolator.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []percolator.Mutation{{Key: []byte(key)}}}))
+		var met percolator.KeyErrors
 		require.ErrorAs(t, err, &met)
-		require.True(t, met[0].(*txn.WriteConflict).RolledBack)
+		require.True(t, met[0].(*percolator.WriteConflict).RolledBack)
 		_, err = o.Commit(t.Context(), o.ref, 10, 20, [][]byte{[]byte(key)})
-		require.ErrorAs(t, err, new(*txn.LockNotFound))
+		require.ErrorAs(t, err, new(*percolator.LockNotFound))
 	}
 	o.lock(11, "a", "b") // others are not concerned
-	require.ErrorAs(t, o.Cleanup(t.Context(), o.ref, 11, []byte("a"), 12), new(*txn.Locked))
+	require.ErrorAs(t, o.Cleanup(t.Context(), o.ref, 11, []byte("a"), 12), new(*percolator.Locked))
 	o.commit(11, 12, "a", "b")
-	require.ErrorAs(t, o.Rollback(t.Context(), o.ref, 11, [][]byte{[]byte("a")}), new(*txn.Committed))
+	require.ErrorAs(t, o.Rollback(t.Context(), o.ref, 11, [][]byte{[]byte("a")}), new(*percolator.Committed))
 }
 
 func TestLongValuesAreReadBack(t *testing.T) {
 	o := newOne(t, txn.Options{})
 	long := bytes.Repeat([]byte("x"), 100*mvcc.ValueInline)
-	write := txn.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []txn.Mutation{{Key: []byte("a"), Value: long}}}
+	write := percolator.Prewrite{Start: 10, Primary: []byte("a"), Mutations: []percolator.Mutation{{Key: []byte("a"), Value: long}}}
 	require.NoError(t, errOf(o.Prewrite(t.Context(), o.ref, write)))
 	p, found, err := o.Get(t.Context(), o.ref, txn.Read{At: 11, Committed: []uint64{10}}, []byte("a"))
 	require.NoError(t, err)
@@ -146,12 +147,12 @@ func TestTimesOfTheFutureAreRefused(t *testing.T) {
 	require.Equal(t, 2, asked)
 	newest += (24 * 3600 * 1000) << 18 // the scheduler's clock was set
 	require.NoError(t, get(newest))
-	require.NoError(t, get(txn.Newest))
+	require.NoError(t, get(percolator.Newest))
 	require.Equal(t, 3, asked)
 
 	o.lock(newest, "a")
 	future := newest + (24*3600*1000)<<18
-	require.ErrorAs(t, errOf(o.Prewrite(t.Context(), o.ref, txn.Prewrite{Start: future, Primary: []byte("b")})), new(*txn.FutureTime))
+	require.ErrorAs(t, errOf(o.Prewrite(t.Context(), o.ref, percolator.Prewrite{Start: future, Primary: []byte("b")})), new(*txn.FutureTime))
 	_, err := o.Commit(t.Context(), o.ref, newest, future, [][]byte{[]byte("a")})
 	require.ErrorAs(t, err, new(*txn.FutureTime), "no reader would see it, and no writer could follow")
 	require.ErrorAs(t, get(newest+18446744073710<<18), new(*txn.FutureTime), "its distance in nanoseconds is more than 64 bits")
@@ -167,9 +168,9 @@ func TestRequestsAsLargeAsClientsMakeThem(t *testing.T) {
 	}
 	write := func(start uint64, keys [][]byte, value []byte) {
 		for some := range slices.Chunk(keys, 512) {
-			p := txn.Prewrite{Start: start, Primary: keys[0], TTL: 1}
+			p := percolator.Prewrite{Start: start, Primary: keys[0], TTL: 1}
 			for _, k := range some {
-				p.Mutations = append(p.Mutations, txn.Mutation{Key: k, Value: value})
+				p.Mutations = append(p.Mutations, percolator.Mutation{Key: k, Value: value})
 			}
 			require.NoError(t, errOf(o.Prewrite(t.Context(), o.ref, p)))
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -59,7 +60,7 @@ func (t *times) check(ctx context.Context, at uint64) error {
 
 // plausible reports whether check accepts a timestamp without asking the scheduler.
 func (t *times) plausible(at uint64) bool {
-	if t.now == nil || at == Newest {
+	if t.now == nil || at == percolator.Newest {
 		return true
 	}
 	known := t.known.Load()

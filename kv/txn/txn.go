@@ -229,7 +229,7 @@ func encodeKeys(users [][]byte) []percolator.Key {
 
 // checkStart refuses a start time that no transaction can have.
 func checkStart(start uint64) error {
-	if start == 0 || start == Newest {
+	if start == 0 || start == percolator.Newest {
 		return request.Invalidf("%d is not the start time of a transaction", start)
 	}
 	return nil

@@ -7,13 +7,14 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // AwaitLock is PessimisticLock for a request that waits while other transactions hold its keys. It
 // fills in the region and the transaction of wait. Instead of Locked it fails with lockwait.Timeout
 // or lockwait.Deadlock.
-func (kv *KV) AwaitLock(ctx context.Context, ref region.Ref, p PessimisticLock, wait lockwait.Request) (results []LockResult, err error) {
+func (kv *KV) AwaitLock(ctx context.Context, ref region.Ref, p percolator.PessimisticLock, wait lockwait.Request) (results []percolator.LockResult, err error) {
 	wait.Ref, wait.Start = ref, p.Start
 	w := kv.waits.Begin(wait)
 	defer func() { w.End(err) }()
@@ -42,7 +43,7 @@ func queueing(c *command, w *lockwait.Waiter) *command {
 			return err
 		}
 		err := decide(d)
-		if locked := (*Locked)(nil); errors.As(err, &locked) {
+		if locked := (*percolator.Locked)(nil); errors.As(err, &locked) {
 			return w.Blocked(locked)
 		}
 		return err

@@ -19,7 +19,7 @@ var ClosedTime = []Mutant{
 	{"closed-commit-below", "a round does not lift the commit times that the store calculates", "kv/txn/closing.go",
 		"\tkv.maxTS.store.RaiseRead(at)\n\tflights", "\tflights"},
 	{"closed-ask-no-lift", "a follower's question does not lift them", "kv/txn/closing.go",
-		"if at != Newest &&", "if false &&"},
+		"if at != percolator.Newest &&", "if false &&"},
 	{"closed-ask-past-flight", "a follower's question ignores writes in flight", "kv/txn/closing.go",
 		"at)) == 0", "at)) >= 0"},
 	{"closed-deposed-leader", "a deposed leader closes its region and answers followers", "raftstore/progress.go",

@@ -33,7 +33,7 @@ var Expiry = []Mutant{
 	{"expiry-ignores-locks", "the deletion reads past the lock of a renewal", deletionFile,
 		"txn.Read{At: start,", "txn.Read{At: start, ReadCommitted: true,"},
 	{"expiry-unchecked", "the deletion does not conflict with a renewal", deletionFile,
-		"Protocol: txn.OnePhase}", "Protocol: txn.OnePhase, Unchecked: true}"},
+		"Protocol: percolator.OnePhase}", "Protocol: percolator.OnePhase, Unchecked: true}"},
 	{"expiry-waits-and-deletes", "a deletion that has waited for a renewal goes ahead", contendedFile,
 		"e.confirm(user, newest.Deadline, now)", "e.confirm(user, now, now)"},
 

@@ -22,7 +22,7 @@ var oneRound = []Mutant{
 
 	// Repeated prewrites.
 	{"T6-another-time", "a repeated prewrite of an async commit gets another time than its locks have", "kv/txn/prewrite.go",
-		"\tcase plan.Done():\n\t\tc.Commit = plan.Least\n", "\tcase plan.Done():\n\t\tc.Commit = plan.Least\n\t\tif c.request.Protocol == Async {\n\t\t\tc.Commit = max(c.Commit, c.kv.locks.LargestRead()+1)\n\t\t}\n"},
+		"\tcase plan.Done():\n\t\tc.Commit = plan.Least\n", "\tcase plan.Done():\n\t\tc.Commit = plan.Least\n\t\tif c.request.Protocol == percolator.Async {\n\t\t\tc.Commit = max(c.Commit, c.kv.locks.LargestRead()+1)\n\t\t}\n"},
 	{"T6-forgets-fallback", "a repeated prewrite forgets that the first one fell back", "kv/txn/percolator/prewrite.go",
 		"if !s.async || p.Protocol != Async {", "if p.Protocol != Async {"},
 	{"T17-commit-forgotten", "a prewrite that is repeated after its commit is told to go on in two phases", "kv/txn/percolator/prewrite.go",
@@ -34,7 +34,7 @@ var oneRound = []Mutant{
 	{"T14-newest-async", "a read of the newest version ignores the primary lock of an async commit", "kv/txn/read.go",
 		" && !l.Async", ""},
 	{"T14-newest-flight", "a read of the newest version does not wait for a write in flight", "kv/txn/flights.go",
-		"f != nil && f.commit <= at {", "f != nil && f.commit <= at && at != Newest {"},
+		"f != nil && f.commit <= at {", "f != nil && f.commit <= at && at != ^uint64(0) {"},
 	{"T15-batch-flight", "a batch waits for the first write in flight only", "kv/txn/flights.go",
 		"f != nil && f.commit <= at {", "f != nil && f.commit <= at && found == nil {"},
 	{"T15-scan-flight", "a scan waits for the first write in flight only", "kv/txn/flights.go",

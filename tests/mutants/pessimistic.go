@@ -92,5 +92,5 @@ var Pessimistic = []Mutant{
 	{"oldest-pessimistic", "a pessimistic lock holds the resolved time back", "kv/txn/memlock/view.go",
 		"\t\t\tcase l.pessimistic():\n", "\t\t\tcase l.pessimistic():\n\t\t\t\tstart, found = l.Start, true\n"},
 	{"check-misses-version", "a read at RCCheckTS misses later locks and versions", "kv/txn/newest_only.go",
-		"\t\treturn Newest\n", "\t\treturn r.At\n"},
+		"\t\treturn percolator.Newest\n", "\t\treturn r.At\n"},
 }

@@ -58,7 +58,7 @@ var Transactions = slices.Concat([]Mutant{
 
 	// Reads.
 	{"T2-lock-scan", "a scan of locks does not raise the largest read time", "kv/txn/resolve.go",
-		"kv.viewOfRange(ctx, ref, upTo,", "kv.viewOfRange(ctx, ref, Newest,"},
+		"kv.viewOfRange(ctx, ref, upTo,", "kv.viewOfRange(ctx, ref, percolator.Newest,"},
 	{"T9-cursor-stays", "a backward scan that sought a version does not leave the key", "kv/mvcc/cursor.go",
 		"\tc.valid = c.it.Seek(c.key) // no row has exactly this key, so this lands on the previous key\n", ""},
 	{"T14-newest", "a read of the newest versions ignores all locks", "kv/txn/read.go",
@@ -66,7 +66,7 @@ var Transactions = slices.Concat([]Mutant{
 	{"T15-first-lock", "a scan looks at the first lock only", "kv/txn/scan_locks.go",
 		"l.from = base.NextKey(key)", "_, l.none = base.NextKey(key), true"},
 	{"T29-dead-locks", "a scan steps over the engine's deleted locks", "kv/txn/scan_locks.go",
-		"(r.At == Newest || !v.locks.Complete(from, to))", "true"},
+		"(r.At == percolator.Newest || !v.locks.Complete(from, to))", "true"},
 	{"T29-dead-neighbours", "a read of one key steps over the deleted rows of the following keys", "kv/mvcc/reader.go",
 		"r.within(r.sought[:len(key)], r.sought[:n])", "r.within(r.sought[:len(key)], r.upper)"},
 	{"two-huge-answers", "an answer that is larger than the room grows beside another one", "kv/request/answer.go",

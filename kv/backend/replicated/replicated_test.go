@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/logstore"
@@ -145,8 +146,8 @@ func TestLocksEndOnAnAlmostFullDisk(t *testing.T) {
 	kv := txn.New(replicated.New(store, env.Real()), txn.Options{Locks: locks})
 	ctx, ref := t.Context(), region.Ref{Region: 1, Epoch: region.EpochOf(backendtest.Region())}
 	lock := func(key string) error {
-		_, err := kv.Prewrite(ctx, ref, txn.Prewrite{
-			Start: 10, Primary: []byte(key), TTL: 1, Mutations: []txn.Mutation{{Key: []byte(key), Value: []byte("v")}},
+		_, err := kv.Prewrite(ctx, ref, percolator.Prewrite{
+			Start: 10, Primary: []byte(key), TTL: 1, Mutations: []percolator.Mutation{{Key: []byte(key), Value: []byte("v")}},
 		})
 		return err
 	}
@@ -160,7 +161,7 @@ func TestLocksEndOnAnAlmostFullDisk(t *testing.T) {
 		},
 		"heartbeat": func(key []byte) error { _, err := kv.Heartbeat(ctx, ref, 10, key, 1000, 0); return err },
 		"status": func(key []byte) error {
-			_, err := kv.CheckStatus(ctx, ref, txn.CheckStatus{Primary: key, Start: 10, Caller: later, Now: later})
+			_, err := kv.CheckStatus(ctx, ref, percolator.CheckStatus{Primary: key, Start: 10, Caller: later, Now: later})
 			return err
 		},
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
@@ -42,12 +43,12 @@ func TestRefusedWritesDecideNothing(t *testing.T) {
 	require.ErrorAs(t, write(wholeRange, ""), new(*request.Invalid))
 	require.ErrorAs(t, write(region.Ref{}, "k"), new(*region.NotFound))
 	_, err := txnKV.Commit(t.Context(), wholeRange, 1, 2, [][]byte{[]byte("k")})
-	require.ErrorAs(t, err, new(*txn.LockNotFound))
+	require.ErrorAs(t, err, new(*percolator.LockNotFound))
 	require.Zero(t, s.questions)
 	require.Equal(t, kind.Undecided, s.persisted)
 
-	require.NoError(t, errOf(txnKV.Prewrite(t.Context(), wholeRange, txn.Prewrite{
-		Start: 1, Primary: []byte("k"), TTL: 1, Mutations: []txn.Mutation{{Key: []byte("k")}},
+	require.NoError(t, errOf(txnKV.Prewrite(t.Context(), wholeRange, percolator.Prewrite{
+		Start: 1, Primary: []byte("k"), TTL: 1, Mutations: []percolator.Mutation{{Key: []byte("k")}},
 	})))
 	require.Equal(t, kind.Transactional, s.persisted)
 	require.ErrorAs(t, write(wholeRange, "k"), new(*request.WrongKind))

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 var (
@@ -236,7 +237,7 @@ func (m *model) someScan() txn.Scan {
 
 func (m *model) compareScans() {
 	s := m.someScan()
-	r := txn.Read{At: []uint64{m.now, m.now, txn.Newest, m.someTime()}[m.IntN(4)], NewestOnly: m.IntN(8) == 0, ReadCommitted: m.IntN(4) == 0}
+	r := txn.Read{At: []uint64{m.now, m.now, percolator.Newest, m.someTime()}[m.IntN(4)], NewestOnly: m.IntN(8) == 0, ReadCommitted: m.IntN(4) == 0}
 	want, wantErr := m.plain.Scan(m.t.Context(), m.ref, r, s)
 
 	m.reads.afterView = func() {

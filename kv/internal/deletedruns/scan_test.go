@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 func TestHeadOfAQueueStaysCheap(t *testing.T) {
@@ -235,12 +236,12 @@ func TestConcurrentScansFindTheLiveKey(t *testing.T) {
 
 // countLive may be called from any goroutine.
 func (r *rig) countLive(reverse bool) (live int) {
-	scan, end := r.table.Begin(nil, nil, txn.Newest, txn.Newest)
+	scan, end := r.table.Begin(nil, nil, percolator.Newest, percolator.Newest)
 	defer end()
 	view := r.engine.Snapshot()
 	defer view.Close()
 
-	c := mvcc.NewSkippingCursor(view, nil, nil, txn.Newest, reverse, scan)
+	c := mvcc.NewSkippingCursor(view, nil, nil, percolator.Newest, reverse, scan)
 	for c.Next() {
 		if _, version := c.Key(); version.Kind == mvcc.Put {
 			live++

@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // Expiry continues in a full keyspace, so renewals must continue too, or every lock and session
@@ -93,7 +94,7 @@ func (a *admission) renewsRaw(ctx context.Context, cf string, pairs ...*kvrpcpb.
 }
 
 func (a *admission) renewsTxn(ctx context.Context) (bool, error) {
-	view, err := a.o.Values.Txn.View(ctx, a.ref, txn.Newest, nil)
+	view, err := a.o.Values.Txn.View(ctx, a.ref, percolator.Newest, nil)
 	if err != nil {
 		return false, err
 	}
@@ -103,7 +104,7 @@ func (a *admission) renewsTxn(ctx context.Context) (bool, error) {
 		if !puts(m) {
 			continue
 		}
-		old, _, err := view.Get(txn.Read{At: txn.Newest, ReadCommitted: true}, m.GetKey())
+		old, _, err := view.Get(txn.Read{At: percolator.Newest, ReadCommitted: true}, m.GetKey())
 		if err != nil || old.Deadline == 0 || grows(old.Value, m.GetValue()) {
 			return false, err
 		}

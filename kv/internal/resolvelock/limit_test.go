@@ -11,7 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // The scheduler hangs, and every caller gives up at once.
@@ -36,16 +36,16 @@ func TestResolutionsAreSharedAndLimited(t *testing.T) {
 
 		ask(1, 2)
 		require.Zero(t, started, "the lock has not expired")
-		ask(1, txn.Newest)
-		ask(1, txn.Newest)
+		ask(1, percolator.Newest)
+		ask(1, percolator.Newest)
 		require.Equal(t, 1, started, "a resolution outlasts its first caller")
 		for start := range uint64(2 * maxResolutions) {
-			ask(start+1, txn.Newest)
+			ask(start+1, percolator.Newest)
 		}
 		require.Equal(t, maxResolutions, started)
 
 		tasks.Wait()
-		ask(1, txn.Newest)
+		ask(1, percolator.Newest)
 		require.Equal(t, maxResolutions+1, started, "a failure is repeated")
 
 		began := time.Now()

@@ -13,7 +13,7 @@ import (
 // KeyErrors returns the form that an error has for transactional clients. known is false
 // for errors that are not about keys and transactions: they have only a text.
 func KeyErrors(err error) (all []*kvrpcpb.KeyError, known bool) {
-	if several, ok := errors.Cause(err).(txn.KeyErrors); ok {
+	if several, ok := errors.Cause(err).(percolator.KeyErrors); ok {
 		for _, e := range several {
 			one, _ := KeyError(e)
 			all = append(all, one)
@@ -39,13 +39,13 @@ var reasons = [...]kvrpcpb.WriteConflict_Reason{
 // "TxnLockNotFound" in the retryable texts.
 func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 	switch e := errors.Cause(err).(type) {
-	case *txn.Locked:
+	case *percolator.Locked:
 		return &kvrpcpb.KeyError{Locked: LockInfo(e)}, true
 	case *lockwait.Timeout:
 		return timeoutError(e), true
 	case *lockwait.Deadlock:
 		return deadlockError(e), true
-	case *txn.WriteConflict:
+	case *percolator.WriteConflict:
 		reason := reasons[e.Reason]
 		if e.RolledBack {
 			reason = kvrpcpb.WriteConflict_SelfRolledBack
@@ -57,23 +57,23 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		return &kvrpcpb.KeyError{Retryable: e.Error(), Conflict: &kvrpcpb.WriteConflict{
 			StartTs: e.Start, ConflictTs: e.ConflictStart, ConflictCommitTs: e.ConflictCommit, Key: e.Key, Primary: primary, Reason: reason,
 		}}, true
-	case *txn.LockNotFound:
+	case *percolator.LockNotFound:
 		return &kvrpcpb.KeyError{Retryable: e.Error()}, true
-	case *txn.AlreadyExists:
+	case *percolator.AlreadyExists:
 		return &kvrpcpb.KeyError{AlreadyExist: &kvrpcpb.AlreadyExist{Key: e.Key}}, true
-	case *txn.AssertionFailed:
+	case *percolator.AssertionFailed:
 		return &kvrpcpb.KeyError{AssertionFailed: &kvrpcpb.AssertionFailed{
 			StartTs: e.Start, Key: e.Key, Assertion: kvrpcpb.Assertion(e.Assertion), ExistingStartTs: e.ExistingStart, ExistingCommitTs: e.ExistingCommit,
 		}}, true
-	case *txn.NotFound:
+	case *percolator.NotFound:
 		return &kvrpcpb.KeyError{TxnNotFound: &kvrpcpb.TxnNotFound{StartTs: e.Start, PrimaryKey: e.Primary}}, true
-	case *txn.CommitExpired:
+	case *percolator.CommitExpired:
 		return &kvrpcpb.KeyError{CommitTsExpired: &kvrpcpb.CommitTsExpired{
 			StartTs: e.Start, AttemptedCommitTs: e.Commit, Key: e.Key, MinCommitTs: e.MinCommit,
 		}}, true
-	case *txn.PrimaryMismatch:
-		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&txn.Locked{Key: e.Key, Lock: e.Lock})}}, true
-	case *txn.Committed, *txn.FutureTime, *txn.TooOld, *txn.LockRejected, *txn.NotUpgraded, *erased.Error:
+	case *percolator.PrimaryMismatch:
+		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&percolator.Locked{Key: e.Key, Lock: e.Lock})}}, true
+	case *percolator.Committed, *txn.FutureTime, *percolator.TooOld, *percolator.LockRejected, *txn.NotUpgraded, *erased.Error:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}
 	return &kvrpcpb.KeyError{Abort: err.Error()}, false

@@ -5,16 +5,16 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/request"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // PessimisticLock returns the lock that a request asks for. Like TiKV, it ignores the field force,
 // which the wake-up mode has replaced.
-func PessimisticLock(req *kvrpcpb.PessimisticLockRequest) (p txn.PessimisticLock, err error) {
-	p = txn.PessimisticLock{
+func PessimisticLock(req *kvrpcpb.PessimisticLockRequest) (p percolator.PessimisticLock, err error) {
+	p = percolator.PessimisticLock{
 		Start: req.StartVersion, ForUpdate: req.ForUpdateTs, Primary: req.PrimaryLock, TTL: req.LockTtl, MinCommit: req.MinCommitTs,
 		ReturnValues: req.ReturnValues, CheckExistence: req.CheckExistence, OnlyIfExists: req.LockOnlyIfExists,
-		Force: forced(req), Current: true, Keys: make([]txn.LockKey, len(req.Mutations)),
+		Force: forced(req), Current: true, Keys: make([]percolator.LockKey, len(req.Mutations)),
 	}
 	if !p.Force && req.WakeUpMode != kvrpcpb.PessimisticLockWakeUpMode_WakeUpModeNormal {
 		return p, request.Invalidf("unknown wake-up mode %d", req.WakeUpMode)
@@ -23,7 +23,7 @@ func PessimisticLock(req *kvrpcpb.PessimisticLockRequest) (p txn.PessimisticLock
 		if m.GetOp() != kvrpcpb.Op_PessimisticLock {
 			return p, wrongOp(m.GetOp(), "locked")
 		}
-		p.Keys[i] = txn.LockKey{Key: m.Key, NotExists: m.Assertion == kvrpcpb.Assertion_NotExist}
+		p.Keys[i] = percolator.LockKey{Key: m.Key, NotExists: m.Assertion == kvrpcpb.Assertion_NotExist}
 	}
 	return p, nil
 }
@@ -42,7 +42,7 @@ func wrongOp(op kvrpcpb.Op, verb string) error {
 
 // LockResponse returns the response to a pessimistic lock that has succeeded. Clients index its
 // lists by the positions of their keys.
-func LockResponse(p *txn.PessimisticLock, results []txn.LockResult) *kvrpcpb.PessimisticLockResponse {
+func LockResponse(p *percolator.PessimisticLock, results []percolator.LockResult) *kvrpcpb.PessimisticLockResponse {
 	response := new(kvrpcpb.PessimisticLockResponse)
 	for _, r := range results {
 		switch {
@@ -57,7 +57,7 @@ func LockResponse(p *txn.PessimisticLock, results []txn.LockResult) *kvrpcpb.Pes
 	return response
 }
 
-func forcedResult(r txn.LockResult) *kvrpcpb.PessimisticLockKeyResult {
+func forcedResult(r percolator.LockResult) *kvrpcpb.PessimisticLockKeyResult {
 	result := &kvrpcpb.PessimisticLockKeyResult{Value: r.Value, Existence: r.Exists, LockedWithConflictTs: r.Conflict}
 	if r.Conflict != 0 {
 		result.Type = kvrpcpb.PessimisticLockKeyResultType_LockResultLockedWithConflict
@@ -81,7 +81,7 @@ func FailForced(req *kvrpcpb.PessimisticLockRequest, response *kvrpcpb.Pessimist
 
 // addPessimistic adds to a prewrite what its request says about pessimistic locks. A transaction
 // without a for_update_ts has taken none, and is checked like an optimistic one.
-func addPessimistic(p *txn.Prewrite, req *kvrpcpb.PrewriteRequest) error {
+func addPessimistic(p *percolator.Prewrite, req *kvrpcpb.PrewriteRequest) error {
 	if req.ForUpdateTs == 0 {
 		return nil
 	}
@@ -92,14 +92,14 @@ func addPessimistic(p *txn.Prewrite, req *kvrpcpb.PrewriteRequest) error {
 	for i, action := range req.PessimisticActions[:len(p.Mutations)] {
 		switch m := &p.Mutations[i]; action {
 		case kvrpcpb.PrewriteRequest_SKIP_PESSIMISTIC_CHECK:
-			m.Check = txn.CheckNothing
+			m.Check = percolator.CheckNothing
 		case kvrpcpb.PrewriteRequest_DO_PESSIMISTIC_CHECK:
-			m.Check = txn.CheckLock
-			if m.Op == txn.CheckNotExists { // client-rust commits such a key, even as its primary one
-				m.Op = txn.LockNotExists
+			m.Check = percolator.CheckLock
+			if m.Op == percolator.CheckNotExists { // client-rust commits such a key, even as its primary one
+				m.Op = percolator.LockNotExists
 			}
 		case kvrpcpb.PrewriteRequest_DO_CONSTRAINT_CHECK:
-			m.Check = txn.CheckConflict
+			m.Check = percolator.CheckConflict
 		default:
 			return request.Invalidf("unknown pessimistic action %d", action)
 		}

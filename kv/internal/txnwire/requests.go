@@ -7,6 +7,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // Unsupported means that a request asks for something that this version does not offer.
@@ -31,27 +32,27 @@ func Read(c *kvrpcpb.Context, at uint64, commits bool) txn.Read {
 }
 
 // Prewrite returns the prewrite of a request.
-func Prewrite(req *kvrpcpb.PrewriteRequest) (p txn.Prewrite, err error) {
+func Prewrite(req *kvrpcpb.PrewriteRequest) (p percolator.Prewrite, err error) {
 	if len(req.TxnFileChunks) > 0 {
 		return p, &Unsupported{What: "a transaction in files"}
 	}
-	p = txn.Prewrite{
+	p = percolator.Prewrite{
 		Retry: req.Context.GetIsRetryRequest(),
 		Start: req.StartVersion, Primary: req.PrimaryLock, TTL: req.LockTtl, TxnSize: req.TxnSize, MinCommit: req.MinCommitTs,
 		Assert: req.AssertionLevel != kvrpcpb.AssertionLevel_Off, Unchecked: req.SkipConstraintCheck,
-		Mutations: make([]txn.Mutation, len(req.Mutations)), MaxCommit: req.MaxCommitTs,
+		Mutations: make([]percolator.Mutation, len(req.Mutations)), MaxCommit: req.MaxCommitTs,
 	}
 	if req.TryOnePc {
-		p.Protocol = txn.OnePhase
+		p.Protocol = percolator.OnePhase
 	} else if req.UseAsyncCommit {
-		p.Protocol, p.Secondaries = txn.Async, req.Secondaries
+		p.Protocol, p.Secondaries = percolator.Async, req.Secondaries
 	}
 	for i, m := range req.Mutations {
 		op, known := ops[m.GetOp()]
 		if !known {
 			return p, wrongOp(m.GetOp(), "prewritten")
 		}
-		p.Mutations[i] = txn.Mutation{Op: op, Key: m.GetKey(), Value: m.GetValue(), Assertion: txn.Assertion(m.GetAssertion())}
+		p.Mutations[i] = percolator.Mutation{Op: op, Key: m.GetKey(), Value: m.GetValue(), Assertion: percolator.Assertion(m.GetAssertion())}
 		if m.GetOp() == extpb.OpExpiringPut {
 			put := &p.Mutations[i]
 			put.Deadline, put.TTL = extpb.Mutation(m).Deadline(), extpb.Mutation(m).TimeToLive()
@@ -76,11 +77,11 @@ func Resolutions(req *kvrpcpb.ResolveLockRequest) []txn.Resolution {
 	return ended
 }
 
-var ops = map[kvrpcpb.Op]txn.Op{
-	kvrpcpb.Op_Put:            txn.Put,
-	kvrpcpb.Op_Del:            txn.Delete,
-	kvrpcpb.Op_Lock:           txn.LockOnly,
-	kvrpcpb.Op_Insert:         txn.Insert,
-	kvrpcpb.Op_CheckNotExists: txn.CheckNotExists,
-	extpb.OpExpiringPut:       txn.Put,
+var ops = map[kvrpcpb.Op]percolator.Op{
+	kvrpcpb.Op_Put:            percolator.Put,
+	kvrpcpb.Op_Del:            percolator.Delete,
+	kvrpcpb.Op_Lock:           percolator.LockOnly,
+	kvrpcpb.Op_Insert:         percolator.Insert,
+	kvrpcpb.Op_CheckNotExists: percolator.CheckNotExists,
+	extpb.OpExpiringPut:       percolator.Put,
 }

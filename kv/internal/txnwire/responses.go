@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // FillGet answers a get that found p, with its commit time if the client wants to know.
@@ -43,7 +44,7 @@ func Rows(pairs []txn.Pair, commits bool) []*kvrpcpb.KvPair {
 }
 
 // LockInfo returns a lock as the protocol has it, nil for none.
-func LockInfo(l *txn.Locked) *kvrpcpb.LockInfo {
+func LockInfo(l *percolator.Locked) *kvrpcpb.LockInfo {
 	if l == nil {
 		return nil
 	}
@@ -55,7 +56,7 @@ func LockInfo(l *txn.Locked) *kvrpcpb.LockInfo {
 }
 
 // LockInfos returns locks as the protocol has them.
-func LockInfos(locks []txn.Locked) []*kvrpcpb.LockInfo {
+func LockInfos(locks []percolator.Locked) []*kvrpcpb.LockInfo {
 	infos := make([]*kvrpcpb.LockInfo, len(locks))
 	for i := range locks {
 		infos[i] = LockInfo(&locks[i])

@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -17,7 +17,7 @@ import (
 // out that another commit follows below it.
 
 func (l *Ledger) onGet(in *Arrival, q *kvrpcpb.GetRequest, a *kvrpcpb.GetResponse) {
-	if q.Version == txn.Newest {
+	if q.Version == percolator.Newest {
 		l.onNewest(q.Key, in.commits[0], a.Value)
 	} else {
 		l.onValue(in, string(q.Key), q.Version, a.Value)

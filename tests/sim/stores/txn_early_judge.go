@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/closedpb"
 	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/ledger"
@@ -66,7 +66,7 @@ func (s *service) judgeEarlyRead(c *kvrpcpb.Context, r *tikvpb.BatchCommandsRequ
 // noteQuestions records the reads for which the store has given a follower an index.
 func (s *service) noteQuestions(request *closedpb.AskRequest, response *closedpb.AskResponse) {
 	for i, index := range response.GetIndexes() {
-		if q := request.Questions[i]; index != 0 && q.Time != txn.Newest {
+		if q := request.Questions[i]; index != 0 && q.Time != percolator.Newest {
 			s.noteServed(q.Time, keysIn(s.regionAt(q.RegionId, q.Version), q.Lower, q.Upper)...)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/tests/isolation/workload"
 	"github.com/flotillakv/flotilla/tests/sim"
@@ -117,7 +117,7 @@ func (p *txnProcess) afterPrewrite(ctx context.Context, store int, q *kvrpcpb.Pr
 		p.upset.until = 0
 	}
 	if p.happens(50) {
-		p.probe(ctx, store, q.Context, q.Mutations[0].Key, txn.Newest)
+		p.probe(ctx, store, q.Context, q.Mutations[0].Key, percolator.Newest)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
-	"github.com/flotillakv/flotilla/kv/txn"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -72,11 +72,11 @@ func (r *Run) leaderOf(key string) (*Store, *metapb.Region) {
 // commit puts and deletes keys in one phase. Some values are too long to be part of their version.
 func (s *Store) commit(ctx context.Context, ref region.Ref, keys []string) error {
 	r := s.run
-	q := txn.Prewrite{Primary: []byte(keys[0]), Start: r.Now(), Protocol: txn.OnePhase}
+	q := percolator.Prewrite{Primary: []byte(keys[0]), Start: r.Now(), Protocol: percolator.OnePhase}
 	for _, key := range keys {
-		m := txn.Mutation{Op: txn.Delete, Key: []byte(key)}
+		m := percolator.Mutation{Op: percolator.Delete, Key: []byte(key)}
 		if r.Rand.IntN(4) > 0 {
-			m.Op, m.Value = txn.Put, fmt.Appendf(nil, "%-*d", oneOf(r.Rand, 0, 0, 0, mvcc.ValueInline+1), r.Now())
+			m.Op, m.Value = percolator.Put, fmt.Appendf(nil, "%-*d", oneOf(r.Rand, 0, 0, 0, mvcc.ValueInline+1), r.Now())
 		}
 		q.Mutations = append(q.Mutations, m)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/memlock"
+	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	suite "github.com/flotillakv/flotilla/tests/labs/suites/lab5"
 )
@@ -77,7 +78,7 @@ func (v *versions) Garbage(view engine.Snapshot, safe uint64) (rows [][]byte, er
 		_, err = g.Collect(&w, &p)
 	}
 	for _, op := range w.Ops() {
-		if _, at := v.SplitRowKey(op.Key); op.CF == engine.Write && at != txn.Newest { // the lab keeps rollback records
+		if _, at := v.SplitRowKey(op.Key); op.CF == engine.Write && at != percolator.Newest { // the lab keeps rollback records
 			rows = append(rows, op.Key)
 		}
 	}

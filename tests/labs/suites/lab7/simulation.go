@@ -41,20 +41,20 @@ func ForExecutor(s Steps) txn.Steps {
 			return nil
 		})
 	}
-	status := func(c *txn.CheckStatus, r *mvcc.Reader, w *mvcc.Writes, key percolator.Key) (answer txn.Status, err error) {
+	status := func(c *percolator.CheckStatus, r *mvcc.Reader, w *mvcc.Writes, key percolator.Key) (answer percolator.Status, err error) {
 		err = twophase.On(r, w, key, func(k *Key) error {
 			switch got := s.Status(k, c.Start, c.Now, c.RollbackIfNotExist); got.State {
 			case Alive:
 				held, locked, err := r.Lock(key.Stored)
 				if answer.TTL = max(held.TTL, 1); locked { // 0 would mean rolled back
-					answer.Lock = &txn.Locked{Key: key.User, Lock: held}
+					answer.Lock = &percolator.Locked{Key: key.User, Lock: held}
 				}
 				return err
 			case Committed:
 				answer.Commit = got.Commit
 			case RolledBack:
 			case Missing:
-				return &txn.NotFound{Start: c.Start, Primary: key.User}
+				return &percolator.NotFound{Start: c.Start, Primary: key.User}
 			default:
 				return fmt.Errorf("the state %q is none of the four", got.State)
 			}
