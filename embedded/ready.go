@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -36,9 +37,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 
 func poll(ctx context.Context, done func() bool) error {
 	for !done() {
-		select {
-		case <-time.After(2 * time.Millisecond):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, 2*time.Millisecond) != nil {
 			return ctx.Err()
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
@@ -83,10 +84,8 @@ func (s *Server) followCluster(ctx context.Context) {
 		if state.troubled() {
 			interval = troubledInterval
 		}
-		select {
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, interval-time.Since(r.began)) != nil {
 			return
-		case <-time.After(interval - time.Since(r.began)):
 		}
 	}
 }

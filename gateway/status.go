@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/probe"
@@ -140,10 +141,8 @@ func (s *Server) awaitCluster(ctx context.Context) bool {
 			return true
 		}
 		s.setReadiness([]probe.Check{{Name: "cluster", What: why}})
-		select {
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, askInterval) != nil {
 			return false
-		case <-time.After(askInterval):
 		}
 		if now := time.Now(); now.After(warnAt) {
 			s.log.Warn("gateway is not ready", "why", why)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 const (
@@ -128,7 +130,7 @@ func (n *nameServers) exchange(ctx context.Context, q query, preferred string, o
 // askInstead returns a server's response as soon as it may replace that of the preferred server.
 // It returns nil if the server fails, because the preferred one may still respond.
 func askInstead(ctx context.Context, q query, server string, silentSince time.Time) []byte {
-	if !sleep(ctx, max(headStart, askOthersAfter-time.Since(silentSince))) {
+	if env.Real().Sleep(ctx, max(headStart, askOthersAfter-time.Since(silentSince))) != nil {
 		return nil
 	}
 
@@ -139,18 +141,8 @@ func askInstead(ctx context.Context, q query, server string, silentSince time.Ti
 	if findsName(response) {
 		return response
 	}
-	if deniesName(response) && sleep(ctx, trustDenialAfter-time.Since(silentSince)) {
+	if deniesName(response) && env.Real().Sleep(ctx, trustDenialAfter-time.Since(silentSince)) == nil {
 		return response
 	}
 	return nil
-}
-
-// sleep reports whether d has passed before the end of ctx.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

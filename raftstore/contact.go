@@ -3,6 +3,8 @@ package raftstore
 import (
 	"context"
 	"time"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // Contact returns those of the stores that respond to a heartbeat that is sent after the call has
@@ -25,9 +27,6 @@ func (s *Store) Contact(ctx context.Context, stores []uint64) (reached []uint64)
 			return reached
 		}
 
-		select {
-		case <-time.After(tick / 2):
-		case <-ctx.Done():
-		}
+		_ = env.Real().Sleep(ctx, tick/2)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
@@ -46,9 +47,7 @@ func (t *TLS) Watch(ctx context.Context, use Use, log *slog.Logger) {
 // ctx ends.
 func (t *TLS) awaitChange(ctx context.Context, seen stamp) bool {
 	for waited := time.Duration(0); waited < lookInterval && t.stamp() == seen; waited += stampInterval {
-		select {
-		case <-time.After(stampInterval):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, stampInterval) != nil {
 			return false
 		}
 	}

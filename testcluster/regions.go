@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore"
@@ -184,15 +185,10 @@ type final struct{ error }
 
 // retry calls try until it succeeds or returns a final error, or ctx ends.
 func retry(ctx context.Context, try func() error) error {
-	for {
-		err := try()
-		if err == nil || errors.As(err, new(final)) {
-			return err
-		}
-		select {
-		case <-time.After(2 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("timed out: %w", err)
-		}
+	mayPass := func(err error) bool { return !errors.As(err, new(final)) }
+	err := backoff.Retry{If: mayPass, Pause: 2 * time.Millisecond}.Do(ctx, try)
+	if err != nil && mayPass(err) {
+		return fmt.Errorf("timed out: %w", err)
 	}
+	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 )
@@ -208,18 +209,6 @@ func (e *Engine) until(ctx context.Context, what string, holds func() (bool, err
 		if done || err != nil {
 			return err
 		}
-		sleep(ctx, pause.Next())
-	}
-}
-
-// sleep waits for d, and reports whether ctx has lasted.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
+		_ = env.Real().Sleep(ctx, pause.Next()) // use reports the end of ctx
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 )
 
 // room keeps compactions from filling the disk, which would fail the engine.
@@ -115,7 +116,7 @@ func (r *room) paused() bool {
 // call of cancelWaiting.
 func (r *room) await(ctx context.Context) error {
 	for cancels := r.cancels.Load(); r.paused(); {
-		if !sleep(ctx, 100*time.Millisecond) || r.cancels.Load() != cancels {
+		if env.Real().Sleep(ctx, 100*time.Millisecond) != nil || r.cancels.Load() != cancels {
 			return pebble.ErrCancelledCompaction
 		}
 	}

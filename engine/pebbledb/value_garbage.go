@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // garbageRatio is the part of the value files that may be garbage, and compactedRatio is that part
@@ -61,7 +63,7 @@ func (e *Engine) rewriteValueFiles(ctx context.Context) error {
 	aged := time.Now().Add(e.opts.valueFileAge() + time.Second) // pebble counts whole seconds
 
 	enough := int64(-1) // a limit to the rewrites, because writers may make new garbage for ever
-	for idle, turned := 0, false; idle < 3; sleep(ctx, 20*time.Millisecond) {
+	for idle, turned := 0, false; idle < 3; _ = env.Real().Sleep(ctx, 20*time.Millisecond) {
 		var m *pebble.Metrics
 		err := e.use(ctx, "rewrite value files", func() error {
 			defer func() { m = e.db.Metrics() }()

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -59,10 +60,8 @@ func (s *Store) awaitShortTail(ctx context.Context) {
 	defer cancel()
 
 	for st := s.current.Load(); st != nil && st.size >= stepTailBytes; st = s.current.Load() {
-		select {
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, waitingInterval) != nil {
 			return
-		case <-time.After(waitingInterval):
 		}
 	}
 }

@@ -22,6 +22,12 @@ func Of(err error) (Entry, error) {
 	return Table[len(Table)-1], err
 }
 
+// Has reports whether err or an error that it wraps has one of the codes, even if another decides.
+func Has(err error, codes ...string) bool {
+	found := codesIn(err)
+	return slices.ContainsFunc(codes, func(code string) bool { return found[code] != nil })
+}
+
 // codesIn returns the codes of err and of all errors that it wraps, each with the first error that
 // has it. It visits them in the order of errors.As.
 func codesIn(err error) map[string]error {

@@ -31,7 +31,7 @@ func TestTheLimiterKeepsItsRate(t *testing.T) {
 func TestOnlyTemporaryFailuresAreRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for failure, want := range map[error]time.Duration{
-			&client.Unavailable{}: patience, &client.OutcomeUnknown{}: patience, &client.Refused{}: 0, errors.New("other"): 0,
+			&client.Unavailable{}: time.Minute, &client.OutcomeUnknown{}: time.Minute, &client.Refused{}: 0, errors.New("other"): 0,
 		} {
 			began := time.Now()
 			require.Same(t, failure, Retry(t.Context(), func() error { return failure }))

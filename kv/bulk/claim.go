@@ -175,7 +175,7 @@ func (c *Claim) Err() error {
 // Do calls write with a context whose requests belong to the claim. It calls it again while a store
 // waits for the next renewal, as after its restart.
 func (c *Claim) Do(ctx context.Context, write func(context.Context) error) error {
-	for r := new(retrier); c.Err() == nil; {
+	for r := retries; c.Err() == nil; {
 		err := write(extpb.WithClaim(ctx, c.id))
 		if !isUnclaimed(err) {
 			return err
@@ -184,7 +184,7 @@ func (c *Claim) Do(ctx context.Context, write func(context.Context) error) error
 		c.mu.Lock()
 		err = &client.Unavailable{Op: "claim the range", Cause: cmp.Or(c.failure, err)}
 		c.mu.Unlock()
-		if !r.again(ctx, err) {
+		if !r.Again(ctx, err) {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}

@@ -2,10 +2,9 @@ package bulk
 
 import (
 	"context"
-	"errors"
 	"time"
 
-	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -58,28 +57,8 @@ type Cluster struct {
 	Transactional bool
 }
 
-const (
-	patience = time.Minute // after the first of several failures in a row
-	pause    = 100 * time.Millisecond
-)
-
-// retrier decides whether to try again after the clients have given up.
-type retrier struct{ failingSince time.Time }
-
-// again reports whether to try again after err, and pauses if so.
-func (r *retrier) again(ctx context.Context, err error) bool {
-	temporary := client.IsOutcomeUnknown(err) || errors.As(err, new(*client.Unavailable)) || errors.As(err, new(*scheduler.Unavailable))
-	if r.failingSince.IsZero() {
-		r.failingSince = time.Now()
-	}
-	return temporary && time.Since(r.failingSince) < patience && env.Real().Sleep(ctx, pause) == nil
-}
+// retries applies after the clients have given up.
+var retries = backoff.Retry{Pause: 100 * time.Millisecond, Timeout: time.Minute}
 
 // Retry calls do again while the cluster is unavailable or the outcome is unknown, for up to a minute.
-func Retry(ctx context.Context, do func() error) error {
-	for r := new(retrier); ; {
-		if err := do(); err == nil || !r.again(ctx, err) {
-			return err
-		}
-	}
-}
+func Retry(ctx context.Context, do func() error) error { return retries.Do(ctx, do) }

@@ -19,9 +19,10 @@ func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte)
 func (c Cluster) rows(ctx context.Context, at client.Timestamp, s client.Scan) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		var last []byte
-		var r retrier
+		r := retries
 		visit := func(row Row) bool {
-			last, r = row.Key, retrier{}
+			last = row.Key
+			r.Reset()
 			return yield(row, nil)
 		}
 		for rest := s; ; {
@@ -32,7 +33,7 @@ func (c Cluster) rows(ctx context.Context, at client.Timestamp, s client.Scan) i
 			if at == 0 && errors.Is(err, client.ErrTooOld) { // a newer transaction reads the rest
 				err = &client.Unavailable{Op: "scan", Cause: err}
 			}
-			if !r.again(ctx, err) {
+			if !r.Again(ctx, err) {
 				yield(Row{}, err)
 				return
 			}

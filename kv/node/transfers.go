@@ -5,10 +5,10 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
 	"github.com/flotillakv/flotilla/snap"
@@ -90,10 +90,7 @@ func (a *transferAgent) Run(ctx context.Context, send func(*pdpb.RegionHeartbeat
 			continue
 		}
 		a.wake()
-		select {
-		case <-time.After(transferwire.ReportEvery):
-		case <-ctx.Done():
-		}
+		_ = env.Real().Sleep(ctx, transferwire.ReportEvery)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -237,7 +238,7 @@ func (s *Snapshots) doInstall(ctx context.Context, i Installation) {
 		case ctx.Err() != nil, errors.Is(err, snap.ErrClosed):
 			return // the next start resumes the install
 		case errors.As(err, new(*snap.Busy)), errors.Is(err, snap.ErrCancelled):
-			pause(ctx, busyPause)
+			_ = env.Real().Sleep(ctx, busyPause) // the next attempt sees the end of ctx
 		case DamagedFile(err):
 			s.o.Tell(i.Snapshot.Region.Id, &peer.InstallFailed{Err: err})
 			return
@@ -245,15 +246,6 @@ func (s *Snapshots) doInstall(ctx context.Context, i Installation) {
 			s.o.Fatal(errors.Wrapf(err, "region %d: install a snapshot", i.Snapshot.Region.Id))
 			return
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -57,7 +57,7 @@ func (d deadClient) step(key []byte, send func(ctx context.Context, store tikvpb
 		if again, err := attempt(); err != nil || !again {
 			return err
 		}
-		if err := command.Pause(ctx); err != nil {
+		if err := env.Real().Sleep(ctx, 2*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -217,10 +218,7 @@ func (c *Catalog) awaitFetch(ctx context.Context, pause time.Duration) *catalogS
 			case <-ctx.Done():
 			}
 		case time.Now().Before(due):
-			select {
-			case <-time.After(time.Until(due)):
-			case <-ctx.Done():
-			}
+			_ = env.Real().Sleep(ctx, time.Until(due))
 		default:
 			c.startFetch(s)
 		}

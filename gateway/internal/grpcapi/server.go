@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
@@ -126,10 +127,8 @@ func Drain(ctx context.Context, server *grpc.Server, running *atomic.Int64) {
 	}()
 	defer server.Stop()
 	for busy := time.Now(); time.Since(busy) < stopGrace; {
-		select {
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, 10*time.Millisecond) != nil {
 			return
-		case <-time.After(10 * time.Millisecond):
 		}
 		if running.Load() > 0 {
 			busy = time.Now()

@@ -1,4 +1,5 @@
-// Package backoff computes the growing pauses between a server's retries.
+// Package backoff repeats what has failed. [Retry] is the loop, and [Backoff] computes growing
+// pauses for a server that has its own loop.
 //
 // The clients have their own back-off, which also depends on the kind of error.
 package backoff

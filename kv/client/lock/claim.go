@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -83,7 +84,7 @@ func (k claim) remove(ctx context.Context) error {
 	defer cancel()
 
 	found := false
-	for {
+	return backoff.Retry{If: isTemporary, Pause: retryPause}.Do(ctx, func() error {
 		err := k.caller.UpdateWith(ctx, pessimistic, func(tx *client.Tx) error {
 			if err := k.guard(ctx, tx); err != nil {
 				return err
@@ -96,10 +97,8 @@ func (k claim) remove(ctx context.Context) error {
 		if found && errors.Is(err, errGone) {
 			return nil // an attempt with an unknown outcome has deleted it
 		}
-		if !isTemporary(err) || !sleep(ctx, retryPause) {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // readValue returns the value of a lock's holder, or "" if the lock is free.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -30,6 +31,5 @@ var (
 
 // isTemporary reports whether a later attempt may succeed.
 func isTemporary(err error) bool {
-	return client.IsOutcomeUnknown(err) || errors.As(err, new(*client.Unavailable)) ||
-		errors.Is(err, client.ErrLockWait) || errors.Is(err, client.ErrTooOld)
+	return backoff.Temporary(err) || errors.Is(err, client.ErrLockWait) || errors.Is(err, client.ErrTooOld)
 }

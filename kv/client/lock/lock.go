@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -106,7 +107,7 @@ func (l *Lock) keepRenewed(sent time.Time) {
 	timer := time.AfterFunc(l.claim.giveUpAfter()-time.Since(sent), l.giveUp)
 	defer timer.Stop()
 
-	for sleep(l.ctx, max(retryPause, l.claim.renewAfter()-time.Since(sent))) {
+	for env.Real().Sleep(l.ctx, max(retryPause, l.claim.renewAfter()-time.Since(sent))) == nil {
 		renewed, err := l.renew()
 		switch {
 		case err == nil:

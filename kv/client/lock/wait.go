@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -32,7 +33,7 @@ func possibleChanges(ctx context.Context, c *client.Client, name string) func(yi
 		watching.Go(func() {
 			for ctx.Err() == nil {
 				watchKey(ctx, c, name, changed)
-				sleep(ctx, pollInterval)
+				_ = env.Real().Sleep(ctx, pollInterval) // the loop ends with ctx
 			}
 		})
 
@@ -71,13 +72,4 @@ func watchKey(ctx context.Context, c *client.Client, name string, changed chan<-
 			signal()
 		}
 	}
-}
-
-// sleep reports whether d has passed before ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

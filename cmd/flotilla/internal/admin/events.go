@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -198,9 +199,7 @@ func (p *eventPrinter) follow() error {
 			lost = true
 			p.con.Notef("waiting for the scheduler: %v", err)
 		}
-		select {
-		case <-time.After(followPause):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, followPause) != nil {
 			return nil
 		}
 	}

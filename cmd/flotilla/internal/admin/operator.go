@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -157,10 +158,7 @@ const followEvery = 50 * time.Millisecond
 
 // followOperator pauses, then returns the new state of an operator.
 func followOperator(ctx context.Context, api *admin.Client, region uint64, last *admin.Operator) (*admin.Operator, json.RawMessage, error) {
-	select {
-	case <-time.After(followEvery):
-	case <-ctx.Done():
-	}
+	_ = env.Real().Sleep(ctx, followEvery)
 	o, raw, err := findOperator(ctx, api, region, last.Began)
 	return o, raw, command.StoppedWaiting(ctx, err, operatorLine(last), fmt.Sprintf("flotilla operator show %d; flotilla operator cancel %d stops it", region, region))
 }

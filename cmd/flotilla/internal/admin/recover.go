@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -152,10 +153,7 @@ func runRecovery(ctx context.Context, con *command.Console, api *admin.Client, r
 			fmt.Fprintln(con.Err, line)
 			said = line
 		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Done():
-		}
+		_ = env.Real().Sleep(ctx, followEvery)
 		if r, raw, err = api.Recovery(ctx); err != nil {
 			return nil, nil, command.StoppedWaiting(ctx, err, said, "flotilla recover show")
 		}

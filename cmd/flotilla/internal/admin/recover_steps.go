@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -23,31 +24,11 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
-const (
-	stepRetryPause = 500 * time.Millisecond
+// settleTimeout limits a wait for what takes the servers only a few heartbeats.
+const settleTimeout = 2 * time.Minute
 
-	// settleTimeout limits a wait for what takes the servers only a few heartbeats.
-	settleTimeout = 2 * time.Minute
-)
-
-// retryStep calls try until it succeeds. When ctx ends, it returns the last error before that.
-func retryStep(ctx context.Context, try func() error) (last error) {
-	for {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		if last == nil || ctx.Err() == nil {
-			last = err
-		}
-
-		select {
-		case <-time.After(stepRetryPause):
-		case <-ctx.Done():
-			return last
-		}
-	}
-}
+// stepRetries repeats a step of a recovery until it succeeds or its context ends.
+var stepRetries = backoff.Retry{If: backoff.Always, Pause: 500 * time.Millisecond}
 
 // await says what the command waits for, and calls try until it succeeds.
 func (r *hostRecovery) await(ctx context.Context, what string, try func(context.Context) error) error {
@@ -55,7 +36,7 @@ func (r *hostRecovery) await(ctx context.Context, what string, try func(context.
 	defer cancel()
 
 	r.sayf("waiting for %s", what)
-	if err := retryStep(ctx, func() error { return try(ctx) }); err != nil {
+	if err := stepRetries.Do(ctx, func() error { return try(ctx) }); err != nil {
 		return command.Advise(command.OutOfTime(fmt.Sprintf("stopped waiting for %s: %v", what, err)),
 			"read the logs of this host's servers, and run the command again")
 	}

@@ -105,13 +105,13 @@ func (h *survivingHost) examine(ctx context.Context) error {
 
 	// They may have been started a moment ago.
 	role := "scheduler"
-	err := retryStep(ctx, func() error {
+	err := stepRetries.Do(ctx, func() error {
 		_, err := h.peerPort.Do(ctx, http.MethodGet, survivor.Route, nil, &h.state)
 		return err
 	})
 	if err == nil {
 		role = "store"
-		err = retryStep(ctx, func() error { return h.readStore(ctx) })
+		err = stepRetries.Do(ctx, func() error { return h.readStore(ctx) })
 	}
 
 	const emptyIt = "stop the scheduler, move its data directory away, start it, and run the command again"

@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -41,7 +42,7 @@ func (f *clusterFlags) fetchHealth(ctx context.Context, s *scheduler.Client) (*h
 			}
 			report, err = computeHealth(ctx, s, bootstrapped, time.Now())
 			return report, nil, err
-		case errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && command.Pause(ctx) == nil:
+		case errors.As(err, &refused) && refused.StatusCode == http.StatusServiceUnavailable && env.Real().Sleep(ctx, 2*time.Millisecond) == nil:
 			continue
 		case err != nil:
 			return nil, nil, err

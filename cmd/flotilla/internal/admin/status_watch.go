@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
@@ -48,9 +49,7 @@ func watchStatus(con *command.Console, f *statusFlags) error {
 				return err
 			}
 		}
-		select {
-		case <-time.After(f.interval):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, f.interval) != nil {
 			return nil
 		}
 	}

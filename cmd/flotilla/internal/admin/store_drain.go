@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -45,10 +46,7 @@ func followDrain(ctx context.Context, con *command.Console, s *admin.Store, poll
 			}
 			fmt.Fprintln(con.Err, text)
 		}
-		select {
-		case <-time.After(drainEvery):
-		case <-ctx.Done():
-		}
+		_ = env.Real().Sleep(ctx, drainEvery)
 		next, answer, err := poll(ctx)
 		switch {
 		case err == nil:

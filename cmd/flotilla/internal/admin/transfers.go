@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -114,9 +115,7 @@ func watchTransfers(con *command.Console, f *transfersFlags, redraw bool) error 
 				return err
 			}
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, time.Second) != nil {
 			return nil
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // maxRate limits --rate.
@@ -38,9 +40,7 @@ func (p *pace) next(ctx context.Context) (due time.Time, ok bool) {
 		due = p.begin.Add(time.Duration(float64(i) / float64(p.rate) * float64(time.Second)))
 	}
 	if wait := due.Sub(now); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, wait) != nil {
 			return due, false
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"time"
 
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -57,16 +56,6 @@ func (f *Cluster) HTTPClient() (_ *http.Client, scheme string, err error) {
 		return client, "https", err
 	}
 	return client, "http", err
-}
-
-// Pause waits briefly before a retry.
-func Pause(ctx context.Context) error {
-	select {
-	case <-time.After(2 * time.Millisecond):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // AtLeader calls do with an HTTP client of the member that leads now.

@@ -7,9 +7,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -29,15 +31,14 @@ type Member struct {
 
 // FetchMembers returns the members sorted by name. It retries if their leader changes.
 func (f *Cluster) FetchMembers(ctx context.Context, s *scheduler.Client) (members []Member, err error) {
-	for {
-		err = f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
+	retry := backoff.Retry{If: SchedulerUnavailable, Pause: 2 * time.Millisecond}
+	err = retry.Do(ctx, func() error {
+		return f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
 			members, err = ReadMembers(ctx, api)
 			return err
 		})
-		if err == nil || !SchedulerUnavailable(err) || Pause(ctx) != nil {
-			return members, err
-		}
-	}
+	})
+	return members, err
 }
 
 // ReadMembers returns the members as one of them sees them.

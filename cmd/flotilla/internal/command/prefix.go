@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -103,10 +104,8 @@ func (p Prefix) CheckDuring(ctx context.Context, con *Console, has KeyFinder, ru
 // awaitDecision returns only a mistake. The command itself decides whether to outlast an outage.
 func (p Prefix) awaitDecision(ctx context.Context, has KeyFinder) error {
 	for {
-		select {
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, prefixRecheck) != nil {
 			return nil
-		case <-time.After(prefixRecheck):
 		}
 		if decided, err := p.decide(ctx, has); decided {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -85,10 +86,7 @@ func (p *commands) follow(c *cobra.Command, first request) error {
 		r := reporter{con: p.con}
 		for number := plans.Committed.Number; !plans.Committed.Over(); {
 			r.report(plans.Committed)
-			select {
-			case <-time.After(pollEvery):
-			case <-ctx.Done():
-			}
+			_ = env.Real().Sleep(ctx, pollEvery)
 			switch next, answer, err := ask((*admin.Client).Plans, pollTimeout); {
 			case err == nil && (next.Committed == nil || next.Committed.Number != number):
 				return command.NotMet(fmt.Sprintf("plan %d is no longer the scheduler's plan: flotilla events shows what has happened", number))

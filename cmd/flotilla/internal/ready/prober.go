@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -32,19 +32,11 @@ type prober struct {
 // await asks until the server is in the state, or waiting cannot help. When ctx ends, it returns the
 // result of the last complete attempt.
 func (p prober) await(ctx context.Context) error {
-	err := p.ask(ctx)
-	for temporary(err) && env.Real().Sleep(ctx, retryPause) == nil {
-		if next := p.ask(ctx); next == nil || ctx.Err() == nil {
-			err = next
-		}
-	}
-	return err
+	return backoff.Retry{If: notYet, Pause: retryPause}.Do(ctx, func() error { return p.ask(ctx) })
 }
 
-func temporary(err error) bool {
-	if err == nil {
-		return false
-	}
+// notYet reports whether a server may still reach the state.
+func notYet(err error) bool {
 	entry, _ := errcode.Of(err)
 	return entry.Code == errcode.Unavailable || entry.Code == errcode.FailedPrecondition
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/demohook"
 	single "github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -203,9 +204,7 @@ func awaitReplica(ctx context.Context, s *node.Node, key, value []byte) error {
 		case found && bytes.Equal(held, value):
 			return nil
 		}
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, time.Millisecond) != nil {
 			return errors.Wrapf(ctx.Err(), "store %d has not applied the write", s.StoreID())
 		}
 	}

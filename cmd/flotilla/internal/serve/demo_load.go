@@ -8,6 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/shop"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -77,7 +78,7 @@ func splitAndScatter(ctx context.Context, api *admin.Client, starts []string) er
 			_, _, _ = api.ScatterRegions(ctx, split.Regions) // otherwise balancing spreads them, more slowly
 			return nil
 		}
-		if err := command.Pause(ctx); err != nil {
+		if err := env.Real().Sleep(ctx, 2*time.Millisecond); err != nil {
 			return err
 		}
 	}

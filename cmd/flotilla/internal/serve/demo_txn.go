@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -78,7 +80,7 @@ func splitAt(ctx context.Context, cluster *embedded.Cluster, key []byte) (err er
 				return nil
 			}
 		}
-		if end := command.Pause(ctx); end != nil {
+		if end := env.Real().Sleep(ctx, 2*time.Millisecond); end != nil {
 			return fmt.Errorf("cannot split the first region: %w: %w", end, err)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyspaces"
-	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -54,12 +54,12 @@ demoted or a standby.`,
 
 		deadline := time.Now().Add(*patience)
 		return command.Interruptible(func(ctx context.Context) error {
-			if err := a.retry(ctx, deadline, a.checkStarted); err != nil {
+			if err := a.retries(deadline).Do(ctx, a.checkStarted); err != nil {
 				return err
 			}
 
 			var why string
-			if err := a.retry(ctx, deadline, func() error {
+			if err := a.retries(deadline).Do(ctx, func() error {
 				return a.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
 					why, err = whyNoChanges(ctx, api, *hasFollower)
 					return err
@@ -75,7 +75,7 @@ demoted or a standby.`,
 			// A mistake in one application must not keep the others from being created.
 			var failures []error
 			for _, app := range apps {
-				err := a.retry(ctx, deadline, func() error { return a.withAPI(app.ensure) })
+				err := a.retries(deadline).Do(ctx, func() error { return a.withAPI(app.ensure) })
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
@@ -126,25 +126,23 @@ func (a *appCommand) checkStarted() error {
 	})
 }
 
-// retry repeats try while the cluster cannot be reached or is too slow, as during a rollout.
-func (a *appCommand) retry(ctx context.Context, deadline time.Time, try func() error) error {
-	for said := ""; ; {
-		err := try()
+// retries repeats a step while the cluster cannot be reached or is too slow, as during a rollout.
+func (a *appCommand) retries(deadline time.Time) backoff.Retry {
+	var said string
+	return backoff.Retry{Pause: time.Second, If: func(err error) bool {
 		code := command.ExitCode(err)
-		passing := code == command.ExitTimeout || code == command.ExitUnknown ||
-			code != command.ExitDenied && command.SchedulerUnavailable(err)
-		if !passing || time.Now().After(deadline) {
-			return err
+		slow := code == command.ExitTimeout || code == command.ExitUnknown
+		unreachable := code != command.ExitDenied && command.SchedulerUnavailable(err)
+		if !slow && !unreachable || time.Now().After(deadline) {
+			return false
 		}
 
 		if err.Error() != said {
 			said = err.Error()
 			a.con.Notef("waiting for the cluster: %v", err)
 		}
-		if err := env.Real().Sleep(ctx, time.Second); err != nil {
-			return err
-		}
-	}
+		return true
+	}}
 }
 
 // ensure does the steps of register that concern the cluster. The grant comes last, so an

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -75,10 +76,8 @@ func awaitPort(ctx context.Context, api *admin.Client, name, keyspace string) (a
 		if !pending && len(app.Endpoints)+len(app.Unopened) > 0 {
 			return app
 		}
-		select {
-		case <-ctx.Done():
+		if env.Real().Sleep(ctx, gatewayPause) != nil {
 			return app
-		case <-time.After(gatewayPause):
 		}
 	}
 }

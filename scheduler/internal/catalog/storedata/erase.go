@@ -8,10 +8,10 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -23,12 +23,11 @@ import (
 const (
 	deleteTimeout = time.Minute // for one region
 
-	// A step is tried so often, with so long a pause, before the job fails and begins again.
-	attempts   = 20
-	retryPause = 250 * time.Millisecond
-
 	lockBatch = 256
 )
+
+// stepRetries repeats a step, before the job fails and begins again.
+var stepRetries = backoff.Retry{If: backoff.Always, Pause: 250 * time.Millisecond, Attempts: 20}
 
 func (w *Worker) erase(ctx context.Context, c *client.Client, j *lifecycle.Job) error {
 	// Stores end the transactions of a range before they delete it, but those of earlier releases
@@ -36,7 +35,7 @@ func (w *Worker) erase(ctx context.Context, c *client.Client, j *lifecycle.Job) 
 	if j.Kind == kind.Transactional && !j.V2 {
 		now, err := c.Now(ctx)
 		if err == nil {
-			err = retry(ctx, func() error { return finishCommits(ctx, c, now) })
+			err = stepRetries.Do(ctx, func() error { return finishCommits(ctx, c, now) })
 		}
 		if err != nil {
 			return err
@@ -44,21 +43,12 @@ func (w *Worker) erase(ctx context.Context, c *client.Client, j *lifecycle.Job) 
 	}
 	for _, rest := range j.Ranges {
 		for rest.Contains(rest.Start) {
-			if err := retry(ctx, func() error { return w.deleteFirst(ctx, j, &rest) }); err != nil {
+			if err := stepRetries.Do(ctx, func() error { return w.deleteFirst(ctx, j, &rest) }); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-func retry(ctx context.Context, try func() error) (err error) {
-	for range attempts {
-		if err = try(); err == nil || env.Real().Sleep(ctx, retryPause) != nil {
-			break
-		}
-	}
-	return err
 }
 
 // finishCommits ends the prewritten locks up to a time in the whole cluster. The outcome of any of
