@@ -53,16 +53,16 @@ production: build ## follows the page on production on hosts in namespaces, each
 
 .PHONY: year
 year: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
-year: bin/year/0.4.0.deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour, or 20 minutes with YEAR_FLAGS=-short)
+year: bin/year/$(LAST_RELEASE).deb packages ## a production cluster under its applications, from an upgrade through replacements and faults to a restore (needs root, systemd, Kubernetes; an hour, or 20 minutes with YEAR_FLAGS=-short)
 	$(GO) -C tests/compat/cgv208 build -o $(CURDIR)/bin/year/bank ./bank
 	$(GO) -C tools/etcd build -o $(CURDIR)/bin/year/etcd go.etcd.io/etcd/server/v3
 	[ $(PLATFORMS) != linux/amd64 ] || $(GO) build -tags stepped -ldflags '$(LDFLAGS) -checklinkname=0' -o bin/year/stepped ./tests/year/stepped
 	$(GO) test -count=1 -timeout 2h -v ./tests/year -campaign $(YEAR_FLAGS)
 
-# This is the first release with `flotilla init`. The checks of the source would read a clone in bin.
-bin/year/0.4.0.deb:
+# The checks of the source would read a clone in bin.
+bin/year/$(LAST_RELEASE).deb:
 	clone=$$(mktemp -d) && trap 'rm -rf $$clone' EXIT && \
-		git clone --quiet --no-checkout . $$clone && git -C $$clone checkout --quiet 154d231 && \
+		git clone --quiet --no-checkout . $$clone && git -C $$clone checkout --quiet $(LAST_RELEASE) && \
 		$(MAKE) -C $$clone packages PLATFORMS=$(PLATFORMS) && install -D $$clone/bin/packages/*.deb $@
 
 .PHONY: packages-test
@@ -170,7 +170,7 @@ compat: build ## real clients of several releases, and go-ycsb, against the buil
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 4 -v ./tests/compat $(COMPAT_FLAGS)
 
 .PHONY: upgrade
-upgrade: build ## rolling upgrades under load from every release, and to the next feature level (needs git's history; UPGRADE_FLAGS=-short for less)
+upgrade: build ## rolling upgrades under load from the last release, and to the next feature level (needs git's history; UPGRADE_FLAGS=-short for less)
 	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
 
 ##@ faults

@@ -8,9 +8,6 @@ import (
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// firstReleaseWithInit is 0.4.0.
-const firstReleaseWithInit = "154d231"
-
 // etcdCall returns a script with which an application calls etcd's API for the key "k".
 func etcdCall(app, endpoint, method string) string {
 	body := `{"key":"aw=="}`
@@ -25,7 +22,7 @@ func etcdCall(app, endpoint, method string) string {
 func TestProductionTasksAfterAnUpgrade(t *testing.T) {
 	w := newWorkstation(t)
 	released := filepath.Join(t.TempDir(), "flotilla")
-	check(t, upgrade.Build(released, firstReleaseWithInit))
+	check(t, upgrade.Build(released, upgrade.LastRelease().Commit))
 	hosts := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
 
 	w.install(released)
@@ -36,10 +33,6 @@ func TestProductionTasksAfterAnUpgrade(t *testing.T) {
 	}
 	w.await("flotilla status", healthy)
 	w.run("flotilla app add shop && flotilla app add kube --etcd && flotilla kv put order/1 paid --client-dir prod/shop")
-	for _, host := range hosts {
-		w.run(fmt.Sprintf(`scp prod/%[1]s/gateway.toml root@%[1]s:/etc/flotilla/
-			ssh root@%[1]s systemctl restart flotilla-gateway`, host))
-	}
 	w.await(etcdCall("prod/kube", "10.0.0.1:8380", "put"))
 
 	t.Log("restart all hosts")

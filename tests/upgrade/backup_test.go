@@ -2,9 +2,6 @@ package upgrade_test
 
 import (
 	"fmt"
-	"os/exec"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,14 +15,9 @@ import (
 func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	for name, r := range map[string]*released{
-		"first": first, "second": second, "third": third, "fourth": fourth, "fifth": fifth, "last": latest,
-		"second with transactions": second, "third with transactions": third,
-		"fourth with transactions": fourth, "fifth with transactions": fifth, "last with transactions": latest,
-	} {
+	for name, transactional := range map[string]bool{"raw": false, "transactional": true} {
 		t.Run(name, func(t *testing.T) {
-			transactional := strings.HasSuffix(name, "with transactions")
-			c, _, _ := start(t, r.binary(t), 1)
+			c, _, _ := start(t, released(t), 1)
 			ctx, kv, dir := within(t, time.Minute), dial(t, c), t.TempDir()
 			for i := range 50 {
 				key, value := fmt.Appendf(nil, "k/%02d", i), make([]byte, i<<12)
@@ -48,51 +40,4 @@ func TestAReleasedClusterIsBackedUpAndRestored(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestNoReleaseDropsTheDeadlinesOfABackupSilently(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	newer, _, _ := start(t, current(t), 1)
-	older, _, _ := start(t, third.binary(t), 1)
-	ctx, keys := within(t, 3*time.Minute), dial(t, newer).Txn()
-	plain, full, chain, state := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
-
-	job := func(binary string, cluster []string, succeeds bool, args ...string) string {
-		t.Helper()
-		args = slices.Concat(args, cluster, []string{"--state-dir", state})
-		out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput()
-		require.Equal(t, succeeds, err == nil, "%s", out)
-		return string(out)
-	}
-	create := func(binary string, args ...string) string {
-		t.Helper()
-		return job(binary, newer.Flags(), true, append([]string{"backup", "create"}, args...)...)
-	}
-	restore := func(binary string, succeeds bool, args ...string) string {
-		t.Helper()
-		return job(binary, older.Flags(), succeeds, append([]string{"restore"}, args...)...)
-	}
-
-	_, err := keys.Put(ctx, []byte("order"), []byte("v"))
-	require.NoError(t, err)
-	create(current(t), chain, "--incremental")
-	require.NotContains(t, create(third.binary(t), t.TempDir()), "not recorded")
-
-	_, err = keys.PutTTL(ctx, []byte("session"), []byte("v"), time.Hour)
-	require.NoError(t, err)
-	create(current(t), chain, "--incremental")
-	create(current(t), plain, "--prefix", "order")
-	require.NotContains(t, create(current(t), full), "not recorded")
-	require.Contains(t, create(third.binary(t), t.TempDir()), "leaves out the deadlines")
-
-	require.Contains(t, restore(third.binary(t), false, full), "has format 4")
-	require.Contains(t, restore(third.binary(t), false, chain), "layer-00000001")
-	require.Contains(t, restore(current(t), false, full), "the release of scheduler")
-	replace(t, older, older.Scheduler, current(t))
-	require.Contains(t, restore(current(t), false, chain), "the release of store")
-
-	restore(current(t), true, chain, "--no-expiry") // so the cluster was still empty
-	restore(current(t), true, full, "--prefix", "order", "--to-prefix", "a/")
-	restore(third.binary(t), true, plain, "--to-prefix", "b/")
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -350,4 +351,20 @@ func (b *bank) finish() {
 	t.Logf("%d transfers of the first teller, %d messages of the first writer, orders ended as %v",
 		b.steps[0].Load(), b.written[0].Load(), b.orders.Ended)
 	requireSwept(t, b.Cluster, b.dir, live)
+}
+
+// compact compacts all stores together, because each may wait a minute for pebble's value files.
+func (b *bank) compact() {
+	t := b.t
+	stores, err := b.scheduler.GetAllStores(within(t, time.Minute))
+	require.NoError(t, err)
+	var compactions sync.WaitGroup
+	for _, store := range stores {
+		compact := exec.CommandContext(within(t, 2*time.Minute), current(t), append([]string{"store", "compact", fmt.Sprint(store.Id)}, b.Flags()...)...)
+		compactions.Go(func() {
+			out, err := compact.CombinedOutput()
+			assert.NoError(t, err, "%s", out)
+		})
+	}
+	compactions.Wait()
 }

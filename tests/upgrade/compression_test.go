@@ -16,41 +16,34 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// Compression has no feature level, so every release must serve rows from compressed files.
-func TestReleasesReadCompressedFiles(t *testing.T) {
+// Compression has no feature level, so the last release must serve rows from compressed files.
+func TestTheReleaseReadsCompressedFiles(t *testing.T) {
 	t.Parallel()
 	const rows, valueBytes = 200, 8 << 10
 	keyOf := func(i int) []byte { return fmt.Appendf(nil, "key%05d", i) }
 	valueOf := func(i int) []byte { return bytes.Repeat(keyOf(i), valueBytes/8) }
 
-	for _, r := range []*released{first, second, third, fourth, fifth, latest} {
-		t.Run(r.Number, func(t *testing.T) {
-			if r != latest {
-				skipIfShort(t)
-			}
-			c, _, dir := startWith(t, process.ClusterOptions{Binary: r.binary(t), Stores: 1, Engine: "pebble"})
-			ctx, store := within(t, 2*time.Minute), c.Stores[0]
-			kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{RawOnly: true})
-			require.NoError(t, err)
-			defer kv.Close()
-			for i := range rows {
-				require.NoError(t, kv.Put(ctx, keyOf(i), valueOf(i)))
-			}
+	c, _, dir := startWith(t, process.ClusterOptions{Binary: released(t), Stores: 1, Engine: "pebble"})
+	ctx, store := within(t, 2*time.Minute), c.Stores[0]
+	kv, err := client.Dial(ctx, c.Endpoints(), nil, client.Options{RawOnly: true})
+	require.NoError(t, err)
+	defer kv.Close()
+	for i := range rows {
+		require.NoError(t, kv.Put(ctx, keyOf(i), valueOf(i)))
+	}
 
-			require.NoError(t, store.Stop(30*time.Second))
-			rewritten, diskBytes := rewriteRawRows(t, filepath.Join(dir, "store-1", "data"))
-			require.Equal(t, rows, rewritten)
-			require.Less(t, diskBytes, uint64(rows*valueBytes/4))
-			require.NoError(t, store.Restart())
-			require.NoError(t, store.WaitReady(ctx))
+	require.NoError(t, store.Stop(30*time.Second))
+	rewritten, diskBytes := rewriteRawRows(t, filepath.Join(dir, "store-1", "data"))
+	require.Equal(t, rows, rewritten)
+	require.Less(t, diskBytes, uint64(rows*valueBytes/4))
+	require.NoError(t, store.Restart())
+	require.NoError(t, store.WaitReady(ctx))
 
-			pairs, err := kv.Scan(ctx, client.Scan{From: keyOf(0), To: keyOf(rows), Limit: rows})
-			require.NoError(t, err)
-			require.Len(t, pairs, rows)
-			for i, pair := range pairs {
-				require.True(t, bytes.Equal(valueOf(i), pair.Value), "row %d", i)
-			}
-		})
+	pairs, err := kv.Scan(ctx, client.Scan{From: keyOf(0), To: keyOf(rows), Limit: rows})
+	require.NoError(t, err)
+	require.Len(t, pairs, rows)
+	for i, pair := range pairs {
+		require.True(t, bytes.Equal(valueOf(i), pair.Value), "row %d", i)
 	}
 }
 

@@ -28,31 +28,8 @@ func (b *bank) has(key []byte) (found bool) {
 	return found
 }
 
-// requireDeadlineTooEarly requires that a put with a deadline fails without effect, and says what to
-// do, whichever store leads.
-func (b *bank) requireDeadlineTooEarly() {
-	t, ctx := b.t, within(b.t, 3*time.Minute)
-	t.Helper()
-	for _, store := range b.Stores {
-		s, err := store.StoreStatus(ctx)
-		require.NoError(t, err)
-		leads := func() bool { return leadsKey(ctx, b.Cluster, b.scheduler, s.StoreID, sessionKey) }
-
-		for led := false; !led; led = leads() { // an order may move the leader meanwhile
-			require.Eventually(t, leads, time.Minute, poll)
-			alone := b.put(func(tx *client.Tx) error { return tx.PutTTL(sessionKey, []byte("open"), time.Hour) })
-			for _, err := range []error{alone, b.putSession(time.Hour)} {
-				require.ErrorAs(t, err, new(*client.Refused), store.Name)
-				require.ErrorContains(t, err, "upgrade", store.Name)
-			}
-		}
-		require.False(t, b.has(sessionKey) || b.has(ownerKey), store.Name)
-	}
-}
-
 // requireExpiry requires that a put with a deadline works, and that its key then expires.
-// The directories must have the given format afterwards.
-func (b *bank) requireExpiry(format int) {
+func (b *bank) requireExpiry() {
 	t := b.t
 	t.Helper()
 	const ttl = 500 * time.Millisecond
@@ -64,5 +41,4 @@ func (b *bank) requireExpiry(format int) {
 	require.True(t, b.has(ownerKey))
 
 	require.NoError(t, b.put(func(tx *client.Tx) error { return tx.Delete(ownerKey) }))
-	awaitFormat(t, b.Cluster, b.dir, format)
 }

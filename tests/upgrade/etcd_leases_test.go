@@ -3,7 +3,7 @@ package upgrade_test
 import (
 	"context"
 	"fmt"
-	"os/exec"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,82 +23,44 @@ const (
 	leasesPerGateway = 5
 )
 
-// Leases and watches last while gateways of both releases serve a keyspace, and while that keyspace
-// is upgraded. From then on, the old gateway rejects it.
+// Leases and watches last while gateways of both releases serve a keyspace. That keyspace begins with
+// the first version of the rows, so the first new sequencer also upgrades it.
 func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, fourth.binary(t)))
+	c, _, _ := startWith(t, shape{}.options(t, released(t)))
 	ctx := within(t, 5*time.Minute)
-	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
+
+	// The release's own command would give the keyspace the newest version.
+	create := map[string]any{"name": "etcd", "config": map[string]string{"api": "etcd"}}
+	_, err := c.Admin().Do(ctx, http.MethodPost, "/pd/api/v2/keyspaces", create, nil)
+	require.NoError(t, err)
 	for range 3 {
 		_, err := c.StartEtcdGateway(ctx, "etcd")
 		require.NoError(t, err)
 	}
+	isUpgraded := func() bool {
+		out, err := c.Run(ctx, "keyspace", "upgrade", "etcd", "--dry-run", "-o", "json") // of the release
+		require.NoError(t, err)
+		return strings.Contains(string(out), `"upgraded":true`)
+	}
+	require.False(t, isUpgraded())
 
 	l := startLeaseLoad(ctx, t, c.Gateways)
 	for _, role := range append([]*process.Role{c.Scheduler}, c.Stores...) {
 		replace(t, c, role, current(t))
 	}
-	for i, g := range c.Gateways[:2] {
+	for i, g := range c.Gateways {
 		replace(t, c, g.Role, current(t))
 		l.requireOnlyAbandonedLeasesEnd(l.clients[i], l.clients[2])
 	}
+	wait.Until(t, "the keyspace is upgraded", isUpgraded)
 
-	old := c.Gateways[2]
-	wait.Until(t, "the command names only the old gateway", func() bool {
-		out, _ := c.Run(ctx, "keyspace", "upgrade", "etcd", "--dry-run", "-o", "json")
-		return strings.Contains(string(out), `"upgraded":false,"changed":false,"old_gateways":["`+old.Address+`"]`)
-	})
-	_, err := c.Run(ctx, "keyspace", "upgrade", "etcd", "--yes")
-	require.ErrorContains(t, err, old.Address)
-	require.NoError(t, old.WaitEtcd(ctx))
-	requireEtcdKeys(t, l.watches[2], l.created.Load()) // the rejection will end this watch
-
-	out, err := c.Run(ctx, "keyspace", "upgrade", "etcd", "--yes", "--force", "-o", "json")
-	require.NoError(t, err)
-	require.Contains(t, string(out), `"upgraded":true,"changed":true`)
-	require.Error(t, process.ReadEtcd(ctx, old.Etcd))
-	l.requireRejection(l.clients[2])
-	l.requireOnlyAbandonedLeasesEnd(l.clients[:2]...)
-
-	// An old gateway that starts later does not read the entry of the upgrade, which is folded.
-	replace(t, c, old.Role, fourth.binary(t))
-	l.requireRejection(l.clients[2])
-	l.requireOnlyAbandonedLeasesEnd(l.clients[:2]...)
-
-	for _, g := range []*process.Gateway{old, c.Gateways[0], c.Gateways[1]} {
-		replace(t, c, g.Role, current(t))
-	}
+	replace(t, c, c.Gateways[2].Role, released(t))
 	l.requireOnlyAbandonedLeasesEnd(l.clients...)
 
 	l.stopWriting()
-	for _, watch := range l.watches[:2] {
+	for _, watch := range l.watches {
 		requireEtcdKeys(t, watch, l.created.Load())
-	}
-}
-
-// A cluster of the fourth release can return to it, until an administrator decides otherwise.
-func TestAnOldClusterUpgradesNoEtcdKeyspaceByItself(t *testing.T) {
-	t.Parallel()
-	c, _, _ := start(t, fourth.binary(t), 1)
-	for _, role := range c.Roles() {
-		replace(t, c, role, current(t))
-	}
-	flotilla := func(args ...string) string {
-		out, err := exec.CommandContext(within(t, time.Minute), current(t), append(args, c.Flags()...)...).CombinedOutput()
-		require.NoError(t, err, "%s", out)
-		return string(out)
-	}
-
-	require.Contains(t, flotilla("keyspace", "create", "created", "--etcd", "--yes"), "flotilla keyspace upgrade created")
-	backups := t.TempDir()
-	flotilla("backup", "create", backups, "--keyspace", "created", "--state-dir", t.TempDir())
-	flotilla("restore", backups, "--keyspace", "restored", "--state-dir", t.TempDir())
-
-	for _, name := range []string{"created", "restored"} {
-		require.Contains(t, flotilla("keyspace", "upgrade", name, "--dry-run"), "is not upgraded")
-		require.Contains(t, flotilla("keyspace", "upgrade", name, "--yes"), "gateways of 0.5.0 and earlier reject it")
-		require.Contains(t, flotilla("keyspace", "upgrade", name), "is upgraded already")
 	}
 }
 
@@ -188,13 +150,4 @@ func (l *leaseLoad) requireOnlyAbandonedLeasesEnd(grantors ...*clientv3.Client) 
 	wait.Until(l.t, "the abandoned leases end", func() bool { return count("abandoned/") == 0 })
 	wait.Until(l.t, "the client creates more keys", func() bool { return l.created.Load() >= goal })
 	require.EqualValues(l.t, leasesPerGateway*len(l.clients), count("renewed/"), "renewed leases have ended")
-}
-
-func (l *leaseLoad) requireRejection(old *clientv3.Client) {
-	l.t.Helper()
-	const advice = "unknown format: upgrade Flotilla"
-	_, err := old.Get(l.ctx, "rejected")
-	require.ErrorContains(l.t, err, advice)
-	_, err = old.Put(l.ctx, "rejected", "")
-	require.ErrorContains(l.t, err, advice)
 }

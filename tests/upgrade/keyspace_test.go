@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/tests/process"
+	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // shop is an application in a keyspace. It counts its sales in a raw key and in a transactional
@@ -73,29 +73,11 @@ func (b *bank) createKeyspace(name string, flags ...string) (string, error) {
 	return string(out), err
 }
 
-// nameOf returns a regular expression for a store in a message.
-func (b *bank) nameOf(store *process.Role) string {
-	status, err := store.StoreStatus(within(b.t, time.Minute))
-	require.NoError(b.t, err)
-	return fmt.Sprintf(`stores?:? \[?%d\b`, status.StoreID)
-}
-
-// requireKeyspaceTooEarly requires that the creation of a keyspace fails, and names the process
-// that has the older release.
-func (b *bank) requireKeyspaceTooEarly(older string) {
-	b.t.Helper()
-	out, err := b.createKeyspace(shopName)
-	require.Error(b.t, err, out)
-	require.Regexp(b.t, older, out)
-	require.Contains(b.t, out, "upgrade")
-	b.t.Log(out)
-}
-
 // gainKeyspace creates a keyspace, and adds its application to the load.
 func (b *bank) gainKeyspace() {
 	t := b.t
 	t.Helper()
-	// The shop has both kinds of keys, which only PD's route gives in every release.
+	// The shop has both kinds of keys, which only PD's route gives.
 	_, err := b.Admin().Do(within(t, 2*time.Minute), http.MethodPost, "/pd/api/v2/keyspaces", map[string]string{"name": shopName}, nil)
 	require.NoError(t, err)
 	kv, err := client.Dial(within(t, time.Minute), b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: shopName})
@@ -109,5 +91,29 @@ func (b *bank) gainKeyspace() {
 		return b.shop.check(sold + 1)
 	})
 	b.serve()
-	awaitFormat(t, b.Cluster, b.dir, 5)
+}
+
+// ordersName is a keyspace with a kind.
+const ordersName = "orders"
+
+// gainKind creates a keyspace with a kind.
+func (b *bank) gainKind() {
+	b.t.Helper()
+	out, err := b.createKeyspace(ordersName, "--kind", "transactional")
+	require.NoError(b.t, err, out)
+	b.requireKind()
+}
+
+// requireKind requires that the scheduler and the stores know the kind of that keyspace.
+func (b *bank) requireKind() {
+	t, ctx := b.t, within(b.t, time.Minute)
+	t.Helper()
+	kv, err := client.Dial(ctx, b.Endpoints(), b.TLS, client.Options{Budget: time.Minute, Keyspace: ordersName, RawOnly: true})
+	require.NoError(t, err)
+	defer kv.Close()
+
+	k, err := kv.Keyspace(ctx)
+	require.NoError(t, err)
+	assert.Equal(t, kind.Transactional, k.Kind)
+	require.ErrorContains(t, kv.Put(ctx, []byte("k"), []byte("v")), "is transactional")
 }

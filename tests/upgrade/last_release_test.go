@@ -18,84 +18,80 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/tests/process"
+	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
+// The highest feature level of the last release, and the format of its directories at that level.
 const (
-	// fourthFormat is the format of data directories that have deadlines and kinds of keyspaces.
-	fourthFormat = 7
-
-	// latestFormat is the format after the revocation of a user. Only a cluster with TLS reaches it.
-	latestFormat = 8
+	releasedLevel  = 8
+	releasedFormat = releasedLevel + 1
 )
 
-func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T)   { rollAndBack(t, latest) }
-func TestRollingUpgradeFromTheFourthReleaseAndBack(t *testing.T) { rollAndBack(t, fourth) }
-
-// rollAndBack lets a cluster use all features of its release while it is upgraded, and downgraded again.
-// A short run has only the shape that flotilla init creates. It downgrades one store and one
-// scheduler, and checks watches, range deletions and deadlines only in that mixture.
-func rollAndBack(t *testing.T, from *released) {
+// A cluster uses all features of its release while it is upgraded, and downgraded again. A short run
+// has only the shape that flotilla init creates. It downgrades one store and one scheduler, and checks
+// watches, range deletions and deadlines only in that mixture.
+func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
-	for _, s := range []shape{{members: 3, tls: true, engine: "pebble"}, {}} {
+	for _, s := range []shape{{members: 3, tls: true, engine: "pebble"}, {engine: "badger"}} {
 		t.Run(s.String(), func(t *testing.T) {
-			if s == (shape{}) {
+			if !s.tls {
 				skipIfShort(t)
 			}
 			t.Parallel()
-			b := startBank(t, from.binary(t), s)
+			b := startBank(t, released(t), s)
 			b.startLocking()
 			b.gainKeyspace()
 			b.gainKind()
 			b.deleterPaused = testing.Short() // each restart would wait for this slowest client
 			b.startDeletingRanges()
-			b.requireExpiry(fourthFormat)
-
-			format := fourthFormat
-			if from == latest && s.tls {
+			b.requireExpiry()
+			if s.tls {
 				out, err := b.Run(within(t, time.Minute), "access", "revoke", "--user", "former", "--yes")
 				require.NoError(t, err, "%s", out)
-				format = latestFormat
-				awaitFormat(t, b.Cluster, b.dir, format)
 			}
+
+			// The first etcd keyspace raises the level to the highest of that release.
+			require.NoError(t, b.CreateEtcdKeyspace(within(t, 2*time.Minute), "etcd"))
+			awaitFormat(t, b.Cluster, b.dir, releasedFormat)
 			before := identities(t, b.Cluster, b.dir)
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
 				if role == b.Stores[0] {
 					mixed := status(t, b.Cluster, "-o", "json")
-					require.Contains(t, mixed, from.Commit)
+					require.Contains(t, mixed, upgrade.LastRelease().Commit)
 					require.Contains(t, mixed, release.Number())
 				}
 				if !testing.Short() {
-					b.requireWatchSeesDeletionsIn(format)
-					b.requireExpiry(format)
+					b.requireWatchSeesDeletions()
+					b.requireExpiry()
 				}
 			}
 			b.requireKind()
 			b.requireOneRound(b.Stores)
+			b.requireFollowersServe()
 
-			back := b.Roles()
-			slices.Reverse(back)
-			if testing.Short() {
-				back = []*process.Role{b.Stores[0], b.Scheduler}
+			back := []*process.Role{b.Stores[0], b.Scheduler}
+			if !testing.Short() {
+				b.requireCollection()
+				b.compact() // the release must read the files that this checkout writes
+				back = b.Roles()
+				slices.Reverse(back)
 			}
-			b.roll(from.binary(t), back...)
-			b.requireWatchSeesDeletionsIn(format)
-			b.requireExpiry(format)
+			b.roll(released(t), back...)
+			b.requireWatchSeesDeletions()
+			b.requireExpiry()
 			require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 			b.finish()
 		})
 	}
 }
 
-func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T)   { rollUnderEtcdAPI(t, latest) }
-func TestEtcdAPIDuringAnUpgradeFromTheFourthRelease(t *testing.T) { rollUnderEtcdAPI(t, fourth) }
-
-// rollUnderEtcdAPI lets gateways of both releases append to the same journal. A client of etcd's API
-// creates keys through all three, and its watch must report each key once, in order.
-func rollUnderEtcdAPI(t *testing.T, from *released) {
+// Gateways of both releases append to the same journal. A client of etcd's API creates keys through
+// all three, and its watch must report each key once, in order.
+func TestEtcdAPIDuringAnUpgradeFromTheLastRelease(t *testing.T) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, from.binary(t)))
+	c, _, _ := startWith(t, shape{engine: "pebble"}.options(t, released(t)))
 	ctx := within(t, 5*time.Minute)
 	require.NoError(t, c.CreateEtcdKeyspace(ctx, "etcd"))
 
@@ -124,7 +120,7 @@ func rollUnderEtcdAPI(t *testing.T, from *released) {
 	roll(current(t), c.Roles())
 
 	// These stores get versions that repeat the heads of their values, and scans with hints.
-	roll(from.binary(t), c.Stores)
+	roll(released(t), c.Stores)
 	stop()
 
 	requireEtcdKeys(t, watch, created.Load())

@@ -7,11 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
-// A cluster at level 7 is upgraded to a release of level 10, whose stores ask for that level all the
+// A cluster at level 8 is upgraded to a release of level 10, whose stores ask for that level all the
 // time.
 func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	skipIfShort(t)
@@ -33,15 +32,13 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.gainKeyspace()
 	b.startDeletingRanges()
 	b.requireWatchSeesDeletions()
-	b.requireExpiry(fourthFormat)
-	_, _, err := accessadmin.New(b.Admin()).RevokeUser(within(t, time.Minute), "alice")
-	require.NoError(t, err)
-	awaitFormat(t, b.Cluster, b.dir, 8)
+	b.requireExpiry()
+	awaitFormat(t, b.Cluster, b.dir, releasedFormat)
 	before := identities(t, b.Cluster, b.dir)
 	roles := b.Roles()
 	upgraded, last := b.Stores[:2], b.Stores[2]
 
-	// One store holds level 10 back, whether it runs or not. The others keep all of level 7.
+	// One store holds level 10 back, whether it runs or not. The others keep all of level 8.
 	b.roll(next, roles[:len(roles)-1]...)
 	require.NoError(t, last.Stop(30*time.Second))
 	b.requireOneRound(upgraded)
@@ -50,8 +47,8 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	require.NoError(t, last.WaitReady(within(t, time.Minute)))
 	require.NoError(t, b.WaitCaughtUp(within(t, time.Minute)))
 	awaitLog(t, upgraded, "feature level is not in force: upgrade")
-	requireLevel(7)
-	b.requireWatchSeesDeletionsIn(8)
+	requireLevel(8)
+	b.requireWatchSeesDeletions()
 	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
 	b.roll(current(t), upgraded[0]) // it can still go back
 	b.roll(next, upgraded[0])

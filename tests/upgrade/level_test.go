@@ -8,67 +8,54 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )
-
-// A raw cluster in which no value has expired can go back after a complete upgrade.
-func TestWayBackStaysOpenWithoutExpiredValues(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	c, _, dir := start(t, first.binary(t), 1)
-	kv := dial(t, c)
-	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("1")))
-	require.NoError(t, kv.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("2"), 24*time.Hour))
-	before := identities(t, c, dir)
-	for _, role := range c.Roles() {
-		replace(t, c, role, current(t))
-	}
-	awaitLog(t, c.Stores, "garbage collection pass finished")
-	require.Contains(t, status(t, c), "feature level 0 is in force.")
-	for _, role := range c.Roles() {
-		replace(t, c, role, first.binary(t))
-	}
-	require.Equal(t, before, identities(t, c, dir))
-	requireValue(t, kv, "forever", "1")
-	requireValue(t, kv, "for a day", "2")
-}
 
 // A store that was down when the level rose still has a directory that the release opens. That
 // release must get no new entry, even if no scheduler is there to reject it.
 func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c, _, dir := start(t, first.binary(t), 3)
+	c, s, dir := start(t, released(t), 3)
 	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
 	for _, role := range c.Roles() {
 		replace(t, c, role, current(t))
 	}
 	late, others := c.Stores[2], c.Stores[:2]
-	require.NoError(t, late.Stop(30*time.Second))
 	kv := dial(t, c)
-	require.NoError(t, kv.PutTTL(within(t, time.Minute), []byte("brief"), []byte("1"), time.Second))
+	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("1")))
+	awaitFormat(t, c, dir, releasedFormat)
+	require.NoError(t, late.Stop(30*time.Second))
+
+	_, err := s.RaiseLevel(within(t, time.Minute), releasedLevel+1)
+	require.NoError(t, err)
+	for _, store := range others {
+		wait.Until(t, "the store has the next level", func() bool {
+			return hasFormat(identity(t, dir, store.Name, "STORE"), releasedFormat+1)
+		})
+	}
 	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("2")))
-	awaitLog(t, others, "[deleted=1]")
 
 	require.NoError(t, c.Scheduler.Stop(30*time.Second))
-	run(t, c, late, first.binary(t))
+	run(t, c, late, released(t))
 	require.Eventually(t, func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 }, time.Minute, poll)
 	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("3")))
 	require.Zero(t, counter(late, "flotilla_transport_received_messages_total"))
 	require.NoError(t, late.Stop(30*time.Second))
-	require.Contains(t, identity(t, dir, late.Name, "STORE"), "format 1")
+	require.True(t, hasFormat(identity(t, dir, late.Name, "STORE"), releasedFormat))
 
 	require.NoError(t, c.Scheduler.Restart())
 	require.NoError(t, c.Scheduler.WaitReady(within(t, time.Minute)))
-	run(t, c, late, first.binary(t))
+	run(t, c, late, released(t))
 	ends(t, late.Process, "start it with the release of the other stores")
 
 	run(t, c, late, current(t))
 	require.NoError(t, late.WaitReady(within(t, time.Minute)))
 	requireValue(t, kv, "forever", "3")
 	require.Equal(t, 1, rowsOnDisk(t, c, dir, 1))
-	require.Contains(t, identity(t, dir, late.Name, "STORE"), "format 3")
+	require.True(t, hasFormat(identity(t, dir, late.Name, "STORE"), releasedFormat+1))
 }
 
 func requireValue(t *testing.T, kv *client.Client, key, want string) {

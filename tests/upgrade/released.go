@@ -5,8 +5,18 @@ import (
 	"os"
 	"os/exec"
 
+	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/tests/process"
 )
+
+// LastRelease returns the release from which a rolling upgrade to this checkout starts.
+func LastRelease() release.Release {
+	all := release.All()
+	if all[len(all)-1].Commit == "" { // this checkout is that release
+		return all[len(all)-2]
+	}
+	return all[len(all)-1]
+}
 
 // Build writes the binary of a commit to a path, from the repository's history. The build
 // leaves out the paths, so that it finds its packages in the build cache next time.

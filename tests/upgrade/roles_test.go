@@ -1,7 +1,6 @@
 package upgrade_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,9 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/mvcc"
-	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/tests/cluster"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -47,7 +43,7 @@ func run(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
 	t.Helper()
 	const often = "--set=gc.poll-interval=200ms"
 	role.Path, role.Args = binary, slices.DeleteFunc(slices.Clone(role.Args), func(arg string) bool { return arg == often })
-	if binary != first.path() && slices.Contains(c.Stores, role) {
+	if slices.Contains(c.Stores, role) {
 		role.Args = append(role.Args, often)
 	}
 	require.NoError(t, role.Restart())
@@ -125,19 +121,4 @@ func rowsOnDisk(t *testing.T, c *process.Cluster, dir string, live int) (most in
 	require.NoError(t, err)
 	require.NotZero(t, compared)
 	return most
-}
-
-// leadsKey reports whether a store leads the region of a key. If not, it asks for that.
-func leadsKey(ctx context.Context, c *process.Cluster, s *scheduler.Client, store uint64, key []byte) bool {
-	r, _ := s.GetRegion(ctx, mvcc.EncodeKey(key)) // the caller tries again
-	if r == nil {
-		return false
-	}
-	if r.Leader.GetStoreId() == store {
-		return true
-	}
-
-	transfer := admin.OperatorRequest{Name: "transfer-leader", Region: r.Meta.Id, ToStore: store}
-	_, _, _ = c.Admin().AddOperator(ctx, transfer) // it fails while another order runs
-	return false
 }

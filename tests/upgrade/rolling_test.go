@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -20,17 +21,17 @@ import (
 
 func TestRollingUpgradeWithTheSchedulerFirst(t *testing.T) {
 	t.Parallel()
-	r := startRolling(t, first.binary(t), shape{})
+	r := startRolling(t, shape{})
 	for range 2 { // the second run begins far ahead of the clock
-		replace(t, r.Cluster, r.Scheduler, first.binary(t))
+		replace(t, r.Cluster, r.Scheduler, r.release)
 		require.NoError(t, r.load.timestamp(r.scheduler))
 	}
 	r.serve()
-	for _, role := range r.Roles()[:3] {
-		r.swap(role)
+
+	r.swapAll()
+	if !testing.Short() {
+		r.swapAll() // back to the release
 	}
-	r.requireHeldBack()
-	r.swap(r.Stores[2])
 	r.finish()
 }
 
@@ -38,34 +39,29 @@ func TestRollingUpgradeWithTheSchedulerFirst(t *testing.T) {
 func TestRollingUpgradeWithOneOfThreeSchedulersLast(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	for _, s := range []shape{{members: 3}, {members: 3, tls: true}} {
+	for _, s := range []shape{{members: 3, engine: "badger"}, {members: 3, tls: true}} {
 		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
-			rollWithOneSchedulerLast(startRolling(t, first.binary(t), s))
+			r := startRolling(t, s)
+			last := r.Members[2].Role
+			r.swap(r.Members[0].Role) // it forwards the orders from now on
+			r.swap(r.Members[1].Role)
+
+			r.lead(r.Members[0].Role)
+			for _, store := range r.Stores {
+				r.swap(store)
+			}
+
+			r.lead(last)
+			r.swap(r.Stores[0]) // it can still go back
+			r.swap(r.Stores[0])
+			r.swap(last)
+			r.finish()
 		})
 	}
 }
 
-func rollWithOneSchedulerLast(r *rolling) {
-	last := r.Members[2].Role
-	r.swap(r.Members[0].Role) // it forwards the orders from now on
-	r.swap(r.Members[1].Role)
-
-	r.depose(last)
-	for _, store := range r.Stores {
-		r.swap(store)
-	}
-	r.requireHeldBack()
-
-	r.lead(last)
-	r.swap(r.Stores[0]) // it can still go back
-	r.swap(r.Stores[0])
-	r.requireHeldBack()
-	r.swap(last)
-	r.finish()
-}
-
-// rolling is a cluster of a release with three stores, under raw load.
+// rolling is a cluster of the last release with three stores, under raw load.
 type rolling struct {
 	*process.Cluster
 	t         *testing.T
@@ -76,18 +72,15 @@ type rolling struct {
 	stopLoad  func()
 	orders    *cluster.Orders // splits, merges and leaders that move
 	ordered   int64
-	before    []string // the identity files
 }
 
-func startRolling(t *testing.T, release string, s shape) *rolling {
-	r := &rolling{t: t, release: release}
-	o := s.options(t, release)
-	if release != first.path() {
-		o.Env = collecting
-	}
+func startRolling(t *testing.T, s shape) *rolling {
+	r := &rolling{t: t, release: released(t)}
+	o := s.options(t, r.release)
+	o.Env = collecting
 	r.Cluster, r.scheduler, r.dir = startWith(t, o)
 	for _, role := range r.Roles() {
-		r.setWindow(role, release)
+		r.setWindow(role, r.release)
 	}
 	r.load, r.stopLoad = startLoad(t, r.Cluster)
 	require.NoError(t, r.load.PutTTL(within(t, time.Minute), []byte("for a day"), []byte("v"), 24*time.Hour))
@@ -95,7 +88,6 @@ func startRolling(t *testing.T, release string, s shape) *rolling {
 	r.orders, err = cluster.StartOrders(within(t, time.Minute), r.Cluster, 1)
 	require.NoError(t, err)
 	t.Cleanup(r.orders.End)
-	r.before = identities(t, r.Cluster, r.dir)
 	return r
 }
 
@@ -124,7 +116,6 @@ func (r *rolling) serve() {
 // swap gives a role the other binary.
 func (r *rolling) swap(role *process.Role) {
 	r.t.Helper()
-	require.Equal(r.t, r.before, identities(r.t, r.Cluster, r.dir), "no byte has changed")
 	binary := current(r.t)
 	if role.Path == binary {
 		binary = r.release
@@ -134,9 +125,20 @@ func (r *rolling) swap(role *process.Role) {
 	r.serve()
 }
 
+// swapAll gives each role the other binary, and requires that the stores then delete expired values.
+func (r *rolling) swapAll() {
+	r.t.Helper()
+	for _, role := range r.Roles() {
+		r.swap(role)
+	}
+	wait.Until(r.t, "a store deletes an expired value", func() bool {
+		return sum(r.Stores, `flotilla_gc_deleted_rows_total{garbage="expired"}`) > 0
+	})
+}
+
 func leads(member *process.Role) bool { return counter(member, "flotilla_scheduler_leader") == 1 }
 
-// lead makes the only member of the release lead.
+// lead makes a member lead.
 func (r *rolling) lead(member *process.Role) {
 	r.t.Helper()
 	require.EventuallyWithT(r.t, func(t *assert.CollectT) {
@@ -148,22 +150,15 @@ func (r *rolling) lead(member *process.Role) {
 	}, time.Minute, poll)
 }
 
-// depose makes the only member of the release follow. That release cannot transfer the leadership.
-func (r *rolling) depose(member *process.Role) {
-	r.t.Helper()
-	require.NoError(r.t, member.Stop(30*time.Second))
-	require.Eventually(r.t, func() bool {
-		return slices.ContainsFunc(r.Members, func(m *process.Member) bool { return leads(m.Role) })
-	}, time.Minute, poll)
-	run(r.t, r.Cluster, member, first.binary(r.t))
-	require.NoError(r.t, member.WaitReady(within(r.t, time.Minute)))
+func hasFormat(identity string, format int) bool {
+	return strings.Contains(identity, fmt.Sprintf("format %d\n", format))
 }
 
 // awaitFormat waits until all directories have a format, and know their kind of data.
 func awaitFormat(t *testing.T, c *process.Cluster, dir string, format int) {
 	t.Helper()
 	other := func(text string) bool {
-		return !strings.Contains(text, fmt.Sprintf("format %d\n", format)) || strings.Contains(text, string(kind.Undecided))
+		return !hasFormat(text, format) || strings.Contains(text, string(kind.Undecided))
 	}
 	require.Eventually(t, func() bool { return !slices.ContainsFunc(identities(t, c, dir), other) }, time.Minute, poll, "format %d", format)
 }
@@ -183,10 +178,10 @@ func (r *rolling) endLoad() (live int) {
 	return live
 }
 
-// finish checks a cluster of the first release whose last process has been upgraded.
+// finish checks the data, and stops the cluster. It must still be raw, and able to run the release.
 func (r *rolling) finish() {
-	t, c, l := r.t, r.Cluster, r.load
-	awaitFormat(t, c, r.dir, 3)
+	t, c := r.t, r.Cluster
+	awaitFormat(t, c, r.dir, releasedFormat)
 	live := r.endLoad()
 
 	if c.TLS == nil { // otherwise only stores may ask
@@ -194,27 +189,9 @@ func (r *rolling) finish() {
 		require.NoError(t, err)
 		require.Equal(t, kind.Raw, k)
 	}
-	err := l.Update(within(t, time.Minute), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })
+	err := r.load.Update(within(t, time.Minute), func(tx *client.Tx) error { return tx.Put([]byte("k"), []byte("v")) })
 	require.ErrorContains(t, err, "this cluster holds raw keys")
-	require.Contains(t, status(t, c), "feature level 2 is in force.")
-	ends(t, startNewStore(t, c, first.binary(t), r.dir), "this cluster writes data of level 2")
-
 	requireSwept(t, c, r.dir, live)
-	requireRefusedDirectories(t, c, first.binary(t), "format 3 is newer than 1")
-}
-
-// requireHeldBack waits until a store wants to delete expired values, and requires that it may not.
-func (r *rolling) requireHeldBack() {
-	t, c := r.t, r.Cluster
-	t.Helper()
-	awaitLog(t, c.Stores, "feature level is ") // in force, or not
-	want := "feature level 0 is in force."
-	if last := c.Stores[2]; last.Path == first.path() {
-		s, err := last.StoreStatus(within(t, time.Minute))
-		require.NoError(t, err)
-		want = fmt.Sprintf("feature level 0 is in force; level %d needs an upgrade of these stores: %d.", kind.Level, s.StoreID)
-	}
-	require.Contains(t, status(t, c), want)
 }
 
 // requireSwept stops the cluster, and requires that only the live rows are on its disks. Only a

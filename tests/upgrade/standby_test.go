@@ -19,11 +19,8 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// The formats of a standby's directories, and of a cluster whose promotion has a number.
-const (
-	standbyFormat = 9
-	pairFormat    = 10
-)
+// pairFormat is the format of a cluster whose promotion has a number.
+const pairFormat = 10
 
 // A standbyPair is a source of this checkout, and a standby that begins at release 0.6.0.
 type standbyPair struct {
@@ -37,12 +34,12 @@ type standbyPair struct {
 func startStandbyPair(t *testing.T) *standbyPair {
 	p := &standbyPair{t: t, url: t.TempDir()}
 	p.source, _, _ = start(t, current(t), 1)
-	p.standby, _, p.dir = start(t, latest.binary(t), 3)
+	p.standby, _, p.dir = start(t, released(t), 3)
 
 	p.write("first")
 	p.backupJob = p.startJob(p.source, current(t), "backup", "follow", p.url, "--interval=500ms")
-	p.startFollower(latest.binary(t))
-	awaitFormat(t, p.standby, p.dir, standbyFormat)
+	p.startFollower(released(t))
+	awaitFormat(t, p.standby, p.dir, releasedFormat)
 	return p
 }
 
@@ -133,7 +130,7 @@ func TestAStandbyIsPromotedInTheMiddleOfItsUpgrade(t *testing.T) {
 			p.requireServes("first", "second")
 			require.Equal(t, before, identities(t, p.standby, p.dir), "the promotion has taken no number")
 
-			p.replace(latest.binary(t), upgraded(p.standby)...)
+			p.replace(released(t), upgraded(p.standby)...)
 			p.requireServes("first", "second")
 		})
 	}
@@ -143,7 +140,7 @@ func TestAStandbyCanGoBackUntilItsPromotion(t *testing.T) {
 	t.Parallel()
 	p := startStandbyPair(t)
 	before := identities(t, p.standby, p.dir)
-	for _, binary := range []string{current(t), latest.binary(t), current(t)} {
+	for _, binary := range []string{current(t), released(t), current(t)} {
 		p.replace(binary, p.standby.Roles()...)
 		p.startFollower(binary)
 		require.Equal(t, before, identities(t, p.standby, p.dir), "no byte has changed")
@@ -154,7 +151,7 @@ func TestAStandbyCanGoBackUntilItsPromotion(t *testing.T) {
 	awaitFormat(t, p.standby, p.dir, pairFormat)
 
 	require.NoError(t, p.standby.Stop(30*time.Second))
-	requireRefusedDirectories(t, p.standby, latest.binary(t), fmt.Sprintf("format %d is newer than %d", pairFormat, standbyFormat))
+	requireRefusedDirectories(t, p.standby, released(t), fmt.Sprintf("format %d is newer than %d", pairFormat, releasedFormat))
 }
 
 // The finding appears after a minute, during which the test is idle.
@@ -177,7 +174,7 @@ func TestAnOlderFollowerStopsBeforeALaterFormat(t *testing.T) {
 		return err
 	})
 
-	p.promote(latest.binary(t))
+	p.promote(released(t))
 	p.requireServes("first", "second")
 }
 

@@ -1,11 +1,9 @@
 package upgrade_test
 
 import (
+	"log/slog"
 	"net/http"
-	"os/exec"
-	"regexp"
 	"runtime"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,61 +14,57 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// Stores and schedulers of 0.4.0 hold tokens back, and its gateways go on demanding certificates.
-func TestTokensWaitForTheUpgrade(t *testing.T) {
+// The folders and the commands are those of the last release. In every mixture, all gateways accept a
+// token, and reject a revoked user.
+func TestTokensAndRevocationsDuringAnUpgrade(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("SKIPPED: the addresses of the hosts need Linux")
 	}
 	t.Parallel()
-	old, upgraded, ctx := fourth.binary(t), current(t), within(t, 10*time.Minute)
+	old, ctx := released(t), within(t, 10*time.Minute)
 	p, err := process.StartProduction(ctx, process.ProductionOptions{Binary: old, Dir: t.TempDir()})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.Kill() }) // those that still run
 
-	administer := func(args ...string) string {
-		args = append(args, "--client-dir", p.Path("admin"))
-		out, _ := exec.CommandContext(ctx, upgraded, args...).CombinedOutput() // the test checks the text
-		return string(out)
-	}
+	_, err = p.Run(ctx, "access", "token", "enable")
+	require.NoError(t, err)
+	shop, err := p.AddApp(ctx, "shop", "--token")
+	require.NoError(t, err)
 	config, err := p.TLS.HTTPClientConfig()
 	require.NoError(t, err)
 	config.Certificates = nil
-	web := network.HTTPClient(config)
-	defer web.CloseIdleConnections()
+	withoutCertificate := network.HTTPClient(config)
+	defer withoutCertificate.CloseIdleConnections()
 
-	// put returns 0 if the handshake fails.
-	put := func(gateway int, token string) int {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+p.Gateways[gateway].Address+"/v1/kv/a", nil)
-		require.NoError(t, err)
-		req.Header.Set("Authorization", "Bearer "+token)
-		resp, err := web.Do(req)
-		if err != nil {
-			return 0
+	former, err := p.AddApp(ctx, "former")
+	require.NoError(t, err)
+	asFormer, err := former.Certificate.HTTPClient(slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	defer asFormer.CloseIdleConnections()
+
+	awaitStatus := func(want int, web *http.Client, app *process.App) {
+		t.Helper()
+		for _, g := range p.Gateways {
+			req, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+g.Address+"/v1/kv/a?keyspace="+app.Name, nil)
+			require.NoError(t, err)
+			if app.Token != "" {
+				req.Header.Set("Authorization", "Bearer "+app.Token)
+			}
+			wait.Until(t, g.Name+" responds with "+http.StatusText(want), func() bool {
+				resp, err := web.Do(req)
+				return err == nil && resp.Body.Close() == nil && resp.StatusCode == want
+			})
 		}
-		require.NoError(t, resp.Body.Close())
-		return resp.StatusCode
 	}
+	awaitStatus(http.StatusNoContent, asFormer, former)
+	_, err = p.Run(ctx, "access", "revoke", "--user", "former", "--yes")
+	require.NoError(t, err)
 
-	replace(t, p.Cluster, p.Gateways[0].Role, upgraded)
-	require.Zero(t, put(0, ""))
-	require.Contains(t, administer("access", "token", "enable"), "has no tokens: upgrade the cluster")
-	require.Contains(t, administer("app", "add", "shop", "--token"), "has no tokens: upgrade the cluster")
-
-	for _, m := range p.Members {
-		replace(t, p.Cluster, m.Role, upgraded)
+	for host := range p.Hosts {
+		for _, role := range []*process.Role{p.Gateways[host].Role, p.Members[host].Role, p.Stores[host]} {
+			replace(t, p.Cluster, role, current(t))
+			awaitStatus(http.StatusNoContent, withoutCertificate, shop)
+			awaitStatus(http.StatusForbidden, asFormer, former)
+		}
 	}
-	require.Contains(t, administer("access", "token", "enable"), "tokens need feature level 7 on every store and scheduler: upgrade or remove store")
-	require.Contains(t, administer("status"), "feature level 6 is in force")
-
-	for _, store := range p.Stores {
-		replace(t, p.Cluster, store, upgraded)
-	}
-	wait.Until(t, "the command names an old gateway", func() bool {
-		out := administer("access", "token", "enable")
-		return strings.Contains(out, "tokens are on") && strings.Contains(out, "gateway "+p.Gateways[1].Address)
-	})
-
-	token := regexp.MustCompile(`flotilla_\w+`).FindString(administer("app", "add", "shop", "--token"))
-	wait.Until(t, "the new gateway accepts the token", func() bool { return put(0, token) == http.StatusNoContent })
-	require.Zero(t, put(1, token))
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
@@ -56,7 +55,7 @@ type shape struct {
 }
 
 func (s shape) String() string {
-	name := fmt.Sprintf("%s-schedulers-%d", cmp.Or(s.engine, "badger"), max(1, s.members))
+	name := fmt.Sprintf("%s-schedulers-%d", cmp.Or(s.engine, "pebble"), max(1, s.members))
 	if s.tls {
 		name += "-tls"
 	}
@@ -78,12 +77,7 @@ func (s shape) options(t *testing.T, binary string) process.ClusterOptions {
 	issue := func(role authority.Role) security.TLS {
 		name := string(role) + "-1"
 		require.NoError(t, dir.Add(name, role, nil, 24*time.Hour))
-		c := dir.Config(name)
-		c.GatewayCN = nil           // the first two releases do not know this list
-		if binary == first.path() { // it has no list for schedulers
-			c.PeerCN, c.AdminCN, c.SchedulerCN = append(c.PeerCN, c.SchedulerCN...), append(c.AdminCN, c.SchedulerCN...), nil
-		}
-		return c
+		return dir.Config(name)
 	}
 	o.Certificates = &process.Certificates{Scheduler: issue(authority.Scheduler), Store: issue(authority.Store), Admin: issue(authority.Admin)}
 	return o
@@ -113,44 +107,6 @@ func startWith(t *testing.T, o process.ClusterOptions) (*process.Cluster, *sched
 	return c, s, o.Dir
 }
 
-// The command judges by itself what a released scheduler lists.
-func TestStatusOfAReleasedScheduler(t *testing.T) {
-	t.Parallel()
-	c, _, _ := start(t, first.binary(t), 3)
-	require.Eventually(t, func() bool {
-		return strings.Contains(status(t, c, "--check"), "(raw) is healthy: 3 stores up, 1 region, each with 3 replicas and a leader.")
-	}, time.Minute, 100*time.Millisecond, "%s", status(t, c))
-}
-
-// The second release accepts a report of a backup without keeping it, and starts on a directory
-// that holds one.
-func TestAReportedBackupAllowsADowngrade(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	c, s, _ := start(t, second.binary(t), 1)
-	report := func(id string) string {
-		backup := scheduler.BackupReport{ID: id, Time: time.Now()}
-		require.NoError(t, s.ReportBackup(within(t, time.Minute), backup))
-		return status(t, c)
-	}
-	require.NotContains(t, report("before"), "backup")
-	replace(t, c, c.Scheduler, current(t))
-	require.Contains(t, report("upgraded"), "upgraded")
-	replace(t, c, c.Scheduler, second.binary(t))
-	require.NotContains(t, report("after"), "backup")
-	replace(t, c, c.Scheduler, current(t))
-	require.Contains(t, status(t, c), "upgraded")
-}
-
-// A store that asks a released scheduler hears that it has no kinds.
-func TestReleasedSchedulerHasNoKinds(t *testing.T) {
-	t.Parallel()
-	_, s, _ := start(t, first.binary(t), 1)
-	k, err := s.DecideKind(within(t, time.Minute), kind.Raw)
-	require.NoError(t, err)
-	require.Empty(t, k)
-}
-
 // startNewStore runs a store that is new to the cluster.
 func startNewStore(t *testing.T, c *process.Cluster, binary, dir string) *process.Process {
 	t.Helper()
@@ -161,33 +117,4 @@ func startNewStore(t *testing.T, c *process.Cluster, binary, dir string) *proces
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = store.Kill() }) // if it still runs
 	return store
-}
-
-func TestReleasedStoreMakesAnUndecidedClusterRaw(t *testing.T) {
-	t.Parallel()
-	c, s, dir := start(t, current(t), 1)
-	require.Contains(t, identity(t, dir, "store-1", "STORE"), "kind undecided")
-	startNewStore(t, c, first.binary(t), dir)
-	require.Eventually(t, func() bool {
-		m, err := s.GetClusterConfig(within(t, time.Minute))
-		return err == nil && kind.Of(m.XXX_unrecognized) == kind.Raw
-	}, time.Minute, 10*time.Millisecond)
-	l, stop := startLoad(t, c)
-	require.NoError(t, l.ledger.WaitFor(within(t, time.Minute), 1))
-	stop()
-	require.NoError(t, l.failure())
-	require.Contains(t, identity(t, dir, "store-1", "STORE"), "format 1")
-}
-
-func TestTransactionalClusterRefusesTheRelease(t *testing.T) {
-	t.Parallel()
-	c, s, dir := start(t, current(t), 1)
-	k, err := s.DecideKind(within(t, time.Minute), kind.Transactional)
-	require.NoError(t, err)
-	require.Equal(t, kind.Transactional, k)
-
-	ends(t, startNewStore(t, c, first.binary(t), dir), "this cluster is transactional")
-
-	require.NoError(t, c.Stop(30*time.Second))
-	requireRefusedDirectories(t, c, first.binary(t), "format 2 is newer than 1")
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"testing"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -18,34 +17,6 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
 )
-
-// One scheduler of the second release holds watches back, whether it leads or not. Ranges can be deleted
-// meanwhile. Then the level rises from 2 to 5, and the cluster has no keyspace.
-func TestWatchesWaitForTheLastScheduler(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
-	b := startBank(t, second.binary(t), shape{members: 3})
-	b.startDeletingRanges()
-	awaitFormat(t, b.Cluster, b.dir, 3)
-	before, last := identities(t, b.Cluster, b.dir), b.Members[2].Role
-	b.requireWatchTooEarly()
-	b.roll(current(t), b.Stores...)
-	b.requireWatchTooEarly()
-	b.deleteRanges(false)
-	b.roll(current(t), b.Members[0].Role, b.Members[1].Role)
-	b.roll(second.binary(t), last) // it leads no longer
-	for range 100 {                // the first refusal cancels the requests of the other stores, at any point
-		b.requireWatchTooEarly()
-	}
-	b.roll(current(t), last)
-	require.Equal(t, before, identities(t, b.Cluster, b.dir), "no byte has changed")
-
-	b.requireWatchSeesDeletions()
-	b.deleteRanges(true)
-	b.roll(current(t), b.Roles()...)
-	b.requireWatchSeesDeletions()
-	b.requireNoDowngrade(5)
-}
 
 // trash is a range of the last region, in which the load writes a key and deletes it as a range.
 var trash = client.Watch{From: []byte("trash/"), To: []byte("trash0")}
@@ -76,13 +47,6 @@ func (b *bank) startDeletingRanges() {
 		return b.emptyTrash()
 	})
 	b.serve()
-}
-
-// deleteRanges pauses or continues that client, whose deletions ask for level 5.
-func (b *bank) deleteRanges(on bool) {
-	b.deleting.Lock()
-	defer b.deleting.Unlock()
-	b.deleterPaused = !on
 }
 
 func (b *bank) fillTrash() error {
@@ -125,26 +89,8 @@ func (b *bank) deleteTrash(ctx context.Context) error {
 	return fmt.Errorf("no store deletes the range: %v", failures)
 }
 
-// requireWatchTooEarly requires that a watch fails before its first event, and says what to do.
-func (b *bank) requireWatchTooEarly() {
-	b.t.Helper()
-	var err error
-	for _, err = range b.kv.Watch(within(b.t, time.Minute), client.Watch{}) {
-		break
-	}
-	require.ErrorIs(b.t, err, client.ErrCannotWatch)
-	require.ErrorContains(b.t, err, "upgrade")
-}
-
-// requireWatchSeesDeletions twice deletes a range, and watches from a time before that. The first time
-// may be before the level was in force.
+// requireWatchSeesDeletions twice deletes a range, and watches from a time before that.
 func (b *bank) requireWatchSeesDeletions() {
-	b.t.Helper()
-	b.requireWatchSeesDeletionsIn(6)
-}
-
-// requireWatchSeesDeletionsIn is the same for directories that must have this format afterwards.
-func (b *bank) requireWatchSeesDeletionsIn(format int) {
 	t := b.t
 	t.Helper()
 	b.deleting.Lock()
@@ -187,5 +133,4 @@ func (b *bank) requireWatchSeesDeletionsIn(format int) {
 		require.Equal(t, map[string]bool{"trash/later": true}, kept)
 		require.NoError(t, b.emptyTrash())
 	}
-	awaitFormat(t, b.Cluster, b.dir, format)
 }

@@ -2,11 +2,11 @@
 // it, as root on Linux, with kube-apiserver and kube-controller-manager on PATH.
 //
 // The hosts are those of package machines. Each has a disk of its own, and runs the deb package under
-// systemd. The test types only commands of the manual. It starts the cluster with the package of 0.4.0,
-// and upgrades it. In an order that the seed chooses, it then renews the certificates, replaces every
-// host, restarts hosts, adds and removes applications, undoes a deletion, fills a disk, cuts links,
-// kills and pauses hosts, and lets a host's date jump ahead and back. At the end it restores the backup
-// into a new cluster.
+// systemd. The test types only commands of the manual. It starts the cluster with the package of the
+// last release, and upgrades it. In an order that the seed chooses, it then renews the certificates,
+// replaces every host, restarts hosts, adds and removes applications, undoes a deletion, fills a disk,
+// cuts links, kills and pauses hosts, and lets a host's date jump ahead and back. At the end it
+// restores the backup into a new cluster.
 //
 // The hosts share the kernel's clock. So before its date jumps, a host restarts with the program of the
 // folder stepped in place of the package's binary. Only amd64 has these two events.

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/tests/machines"
+	"github.com/flotillakv/flotilla/tests/upgrade"
 )
 
 var (
@@ -63,7 +64,7 @@ func gatherFiles(t *testing.T) map[string]string {
 		"/usr/bin/year": self,
 		"/usr/bin/bank": "../../bin/year/bank",
 		"/usr/bin/etcd": "../../bin/year/etcd",
-		"/root/old.deb": "../../bin/year/0.4.0.deb",
+		"/root/old.deb": "../../bin/year/" + upgrade.LastRelease().Commit + ".deb",
 		"/root/new.deb": packages[0],
 	}
 	if runtime.GOARCH == "amd64" {

@@ -18,7 +18,6 @@ func (y *year) upgrade() {
 			y.install("new.deb", host)
 		}
 		y.restartEachHost()
-		y.run("for app in kube coordinator nuisance; do flotilla keyspace upgrade $app --yes; done")
 
 		// With these, the hour has as many rounds of garbage collection as a day has by default.
 		y.run("flotilla config set gc.life-time=3m gc.run-interval=25s")

@@ -91,7 +91,7 @@ func (c *caller) open(ctx context.Context, method, path, body string) (*http.Res
 	if err != nil {
 		return nil, err
 	}
-	request.URL.RawQuery += "&keyspace=queue" // 0.4.0 has no header for it
+	request.Header.Set("Flotilla-Keyspace", "queue")
 	return c.web.Do(request)
 }
 

@@ -93,7 +93,7 @@ func (y *year) round() []string {
 	return names
 }
 
-// found starts the cluster and its applications, as the manual of 0.4.0 says.
+// found starts the cluster and its applications, with the last release.
 func (y *year) found() {
 	y.run("dpkg --install old.deb && install -d -o flotilla /mnt/backups")
 	y.startCluster("prod", "old.deb", "--backup /mnt/backups")
@@ -101,9 +101,6 @@ func (y *year) found() {
 
 	y.run(`flotilla app add bank && flotilla app add queue
 		for app in kube coordinator nuisance; do flotilla app add $app --etcd; done`)
-	for _, host := range y.hosts {
-		y.run("scp prod/%[1]s/gateway.toml root@%[1]s:/etc/flotilla/ && ssh root@%[1]s systemctl restart flotilla-gateway", host)
-	}
 
 	y.kubernetes = newKubernetes(y.site, y.pulses)
 	y.bank = newBank(y.site, y.pulses)
