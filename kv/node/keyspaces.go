@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
-	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
+	"github.com/flotillakv/flotilla/kv/resolvelock"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 

@@ -57,7 +57,7 @@ var Expiry = []Mutant{
 	{"expiry-resolves-nothing", "a dead client's lock keeps a key for ever", contendedFile,
 		"txnwire.LockInfo(&timeout.Locked), now)", "txnwire.LockInfo(&timeout.Locked), 0*now)"},
 	{"expiry-rolls-back-commit", "a pessimistic lock is resolved like a prewritten one",
-		"kv/internal/resolvelock/resolve.go", "l.LockType == kvrpcpb.Op_PessimisticLock", "false"},
+		"kv/resolvelock/resolve.go", "l.LockType == kvrpcpb.Op_PessimisticLock", "false"},
 
 	// A key is overdue.
 	{"overdue-snapshot-returns", "a read that has waited for a deletion returns the key", overdueFile,

@@ -174,8 +174,8 @@ var suites = []suite{
 		mutants: Expiry,
 		rigs: []rig{
 			unit("kv/expiry"),
-			{name: "unit", pkg: "./kv/internal/resolvelock", run: "StalePessimisticLock", args: brief,
-				below: []string{"kv/internal/resolvelock"}},
+			{name: "unit", pkg: "./kv/resolvelock", run: "StalePessimisticLock", args: brief,
+				below: []string{"kv/resolvelock"}},
 			{name: "sim", pkg: "./tests/sim", run: "TestExpiry$", args: []string{"-last=200", "-shrink=1"},
 				long: []string{"-last=1000", "-shrink=1"}},
 		},

@@ -4,7 +4,7 @@ package expiry
 
 import (
 	"github.com/flotillakv/flotilla/kv/expiry"
-	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
+	"github.com/flotillakv/flotilla/kv/resolvelock"
 )
 
 // The types that the simulation uses.

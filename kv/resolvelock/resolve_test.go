@@ -12,7 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/internal/resolvelock"
+	"github.com/flotillakv/flotilla/kv/resolvelock"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
