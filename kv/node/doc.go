@@ -16,7 +16,7 @@
 // acknowledged after it.
 //
 // The protocols that a store follows with the scheduler and with other stores are packages below
-// kv/internal, which this one connects: firstregion, datakind, level and resolvelock.
+// kv, which this one connects: firstregion, datakind, level and resolvelock.
 //
 // The package reads no flags and makes no logger; cmd does.
 package node

@@ -93,6 +93,6 @@ var prohibitions = []prohibition{
 		"groups of commands share package command, and only cmd/flotilla/cli joins them"},
 	{"... -testcluster -cmd/... -examples/... -tests/...", "embedded testcluster cmd/...",
 		"only programs and tests run whole clusters"},
-	{"... -internal/testkit/... -tests/...", "internal/testkit/... kv/tests/... tests/...",
+	{"... -internal/testkit/... -tests/...", "internal/testkit/... tests/...",
 		"the product does not contain its tests"},
 }

@@ -9,7 +9,8 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	kv "github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/tests/expiry"
+	"github.com/flotillakv/flotilla/kv/expiry"
+	"github.com/flotillakv/flotilla/kv/resolvelock"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/tests/sim"
@@ -74,7 +75,7 @@ func (s *Store) timestamp(ctx context.Context) (uint64, error) {
 }
 
 func (s *Store) resolve(ctx context.Context, info *kvrpcpb.LockInfo, now uint64) (ended bool) {
-	lock, expired := expiry.ExpiredLock(info, now)
+	lock, expired := resolvelock.Expired(info, now)
 	if !expired {
 		return false
 	}

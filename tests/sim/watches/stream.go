@@ -11,8 +11,8 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/request"
-	"github.com/flotillakv/flotilla/kv/tests/feed"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/tests/sim"
 )
