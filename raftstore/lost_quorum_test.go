@@ -12,7 +12,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -98,7 +98,8 @@ func TestARegionRecoversWithoutAReplicaThatIsMissing(t *testing.T) {
 	require.False(t, second.leads("a"))
 	require.Nil(t, third.reportOf(id))
 	for n, wantRestored := range map[*manualNode]bool{second: false, third: true} {
-		complete, restored := oldcopy.ReportMarks(n.store.StoreReport(1).XXX_unrecognized)
+		marks := extpb.StoreReport(n.store.StoreReport(1))
+		complete, restored := marks.Complete(), marks.Restored()
 		require.True(t, complete)
 		require.Equal(t, wantRestored, restored)
 	}
@@ -163,19 +164,19 @@ func TestAReplicaIsReportedDuringItsFirstInstall(t *testing.T) {
 	require.Nil(t, fourth.regionOf(1))
 	report := fourth.reportOf(1)
 	require.Equal(t, m.nodes[0].region(), report.GetRegionState().GetRegion())
-	require.False(t, oldcopy.IsSilent(report.XXX_unrecognized))
+	require.False(t, extpb.PeerReport(report).Silent())
 }
 
 func TestAQuarantinedReplicaIsReportedAsSilent(t *testing.T) {
 	m := newManual(t, 3).boot()
 	third, peers := m.nodes[2], firstRegion(3).Peers
-	require.False(t, oldcopy.IsSilent(third.reportOf(1).XXX_unrecognized))
+	require.False(t, extpb.PeerReport(third.reportOf(1)).Silent())
 	require.NoError(t, third.store.HandleRaftMessage(&raft_serverpb.RaftMessage{
 		RegionId: 1, FromPeer: peers[0], ToPeer: peers[2],
 		Message: &eraftpb.Message{MsgType: eraftpb.MessageType_MsgHeartbeat, From: 101, To: 103, Term: 6, Commit: 1000, Context: raft.EncodeRound(1)},
 	}))
 	m.run()
-	require.True(t, oldcopy.IsSilent(third.reportOf(1).XXX_unrecognized))
+	require.True(t, extpb.PeerReport(third.reportOf(1)).Silent())
 }
 
 // A region without any replica begins again, empty, where nothing is in its way.

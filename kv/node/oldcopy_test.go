@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/datadir"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // saveDisk copies the directory of a store that is closed; the answer puts it back.
@@ -170,7 +170,7 @@ func TestHeartbeatsDoNotMakeADiskOlder(t *testing.T) {
 		cancel()
 		stats := &pdpb.StoreStats{StoreId: n.StoreID()}
 		require.Error(t, n.reports.StoreHeartbeat(ctx, stats))
-		return oldcopy.Position(stats.XXX_unrecognized)
+		return extpb.StoreStats(stats).Position()
 	}
 	require.Zero(t, report())
 	c.startScheduler()

@@ -12,7 +12,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
-	"github.com/flotillakv/flotilla/proto/decided"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/security"
@@ -270,7 +269,7 @@ var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.Reso
 		}
 
 		ended := txnwire.Resolutions(req)
-		if decided.Marked(req) {
+		if extpb.ResolveLockRequest(req).Decided() {
 			return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveDecided(ctx, ref, ended, req.Keys)
 		}
 		return &kvrpcpb.ResolveLockResponse{}, s.o.Txn.ResolveLocks(ctx, ref, ended, req.Keys)

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -19,7 +18,9 @@ func TestAStoreIsStagedUntilItIsAdmitted(t *testing.T) {
 		s := store(id)
 		extpb.Store(s).SetStaged(flag)
 		require.NoError(t, c.PutStore(t.Context(), s))
-		_, err := c.StoreHeartbeat(&pdpb.StoreStats{StoreId: id, XXX_unrecognized: oldcopy.WithPosition(nil, 9)})
+		stats := &pdpb.StoreStats{StoreId: id}
+		extpb.StoreStats(stats).AddPosition(9)
+		_, err := c.StoreHeartbeat(stats)
 		require.NoError(t, err)
 	}
 	requireStaged := func(id uint64, want bool) {
@@ -33,7 +34,7 @@ func TestAStoreIsStagedUntilItIsAdmitted(t *testing.T) {
 	requireStaged(4, true)
 	require.NoError(t, c.Admit(t.Context(), 4))
 	requireStaged(4, false)
-	require.EqualValues(t, 9, oldcopy.Position(c.View().Store(4).Meta.XXX_unrecognized))
+	require.EqualValues(t, 9, extpb.Store(c.View().Store(4).Meta).Position())
 	start(4, true)
 	requireStaged(4, false)
 

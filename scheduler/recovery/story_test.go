@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
 )
@@ -213,10 +212,10 @@ func (w *world) replica(d *datadriven.TestData, words []string) {
 	d.MaybeScanArgs(w.t, "state", &state)
 	p.RegionState.State = raft_serverpb.PeerState(raft_serverpb.PeerState_value[state])
 	if d.HasArg("old") {
-		p.XXX_unrecognized = oldcopy.Mark()
+		extpb.PeerReport(p).AddOldCopy(true)
 	}
 	if d.HasArg("silent") {
-		p.XXX_unrecognized = oldcopy.MarkSilent()
+		extpb.PeerReport(p).AddSilent(true)
 	}
 	if d.HasArg("dissolving") {
 		extpb.PeerReport(p).AddSilent(true)
@@ -239,7 +238,8 @@ func (w *world) beat(deaf uint64) {
 		}
 		report := &pdpb.StoreReport{Step: w.steps[id]}
 		if !slices.Contains(w.earlier, id) {
-			report.XXX_unrecognized = oldcopy.MarkReport(slices.Contains(w.restored, id))
+			extpb.StoreReport(report).AddComplete(true)
+			extpb.StoreReport(report).AddRestored(slices.Contains(w.restored, id))
 			extpb.StoreReport(report).AddFollowsExtendedPlan(!slices.Contains(w.previous, id))
 		}
 		for _, p := range w.replicas[id] {

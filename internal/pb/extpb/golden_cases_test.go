@@ -13,10 +13,8 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/transferwire"
-	"github.com/flotillakv/flotilla/proto/decided"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
 	"github.com/flotillakv/flotilla/proto/refusal"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/raftframe"
@@ -36,17 +34,24 @@ var goldenCases = []goldenCase{
 		func(b []byte, n uint64) []byte { return kind.AppendTimestamp(b, n) },
 		func(b []byte) any { return kind.TimestampOf(b) }},
 	{"position",
-		func(b []byte, n uint64) []byte { return oldcopy.WithPosition(b, n) },
-		func(b []byte) any { return oldcopy.Position(b) }},
+		func(b []byte, n uint64) []byte { (*extpb.StoreFields)(&b).SetPosition(n); return b },
+		func(b []byte) any { return (*extpb.StoreFields)(&b).Position() }},
 	{"old copy",
-		func(b []byte, _ uint64) []byte { return append(b, oldcopy.Mark()...) },
-		func(b []byte) any { return oldcopy.IsMarked(b) }},
+		func(b []byte, _ uint64) []byte { (*extpb.PeerReportFields)(&b).AddOldCopy(true); return b },
+		func(b []byte) any { return (*extpb.PeerReportFields)(&b).OldCopy() }},
 	{"silent",
-		func(b []byte, _ uint64) []byte { return append(b, oldcopy.MarkSilent()...) },
-		func(b []byte) any { return oldcopy.IsSilent(b) }},
+		func(b []byte, _ uint64) []byte { (*extpb.PeerReportFields)(&b).AddSilent(true); return b },
+		func(b []byte) any { return (*extpb.PeerReportFields)(&b).Silent() }},
 	{"store report",
-		func(b []byte, n uint64) []byte { return append(b, oldcopy.MarkReport(n != 0)...) },
-		func(b []byte) any { return all(oldcopy.ReportMarks(b)) }},
+		func(b []byte, n uint64) []byte {
+			f := (*extpb.StoreReportFields)(&b)
+			f.AddComplete(true)
+			if n != 0 {
+				f.AddRestored(true)
+			}
+			return b
+		},
+		func(b []byte) any { f := extpb.StoreReportFields(b); return all(f.Complete(), f.Restored()) }},
 	{"latest date",
 		func(b []byte, n uint64) []byte { (*extpb.ClusterFields)(&b).AddLatestDate(n); return b },
 		func(b []byte) any { return (*extpb.ClusterFields)(&b).LatestDate() }},
@@ -82,10 +87,10 @@ var goldenCases = []goldenCase{
 	{"decided",
 		func(b []byte, _ uint64) []byte {
 			m := &kvrpcpb.ResolveLockRequest{XXX_unrecognized: b}
-			decided.Mark(m)
+			extpb.ResolveLockRequest(m).AddDecided(true)
 			return m.XXX_unrecognized
 		},
-		func(b []byte) any { return decided.Marked(&kvrpcpb.ResolveLockRequest{XXX_unrecognized: b}) }},
+		func(b []byte) any { return (*extpb.ResolveLockRequestFields)(&b).Decided() }},
 	{"command mark",
 		func(b []byte, n uint64) []byte {
 			m := &pdpb.RegionHeartbeatResponse{XXX_unrecognized: b}

@@ -1,5 +1,13 @@
 package extpb
 
+// A store detects that its disk was restored from an older copy, and the scheduler distinguishes its
+// replicas from other quarantined ones, by these fields:
+//
+//	store ── StoreHeartbeat: position of its Raft log ───► scheduler, which keeps the highest
+//	store ◄── GetStore: that position, at the next start ── scheduler
+//	store ── PeerReport: marked as an older copy ─────────► scheduler, for a recovery
+//	store ── StoreReport: complete, and ever restored ────► scheduler, for a recovery
+
 // SetPosition replaces the position, so that a descriptor does not grow with every heartbeat. It
 // does not write to shared memory.
 func (f *StoreFields) SetPosition(position uint64) {

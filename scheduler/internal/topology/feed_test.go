@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/proto/oldcopy"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -76,7 +76,9 @@ func TestStatisticsMakeNoRevision(t *testing.T) {
 	for i := range uint64(5) {
 		w.pass(time.Second)
 		w.report(w.regions[1])
-		_, err := w.model.StoreHeartbeat(&pdpb.StoreStats{StoreId: w.stores[0], Available: i, XXX_unrecognized: oldcopy.WithPosition(nil, 1+i)})
+		stats := &pdpb.StoreStats{StoreId: w.stores[0], Available: i}
+		extpb.StoreStats(stats).AddPosition(1 + i)
+		_, err := w.model.StoreHeartbeat(stats)
 		require.NoError(t, err)
 		w.feed.PlanChanged(w.plan)
 	}

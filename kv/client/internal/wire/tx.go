@@ -9,7 +9,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/scanhint"
-	"github.com/flotillakv/flotilla/proto/decided"
 )
 
 // Transactional commands are safe to repeat after an unknown outcome, so their writes
@@ -260,7 +259,7 @@ func (c *Resolve) bytes() int { return sizeOf(c.Keys) }
 func (c *Resolve) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
 	body := &kvrpcpb.ResolveLockRequest{Context: ctx, Keys: c.Keys, StartVersion: c.Start, CommitVersion: c.Commit}
 	if c.Decided {
-		decided.Mark(body)
+		extpb.ResolveLockRequest(body).AddDecided(true)
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_ResolveLock{ResolveLock: body}}
 }
