@@ -89,7 +89,7 @@ func (id Identity) caller(t *security.TLS) keyspace.Caller {
 	who := keyspace.Caller{User: id.user, Serial: id.serial, Privileged: id.in(t.AdminCN) || id.in(t.PeerCN) || id.in(t.SchedulerCN)}
 	who.Token = id.token
 	if !IsServer(t, id.commonName) { // servers share their names, so only a serial number revokes one
-		who.Certificate = keyspace.Certificate(id.certificate)
+		who.Certificate = id.certificate
 	}
 	return who
 }

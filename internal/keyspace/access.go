@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
@@ -59,17 +60,7 @@ type Caller struct {
 	Via        string // the serial number of the gateway that has forwarded the request, if any
 	Token      bool   // it has shown a gateway a token, and Serial is that token's
 
-	Certificate Certificate
-}
-
-// Certificate has the fields of certinfo.Info, which describes them. It is a type of its own, because
-// released signatures lead to this package, and would keep that one from ever moving.
-type Certificate struct {
-	Holder   string `json:"holder,omitempty"`
-	Created  int64  `json:"created,omitempty"`
-	WarnFrom int64  `json:"warn_from,omitempty"`
-	Expires  int64  `json:"expires,omitempty"`
-	Missing  bool   `json:"missing,omitempty"`
+	Certificate certinfo.Info
 }
 
 // Revokes reports whether the caller's certificate or token is revoked, or its gateway's certificate.

@@ -8,6 +8,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -25,7 +26,7 @@ func certificatesOf(c *keyspace.Catalog, sightings []sighting) []accessadmin.Cer
 	for _, s := range sightings {
 		one := accessadmin.Certificate{User: s.holder(), Serial: s.Who.Serial, Administrator: s.Who.Privileged, LastSeen: s.Last.UTC()}
 		if s.Who.Certificate.Missing {
-			s.Who.Certificate = keyspace.Certificate{Holder: one.User}
+			s.Who.Certificate = certinfo.Info{Holder: one.User}
 		} else {
 			one.Expires = time.Unix(s.Who.Certificate.Expires, 0).UTC()
 		}

@@ -71,7 +71,7 @@ func (p *Port) original(direct keyspace.Caller, headers []string) keyspace.Calle
 
 	// An earlier member does not describe the certificate. That must not cut off the stores.
 	if info := certinfo.From(named); who.Serial != "" && !(info.Missing && caller.IsServer(p.Guard.TLS, who.User)) {
-		who.Certificate = keyspace.Certificate(info)
+		who.Certificate = info
 	}
 	return who
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
@@ -13,7 +14,7 @@ import (
 )
 
 func holder(name, serial string, created int64) keyspace.Caller {
-	return keyspace.Caller{User: name, Serial: serial, Certificate: keyspace.Certificate{Holder: name, Created: created}}
+	return keyspace.Caller{User: name, Serial: serial, Certificate: certinfo.Info{Holder: name, Created: created}}
 }
 
 func revokerAt(nanosecond int64) userRevoker {
@@ -52,7 +53,7 @@ func TestRevocationsHoldWhenClocksDiffer(t *testing.T) {
 func TestOnlyANameWithAnEarlierHolderNeedsTheLevel(t *testing.T) {
 	c, u := new(keyspace.Catalog), revokerAt(100)
 	r := accessadmin.RevokedUser{User: "shop", ExceptSerial: "b", Precaution: true}
-	behindOldGateway := keyspace.Caller{User: "shop", Serial: "b", Certificate: keyspace.Certificate{Missing: true}}
+	behindOldGateway := keyspace.Caller{User: "shop", Serial: "b", Certificate: certinfo.Info{Missing: true}}
 
 	mustRevoke(t, u, c, r)
 	require.Equal(t, feature.Keyspaces, keyspace.FeatureOf(c))

@@ -168,7 +168,7 @@ func revokes(access *accessadmin.Access, certificate *x509.Certificate) bool {
 	info := certinfo.Of(certificate)
 	who := keyspace.Caller{
 		Serial:      certificate.SerialNumber.Text(16),
-		Certificate: keyspace.Certificate{Holder: info.Holder, Created: info.Created},
+		Certificate: certinfo.Info{Holder: info.Holder, Created: info.Created},
 	}
 
 	return slices.Contains(access.Revoked, who.Serial) || slices.ContainsFunc(access.RevokedUsers, func(r accessadmin.RevokedUser) bool {

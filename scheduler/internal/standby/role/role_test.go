@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -88,7 +89,7 @@ func (c *copyOf) apply(req standby.Request) error {
 
 func holder(user string, createdSecond int64) keyspace.Caller {
 	created := time.Unix(createdSecond, 0).UnixNano()
-	return keyspace.Caller{User: user, Serial: "1", Certificate: keyspace.Certificate{Holder: user, Created: created}}
+	return keyspace.Caller{User: user, Serial: "1", Certificate: certinfo.Info{Holder: user, Created: created}}
 }
 
 // settle ends the creations and the drops of a catalog.
