@@ -3,7 +3,7 @@ package raftstore
 import (
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/apply"
 	"github.com/flotillakv/flotilla/raftstore/internal/diskguard"
 	"github.com/flotillakv/flotilla/raftstore/internal/splitter"
@@ -118,7 +118,7 @@ func (s *Store) reporterOptions() reporterOptions {
 	o := reporterOptions{
 		storeID: s.options.StoreID, interval: c.StoreHeartbeatInterval.Std(),
 		election: time.Duration(c.ElectionTicks) * c.TickInterval.Std(),
-		facts:    extpb.Facts{SplitBytes: c.RegionSplitBytes, SplitKeys: c.RegionSplitKeys, MaxBytes: c.RegionMaxBytes},
+		facts:    storefacts.Facts{SplitBytes: c.RegionSplitBytes, SplitKeys: c.RegionSplitKeys, MaxBytes: c.RegionMaxBytes},
 		router:   &s.router, index: s.index, logWriter: s.logWriter, engine: s.engine, snapshots: s.options.Snapshots,
 		origin: s.origin, now: s.options.Now,
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/fitness"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore/logwriter"
 	"github.com/flotillakv/flotilla/raftstore/loop"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -21,9 +22,9 @@ import (
 // reporterOptions connect a reporter to its store.
 type reporterOptions struct {
 	storeID  uint64
-	interval time.Duration // between two store heartbeats
-	election time.Duration // the election time-out
-	facts    extpb.Facts   // what every store heartbeat says about the settings
+	interval time.Duration    // between two store heartbeats
+	election time.Duration    // the election time-out
+	facts    storefacts.Facts // what every store heartbeat says about the settings
 
 	queue *loop.Worker[worker.Report] // nil without a scheduler
 
@@ -170,5 +171,5 @@ func (rp *reporter) endInterval(stats *pdpb.StoreStats) {
 	rp.counted = rp.now().Sub(rp.origin)
 	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(rp.origin.Add(from).Unix()), EndTimestamp: uint64(rp.origin.Add(rp.counted).Unix())}
 	facts.Interval = rp.counted - from
-	extpb.StoreStats(stats).AddFacts(facts)
+	stats.XXX_unrecognized = storefacts.Append(stats.XXX_unrecognized, facts)
 }

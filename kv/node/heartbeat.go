@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/internal/uptime"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -161,12 +162,11 @@ func withoutTraffic(s pdpb.StoreStats) *pdpb.StoreStats {
 	s.Interval = &pdpb.TimeInterval{StartTimestamp: s.Interval.GetEndTimestamp(), EndTimestamp: s.Interval.GetEndTimestamp()}
 
 	fields := extpb.StoreStats(&s)
-	facts, position, config := fields.Facts(), fields.Position(), fields.Config()
+	facts, position, config := storefacts.Of(*fields), fields.Position(), fields.Config()
 	facts.Interval = 0
 	own, limited := transferwire.OwnLimits(&s)
 
-	*fields = nil
-	fields.AddFacts(facts)
+	*fields = storefacts.Append(nil, facts)
 	fields.AddPosition(position)
 	fields.AddConfig(config)
 	if limited {

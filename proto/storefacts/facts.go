@@ -1,6 +1,7 @@
 package storefacts
 
 import (
+	"math"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
@@ -21,11 +22,20 @@ type Facts struct {
 // Append adds f to the unknown fields of a pdpb.StoreStats. It replaces earlier facts.
 func Append(b []byte, f Facts) []byte {
 	fields := extpb.StoreStatsFields(b)
-	fields.AddFacts(extpb.Facts(f))
+	fields.AddIntervalNanos(uint64(max(f.Interval, 0)))
+	fields.AddSplitBytes(f.SplitBytes)
+	fields.AddSplitKeys(f.SplitKeys)
+	fields.AddMaxBytes(f.MaxBytes)
 	return fields
 }
 
 // Of returns the facts in the unknown fields of a pdpb.StoreStats.
 func Of(fields []byte) Facts {
-	return Facts((*extpb.StoreStatsFields)(&fields).Facts())
+	f := extpb.StoreStatsFields(fields)
+	return Facts{
+		Interval:   time.Duration(min(f.IntervalNanos(), math.MaxInt64)),
+		SplitBytes: f.SplitBytes(),
+		SplitKeys:  f.SplitKeys(),
+		MaxBytes:   f.MaxBytes(),
+	}
 }

@@ -88,7 +88,7 @@ func (s *Store) Slow() bool { return s.Stats.GetSlowScore() >= slowScore }
 
 // Facts returns what the store's last heartbeat said about its configuration.
 func (s *Store) Facts() storefacts.Facts {
-	return storefacts.Facts(extpb.StoreStats(s.Stats).Facts())
+	return storefacts.Of(*extpb.StoreStats(s.Stats))
 }
 
 // Registered reports whether the store has registered an address.
