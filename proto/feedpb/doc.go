@@ -1,4 +1,4 @@
-// Package feedpb holds the messages of the stores' change feed.
+// Package feedpb holds the messages and the gRPC stubs of the stores' change feed.
 //
 // Programs in other languages generate their code from feed.proto, which imports no other file.
 // Programs in Go call Watch of package kv/client. After a change of the file, `make proto` generates

@@ -1,4 +1,4 @@
-// Package topologypb holds the messages of the scheduler's watch of the topology.
+// Package topologypb holds the messages and the gRPC stubs of the scheduler's watch of the topology.
 //
 // Programs in other languages generate their code from topology.proto, which imports kvproto's
 // metapb.proto. Programs in Go call WatchTopology of package scheduler/client. After a change of

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 )
 
@@ -76,7 +75,7 @@ func (c *Client) watchLeader(ctx context.Context, req *topologypb.WatchRequest, 
 	defer end()
 	defer context.AfterFunc(l.ctx, end)()
 	req.ClusterId = c.ClusterID()
-	stream, err := topologygrpc.NewTopologyClient(l.conn).Watch(limited, req)
+	stream, err := topologypb.NewTopologyClient(l.conn).Watch(limited, req)
 	for err == nil {
 		var resp *topologypb.WatchResponse
 		if resp, err = stream.Recv(); err == nil {

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
-	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -54,7 +53,7 @@ func (s *Server) newGRPC() *grpc.Server {
 	)...)
 	pdpb.RegisterPDServer(g, &pdService{s.gcService(), s})
 	schedulerpb.RegisterSchedulerServer(g, schedulerService{Server: s})
-	topologygrpc.RegisterTopologyServer(g, topologyService{Server: s})
+	topologypb.RegisterTopologyServer(g, topologyService{Server: s})
 	keyspacepb.RegisterKeyspaceServer(g, &keyspaceapi.Server{Leading: s.keyspaces, Outcome: s.outcome})
 	meta_storagepb.RegisterMetaStorageServer(g, &metaStorage{Server: s})
 	etcdserverpb.RegisterKVServer(g, &etcdKV{Server: s})

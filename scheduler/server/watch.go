@@ -8,14 +8,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/topologygrpc"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/topology"
 )
 
 // topologyService is the service of topology.proto.
 type topologyService struct {
-	topologygrpc.UnimplementedTopologyServer
+	topologypb.UnimplementedTopologyServer
 	*Server
 }
 
@@ -32,7 +31,7 @@ func (s *Server) topology(atLeast uint64) *topology.Feed {
 }
 
 // Watch serves one watcher until the term ends.
-func (s topologyService) Watch(req *topologypb.WatchRequest, stream topologygrpc.Topology_WatchServer) error {
+func (s topologyService) Watch(req *topologypb.WatchRequest, stream topologypb.Topology_WatchServer) error {
 	if req.ClusterId == 0 {
 		req.ClusterId = s.ClusterID()
 	}

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/feedgrpc"
 	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
+	"github.com/flotillakv/flotilla/proto/feedpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -33,7 +33,7 @@ type Options struct {
 
 // Service is the service of feed.proto on one store.
 type Service struct {
-	feedgrpc.UnimplementedFeedServer
+	feedpb.UnimplementedFeedServer
 
 	o       Options
 	feed    *feed.Feed
@@ -65,7 +65,7 @@ func New(o Options) *Service {
 
 // Register adds the service to a server, which must use package codec and a [Listener].
 func (s *Service) Register(g grpc.ServiceRegistrar) {
-	feedgrpc.RegisterFeedServer(g, s)
+	feedpb.RegisterFeedServer(g, s)
 }
 
 // Close ends all streams, and rejects new ones. When it returns, none uses the backend.
@@ -77,8 +77,8 @@ func (s *Service) Close() {
 // UnsentBytes returns how much of Options.UnsentBytes is in use.
 func (s *Service) UnsentBytes() int64 { return int64(s.outbox.size()) }
 
-// Watch implements feedgrpc.FeedServer.
-func (s *Service) Watch(rpc feedgrpc.Feed_WatchServer) error {
+// Watch implements feedpb.FeedServer.
+func (s *Service) Watch(rpc feedpb.Feed_WatchServer) error {
 	who := s.o.Gate.Caller(rpc.Context())
 	err := s.streams.acquire(who.User)
 	if err == nil {

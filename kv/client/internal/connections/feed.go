@@ -6,11 +6,11 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/grpc"
 
-	"github.com/flotillakv/flotilla/internal/feedgrpc"
+	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
 // Feed is a stream of a store's change feed.
-type Feed = feedgrpc.Feed_WatchClient
+type Feed = feedpb.Feed_WatchClient
 
 // Feed opens a stream, which ends with ctx. If the last stream to the store has failed, it first
 // checks the address.
@@ -28,7 +28,7 @@ func (p *Pool) Feed(ctx context.Context, id uint64, failed bool) (Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	return feedgrpc.NewFeedClient(conn).Watch(ctx)
+	return feedpb.NewFeedClient(conn).Watch(ctx)
 }
 
 // feedConn returns the connection that all watches share. It carries no commands, because a store

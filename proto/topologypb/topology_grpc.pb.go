@@ -4,7 +4,7 @@
 // - protoc             v3.21.12
 // source: proto/topologypb/topology.proto
 
-package topologygrpc
+package topologypb
 
 import (
 	context "context"

@@ -4,7 +4,7 @@
 // - protoc             v3.21.12
 // source: proto/feedpb/feed.proto
 
-package feedgrpc
+package feedpb
 
 import (
 	context "context"
