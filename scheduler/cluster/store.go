@@ -88,7 +88,10 @@ func (s *Store) Slow() bool { return s.Stats.GetSlowScore() >= slowScore }
 
 // Facts returns what the store's last heartbeat said about its configuration.
 func (s *Store) Facts() storefacts.Facts {
-	return storefacts.Of(*extpb.StoreStats(s.Stats))
+	if s.Stats == nil {
+		return storefacts.Facts{}
+	}
+	return storefacts.Of(s.Stats.XXX_unrecognized)
 }
 
 // Registered reports whether the store has registered an address.
