@@ -22,7 +22,7 @@ type App struct {
 	Token       string      // the secret, with --token
 }
 
-// AddApp runs `flotilla app add`, and restarts the gateways if an earlier release asks for that.
+// AddApp runs `flotilla app add`.
 func (p *Production) AddApp(ctx context.Context, name string, flags ...string) (*App, error) {
 	out, err := p.Run(ctx, append([]string{"app", "add", name, "-o", "json"}, flags...)...)
 	if err != nil {
@@ -31,7 +31,6 @@ func (p *Production) AddApp(ctx context.Context, name string, flags ...string) (
 
 	var added struct {
 		Endpoints []string `json:"etcd_endpoints"`
-		Restart   []string `json:"restart_gateways"`
 		Token     string   `json:"token"`
 	}
 	if err := json.Unmarshal(out, &added); err != nil {
@@ -41,9 +40,6 @@ func (p *Production) AddApp(ctx context.Context, name string, flags ...string) (
 	app := &App{Name: name, Dir: p.Path(name), Certificate: p.Certificate(name), Endpoints: added.Endpoints, Token: added.Token}
 	if app.TLS, err = app.Certificate.HTTPClientConfig(); err != nil {
 		return nil, err
-	}
-	if len(added.Restart) > 0 {
-		return app, p.RestartGateways(ctx)
 	}
 	return app, nil
 }

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -119,7 +118,7 @@ func (p *Production) startHosts(ctx context.Context) error {
 	}
 
 	for _, host := range p.Hosts {
-		if err := p.startHostGateway(ctx, host); err != nil {
+		if err := p.startHostGateway(host); err != nil {
 			return err
 		}
 	}
@@ -164,16 +163,10 @@ func (p *Production) startHostStore(host string) error {
 	return nil
 }
 
-func (p *Production) startHostGateway(ctx context.Context, host string) error {
-	// The gateways of a release without server.advertise-addr do not call each other.
-	keys, err := run(ctx, p.options.Binary, []string{"gateway", "--print-config"})
-	if err != nil {
-		return err
-	}
-
+func (p *Production) startHostGateway(host string) error {
 	gateway := &Role{Address: hostPort(host, GatewayPort), zone: host}
 	var flags []string
-	if p.options.Links && bytes.Contains(keys, []byte("advertise-addr")) {
+	if p.options.Links {
 		j, err := p.takePort(gateway, GatewayPort)
 		if err != nil {
 			return err
