@@ -1,20 +1,18 @@
 package containers
 
 import (
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 const (
-	releasedCommit = "c5fdef9" // 0.5.0, the first release with a chart
-	releasedImage  = "localhost/flotilla:0.5.0"
+	releasedCommit = "ad0e5b8"
+	releasedImage  = "localhost/flotilla:0.6.0"
 
 	// releasedVariable names the binary of that release. Without it, the test builds one.
 	releasedVariable = "FLOTILLA_RELEASED_BIN"
@@ -48,7 +46,7 @@ func buildRelease(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, os.Unsetenv(releasedVariable)) })
 }
 
-// TestChartUpgradesTheRelease begins with the chart and the image of 0.5.0, in only two zones.
+// TestChartUpgradesTheRelease begins with the chart and the image of the last release, in only two zones.
 func TestChartUpgradesTheRelease(t *testing.T) {
 	needPrograms(t, "git")
 	buildRelease(t)
@@ -64,11 +62,11 @@ func TestChartUpgradesTheRelease(t *testing.T) {
 		r.installShop()
 		r.awaitFullBackup()
 		claims, chains := r.claims(), r.chainsIn("backups")
-		r.strandStore()
 
 		// The new chart must also work with the old image, and without its own defaults.
 		r.useChart(present)
 		r.run("helm upgrade flotilla deploy/helm -n kv --reuse-values --wait --wait-for-jobs --timeout 10m")
+		r.restartStoreBesideForeignZone()
 		r.requireZones("a", "a", "b")
 
 		r.replaced, r.values["image"] = nil, presentImage
@@ -98,17 +96,15 @@ func (r *release) useChart(deploy string) string {
 	return earlier
 }
 
-// strandStore adds a zone that no pod may use, and restarts a store in the zone that has two. The
-// placement of 0.5.0 then keeps that store from its node.
-func (r *release) strandStore() {
+// restartStoreBesideForeignZone adds a zone that no pod may use, and restarts a store in the zone that
+// has two. A strict spread over the zones would keep that store from its volume.
+func (r *release) restartStoreBesideForeignZone() {
 	r.addNode("foreign", "c", fields{"key": "gpu", "effect": "NoSchedule"})
 	stores := r.withRole("store")
-	name := stores[slices.IndexFunc(stores, func(p *running) bool { return r.zones[p.Spec.NodeName] == "a" })].name
-	r.run("kubectl -n kv delete pod " + name)
+	old := stores[slices.IndexFunc(stores, func(p *running) bool { return r.zones[p.Spec.NodeName] == "a" })]
+	r.run("kubectl -n kv delete pod " + old.name)
 
-	r.until(name+" is stranded", func() bool {
-		var p pod
-		r.call(http.MethodGet, r.path("pods/"+name), nil, &p)
-		return len(p.Status.Conditions) > 0 && strings.Contains(p.Status.Conditions[0].Message, "topology spread constraints")
+	r.until(old.name+" is back", func() bool {
+		return slices.ContainsFunc(r.withRole("store"), func(p *running) bool { return p != old && p.name == old.name && p.isReady })
 	})
 }

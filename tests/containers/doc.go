@@ -15,7 +15,7 @@
 // `make chart` runs the tests of deploy/helm, with the commands of docs/run/kubernetes.md. They use
 // the real helm, kubectl, etcd, kube-apiserver, kube-controller-manager and kube-scheduler. The test
 // stands in for the kubelet, the provisioner of volumes, the proxy of Services and cert-manager. It
-// builds release 0.5.0 from the repository's history, unless FLOTILLA_RELEASED_BIN names that binary.
+// builds the last release from the repository's history, unless FLOTILLA_RELEASED_BIN names that binary.
 // The programs must be in the PATH, and conda-forge has them:
 //
 //	micromamba create -p DIR -c conda-forge kubernetes-helm kubernetes-client kubernetes-server etcd

@@ -18,7 +18,6 @@ type fields = map[string]any
 type pod struct {
 	Metadata metadata
 	Spec     podSpec
-	Status   struct{ Conditions []struct{ Message string } }
 }
 
 func (p pod) role() string { return fmt.Sprint(p.Metadata.Labels["app.kubernetes.io/component"]) }
