@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -23,14 +22,12 @@ func (r *restoration) checkAdministrator(ctx context.Context) (err error) {
 		return nil
 	}
 	r.withCatalog, err = r.cluster.IsAdministrator(ctx)
-	switch tooOld := errors.As(err, new(*admin.NoRoute)); {
-	case r.withCatalog || err != nil && !tooOld:
+	switch {
+	case r.withCatalog || err != nil:
 		return err
 	case !keyspaces:
-		r.notef("the backup's grants and revoked certificates are left out: they need an administrator, and a release that has rights")
+		r.notef("the backup's grants and revoked certificates are left out: they need an administrator")
 		return nil
-	case tooOld:
-		return problem.NotMet("an upgrade of the cluster", "backup %s has keyspaces, and the cluster's release has none", r.backup.ID)
 	}
 	return problem.Denied("an administrator's certificate, or --keyspace", "only an administrator may restore all keyspaces and their rights")
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 )
 
 const (
@@ -42,7 +43,11 @@ func (e *Error) Error() string { return e.Message }
 // NoRoute is returned when the server's release does not have the requested route.
 type NoRoute struct{ Status string }
 
-func (e *NoRoute) Error() string { return "the server responded with " + e.Status }
+func (e *NoRoute) Error() string {
+	return "the server does not have this route (" + e.Status + "): " + upgradeAdvice
+}
+
+const upgradeAdvice = "if it runs an earlier release, upgrade every scheduler and store"
 
 // Do sends a request to a path that starts with a slash, and decodes the response into result.
 // Both body and result may be nil.
@@ -79,10 +84,21 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 	return raw, nil
 }
 
+// errorOf also explains the errors of a server of an earlier release, so that no caller has to.
 func errorOf(resp *http.Response, body []byte) error {
 	rejected := &Error{StatusCode: resp.StatusCode}
+	hasMessage := json.Unmarshal(body, rejected) == nil && rejected.Message != "" && !rejected.NoRoute
+	_, field, lacksField := strings.Cut(rejected.Message, "json: unknown field ")
+
 	switch {
-	case json.Unmarshal(body, rejected) == nil && rejected.Message != "" && !rejected.NoRoute:
+	case lacksField && resp.StatusCode == http.StatusBadRequest:
+		// Every release rejects the fields that it does not know. The request is valid, so its
+		// error must not have the code of an invalid argument.
+		return &Error{
+			StatusCode: http.StatusConflict,
+			Message:    fmt.Sprintf("the server does not know the field %s of this request: %s", field, upgradeAdvice),
+		}
+	case hasMessage:
 		return rejected
 	case resp.StatusCode == http.StatusNotFound:
 		return &NoRoute{resp.Status}
@@ -100,8 +116,7 @@ func call[T any](ctx context.Context, c *Client, method, route string, body any)
 	return result, raw, nil
 }
 
-// Health decodes the cluster's health into report, usually a *health.Report. It returns a
-// *NoRoute for a scheduler of the first release.
+// Health decodes the cluster's health into report, usually a *health.Report.
 func (c *Client) Health(ctx context.Context, report any) (json.RawMessage, error) {
 	return c.Do(ctx, http.MethodGet, prefix+"flotilla/health", nil, report)
 }

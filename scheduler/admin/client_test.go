@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -33,6 +34,27 @@ func TestOtherReleasesAreUnderstood(t *testing.T) {
 	require.Equal(t, `POST /pd/api/v1/operators {"name":"add-peer","region_id":7,"store_id":2}`+"\n", *sent)
 	require.EqualValues(t, 7, o.RegionID)
 	require.JSONEq(t, body, string(raw))
+}
+
+func TestAMissingRouteOrFieldAsksForAnUpgrade(t *testing.T) {
+	for _, c := range []struct {
+		status           int
+		body, code, text string
+	}{
+		{http.StatusNotFound, "page not found", errcode.NoRoute, "does not have this route"},
+		{http.StatusNotFound, `{"error": "not served", "no_route": true}`, errcode.NoRoute, "does not have this route"},
+		{
+			http.StatusBadRequest, `{"error": "the body is not a request: json: unknown field \"rehearsal\""}`,
+			errcode.FailedPrecondition, `does not know the field "rehearsal"`,
+		},
+	} {
+		api, _ := respond(c.status, c.body)
+		_, err := api.Do(t.Context(), http.MethodPost, "/route", nil, nil)
+		require.ErrorContains(t, err, c.text)
+		require.ErrorContains(t, err, "upgrade every scheduler")
+		entry, _ := errcode.Of(err)
+		require.Equal(t, c.code, entry.Code)
+	}
 }
 
 func TestErrorsHaveTypes(t *testing.T) {

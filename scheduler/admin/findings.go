@@ -66,7 +66,7 @@ type Subject struct {
 	ID   string `json:"id,omitempty"` // of a store or a region, or the name of anything else
 }
 
-// Findings returns the cluster's findings. It returns a *NoRoute for a scheduler that is too old.
+// Findings returns the cluster's findings.
 func (c *Client) Findings(ctx context.Context) (*Findings, json.RawMessage, error) {
 	return call[Findings](ctx, c, http.MethodGet, "flotilla/findings", nil)
 }

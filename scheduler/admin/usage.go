@@ -45,7 +45,7 @@ type RequestCounts struct {
 	Rejected float64 `json:"rejected"` // requests that lacked a valid credential or a permission
 }
 
-// Usage returns what the gateways have served. It returns a *NoRoute for a scheduler that is too old.
+// Usage returns what the gateways have served.
 func (c *Client) Usage(ctx context.Context) (*Usage, json.RawMessage, error) {
 	return call[Usage](ctx, c, http.MethodGet, "flotilla/usage", nil)
 }

@@ -58,15 +58,13 @@ var dialers = []string{
 // sentenceReaders lists the files that may search a text for literal words, with the writer of each
 // text. No change of this source can reword those texts.
 var sentenceReaders = []string{
-	"backup/internal/remote/standby.go",       // encoding/json, in schedulers of earlier releases
-	"cmd/flotilla/internal/command/kind.go",   // the released names of commands
-	"cmd/flotilla/internal/ready/prober.go",   // net/http
-	"engine/badgerdb/logger.go",               // Badger
-	"engine/badgerdb/open.go",                 // Badger
-	"internal/errcode/library.go",             // gRPC
-	"kv/client/tx_deadline.go",                // stores of earlier releases
-	"scheduler/admin/accessadmin/access.go",   // encoding/json, in schedulers of earlier releases
-	"scheduler/admin/keyspaceadmin/client.go", // encoding/json, in schedulers of earlier releases
+	"cmd/flotilla/internal/command/kind.go", // the released names of commands
+	"cmd/flotilla/internal/ready/prober.go", // net/http
+	"engine/badgerdb/logger.go",             // Badger
+	"engine/badgerdb/open.go",               // Badger
+	"internal/errcode/library.go",           // gRPC
+	"kv/client/tx_deadline.go",              // stores of earlier releases
+	"scheduler/admin/client.go",             // encoding/json, in schedulers of earlier releases
 }
 
 // unknownFieldUsers lists who may touch the unknown fields of kvproto's messages. Everybody else

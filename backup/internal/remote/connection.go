@@ -146,9 +146,6 @@ func (c *Connection) StoredSettings(ctx context.Context) (stored map[string]json
 		list, _, err = api.Settings(ctx)
 		return err
 	})
-	if errors.As(err, new(*admin.NoRoute)) { // the scheduler's release stores no settings
-		return nil, nil
-	}
 	stored = make(map[string]json.RawMessage)
 	for _, s := range list {
 		if s.Changed && s.Key != clusterconfig.ClusterName.Name {

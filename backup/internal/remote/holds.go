@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"time"
 
@@ -30,9 +29,6 @@ func (c *Connection) HeldSince(ctx context.Context, name string) (time.Time, err
 		if h.Name == name {
 			return h.Since, nil
 		}
-	}
-	if errors.As(err, new(*admin.NoRoute)) { // as with PD
-		return time.Time{}, nil
 	}
 	return time.Time{}, err
 }

@@ -92,9 +92,6 @@ func (c *Connection) restoreRevokedUsers(ctx context.Context, access *keyspace.A
 
 		err := c.WithAPI(ctx, func(ctx context.Context, api *admin.Client) error {
 			_, _, err := accessadmin.New(api).Revoke(ctx, req)
-			if errors.Is(err, accessadmin.ErrCannotRevokeUsers) && !access.RevokesUsers() {
-				return nil // precautions do not keep a backup from an earlier release
-			}
 			return err
 		})
 		if err != nil {

@@ -19,19 +19,15 @@ type Member struct {
 
 	Name    string
 	Problem string // why there is no survey, as in "does not respond"
-	Older   bool   // it has probed the client ports, because it cannot probe the peer ports
 }
 
 // CheckMember decides whether the scheduler with an id can stop.
 func CheckMember(id uint64, voters []Member) Verdict {
 	var ids []uint64
-	byID, older := make(map[uint64]Member), 0
+	byID := make(map[uint64]Member)
 	for _, m := range voters {
 		ids = append(ids, m.ID)
 		byID[m.ID] = m
-		if m.Older && m.ID != id {
-			older++
-		}
 	}
 
 	switch {
@@ -58,10 +54,6 @@ func CheckMember(id uint64, voters []Member) Verdict {
 	}
 	if ok, obstacles := g.without(id); !ok {
 		return Verdict{Reason: "the schedulers would have no majority: " + strings.Join(obstacles, ", ")}
-	}
-
-	if older > 1 {
-		return Verdict{CanStop: true, Warning: olderReleaseWarning}
 	}
 	return Verdict{CanStop: true}
 }

@@ -3,9 +3,7 @@ package accessadmin
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -33,15 +31,14 @@ type Grant struct {
 
 // Access describes the users and their rights.
 type Access struct {
-	// Revision grows with each change of the users or the keyspaces. Earlier releases report none.
+	// Revision grows with each change of the users or the keyspaces.
 	Revision uint64 `json:"revision,omitempty"`
 
 	Enabled bool     `json:"enabled"` // otherwise every user has every right on all keys
 	Grants  []Grant  `json:"grants"`  // sorted by user
 	Revoked []string `json:"revoked"` // the serial numbers of certificates, in hexadecimal
 
-	// RevokedUsers is nil if the scheduler's release cannot revoke users. Older lists the other
-	// processes whose release cannot.
+	// Older lists the processes whose release cannot check RevokedUsers.
 	RevokedUsers []RevokedUser `json:"revoked_users"`
 	Older        []string      `json:"older"`
 
@@ -49,7 +46,7 @@ type Access struct {
 	Certificates []Certificate `json:"certificates"`
 
 	// TokensEnabled means that the gateways accept Tokens, as long as Enabled is true too. Tokens is
-	// sorted by user, and is nil if the scheduler's release has none.
+	// sorted by user.
 	TokensEnabled bool    `json:"tokens_enabled"`
 	Tokens        []Token `json:"tokens"`
 
@@ -102,9 +99,6 @@ func New(api *admin.Client) *Client { return &Client{api} }
 func (c *Client) call(ctx context.Context, method, route string, body any) (*Access, json.RawMessage, error) {
 	result := new(Access)
 	raw, err := c.api.Do(ctx, method, "/pd/api/v1/flotilla/access"+route, body, result)
-	if rejected := new(admin.Error); errors.As(err, &rejected) && strings.Contains(rejected.Message, `unknown field "users"`) {
-		err = ErrCannotRevokeUsers
-	}
 	if err != nil {
 		return nil, nil, err
 	}

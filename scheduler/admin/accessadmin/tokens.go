@@ -4,18 +4,13 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 )
-
-// ErrNoTokens is returned for a scheduler of an earlier release. Nothing was changed.
-var ErrNoTokens error = errcode.New(errcode.FailedPrecondition, "the scheduler's release has no tokens: upgrade the cluster")
 
 // Token describes a token, with which a user calls the gateways without a certificate.
 type Token struct {
@@ -61,35 +56,24 @@ type NewToken struct {
 
 // CheckTokens returns nil if the cluster accepts tokens, and otherwise says what is missing.
 func (a *Access) CheckTokens() error {
-	if a.Tokens == nil {
-		return ErrNoTokens
-	}
 	return (&keyspace.Access{Enabled: a.Enabled, TokensEnabled: a.TokensEnabled}).CheckTokens()
-}
-
-func (c *Client) callTokens(ctx context.Context, route string, body any) (*Access, json.RawMessage, error) {
-	a, raw, err := c.call(ctx, http.MethodPost, "/tokens"+route, body)
-	if errors.As(err, new(*admin.NoRoute)) {
-		err = ErrNoTokens
-	}
-	return a, raw, err
 }
 
 // EnableTokens lets the gateways accept callers without a certificate, which they do within about a
 // second. It needs permissions to be on, and feature level 7.
 func (c *Client) EnableTokens(ctx context.Context) (*Access, json.RawMessage, error) {
-	return c.callTokens(ctx, "/enable", nil)
+	return c.call(ctx, http.MethodPost, "/tokens/enable", nil)
 }
 
 // DisableTokens makes the gateways demand certificates again. The tokens are kept.
 func (c *Client) DisableTokens(ctx context.Context) (*Access, json.RawMessage, error) {
-	return c.callTokens(ctx, "/disable", nil)
+	return c.call(ctx, http.MethodPost, "/tokens/disable", nil)
 }
 
 // AddToken creates a token. It fails unless tokens are enabled.
 func (c *Client) AddToken(ctx context.Context, o TokenOptions) (*NewToken, *Access, error) {
 	secret, serial, hash := keyspace.NewSecret(rand.Read)
-	a, _, err := c.callTokens(ctx, "/add", AddTokenRequest{o, serial, hash})
+	a, _, err := c.call(ctx, http.MethodPost, "/tokens/add", AddTokenRequest{o, serial, hash})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -103,5 +87,5 @@ func (c *Client) AddToken(ctx context.Context, o TokenOptions) (*NewToken, *Acce
 
 // RevokeToken ends a token, and the streams that were opened with it. That cannot be undone.
 func (c *Client) RevokeToken(ctx context.Context, serial string) (*Access, json.RawMessage, error) {
-	return c.callTokens(ctx, "/revoke", RevokeTokenRequest{serial})
+	return c.call(ctx, http.MethodPost, "/tokens/revoke", RevokeTokenRequest{serial})
 }

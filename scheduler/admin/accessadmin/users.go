@@ -4,9 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,10 +11,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/security/authority"
 )
-
-// ErrCannotRevokeUsers is returned for a scheduler of an earlier release. Nothing was changed.
-var ErrCannotRevokeUsers error = errcode.New(errcode.FailedPrecondition,
-	"the scheduler's release cannot revoke all certificates of a user: upgrade the cluster")
 
 // RevokedUser revokes the certificates of a person or an application, and their renewals.
 type RevokedUser struct {
@@ -89,19 +82,5 @@ func (c *Client) AdmitOnly(ctx context.Context, certificate *x509.Certificate) (
 	}
 	r.Precaution = certificate.Subject.CommonName != string(authority.Admin) // a precaution spares administrators
 
-	a, raw, err := c.Revoke(ctx, Request{Users: []RevokedUser{r}})
-	if !errors.Is(err, ErrCannotRevokeUsers) {
-		return a, raw, err
-	}
-
-	if a, raw, err = c.Show(ctx); err != nil {
-		return nil, nil, err
-	}
-	granted := slices.ContainsFunc(a.Grants, func(g Grant) bool { return g.User == r.User })
-	seen := slices.ContainsFunc(a.Seen, func(s SeenCertificate) bool { return s.User == r.User && s.Serial != r.ExceptSerial })
-	if granted || seen || !r.Precaution {
-		return nil, nil, fmt.Errorf("the name %q was in use before, and %w", r.User, ErrCannotRevokeUsers)
-	}
-	a.Older = []string{"the leading scheduler"}
-	return a, raw, nil
+	return c.Revoke(ctx, Request{Users: []RevokedUser{r}})
 }

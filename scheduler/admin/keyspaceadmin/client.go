@@ -4,17 +4,15 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // Client calls the routes for keyspaces. Its methods return the decoded response and its JSON as
-// received, or an *admin.NoRoute if the scheduler is too old. A change waits a few seconds for the
-// stores, and names those that have not confirmed it in Keyspace.Unconfirmed.
+// received. A change waits a few seconds for the stores, and names those that have not confirmed it
+// in Keyspace.Unconfirmed.
 type Client struct{ admin *admin.Client }
 
 // New returns a client that sends its requests through c.
@@ -34,16 +32,7 @@ func (c *Client) Show(ctx context.Context, name string) (*Keyspace, json.RawMess
 // permanently takes the keys that begin with "r\x00" and "x\x00" from V1 clients.
 func (c *Client) Create(ctx context.Context, req CreateRequest) (*Keyspace, json.RawMessage, error) {
 	req.Kind = cmp.Or(req.Kind, string(req.OnlyKind())) // the default of release 0.6.0 is both kinds
-	k, raw, err := call[Keyspace](ctx, c, http.MethodPost, "", req)
-
-	// Every release rejects the fields that it does not know.
-	if e, ok := errors.AsType[*admin.Error](err); ok && strings.HasSuffix(e.Message, `unknown field "kind"`) {
-		return nil, nil, &admin.Error{
-			StatusCode: http.StatusConflict,
-			Message:    "the scheduler's release has no keyspaces with a kind: upgrade every scheduler and store",
-		}
-	}
-	return k, raw, err
+	return call[Keyspace](ctx, c, http.MethodPost, "", req)
 }
 
 // SetQuota changes the limits of a keyspace.

@@ -110,8 +110,8 @@ func (m *Member) askToJoin(ctx context.Context, urls []string) (joined *admin.Jo
 		switch {
 		case err == nil:
 			return joined, nil
-		case errors.As(err, new(*admin.NoRoute)):
-			return nil, notMember("%s accepts no new members: give the client URL of a scheduler, and upgrade the schedulers first", url)
+		case errors.As(err, new(*admin.NoRoute)): // another kind of server listens there
+			return nil, notMember("%s accepts no new members: give the client URL of a scheduler", url)
 		case errors.As(err, &refused) && refused.StatusCode == http.StatusForbidden:
 			return nil, notMember("%s refuses this member's certificate: add its name to security.cert-scheduler-cn of all members", url)
 		case refused != nil && refused.StatusCode != http.StatusServiceUnavailable:

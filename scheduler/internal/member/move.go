@@ -134,9 +134,6 @@ func (m mover) askToMove(others []*membership.Member) error {
 	for _, x := range others {
 		ctx, cancel := context.WithTimeout(m.ctx, changeTimeout/2)
 		_, err := m.peerAPI(x.PeerURLs[0]).Do(ctx, http.MethodPost, moveRoute, m.self(), nil)
-		if errors.As(err, new(*admin.NoRoute)) { // an earlier release, so only this member can check the URL
-			err = m.record(ctx, m.self())
-		}
 		cancel()
 		switch {
 		case err == nil:

@@ -4,10 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/pkg/errors"
-
 	"github.com/flotillakv/flotilla/internal/hosts/canstop"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -22,9 +19,8 @@ func (r *Roster) Survey(ctx context.Context) canstop.MemberSurvey {
 	var probes sync.WaitGroup
 	for i, x := range others {
 		probes.Go(func() {
-			there, err := mover{r.member, e}.whoIsAt(ctx, x.PeerURLs[0])
-			responds := there.Member == uint64(x.ID) || errors.As(err, new(*admin.NoRoute)) // an earlier release
-			reached[i] = responds && !e.peers.raft.ActiveSince(x.ID).IsZero()
+			there, _ := mover{r.member, e}.whoIsAt(ctx, x.PeerURLs[0]) // zero after an error
+			reached[i] = there.Member == uint64(x.ID) && !e.peers.raft.ActiveSince(x.ID).IsZero()
 		})
 	}
 

@@ -29,19 +29,6 @@ func certificateIn(file string) (*x509.Certificate, error) {
 	return nil, command.Usage(fmt.Errorf("%s holds %d certificates: choose one with --serial", command.AsTyped(file), len(all)))
 }
 
-// knownCertificates returns the recent certificates. Schedulers of earlier releases report only
-// those of clients, in Seen.
-func knownCertificates(a *accessadmin.Access) []accessadmin.Certificate {
-	all := slices.Clone(a.Certificates)
-	for _, seen := range a.Seen {
-		if !seen.Token && !slices.ContainsFunc(a.Certificates, func(c accessadmin.Certificate) bool { return c.Serial == seen.Serial }) {
-			revoked := slices.Contains(a.Revoked, seen.Serial)
-			all = append(all, accessadmin.Certificate{User: seen.User, Serial: seen.Serial, LastSeen: seen.Time, Revoked: revoked})
-		}
-	}
-	return all
-}
-
 // revokeCertificate revokes a serial number, and names the holder's other certificates. holder is
 // empty for a typed number. An unknown one cannot be an error, because the cluster does not know
 // which certificates exist.
@@ -57,7 +44,7 @@ func (g *commands) revokeCertificate(req accessadmin.Request, holder string) err
 
 // noteHolder says what still works after the revocation of a serial number.
 func (g *commands) noteHolder(a *accessadmin.Access, serial, holder string) {
-	known := knownCertificates(a)
+	known := a.Certificates
 	if holder == "" {
 		// The scheduler has validated the number, which may be in a notation of openssl.
 		digits := strings.NewReplacer("serial=", "", "0x", "", ":", "").Replace(strings.ToLower(strings.TrimSpace(serial)))

@@ -68,7 +68,7 @@ func object(grant accessadmin.Grant) string {
 
 func certificateRows(a *accessadmin.Access) (rows []table.Row) {
 	listed := make(map[string]bool)
-	for _, c := range knownCertificates(a) {
+	for _, c := range a.Certificates {
 		remark := ""
 		switch {
 		case c.Revoked:

@@ -92,9 +92,6 @@ func (g *commands) listTokens() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if a.Tokens == nil {
-				return accessadmin.ErrNoTokens
-			}
 			if len(args) == 1 {
 				a.Tokens = slices.DeleteFunc(a.Tokens, func(t accessadmin.Token) bool { return t.User != args[0] })
 			}

@@ -30,7 +30,7 @@ The exit code is 0 if it can stop, and 4 if not, also when --wait runs out of ti
 stop one at a time. See docs/run/hosts.md.`
 
 // stopCheck checks once whether a process can stop. api is a client of the leading scheduler.
-type stopCheck func(ctx context.Context, s *scheduler.Client, api *admin.Client, process string) (canstop.Verdict, error)
+type stopCheck func(ctx context.Context, api *admin.Client, process string) (canstop.Verdict, error)
 
 // canStopCommand completes the command can-stop for a kind of process.
 func canStopCommand(con *command.Console, f *clusterFlags, kind string, check stopCheck, c *cobra.Command) *cobra.Command {
@@ -91,7 +91,7 @@ func StoreCanStop(flags command.Flags, address string) (canstop.Verdict, error) 
 func (f *clusterFlags) checkOnce(check stopCheck, process string) (v canstop.Verdict, err error) {
 	err = f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
 		return f.AtLeader(ctx, s, func(api *admin.Client) (err error) {
-			v, err = check(ctx, s, api, process)
+			v, err = check(ctx, api, process)
 			return err
 		})
 	})

@@ -6,6 +6,6 @@
 // admin therefore stands for that API's client, package scheduler/admin. With -o json, a command
 // usually prints the response as it came, so that the fields of a newer scheduler are not lost.
 //
-// A command must also work against the schedulers and stores of earlier releases. If they lack a
-// route, it either computes the result itself (status_health.go) or says what to upgrade.
+// A command must also work against the schedulers and stores of the previous release. If they lack a
+// route or a field, the API's client says that they need an upgrade.
 package admin

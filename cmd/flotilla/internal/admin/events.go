@@ -24,8 +24,6 @@ const (
 	followPause = 200 * time.Millisecond
 )
 
-var errNoEvents = command.NotMet("the release of the scheduler's leader keeps no events")
-
 type eventFlags struct {
 	clusterFlags
 	query  admin.EventQuery // its filters
@@ -102,9 +100,7 @@ type eventPrinter struct {
 
 func showEvents(con *command.Console, f *eventFlags) error {
 	p := &eventPrinter{con: con, f: f, query: f.query}
-	if err := p.catchUp(f.WithAPI); errors.As(err, new(*admin.NoRoute)) {
-		return command.Advise(errNoEvents, "upgrade the schedulers")
-	} else if err != nil {
+	if err := p.catchUp(f.WithAPI); err != nil {
 		return asUsage(err)
 	}
 	if f.follow {
@@ -190,8 +186,6 @@ func (p *eventPrinter) follow() error {
 		case err == nil:
 			lost = false
 			continue
-		case errors.As(err, new(*admin.NoRoute)): // during an upgrade, the next leader may have the log again
-			err = errNoEvents
 		case !command.SchedulerUnavailable(err) && code != command.ExitTimeout:
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,7 +13,6 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 func hostCanStop(con *command.Console, f *clusterFlags) *cobra.Command {
@@ -28,7 +26,7 @@ and that a gateway on another host is ready to take its clients.`,
 	})
 }
 
-func (f *clusterFlags) checkHost(ctx context.Context, _ *scheduler.Client, api *admin.Client, name string) (canstop.Verdict, error) {
+func (f *clusterFlags) checkHost(ctx context.Context, api *admin.Client, name string) (canstop.Verdict, error) {
 	list, _, err := f.readHosts(ctx, api)
 	if err != nil {
 		return canstop.Verdict{}, err
@@ -77,31 +75,5 @@ func checkStoreWith(ctx context.Context, api *admin.Client, id uint64, together 
 	}
 
 	_, err = api.Do(ctx, http.MethodGet, fmt.Sprintf("/pd/api/v1/flotilla/can-stop/%d?%s", id, query.Encode()), nil, &v)
-	if err != nil || !v.CanStop || v.Together || len(query) == 0 {
-		return v, explainStoreQuery(err, "whether a store can stop")
-	}
-	return checkNoSharedRegion(ctx, api, id, together)
-}
-
-// checkNoSharedRegion is for a scheduler that can only check one store at a time. Its verdicts also
-// hold for all stores together, unless a region is on two of them.
-func checkNoSharedRegion(ctx context.Context, api *admin.Client, id uint64, together []uint64) (canstop.Verdict, error) {
-	var list admin.Regions
-	if _, err := api.Do(ctx, http.MethodGet, fmt.Sprint("/pd/api/v1/regions/store/", id), nil, &list); err != nil {
-		return canstop.Verdict{}, err
-	}
-
-	for _, r := range list.Regions {
-		for _, p := range r.Peers {
-			if p.StoreID != id && slices.Contains(together, p.StoreID) {
-				return canstop.Verdict{
-					Reason: fmt.Sprintf("region %d is on its stores %d and %d, which a scheduler of this release "+
-						"cannot check together", r.ID, id, p.StoreID),
-					Advice: "restart one store at a time, each after flotilla store can-stop",
-				}, nil
-			}
-		}
-	}
-	const warning = "the scheduler runs an older release, so planned moves between the host's stores were not checked"
-	return canstop.Verdict{CanStop: true, Warning: warning}, nil
+	return v, err
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -31,10 +30,6 @@ func (f *clusterFlags) readHosts(ctx context.Context, api *admin.Client) (hosts.
 	}
 
 	gateways, _, err := api.Gateways(ctx)
-	if errors.As(err, new(*admin.NoRoute)) {
-		err = command.Advise(command.NotMet("flotilla host needs a leading scheduler of release 0.4.0 or later"),
-			"flotilla member and flotilla store, which work with earlier releases")
-	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -261,9 +261,8 @@ func (r *hostRemoval) tidy(ctx context.Context, api *admin.Client) error {
 		if g.ReportedAs == "" {
 			continue
 		}
-		// An earlier release lacks the route, and forgets a gateway after ten minutes.
 		_, err := api.Do(ctx, http.MethodDelete, "/pd/api/v1/flotilla/gateways/"+url.PathEscape(g.ReportedAs), nil, nil)
-		if err != nil && !errors.As(err, new(*admin.NoRoute)) {
+		if err != nil {
 			return err
 		}
 	}

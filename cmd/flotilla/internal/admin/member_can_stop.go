@@ -15,7 +15,6 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // memberSurveyTimeout covers a member's probes of the others, which take up to a second.
@@ -36,8 +35,7 @@ others at its client URL. They count if they have caught up with the leader and 
 	})
 }
 
-// checkMember runs in the command and not on the leader, which may be of an earlier release.
-func (f *clusterFlags) checkMember(ctx context.Context, _ *scheduler.Client, api *admin.Client, name string) (canstop.Verdict, error) {
+func (f *clusterFlags) checkMember(ctx context.Context, api *admin.Client, name string) (canstop.Verdict, error) {
 	return f.checkMemberWith(ctx, api, name, nil)
 }
 
@@ -90,24 +88,14 @@ func (f *clusterFlags) surveyMember(ctx context.Context, urls []string, m *canst
 
 	return f.WithAPIAt(address.Host, func(api *admin.Client) error {
 		var survey canstop.MemberSurvey
-		_, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/flotilla/members/survey", nil, &survey)
-		switch {
-		case err == nil && survey.ID == m.ID:
-			m.MemberSurvey = survey
-			return nil
-		case err != nil && !errors.As(err, new(*admin.NoRoute)):
+		if _, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/flotilla/members/survey", nil, &survey); err != nil {
 			return err
 		}
-
-		// A member of an earlier release lacks the route, or has forwarded the request to its leader.
-		// It lists and probes the members itself, and only while it knows a leader.
-		members, err := command.ReadMembers(ctx, api)
-		m.Older, m.CaughtUp = true, err == nil
-		for _, other := range members {
-			if other.State != "down" {
-				m.Reached = append(m.Reached, other.Name)
-			}
+		if survey.ID != m.ID {
+			return fmt.Errorf("another member responds at %s", urls[0])
 		}
-		return err
+
+		m.MemberSurvey = survey
+		return nil
 	})
 }

@@ -20,7 +20,7 @@ const undoAfterRebuild = "flotilla undo --keyspace NAME --from-backup URL --at T
 // noteEtcdKeyspaces warns that a recovery can move etcd keyspaces back in time.
 func noteEtcdKeyspaces(ctx context.Context, con *command.Console, api *admin.Client) {
 	list, _, err := keyspaceadmin.New(api).List(ctx)
-	if err != nil { // as with an older scheduler; that must not prevent a recovery
+	if err != nil { // this must not prevent a recovery
 		return
 	}
 

@@ -116,8 +116,6 @@ func (h *survivingHost) examine(ctx context.Context) error {
 
 	const emptyIt = "stop the scheduler, move its data directory away, start it, and run the command again"
 	switch {
-	case errors.As(err, new(*admin.NoRoute)):
-		return command.NotMet("this host's scheduler runs an earlier release: restart it with this one, and run the command again")
 	case err != nil:
 		return command.Advise(errcode.New(errcode.Unavailable, fmt.Sprintf("this host's %s does not respond: %v", role, err)),
 			"systemctl restart flotilla-"+role+", and run the command again")

@@ -71,16 +71,10 @@ func printRegions(w io.Writer, keys command.RegionKeys, list []*admin.Region) {
 }
 
 // regionSize formats a region's size and number of keys, which are unknown until its leader has
-// measured it. Earlier releases round the size up to MiB, and count one key in an empty region.
+// measured it.
 func regionSize(r *admin.Region) (size, keys string) {
-	keys = strconv.FormatUint(r.ApproximateKeys, 10)
-	switch {
-	case r.ApproximateBytes != nil:
-		return units.BytesSize(float64(*r.ApproximateBytes)), keys
-	case r.ApproximateSize == 0:
+	if r.ApproximateBytes == nil {
 		return "-", "-"
-	case r.ApproximateSize == 1:
-		return "≤1MiB", "≤" + keys
 	}
-	return units.BytesSize(float64(r.ApproximateSize << 20)), keys
+	return units.BytesSize(float64(*r.ApproximateBytes)), strconv.FormatUint(r.ApproximateKeys, 10)
 }

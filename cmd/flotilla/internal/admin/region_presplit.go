@@ -119,10 +119,9 @@ func presplit(con *command.Console, f *clusterFlags, wanted kind.Kind, starts []
 }
 
 // splitRegions waits until a region begins at each key, and returns those regions. The scheduler
-// waits only some seconds in one call. Earlier releases do not say whether a split is pending, so
-// the command also asks again after any progress.
+// waits only some seconds in one call.
 func splitRegions(ctx context.Context, api *admin.Client, keys []string) ([]uint64, error) {
-	for exist := 0; ; {
+	for {
 		split, _, err := api.SplitRegions(ctx, keys)
 		if err != nil {
 			return nil, command.StoppedWaiting(ctx, err, fmt.Sprintf("the %d parts are not complete, and not scattered", len(keys)), "the same command again, with a longer --timeout")
@@ -130,11 +129,9 @@ func splitRegions(ctx context.Context, api *admin.Client, keys []string) ([]uint
 		switch {
 		case split.Percent == 100:
 			return split.Regions, nil
-		case split.Why != "", !split.Pending && len(split.Regions) <= exist:
-			why := cmp.Or(split.Why, "flotilla operator list --ended shows a rejection")
-			return nil, command.NotMet(fmt.Sprintf("only %d of %d parts exist: %s", len(split.Regions), len(keys), why))
+		case !split.Pending:
+			return nil, command.NotMet(fmt.Sprintf("only %d of %d parts exist: %s", len(split.Regions), len(keys), split.Why))
 		}
-		exist = len(split.Regions)
 	}
 }
 

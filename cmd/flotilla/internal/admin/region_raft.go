@@ -28,7 +28,7 @@ hibernating region.`,
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				state, raw, err := api.RegionRaft(ctx, ids[0])
 				if err != nil {
-					return explainStoreQuery(err, "the Raft state of a region")
+					return err
 				}
 				return con.PrintResult(&f.Format, raw, func() { printRaft(con, state) })
 			})

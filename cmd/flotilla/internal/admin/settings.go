@@ -57,7 +57,7 @@ files, environment variables and flags until you reset it. See docs/run/settings
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				if len(values) > 0 {
 					if _, err := api.ChangeSettings(ctx, values); err != nil {
-						return cmp.Or(explainOlderScheduler(ctx, api, values), explainFileKey(values), asUsage(err))
+						return cmp.Or(explainFileKey(values), asUsage(err))
 					}
 				}
 				names := func(key string) bool {

@@ -59,21 +59,3 @@ func historyWarning(list []admin.Setting, wanted any) string {
 	return fmt.Sprintf("%s falls from %v to %v: older versions will be deleted in all keyspaces; "+
 		"flotilla keyspace history shortens the history of only one", key.Name, from, to)
 }
-
-// explainOlderScheduler returns an error if values has a key that the scheduler's release cannot
-// store. That scheduler's own error calls the key misspelled.
-func explainOlderScheduler(ctx context.Context, api *admin.Client, values map[string]any) error {
-	for name := range values {
-		key := clusterconfig.Find(name)
-		if key == nil {
-			continue
-		}
-
-		list, _, err := api.Settings(ctx)
-		if err == nil && !slices.ContainsFunc(list, func(s admin.Setting) bool { return s.Key == key.Name }) {
-			return command.Usage(fmt.Errorf("the scheduler runs an earlier release, which cannot store %s: "+
-				"upgrade the cluster, or set the key in the file of each %s", key.Name, key.Role))
-		}
-	}
-	return nil
-}

@@ -64,10 +64,7 @@ func replicasWarning(ctx context.Context, api *admin.Client, wanted int) (string
 	}
 	now, _ := list[at].Value.(float64)
 	if wanted == 0 {
-		configured, known := list[at].Configured.(float64)
-		if !known && list[at].Changed {
-			return fmt.Sprintf("the scheduler's release does not tell to which value %s returns: if it is below %v, replicas of every region are deleted", replicasKey, now), nil
-		}
+		configured, _ := list[at].Configured.(float64)
 		wanted = int(configured)
 	}
 	if wanted == 0 || wanted >= int(now) {

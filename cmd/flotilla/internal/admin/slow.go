@@ -39,7 +39,7 @@ If a store has not responded, the command lists what it knows, and exits with 4.
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				list, err := fetchSlow(ctx, api, q)
 				if err != nil {
-					return explainStoreQuery(err, "slow requests")
+					return err
 				}
 				return cmp.Or(con.PrintResult(&f.Format, list, func() { printSlow(con, list) }), checkAllResponded(list))
 			})
@@ -129,12 +129,4 @@ func shortDuration(seconds float64) time.Duration {
 		unit *= 10
 	}
 	return d.Round(unit)
-}
-
-// explainStoreQuery adds advice to the error of a scheduler that lacks a route.
-func explainStoreQuery(err error, what string) error {
-	if errors.As(err, new(*admin.NoRoute)) {
-		return command.Advise(command.NotMet("the scheduler's release cannot show "+what), "upgrade the schedulers")
-	}
-	return err
 }

@@ -56,7 +56,6 @@ type clusterStatus struct {
 	Warnings  []string         `json:"warnings"` // they do not affect Healthy
 	Backups   health.Backups   `json:"backups,omitzero"`
 
-	// A scheduler of an earlier release has neither of these.
 	Checks []admin.BackupCheck `json:"backup_checks,omitzero"`
 	Apps   []admin.App         `json:"apps,omitzero"`
 
@@ -65,12 +64,12 @@ type clusterStatus struct {
 
 	Unknown []string `json:"unknown,omitempty"` // which of these could not be fetched, and why
 
-	// As in admin.Findings. A scheduler of an earlier release has none.
+	// As in admin.Findings.
 	Survives []admin.Survival `json:"survives,omitzero"`
 	Findings []admin.Finding  `json:"findings,omitzero"`
 	Omitted  int              `json:"omitted_findings,omitzero"`
 
-	list *admin.Findings // where they come from
+	list admin.Findings // where they come from
 
 	onlyGatewaysDown bool // the cluster would be healthy if a gateway ran
 }
@@ -201,9 +200,8 @@ func (f *statusFlags) inspect(ctx context.Context, s *scheduler.Client) (*cluste
 		return nil, err
 	}
 	status := newStatus(s.ClusterID(), is, report, regions)
-	if status.list = findings; findings != nil {
-		status.Survives, status.Findings, status.Omitted = findings.Survives, findings.Findings, findings.Omitted
-	}
+	status.list = *findings
+	status.Survives, status.Findings, status.Omitted = findings.Survives, findings.Findings, findings.Omitted
 	status.addReleases(stores)
 	status.Level = level
 	status.Older = append([]uint64{}, kind.Below(kind.Level, stores)...)
@@ -313,35 +311,14 @@ func (s *clusterStatus) print(w io.Writer) error {
 	for _, text := range s.Unknown {
 		fmt.Fprintln(w, text)
 	}
-	if s.list != nil {
-		printSurvives(w, s.Survives)
-		printApps(w, s.Apps)
-		printFindings(w, s.list)
-	} else {
-		s.printWarnings(w)
-	}
+	printSurvives(w, s.Survives)
+	printApps(w, s.Apps)
+	printFindings(w, &s.list)
 	if len(s.Marked) > 0 {
 		fmt.Fprintln(w)
 		s.printMarked(w)
 	}
 	return nil
-}
-
-// downWords completes a sentence about a store that is down.
-var downWords = map[health.StoreState]string{
-	health.Silent: "does not answer", health.Disconnected: "does not answer", health.Stopping: "has stopped",
-}
-
-// printWarnings prints what a scheduler without findings says in its health report.
-func (s *clusterStatus) printWarnings(w io.Writer) {
-	for i := range s.Stores {
-		if x := &s.Stores[i]; x.Repair != "" {
-			fmt.Fprintf(w, "store %d %s: %s.\n", x.ID, downWords[x.judged], x.Repair)
-		}
-	}
-	for _, text := range s.Warnings {
-		fmt.Fprintf(w, "warning: %s\n", text)
-	}
 }
 
 // describe returns the store's state for the table.

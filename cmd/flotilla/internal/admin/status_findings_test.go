@@ -25,7 +25,7 @@ func TestSurvives(t *testing.T) {
 
 func TestCheckFailsForAStoppedKeyspace(t *testing.T) {
 	for _, stopped := range []bool{false, true} {
-		list := &admin.Findings{Healthy: !stopped, Findings: []admin.Finding{{Code: "etcd-keyspace-unserved"}}}
+		list := admin.Findings{Healthy: !stopped, Findings: []admin.Finding{{Code: "etcd-keyspace-unserved"}}}
 		s := &clusterStatus{Healthy: true, Findings: list.Findings, list: list}
 		s.addFaultsOfFindings()
 		require.Equal(t, stopped, s.check(false) != nil)
@@ -45,7 +45,7 @@ func TestCheckFailsBesideACriticalFinding(t *testing.T) {
 		"no gateway, 0.6.0":      {admin.Findings{Findings: []admin.Finding{gateways}, Healthy: true}, true},
 		"a full keyspace, 0.6.0": {admin.Findings{Findings: []admin.Finding{full}, Healthy: true}, false},
 	} {
-		s := &clusterStatus{Healthy: true, Findings: c.list.Findings, list: &c.list}
+		s := &clusterStatus{Healthy: true, Findings: c.list.Findings, list: c.list}
 		s.addFaultsOfFindings()
 		require.Equal(t, c.list.Healthy, s.Healthy, name)
 		require.Error(t, s.check(false), name)

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -19,7 +18,7 @@ func (f *statusFlags) addReports(ctx context.Context, s *scheduler.Client, statu
 	ctx, cancel := context.WithTimeout(ctx, reportsTimeout)
 	defer cancel()
 	fetch := func(what string, get func(*admin.Client) error) {
-		if err := f.AtLeader(ctx, s, get); err != nil && !errors.As(err, new(*admin.NoRoute)) {
+		if err := f.AtLeader(ctx, s, get); err != nil {
 			status.Unknown = append(status.Unknown, fmt.Sprintf("%s are unknown: %v", what, err))
 		}
 	}

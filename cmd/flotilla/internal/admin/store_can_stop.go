@@ -2,10 +2,8 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"net/http"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/spf13/cobra"
@@ -13,7 +11,6 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/hosts/canstop"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 func storeCanStop(con *command.Console) *cobra.Command {
@@ -36,17 +33,13 @@ have caught up and reach each other.`,
 	return c
 }
 
-func checkStore(ctx context.Context, s *scheduler.Client, api *admin.Client, store string) (v canstop.Verdict, err error) {
+func checkStore(ctx context.Context, api *admin.Client, store string) (v canstop.Verdict, err error) {
 	id, err := findStore(ctx, api, store)
 	if err != nil {
 		return v, err
 	}
 
-	_, err = api.Do(ctx, http.MethodGet, fmt.Sprint("/pd/api/v1/flotilla/can-stop/", id), nil, &v)
-	if errors.As(err, new(*admin.NoRoute)) {
-		v, err = checkStoreWithOlderScheduler(ctx, s, api, id)
-	}
-	return v, explainStoreQuery(err, "whether a store can stop")
+	return checkStoreWith(ctx, api, id, nil)
 }
 
 // findStore returns the store with an id or an address. A store may have taken over the address of

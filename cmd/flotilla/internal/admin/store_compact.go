@@ -54,8 +54,6 @@ func compact(ctx context.Context, con *command.Console, f *clusterFlags, api *ad
 		broken  *net.OpError
 	)
 	switch {
-	case errors.As(err, new(*admin.NoRoute)):
-		return command.Advise(command.NotMet(fmt.Sprintf("store %d runs a release that cannot compact on request", store)), "upgrade the store first")
 	case errors.As(err, &refused) && refused.StatusCode == http.StatusInsufficientStorage:
 		return command.Advise(command.NotMet(refused.Message), "delete a range, free other space on that disk, or enlarge it")
 	case errors.As(err, &refused) && refused.StatusCode == http.StatusForbidden:

@@ -169,7 +169,7 @@ func diskUsage(s *admin.Store) (size, room string) {
 }
 
 // unknownRelease explains a missing release.
-const unknownRelease = "A release is unknown if the process, or the scheduler that leads, is too old to report it."
+const unknownRelease = "A release is unknown if the store is too old to report it."
 
 // storeRelease returns a store's release. Earlier releases report only their commit.
 func storeRelease(s *admin.Store) string {

@@ -73,7 +73,7 @@ docs/run/balance.md#watch-or-cancel-a-transfer.`,
 func (f *transfersFlags) fetch(learn bool) (list *admin.Transfers, raw json.RawMessage, err error) {
 	err = f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 		if list, raw, err = api.Transfers(ctx, f.most); err != nil || !learn {
-			return explainTransferError(err)
+			return asUsage(err)
 		}
 		members, _, err := api.Members(ctx)
 		if err != nil {

@@ -26,7 +26,7 @@ A repair or a plan that still needs the replica begins again.`,
 			return f.WithAPI(func(ctx context.Context, api *admin.Client) error {
 				done, raw, err := api.CancelTransfer(ctx, region[0])
 				if err != nil {
-					return explainTransferError(err)
+					return asUsage(err)
 				}
 				err = con.PrintResult(&f.Format, raw, func() {
 					for _, store := range done.Stores {

@@ -42,7 +42,7 @@ until --reset. They also apply to repairs. See docs/run/balance.md#limit-transfe
 					list, raw, err = api.TransferLimits(ctx)
 				}
 				if err != nil {
-					return explainTransferError(err)
+					return asUsage(err)
 				}
 				if req.Store == 0 {
 					return con.PrintResult(&f.Format, raw, func() { printTransferLimits(con.Out, list) })

@@ -189,7 +189,7 @@ func (u *undoCommand) recordEvent(j *undo.Job) {
 		_, err := api.Do(ctx, http.MethodPost, "/pd/api/v1/flotilla/events/undo", event, nil)
 		return err
 	})
-	if err != nil && command.ExitCode(err) != command.ExitDenied && !errors.As(err, new(*admin.NoRoute)) {
+	if err != nil && command.ExitCode(err) != command.ExitDenied {
 		u.progress.Notef("the audit log may lack this undo: %v", err)
 	}
 }

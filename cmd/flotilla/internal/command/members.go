@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"io"
@@ -23,9 +22,9 @@ type Member struct {
 	ClientURL string `json:"client_url"`
 	PeerURL   string `json:"peer_url"`
 	Leader    bool   `json:"leader"`
-	State     string `json:"state"` // up, down, joining, or unknown if the leader's release cannot tell
+	State     string `json:"state"` // up, down or joining
 	Priority  int32  `json:"priority"`
-	Release   string `json:"release,omitempty"` // empty if it is down, or if it or the leader is too old to tell
+	Release   string `json:"release,omitempty"` // empty if it is down
 	Zone      string `json:"zone,omitempty"`    // likewise, or if it has none
 }
 
@@ -43,7 +42,7 @@ func (f *Cluster) FetchMembers(ctx context.Context, s *scheduler.Client) (member
 
 // ReadMembers returns the members as one of them sees them.
 func ReadMembers(ctx context.Context, api *admin.Client) (members []Member, err error) {
-	list, raw, err := api.Members(ctx)
+	list, _, err := api.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -66,8 +65,6 @@ func ReadMembers(ctx context.Context, api *admin.Client) (members []Member, err 
 			line.State = "joining"
 		case slices.ContainsFunc(health, func(h admin.MemberHealth) bool { return h.MemberID == m.MemberID && h.Health }):
 			line.State = "up"
-		case !bytes.Contains(raw, []byte(`"leader_priority"`)): // such a release calls every follower unhealthy
-			line.State = "unknown"
 		}
 		members = append(members, line)
 	}

@@ -33,7 +33,7 @@ func CheckServing(ctx context.Context, s *scheduler.Client) error {
 }
 
 // NoteRole remarks that the cluster serves no application, for a command whose output suggests that it
-// does. It ignores errors, because a scheduler of an earlier release has no roles.
+// does. It ignores errors, because the remark must not make that command fail.
 func NoteRole(ctx context.Context, con *Console, api *admin.Client) {
 	switch shown, _, err := api.Standby(ctx); {
 	case err != nil, shown.Role == admin.RoleServing:

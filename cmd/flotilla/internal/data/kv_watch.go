@@ -137,13 +137,10 @@ func (w *watcher) recordedSince(ctx context.Context, s *scheduler.Client) client
 	var feeds struct {
 		Since uint64 `json:"since,string"`
 	}
-	err := w.AtLeader(ctx, s, func(api *admin.Client) error {
+	_ = w.AtLeader(ctx, s, func(api *admin.Client) error { // an error leaves 0
 		_, err := api.Do(ctx, http.MethodGet, "/pd/api/v1/flotilla/feeds", nil, &feeds)
 		return err
 	})
-	if errors.As(err, new(*admin.NoRoute)) {
-		feeds.Since, _ = s.EnableFeeds(ctx) // an earlier release has only this, which needs a store's role with TLS
-	}
 	return client.Timestamp(feeds.Since)
 }
 

@@ -111,8 +111,6 @@ func requestEnd(f *kvFlags, start uint64, req admin.EndRequest) (e *admin.Ending
 	})
 	var refused *admin.Error
 	switch {
-	case errors.As(err, new(*admin.NoRoute)):
-		err = command.Advise(command.NotMet("the scheduler's release cannot end a transaction"), "upgrade the schedulers")
 	case errors.As(err, &refused) && refused.StatusCode == http.StatusNotFound:
 		err = command.Advise(err, "flotilla txn locks; the transaction may have ended meanwhile")
 	case refused != nil && refused.StatusCode == http.StatusConflict && !req.DryRun:

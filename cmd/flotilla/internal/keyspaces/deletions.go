@@ -30,8 +30,7 @@ previous values, are never divided. See docs/run/etcd.md#delete-a-large-prefix.`
 
 		p.WaitLong(c, changeTimeout)
 		return p.send(func(api *keyspaceadmin.Client, ctx context.Context) (*keyspaceadmin.Keyspace, json.RawMessage, error) {
-			k, raw, err := api.SetDeletions(ctx, args[0], keyspaceadmin.DeletionsRequest{Divide: divide})
-			return k, raw, explainNewRoute(err)
+			return api.SetDeletions(ctx, args[0], keyspaceadmin.DeletionsRequest{Divide: divide})
 		}, p.printDeletions)
 	}
 	return c

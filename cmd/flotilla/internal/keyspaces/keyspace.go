@@ -147,21 +147,10 @@ func (p *commands) noteUnconfirmed(stores []uint64) {
 	}
 }
 
-// explainNewRoute is for a route that schedulers with keyspaces may still lack.
-func explainNewRoute(err error) error {
-	if errors.As(err, new(*admin.NoRoute)) {
-		return command.Advise(command.NotMet("nothing was changed, because the scheduler runs 0.5.0 or an earlier release"),
-			"upgrade the schedulers, the stores and the gateways first")
-	}
-	return err
-}
-
 // explain adds advice to a rejection, or traces it to the command line.
 func explain(err error) error {
 	var refused *admin.Error
 	switch {
-	case errors.As(err, new(*admin.NoRoute)):
-		return command.Advise(command.NotMet("the scheduler's release does not know keyspaces"), "upgrade the schedulers and the stores")
 	case !errors.As(err, &refused):
 	case refused.StatusCode == http.StatusBadRequest:
 		return command.Usage(errors.New(refused.Message))

@@ -109,7 +109,7 @@ func (p *commands) upgradeFormat(r *upgradeJSON) error {
 			return err
 		})
 		if err != nil {
-			return explainNewRoute(err)
+			return err
 		}
 
 		r.Changed, err = etcdstore.Upgrade(ctx, c)

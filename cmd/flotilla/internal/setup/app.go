@@ -2,7 +2,6 @@ package setup
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -44,16 +43,6 @@ type appCommand struct {
 func (a *appCommand) addChangeFlags(c *cobra.Command) {
 	a.Add(c)
 	a.SetDefaultTimeout(c, time.Minute)
-}
-
-// withAPI is like WithAPI, and explains the error of an older scheduler.
-func (a *appCommand) withAPI(do func(context.Context, *admin.Client) error) error {
-	err := a.WithAPI(do)
-	if errors.As(err, new(*admin.NoRoute)) {
-		return notMet("the scheduler's release does not know applications and their ports: " +
-			"upgrade the cluster, or use the flotilla command of its release")
-	}
-	return err
 }
 
 // usesTLS reports whether the cluster's users have certificates. Those of flotilla dev have none.

@@ -103,7 +103,7 @@ func (a *appAdd) run(name string) error {
 			return err
 		}
 	}
-	if err := a.withAPI(a.register); err != nil {
+	if err := a.WithAPI(a.register); err != nil {
 		if a.hasFolder() {
 			err = errors.Join(err, os.RemoveAll(a.result.ClientDir))
 		}
@@ -133,7 +133,7 @@ func (a *appAdd) writeFolder(name string) (err error) {
 	}
 
 	var access *accessadmin.Access
-	if err := a.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+	if err := a.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
 		if err := a.checkServing(ctx, api); err != nil { // a revoked folder is about to be replaced
 			return err
 		}

@@ -60,7 +60,7 @@ demoted or a standby.`,
 
 			var why string
 			if err := a.retries(deadline).Do(ctx, func() error {
-				return a.withAPI(func(ctx context.Context, api *admin.Client) (err error) {
+				return a.WithAPI(func(ctx context.Context, api *admin.Client) (err error) {
 					why, err = whyNoChanges(ctx, api, *hasFollower)
 					return err
 				})
@@ -75,7 +75,7 @@ demoted or a standby.`,
 			// A mistake in one application must not keep the others from being created.
 			var failures []error
 			for _, app := range apps {
-				err := a.retries(deadline).Do(ctx, func() error { return a.withAPI(app.ensure) })
+				err := a.retries(deadline).Do(ctx, func() error { return a.WithAPI(app.ensure) })
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}

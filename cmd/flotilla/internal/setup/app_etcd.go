@@ -18,7 +18,7 @@ const (
 )
 
 // preparePort keeps a new keyspace from inheriting a port, at which the clients of an earlier one may
-// still call. It also finds an older scheduler before the keyspace exists.
+// still call.
 func (a *appAdd) preparePort(ctx context.Context, api *admin.Client) error {
 	if !a.etcd || a.existing != "" {
 		return nil

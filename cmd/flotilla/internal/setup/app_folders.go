@@ -47,7 +47,7 @@ func (a *appFolders) run() (err error) {
 	}
 
 	a.written = []appJSON{}
-	if err := a.withAPI(a.writeAll); err != nil {
+	if err := a.WithAPI(a.writeAll); err != nil {
 		for _, app := range a.written { // the next run would not name them
 			a.con.Notef("wrote %s", a.dir.path(app.User))
 		}

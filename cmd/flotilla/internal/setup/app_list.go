@@ -21,7 +21,7 @@ func appListCommand(con *command.Console) *cobra.Command {
 gateways serve them. While permissions are on, only administrators see other users.`,
 		Example: "  flotilla app list",
 		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return a.withAPI(a.list) },
+		RunE:    func(*cobra.Command, []string) error { return a.WithAPI(a.list) },
 	}
 	a.Add(c)
 	return c
@@ -66,7 +66,7 @@ func appShowCommand(con *command.Console) *cobra.Command {
   flotilla app show kube -o json | jq -r '.apps[0].endpoints | join(",")'`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			return a.withAPI(func(ctx context.Context, api *admin.Client) error { return a.show(ctx, api, args[0]) })
+			return a.WithAPI(func(ctx context.Context, api *admin.Client) error { return a.show(ctx, api, args[0]) })
 		},
 	}
 	a.Add(c)

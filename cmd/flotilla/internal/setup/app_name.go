@@ -104,13 +104,8 @@ func (a *appAdd) claimName(ctx context.Context, api *accessadmin.Client, revisio
 		return err
 	}
 
-	var access *accessadmin.Access
-	if revision == 0 { // the scheduler's release has no conditions
-		access, _, err = api.AdmitOnly(ctx, certificate)
-	} else {
-		others.Precaution = true
-		access, _, err = api.Revoke(ctx, accessadmin.Request{Users: []accessadmin.RevokedUser{others}, IfRevision: revision})
-	}
+	others.Precaution = true
+	access, _, err := api.Revoke(ctx, accessadmin.Request{Users: []accessadmin.RevokedUser{others}, IfRevision: revision})
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (a *appRekey) run(name string) (err error) {
 
 	// Each call has its own time-out, so that the time for the user's answer does not count.
 	a.result.User = name
-	if err := a.withAPI(a.plan); err != nil {
+	if err := a.WithAPI(a.plan); err != nil {
 		return err
 	}
 	if !a.yes {
@@ -79,7 +79,7 @@ func (a *appRekey) run(name string) (err error) {
 	if err := a.writeKey(); err != nil {
 		return err
 	}
-	if err := a.withAPI(a.revokeOthers); err != nil {
+	if err := a.WithAPI(a.revokeOthers); err != nil {
 		return err
 	}
 	a.noteRole(a.role)

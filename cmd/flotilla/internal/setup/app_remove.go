@@ -65,13 +65,13 @@ func (a *appRemove) run(name string) error {
 
 	// Each call has its own time-out, so that the time for the user's answer does not count.
 	a.request.Name = name
-	if err := a.withAPI(a.plan); err != nil {
+	if err := a.WithAPI(a.plan); err != nil {
 		return err
 	}
 	if err := a.confirm(); err != nil {
 		return err
 	}
-	if err := a.withAPI(a.remove); err != nil {
+	if err := a.WithAPI(a.remove); err != nil {
 		return err
 	}
 

@@ -2,7 +2,6 @@ package setup
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -13,13 +12,9 @@ import (
 // clusterRole says whether a cluster serves applications. The zero value is a cluster that does.
 type clusterRole struct{ admin.Standby }
 
-// readRole also accepts a scheduler whose release has no roles.
 func readRole(ctx context.Context, api *admin.Client) (clusterRole, error) {
 	s, _, err := api.Standby(ctx)
-	switch {
-	case errors.As(err, new(*admin.NoRoute)):
-		return clusterRole{}, nil
-	case err != nil:
+	if err != nil {
 		return clusterRole{}, err
 	}
 	return clusterRole{*s}, nil

@@ -19,11 +19,10 @@ func TestEnsureChangesOnlyAClusterThatServes(t *testing.T) {
 		promoted = `{"role": "serving", "since": "2026-01-31T09:43:35Z"}`
 	)
 	for _, c := range []struct {
-		role, keyspaces string // an empty role is a scheduler without the route
+		role, keyspaces string
 		hasFollower     bool
 		why             string
 	}{
-		{"", unused, false, ""},
 		{`{"role": "serving"}`, unused, false, ""},
 		{`{"role": "serving"}`, unused, true, "about to become a standby"},
 		{`{"role": "serving"}`, used, true, ""},
@@ -34,13 +33,10 @@ func TestEnsureChangesOnlyAClusterThatServes(t *testing.T) {
 	} {
 		api := admin.NewClient("http://scheduler", func(r *http.Request) (*http.Response, error) {
 			w := httptest.NewRecorder()
-			switch {
-			case !strings.HasSuffix(r.URL.Path, "/standby"):
-				fmt.Fprint(w, c.keyspaces)
-			case c.role == "":
-				http.NotFound(w, r)
-			default:
+			if strings.HasSuffix(r.URL.Path, "/standby") {
 				fmt.Fprint(w, c.role)
+			} else {
+				fmt.Fprint(w, c.keyspaces)
 			}
 			return w.Result(), nil
 		})

@@ -141,7 +141,6 @@ func TestFlagsAreQuotedForAShell(t *testing.T) {
 type fake struct {
 	*httptest.Server
 	frozen  atomic.Bool
-	old     atomic.Bool // of a release without the console
 	cutOff  atomic.Bool // from the leader
 	changes atomic.Int32
 }
@@ -159,8 +158,6 @@ func fakes(t *testing.T) (first, second *fake, b *tab) {
 			switch {
 			case f.frozen.Load():
 				<-r.Context().Done()
-			case f.old.Load() && r.URL.Path == infoPath:
-				http.NotFound(w, r)
 			case r.URL.Path == "/pd/api/v1/members":
 				fmt.Fprintf(w, `{"header": {"cluster_id": 7}, "members": [{"client_urls": [%q]}, {"client_urls": [%q]}]}`, first.URL, second.URL)
 			case f.cutOff.Load():
@@ -230,16 +227,6 @@ func TestAMemberThatCannotForwardIsReplaced(t *testing.T) {
 	b.open()
 	first.cutOff.Store(true)
 	require.Eventually(t, func() bool { return strings.HasPrefix(b.ask("GET", b.base+"/pd/api/x", ""), "200 second") }, time.Minute, 50*time.Millisecond)
-}
-
-func TestAMemberWithoutTheConsoleIsNotChosen(t *testing.T) {
-	first, second, _ := fakes(t)
-	first.old.Store(true)
-	m := &members{client: network.HTTPClient(nil), scheme: "http", given: []string{hostOf(first.URL)}, cluster: 7}
-	require.Error(t, m.check(t.Context(), nil))
-	m.given = append(m.given, hostOf(second.URL))
-	require.Eventually(t, func() bool { return m.check(t.Context(), nil) == nil }, time.Minute, time.Millisecond)
-	require.Equal(t, hostOf(second.URL), m.current().addr)
 }
 
 func TestAChangeIsNotSentTwice(t *testing.T) {

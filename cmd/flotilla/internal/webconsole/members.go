@@ -95,8 +95,7 @@ func (m *members) check(ctx context.Context, suspect *member) error {
 	return nil
 }
 
-// first asks all addresses at once, and returns the first one that lists the members and has the
-// console.
+// first asks all addresses at once, and returns the first one that lists the members.
 func (m *members) first(ctx context.Context, addrs []string) (addr string, list *admin.Members, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -109,9 +108,6 @@ func (m *members) first(ctx context.Context, addrs []string) (addr string, list 
 	for _, addr := range addrs {
 		go func() {
 			list, err := m.list(ctx, addr)
-			if err == nil {
-				err = m.requireConsole(ctx, addr)
-			}
 			results <- result{addr, list, err}
 		}()
 	}
@@ -143,25 +139,6 @@ func (m *members) list(ctx context.Context, addr string) (*admin.Members, error)
 		return nil, err
 	}
 	return list, nil
-}
-
-// requireConsole fails if a member is of a release without the console.
-func (m *members) requireConsole(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodHead, m.scheme+"://"+addr+infoPath, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := m.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusNotFound {
-		return command.NotMet(fmt.Sprintf("the scheduler at %s is of a release without the console: upgrade the schedulers", addr))
-	}
-	return nil
 }
 
 func (m *members) learn(list *admin.Members) {
