@@ -21,6 +21,6 @@ func TestNamesOfMethodsArePinned(t *testing.T) {
 
 // kvproto's messages come from an older generator, and reflection resolves them only on request.
 func TestReflectionCanDescribeTheService(t *testing.T) {
-	file := protodesc.ToFileDescriptorProto(File_internal_schedulerpb_scheduler_proto)
+	file := protodesc.ToFileDescriptorProto(File_internal_pb_schedulerpb_scheduler_proto)
 	require.Equal(t, ".pdpb.GetClusterConfigRequest", file.Service[0].Method[0].GetInputType())
 }
