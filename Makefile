@@ -151,8 +151,7 @@ proto: ## generate the Go code of our .proto files (needs protoc)
 	$(GO) build -o bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
 	@protoc --plugin=bin/protoc-gen-go $(PROTO_IMPORTS) --go_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go_opt=M%) $(PROTO_FILES)
 	GOBIN=$(CURDIR)/bin $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2
-	@protoc --plugin=bin/protoc-gen-go-grpc $(PROTO_IMPORTS) --go-grpc_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go-grpc_opt=M%) \
-		$(PROTO_FILES)
+	@protoc --plugin=bin/protoc-gen-go-grpc $(PROTO_IMPORTS) --go-grpc_out=module=$(MODULE):. $(PROTO_PACKAGES:%=--go-grpc_opt=M%) $(PROTO_FILES)
 
 # The console's built files are committed, so only these targets need Node.js.
 CONSOLE_DIST := scheduler/internal/console/dist

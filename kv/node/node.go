@@ -380,7 +380,7 @@ func (n *Node) serve() error {
 		Txn:         n.txn,
 		Room:        room,
 		Raft:        n.store,
-		LostStore:   &n.fence,
+		LostStore:   n.fence.Lost,
 		Snapshots:   n.store,
 		Admit:       n.kind.AdmitRequest,
 		Split:       n.splitRegion,

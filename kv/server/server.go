@@ -157,7 +157,7 @@ type Options struct {
 	Metrics   prometheus.Registerer
 
 	// LostStore, if set, reports whether a store was declared lost. Its Raft messages are rejected.
-	LostStore interface{ Lost(store uint64) bool }
+	LostStore func(store uint64) bool
 }
 
 // Server implements tikvpb.Tikv. Methods that it does not offer answer Unimplemented.

@@ -12,7 +12,7 @@ import (
 var errDeclaredLost = status.Error(codes.PermissionDenied, "raft stream: the sender was declared lost in a recovery")
 
 func (r *Receiver) checkLost(store uint64) error {
-	if r.o.Lost != nil && r.o.Lost.Lost(store) {
+	if r.o.Lost != nil && r.o.Lost(store) {
 		r.metrics.refused.Inc()
 		return errDeclaredLost
 	}

@@ -37,8 +37,7 @@ type ReceiverOptions struct {
 	Metrics            prometheus.Registerer
 
 	// Lost, if set, reports whether a recovery has declared a store lost. It must not block.
-	// It is not a function, because the options must stay comparable.
-	Lost interface{ Lost(store uint64) bool }
+	Lost func(store uint64) bool
 }
 
 // Receiver serves the streams of other stores.
