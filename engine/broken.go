@@ -20,5 +20,6 @@ func (it brokenIterator) Next() bool             { return false }
 func (it brokenIterator) Key() []byte            { return nil }
 func (it brokenIterator) Value() ([]byte, error) { return nil, it.err }
 func (it brokenIterator) ValueLen() (int, error) { return 0, it.err }
+func (it brokenIterator) SetBounds(_, _ []byte)  {}
 func (it brokenIterator) Err() error             { return it.err }
 func (it brokenIterator) Close() error           { return nil }

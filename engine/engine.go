@@ -35,7 +35,32 @@ type Engine interface {
 	// disturbed. It ends at a sequence number that DurableSeq later covers.
 	DeleteRange(cf CF, from, to []byte) (seq uint64, err error)
 
-	// Limits returns the limits of one batch.
+	// IngestRange replaces the contents of [from, to) of a family with new rows, which it
+	// writes as tables instead of batches; an empty to is the end of the family. next yields the
+	// rows in ascending order, then io.EOF; its slices are valid until it is called again. Any
+	// other error of next ends the ingestion and changes nothing. No other caller may write in
+	// the range meanwhile. Concurrent snapshots are not disturbed.
+	//
+	// It may be interrupted anywhere and repeated. Its effect never becomes durable before
+	// earlier batches, and it ends at a sequence number that DurableSeq covers later.
+	// Without Limits.CanIngest, it returns errors.ErrUnsupported.
+	IngestRange(ctx context.Context, cf CF, from, to []byte,
+		next func() (key, value []byte, err error)) (seq uint64, err error)
+
+	// DiscardRange removes the rows in [from, to) of a family without reading them; an
+	// empty to is the end of the family. The removal is durable at once, possibly before
+	// earlier batches, and affects open snapshots. Use it only for rows that are no longer
+	// needed. Without Limits.CanDiscard, it returns errors.ErrUnsupported.
+	DiscardRange(cf CF, from, to []byte) error
+
+	// Compact gives back the space of the rows that were deleted before the call and that no
+	// open snapshot shows, also of those that are still in memtables, and returns when that is
+	// done. It never fills the disk: a compaction whose output does not fit is not started, or is
+	// given up in time. If that left work undone, it returns a *NoRoom, and the engine stays usable.
+	// An engine without files returns errors.ErrUnsupported.
+	Compact(ctx context.Context) error
+
+	// Limits returns the limits of one batch, and what the engine can do with ranges.
 	Limits() Limits
 
 	// Stats returns figures for metrics. It is cheap.
@@ -51,11 +76,14 @@ type Engine interface {
 	Close() error
 }
 
-// Limits of one batch. A batch at or under all of them is never ErrBatchTooLarge.
+// Limits of an engine. A batch at or under all of the sizes is never ErrBatchTooLarge.
 type Limits struct {
 	BatchBytes int // sum of key and value lengths
 	BatchOps   int
 	KeyBytes   int // length of a single key
+
+	CanIngest  bool // IngestRange is supported
+	CanDiscard bool // DiscardRange is supported
 }
 
 // Stats of an engine since it was opened.
@@ -119,6 +147,11 @@ type Iterator interface {
 	Value() ([]byte, error)
 	// ValueLen returns the length of the value, without reading a value file.
 	ValueLen() (int, error)
+	// SetBounds replaces IterOptions.Lower and Upper by copies of its arguments, and leaves the
+	// iterator unpositioned. A seek steps over deleted rows until it finds a live one or reaches
+	// a bound, so a reader of single keys needs narrow bounds for each. Setting them costs less
+	// than a new iterator.
+	SetBounds(lower, upper []byte)
 	// Err returns the failure that ended the iteration, nil at a clean end.
 	Err() error
 	Close() error

@@ -1,10 +1,6 @@
 package engine
 
-import (
-	"errors"
-
-	"github.com/flotillakv/flotilla/internal/enginehook"
-)
+import "errors"
 
 // Follower keeps the rows of one column family in memory, beside the engine. Several
 // goroutines may call it at once, each about keys that no other one writes meanwhile.
@@ -25,11 +21,11 @@ type Follower interface {
 // the family's existing rows.
 func Follow(e Engine, cf CF, f Follower) Engine {
 	n := &notifier{cf, f}
-	hooks := enginehook.Hooks[*Batch, CF]{AfterWrite: n.afterWrite, AfterRange: n.afterRange}
+	hooks := Hooks{AfterWrite: n.afterWrite, AfterRange: n.afterRange}
 	if k, ok := f.(knower); ok {
 		hooks.BeforeWrite = func(b *Batch) *Batch { return withoutPassing(b, cf, k) }
 	}
-	return enginehook.Wrap(e, hooks)
+	return Wrap(e, hooks)
 }
 
 // notifier passes the changes of one family to its follower.

@@ -1,7 +1,6 @@
 package engine_test
 
 import (
-	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -39,7 +38,7 @@ func TestAFollowerKnowsEveryChange(t *testing.T) {
 			mirror, err := enginetest.NewMirror(e, engine.Lock)
 			require.NoError(t, err)
 			followed := engine.Follow(e, engine.Lock, mirror)
-			ingester, ingests := followed.(engine.RangeIngester)
+			ingests := followed.Limits().CanIngest
 			require.Equal(t, name == "pebbledb", ingests)
 			for range 300 {
 				write(followed)
@@ -51,14 +50,14 @@ func TestAFollowerKnowsEveryChange(t *testing.T) {
 					_, err = followed.DeleteRange(cf, from, to)
 				case kind == 1 && ingests:
 					once := from
-					_, err = ingester.IngestRange(t.Context(), cf, from, to, func() (key, value []byte, err error) {
+					_, err = followed.IngestRange(t.Context(), cf, from, to, func() (key, value []byte, err error) {
 						if key, once = once, nil; key == nil {
 							err = io.EOF
 						}
 						return key, key, err
 					})
 				case kind == 2 && ingests:
-					err = followed.(engine.RangeDiscarder).DiscardRange(cf, from, to)
+					err = followed.DiscardRange(cf, from, to)
 				}
 				require.NoError(t, err)
 				require.NoError(t, mirror.Compare())
@@ -108,18 +107,4 @@ func TestAFollowerKnowsFailedChanges(t *testing.T) {
 	_, err = engine.Follow(halfway{e, failure}, engine.Lock, mirror).DeleteRange(engine.Lock, nil, nil)
 	require.ErrorIs(t, err, failure)
 	require.NoError(t, mirror.Compare())
-}
-
-// compacting is an engine whose Compact returns err.
-type compacting struct {
-	engine.Engine
-	err error
-}
-
-func (e compacting) Compact(context.Context) error { return e.err }
-
-func TestAFollowerDoesNotHideCompact(t *testing.T) {
-	plain, full := memdb.New(memdb.Options{}), &engine.NoRoom{Err: io.ErrShortWrite}
-	require.Equal(t, full, engine.Compact(t.Context(), engine.Follow(compacting{plain, full}, engine.Lock, deafFollower{})))
-	require.Equal(t, errors.ErrUnsupported, engine.Compact(t.Context(), engine.Follow(halfway{Engine: plain}, engine.Lock, deafFollower{})))
 }

@@ -52,7 +52,7 @@ func TestStoreHeartbeatsListTheReplicasThatWereUsed(t *testing.T) {
 			require.True(t, it.Seek([]byte(key(3))))
 			_, err = it.Value()
 			require.NoError(t, err)
-			require.True(t, engine.SetBounds(it, []byte("a"), []byte("b")))
+			it.SetBounds([]byte("a"), []byte("b"))
 			require.False(t, it.Seek([]byte("a")), "a read of an absent key counts too")
 			require.NoError(t, it.Close())
 		})

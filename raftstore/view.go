@@ -127,11 +127,6 @@ func (it *countedIterator) Seek(key []byte) bool {
 	return found
 }
 
-// SetBounds implements engine.BoundsSetter.
-func (it *countedIterator) SetBounds(lower, upper []byte) bool {
-	return engine.SetBounds(it.Iterator, lower, upper)
-}
-
 func (it *countedIterator) Next() bool { return it.count(it.Iterator.Next()) }
 
 func (it *countedIterator) count(ok bool) bool {

@@ -75,7 +75,6 @@ func (m *Manager) Ingest(ctx context.Context, h *Handle, in Install) (seq uint64
 	}
 	defer closeFile()
 	i := &installer{m: m, t: t, in: in, engine: in.Engine, r: r, ends: checked.ends}
-	i.tables, _ = in.Engine.(engine.RangeIngester)
 	i.setLimits()
 	if err := i.run(ctx); err != nil {
 		return 0, err
@@ -89,7 +88,6 @@ type installer struct {
 	t      *transfer
 	in     Install
 	engine engine.Engine
-	tables engine.RangeIngester // nil: batches
 	r      *reader
 	ends   []int64       // where the sections end
 	limits engine.Limits // of a batch without its mark
@@ -147,10 +145,10 @@ func (i *installer) clearRange(ctx context.Context, r engine.Range) error {
 			return err
 		}
 		to, some, err := i.clearStep(engine.Range{CF: r.CF, From: from, To: r.To})
-		if i.tables == nil && errors.As(err, new(*engine.Corrupt)) {
+		if !i.limits.CanIngest && errors.As(err, new(*engine.Corrupt)) {
 			to, err = r.To, nil // the engine may be able to delete rows that it cannot read
 		}
-		if err != nil || !some && i.tables != nil {
+		if err != nil || !some && i.limits.CanIngest {
 			return err
 		}
 		if i.seq, err = i.engine.DeleteRange(r.CF, from, to); err != nil {
@@ -189,7 +187,7 @@ func (i *installer) section(ctx context.Context) error {
 	if i.ends[len(i.r.ranges)-1] <= i.in.Resume {
 		return nil // it survived the crash; nextSection skips it
 	}
-	if i.tables != nil {
+	if i.limits.CanIngest {
 		return i.sectionAsTables(ctx)
 	}
 	// A mark after this offset was written after the range had been cleared.
@@ -265,7 +263,7 @@ func (i *installer) sectionAsTables(ctx context.Context) error {
 		i.moved()
 		return i.r.key, i.r.value, i.m.pacers[Ingesting].Wait(ctx, len(i.r.key)+len(i.r.value))
 	}
-	seq, err := i.tables.IngestRange(ctx, at.CF, at.From, at.To, next)
+	seq, err := i.engine.IngestRange(ctx, at.CF, at.From, at.To, next)
 	if err != nil {
 		return errors.Wrapf(err, "install %s", at.CF)
 	}

@@ -45,6 +45,12 @@ type tabled struct {
 	cutAfter int
 }
 
+func (e *tabled) Limits() engine.Limits {
+	l := e.Engine.Limits()
+	l.CanIngest = true
+	return l
+}
+
 func (e *tabled) IngestRange(_ context.Context, cf engine.CF, from, to []byte,
 	next func() ([]byte, []byte, error),
 ) (uint64, error) {

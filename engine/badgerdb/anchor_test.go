@@ -46,7 +46,7 @@ func TestLevel0AlwaysOverlapsItselfAndADeeperLevel(t *testing.T) {
 			}
 			_, err := e.DeleteRange(engine.Raw, nil, nil)
 			require.NoError(t, err)
-			require.NoError(t, engine.Compact(t.Context(), e))
+			require.NoError(t, e.Compact(t.Context()))
 			requireAnchored(t, e)
 			require.True(t, e.(*badgerdb.Engine).DropsVersions())
 		})
@@ -85,7 +85,7 @@ func TestTablesOfAnEarlierReleaseKeepTheirTombstonesUntilTheyLeaveLevel0(t *test
 func TestAnEarlierReleaseIsCompactedOnRequest(t *testing.T) {
 	e := open(t, earlierRelease(t), small)
 	defer func() { require.NoError(t, e.Close()) }()
-	require.NoError(t, engine.Compact(t.Context(), e))
+	require.NoError(t, e.Compact(t.Context()))
 	require.NotContains(t, e.(*badgerdb.Engine).Dump(), "deleted")
 	require.Empty(t, contents(t, e))
 }

@@ -1,6 +1,11 @@
 package badgerdb
 
-import "github.com/flotillakv/flotilla/engine"
+import (
+	"context"
+	"errors"
+
+	"github.com/flotillakv/flotilla/engine"
+)
 
 // LastSeq implements engine.Engine.
 func (e *Engine) LastSeq() uint64 { return e.last.Load() }
@@ -36,3 +41,11 @@ func (e *Engine) Stats() engine.Stats {
 	}
 	return s
 }
+
+// IngestRange implements engine.Engine. It is not supported.
+func (*Engine) IngestRange(context.Context, engine.CF, []byte, []byte, func() (key, value []byte, err error)) (uint64, error) {
+	return 0, errors.ErrUnsupported
+}
+
+// DiscardRange implements engine.Engine. It is not supported.
+func (*Engine) DiscardRange(engine.CF, []byte, []byte) error { return errors.ErrUnsupported }

@@ -72,14 +72,11 @@ func bounds(buf []byte, cf engine.CF, o engine.IterOptions) (lower, upper []byte
 	}
 }
 
-var _ engine.BoundsSetter = (*iterator)(nil)
-
-// SetBounds implements engine.BoundsSetter. Badger's iterator knows only the family.
-func (it *iterator) SetBounds(lower, upper []byte) bool {
+// SetBounds implements engine.Iterator. Badger's iterator knows only the family.
+func (it *iterator) SetBounds(lower, upper []byte) {
 	it.valid = false
 	o := engine.IterOptions{Lower: lower, Upper: upper, Reverse: it.opts.Reverse}
 	it.opts.Lower, it.opts.Upper = bounds(it.opts.Lower, engine.CF(it.opts.Lower[0]), o)
-	return true
 }
 
 func (it *iterator) First() bool {

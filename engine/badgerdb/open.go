@@ -82,10 +82,7 @@ type Engine struct {
 	watched sync.WaitGroup
 }
 
-var (
-	_ engine.Engine    = (*Engine)(nil)
-	_ engine.Compactor = (*Engine)(nil)
-)
+var _ engine.Engine = (*Engine)(nil)
 
 // Open opens the database in dir, which is made if it does not exist. It returns
 // *engine.Locked when dir is in use and *engine.Foreign when dir holds files that are

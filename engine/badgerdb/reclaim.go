@@ -191,7 +191,7 @@ func (e *Engine) logReclaimed(message string) func() {
 	}
 }
 
-// Compact implements engine.Compactor.
+// Compact implements engine.Engine.
 func (e *Engine) Compact(ctx context.Context) error {
 	if e.opts.ReadOnly {
 		return engine.ErrReadOnly

@@ -158,7 +158,7 @@ func TestAnOpenViewKeepsItsRowsUntilItIsClosed(t *testing.T) {
 	view, before := e.Snapshot(), maps.Clone(rows)
 	deletePrefix(t, e, "m", rows)
 	thin(t, e, rows)
-	require.NoError(t, engine.Compact(t.Context(), e))
+	require.NoError(t, e.Compact(t.Context()))
 	for key, want := range before {
 		value, _, err := view.Get(engine.Raw, []byte(key))
 		require.NoError(t, err)
@@ -166,7 +166,7 @@ func TestAnOpenViewKeepsItsRowsUntilItIsClosed(t *testing.T) {
 	}
 	view.Close()
 	// The tombstones are in the last level now, where no ordinary compaction meets them.
-	require.NoError(t, engine.Compact(t.Context(), e))
+	require.NoError(t, e.Compact(t.Context()))
 	require.Less(t, e.Stats().DiskBytes, mostBytes(rows))
 	require.Equal(t, rows, contents(t, e))
 }
@@ -231,11 +231,11 @@ func TestAFullDiskStartsNoCompactionButDropsDeletedTables(t *testing.T) {
 		write(t, e, &b)
 		delete(rows, key)
 	}
-	require.ErrorAs(t, engine.Compact(t.Context(), e), new(*engine.NoRoom))
+	require.ErrorAs(t, e.Compact(t.Context()), new(*engine.NoRoom))
 
 	deletePrefix(t, e, "a", rows)
 	before := tableBytes(dir)
-	require.NoError(t, engine.Compact(t.Context(), e))
+	require.NoError(t, e.Compact(t.Context()))
 	require.Less(t, tableBytes(dir), before*6/10)
 	require.Equal(t, rows, contents(t, e))
 }
@@ -277,7 +277,7 @@ func TestAFullDiskDropsTablesAlthoughACompactionWaitsForRoom(t *testing.T) {
 		require.NoError(t, e.Rotate())
 	}
 	require.Eventually(t, e.WaitsForRoom, time.Minute, time.Millisecond)
-	require.NoError(t, engine.Compact(t.Context(), e))
+	require.NoError(t, e.Compact(t.Context()))
 	require.Less(t, tableBytes(dir), before/2)
 }
 
@@ -295,7 +295,7 @@ func TestAFullDiskGetsNoTablesFromAttemptsToCompact(t *testing.T) {
 	view.Close()
 	disk.size.Store(tableBytes(dir) + 2<<20)
 	before := e.(*badgerdb.Engine).Tables()
-	require.ErrorAs(t, engine.Compact(t.Context(), e), new(*engine.NoRoom))
+	require.ErrorAs(t, e.Compact(t.Context()), new(*engine.NoRoom))
 	require.Equal(t, before, e.(*badgerdb.Engine).Tables())
 }
 
@@ -328,7 +328,7 @@ func TestCompactBesideWritesFlushesAndClose(t *testing.T) {
 	dir := t.TempDir()
 	e := open(t, dir, eager)
 	var others sync.WaitGroup
-	for _, call := range []func(context.Context) error{e.Flush, e.(engine.Compactor).Compact} {
+	for _, call := range []func(context.Context) error{e.Flush, e.Compact} {
 		others.Go(func() {
 			for call(t.Context()) != engine.ErrClosed {
 				<-time.After(10 * time.Millisecond)
@@ -380,7 +380,7 @@ func TestCloseAtEachStepOfCompact(t *testing.T) {
 			}
 		}
 		disk.asked.Store(&closeAtStep)
-		if err := engine.Compact(t.Context(), e); err != nil {
+		if err := e.Compact(t.Context()); err != nil {
 			require.Equal(t, engine.ErrClosed, err)
 		}
 		if reached = steps.Add(1<<20)-1<<20 >= step; !reached {

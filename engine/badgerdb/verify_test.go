@@ -146,7 +146,7 @@ func TestACompactionOfDamageIsNoticed(t *testing.T) {
 		},
 		"on request": func(t *testing.T, e engine.Engine) error {
 			put(t, e, "key", "")
-			return engine.Compact(t.Context(), e)
+			return e.Compact(t.Context())
 		},
 		"in a flush": func(t *testing.T, e engine.Engine) error {
 			put(t, e, "key", "")

@@ -28,10 +28,7 @@ func testSetBounds(t *testing.T, h Harness) {
 				it := s.Iterator(engine.Raw, old)
 				it.First()
 				lower, upper := []byte(after[0]), []byte(after[1])
-				if !engine.SetBounds(it, lower, upper) {
-					require.NoError(t, it.Close())
-					t.Skip("the engine's iterators have fixed bounds")
-				}
+				it.SetBounds(lower, upper)
 				clear(lower)
 				clear(upper)
 				require.False(t, it.Next(), "the iterator is not positioned")

@@ -26,19 +26,19 @@ func rowsOf(n int, value string) func() (key, value []byte, err error) {
 	}
 }
 
-func ingester(t *testing.T, e engine.Engine) engine.RangeIngester {
+func needIngestion(t *testing.T, e engine.Engine) {
 	t.Helper()
-	i, ok := e.(engine.RangeIngester)
-	if !ok {
+	if !e.Limits().CanIngest {
+		_, err := e.IngestRange(t.Context(), engine.Raw, nil, nil, rowsOf(1, "new"))
+		require.ErrorIs(t, err, errors.ErrUnsupported)
 		t.Skip("this engine takes batches only")
 	}
-	return i
 }
 
 func ingest(t *testing.T, e engine.Engine, cf engine.CF, from, to string, next func() (key, value []byte, err error)) uint64 {
 	t.Helper()
 	before := e.LastSeq()
-	seq, err := ingester(t, e).IngestRange(context.Background(), cf, []byte(from), []byte(to), next)
+	seq, err := e.IngestRange(context.Background(), cf, []byte(from), []byte(to), next)
 	require.NoError(t, err)
 	require.Equal(t, e.LastSeq(), seq)
 	require.GreaterOrEqual(t, seq, before)
@@ -49,7 +49,7 @@ func testIngest(t *testing.T, h Harness) {
 	dir := t.TempDir()
 	e := h.Open(t, dir)
 	defer func() { require.NoError(t, e.Close()) }()
-	ingester(t, e)
+	needIngestion(t, e)
 	manyRows(t, e, engine.Raw, 3000)
 	manyRows(t, e, engine.Default, 10)
 	s := e.Snapshot()
@@ -93,13 +93,13 @@ func testIngest(t *testing.T, h Harness) {
 
 func testIngestThatEndsEarly(t *testing.T, h Harness) {
 	e := h.open(t)
-	i := ingester(t, e)
+	needIngestion(t, e)
 	manyRows(t, e, engine.Raw, 100)
 	last := e.LastSeq()
 	broken := errors.New("no more")
 	for at := range 50 {
 		rows, n := rowsOf(100, "new"), 0
-		_, err := i.IngestRange(t.Context(), engine.Raw, nil, nil, func() ([]byte, []byte, error) {
+		_, err := e.IngestRange(t.Context(), engine.Raw, nil, nil, func() ([]byte, []byte, error) {
 			if n++; n > at {
 				return nil, nil, broken
 			}
@@ -107,9 +107,9 @@ func testIngestThatEndsEarly(t *testing.T, h Harness) {
 		})
 		require.ErrorIs(t, err, broken)
 	}
-	_, err := i.IngestRange(t.Context(), engine.Raw, []byte("0010"), []byte("0020"), rowsOf(100, "new"))
+	_, err := e.IngestRange(t.Context(), engine.Raw, []byte("0010"), []byte("0020"), rowsOf(100, "new"))
 	require.ErrorContains(t, err, "outside")
-	_, err = i.IngestRange(t.Context(), engine.CF(99), nil, nil, rowsOf(1, "new"))
+	_, err = e.IngestRange(t.Context(), engine.CF(99), nil, nil, rowsOf(1, "new"))
 	require.ErrorIs(t, err, engine.ErrUnknownCF)
 	require.Equal(t, last, e.LastSeq())
 	requireValue(t, e, engine.Raw, "0000", "v")
@@ -123,7 +123,7 @@ func testIngestIsNoOvertaking(t *testing.T, h Harness) {
 	for seed := range uint64(12) {
 		dir := t.TempDir()
 		e := h.Open(t, dir)
-		ingester(t, e)
+		needIngestion(t, e)
 		manyRows(t, e, engine.Raw, 200)
 		flush(t, e)
 		put(t, e, engine.Local, "before", "1") // far from the range: nothing else makes it durable

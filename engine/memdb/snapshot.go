@@ -82,10 +82,9 @@ const (
 	after                 // after key
 )
 
-// SetBounds implements engine.BoundsSetter.
-func (it *iterator) SetBounds(lower, upper []byte) bool {
+// SetBounds implements engine.Iterator.
+func (it *iterator) SetBounds(lower, upper []byte) {
 	it.opts.Lower, it.opts.Upper, it.items = bytes.Clone(lower), bytes.Clone(upper), nil
-	return true
 }
 
 func (it *iterator) First() bool {

@@ -15,9 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 )
 
-var _ engine.Compactor = (*Engine)(nil)
-
-// Compact implements engine.Compactor. Up to a twentieth of the value files may remain garbage.
+// Compact implements engine.Engine. Up to a twentieth of the value files may remain garbage.
 // Pebble rewrites no value file in its first minute, so the call may wait that long.
 func (e *Engine) Compact(ctx context.Context) error {
 	if e.opts.ReadOnly {

@@ -9,9 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 )
 
-var _ engine.RangeDiscarder = (*Engine)(nil)
-
-// DiscardRange implements engine.RangeDiscarder: it cuts the range out of the tables.
+// DiscardRange implements engine.Engine: it cuts the range out of the tables.
 // Under a range tombstone a damaged block would stay, until a compaction meets it and
 // cannot go on.
 func (e *Engine) DiscardRange(cf engine.CF, from, to []byte) error {

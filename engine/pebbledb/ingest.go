@@ -23,9 +23,7 @@ const ingestDir = "ingest"
 // compacted side by side.
 const defaultTableBytes = 32 << 20
 
-var _ engine.RangeIngester = (*Engine)(nil)
-
-// IngestRange implements engine.RangeIngester.
+// IngestRange implements engine.Engine.
 //
 // Each table begins with a range tombstone for its part of the range, unless the range
 // is empty: it covers the engine's old rows, but not the rows of its own table. So the

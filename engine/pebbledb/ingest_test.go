@@ -79,7 +79,7 @@ func TestACancelledIngestionIsNoFailure(t *testing.T) {
 		<-ctx.Done()
 	}
 	rows := 0
-	_, err := e.(engine.RangeIngester).IngestRange(ctx, engine.Raw, []byte("x"), []byte("y"), func() (key, value []byte, err error) {
+	_, err := e.IngestRange(ctx, engine.Raw, []byte("x"), []byte("y"), func() (key, value []byte, err error) {
 		if rows++; rows > 1 {
 			err = io.EOF
 		}

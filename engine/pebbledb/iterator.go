@@ -30,12 +30,9 @@ func (s *snapshot) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator 
 	return it
 }
 
-var _ engine.BoundsSetter = (*iterator)(nil)
-
-// SetBounds implements engine.BoundsSetter.
-func (it *iterator) SetBounds(lower, upper []byte) bool {
+// SetBounds implements engine.Iterator.
+func (it *iterator) SetBounds(lower, upper []byte) {
 	it.it.SetBounds(it.stored(lower, upper))
-	return true
 }
 
 // stored returns bounds as pebble takes them, in it.buf. pebble copies them.

@@ -332,7 +332,7 @@ func testDamage(t *testing.T, apart int, files string) {
 	require.NoError(t, it.Close())
 
 	// Once the range is discarded compactions do not meet the damage.
-	require.NoError(t, e.(engine.RangeDiscarder).DiscardRange(engine.Raw, []byte("e"), []byte("f")))
+	require.NoError(t, e.DiscardRange(engine.Raw, []byte("e"), []byte("f")))
 	for range 20 {
 		for _, key := range "abcdefghij" {
 			put(t, e, string(key), value)

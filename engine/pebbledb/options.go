@@ -63,7 +63,7 @@ const (
 func (o Options) memtableSize() int64 { return max(o.MemtableBytes/4, minMemtableBytes) }
 
 // limits are close to badgerdb's, so that a change of engines brings no new limits.
-var limits = engine.Limits{BatchBytes: 16 << 20, BatchOps: 32 << 10, KeyBytes: 16 << 10}
+var limits = engine.Limits{BatchBytes: 16 << 20, BatchOps: 32 << 10, KeyBytes: 16 << 10, CanIngest: true, CanDiscard: true}
 
 // Limits returns the batch limits of an engine with these options.
 func (o Options) Limits() engine.Limits { return limits }

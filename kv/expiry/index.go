@@ -10,7 +10,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/enginehook"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -59,7 +58,7 @@ func (x *Index) Follow(e engine.Engine, possible func() bool) engine.Engine {
 		x.readLater(unread{})
 	}
 
-	return enginehook.Wrap(e, enginehook.Hooks[*engine.Batch, engine.CF]{
+	return engine.Wrap(e, engine.Hooks{
 		AfterWrite: func(b *engine.Batch) { x.applied(b.Ops()) },
 		AfterIngest: func(cf engine.CF, from, to []byte) {
 			if cf == engine.Write && possible() {

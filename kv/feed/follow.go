@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/enginehook"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -15,7 +14,7 @@ import (
 // raise its checkpoint past the commit. Learning early is harmless, because a version is sent only
 // when its commit time is resolved.
 func (b *ChangeBuffer) Follow(e engine.Engine) engine.Engine {
-	return enginehook.Wrap(e, enginehook.Hooks[*engine.Batch, engine.CF]{
+	return engine.Wrap(e, engine.Hooks{
 		BeforeWrite: func(batch *engine.Batch) *engine.Batch {
 			b.record(batch.Ops())
 			return batch

@@ -29,11 +29,11 @@ func TestTablesDropTheQueuesOfTheirRange(t *testing.T) {
 	activate()
 	e := buffer.Follow(withTables{})
 
-	_, err := e.(engine.RangeIngester).IngestRange(t.Context(), engine.Write, a.from, a.to, nil)
+	_, err := e.IngestRange(t.Context(), engine.Write, a.from, a.to, nil)
 	require.NoError(t, err)
 	require.Equal(t, []bool{false, true}, activate())
 
-	require.NoError(t, e.(engine.RangeDiscarder).DiscardRange(engine.Write, b.from, b.to))
+	require.NoError(t, e.DiscardRange(engine.Write, b.from, b.to))
 	require.Equal(t, []bool{true, false}, activate())
 }
 
@@ -92,7 +92,7 @@ func TestQueueActivatedDuringAnIngestionIsDropped(t *testing.T) {
 	e := buffer.Follow(observed{during: func() { require.False(t, buffer.setActive(s, true)) }})
 
 	next := func() (key, value []byte, err error) { return batch.Ops()[0].Key, nil, nil }
-	_, err := e.(engine.RangeIngester).IngestRange(t.Context(), engine.Write, nil, nil, next)
+	_, err := e.IngestRange(t.Context(), engine.Write, nil, nil, next)
 	require.NoError(t, err)
 	require.False(t, s.queue.active)
 	require.Equal(t, uint64(7), buffer.maxCommit.Load())

@@ -55,11 +55,12 @@ func (r *Reader) Close() error {
 // iterator returns the iterator, bounded by the reader's range.
 func (r *Reader) iterator() engine.Iterator { return r.within(r.lower, r.upper) }
 
-// within returns the iterator with new bounds. It replaces one whose bounds cannot be changed.
+// within returns the iterator with new bounds.
 func (r *Reader) within(lower, upper []byte) engine.Iterator {
-	if r.versions == nil || !engine.SetBounds(r.versions, lower, upper) {
-		_ = r.Close() // the reads have reported their errors
+	if r.versions == nil {
 		r.versions = r.view.Iterator(engine.Write, engine.IterOptions{Lower: lower, Upper: upper})
+	} else {
+		r.versions.SetBounds(lower, upper)
 	}
 	return r.versions
 }

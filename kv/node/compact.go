@@ -30,7 +30,7 @@ func (n *Node) compact(ctx context.Context, store uint64) (done server.Compacted
 	began := time.Now()
 	done.BytesBefore = n.engine.Stats().DiskBytes
 	n.log.Info("compacting deleted rows on request", "bytes", done.BytesBefore)
-	err = engine.Compact(ctx, n.engine)
+	err = n.engine.Compact(ctx)
 	done.BytesAfter = n.engine.Stats().DiskBytes
 	line := []any{"bytes_before", done.BytesBefore, "bytes_after", done.BytesAfter, "took", time.Since(began)}
 	if err == nil {

@@ -209,7 +209,7 @@ func TestSweepCostsNothingWithoutExpiredValues(t *testing.T) {
 	require.Equal(t, []int{1, 2, 0}, cost(), "a snapshot may bring any rows")
 }
 
-// ingesting is an engine with the optional interfaces, which change nothing.
+// ingesting is an engine whose ingestions and discards change nothing.
 type ingesting struct{ engine.Engine }
 
 func (ingesting) DiscardRange(engine.CF, []byte, []byte) error { return nil }
@@ -228,7 +228,7 @@ func TestSweepFollowsIngestedRanges(t *testing.T) {
 	s.sweepAll()
 	require.Zero(t, s.asked, "the value only looks like one that has expired")
 
-	_, err = e.(engine.RangeIngester).IngestRange(t.Context(), engine.Raw, []byte("a"), []byte("b"), nil)
+	_, err = e.IngestRange(t.Context(), engine.Raw, []byte("a"), []byte("b"), nil)
 	require.NoError(t, err)
 	s.sweepAll()
 	require.Equal(t, 1, s.asked)

@@ -113,6 +113,11 @@ func (it *steppingIterator) Seek(k []byte) bool {
 }
 func (it *steppingIterator) Close() error { return errors.Join(it.Iterator.Close(), it.past.Close()) }
 
+func (it *steppingIterator) SetBounds(lower, upper []byte) {
+	it.Iterator.SetBounds(lower, upper)
+	it.past.SetBounds(lower, upper)
+}
+
 func (it *steppingIterator) follow(live, past bool) bool {
 	for it.h.steps++; past && (!live || !bytes.Equal(it.past.Key(), it.Key())); past = it.past.Next() {
 		it.h.steps++

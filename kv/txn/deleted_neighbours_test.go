@@ -30,17 +30,6 @@ func (c *askedContext) Err() error {
 	return c.Context.Err()
 }
 
-// fixedBounds is an engine whose iterators are not engine.BoundsSetters.
-type fixedBounds struct{ engine.Engine }
-
-type fixedView struct{ engine.Snapshot }
-
-func (e fixedBounds) Snapshot() engine.Snapshot { return fixedView{e.Engine.Snapshot()} }
-
-func (v fixedView) Iterator(cf engine.CF, o engine.IterOptions) engine.Iterator {
-	return struct{ engine.Iterator }{v.Snapshot.Iterator(cf, o)}
-}
-
 // overtaken is an engine that writes a batch after it has taken a view. An empty range that Badger
 // learns during a scan then does not hold for the view of that scan.
 type overtaken struct {
@@ -58,18 +47,13 @@ func (e overtaken) Snapshot() engine.Snapshot {
 // An engine keeps deleted rows until it compacts them, and a seek steps over them until it finds
 // a live row or reaches its bound.
 func TestRequestsForKeysDoNotPassDeletedNeighbours(t *testing.T) {
-	for _, fixed := range []bool{false, true} {
-		t.Run(fmt.Sprint("badger, fixed bounds ", fixed), func(t *testing.T) {
-			e, err := badgerdb.Open(t.TempDir(), badgerdb.Options{})
-			require.NoError(t, err)
-			if fixed {
-				e = fixedBounds{e}
-			}
-			ctx := &askedContext{Context: t.Context()}
-			// Badger remembers a run of deleted rows, so only the first request that passes it is slow.
-			testDeletedNeighbours(ctx, t, e, 1, func() uint64 { return ctx.asked })
-		})
-	}
+	t.Run("badger", func(t *testing.T) {
+		e, err := badgerdb.Open(t.TempDir(), badgerdb.Options{})
+		require.NoError(t, err)
+		ctx := &askedContext{Context: t.Context()}
+		// Badger remembers a run of deleted rows, so only the first request that passes it is slow.
+		testDeletedNeighbours(ctx, t, e, 1, func() uint64 { return ctx.asked })
+	})
 	t.Run("pebble", func(t *testing.T) {
 		e, err := pebbledb.Open(t.TempDir(), pebbledb.Options{})
 		require.NoError(t, err)

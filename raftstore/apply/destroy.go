@@ -140,8 +140,8 @@ func (r *Round) clearFamily(cf engine.CF, of *metapb.Region, limit int) (left in
 // clearUnread deletes a region's unreadable rows, if the engine can. The replica is no
 // longer a member, so it does not need them even if a crash brings it back.
 func (r *Round) clearUnread(cf engine.CF, of *metapb.Region) error {
-	if d, ok := r.engine.(engine.RangeDiscarder); ok {
-		return d.DiscardRange(cf, of.StartKey, of.EndKey)
+	if r.engine.Limits().CanDiscard {
+		return r.engine.DiscardRange(cf, of.StartKey, of.EndKey)
 	}
 	var to []byte
 	if len(of.EndKey) > 0 {

@@ -141,7 +141,7 @@ func (l *life) restart() {
 func (l *life) flush() { require.NoError(l.t, l.engine.Flush(context.Background())) }
 
 func (l *life) compact() {
-	if err := engine.Compact(l.ctx, l.engine); l.ctx.Err() == nil {
+	if err := l.engine.Compact(l.ctx); l.ctx.Err() == nil {
 		require.NoError(l.t, err)
 	}
 }

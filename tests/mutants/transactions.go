@@ -93,9 +93,9 @@ var Transactions = slices.Concat([]Mutant{
 	{"T26-first-change", "of several changes of a lock in one batch, the table keeps the first", "engine/follow.go",
 		"ops = append(ops, b.ops[i])", "ops = append([]Op{b.ops[i]}, ops...)"},
 	{"follow-early", "the table shows a change before the engine does", "engine/follow.go",
-		"return enginehook.Wrap(e, hooks)",
+		"return Wrap(e, hooks)",
 		"early := func(b *Batch) *Batch { n.afterWrite(b); return b }\n" +
-			"return enginehook.Wrap(enginehook.Wrap(e, enginehook.Hooks[*Batch, CF]{BeforeWrite: early}), hooks)"},
+			"return Wrap(Wrap(e, Hooks{BeforeWrite: early}), hooks)"},
 	{"follow-failed", "the table keeps the rows of a range whose change has failed half way", "engine/follow.go",
 		"if cf != n.cf {", "if cf != n.cf || err != nil {"},
 	{"answer-early", "a write is answered before its index counts as applied", "raftstore/apply/round.go",

@@ -67,9 +67,9 @@ func rewriteRawRows(t *testing.T, dir string) (rows int, diskBytes uint64) {
 
 	_, err = e.DeleteRange(engine.Raw, nil, nil)
 	require.NoError(t, err)
-	require.NoError(t, e.(engine.Compactor).Compact(t.Context()))
+	require.NoError(t, e.Compact(t.Context()))
 
-	_, err = e.(engine.RangeIngester).IngestRange(t.Context(), engine.Raw, nil, nil, func() (key, value []byte, err error) {
+	_, err = e.IngestRange(t.Context(), engine.Raw, nil, nil, func() (key, value []byte, err error) {
 		if rows == len(pairs)/2 {
 			return nil, nil, io.EOF
 		}

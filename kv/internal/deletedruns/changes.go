@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/enginehook"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -18,7 +17,7 @@ type change struct {
 // Follow returns the engine through which all changes must go.
 func (t *Table) Follow(e engine.Engine) engine.Engine {
 	endBatch := func(b *engine.Batch) { t.endChange(change{batch: b}) }
-	return enginehook.Wrap(e, enginehook.Hooks[*engine.Batch, engine.CF]{
+	return engine.Wrap(e, engine.Hooks{
 		BeforeWrite: func(b *engine.Batch) *engine.Batch {
 			t.beginChange(change{batch: b})
 			return b

@@ -181,8 +181,8 @@ func (m *model) restore(from, to int) {
 		upper = nil
 	}
 
-	if ingester, can := m.engine.(engine.RangeIngester); can {
-		_, err := ingester.IngestRange(m.t.Context(), engine.Write, lower, upper, func() (key, value []byte, _ error) {
+	if m.engine.Limits().CanIngest {
+		_, err := m.engine.IngestRange(m.t.Context(), engine.Write, lower, upper, func() (key, value []byte, _ error) {
 			if len(rows) == 0 {
 				return nil, nil, io.EOF
 			}

@@ -13,7 +13,6 @@ import (
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/enginehook"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/internal/deletedruns"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -63,7 +62,7 @@ func newRig(t *testing.T, e engine.Engine, limit int) *rig {
 	locks := memlock.NewTable(1000)
 	require.NoError(t, locks.Load(e))
 
-	r.engine = r.table.Follow(enginehook.Wrap(engine.Follow(e, engine.Lock, locks), enginehook.Hooks[*engine.Batch, engine.CF]{
+	r.engine = r.table.Follow(engine.Wrap(engine.Follow(e, engine.Lock, locks), engine.Hooks{
 		BeforeWrite: func(b *engine.Batch) *engine.Batch {
 			r.duringChange()
 			return b

@@ -14,7 +14,14 @@ import (
 // Engine adds ingestion to an engine.
 type Engine struct{ engine.Engine }
 
-// IngestRange implements engine.RangeIngester.
+// Limits implements engine.Engine.
+func (e Engine) Limits() engine.Limits {
+	l := e.Engine.Limits()
+	l.CanIngest, l.CanDiscard = true, true
+	return l
+}
+
+// IngestRange implements engine.Engine.
 func (e Engine) IngestRange(_ context.Context, cf engine.CF, from, to []byte, next func() (key, value []byte, err error)) (uint64, error) {
 	var b engine.Batch
 	for key, value, err := next(); !errors.Is(err, io.EOF); key, value, err = next() {
@@ -29,7 +36,7 @@ func (e Engine) IngestRange(_ context.Context, cf engine.CF, from, to []byte, ne
 	return e.Write(&b)
 }
 
-// DiscardRange implements engine.RangeDiscarder.
+// DiscardRange implements engine.Engine.
 func (e Engine) DiscardRange(cf engine.CF, from, to []byte) error {
 	if _, err := e.DeleteRange(cf, from, to); err != nil {
 		return err

@@ -44,6 +44,10 @@ func (it *iterator) Err() error             { return nil }
 func (it *iterator) Close() error           { return nil }
 func (it *iterator) First() bool            { return it.find(it.lower, it.upper) }
 
+func (it *iterator) SetBounds(lower, upper []byte) {
+	it.lower, it.upper, it.row = bytes.Clone(lower), bytes.Clone(upper), engine.Op{}
+}
+
 func (it *iterator) Seek(key []byte) bool {
 	switch {
 	case !it.reverse && bytes.Compare(key, it.lower) > 0:

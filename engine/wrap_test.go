@@ -1,38 +1,19 @@
-package enginehook_test
+package engine_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"io"
-	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/enginehook"
 )
 
-type hooks = enginehook.Hooks[*engine.Batch, engine.CF]
-
-// optional lists the optional interfaces of an engine.
-var optional = []reflect.Type{
-	reflect.TypeFor[engine.Compactor](),
-	reflect.TypeFor[engine.RangeDiscarder](),
-	reflect.TypeFor[engine.RangeIngester](),
-}
-
-// unrelated lists the other exported interfaces of package engine.
-var unrelated = []string{"BoundsSetter", "Engine", "Follower", "Iterator", "Snapshot"}
-
-// recorder is an engine with all optional interfaces. It logs their calls, and returns err.
+// recorder is an engine that logs the calls that change it, and returns err.
 type recorder struct {
 	engine.Engine
 	log []string
@@ -63,64 +44,16 @@ func (r *recorder) IngestRange(_ context.Context, _ engine.CF, from, to []byte,
 	return 7, r.logf("ingest %s into %s-%s", key, from, to)
 }
 
-// declaredInterfaces returns the exported interfaces in the source of package engine.
-func declaredInterfaces(t *testing.T) (names []string) {
-	paths, err := filepath.Glob("../../engine/*.go")
-	require.NoError(t, err)
+// Wrap embeds the engine, so a new method that changes rows would bypass the hooks unnoticed.
+func TestWrapKnowsEveryMethod(t *testing.T) {
+	hooked := []string{"DeleteRange", "DiscardRange", "IngestRange", "Write"}
+	changeNoRows := []string{"Close", "Compact", "Debt", "DurableSeq", "Flush", "LastSeq", "Limits", "Snapshot", "Stats"}
 
-	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		require.NoError(t, err)
-
-		for node := range ast.Preorder(file) {
-			if spec, ok := node.(*ast.TypeSpec); ok && spec.Name.IsExported() {
-				if _, ok := spec.Type.(*ast.InterfaceType); ok {
-					names = append(names, spec.Name.Name)
-				}
-			}
-		}
+	var methods []string
+	for m := range reflect.TypeFor[engine.Engine]().Methods() {
+		methods = append(methods, m.Name)
 	}
-	return names
-}
-
-func TestEveryOptionalInterfaceIsForwarded(t *testing.T) {
-	wrapper := reflect.TypeOf(enginehook.Wrap(new(recorder), hooks{}))
-	known := slices.Clone(unrelated)
-	for _, o := range optional {
-		require.True(t, wrapper.Implements(o), "Wrap does not forward %v, or recorder lacks it", o)
-		known = append(known, o.Name())
-	}
-
-	require.ElementsMatch(t, known, declaredInterfaces(t),
-		"add a new interface to optional and to Wrap, or to unrelated if no Engine implements it")
-}
-
-func TestWrapperOffersOnlyWhatTheEngineHas(t *testing.T) {
-	type (
-		plain     struct{ engine.Engine }
-		ingesting struct {
-			engine.Engine
-			engine.RangeIngester
-		}
-		discarding struct {
-			engine.Engine
-			engine.RangeDiscarder
-		}
-	)
-	offers := func(e engine.Engine) []bool {
-		_, ingests := e.(engine.RangeIngester)
-		_, discards := e.(engine.RangeDiscarder)
-		return []bool{ingests, discards}
-	}
-
-	for _, e := range []engine.Engine{plain{}, ingesting{}, discarding{}} {
-		wrapper := enginehook.Wrap(e, hooks{})
-		require.Equal(t, offers(e), offers(wrapper), "%T", e)
-		require.Equal(t, errors.ErrUnsupported, engine.Compact(t.Context(), wrapper))
-	}
+	require.ElementsMatch(t, slices.Concat(hooked, changeNoRows), methods)
 }
 
 // callAll calls each method that Wrap implements, and checks the results.
@@ -134,14 +67,14 @@ func callAll(t *testing.T, e engine.Engine, want error) {
 
 	check(e.Write(new(engine.Batch)))
 	check(e.DeleteRange(engine.Raw, from, to))
-	require.Equal(t, want, e.(engine.RangeDiscarder).DiscardRange(engine.Raw, from, to))
-	check(e.(engine.RangeIngester).IngestRange(t.Context(), engine.Raw, from, to, next))
-	require.Equal(t, want, engine.Compact(t.Context(), e))
+	require.Equal(t, want, e.DiscardRange(engine.Raw, from, to))
+	check(e.IngestRange(t.Context(), engine.Raw, from, to, next))
+	require.Equal(t, want, e.Compact(t.Context()))
 }
 
 func TestOrderOfHooks(t *testing.T) {
 	r := new(recorder)
-	e := enginehook.Wrap(r, hooks{
+	e := engine.Wrap(r, engine.Hooks{
 		BeforeWrite: func(*engine.Batch) *engine.Batch {
 			var other engine.Batch
 			other.Put(engine.Raw, []byte("k"), nil)
@@ -173,7 +106,7 @@ func TestOrderOfHooks(t *testing.T) {
 
 func TestHooksMayBeNil(t *testing.T) {
 	for _, err := range []error{nil, io.ErrShortWrite} {
-		callAll(t, enginehook.Wrap(&recorder{err: err}, hooks{}), err)
+		callAll(t, engine.Wrap(&recorder{err: err}, engine.Hooks{}), err)
 	}
 }
 
@@ -183,7 +116,7 @@ type sink struct{ engine.Engine }
 func (sink) Write(*engine.Batch) (uint64, error) { return 0, nil }
 
 func TestWriteDoesNotAllocate(t *testing.T) {
-	e := enginehook.Wrap(sink{}, hooks{
+	e := engine.Wrap(sink{}, engine.Hooks{
 		BeforeWrite: func(b *engine.Batch) *engine.Batch { return b },
 		AfterWrite:  func(*engine.Batch) {},
 	})
