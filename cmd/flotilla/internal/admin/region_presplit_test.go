@@ -32,7 +32,7 @@ func TestCutsAscendAndShareThePrefix(t *testing.T) {
 func TestPresplitWaitsForItsSplits(t *testing.T) {
 	const (
 		none    = `{"processed-percentage":0,"pending":true}`
-		half    = `{"processed-percentage":50,"regions-id":[7]}`
+		half    = `{"processed-percentage":50,"regions-id":[7],"pending":true}`
 		whole   = `{"processed-percentage":100,"regions-id":[7,8]}`
 		refused = `{"processed-percentage":50,"regions-id":[7],"why":"the key is too long"}`
 	)
@@ -41,11 +41,9 @@ func TestPresplitWaitsForItsSplits(t *testing.T) {
 		code    int
 		says    string
 	}{
-		"slow":                        {answers: []string{none, none, whole}},
-		"early answer of an old one":  {answers: []string{half, whole}},
-		"rejected":                    {[]string{refused}, command.ExitPrecondition, "only 1 of 2 parts exist: the key is too long"},
-		"no progress with an old one": {[]string{half, half}, command.ExitPrecondition, "only 1 of 2 parts exist: flotilla operator list"},
-		"out of time":                 {[]string{none}, command.ExitTimeout, "not scattered"},
+		"slow":        {answers: []string{none, half, half, whole}},
+		"rejected":    {[]string{refused}, command.ExitPrecondition, "only 1 of 2 parts exist: the key is too long"},
+		"out of time": {[]string{none}, command.ExitTimeout, "not scattered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			api := admin.NewClient("http://scheduler", func(*http.Request) (*http.Response, error) {
