@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
+	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 // Keyspace returns a new client of a keyspace, and creates that keyspace unless it exists. The caller
@@ -36,10 +37,21 @@ func (c *Cluster) ensureKeyspace(ctx context.Context, name string, prefix []byte
 	if err := c.readOnce(ctx); err != nil { // a new cluster has no region yet
 		return err
 	}
+
+	s, err := scheduler.New(ctx, c.Endpoints(), scheduler.Options{})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
 	web := network.HTTPClient(nil)
 	defer web.CloseIdleConnections()
-	api := keyspaceadmin.New(admin.NewClient("http://"+c.Endpoint(), web.Do))
-	_, _, err := api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: prefix})
+	leader, err := admin.Dial(ctx, s.FindLeader, web, false)
+	if err != nil {
+		return err
+	}
+
+	api := keyspaceadmin.New(leader)
+	_, _, err = api.Create(ctx, keyspaceadmin.CreateRequest{Name: name, Prefix: prefix})
 	if err == nil {
 		return nil
 	}

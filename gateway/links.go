@@ -39,7 +39,6 @@ const (
 type links struct {
 	scheduler *scheduler.Client
 	web       *http.Client // for the scheduler's HTTP API
-	scheme    string
 	tls       *security.TLS
 	host      string            // Options.Host
 	conns     *storeconn.Pool   // its own, so that a check never waits behind a large response
@@ -205,11 +204,8 @@ func (l *links) describeStores(ctx context.Context) *admin.Stores {
 	return stores
 }
 
-// admin returns a client for the HTTP API of the leading scheduler.
+// admin returns a client for the HTTP API of the leading scheduler. The regular checks of the links
+// notice a change of leadership, so the client need not call the leader to find it.
 func (l *links) admin(ctx context.Context) (*admin.Client, error) {
-	addr, err := l.scheduler.LeaderAddr(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return admin.NewClient(l.scheme+"://"+addr, l.web.Do), nil
+	return admin.Dial(ctx, l.scheduler.LeaderAddr, l.web, l.tls.Enabled())
 }

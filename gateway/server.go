@@ -179,11 +179,8 @@ func (s *Server) connect(o *Options) error {
 		Connections: o.connections, Reached: s.reached.note,
 	})
 
-	s.links = links{scheduler: s.scheduler, web: web, scheme: "http", conns: storeconn.New(storeconn.Options{Dial: o.Client.DialOptions})}
+	s.links = links{scheduler: s.scheduler, web: web, conns: storeconn.New(storeconn.Options{Dial: o.Client.DialOptions})}
 	s.links.tls, s.links.host = o.TLS, o.Host
-	if o.TLS.Enabled() {
-		s.links.scheme = "https"
-	}
 	return nil
 }
 

@@ -15,8 +15,9 @@ const (
 	maxResponseBytes = 64 << 20
 )
 
-// Client calls the HTTP API of one scheduler. It does not retry. A follower forwards requests
-// to the leader, and rejects them with status 503 while there is none.
+// Client calls the HTTP API of a scheduler. A follower forwards requests to the leader, and rejects
+// them with status 503 while there is none. The client of [NewClient] stays with one server and
+// does not retry, whereas that of [Dial] follows the leader.
 //
 // Methods return the decoded response and its JSON as received, which includes any fields that
 // a newer scheduler has added.

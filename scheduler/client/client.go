@@ -108,6 +108,14 @@ func (c *Client) LeaderAddr(ctx context.Context) (addr string, err error) {
 	return addr, err
 }
 
+// FindLeader is like LeaderAddr, but calls the leader first, and so notices a change of leadership.
+func (c *Client) FindLeader(ctx context.Context) (addr string, err error) {
+	if _, err := c.IsBootstrapped(ctx); err != nil {
+		return "", err
+	}
+	return c.LeaderAddr(ctx)
+}
+
 // Close cancels all calls and closes the connections.
 func (c *Client) Close() {
 	c.cancel()

@@ -32,6 +32,7 @@ type Connection struct {
 	scheme    string
 	NewClient func(allKeyspaces bool) *client.Client
 
+	endpoints   []string
 	credentials grpc.DialOption
 }
 
@@ -60,6 +61,7 @@ func Connect(ctx context.Context, endpoints []string, tls *security.TLS, timeout
 	if config != nil {
 		conn.scheme = "https"
 	}
+	conn.endpoints = endpoints
 	conn.credentials = grpc.WithTransportCredentials(credentials)
 	conn.NewClient = func(allKeyspaces bool) *client.Client {
 		return client.New(client.Scheduler(s), client.Options{
@@ -123,16 +125,13 @@ func (c *Connection) WithAPI(ctx context.Context, do func(context.Context, *admi
 	return bulk.Retry(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 		defer cancel()
-		if _, err := c.Scheduler.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
-			return err
-		}
-		addr, err := c.Scheduler.LeaderAddr(ctx)
+		api, err := admin.Dial(ctx, c.Scheduler.FindLeader, c.HTTP, c.HasTLS())
 		if err != nil {
 			return err
 		}
-		err = do(ctx, admin.NewClient(c.scheme+"://"+addr, c.HTTP.Do))
+		err = do(ctx, api)
 		if rejected := new(admin.Error); errors.As(err, new(*url.Error)) || errors.As(err, &rejected) && rejected.StatusCode == http.StatusServiceUnavailable {
-			return &scheduler.Unavailable{Endpoints: []string{addr}, Cause: err}
+			return &scheduler.Unavailable{Endpoints: c.endpoints, Cause: err}
 		}
 		return err
 	})

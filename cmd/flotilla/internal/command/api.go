@@ -14,38 +14,40 @@ import (
 // WithAPI calls do with a client of the leading scheduler. The time-out or a signal ends its context.
 func (f *Cluster) WithAPI(do func(context.Context, *admin.Client) error) error {
 	return f.WithScheduler(func(ctx context.Context, s *scheduler.Client) error {
-		addr, err := s.LeaderAddr(ctx)
-		if err != nil {
-			return err
-		}
-		return f.withAPIAt(addr, s, func(api *admin.Client) error { return do(ctx, api) })
+		return f.AtLeader(ctx, s, func(api *admin.Client) error { return do(ctx, api) })
 	})
 }
 
-// WithAPIAt calls do with an HTTP client of the scheduler or store at addr.
-func (f *Cluster) WithAPIAt(addr string, do func(*admin.Client) error) error {
-	return f.withAPIAt(addr, nil, do)
-}
-
-// withAPIAt takes addr for the leader if s is not nil, and then lets reads follow a change.
-func (f *Cluster) withAPIAt(addr string, s *scheduler.Client, do func(*admin.Client) error) error {
+// AtLeader calls do with an HTTP client of the member that leads now.
+func (f *Cluster) AtLeader(ctx context.Context, s *scheduler.Client, do func(*admin.Client) error) error {
 	tls, err := f.tls.HTTPClientConfig()
 	if err != nil {
 		return err
 	}
-	client := network.HTTPClient(tls)
-	defer client.CloseIdleConnections()
+	web := network.HTTPClient(tls)
+	defer web.CloseIdleConnections()
+
+	api, err := admin.Dial(ctx, s.FindLeader, web, tls != nil)
+	if err != nil {
+		return err
+	}
+	return do(api)
+}
+
+// WithAPIAt calls do with an HTTP client of the scheduler or store at addr.
+func (f *Cluster) WithAPIAt(addr string, do func(*admin.Client) error) error {
+	tls, err := f.tls.HTTPClientConfig()
+	if err != nil {
+		return err
+	}
+	web := network.HTTPClient(tls)
+	defer web.CloseIdleConnections()
+
 	scheme := "http"
 	if tls != nil {
 		scheme = "https"
 	}
-
-	send := client.Do
-	if s != nil {
-		find := func(ctx context.Context) (string, error) { return findLeader(ctx, s) }
-		send = (&leaderCalls{send: send, find: find}).do
-	}
-	return do(admin.NewClient(scheme+"://"+addr, send))
+	return do(admin.NewClient(scheme+"://"+addr, web.Do))
 }
 
 // HTTPClient returns a client with the user's certificate, and the scheme of its URLs. It reads the
@@ -56,22 +58,6 @@ func (f *Cluster) HTTPClient() (_ *http.Client, scheme string, err error) {
 		return client, "https", err
 	}
 	return client, "http", err
-}
-
-// AtLeader calls do with an HTTP client of the member that leads now.
-func (f *Cluster) AtLeader(ctx context.Context, s *scheduler.Client, do func(*admin.Client) error) error {
-	addr, err := findLeader(ctx, s)
-	if err != nil {
-		return err
-	}
-	return f.withAPIAt(addr, s, do)
-}
-
-func findLeader(ctx context.Context, s *scheduler.Client) (addr string, _ error) {
-	if _, err := s.IsBootstrapped(ctx); err != nil { // finds the new leader after a change
-		return "", err
-	}
-	return s.LeaderAddr(ctx)
 }
 
 // SchedulerUnavailable reports whether the request may succeed once a scheduler leads again.

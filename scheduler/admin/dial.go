@@ -1,19 +1,36 @@
-package command
+package admin
 
 import (
 	"context"
 	"net/http"
 	"sync/atomic"
 	"time"
-
-	"github.com/flotillakv/flotilla/env"
 )
 
 // leaderCheckInterval is how often a read without a response checks that its scheduler still leads.
 const leaderCheckInterval = 500 * time.Millisecond
 
-// leaderCalls sends HTTP requests to the leading scheduler. A leader whose host is lost responds to
-// nothing, so a read goes to its successor. A write may have taken effect, and is not repeated.
+// Dial returns a client of the leading scheduler. find returns that scheduler's host:port, and secure
+// selects HTTPS, for which web needs a TLS configuration. ctx limits only the first call of find.
+//
+// A leader whose host is lost responds to nothing. So if a read fails or waits, and find then names
+// another scheduler, the client sends the read and all later requests to that successor. A write may
+// have taken effect, and is never repeated.
+func Dial(ctx context.Context, find func(context.Context) (string, error), web *http.Client, secure bool) (*Client, error) {
+	addr, err := find(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	scheme := "http://"
+	if secure {
+		scheme = "https://"
+	}
+	calls := &leaderCalls{send: web.Do, find: find}
+	return NewClient(scheme+addr, calls.do), nil
+}
+
+// leaderCalls sends the requests of a client that Dial has returned.
 type leaderCalls struct {
 	send func(*http.Request) (*http.Response, error)
 	find func(context.Context) (addr string, _ error)
@@ -51,7 +68,12 @@ func (c *leaderCalls) sendWhileLeading(req *http.Request) (*http.Response, error
 	defer responded()
 
 	go func() {
-		for env.Real().Sleep(waiting, leaderCheckInterval) == nil {
+		for {
+			select {
+			case <-waiting.Done():
+				return
+			case <-time.After(leaderCheckInterval):
+			}
 			if addr, err := c.find(waiting); err == nil && addr != req.URL.Host && waiting.Err() == nil {
 				giveUp()
 			}

@@ -1,8 +1,8 @@
-package command
+package admin
 
 import (
 	"context"
-	"io"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -13,7 +13,7 @@ import (
 
 func TestOnlyAReadFollowsTheLeader(t *testing.T) {
 	successor := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, r.URL.RequestURI())
+		_, _ = fmt.Fprintf(w, "%q", r.URL.RequestURI())
 	}))
 	defer successor.Close()
 
@@ -24,31 +24,28 @@ func TestOnlyAReadFollowsTheLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			old := httptest.NewServer(lost)
 			defer old.Close()
-			ledBy := func(leader *httptest.Server) *leaderCalls {
-				find := func(ctx context.Context) (string, error) { return leader.Listener.Addr().String(), ctx.Err() }
-				return &leaderCalls{send: old.Client().Do, find: find}
+			// ledBy dials the old leader. Afterwards the given server leads.
+			ledBy := func(leader *httptest.Server) *Client {
+				current := old
+				find := func(ctx context.Context) (string, error) { return current.Listener.Addr().String(), ctx.Err() }
+				api, err := Dial(t.Context(), find, old.Client(), false)
+				require.NoError(t, err)
+				current = leader
+				return api
 			}
-			call := func(method string, calls *leaderCalls, limit time.Duration) (string, error) {
+			call := func(method string, api *Client, limit time.Duration) (body string, err error) {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
 				defer cancel()
-				req, err := http.NewRequestWithContext(ctx, method, old.URL+"/health?all", nil)
-				require.NoError(t, err)
-
-				resp, err := calls.do(req)
-				if err != nil {
-					return "", err
-				}
-				defer resp.Body.Close()
-				body, err := io.ReadAll(resp.Body)
-				return string(body), err
+				_, err = api.Do(ctx, method, "/health?all", nil, &body)
+				return body, err
 			}
 
-			calls := ledBy(successor)
-			_, err := call(http.MethodPost, calls, 2*leaderCheckInterval)
+			api := ledBy(successor)
+			_, err := call(http.MethodPost, api, 2*leaderCheckInterval)
 			require.Error(t, err, "a write is not repeated")
 
 			for _, method := range []string{http.MethodGet, http.MethodPost} {
-				body, err := call(method, calls, time.Minute)
+				body, err := call(method, api, time.Minute)
 				require.NoError(t, err)
 				require.Equal(t, "/health?all", body)
 			}
