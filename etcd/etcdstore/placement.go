@@ -2,11 +2,11 @@ package etcdstore
 
 import (
 	"context"
-	"net"
 	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
 
@@ -69,7 +69,7 @@ func bestSequencer(candidates []candidate, journalHost func() string) member {
 	best := slices.IndexFunc(candidates, func(c candidate) bool { return c.writes >= total-total/10 })
 	if best < 0 {
 		host := journalHost()
-		best = slices.IndexFunc(candidates, func(c candidate) bool { return hostOf(c.addr) == host })
+		best = slices.IndexFunc(candidates, func(c candidate) bool { return hosts.NameOf(c.addr) == host })
 	}
 	return candidates[max(best, 0)].member
 }
@@ -88,10 +88,5 @@ func (s *Store) journalHost(ctx context.Context) string {
 		return ""
 	}
 	store, _ := s.scheduler.GetStore(ctx, region.Leader.GetStoreId())
-	return hostOf(store.GetAddress())
-}
-
-func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr)
-	return host
+	return hosts.NameOf(store.GetAddress())
 }

@@ -59,13 +59,20 @@ type Gateway struct {
 // Cluster is a list of hosts, sorted by name.
 type Cluster []*Host
 
-// NameOf returns the host in a URL or in host:port, or "".
+// NameOf returns the host in a URL or in host:port, or "". The result is in lower case, because DNS
+// ignores case. It resolves no names, so localhost and 127.0.0.1 differ.
 func NameOf(address string) string {
 	if u, err := url.Parse(address); err == nil && u.Host != "" {
 		address = u.Host
 	}
 	host, _, _ := net.SplitHostPort(address)
 	return strings.ToLower(host)
+}
+
+// IsLoopback reports whether the host in a URL or in host:port is localhost or a loopback address.
+func IsLoopback(address string) bool {
+	host := NameOf(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 func (c Cluster) search(name string) (int, bool) {

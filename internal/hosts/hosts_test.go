@@ -112,3 +112,22 @@ func TestGatewaysFindTheirHosts(t *testing.T) {
 	}
 	require.Equal(t, []string{"[::1]:1", "a.test:1", "b.test:1", "c.test:1", "edge:1"}, found)
 }
+
+func TestTheHostOfAnAddress(t *testing.T) {
+	for _, c := range []struct {
+		address, host string
+		loopback      bool
+	}{
+		{"Node-1.Example:20160", "node-1.example", false},
+		{"https://Node-1:2379/", "node-1", false},
+		{"http://[2001:DB8::1]:2379", "2001:db8::1", false},
+		{"LOCALHOST:2379", "localhost", true},
+		{"127.0.0.2:2379", "127.0.0.2", true},
+		{"[::1]:2379", "::1", true},
+		{":2379", "", false},
+		{"node-1", "", false},
+	} {
+		require.Equal(t, c.host, NameOf(c.address), c.address)
+		require.Equal(t, c.loopback, IsLoopback(c.address), c.address)
+	}
+}

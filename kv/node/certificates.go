@@ -1,8 +1,7 @@
 package node
 
 import (
-	"net"
-
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/security"
 )
 
@@ -15,6 +14,5 @@ func (c *Config) certificateUse() security.Use {
 	if addr == "" {
 		addr = c.Server.Addr
 	}
-	host, _, _ := net.SplitHostPort(addr)
-	return security.Use{Dials: true, Hosts: []string{host}}
+	return security.Use{Dials: true, Hosts: []string{hosts.NameOf(addr)}}
 }

@@ -2,9 +2,9 @@ package server
 
 import (
 	"maps"
-	"net"
 	"slices"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/security"
@@ -25,8 +25,8 @@ func (c *Config) certificateUse() security.Use {
 		if text == "" {
 			text = url[1]
 		}
-		if host, _, err := net.SplitHostPort(member.HostOf(text)); err == nil && !network.IsWildcard(member.HostOf(text)) {
-			use.Hosts = append(use.Hosts, host)
+		if !network.IsWildcard(member.HostOf(text)) {
+			use.Hosts = append(use.Hosts, hosts.NameOf(text))
 		}
 	}
 	return use

@@ -10,6 +10,8 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/flotillakv/flotilla/internal/hosts"
 )
 
 // A proxy describes the client's request in these headers. They need no trust, because they change
@@ -68,15 +70,10 @@ func (d dialed) addr() string { return net.JoinHostPort(d.host, d.port) }
 
 // names reports whether the client has dialed addr itself.
 func (d dialed) names(addr string) bool {
-	return strings.EqualFold(d.addr(), addr) || isLoopback(d.addr()) && isLoopback(addr) && d.hasPortOf(addr)
+	return strings.EqualFold(d.addr(), addr) || hosts.IsLoopback(d.addr()) && hosts.IsLoopback(addr) && d.hasPortOf(addr)
 }
 
 // mayBeAliasOf reports whether the client may have reached addr under another name, without a balancer.
 func (d dialed) mayBeAliasOf(addr string) bool { return !d.proxied && d.hasPortOf(addr) }
 
 func (d dialed) hasPortOf(addr string) bool { return strings.HasSuffix(addr, ":"+d.port) }
-
-func isLoopback(addr string) bool {
-	host, _, _ := net.SplitHostPort(addr)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}

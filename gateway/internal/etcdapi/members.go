@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -85,7 +86,7 @@ func (m *members) listFor(d dialed) (list []*pb.Member, _ error) {
 
 	// An address on the loopback interface is of no use to the clients of other addresses.
 	alike := slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool {
-		return isLoopback(addr) != isLoopback(e.Advertised)
+		return hosts.IsLoopback(addr) != hosts.IsLoopback(e.Advertised)
 	})
 	direct := !d.proxied && slices.ContainsFunc(alike, d.names)
 	if len(e.ClientURLs) == 0 && (direct || d.port == "") {
@@ -102,7 +103,7 @@ func (m *members) listFor(d dialed) (list []*pb.Member, _ error) {
 			// The name may be one that only a proxy knows, such as an upstream of nginx. A guessed
 			// port could lead to another keyspace.
 		case direct && len(addrs) > 1:
-		case addr != e.Advertised && d.mayBeAliasOf(e.Advertised) && isLoopback(addr) == isLoopback(d.addr()):
+		case addr != e.Advertised && d.mayBeAliasOf(e.Advertised) && hosts.IsLoopback(addr) == hosts.IsLoopback(d.addr()):
 			// If the name leads only to this gateway, the client needs the others for its failover.
 		default:
 			member.ClientURLs = []string{cmp.Or(d.scheme, m.scheme()) + "://" + d.addr()}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -31,9 +32,9 @@ func isEtcd(k *keyspace.Keyspace) bool { return k != nil && k.Etcd() }
 // interface of a gateway that listens elsewhere, so a restore must not open it at that gateway's address.
 func reported(gateways []admin.Gateway) (shared, private []admin.EtcdPort) {
 	for _, g := range gateways {
-		_, isLocal := parseAddr(g.Address)
+		isLocal := hosts.IsLoopback(g.Address)
 		for _, name := range slices.Sorted(maps.Keys(g.Etcd)) {
-			number, isLoopback := parseAddr(g.Etcd[name])
+			number, isLoopback := portOf(g.Etcd[name]), hosts.IsLoopback(g.Etcd[name])
 			p := admin.EtcdPort{Keyspace: name, Port: number - g.EtcdPortOffset}
 
 			switch _, fromCluster := g.ClusterPorts[name]; {
@@ -48,11 +49,11 @@ func reported(gateways []admin.Gateway) (shared, private []admin.EtcdPort) {
 	return shared, private
 }
 
-// parseAddr takes an address that was checked when its gateway reported it.
-func parseAddr(addr string) (port int, isLoopback bool) {
-	host, digits, _ := net.SplitHostPort(addr)
-	port, _ = strconv.Atoi(digits)
-	return port, host == "localhost" || net.ParseIP(host).IsLoopback()
+// portOf takes an address that was checked when its gateway reported it.
+func portOf(addr string) int {
+	_, digits, _ := net.SplitHostPort(addr)
+	port, _ := strconv.Atoi(digits)
+	return port
 }
 
 // adopt records the configured ports of the keyspaces that exist. It follows an edit of the
@@ -131,7 +132,7 @@ func choose(c *keyspace.Catalog, servers Servers, req admin.EtcdPortRequest) (ke
 
 	var ofGateways []int
 	for _, g := range servers.Gateways {
-		number, _ := parseAddr(g.Address)
+		number := portOf(g.Address)
 		ofGateways = append(ofGateways, number-g.EtcdPortOffset)
 	}
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net"
 	"net/http"
 	"slices"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/pkg/errors"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -144,8 +144,8 @@ func (e *localEtcd) localStores(ctx context.Context) (stores []survivor.Store, e
 func (m *Member) configuredMembers() (others []survivor.Member) {
 	if m.config.Join != "" {
 		for _, url := range m.joinURLs() {
-			host, _, _ := net.SplitHostPort(Authority(url)) // it has been validated
-			others = append(others, survivor.Member{Name: host, Addrs: []string{Authority(url)}})
+			addr := Authority(url)
+			others = append(others, survivor.Member{Name: hosts.NameOf(addr), Addrs: []string{addr}})
 		}
 		return others
 	}

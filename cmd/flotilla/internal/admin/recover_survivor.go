@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -78,17 +79,12 @@ func openSurvivingHost(folder string) (*survivingHost, error) {
 
 	status := cmp.Or(store.Server.AdvertiseStatusAddr, store.Server.StatusAddr)
 	if network.IsWildcard(status) {
-		status = samePortOn(hostIn(h.storeAddr), status)
+		status = samePortOn(hosts.NameOf(h.storeAddr), status)
 	}
 	at := func(url string) *admin.Client { return admin.NewClient(strings.TrimSuffix(url, "/"), web.Do) }
 	h.web, h.api, h.statusPort = web, at(clientURL), at(scheme+"://"+status)
 	h.peerPort = at(cmp.Or(scheduler.AdvertisePeerURLs, scheduler.PeerURLs))
 	return h, nil
-}
-
-func hostIn(addr string) string {
-	host, _, _ := net.SplitHostPort(addr) // empty if there is none
-	return host
 }
 
 func samePortOn(host, addr string) string {
@@ -165,7 +161,7 @@ func (h *survivingHost) findLostStores(ctx context.Context) {
 
 	withScheduler := h.otherHosts(h.schedulerAddrs())
 	for i, err := range dialEach(ctx, addrs) {
-		if err != nil || slices.Contains(withScheduler, hostIn(addrs[i])) {
+		if err != nil || slices.Contains(withScheduler, hosts.NameOf(addrs[i])) {
 			h.lostStores = append(h.lostStores, others[i])
 		}
 	}
@@ -195,15 +191,15 @@ func (h *survivingHost) lostAddrs() []string {
 func (h *survivingHost) lostHosts() []string { return hostsIn(h.lostAddrs()) }
 
 func (h *survivingHost) otherHosts(addrs []string) []string {
-	return slices.DeleteFunc(hostsIn(addrs), func(host string) bool { return host == hostIn(h.storeAddr) })
+	return slices.DeleteFunc(hostsIn(addrs), func(host string) bool { return host == hosts.NameOf(h.storeAddr) })
 }
 
-func hostsIn(addrs []string) (hosts []string) {
+func hostsIn(addrs []string) (names []string) {
 	for _, addr := range addrs {
-		hosts = append(hosts, hostIn(addr))
+		names = append(names, hosts.NameOf(addr))
 	}
-	slices.Sort(hosts)
-	return slices.Compact(hosts)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func (h *survivingHost) checkSchedulersSilent(ctx context.Context) error {
@@ -222,7 +218,7 @@ func (h *survivingHost) checkSilent(ctx context.Context, addrs []string, advice 
 	for i, err := range dialEach(ctx, addrs) {
 		switch {
 		case err == nil:
-			return command.Advise(command.NotMet(fmt.Sprintf("%s is not lost, because it responds at %s", hostIn(addrs[i]), addrs[i])), advice)
+			return command.Advise(command.NotMet(fmt.Sprintf("%s is not lost, because it responds at %s", hosts.NameOf(addrs[i]), addrs[i])), advice)
 		case errors.Is(err, socketerr.ConnRefused):
 			rejecting = append(rejecting, addrs[i])
 		}

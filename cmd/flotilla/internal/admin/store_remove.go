@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -112,7 +112,7 @@ func (f *clusterFlags) storesAt(address string) (ids []uint64, err error) {
 			return err
 		}
 		for _, s := range list.Stores {
-			host, _, _ := net.SplitHostPort(s.Store.Address) // empty for a store that has not registered
+			host := hosts.NameOf(s.Store.Address) // empty for a store that has not registered
 			if strings.EqualFold(s.Store.Address, address) || strings.EqualFold(host, address) {
 				ids = append(ids, s.Store.ID)
 			}

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/network"
@@ -43,7 +44,7 @@ func callPeer(ctx context.Context, secure *security.TLS, peer setting) contact {
 	clock, err := callHTTP(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		ConnectStart: func(_, to string) {
 			resolved.Store(true)
-			remote.Store(isRemote(hostOf(to)))
+			remote.Store(isRemote(hosts.NameOf(to)))
 		},
 		ConnectDone: func(_, _ string, err error) { connected.CompareAndSwap(false, err == nil) },
 	}), secure, addr)

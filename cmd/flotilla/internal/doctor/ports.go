@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
 	"github.com/flotillakv/flotilla/network"
 )
@@ -44,7 +45,7 @@ type resolution struct {
 }
 
 func resolve(ctx context.Context, a advertised) (r resolution) {
-	r.ips, r.err = net.DefaultResolver.LookupHost(ctx, hostOf(a.value))
+	r.ips, r.err = net.DefaultResolver.LookupHost(ctx, hosts.NameOf(a.value))
 	return r
 }
 
@@ -57,15 +58,10 @@ func judgeAddress(a advertised, r resolution, remotePeers bool) check {
 		return c.is(failed, "unresolved", "%v", r.err).try(resolveAdvice, a.key)
 	case slices.ContainsFunc(r.ips, isRemote):
 		return c.ok("others will connect to %s", ips)
-	case remotePeers || network.IsWildcard(a.listen) || isRemote(hostOf(a.listen)):
+	case remotePeers || network.IsWildcard(a.listen) || isRemote(hosts.NameOf(a.listen)):
 		return c.is(warning, "loopback", "other machines cannot connect to %s", ips).try("set %s to an address that they can reach", a.key)
 	}
 	return c.ok("only this machine can connect to %s", ips)
-}
-
-func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr) // it has been validated
-	return host
 }
 
 // isRemote reports whether host is an IP address outside the loopback interface.

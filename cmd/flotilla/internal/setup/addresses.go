@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -46,8 +47,7 @@ func (c cluster) readPort(role authority.Role, listen, advertise key) {
 	for _, h := range c.hosts {
 		values, _ := readValues(c.path(h.Name, string(role)+".toml")) // updateAddresses reports a damaged file
 		if addrs := append(entriesOf(values[advertise]), entriesOf(values[listen])...); len(addrs) > 0 {
-			_, port := splitAddress(addrs[0])
-			ports = append(ports, port)
+			ports = append(ports, portOf(addrs[0]))
 		}
 	}
 	port, _ := majority(ports, len(ports))
@@ -133,8 +133,8 @@ func (u *addressUpdate) updateFile(folder, name string) error {
 // outdated reports whether one of the first schedulers has left.
 func (u *addressUpdate) outdated(founders []string) bool {
 	return slices.ContainsFunc(founders, func(entry string) bool {
-		name, _ := splitAddress(entry)
-		return !u.serves(name, authority.Scheduler)
+		_, url, _ := strings.Cut(entry, "=") // the member's name comes first
+		return !u.serves(hosts.NameOf(url), authority.Scheduler)
 	})
 }
 
@@ -149,7 +149,7 @@ func (u *addressUpdate) joinInstead(text []byte) ([]byte, error) {
 func (u *addressUpdate) current(list addressList, before []string) (after []string) {
 	var ports []string // an application of etcd's API has its own
 	for _, entry := range before {
-		if name, own := splitAddress(entry); own != "" && u.has(name, hostFile) {
+		if name, own := hosts.NameOf(entry), portOf(entry); own != "" && u.has(name, hostFile) {
 			ports = append(ports, own)
 		}
 	}
@@ -162,7 +162,7 @@ func (u *addressUpdate) current(list addressList, before []string) (after []stri
 
 	var listed []string
 	for _, entry := range before {
-		if name, own := splitAddress(entry); own != port && !u.has(name, replacedFile) || u.serves(name, list.role) {
+		if name, own := hosts.NameOf(entry), portOf(entry); own != port && !u.has(name, replacedFile) || u.serves(name, list.role) {
 			after, listed = append(after, entry), append(listed, name)
 		}
 	}
@@ -202,11 +202,11 @@ func entriesOf(value any) (entries list) {
 	return entries
 }
 
-// splitAddress accepts host:port and URLs. Both results are empty for anything else.
-func splitAddress(entry string) (name, port string) {
+// portOf accepts host:port and URLs. The result is empty for anything else.
+func portOf(entry string) string {
 	if _, rest, found := strings.Cut(entry, "://"); found {
 		entry = strings.TrimSuffix(rest, "/")
 	}
-	name, port, _ = net.SplitHostPort(strings.ToLower(entry))
-	return name, port
+	_, port, _ := net.SplitHostPort(entry)
+	return port
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/internal/clientdir"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/textfile"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -36,8 +36,7 @@ func (c cluster) etcdAddrsOf(h host) map[string]string {
 func (c cluster) etcdPortsOf(h host) map[string]int {
 	ports := make(map[string]int)
 	for name, addr := range c.etcdAddrsOf(h) {
-		_, digits := splitAddress(addr)
-		if port, err := strconv.Atoi(digits); err == nil {
+		if port, err := strconv.Atoi(portOf(addr)); err == nil {
 			ports[name] = port
 		}
 	}
@@ -46,8 +45,7 @@ func (c cluster) etcdPortsOf(h host) map[string]int {
 
 // isPrivate reports whether only the host itself can reach an address.
 func (h host) isPrivate(addr string) bool {
-	name, _ := splitAddress(addr)
-	return !h.isLoopback() && (name == "localhost" || net.ParseIP(name).IsLoopback())
+	return !h.isLoopback() && hosts.IsLoopback(addr)
 }
 
 // etcdPorts returns the port of each keyspace that any host serves.
@@ -82,7 +80,7 @@ func (c cluster) portRequest(keyspace string, port int) admin.EtcdPortRequest {
 func (c cluster) etcdSettings(keyspace string, port int) clientdir.Settings {
 	s := c.clientSettings(keyspace)
 	for i, url := range s.Gateways {
-		name, _ := splitAddress(url)
+		name := hosts.NameOf(url)
 		s.Gateways[i] = fmt.Sprintf("https://%s:%d", name, cmp.Or(c.etcdPortsOf(host{Name: name})[keyspace], port))
 	}
 	return s

@@ -13,6 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/atomicfile"
 	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/clientdir"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
 )
@@ -211,8 +212,7 @@ func (c cluster) writeOtherSite(name string) error {
 
 	if port := c.etcdPortIn(settings); site != nil && port != "" { // a standby copies the ports
 		for i, url := range site.Gateways {
-			name, _ := splitAddress(url)
-			site.Gateways[i] = "https://" + net.JoinHostPort(name, port)
+			site.Gateways[i] = "https://" + net.JoinHostPort(hosts.NameOf(url), port)
 		}
 	}
 	return clientdir.WriteOtherSite(c.path(name), site)
@@ -221,7 +221,7 @@ func (c cluster) writeOtherSite(name string) error {
 // etcdPortIn returns the port at which an application reaches the hosts, or "" for the gateways' own.
 func (c cluster) etcdPortIn(s clientdir.Settings) string {
 	for _, url := range s.Gateways {
-		if name, port := splitAddress(url); c.has(name, hostFile) && port != c.ports[authority.Gateway] {
+		if name, port := hosts.NameOf(url), portOf(url); c.has(name, hostFile) && port != c.ports[authority.Gateway] {
 			return port
 		}
 	}
