@@ -234,7 +234,7 @@ This page lists every configuration key with its default: the keys of a [store](
 
 You can set each key in a TOML file (´--config´), with its environment variable, or with ´--set KEY=VALUE´. Some keys also have a
 flag of their own. Flags override variables, and variables override the file. In the file, the key ´server.addr´ is ´addr´ in the
-section ´[server]´.
+section ´[server]´. An unknown key is an error, but a variable that only resembles a key's is ignored with a warning.
 
 Defaults are written as in the file. A size looks like ´"512MiB"´, and a duration like ´"500ms"´, ´"1h30m"´ or ´"7d"´. In a flag or
 a variable, write a list as ´a,b´ and labels as ´zone=a,rack=b´.

@@ -7,5 +7,6 @@
 //
 // An unknown key or an unparsable value is an error that names its origin and, if possible, the
 // intended key. Apply reports all errors at once. Ranges and conflicts are left to the
-// configuration's own Validate; Places gives the origin of the values that it rejects.
+// configuration's own Validate; Places gives the origin of the values that it rejects. A misspelled
+// variable is no error, and Layers.VariableWarnings reports it.
 package config

@@ -43,7 +43,6 @@ type Layers struct {
 	File    string            // path of a TOML file, empty for none
 	Environ []string          // in the format of os.Environ
 	Aliases map[string]string // additional variables and their keys; a key's own variable overrides them
-	Newer   []string          // keys added after the first release; variables that resemble theirs are ignored
 	Flags   []Flag            // in order
 	Sets    []Flag            // flags that take any key, with the key as typed; applied after Flags
 }
@@ -63,7 +62,7 @@ func (l Layers) Apply(target any) (Places, error) {
 	if l.File != "" {
 		a.file(l.File)
 	}
-	a.environment(l.Environ, l.Aliases, l.Newer)
+	a.environment(l.Environ, l.Aliases)
 	for _, f := range slices.Concat(l.Flags, l.Sets) {
 		a.set(phrase.Flag+" --"+f.Name, f.Key, f.Value)
 	}

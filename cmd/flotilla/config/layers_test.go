@@ -129,22 +129,27 @@ func TestWhatIsGoodIsThereBesideWhatIsWrong(t *testing.T) {
 	require.Nil(t, places, "a file that cannot be read says nothing")
 }
 
-// Only what looks like a slip is refused: a machine has variables for other things.
-func TestMistypedVariableIsRefused(t *testing.T) {
+// Only what looks like a misspelling gets a warning, because a machine has variables for other things.
+func TestMistypedVariableGetsAWarning(t *testing.T) {
+	warnings := func(env ...string) []string {
+		_, err := apply(t, "", env)
+		require.NoError(t, err, env)
+		aliases := map[string]string{"FLOTILLA_ENDPOINTS": "pd.endpoints"}
+		return config.Layers{Environ: env, Aliases: aliases}.VariableWarnings(new(sample))
+	}
+
 	for name, meant := range map[string]string{
 		"FLOTILLA_SERVER_ADR": "FLOTILLA_SERVER_ADDR", "FLOTILLA_SERVERADDR": "FLOTILLA_SERVER_ADDR", "FLOTILLA_WORKERS": "FLOTILLA_SERVER_WORKERS",
 		"FLOTILLA_PD_ENDPOINT": "FLOTILLA_PD_ENDPOINTS",
 	} {
-		_, err := apply(t, "", []string{name + "=1"})
-		require.ErrorContains(t, err, "environment variable "+name+": no key has this name; the nearest variable is "+meant)
+		want := "environment variable " + name + " is ignored, because no key has this name; the nearest variable is " + meant
+		require.Equal(t, []string{want}, warnings(name+"=1"))
 	}
 	for _, name := range []string{"FLOTILLA_BIN", "FLOTILLA_VERSION", "FLOTILLA_HOME", "FLOTILLA_PORT", "FLOTILLA_SERVICE_HOST", "FLOTILLA_PORT_2379_TCP_ADDR", "FLOTILLA", "PATH"} {
-		_, err := apply(t, "", []string{name + "=1"})
-		require.NoError(t, err, name)
+		require.Empty(t, warnings(name+"=1"), name)
 	}
-	// Set beside the right one it is another program's.
-	_, err := apply(t, "", []string{"FLOTILLA_WORKERS=x", "FLOTILLA_SERVER_WORKERS=3"})
-	require.NoError(t, err)
+	require.Empty(t, warnings("FLOTILLA_WORKERS=x", "FLOTILLA_SERVER_WORKERS=3"), "beside the right one, it is another program's")
+	require.Empty(t, warnings("FLOTILLA_ENDPOINTS=a:1"), "an alias is no misspelling")
 }
 
 func TestWhatCannotBeSaysWhere(t *testing.T) {

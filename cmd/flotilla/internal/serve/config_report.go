@@ -36,16 +36,16 @@ type configCheck struct {
 }
 
 // checkConfig reports the outcome of --check-config. wrong holds the errors found so far.
-func checkConfig(con *command.Console, target roleConfig, places config.Places, wrong config.Errors, asJSON bool) (err error) {
+func (r *roleFlags) checkConfig(con *command.Console, target roleConfig, wrong config.Errors) (err error) {
 	if len(wrong) == 0 {
 		err = target.CheckFiles()
-		wrong = locate(err, places, nil)
+		wrong = locate(err, r.places, nil)
 	}
 	if len(wrong) > 0 {
 		err = command.BadConfig(wrong)
 	}
-	check := configCheck{Valid: err == nil, Errors: []string{}, Warnings: places.PathWarnings(target)}
-	if asJSON {
+	check := configCheck{Valid: err == nil, Errors: []string{}, Warnings: append(r.places.PathWarnings(target), r.warnings...)}
+	if r.output.JSON() {
 		if err != nil {
 			check.Errors = strings.Split(err.Error(), "\n")
 		}

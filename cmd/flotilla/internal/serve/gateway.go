@@ -40,6 +40,7 @@ See docs/run/gateways.md for the setup, and docs/reference/configuration.md for 
 			if err != nil {
 				return err
 			}
+			flags.logWarnings(log.Logger)
 			limitMemory(cfg.Gateway.MemoryLimit)
 			pacing, stopPacing := context.WithCancel(context.Background())
 			defer stopPacing()

@@ -238,15 +238,12 @@ func checkFile(t *testing.T, role, key, value, with string) (code int, text, fil
 }
 
 // keysOf returns the keys of a configuration as they are printed.
-func keysOf(t *testing.T, defaults any) []string {
+func keysOf(t *testing.T, defaults any) (keys []string) {
 	text, err := config.Print(defaults)
 	require.NoError(t, err)
-	return keysIn(t, text)
-}
 
-func keysIn(t *testing.T, file []byte) (keys []string) {
 	sections := make(map[string]any)
-	require.NoError(t, toml.Unmarshal(file, &sections))
+	require.NoError(t, toml.Unmarshal(text, &sections))
 	var walk func(prefix string, values map[string]any)
 	walk = func(prefix string, values map[string]any) {
 		for name, value := range values {
@@ -259,22 +256,6 @@ func keysIn(t *testing.T, file []byte) (keys []string) {
 	}
 	walk("", sections)
 	return keys
-}
-
-// A new key belongs into the list, so that it makes no variable a mistake that was none.
-func TestNewerKeysAreListed(t *testing.T) {
-	newer := make(map[string]bool)
-	for role, defaults := range map[string]any{"store": node.DefaultConfig(), "scheduler": server.DefaultConfig()} {
-		first, err := os.ReadFile("../../cli/testdata/released/501ab96/" + role + ".toml")
-		require.NoError(t, err)
-		known := keysIn(t, first)
-		for _, key := range keysOf(t, defaults) {
-			if !slices.Contains(known, key) {
-				newer[key] = true
-			}
-		}
-	}
-	require.ElementsMatch(t, slices.Collect(maps.Keys(newer)), newerKeys)
 }
 
 // What --check-config calls good starts: with all keys at their least, and at their most.

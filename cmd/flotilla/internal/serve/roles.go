@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"slices"
@@ -30,6 +31,7 @@ type roleFlags struct {
 	keys         map[string]string // flag to key
 	aliases      map[string]string // variable to key, in addition to the variables named after keys
 	places       config.Places     // set by load
+	warnings     []string          // about misspelled variables; set by load
 }
 
 func (r *roleFlags) add(c *cobra.Command, keys map[string][2]string) {
@@ -67,20 +69,6 @@ func (j *joined) Set(text string) error { *j = append(*j, text); return nil }
 func (j *joined) String() string        { return strings.Join(*j, ",") }
 func (*joined) Type() string            { return "string" }
 
-// newerKeys were added after the first release. A similar variable, such as FLOTILLA_MEMORY_LIMIT,
-// may already be set for another purpose, and must not prevent a start after an upgrade.
-var newerKeys = []string{
-	"security.cert-scheduler-cn", "security.cert-gateway-cn", "server.slow-request-threshold", "storage.scrub-max-bytes-per-sec",
-	"server.labels", "server.staged", "split.write-qps-threshold", "storage.memory-limit", "log.file.max-size", "log.file.max-days", "log.file.max-backups", "gc.rows-per-sec", "gc.poll-interval",
-	"join", "moved-members", "gc.enable", "gc.life-time", "gc.run-interval", "console.browse-keys",
-	"only-on-host", "server.only-on-host",
-	"replication.location-labels", "schedule.replica-schedule-limit", "schedule.leader-schedule-limit", "schedule.region-schedule-limit",
-	"schedule.hot-region-schedule-limit", "schedule.merge-schedule-limit", "schedule.max-snapshot-count", "schedule.max-merge-region-size",
-	"schedule.max-merge-region-keys", "schedule.split-merge-interval", "schedule.region-rest-time",
-	"new-cluster.kind", "new-cluster.permissions", "new-cluster.backup-users",
-	"zone", "replication.leader-zones", "replication.isolation-level", "cluster-name", "security.pair-ca-path",
-}
-
 // roleConfig is the configuration of a role.
 type roleConfig interface {
 	Validate() error
@@ -98,18 +86,28 @@ func (r *roleFlags) load(c *cobra.Command, con *command.Console, target roleConf
 	case err != nil:
 		return false, err
 	case r.check && !r.print:
-		return true, checkConfig(con, target, r.places, wrong, r.output.JSON())
+		return true, r.checkConfig(con, target, wrong)
 	case len(wrong) > 0:
 		return r.print, command.BadConfig(wrong)
 	case r.print:
+		for _, warning := range r.warnings {
+			con.Notef("warning: %s", warning)
+		}
 		return true, printConfig(con, inForce(target), r.output.JSON())
 	}
 	return false, nil
 }
 
+// logWarnings belongs to a server's start, whose standard error may have to be a log in JSON.
+func (r *roleFlags) logWarnings(log *slog.Logger) {
+	for _, warning := range r.warnings {
+		log.Warn("a variable may be misspelled", "detail", warning)
+	}
+}
+
 // read fills target from the file, the environment and the flags, and returns its invalid settings.
 func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, error) {
-	layers := config.Layers{File: r.file, Environ: os.Environ(), Aliases: r.aliases, Newer: newerKeys}
+	layers := config.Layers{File: r.file, Environ: os.Environ(), Aliases: r.aliases}
 	for _, flag := range slices.Sorted(maps.Keys(r.keys)) { // for a stable order of errors
 		if c.Flags().Changed(flag) {
 			layers.Flags = append(layers.Flags, config.Flag{Name: flag, Key: r.keys[flag], Value: c.Flag(flag).Value.String()})
@@ -123,7 +121,7 @@ func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, er
 		layers.Sets = append(layers.Sets, config.Flag{Name: "set", Key: key, Value: value})
 	}
 	places, err := layers.Apply(target)
-	r.places = places
+	r.places, r.warnings = places, layers.VariableWarnings(target)
 	if store, is := target.(*node.Config); is {
 		if _, set := places["storage.reserve-space"]; !set {
 			raiseReserve(&store.Storage, vfs.Default.GetDiskUsage)

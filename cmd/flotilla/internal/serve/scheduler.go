@@ -40,6 +40,7 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 			if err != nil {
 				return err
 			}
+			flags.logWarnings(log.Logger)
 			o := server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, Release: b.Release, Places: flags.places}
 			return log.logExit(runScheduler(o, log.reopen))
 		},

@@ -30,6 +30,9 @@ func Settings(c *cobra.Command, target any) (load func() (config.Places, error))
 	}
 	return func() (config.Places, error) {
 		wrong, err := flags.read(c, target.(roleConfig))
+		for _, warning := range flags.warnings {
+			c.PrintErrln("flotilla: warning:", warning)
+		}
 		if len(wrong) > 0 {
 			err = command.BadConfig(wrong)
 		}

@@ -37,6 +37,7 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 			if err != nil {
 				return err
 			}
+			flags.logWarnings(log.Logger)
 			limitMemory(cfg.InForce().Storage.MemoryLimit)
 			pacing, stop := context.WithCancel(context.Background())
 			defer stop()
