@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/clustertime"
+	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
@@ -285,9 +285,10 @@ func (c *hostClocks) isWrong(url string) bool {
 	return found && !r.abstains && !clustertime.Close(r.Now(), now)
 }
 
-// hostOf returns the host of an address or URL.
+// hostOf returns the host of an address or URL. The names of this machine count as one host, because
+// they have one clock. Other loopback addresses stand for separate hosts in a rehearsal.
 func hostOf(server string) string {
-	host, _, _ := net.SplitHostPort(member.Authority(server)) // servers without a port share the host ""
+	host := hosts.NameOf(server) // servers without a port share the host ""
 	if host == "localhost" || host == "::1" {
 		return "127.0.0.1"
 	}
