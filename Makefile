@@ -1,6 +1,6 @@
 # Flotilla. Only Go is needed; `make race` also needs a C compiler, because the race
-# detector does. CI (.ci/run) calls the same targets. The targets for special questions and
-# long runs are in tests/long.mk.
+# detector does. CI (.ci/run) calls the same targets. The long runs and the benchmarks are
+# rows of .ci/parts, which make campaign and make bench start.
 
 GO       ?= go
 BIN      ?= bin/flotilla
@@ -9,6 +9,9 @@ VERSION  ?= $(shell git describe --tags --match='v[0-9]*' --exact-match --dirty 
 COMMIT   := $(shell git describe --exclude='*' --always --abbrev=40 --dirty 2>/dev/null)
 LDFLAGS  := -s -w -X main.version=$(VERSION) -X $(MODULE)/cmd/flotilla/cli.linkedCommit=$(COMMIT)
 TOOL     := $(GO) tool -modfile=tools/go.mod
+
+LAST_RELEASE := $(shell awk '/^[0-9.]+ [0-9a-f]/ { commit = $$2 } END { print commit }' internal/release/releases.txt)
+PLATFORMS    := linux/amd64 linux/arm64 linux/riscv64 darwin/arm64 windows/amd64 freebsd/amd64
 
 # Everything but the race detector is built without cgo.
 export CGO_ENABLED = 0
@@ -52,7 +55,7 @@ RACE_PKGS ?= $(shell $(GO) list ./... | grep -vE '/(tests|examples|raft)(/|$$)')
 
 .PHONY: help
 help:
-	@awk -f tools/targets.awk -v show=all Makefile
+	@awk -f tools/targets.awk -v show=all Makefile topic=course tests/labs/labs.mk
 
 ##@ build
 
@@ -122,13 +125,73 @@ lint: ## run gofmt, go vet and staticcheck, and check the module files
 		(echo $$module && cd $$module && $(GO) vet . && "$$staticcheck" . && $(GO) mod tidy -diff) || exit 1; \
 	done
 
-GO_RACE = CGO_ENABLED=1 $(GO_TEST) -race -short -timeout 15m $(TEST_FLAGS)
-
 # By default, each process under the race detector sleeps for a second before it exits.
 .PHONY: race
-race race-short: export GORACE ?= atexit_sleep_ms=0
+race: export GORACE ?= atexit_sleep_ms=0
 race: ## run the short tests under the race detector (needs a C compiler)
-	@$(GO_RACE) $(RACE_FLAGS) $(RACE_PKGS)
+	@CGO_ENABLED=1 $(GO_TEST) -race -short -timeout 15m $(TEST_FLAGS) $(RACE_FLAGS) $(RACE_PKGS)
+
+.PHONY: layout
+layout: ## check imports, the deterministic core, package comments and links
+	$(GO) test -count=1 -v ./tests/layout
+
+.PHONY: api
+api: ## compare the exported names with those of the last release (needs git's history)
+	$(GO_TEST) -count=1 -v ./tests/api -release $(LAST_RELEASE)
+
+.PHONY: cross
+cross: ## build without cgo for every supported platform
+	@for p in $(PLATFORMS); do \
+		printf '  %-14s ' $$p; \
+		GOOS=$${p%/*} GOARCH=$${p#*/} $(GO) build -ldflags '$(LDFLAGS)' -o /dev/null ./cmd/flotilla && echo ok || exit 1; \
+	done
+
+.PHONY: cross-check
+cross-check: ## type-check our code for the same platforms, which is much faster
+	$(GO_TEST) -count=1 ./tests/layout -run PlatformsTypeCheck -platforms '$(PLATFORMS)'
+
+# The recipes start thousands of short processes, which need not collect their garbage.
+.PHONY: readme
+readme: build ## run every command of the README and the manual, and the examples
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO_TEST) -count=1 -timeout 18m -v ./tests/readme $(README_FLAGS)
+
+.PHONY: compat
+compat: build ## run real clients of TiKV and go-ycsb against the binary (COMPAT_FLAGS=-short; PD_CTL=/path/to/pd-ctl)
+	$(GO) vet -modfile tests/compat/_course/client.mod ./tests/compat/_course
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 40m -parallel 4 -v ./tests/compat $(COMPAT_FLAGS)
+
+.PHONY: upgrade
+upgrade: build ## test rolling upgrades under load (needs git's history; UPGRADE_FLAGS=-short)
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 20m -v ./tests/upgrade $(UPGRADE_FLAGS)
+
+# The examples and the workloads use the package's own linter and compiler.
+CLIENT_TOOLS := $(CURDIR)/clients/typescript/node_modules/.bin
+LINT_PYTHON   = flake8 --max-line-length 120 $(1) && MYPYPATH=clients/python mypy --strict --cache-dir bin/mypy $(1)
+
+clients/typescript/node_modules: clients/typescript/package-lock.json
+	npm --prefix clients/typescript --silent ci --ignore-scripts --no-audit --no-fund
+	@touch $@
+
+.PHONY: examples
+examples: console/node_modules clients/typescript/node_modules ## lint, type-check and run the examples in Python and TypeScript (needs Node.js, mypy and flake8; 20 seconds)
+	$(call LINT_PYTHON,examples/python)
+	cd examples/typescript && $(CLIENT_TOOLS)/biome ci --error-on-warnings && $(CLIENT_TOOLS)/tsc
+	$(GO) test -count=1 -timeout 5m -v ./tests/gateway -run TestExamples -examples
+
+# The Go test compiles the workload in TypeScript, because that needs the installed package.
+.PHONY: clients
+clients: build clients/typescript/node_modules ## lint and test the packages for Python and TypeScript (needs Linux, Node.js, mypy, flake8 and Debian's pip)
+	$(call LINT_PYTHON,clients/python/flotilla clients/python/tests)
+	$(call LINT_PYTHON,tests/clients/python)
+	$(call LINT_PYTHON,tests/standby/banks)
+	npm --prefix clients/typescript --silent run lint
+	cd tests/clients/typescript && $(CLIENT_TOOLS)/biome ci --error-on-warnings
+	cd tests/standby/banks && $(CLIENT_TOOLS)/biome ci --error-on-warnings && $(CLIENT_TOOLS)/tsc
+	FLOTILLA_BIN=$(abspath $(BIN)) $(GO) test -count=1 -timeout 1h -v ./tests/clients -clients $(CLIENTS_FLAGS)
+
+.PHONY: mutants
+mutants: ## plant bugs, and fail unless the tests catch each (SUITE=raft; SUITE=list names the suites)
+	$(GO) test -count=1 -vet=off -timeout 4h -v -run 'TestMutants$$' ./tests/mutants -suite '$(or $(SUITE),raft)' $(MUTANTS_FLAGS)
 
 ##@ generate
 
@@ -179,9 +242,57 @@ console-lint: console-scripts ## lint and type-check the console, and check its 
 	@diff -rq console/out/dist $(CONSOLE_DIST) && diff -rq console/out/site-dist $(SITE_DIST) || \
 		{ echo "run make console, and commit the result"; exit 1; }
 
+# Chromium is taken from $CHROMIUM or the PATH.
+.PHONY: console-test
+console-test: build console-scripts ## test the console in Chromium against real processes (6 minutes)
+	cd console && FLOTILLA_BIN=$(abspath $(BIN)) node --test --test-concurrency=1 --test-reporter=spec $(CONSOLE_FLAGS) out/*.test.js
+
+##@ campaigns
+
+# Some systems have NAME in the environment, so only the command line sets these two. A variable
+# such as BENCH_FLAGS means the same as FLAGS, and is not silently ignored.
+NAME  :=
+FLAGS  = $(foreach v,$(filter %_FLAGS,$(.VARIABLES)),$(if $(filter command,$(origin $(v))),$($(v))))
+
+ROWS     = $(shell awk '/^[a-z]/ { gsub(",", " ", $$1); print $$1 }' .ci/parts)
+CAMPAIGN = CI_SEED=$(or $(SEED),$(FIRST_SEED),$(CI_SEED)) .ci/run campaign
+
+.PHONY: campaigns
+campaigns: ## list the long tests and the benchmarks (TOPIC=faults describes those of one topic)
+	@awk -f tools/targets.awk -v show='$(TOPIC)' .ci/parts
+	@$(if $(TOPIC),,printf '\n%s\n%s\n' \
+		'make campaign NAME=chaos runs a campaign, and make bench NAME=etcd a benchmark.' \
+		'make campaigns TOPIC=faults describes those of one topic, and TOPIC=all those of every topic.')
+
+.PHONY: campaign
+campaign: ## run a long test (NAME=chaos; FLAGS='-run TestChaos' adds flags, and SEED=7 repeats a seed)
+	@$(CAMPAIGN) '$(NAME)' $(FLAGS)
+
 .PHONY: bench
-bench: build ## compare the production cluster, and then each engine, with etcd (Linux, 12 minutes)
-	$(GO) run ./tests/bench -flotilla $(BIN) $(BENCH_FLAGS)
+bench: build ## compare the production cluster and each engine with etcd (Linux, 12 minutes), or run another benchmark (NAME=etcd FLAGS='-run puts')
+ifeq ($(NAME),)
+	$(GO) run ./tests/bench -flotilla $(BIN) $(or $(strip $(FLAGS)),$(BENCH_FLAGS))
+else
+	@$(CAMPAIGN) '$(or $(filter bench-$(NAME),$(ROWS)),$(NAME))' $(FLAGS)
+endif
+
+# The rows of .ci/parts build these programs.
+.PHONY: small-ranges
+small-ranges:
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/flotilla-small-ranges ./tests/etcd/smallranges
+
+.PHONY: year-programs
+year-programs: PLATFORMS = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
+year-programs: bin/year/$(LAST_RELEASE).deb packages
+	$(GO) -C tests/compat/cgv208 build -o $(CURDIR)/bin/year/bank ./bank
+	$(GO) -C tools/etcd build -o $(CURDIR)/bin/year/etcd go.etcd.io/etcd/server/v3
+	[ $(PLATFORMS) != linux/amd64 ] || $(GO) build -tags stepped -ldflags '$(LDFLAGS) -checklinkname=0' -o bin/year/stepped ./tests/year/stepped
+
+# The checks of the source would read a clone in bin.
+bin/year/$(LAST_RELEASE).deb:
+	clone=$$(mktemp -d) && trap 'rm -rf $$clone' EXIT && \
+		git clone --quiet --no-checkout . $$clone && git -C $$clone checkout --quiet $(LAST_RELEASE) && \
+		$(MAKE) -C $$clone packages PLATFORMS=$(PLATFORMS) && install -D $$clone/bin/packages/*.deb $@
 
 .PHONY: plots
 plots: ## draw the manual's charts of performance from tests/bench/results, without measuring
@@ -195,21 +306,40 @@ SOLVED_DIR   = $(or $(wildcard tests/labs/$(SOLUTION)),$(error SOLUTION=$(SOLUTI
 GRADE_FLAGS  = -dir tests/labs/solutions -submission $(SOLVED_DIR) -results bin/results $(if $(filter-out tests/labs/reference,$(value SUBMISSION)),,-keep lab9)
 include tests/labs/labs.mk
 
-##@ other
+##@ course
 
 .PHONY: starter
 starter: ## write a student's module for the course (DIR=../my-course; SOLUTION=9a,9b solves parts)
 	@$(GO) run ./tests/labs/starter $(call option,solution,SOLUTION) "$$DIR"
 
-include tests/long.mk
+.PHONY: course
+course: ## test the grader and the solutions, and a student's module: every step fails with the gaps, and passes with the reference
+	$(GO_TEST) -count=1 -timeout 20m $(COURSE_PKGS)
+	$(GO_TEST) -count=1 -timeout 20m -v ./tests/labs/starter -run TestAsAStudent -student
 
-.PHONY: campaigns
-campaigns: ## list the other targets: simulations, faults, real clients, benchmarks
-	@awk -f tools/targets.awk -v show='$(TOPIC)' tests/long.mk topic=course tests/labs/labs.mk
-	@$(if $(TOPIC),,printf '\n%s\n%s\n' \
-		'make campaigns TOPIC=faults describes the targets of one topic, and TOPIC=all of every topic.' \
-		'make mutants SUITE=list names the suites of mutants.')
+.PHONY: timeline-picture
+timeline-picture: ## draw docs/labs/timeline.png from a run of the plain solution (needs Chromium)
+	$(MAKE) lab2a.5 SEED=1 TIMELINE=1 SOLUTION=solutions
+	chromium --headless $$(test "$$(id -u)" != 0 || echo --no-sandbox) --hide-scrollbars --window-size=1150,890 \
+		--screenshot=docs/labs/timeline.png bin/results/timeline-2a.5.html
+
+.PHONY: wrong-solutions
+wrong-solutions: grader ## grade each wrong solution with the step that must catch it, and print the table (LABS="2b 5" for less)
+	$(GO) test -C tests/labs/wrong -count=1 -timeout 60m -run TestTable -grader $(abspath bin/grade) -labs '$(LABS)' $(call option,from,FIRST) $(WRONG_FLAGS)
+
+.PHONY: client-go
+client-go: grader ## grade the steps of lab 9e, with an unmodified client-go among the clients (SOLUTION=solutions, RUNS=20)
+	$(GO) build -modfile tests/compat/_course/client.mod -o bin/client-go ./tests/compat/_course
+	@LAB_CLIENT_GO="$$PWD/bin/client-go" $(GRADE) lab9e
+
+##@ other
 
 .PHONY: clean
 clean: ## remove what the other targets have built
 	rm -rf bin
+
+# A goal that names a row of .ci/parts gets the right command. Without this, make backup would find
+# the folder of that name, and succeed.
+OTHER_GOALS := $(filter-out $(shell sed -n 's/^\.PHONY: //p' $(MAKEFILE_LIST)),$(MAKECMDGOALS))
+$(foreach goal,$(OTHER_GOALS),$(if $(filter $(goal),$(ROWS)),\
+	$(error $(goal) is not a target: run make $(if $(filter bench-%,$(goal)),bench NAME=$(goal:bench-%=%),campaign NAME=$(goal)))))

@@ -1,23 +1,41 @@
-# Lists the targets of makefiles, for make help and make campaigns.
+# Lists the targets of makefiles for make help, and the rows of .ci/parts for make campaigns.
 #
-# A line "##@ topic" begins or continues a topic, and "target: ## text" describes a target. The
-# variable show selects the topic whose descriptions are printed, or "all". Without it, only the
-# names are printed.
+# A line "##@ topic" begins or continues a topic. "target: ## text" describes a target, and a line
+# "## text" describes the next row. The variable show selects the topic whose descriptions are
+# printed, or "all". Without it, only the names are printed.
 
 /^##@ / { topic = $2 }
 
 /^[a-z0-9-]+:.*## / {
 	name = substr($0, 1, index($0, ":") - 1)
-	text = substr($0, index($0, "## ") + 3)
+	add(name, "make " name, substr($0, index($0, "## ") + 3))
+}
+
+/^## / {
+	text = substr($0, 4)
+	getline
+	sub(/,.*/, "", $1)
+	if (topic == "benchmarks")
+		sub(/^bench-/, "", $1)
+	if ($3 != "-")
+		text = text "; " $3 " min"
+	gsub(/memory,?/, "", $4)
+	gsub(/,/, ", ", $4)
+	if ($4 != "-" && $4 != "")
+		text = text "; needs " $4
+	add($1, "NAME=" $1, text)
+}
+
+function add(name, label, text) {
 	if (!(topic in names))
 		topics[++count] = topic
 	names[topic] = names[topic] " " name
-	details[topic] = details[topic] wrap("  make " name, 26, text)
+	details[topic] = details[topic] wrap("  " label, 26, text)
 }
 
 END {
 	if (show != "" && show != "all" && !(show in names)) {
-		print "No topic is called " show ". These are the topics and their targets:"
+		print "No topic is called " show ". These are the topics:"
 		show = ""
 		status = 1
 	}

@@ -1,17 +1,15 @@
 name: CI
 
-# A pull request gets the core, a push to main all suites, and each night one share.
+# Every change gets the core. The pieces of the release run are started by hand.
 on:
   pull_request:
   push:
     branches: [main]
-  schedule:
-    - cron: "17 2 * * *"
   workflow_dispatch:
     inputs:
       arguments:
-        description: The arguments of .ci/run, such as "nightly 3"
-        default: all
+        description: The arguments of .ci/run, such as "release 3"
+        default: core
       seed:
         description: The seed of an earlier run
 
@@ -35,7 +33,7 @@ jobs:
         with:
           node-version-file: console/package.json
       - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, Helm 4, etcdctl and SeaweedFS
-        if: github.event_name != 'pull_request' # the core needs none of them
+        if: github.event_name == 'workflow_dispatch' # the core needs none of them
         with:
           init-shell: none
 
@@ -45,16 +43,11 @@ jobs:
       # Power cuts, full disks, namespaces and packages need root.
       - name: Run .ci/run as root
         env:
-          ARGUMENTS: ${{ inputs.arguments }}
+          ARGUMENTS: ${{ inputs.arguments || 'core' }}
           CI_SEED: ${{ inputs.seed }}
           CI_STRICT: 1
         run: |
-          case $GITHUB_EVENT_NAME in
-          pull_request) arguments=(core) ;;
-          push) arguments=(all) ;;
-          schedule) arguments=(nightly "$(date -u +%u)") ;;
-          *) read -ra arguments <<<"$ARGUMENTS" ;;
-          esac
+          read -ra arguments <<<"$ARGUMENTS"
           sudo git config --system --add safe.directory '*'
           sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run "${arguments[@]}"
 

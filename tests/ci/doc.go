@@ -1,3 +1,3 @@
-// Package ci tests the script .ci/run with small tables of parts, and checks that the real table,
-// .ci/parts, leaves out no campaign.
+// Package ci tests the script .ci/run with small tables of parts. It also checks the real table,
+// .ci/parts, and the make targets that lead to it.
 package ci

@@ -45,10 +45,12 @@ func run(t *testing.T, table, commandLine string) result {
 
 func TestRunsAndVerdicts(t *testing.T) {
 	const (
-		passing    = "a core memory true\nb 1,all - true && \\\n true\nc 1,2 - true"
-		failing    = "a core,1 - false; true\nb core,1 - true"
-		lacking    = "a core,1 no-such-program true\nb core,1 - true"
-		incomplete = "a core - echo 'x_test.go:1: UNTESTED: power cuts'"
+		passing = "a core - memory true\nb,old release 30 - true && \\\n true\nc release 60 - true\n" +
+			"d release 20 - true\ne - 5 - true"
+		failing    = "a core - - false; true\nb core - - true"
+		lacking    = "a core - no-such-program true\nb core - - true"
+		incomplete = "a core - - echo 'x_test.go:1: UNTESTED: power cuts'"
+		flags      = "a - - no-such-program printf '<%s>' $seed \"$@\"\nb - - - campaign a -x \"$@\"\nc - - - exit 3"
 	)
 	for _, c := range []struct {
 		table, commandLine string
@@ -56,28 +58,35 @@ func TestRunsAndVerdicts(t *testing.T) {
 		verdicts, says     string
 	}{
 		{passing, ".ci/run", 0, "a=ok", "all parts passed"},
-		{passing, ".ci/run all", 0, "a=ok b=ok", ""},
-		{passing, ".ci/run nightly 1", 0, "b=ok c=ok", ""},
-		{passing, ".ci/run c a", 0, "a=ok c=ok", ""},
+		{passing, ".ci/run release", 0, "a=ok b=ok c=ok d=ok", ""},
+		{passing, ".ci/run release 1", 0, "b=ok d=ok", ""},
+		{passing, ".ci/run release 2", 0, "c=ok", ""},
+		{passing, ".ci/run release list", 0, "", " 1: 50 minutes: b d\n 2: 60 minutes: c\n"},
+		{passing, ".ci/run e old b a", 0, "a=ok b=ok e=ok", ""},
 
-		{passing, ".ci/run a d", 2, "", `no part is called "d"`},
+		{passing, ".ci/run a f", 2, "", `no part is called "f"`},
 		{passing, ".ci/run ''", 2, "", "a b c"},
-		{passing, ".ci/run nightly", 2, "", "nightly takes one number"},
-		{passing, ".ci/run nightly 8", 2, "", "nightly takes one number"},
-		{passing, "CI_SEED=x .ci/run", 2, "", "must be positive numbers"},
+		{passing, ".ci/run release 3", 2, "", "from 1 to 2"},
+		{passing, "CI_SEED=x .ci/run", 2, "", "must be a positive number"},
+		{passing, "CI_LIMIT=x .ci/run", 2, "", "must be a positive number"},
+
+		{flags, "CI_SEED=7 .ci/run campaign b -run 'x|y z'", 0, "", "<7><-x><-run><x|y z>"},
+		{flags, ".ci/run campaign c", 3, "", ""},
+		{flags, ".ci/run campaign c -x", 2, "", "c takes no flags"},
+		{flags, ".ci/run campaign f", 2, "", `no part is called "f"`},
+		{flags, ".ci/run campaign ''", 2, "", "name a campaign"},
 
 		{failing, "CI_SEED=7 .ci/run", 1, "a=FAILED", "CI_SEED=7 .ci/run a"},
-		{failing, ".ci/run nightly 1", 1, "a=FAILED b=ok", ""},
+		{failing, ".ci/run release", 1, "a=FAILED b=ok", ""},
 
 		{lacking, ".ci/run", 0, "a=SKIPPED b=ok", "did not run in full: a"},
 		{lacking, "CI_STRICT=1 .ci/run", 1, "a=SKIPPED", "lacks: no-such-program"},
-		{lacking, ".ci/run all", 1, "a=SKIPPED", ""},
-		{lacking, ".ci/run nightly 1", 1, "a=SKIPPED b=ok", ""},
+		{lacking, ".ci/run release", 1, "a=SKIPPED b=ok", ""},
 		{incomplete, ".ci/run", 0, "a=INCOMPLETE", "did not run in full: a"},
-		{incomplete, ".ci/run all", 1, "a=INCOMPLETE", ""},
+		{incomplete, ".ci/run release", 1, "a=INCOMPLETE", ""},
 
-		{"a core - echo ok x [no tests to run]", ".ci/run", 1, "a=NO TESTS", ""},
-		{"a 1 - sleep 600\nb 1 - true", "CI_LIMIT=1 .ci/run nightly 1", 1, "a=TIMED OUT", "FAILED: a."},
+		{"a core - - echo ok x [no tests to run]", ".ci/run", 1, "a=NO TESTS", ""},
+		{"a core - - sleep 600\nb core - - true", "CI_LIMIT=1 .ci/run release", 1, "a=TIMED OUT", "FAILED: a."},
 	} {
 		r := run(t, c.table, c.commandLine)
 		require.Equal(t, c.code, r.code, "%s\n%s", c.commandLine, r.output)
@@ -87,20 +96,17 @@ func TestRunsAndVerdicts(t *testing.T) {
 }
 
 func TestSeedIsNewAndCanBeRepeated(t *testing.T) {
-	drawn := func(commandLine string) (seed, items string) {
-		output := run(t, "a 1 - echo ok $seed: $(pick 9 {1..99})", commandLine).output
-		match := regexp.MustCompile(`(?m)^ok (\d+):((?: \d+){9})$`).FindStringSubmatch(output)
+	drawn := func(commandLine string) string {
+		output := run(t, "a core - - echo ok $seed", commandLine).output
+		match := regexp.MustCompile(`(?m)^ok (\d+)$`).FindStringSubmatch(output)
 		require.NotNil(t, match, output)
 		require.Contains(t, output, "seed "+match[1])
-		return match[1], match[2]
+		return match[1]
 	}
 
-	seed, items := drawn(".ci/run nightly 1")
-	_, others := drawn(".ci/run nightly 1")
-	require.NotEqual(t, items, others)
-
-	_, repeated := drawn("CI_SEED=" + seed + " .ci/run a")
-	require.Equal(t, items, repeated)
+	seed := drawn(".ci/run")
+	require.NotEqual(t, seed, drawn(".ci/run"))
+	require.Equal(t, seed, drawn("CI_SEED="+seed+" .ci/run a"))
 }
 
 func TestSummaryShowsWhereATestWasWaiting(t *testing.T) {
@@ -121,7 +127,7 @@ example.TestHung(0x1)
 created by testing.(*T).Run in goroutine 1
 `
 	t.Setenv("STACKS", stacks)
-	output := run(t, `a core - echo "$STACKS"; false`, ".ci/run").output
+	output := run(t, `a core - - echo "$STACKS"; false`, ".ci/run").output
 
 	_, summary, _ := strings.Cut(output, "=== summary")
 	require.Contains(t, summary, "a test was waiting at:\n\texample/create.go:42\n\texample/hung_test.go:9\n")

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	cycles = flag.Int("cycles", 1, "power cuts in each test, for each engine; make crash has 3, and 15 is the long form")
+	cycles = flag.Int("cycles", 1, "power cuts in each test, for each engine; make crash has 15")
 	seed   = flag.Uint64("seed", uint64(time.Now().UnixNano()), "of cuts and operations")
 )
 

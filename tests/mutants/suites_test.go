@@ -4,7 +4,7 @@ import "slices"
 
 // suite is a list of mutants, and the rigs that must catch them.
 type suite struct {
-	name      string // for make mutants SUITE=name and make name-mutants, so it must not change
+	name      string // for make mutants SUITE=name, so it must not change
 	title     string
 	mutants   []Mutant
 	elsewhere []struct{ Name, Why string } // known bugs that this code cannot have
