@@ -355,7 +355,7 @@ func TestAKeyspaceWithoutATombstoneIsNoticed(t *testing.T) {
 
 func TestManyKeyspaces(t *testing.T) {
 	if *manyKeyspaces == 0 {
-		t.Skip("make backup runs it")
+		t.Skip("make campaign NAME=backup runs it")
 	}
 	from, dir, began := newSite(t, true), t.TempDir(), time.Now()
 	lap := func(what string) {

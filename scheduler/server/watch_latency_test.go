@@ -37,7 +37,7 @@ var (
 func TestWatchLatency(t *testing.T) {
 	switch {
 	case *watchers == 0:
-		t.Skip("make watchers runs it")
+		t.Skip("make campaign NAME=watchers runs it")
 	case *watchedAddr != "":
 		runWatchers(t, os.NewFile(3, "arrivals"))
 		return

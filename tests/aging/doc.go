@@ -10,5 +10,5 @@
 // their age and the brake slows compactions by the clock.
 //
 // The seed decides the operations, but not when the background work meets them. The test runs for
-// 20 seconds, and with make aging for 50 minutes.
+// 20 seconds, and with make campaign NAME=aging for 50 minutes.
 package aging

@@ -13,6 +13,6 @@
 // replays with the real waiting times.
 //
 // The stories run only when FLOTILLA_BIN names the binary, and prometheus and promtool are on PATH.
-// `make alerts` runs all of them, and ALERTS_FLAGS=-short the panels and the failures of processes.
-// No test runs Grafana.
+// `make campaign NAME=alerts` runs all of them, and FLAGS=-short the panels and the failures of
+// processes. No test runs Grafana.
 package alerts

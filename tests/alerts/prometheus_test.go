@@ -34,7 +34,7 @@ const (
 func needPrograms(t *testing.T) string {
 	binary := os.Getenv(process.BinaryVariable)
 	if binary == "" {
-		t.Skip("run make alerts")
+		t.Skip("run make campaign NAME=alerts")
 	}
 	for _, name := range []string{"prometheus", "promtool"} {
 		if _, err := exec.LookPath(name); err != nil {

@@ -3,6 +3,7 @@
 // The stories of chains add garbage collection, damage to each file, and a restart of the scheduler.
 //
 // The tests of package backup cover damage and the format, and TestBackupUnderChaos in tests/cluster
-// covers the faults of the cluster. `make backup` runs the long forms. `make bench-chains` measures
-// chains, and `make bench-standby` measures a standby that follows them.
+// covers the faults of the cluster. `make campaign NAME=backup` runs the long forms.
+// `make bench NAME=chains` measures chains, and `make bench NAME=standby` measures a standby that
+// follows them.
 package backups

@@ -18,7 +18,7 @@ var large = flag.Int("large", 0, "number of the largest values in TestMemoryWith
 // reaches them.
 func TestMemoryWithTheLargestValues(t *testing.T) {
 	if *large == 0 {
-		t.Skip("needs -large; make backup sets it")
+		t.Skip("needs -large; make campaign NAME=backup sets it")
 	}
 	bothKinds(t, func(t *testing.T, transactional bool) {
 		s, dir, random := newSite(t, transactional, "pebble"), t.TempDir(), rand.NewChaCha8([32]byte{})

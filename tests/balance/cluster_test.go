@@ -73,7 +73,7 @@ func (c *cluster) ask(scheduler *process.Role) {
 
 func newCluster(t *testing.T) *cluster {
 	if os.Getenv(process.BinaryVariable) == "" {
-		t.Skipf("SKIPPED: %s does not name a binary; `make balance` runs this", process.BinaryVariable)
+		t.Skipf("SKIPPED: %s does not name a binary; `make campaign NAME=balance` runs this", process.BinaryVariable)
 	}
 	c := &cluster{t: t, dir: t.TempDir(), stores: map[uint64]*process.Role{}}
 	if *logs != "" {

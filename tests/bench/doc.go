@@ -24,7 +24,8 @@
 // The part production and the subcommands sustained and zones save the data of their charts with
 // -csv. The subcommand plots (`make plots`) draws the manual's charts from the files in the directory
 // results, without measuring. A test checks that the committed charts match those files. pauses.csv
-// is copied from the table that `make year` prints. RESULTS.md has the commands for all four.
+// is copied from the table that `make campaign NAME=year` prints. RESULTS.md has the commands for
+// all four.
 //
 // # The engines
 //

@@ -43,7 +43,7 @@ func balanceOf(value []byte) (int, error) { return strconv.Atoi(strings.TrimSpac
 // Every other backup is compared with a second replica.
 func TestBackupUnderChaos(t *testing.T) {
 	if *backups == 0 {
-		t.Skip("needs -backups; make chaos and make backup set it")
+		t.Skip("needs -backups; make campaign NAME=chaos and make campaign NAME=backup set it")
 	}
 	t.Parallel()
 	s := newBankStage(t, "3s")

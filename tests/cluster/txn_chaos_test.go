@@ -54,7 +54,7 @@ type txnTotals struct {
 // equal. The histories take turns in txnModes, and run with TLS and permissions, beside txnNeighbours.
 func TestTransactionsUnderChaos(t *testing.T) {
 	if *histories == 0 {
-		t.Skip("needs -histories; make chaos and make txn-chaos set it")
+		t.Skip("needs -histories; make campaign NAME=chaos and make campaign NAME=txn-chaos set it")
 	}
 	sum := &txnTotals{operators: map[string]map[string]int{}}
 	for n := uint64(0); sum.histories < *histories && !t.Failed(); n++ {

@@ -27,7 +27,7 @@ const watchedAccounts = 200
 // both engines in turn, and each result must equal a read at that timestamp.
 func TestWatchUnderChaos(t *testing.T) {
 	if *watching == 0 {
-		t.Skip("needs -watch; make chaos sets it")
+		t.Skip("needs -watch; make campaign NAME=chaos sets it")
 	}
 	t.Parallel()
 	s := newBankStage(t, "1s")

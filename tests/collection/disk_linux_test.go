@@ -40,7 +40,7 @@ const (
 // life and one interval of collection. No store's directory may grow to twice its size at that time.
 func TestDiskUnderSteadyUpdates(t *testing.T) {
 	if *duration == 0 {
-		t.Skip("`make gc-disk` runs this")
+		t.Skip("`make campaign NAME=gc-disk` runs this")
 	}
 	for _, engine := range engines {
 		t.Run(engine, func(t *testing.T) {

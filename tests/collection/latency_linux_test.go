@@ -40,7 +40,7 @@ const (
 // turns, which cancels the host's changes of speed. The result is the median ratio of their p99.
 func TestLatencyDuringCollection(t *testing.T) {
 	if !*latency {
-		t.Skip("`make gc-latency` runs this")
+		t.Skip("`make bench NAME=gc-latency` runs this")
 	}
 	for _, engine := range engines {
 		t.Run(engine, func(t *testing.T) { latencyDuringCollection(t, engine) })

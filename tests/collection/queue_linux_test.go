@@ -43,7 +43,7 @@ const (
 // collection and compaction have removed it.
 func TestQueue(t *testing.T) {
 	if *queueTime == 0 {
-		t.Skip("`make queue` runs this")
+		t.Skip("`make campaign NAME=queue` runs this")
 	}
 	var consumed atomic.Int64 // by the clients of all engines, which share this process
 	for _, engine := range engines {

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write deploy/kubernetes from the chart"
 
 func needPrograms(t *testing.T, names ...string) {
 	if os.Getenv("FLOTILLA_BIN") == "" {
-		t.Skip("run make chart")
+		t.Skip("run make campaign NAME=chart")
 	}
 	for _, name := range names {
 		_, err := exec.LookPath(name)

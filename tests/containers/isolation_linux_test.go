@@ -27,7 +27,7 @@ func isolated(t *testing.T, test func(*site)) {
 		return
 	}
 	if os.Getenv("FLOTILLA_BIN") == "" || os.Getuid() != 0 {
-		t.Skip("UNTESTED: this test needs root and FLOTILLA_BIN; run make containers")
+		t.Skip("UNTESTED: this test needs root and FLOTILLA_BIN; run make campaign NAME=containers")
 	}
 	t.Parallel()
 	c := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short()),

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	cycles = flag.Int("cycles", 1, "power cuts in each test, for each engine; make crash has 15")
+	cycles = flag.Int("cycles", 1, "power cuts in each test, for each engine; make campaign NAME=crash has 15")
 	seed   = flag.Uint64("seed", uint64(time.Now().UnixNano()), "of cuts and operations")
 )
 

@@ -4,10 +4,10 @@
 // faults, whose sequencer is killed, paused and cut off while Kubernetes creates pods.
 // Kubernetes moves there from etcd and back by snapshots, while its controllers keep running.
 //
-// The tests run only through `make etcd-kubernetes`, and take the programs from PATH:
+// The tests run only through `make campaign NAME=etcd-kubernetes`, and take the programs from PATH:
 //
 //	micromamba create -p ~/kubernetes -c conda-forge kubernetes-server etcd
-//	PATH=~/kubernetes/bin:$PATH make etcd-kubernetes
+//	PATH=~/kubernetes/bin:$PATH make campaign NAME=etcd-kubernetes
 //
 // The test of etcdutl builds it, and a current etcd, from the module in tools/etcd.
 // The tests of tokens also need nginx and npm, from which they install the client etcd3.

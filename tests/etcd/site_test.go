@@ -30,7 +30,7 @@ type site struct {
 
 func needPrograms(t *testing.T, names ...string) {
 	if !*programs {
-		t.Skip("run make etcd-kubernetes")
+		t.Skip("run make campaign NAME=etcd-kubernetes")
 	}
 	for _, name := range names {
 		_, err := exec.LookPath(name)

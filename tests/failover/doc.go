@@ -14,5 +14,5 @@
 // With -strangers, a real client-go runs transactions too. The test counts how often it gives up.
 //
 // The tests with processes need Linux, and run only when FLOTILLA_BIN names the binary
-// (`make failover` does that).
+// (`make campaign NAME=failover` does that).
 package failover

@@ -39,7 +39,7 @@ type scene struct {
 
 func newScene(t *testing.T) *scene {
 	if os.Getenv(process.BinaryVariable) == "" {
-		t.Skipf("SKIPPED: %s does not name a binary; `make failover` runs this", process.BinaryVariable)
+		t.Skipf("SKIPPED: %s does not name a binary; `make campaign NAME=failover` runs this", process.BinaryVariable)
 	}
 	binary, err := process.Binary()
 	require.NoError(t, err)

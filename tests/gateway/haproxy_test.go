@@ -12,7 +12,7 @@ import (
 
 func TestHAProxyMovesClientsFromAGatewayThatIsNotReady(t *testing.T) {
 	if *haproxyProgram == "" {
-		t.Skip("make haproxy runs it")
+		t.Skip("make campaign NAME=haproxy runs it")
 	}
 	t.Parallel()
 

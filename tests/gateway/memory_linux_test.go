@@ -28,7 +28,7 @@ var crowd = flag.Int("crowd", 0, "measure the gateway's memory with so many conc
 // TestMemoryUnderACrowd gives each load a gateway process of its own, and reports its peak.
 func TestMemoryUnderACrowd(t *testing.T) {
 	if *crowd == 0 {
-		t.Skip("make gateway-memory runs it")
+		t.Skip("make campaign NAME=gateway-memory runs it")
 	}
 	binary, err := process.Binary()
 	require.NoError(t, err)

@@ -173,7 +173,7 @@ func TestNginxKeepsAnEventSourceConnected(t *testing.T) {
 
 func TestNginxPassesTLSThrough(t *testing.T) {
 	if *nginxProgram == "" {
-		t.Skip("make nginx runs it")
+		t.Skip("make campaign NAME=nginx runs it")
 	}
 	withEachCredential(t, testNginxPassesTLSThrough)
 }

@@ -55,7 +55,7 @@ func (f proxyFile) url(addr string) string {
 // withEachProxyFile runs a test for the files whose program a flag has named.
 func withEachProxyFile(t *testing.T, test func(*testing.T, proxyFile)) {
 	if *nginxProgram == "" && *haproxyProgram == "" {
-		t.Skip("make nginx and make haproxy run it")
+		t.Skip("make campaign NAME=nginx and make campaign NAME=haproxy run it")
 	}
 	t.Parallel()
 
@@ -71,7 +71,7 @@ func withEachProxyFile(t *testing.T, test func(*testing.T, proxyFile)) {
 
 func needNginx(t *testing.T) {
 	if *nginxProgram == "" {
-		t.Skip("make nginx runs it")
+		t.Skip("make campaign NAME=nginx runs it")
 	}
 	t.Parallel()
 }

@@ -159,7 +159,7 @@ func TestCatalogDropsARawPrefix(t *testing.T) {
 
 func TestCatalogDropFreesTheDisk(t *testing.T) {
 	if *droppedMiB == 0 {
-		t.Skip("run make many-keyspaces")
+		t.Skip("run make campaign NAME=many-keyspaces")
 	}
 	for _, name := range []string{node.Badger, node.Pebble} {
 		t.Run(name, func(t *testing.T) {

@@ -26,7 +26,7 @@ var faultRounds = flag.Int("fault-rounds", 0, "the keyspaces that TestProcessesL
 // startProcesses returns a cluster of processes, and a rig that can only be its client.
 func startProcesses(t *testing.T, o process.ClusterOptions) (*process.Cluster, *catalogRig) {
 	if *faultRounds == 0 {
-		t.Skip("run make keyspace-faults")
+		t.Skip("run make campaign NAME=keyspace-faults")
 	}
 	t.Parallel()
 	binary, err := process.Binary()

@@ -1,5 +1,5 @@
 // Package links cuts each kind of link among three stores, three schedulers and two gateways, which
-// are real processes with the default settings. `make links` runs it, on Linux.
+// are real processes with the default settings. `make campaign NAME=links` runs it, on Linux.
 //
 // A cut from A to B affects the connections that A opens to B. It either refuses, which closes them
 // at once, or drops, which delivers nothing until the link is healed. Each cut is a subtest with a
@@ -22,6 +22,6 @@
 // The run ends with a table of the measured times. A cut that fails keeps its processes' logs. The
 // limits are real times, so the machine must not be overloaded. Each cluster needs half a core.
 //
-//	make links LINKS_FLAGS="-run TestCuts/store-to-store/drop -hold 90s"
-//	make links LINKS_FLAGS="-sample 2 -seed 7"
+//	make campaign NAME=links FLAGS="-run TestCuts/store-to-store/drop -hold 90s"
+//	make campaign NAME=links FLAGS="-sample 2 -seed 7"
 package links

@@ -36,7 +36,7 @@ var (
 
 func TestCuts(t *testing.T) {
 	if os.Getenv(process.BinaryVariable) == "" {
-		t.Skipf("SKIPPED: %s does not name a binary; `make links` runs this", process.BinaryVariable)
+		t.Skipf("SKIPPED: %s does not name a binary; `make campaign NAME=links` runs this", process.BinaryVariable)
 	}
 	require.GreaterOrEqual(t, *hold, shortestHold, "-hold is too short for the checks")
 	require.GreaterOrEqual(t, *sample, 0, "-sample is negative")

@@ -42,7 +42,7 @@ func TestModuleCanBeDownloaded(t *testing.T) {
 
 func TestGoInstall(t *testing.T) {
 	if !*install {
-		t.Skip("run make go-install-test")
+		t.Skip("run make campaign NAME=go-install-test")
 	}
 	source, err := filepath.Abs(repository)
 	require.NoError(t, err)

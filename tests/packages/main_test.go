@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 
 func needPackages(t *testing.T) {
 	if *platforms == "" {
-		t.Skip("run make packages-test")
+		t.Skip("run make campaign NAME=packages-test")
 	}
 	t.Parallel()
 }

@@ -55,11 +55,11 @@
 //
 // # The page on production
 //
-// `make production` also follows that page, its sequels in hosts.md and the page on standbys,
-// without any change. Each host has its own namespaces and root directory, and boots this machine's
-// systemd, which runs the packaged units as the user flotilla. Only ssh and scp are stand-ins there.
-// It needs root, and outside its namespaces it creates only a temporary directory and a cgroup,
-// which it removes.
+// `make campaign NAME=production` also follows that page, its sequels in hosts.md and the page on
+// standbys, without any change. Each host has its own namespaces and root directory, and boots this
+// machine's systemd, which runs the packaged units as the user flotilla. Only ssh and scp are
+// stand-ins there. It needs root, and outside its namespaces it creates only a temporary directory
+// and a cgroup, which it removes.
 //
 // # Names
 //

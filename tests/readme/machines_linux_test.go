@@ -21,7 +21,7 @@ type workstation struct {
 
 func newWorkstation(t *testing.T) *workstation {
 	if !*withSystemd {
-		t.Skip("SKIPPED: `make production` runs this")
+		t.Skip("SKIPPED: `make campaign NAME=production` runs this")
 	}
 	binary := needBinary(t)
 	t.Parallel()

@@ -1,5 +1,6 @@
-// Package standby switches applications between two clusters of real processes. `make standby` runs
-// it, on Linux, with kube-apiserver, kube-controller-manager, haproxy, python3 and node on PATH.
+// Package standby switches applications between two clusters of real processes.
+// `make campaign NAME=standby` runs it, on Linux, with kube-apiserver, kube-controller-manager,
+// haproxy, python3 and node on PATH.
 //
 // Each cluster is the one that `flotilla init` writes, with TLS, permissions and an authority of its
 // own. The first two stories have faults, and run once for each seed. Their backups are encrypted, and
@@ -58,7 +59,7 @@
 // Both clusters share a clock, so the test does not show that --clock-difference suffices. A seed
 // repeats the choices, but not their timing. After a failure, the test names the directory with the logs.
 //
-//	make standby STANDBY_FLAGS="-seed 7 -seeds 1 -run Lost"
-//	make standby STANDBY_FLAGS="-run Follow"
-//	make standby STANDBY_FLAGS="-plant -run Planted"
+//	make campaign NAME=standby FLAGS="-seed 7 -seeds 1 -run Lost"
+//	make campaign NAME=standby FLAGS="-run Follow"
+//	make campaign NAME=standby FLAGS="-plant -run Planted"
 package standby

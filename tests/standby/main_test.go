@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 
 func requireCampaign(t *testing.T) {
 	if !*campaign {
-		t.Skip("run make standby")
+		t.Skip("run make campaign NAME=standby")
 	}
 }
 

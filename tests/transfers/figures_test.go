@@ -21,7 +21,7 @@ var figures = flag.Bool("figures", false, "measure the accuracy of limits")
 // both directions are limited, and a fixed number of moves is under way at any time.
 func TestFigures(t *testing.T) {
 	if !*figures {
-		t.Skip("SKIPPED: `make transfers` runs this")
+		t.Skip("SKIPPED: `make campaign NAME=transfers` runs this")
 	}
 	for _, x := range []struct{ regions, bytes, rate, atOnce int }{
 		{100, 32 << 10, 256 << 10, 4}, {100, 256 << 10, 2 << 20, 4}, {50, 1 << 20, 4 << 20, 4},

@@ -1,5 +1,6 @@
-// Package year puts what happens to a production cluster in a year into an hour. `make year` runs
-// it, as root on Linux, with kube-apiserver and kube-controller-manager on PATH.
+// Package year puts what happens to a production cluster in a year into an hour.
+// `make campaign NAME=year` runs it, as root on Linux, with kube-apiserver and
+// kube-controller-manager on PATH.
 //
 // The hosts are those of package machines. Each has a disk of its own, and runs the deb package under
 // systemd. The test types only commands of the manual. It starts the cluster with the package of the
@@ -40,6 +41,6 @@
 // The limits are real times, so the machine must have two cores to spare. The run ends with a table of
 // the pauses. After a failure, it names the directory with the logs.
 //
-//	make year YEAR_FLAGS="-seed 7"
-//	make year YEAR_FLAGS="-short -events pause,cut"
+//	make campaign NAME=year FLAGS="-seed 7"
+//	make campaign NAME=year FLAGS="-short -events pause,cut"
 package year

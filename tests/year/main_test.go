@@ -31,7 +31,7 @@ func TestYear(t *testing.T) {
 		return
 	}
 	if !*campaign {
-		t.Skip("SKIPPED: `make year` runs this")
+		t.Skip("SKIPPED: `make campaign NAME=year` runs this")
 	}
 
 	files := gatherFiles(t)
@@ -52,7 +52,8 @@ func TestYear(t *testing.T) {
 	}
 }
 
-// gatherFiles returns what the workstation needs, by its path there. `make year` has built most of it.
+// gatherFiles returns what the workstation needs, by its path there. `make campaign NAME=year` has
+// built most of it.
 func gatherFiles(t *testing.T) map[string]string {
 	self, err := os.Executable()
 	require.NoError(t, err)

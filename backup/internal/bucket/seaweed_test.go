@@ -25,7 +25,7 @@ var weed = flag.String("weed", "", "path of SeaweedFS's program weed")
 // TestSeaweedFS runs the suite against a service that checks signatures.
 func TestSeaweedFS(t *testing.T) {
 	if *weed == "" {
-		t.Skip("needs -weed; make s3 sets it")
+		t.Skip("needs -weed; make campaign NAME=s3 sets it")
 	}
 	startS3(t) // for its environment
 	t.Setenv("AWS_ENDPOINT_URL", startSeaweed(t))

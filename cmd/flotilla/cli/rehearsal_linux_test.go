@@ -82,7 +82,7 @@ func TestRehearsal(t *testing.T) {
 	r.startPrinted(r.run("flotilla init prod --backup backups", 0, "existing cluster"))
 	r.run("flotilla app add shop", 0, "shop may read and write keyspace shop")
 
-	// The manual's test and make production also restart and remove hosts.
+	// The manual's test and make campaign NAME=production also restart and remove hosts.
 	r.until("flotilla host list | grep -cE ': up +up '", "3")
 	r.run("flotilla host can-stop --wait "+network+".2", 0, "host "+network+".2 can stop")
 	r.run("flotilla host can-stop --wait "+network+".9", 3, "flotilla host list")

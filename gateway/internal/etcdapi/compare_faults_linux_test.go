@@ -30,7 +30,7 @@ type faultyComparison struct {
 
 func TestRequestsUnderFaults(t *testing.T) {
 	if *faultRounds == 0 {
-		t.Skip("run make etcd-compare")
+		t.Skip("run make campaign NAME=etcd-compare")
 	}
 	seed := cmp.Or(*seedFlag, rand.Uint64())
 	k := faults.StartKeyspace(t, seed)

@@ -22,6 +22,6 @@
 // as its response has said, and at most once. After the faults every gateway must write again.
 //
 // Go's scheduler chooses the order of goroutines, so a seed repeats its faults only roughly. Run a
-// seed that has failed several times. `make sequencer-sim` runs many seeds, and
+// seed that has failed several times. `make campaign NAME=sequencer-sim` runs many seeds, and
 // `make mutants SUITE=sequencer` shows that they find planted bugs.
 package roundtrips

@@ -25,7 +25,7 @@ const (
 // had given up by then: its own budget of pauses is as long.
 func Storm(t *testing.T) {
 	if os.Getenv("FLOTILLA_STORM") == "" {
-		t.Skip("SKIPPED: FLOTILLA_STORM is not set; `make chaos` runs this")
+		t.Skip("SKIPPED: FLOTILLA_STORM is not set; `make campaign NAME=chaos` runs this")
 	}
 	lasts := must(time.ParseDuration(os.Getenv("FLOTILLA_STORM")))
 	s := open(t, read(t))

@@ -4,9 +4,9 @@
 //
 // # Kubernetes's storage tests
 //
-// `make etcd-storage` runs all tests of k8s.io/apiserver/pkg/storage/etcd3, with their package
-// testserver replaced: a test that would start an etcd gets a new keyspace. The only other change is
-// one argument in their setup, which separateCompactor explains.
+// `make campaign NAME=etcd-storage` runs all tests of k8s.io/apiserver/pkg/storage/etcd3, with their
+// package testserver replaced: a test that would start an etcd gets a new keyspace. The only other
+// change is one argument in their setup, which separateCompactor explains.
 //
 // They then run again with a random fault before one of the first four transactions in each keyspace,
 // if there are that many. These tests take any error for a failure, so they can pass only faults
@@ -25,11 +25,11 @@
 //
 // # etcd's robustness checks
 //
-// `make etcd-robustness` runs four kinds of traffic of go.etcd.io/etcd/tests/v3/robustness, with
-// watches and compactions. Faults come at any moment. They include killing all processes of a role,
-// and killing, pausing and cutting off the sequencer until it has been replaced. etcd's validation
-// then checks linearizability, the guarantees of watches, and reads at old revisions. A check that
-// is skipped, or has nothing to check, fails the test.
+// `make campaign NAME=etcd-robustness` runs four kinds of traffic of
+// go.etcd.io/etcd/tests/v3/robustness, with watches and compactions. Faults come at any moment. They
+// include killing all processes of a role, and killing, pausing and cutting off the sequencer until
+// it has been replaced. etcd's validation then checks linearizability, the guarantees of watches,
+// and reads at old revisions. A check that is skipped, or has nothing to check, fails the test.
 //
 // The last two checks need the persisted requests, which etcd's own tests take from its write-ahead
 // log. Here they come from the journal's rows in the stores, without a gateway's help.
