@@ -15,7 +15,7 @@ export interface Cluster {
   health?: Health;
   findings?: Findings;
   figures?: Figures;
-  /** The role of the cluster. It is undefined if the leader is too old to report one. */
+  /** The role of the cluster. */
   standby?: Standby;
   /** The age of the figures in seconds while the scheduler does not answer, and otherwise 0. */
   outdatedBy: number;

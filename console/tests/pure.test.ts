@@ -164,6 +164,7 @@ test("only credentials that work count for a user's next expiry, and all count f
   const certificate = { user: "shop", administrator: false, revoked: false };
   const access: Access = {
     enabled: true,
+    tokens_enabled: true,
     grants: [],
     revoked: [],
     certificates: [

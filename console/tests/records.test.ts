@@ -137,8 +137,11 @@ test("one application among 1,000 is found, and the page stays small", async () 
     },
     access: {
       enabled: true,
+      tokens_enabled: true,
       grants: [],
       revoked: [],
+      revoked_users: [],
+      certificates: [],
       tokens: names.map((user, i) => ({
         user,
         serial: String(i),

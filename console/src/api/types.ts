@@ -490,15 +490,14 @@ export interface RevokedUser {
   precaution?: boolean;
 }
 
-/** The lists that may be null are unknown to earlier releases. */
 export interface Access {
   enabled: boolean;
-  tokens_enabled?: boolean;
+  tokens_enabled: boolean;
   grants: Grant[];
   revoked: string[];
-  revoked_users?: RevokedUser[] | null;
-  certificates?: Certificate[] | null;
-  tokens?: Token[] | null;
+  revoked_users: RevokedUser[];
+  certificates: Certificate[];
+  tokens: Token[];
 }
 
 /** The requests include those that have failed and those that were rejected. */

@@ -146,7 +146,7 @@ function Caveats({ admin, access, usage }: { admin?: boolean; access?: Access; u
       {access?.enabled === false && (
         <Message tone="info" text="permissions are off, so every client can read and write all keys" />
       )}
-      {access?.tokens_enabled === false && access.tokens?.length ? (
+      {access?.tokens_enabled === false && access.tokens.length ? (
         <Message tone="warning" text="tokens are turned off, so the gateways reject all of them" />
       ) : null}
       {older > 0 && (

@@ -23,9 +23,7 @@ function textOf(value: unknown): string {
   return text.replace(/^((?:\d+h)?\d+m)0s$/, "$1").replace(/^(\d+h)0m$/, "$1") || "none";
 }
 
-/** A leader of release 0.5.0 reports no defaults, but it does say where a value comes from. */
-const isChanged = (s: Setting): boolean =>
-  s.default === undefined ? s.changed || s.source !== "default" : textOf(s.value) !== textOf(s.default);
+const isChanged = (s: Setting): boolean => textOf(s.value) !== textOf(s.default);
 
 function originOf({ changed, source, place }: Setting): string {
   if (changed) return "flotilla config set";
