@@ -92,7 +92,7 @@ keeps its time.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			ttl, err := quantity.ParseDuration(req.TTL)
 			if err == nil && ttl > 0 {
-				req.TTL = ttl.String() // schedulers of earlier releases know no days
+				req.TTL = ttl.String()
 			} else if req.TTL != "forever" {
 				return command.Usage(fmt.Errorf("--ttl %q is not a positive duration such as 24h or 7d, or forever", req.TTL))
 			}

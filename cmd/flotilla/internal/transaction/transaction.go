@@ -109,11 +109,7 @@ func (r Runner) Write(ctx context.Context, fn func(*Attempt) error) (client.Time
 
 	queueing := r
 	queueing.Mode.Pessimistic = true
-	at, err = queueing.Run(ctx, fn)
-	if errors.As(err, new(*client.Refused)) && !client.IsOutcomeUnknown(err) {
-		return r.Run(ctx, fn) // the stores of an earlier release have no such locks
-	}
-	return at, err
+	return queueing.Run(ctx, fn)
 }
 
 // Commit is like Run for a transaction that the caller has begun. A conflict is an error.
