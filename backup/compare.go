@@ -9,7 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -26,12 +26,12 @@ type comparison struct {
 	*copier
 
 	// The pages that are not compared yet, joined into one, and the rows that were copied of them.
-	pending scantrace.Page
+	pending scanopts.Page
 	sum     rowfile.Summer
 }
 
 // page notes where the next rows come from.
-func (c *comparison) page(ctx context.Context, p scantrace.Page) error {
+func (c *comparison) page(ctx context.Context, p scanopts.Page) error {
 	if p.Store == c.pending.Store && bytes.Equal(p.From, c.pending.To) {
 		c.pending.To, c.pending.DeletedAt = p.To, max(c.pending.DeletedAt, p.DeletedAt)
 		return nil
@@ -53,12 +53,12 @@ func (c *comparison) upTo(ctx context.Context, to []byte) error {
 	}
 
 	deletedAt := c.pending.DeletedAt
-	elsewhere := scantrace.With(ctx, &scantrace.Trace{Avoid: c.pending.Store, Page: func(p scantrace.Page) error {
+	elsewhere := &scanopts.Options{Avoid: c.pending.Store, OnPage: func(p scanopts.Page) error {
 		deletedAt = max(deletedAt, p.DeletedAt)
 		return nil
-	}})
+	}}
 	var other rowfile.Summer
-	for row, err := range c.Keys(true).Rows(elsewhere, c.Timestamp, c.pending.From, to) {
+	for row, err := range c.Keys(true).RowsWith(ctx, c.Timestamp, c.pending.From, to, elsewhere) {
 		if err == nil {
 			err = c.meter.limiter.Wait(ctx, row.Size())
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/bulk"
 )
 
@@ -118,7 +118,7 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 	read := tally{meter: k.meter}
 
 	second := comparison{copier: k} // without pages, it does nothing
-	traced := scantrace.With(ctx, &scantrace.Trace{Page: func(p scantrace.Page) error {
+	traced := &scanopts.Options{OnPage: func(p scanopts.Page) error {
 		// A chain records a deletion as a gap instead; see findDeletions.
 		if err := k.guard.Page(p); err != nil && !k.chain {
 			return err
@@ -127,9 +127,9 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 			return nil
 		}
 		return second.page(ctx, p)
-	}})
+	}}
 
-	for row, err := range k.Keys(a.Transactional).Rows(traced, k.Timestamp, from, to) {
+	for row, err := range k.Keys(a.Transactional).RowsWith(ctx, k.Timestamp, from, to, traced) {
 		if err == nil && !w.fits(row) {
 			if err = second.upTo(ctx, row.Key); err == nil {
 				err = k.save(ctx, w)

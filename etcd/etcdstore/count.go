@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 )
@@ -114,11 +114,11 @@ func inParallel(ctx context.Context, parts []rowRange, work func(context.Context
 
 // countSome counts the first rows of a range in the base, up to most. It returns the row after them, or nil.
 func (st *state) countSome(ctx context.Context, kv *client.Client, r rowRange, most int) (rows int, next []byte, err error) {
-	hints, received := scanhint.Hints{Skip: uint64(most)}, 0
+	hints, received := scanopts.Options{Skip: uint64(most)}, 0
 	counted := func() int { return most - int(hints.Skip) + received }
 
-	keys := client.Scan{From: r.from, To: r.to, KeyOnly: true, Limit: 1}
-	err = st.scanBase(scanhint.With(ctx, &hints), kv, keys, func(row, _ []byte) (more bool) {
+	keys := client.Scan{From: r.from, To: r.to, KeyOnly: true, Limit: 1, Internal: &hints}
+	err = st.scanBase(ctx, kv, keys, func(row, _ []byte) (more bool) {
 		if counted() >= most {
 			next = row
 			return false

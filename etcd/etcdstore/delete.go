@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -61,8 +61,8 @@ func (e *evaluation) deleteKeys(from, to []byte) (deleted int64) {
 	}
 
 	if e.omitsValues() {
-		heads := &scanhint.Hints{Heads: true}
-		check(e.scanWith(heads, e.state, client.Scan{From: from, To: to}, func(row, head []byte) (more bool) {
+		heads := client.Scan{From: from, To: to, Internal: &scanopts.Options{Heads: true}}
+		check(e.scan(e.state, heads, func(row, head []byte) (more bool) {
 			e.deleteWithoutValue(row, head)
 			deleted++
 			return true

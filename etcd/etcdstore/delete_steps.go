@@ -9,7 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -107,8 +107,8 @@ func (d *steppedDeletion) nextPart(e *evaluation) (part rowRange, _ error) {
 	d.revision = e.state.revision
 
 	keys := 0
-	heads, rows := &scanhint.Hints{Heads: true}, client.Scan{From: d.from, To: d.to, Limit: d.keys}
-	err := e.scanWith(heads, e.state, rows, func(row, head []byte) (more bool) {
+	heads := client.Scan{From: d.from, To: d.to, Limit: d.keys, Internal: &scanopts.Options{Heads: true}}
+	err := e.scan(e.state, heads, func(row, head []byte) (more bool) {
 		if keys == 0 {
 			kv, err := decodeKey(row, head)
 			check(err)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/commithook"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -27,7 +26,7 @@ const (
 // withBriefLocks runs the commit of a transaction.
 func (s *Store) withBriefLocks(tx *client.Tx, commit func() error) error {
 	if s.locksExpired.elapsed() > overloadMemory {
-		commithook.LimitLocks(tx, briefLocks)
+		s.kv.Internal().LimitLocks(tx, briefLocks)
 	}
 
 	began := time.Now()
@@ -46,7 +45,7 @@ func (s *Store) abandonLocks(ctx context.Context) {
 		defer cancel()
 
 		if now, err := s.kv.Now(limited); err == nil { // otherwise the locks expire
-			commithook.AbandonLocks(s.kv, uint64(now))
+			s.kv.Internal().AbandonLocks(now)
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
-	"github.com/flotillakv/flotilla/internal/scanhint"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -154,16 +153,11 @@ func (e *evaluation) fetchedRange(r rowRange) *fetchedRange {
 
 // scan is like the method of a state, but uses the fetched ranges for the request's own state.
 func (e *evaluation) scan(st *state, r client.Scan, visit func(row, value []byte) bool) error {
-	return e.scanWith(nil, st, r, visit)
-}
-
-// scanWith is like scan, with hints for the stores.
-func (e *evaluation) scanWith(hints *scanhint.Hints, st *state, r client.Scan, visit func(row, value []byte) bool) error {
 	part := rowRange{r.From, r.To}
 	f := e.fetchedRange(part)
 	if f == nil || st != e.state {
 		return e.readStore(r.From, func(ctx context.Context) error {
-			return st.scan(scanhint.With(ctx, hints), e.store.kv, r, visit)
+			return st.scan(ctx, e.store.kv, r, visit)
 		})
 	}
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -101,7 +101,8 @@ func expectedRows(limit int64) int { return int(min(max(limit, 0), 1<<30)) }
 
 func (r keyReader) visitRows(rows client.Scan, visit func(row, value []byte) (more bool)) {
 	if r.try == nil || r.batch != nil {
-		r.checkRead(r.scanWith(&scanhint.Hints{Heads: r.keysOnly}, r.at, rows, visit))
+		rows.Internal = &scanopts.Options{Heads: r.keysOnly}
+		r.checkRead(r.scan(r.at, rows, visit))
 		return
 	}
 

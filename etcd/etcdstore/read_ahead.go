@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -84,7 +84,8 @@ func (a readAhead) scanPart(ctx context.Context, r client.Scan, visit func(row, 
 	if bytes.Compare(r.From, r.To) >= 0 {
 		return nil
 	}
-	return a.at.scanBase(scanhint.With(ctx, &scanhint.Hints{Heads: a.heads}), a.kv, r, visit)
+	r.Internal = &scanopts.Options{Heads: a.heads}
+	return a.at.scanBase(ctx, a.kv, r, visit)
 }
 
 // scanInParts visits about r.Limit rows, or all for 0. It returns the row after them.
@@ -159,8 +160,8 @@ func (a readAhead) read(ctx context.Context, p *part) {
 	defer close(p.done)
 
 	size, next := 0, p.to
-	hints := &scanhint.Hints{Heads: a.heads, Long: true}
-	p.err = a.at.scanBase(scanhint.With(ctx, hints), a.kv, client.Scan{From: p.from, To: p.to}, func(row, value []byte) (more bool) {
+	rows := client.Scan{From: p.from, To: p.to, Internal: &scanopts.Options{Heads: a.heads, Long: true}}
+	p.err = a.at.scanBase(ctx, a.kv, rows, func(row, value []byte) (more bool) {
 		p.rows, size = append(p.rows, client.Pair{Key: row, Value: value}), size+rowOverhead+len(row)+len(value)
 		if more = size < 2*a.thresholds.ListBytes; !more {
 			next = base.NextKey(row)

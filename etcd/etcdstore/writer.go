@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/commithook"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -260,7 +259,7 @@ func (w *writer) finishUnchanged(ctx context.Context, st *state, writes []*write
 func (w *writer) commit(ctx context.Context, st *state, b *batch) error {
 	tx, e := w.unused, b.entry
 	w.unused, e.encoded = nil, e.encode()
-	commithook.After(tx, uint64(e.start))
+	w.kv.Internal().CommitAfter(tx, e.start)
 	if err := errors.Join(putEncoded(tx, e.from, e.encoded), w.turn.end(tx)); err != nil {
 		return err
 	}

@@ -15,10 +15,6 @@ const forgetAfter = time.Minute
 // covers a heartbeat of the stores, and the next response with the cluster's time.
 const jumpVerdict = 20 * time.Second
 
-// OfClient returns the Clock that a *Client of package scheduler/client keeps. That package sets this
-// variable, because the Clock is not part of its public API.
-var OfClient func(client any) *Clock
-
 // A Reading is a date from elsewhere that advances by this machine's monotonic clock.
 type Reading struct{ date, taken time.Time }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -31,8 +31,8 @@ func (e *Deleted) Advice() string { return "the command again, for a time after 
 // is ready, and safe for concurrent use.
 type Guard struct{ oldStore atomic.Bool }
 
-// Page returns a *Deleted if a page may be incomplete. It fits scantrace.Trace.
-func (g *Guard) Page(p scantrace.Page) error {
+// Page returns a *Deleted if a page may be incomplete. It fits scanopts.Options.OnPage.
+func (g *Guard) Page(p scanopts.Page) error {
 	if p.OldStore {
 		g.oldStore.Store(true)
 	}

@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -14,6 +15,11 @@ import (
 // An error is the last element. The caller may keep the rows.
 func (c Cluster) Rows(ctx context.Context, at client.Timestamp, from, to []byte) iter.Seq2[Row, error] {
 	return c.rows(ctx, at, client.Scan{From: from, To: to})
+}
+
+// RowsWith is like Rows, with options for the scans of transactional keys.
+func (c Cluster) RowsWith(ctx context.Context, at client.Timestamp, from, to []byte, o *scanopts.Options) iter.Seq2[Row, error] {
+	return c.rows(ctx, at, client.Scan{From: from, To: to, Internal: o})
 }
 
 func (c Cluster) rows(ctx context.Context, at client.Timestamp, s client.Scan) iter.Seq2[Row, error] {

@@ -4,26 +4,10 @@ import (
 	"context"
 	"errors"
 	"iter"
-
-	"github.com/flotillakv/flotilla/internal/sitehook"
 )
 
 // The Client of a pair has no field but pair. Each exported method therefore begins with one of the
 // functions in this file, or calls only methods that do.
-
-func init() {
-	sitehook.OnSite = func(ctx context.Context, client any, call func(site any, serving context.Context) error) error {
-		c := client.(*Client)
-		if c.pair == nil {
-			return call(c, context.Background())
-		}
-		return c.pair.run(ctx, func(s *service) error { return call(s.client, s.ctx) })
-	}
-	sitehook.Schedulers = func(client any) []string {
-		p := client.(*Client).pair
-		return p.sites[p.choice.Load().site].endpoints
-	}
-}
 
 // lastSite returns c, or for a pair the client of the site that it has chosen last. It is for calls
 // that only one site can serve, because they concern its timestamps or locks.

@@ -9,8 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/internal/scanhint"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -28,6 +27,9 @@ type Scan struct {
 	// which they have not found yet cannot hide keys. Set it for scans that copy data. It makes
 	// short scans on Badger much slower. Stores of earlier releases ignore it.
 	Verify bool
+
+	// Internal is for Flotilla's own programs. Leave it nil.
+	Internal *scanopts.Options
 }
 
 func (c *Client) rawScan(ctx context.Context, s Scan) (pairs []Pair, err error) {
@@ -59,7 +61,6 @@ type pager struct {
 
 	askTTL     bool
 	askCommits bool
-	hints      *scanhint.Hints          // may be nil
 	rawAnswer  *kvrpcpb.RawScanResponse // of the last page
 	txnAnswer  *kvrpcpb.ScanResponse    // likewise
 }
@@ -105,7 +106,7 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 		last := kvs[len(kvs)-1].Key
 		low, high = bytes.Clone(last), base.NextKey(last)
 	}
-	if err := p.tracePage(ctx, r, high); err != nil {
+	if err := p.tracePage(r, high); err != nil {
 		return nil, err
 	}
 	if p.scan.Reverse {
@@ -120,17 +121,17 @@ func (p *pager) next(ctx context.Context, limit int) ([]Pair, error) {
 func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full bool, _ *region, _ error) {
 	t := target{name: "scan", find: p.find, command: func(r *region) command { return p.command(r, limit) }}
 	if p.tx != nil {
-		if trace := scantrace.From(ctx); trace != nil {
-			t.avoid = trace.Avoid
+		o := p.scan.Internal
+		if o != nil {
+			t.avoid = o.Avoid
 		}
-		p.hints = scanhint.From(ctx)
 		a, r, err := p.tx.read(ctx, t)
 		if err != nil {
 			return nil, false, nil, err
 		}
 		p.txnAnswer = a.(*kvrpcpb.ScanResponse)
-		if p.hints != nil {
-			p.hints.Skip -= extpb.ScanResponse(p.txnAnswer).Skipped()
+		if o != nil {
+			o.Skip -= extpb.ScanResponse(p.txnAnswer).Skipped()
 		}
 		return p.txnAnswer.Pairs, extpb.ScanResponse(p.txnAnswer).PageFull(), r, nil
 	}
@@ -199,10 +200,11 @@ func (p *pager) command(r *region, limit int) command {
 	}
 
 	scan := &wire.Scan{RawScan: cmd, At: p.tx.start, Passed: p.tx.passing(), IgnoresLocks: p.tx.ignoresLocks, Commits: p.askCommits}
-	if p.hints != nil {
-		scan.Hints = *p.hints
+	scan.KeepOverdue = p.tx.keepsOverdue()
+	if o := p.scan.Internal; o != nil {
+		scan.Heads, scan.Skip = o.Heads, o.Skip
+		scan.KeepOverdue = scan.KeepOverdue && !o.Current
 	}
-	scan.KeepOverdue = p.tx.keepsOverdue() && !scan.Hints.Current
 	return scan
 }
 

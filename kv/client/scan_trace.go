@@ -8,18 +8,18 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 )
 
 // tracePage reports the page of a transaction that has ended at some key.
-func (p *pager) tracePage(ctx context.Context, r *region, end []byte) error {
-	trace := scantrace.From(ctx)
-	if trace == nil || p.tx == nil || p.scan.Reverse {
+func (p *pager) tracePage(r *region, end []byte) error {
+	o := p.scan.Internal
+	if o == nil || o.OnPage == nil || p.tx == nil || p.scan.Reverse {
 		return nil
 	}
 	fields := extpb.ScanResponse(p.txnAnswer)
 	deletedAt, reported := fields.DeletedAt(), fields.HasDeletedAt()
-	return trace.Page(scantrace.Page{
+	return o.OnPage(scanopts.Page{
 		From: p.from, To: minEnd(p.to, end), Store: r.Peer.StoreId, DeletedAt: deletedAt,
 		OldStore: !reported && len(p.txnAnswer.Pairs) > 0, // no store scans a range that it hides
 	})

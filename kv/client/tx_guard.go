@@ -4,18 +4,12 @@ import (
 	"bytes"
 	"context"
 	"slices"
-
-	"github.com/flotillakv/flotilla/kv/client/internal/txhook"
 )
 
-func init() {
-	txhook.LockWrites = func(ctx context.Context, tx any, guard []byte) error {
-		return tx.(*Tx).lockWrites(ctx, guard)
-	}
-}
-
-// lockWrites implements [txhook.LockWrites].
-func (tx *Tx) lockWrites(ctx context.Context, guard []byte) error {
+// LockWrites locks the keys that a pessimistic transaction has written or must protect, so that its
+// commit waits for no other transaction. It fails if the transaction has written or locked the key
+// guard.
+func (internals) LockWrites(ctx context.Context, tx *Tx, guard []byte) error {
 	const op = "guarded write"
 	if err := tx.checkWritable(op); err != nil {
 		return err

@@ -10,7 +10,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/commithook"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -25,12 +24,6 @@ type plan struct {
 	minCommit       uint64        // 0 for locks that readers cannot push
 	maxCommit       uint64        // 0 for two phases
 	age             time.Duration // of the transaction by the scheduler's clock, if known
-}
-
-func init() {
-	commithook.After = func(tx any, timestamp uint64) { tx.(*Tx).after = timestamp }
-	commithook.LimitLocks = func(tx any, ttl time.Duration) { tx.(*Tx).lockLimit = max(ttl, commitWindow) }
-	commithook.AbandonLocks = func(client any, before uint64) { client.(*Client).abandoned.Store(before) }
 }
 
 // makePlan chooses the protocols to try.

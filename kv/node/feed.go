@@ -5,7 +5,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/outagehook"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/internal/feedrpc"
@@ -22,7 +21,7 @@ func (n *Node) followChanges(e engine.Engine) engine.Engine {
 // openUptime prepares the check of watches for positions that the disks have lost.
 func (n *Node) openUptime() {
 	n.uptime = uptime.Open(uptime.Options{
-		Dir: n.dir.Dir, Overwrite: n.dir.overwrite, HasData: n.dir.hasRegions, Sync: outagehook.SyncOf(n.client),
+		Dir: n.dir.Dir, Overwrite: n.dir.overwrite, HasData: n.dir.hasRegions, Sync: n.client.SyncOutages,
 		Env: cmp.Or(n.host.Clock, env.Real()), Logger: n.log,
 	})
 }

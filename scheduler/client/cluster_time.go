@@ -10,9 +10,8 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
-func init() {
-	clustertime.OfClient = func(client any) *clustertime.Clock { return &client.(*Client).clock }
-}
+// Clock returns the cluster's time, as far as the scheduler's responses have shown it.
+func (c *Client) Clock() *clustertime.Clock { return &c.clock }
 
 // noteTime takes the cluster's time from the response to a request that was sent at the given time.
 // resp may be nil.

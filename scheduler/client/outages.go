@@ -6,16 +6,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/outagehook"
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 )
 
-func init() {
-	outagehook.SyncOf = func(client any) outagehook.Sync { return client.(*Client).syncOutages }
-}
-
-// syncOutages implements [outagehook.Sync].
-func (c *Client) syncOutages(ctx context.Context, req *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error) {
+// SyncOutages reports when a store has run, and returns the times at which the cluster has not. It
+// sets the request's cluster id.
+func (c *Client) SyncOutages(ctx context.Context, req *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error) {
 	var resp *schedulerpb.SyncOutagesResponse
 	err := c.callMember(ctx, func(ctx context.Context, m *member) (err error) {
 		req.ClusterId = c.ClusterID()

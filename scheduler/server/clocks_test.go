@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/clustertime"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
@@ -101,7 +100,7 @@ func TestDeadlinesCountFromTheLatestDateAfterAGuess(t *testing.T) {
 	require.WithinDuration(t, clock.Now(), timestampTime(t, c), slack)
 	_, err := c.GetClusterConfig(t.Context())
 	require.NoError(t, err)
-	require.WithinDuration(t, time.Now().Add(48*time.Hour), clustertime.OfClient(c).DeadlineBase(clock.Now()), slack)
+	require.WithinDuration(t, time.Now().Add(48*time.Hour), c.Clock().DeadlineBase(clock.Now()), slack)
 }
 
 // heartbeatAhead sends the heartbeat of a store whose date is ahead of the machine's.

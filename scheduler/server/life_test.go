@@ -151,8 +151,8 @@ func TestASurvivorGivesNoTimestampBeforeItHasHeardAStore(t *testing.T) {
 	ahead := draw(t, before, 1) + uint64(time.Hour.Milliseconds())<<18 // only the lost members knew of it
 	stop(t, before.Server)
 
-	ctx := survivor.With(t.Context(), &survivor.Request{Cluster: before.ClusterID(), Lost: []string{"b", "c"}})
-	s, err := server.Start(ctx, server.Options{Config: c, Host: server.Host{NoSync: true, Dial: dialNoStore}})
+	recovery := &survivor.Request{Cluster: before.ClusterID(), Lost: []string{"b", "c"}}
+	s, err := server.Start(t.Context(), server.Options{Config: c, Recovery: recovery, Host: server.Host{NoSync: true, Dial: dialNoStore}})
 	require.NoError(t, err)
 	defer stop(t, s)
 	r := rigOf(t, s)

@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
@@ -26,6 +25,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
+	"github.com/flotillakv/flotilla/scheduler/internal/console"
 	"github.com/flotillakv/flotilla/scheduler/internal/inspector"
 	"github.com/flotillakv/flotilla/scheduler/internal/keybrowser"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
@@ -49,6 +49,12 @@ type Options struct {
 	// Places says where keys of Config were set: "file:line", "flag --name" or
 	// "environment variable NAME". It may be nil.
 	Places map[string]string
+
+	// Recovery, if set, makes this member continue its cluster without the others.
+	Recovery *survivor.Request
+
+	// Demo, if set, lets the console kill and restart the stores of flotilla demo.
+	Demo console.Stores
 
 	Host Host
 }
@@ -76,6 +82,7 @@ type Server struct {
 	config  Config
 	places  map[string]string // as in Options
 	release string
+	demo    console.Stores // nil outside flotilla demo
 	log     *slog.Logger
 	level   *slog.LevelVar // of the log; nil: not known
 	env     env.Env
@@ -139,7 +146,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 
-	recovery := survivor.From(ctx)
+	recovery := o.Recovery
 	if recovery != nil {
 		c := &o.Config
 		c.RecoverClusterID, c.Join, c.InitialCluster, c.InitialClusterState = recovery.Cluster, "", "", "new"
@@ -157,6 +164,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 func newServer(o Options) *Server {
 	s := &Server{
 		config: o.Config, places: o.Places, release: o.Release, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
+		demo:   o.Demo,
 		health: newHealthState(), calls: newActiveCalls(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
 	if s.log == nil {
@@ -215,7 +223,7 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	s.newMember()
 	s.grpc = s.newGRPC()
-	s.web = s.newWeb(demohook.From(ctx))
+	s.web = s.newWeb()
 	if err := s.serveStatus(); err != nil {
 		return err
 	}

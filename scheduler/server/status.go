@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
 	"github.com/flotillakv/flotilla/internal/rpc/eventsource"
@@ -44,10 +43,10 @@ func (s *Server) serveStatus() (err error) {
 }
 
 // newWeb answers HTTP on the clients' port, with PD's API and the console.
-func (s *Server) newWeb(demo demohook.Stores) *http.Server {
+func (s *Server) newWeb() *http.Server {
 	api, page := s.statusHandler(), console.New(console.Options{
 		Member: s.config.Name, Release: s.release, Addr: member.Authority(s.clientURL), Security: &s.config.Security,
-		Browse: s.browsing.Load, Demo: demo,
+		Browse: s.browsing.Load, Demo: s.demo,
 	})
 	return &http.Server{
 		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,

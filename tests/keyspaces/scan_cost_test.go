@@ -1,14 +1,13 @@
 package keyspaces
 
 import (
-	"context"
 	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -16,7 +15,8 @@ import (
 )
 
 // scanCost returns the keys of a keyspace, and the bytes that the stores have read meanwhile.
-func (c *catalogRig) scanCost(ctx context.Context, kv *client.Client) (keys []string, bytes uint64) {
+func (c *catalogRig) scanCost(kv *client.Client, s client.Scan) (keys []string, bytes uint64) {
+	ctx := c.t.Context()
 	readSoFar := func() (sum uint64) {
 		for _, s := range c.Stores {
 			read, _ := s.Store().TrafficBytes()
@@ -27,7 +27,7 @@ func (c *catalogRig) scanCost(ctx context.Context, kv *client.Client) (keys []st
 
 	before := readSoFar()
 	require.NoError(c.t, kv.View(ctx, func(tx *client.Tx) error {
-		for p, err := range tx.Range(ctx, client.Scan{}) {
+		for p, err := range tx.Range(ctx, s) {
 			if err != nil {
 				return err
 			}
@@ -64,7 +64,7 @@ func TestScansSkipDeletedKeysWhileRegionsChange(t *testing.T) {
 		c.commit(kv, live[i])
 
 		wait.Until(t, "a scan does not read the deleted keys", func() bool {
-			keys, bytes := c.scanCost(t.Context(), kv)
+			keys, bytes := c.scanCost(kv, client.Scan{})
 			require.Equal(t, live, keys)
 			return bytes < deleted
 		})
@@ -78,7 +78,7 @@ func TestOnlyKeyspacesOfEtcdKeepTheHeadsOfValues(t *testing.T) {
 		kv := c.create(keyspaceadmin.CreateRequest{Name: name, Kind: "transactional", Config: config})
 		require.NoError(t, kv.Update(t.Context(), func(tx *client.Tx) error { return tx.Put([]byte("k"), make([]byte, size)) }))
 
-		_, bytes := c.scanCost(scanhint.With(t.Context(), &scanhint.Hints{Heads: true}), kv)
+		_, bytes := c.scanCost(kv, client.Scan{Internal: &scanopts.Options{Heads: true}})
 		require.Equal(t, config != nil, bytes < size, name)
 	}
 }

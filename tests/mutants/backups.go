@@ -3,7 +3,7 @@ package mutants
 // Backups are the mutants of backup and restore.
 var Backups = []Mutant{
 	{"backup-reads-the-present", "a backup reads each range at its own time", "backup/copy.go",
-		".Rows(traced, k.Timestamp, from, to)", ".Rows(traced, 0, from, to)"},
+		".RowsWith(ctx, k.Timestamp, from, to, traced)", ".RowsWith(ctx, 0, from, to, traced)"},
 	{"backup-holds-nothing", "the hold of a backup expires at once", "kv/bulk/hold.go",
 		"uint64(h.At), h.ttl)", "uint64(h.At), 0)"},
 	{"backup-keeps-its-hold", "a finished backup leaves its hold", "backup/create.go",

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -113,16 +113,16 @@ var errHistoryDeleted = errors.New("the range has been deleted with its history"
 
 // countAt returns the number of keys that a range had at an earlier time, up to a limit.
 func (t target) countAt(ctx context.Context, at client.Timestamp, keys keyRange, limit int) (n int, err error) {
-	ctx = scantrace.With(ctx, &scantrace.Trace{Page: func(p scantrace.Page) error {
+	guarded := &scanopts.Options{OnPage: func(p scanopts.Page) error {
 		if p.DeletedAt != 0 {
 			return errHistoryDeleted
 		}
 		return nil
-	}})
+	}}
 
 	err = t.kv.ViewAt(ctx, at, func(tx *client.Tx) error {
 		// Stores report range deletions to Entries, but not to Range.
-		for _, err := range tx.Entries(ctx, client.Scan{From: keys.start, To: keys.end, KeyOnly: true, Limit: limit}) {
+		for _, err := range tx.Entries(ctx, client.Scan{From: keys.start, To: keys.end, KeyOnly: true, Limit: limit, Internal: guarded}) {
 			if err != nil {
 				return err
 			}

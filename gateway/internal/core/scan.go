@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/flotillakv/flotilla/internal/scanhint"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -70,7 +70,7 @@ func (c *Call) scan(ctx context.Context, t target, req *gatewaypb.ScanRequest,
 	p := page{call: c, limit: int(cmp.Or(req.Limit, defaultPage)), keysOnly: req.KeysOnly}
 	s := client.Scan{From: keys.start, To: keys.end, Limit: p.limit + 1, Reverse: req.Reverse, KeyOnly: req.KeysOnly}
 	if t.txn {
-		ctx := scanhint.With(ctx, &scanhint.Hints{Current: when.at == 0})
+		s.Internal = &scanopts.Options{Current: when.at == 0}
 		err = t.view(ctx, token.at, func(tx *client.Tx) error {
 			err := p.fill(tx.Entries(ctx, s))
 			token.at = tx.StartTS() // after the read, which may take a new start

@@ -1,9 +1,6 @@
 package survivor
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // Route is on a scheduler's peer port. GET returns a State, and POST takes a Request.
 const Route = "/flotilla/survivor"
@@ -51,17 +48,4 @@ type Restart struct{ Request Request }
 
 func (*Restart) Error() string {
 	return "the scheduler was asked to continue without the other members, which only flotilla scheduler can do"
-}
-
-type requestKey struct{}
-
-// With returns the context for the start of a scheduler that carries out r, which may be nil.
-func With(ctx context.Context, r *Request) context.Context {
-	return context.WithValue(ctx, requestKey{}, r)
-}
-
-// From returns the request of With, or nil.
-func From(ctx context.Context) *Request {
-	r, _ := ctx.Value(requestKey{}).(*Request)
-	return r
 }

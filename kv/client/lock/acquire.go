@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/sitehook"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -76,8 +75,8 @@ func try(ctx context.Context, c *client.Client, name, holder string, o Options) 
 		return nil, &client.Refused{Op: "lock", Reason: fmt.Sprintf("the TTL is %v; give at least %v", ttl, minTTL)}
 	}
 
-	err := sitehook.OnSite(ctx, c, func(site any, serving context.Context) (err error) {
-		k := claim{client: site.(*client.Client), caller: c, key: []byte(name), value: newValue(holder), ttl: ttl}
+	err := c.Internal().OnSite(ctx, func(serving context.Context, site *client.Client) (err error) {
+		k := claim{client: site, caller: c, key: []byte(name), value: newValue(holder), ttl: ttl}
 		l, err = k.acquire(ctx, serving)
 		return err
 	})

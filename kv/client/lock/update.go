@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/kv/client/internal/txhook"
 )
 
 // Update runs fn in a guarded transaction, which commits only while the lock is held. Otherwise it
@@ -36,7 +35,7 @@ func (l *Lock) UpdateWith(ctx context.Context, o client.TxOptions, fn func(tx *c
 		}
 
 		// Wait for other transactions before the turn, so that they cannot delay a renewal.
-		if err := txhook.LockWrites(ctx, tx, l.claim.key); err != nil {
+		if err := l.claim.client.Internal().LockWrites(ctx, tx, l.claim.key); err != nil {
 			return err
 		}
 

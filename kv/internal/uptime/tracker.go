@@ -37,7 +37,7 @@ type Options struct {
 	// Overwrite is like Dir.Write, but quick: it need be neither atomic nor durable.
 	Overwrite func(name string, text []byte) error
 
-	// Sync calls the scheduler; see outagehook.Sync.
+	// Sync calls the scheduler; see SyncOutages of package scheduler/client.
 	Sync func(context.Context, *schedulerpb.SyncOutagesRequest) (*schedulerpb.SyncOutagesResponse, error)
 
 	Env    env.Env

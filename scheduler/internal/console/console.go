@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/flotillakv/flotilla/internal/demohook"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
@@ -25,8 +24,17 @@ type Options struct {
 	Release  string
 	Addr     string // the host:port at which clients reach the member
 	Security *security.TLS
-	Browse   func() bool     // reports whether the key browser is on; may be nil
-	Demo     demohook.Stores // nil outside flotilla demo
+	Browse   func() bool // reports whether the key browser is on; may be nil
+	Demo     Stores      // nil outside flotilla demo
+}
+
+// Stores controls the stores that run in the scheduler's process. An error has a code of package
+// errcode.
+type Stores interface {
+	// Kill stops a store without handing over its leaders.
+	Kill(ctx context.Context, id uint64) error
+	// Restart starts a store that was killed.
+	Restart(ctx context.Context, id uint64) error
 }
 
 // info tells the page where it runs, and what its user may do.

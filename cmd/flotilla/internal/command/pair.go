@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/internal/clientdir"
-	"github.com/flotillakv/flotilla/internal/sitehook"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -40,7 +39,7 @@ func (f *Cluster) connectPair(ctx context.Context, endpoints []string, o client.
 		return nil, nil, err
 	}
 
-	s, err := scheduler.Open(sitehook.Schedulers(c), scheduler.Options{TLS: &f.tls, FailFast: true})
+	s, err := scheduler.Open(c.Internal().SiteSchedulers(), scheduler.Options{TLS: &f.tls, FailFast: true})
 	if err != nil {
 		c.Close()
 		return nil, nil, err

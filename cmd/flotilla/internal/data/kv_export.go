@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/keyflags"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/tabular"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
@@ -220,8 +220,8 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 	w := tabular.NewWriter(out, options)
 
 	var guard bulk.Guard
-	guarded := scantrace.With(ctx, &scantrace.Trace{Page: guard.Page})
-	for row, err := range cluster.Rows(guarded, at, e.from, e.to) {
+	guarded := &scanopts.Options{OnPage: guard.Page}
+	for row, err := range cluster.RowsWith(ctx, at, e.from, e.to, guarded) {
 		if err == nil {
 			err = cmp.Or(w.Write(row), limiter.Wait(ctx, row.Size()))
 		}

@@ -12,12 +12,12 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/demohook"
 	single "github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 // started approximates the start time of the process.
@@ -96,7 +96,12 @@ func runDemo(ctx context.Context, con *command.Console, o embedded.Options, d de
 	}()
 	limitMemory(o.MemoryLimit() + gatewayMemory)
 	var stores demoStores
-	cluster, err := embedded.Start(demohook.With(ctx, &stores), o)
+	adjust := o.AdjustScheduler
+	o.AdjustScheduler = func(s *server.Options) {
+		adjust(s)
+		s.Demo = &stores
+	}
+	cluster, err := embedded.Start(ctx, o)
 	if err != nil {
 		return command.Interrupted(ctx, err)
 	}

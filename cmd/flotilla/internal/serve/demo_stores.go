@@ -10,7 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 )
 
-// demoStores kills and restarts the demo's stores for its console. It is a demohook.Stores.
+// demoStores kills and restarts the demo's stores for its console.
 type demoStores struct {
 	mu      sync.Mutex
 	cluster *embedded.Cluster // nil until the demonstration is over

@@ -55,7 +55,8 @@ func runScheduler(o server.Options, reopen func()) error {
 	for {
 		var running *server.Server
 		err := runRole(schedulerDrain, reopen, func(ctx context.Context) (_ role, err error) {
-			running, err = server.Start(survivor.With(ctx, recovery), o)
+			o.Recovery = recovery
+			running, err = server.Start(ctx, o)
 			return running, err
 		})
 		restart, asked := errors.AsType[*survivor.Restart](err)

@@ -9,7 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/scantrace"
+	"github.com/flotillakv/flotilla/internal/scanopts"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -191,9 +191,9 @@ func (j *Job) openBackup(ctx context.Context) (err error) {
 // rowsAt reads a snapshot of the cluster. It fails where a range was deleted since.
 func (j *Job) rowsAt(at client.Timestamp) etcdstore.Rows {
 	return func(ctx context.Context, from, to []byte) entries {
-		guarded := scantrace.With(ctx, &scantrace.Trace{Page: j.guard.Page})
+		guarded := &scanopts.Options{OnPage: j.guard.Page}
 		return func(yield func(client.Entry, error) bool) {
-			for row, err := range j.cluster.Rows(guarded, at, from, to) {
+			for row, err := range j.cluster.RowsWith(ctx, at, from, to, guarded) {
 				if !yield(client.Entry{Key: row.Key, Value: row.Value, Deadline: row.Expiry()}, err) {
 					return
 				}

@@ -8,7 +8,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/internal/scanhint"
 )
 
 // Transactional commands are safe to repeat after an unknown outcome, so their writes
@@ -65,9 +64,10 @@ type Scan struct {
 	At           uint64
 	Passed       []uint64
 	IgnoresLocks bool
-	KeepOverdue  bool // see readContext
-	Commits      bool // the pairs get their commit timestamps
-	Hints        scanhint.Hints
+	KeepOverdue  bool   // see readContext
+	Commits      bool   // the pairs get their commit timestamps
+	Heads        bool   // see scanopts.Options
+	Skip         uint64 // likewise
 }
 
 func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Request {
@@ -84,11 +84,11 @@ func (c *Scan) request(ctx *kvrpcpb.Context) *tikvpb.BatchCommandsRequest_Reques
 	if c.Commits {
 		extpb.Unshare(fields).AddNeedCommitTs(true)
 	}
-	if c.Hints.Heads {
+	if c.Heads {
 		extpb.Unshare(fields).AddHeads(true)
 	}
-	if c.Hints.Skip > 0 {
-		extpb.Unshare(fields).AddSkip(c.Hints.Skip)
+	if c.Skip > 0 {
+		extpb.Unshare(fields).AddSkip(c.Skip)
 	}
 	return &tikvpb.BatchCommandsRequest_Request{Cmd: &tikvpb.BatchCommandsRequest_Request_Scan{Scan: body}}
 }
