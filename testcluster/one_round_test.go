@@ -78,7 +78,7 @@ func TestPrimaryLockEndsAfterASecondaryCommittedTooEarly(t *testing.T) {
 	require.Nil(t, resolve(secondary))
 	require.Equal(t, want, resolve(primary, primary).GetCommitTsExpired())
 
-	_, err := c.Client().EndLocks(ctx, client.Timestamp(start), client.Timestamp(start))
+	_, err := c.Client().Internal().EndLocks(ctx, client.Timestamp(start), client.Timestamp(start))
 	require.NoError(t, err)
 	for _, key := range [][]byte{primary, secondary} {
 		a := sendTo(c, key, func(store tikvpb.TikvClient, to *kvrpcpb.Context) (*kvrpcpb.GetResponse, error) {

@@ -17,7 +17,7 @@ import (
 // An application needs [Client.Get], [Client.Put], [Client.Delete], [Client.Scan], [Client.Update],
 // [Client.View] and [Client.Watch]; the package comment introduces them. BatchPut, BatchPutTTL,
 // BatchDelete, CompareAndSwap, CompareAndDelete, DeleteRange, GetKeyTTL and Checksum are only for raw
-// keys. The methods about locks and histories, and Peek, are for tools that inspect or repair a cluster.
+// keys. History, Locks and LockWaits are for tools that inspect a cluster.
 type Client struct {
 	pair     *pair  // nil unless Options.OtherSite is set, and then the only field in use
 	promoted uint64 // Standby.Promoted of the cluster, if a pair has chosen it

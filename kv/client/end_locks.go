@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -38,12 +38,12 @@ const primaryDelay = 60_000 // milliseconds
 // The locks of a committed transaction are committed. A transaction that started after
 // spareAfter and is still alive keeps its locks, and EndLocks returns the start of the oldest
 // one, or 0. All others are rolled back. After an error, any of the locks may remain.
-// If the stores refuse to end one transaction, EndLocks ends the others before it returns [*Stuck].
+// If the stores refuse to end one transaction, EndLocks ends the others before it returns [*txnend.Stuck].
 //
 // A transaction is alive until its primary lock expires. If it has not written that lock yet, it
 // is alive until a minute after another of its locks has expired. Pessimistic locks are released,
 // never committed, and do not get that minute.
-func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
+func (c internals) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (oldestSpared Timestamp, err error) {
 	left, err := c.SweepLocks(ctx, upTo, spareAfter)
 	switch {
 	case err != nil:
@@ -51,36 +51,18 @@ func (c *Client) EndLocks(ctx context.Context, upTo, spareAfter Timestamp) (olde
 	case len(left.Stuck) > 0:
 		return 0, &left.Stuck[0]
 	}
-	return left.Spared.Start, nil
+	return Timestamp(left.Spared.Start), nil
 }
 
-// LocksLeft describes the transactions whose locks remain after [Client.SweepLocks].
-type LocksLeft struct {
-	Spared Lock    // a lock of the oldest live transaction; zero if none was spared
-	Stuck  []Stuck // the oldest first, and at most ten
-}
-
-// Stuck means that the stores refuse to end the locks of a transaction. Its text has no key.
-type Stuck struct {
-	Lock  Lock // one of the locks
-	Cause error
-}
-
-func (e *Stuck) Error() string {
-	return fmt.Sprintf("the stores refuse to end the locks of transaction %d: %v", e.Lock.Start, e.Cause)
-}
-
-func (e *Stuck) Unwrap() error { return e.Cause }
-
-// SweepLocks is like [Client.EndLocks], but describes the locks that remain. A transaction that the
+// SweepLocks is like EndLocks, but describes the locks that remain. A transaction that the
 // stores refuse to end is no error.
-func (c *Client) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (LocksLeft, error) {
-	c = c.lastSite()
+func (c internals) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (txnend.LocksLeft, error) {
+	c.Client = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
-		return LocksLeft{}, err
+		return txnend.LocksLeft{}, err
 	}
-	s := &sweep{client: c, keys: in, upTo: upTo, spareAfter: uint64(spareAfter)}
+	s := &sweep{client: c.Client, keys: in, upTo: upTo, spareAfter: uint64(spareAfter)}
 	ranges := tasks.NewGroup(c.options.Env, sweepRegions)
 	// The cached regions only divide the work. The ranges cover all keys even if they are stale.
 	for next, end := in.Range(nil, nil); ; {
@@ -93,7 +75,7 @@ func (c *Client) SweepLocks(ctx context.Context, upTo, spareAfter Timestamp) (Lo
 		next = to
 	}
 	if err := ranges.Wait(); err != nil {
-		return LocksLeft{}, err
+		return txnend.LocksLeft{}, err
 	}
 	return s.left, nil
 }
@@ -136,7 +118,7 @@ type sweep struct {
 	spareAfter uint64
 
 	mu   sync.Mutex
-	left LocksLeft
+	left txnend.LocksLeft
 }
 
 // endRange ends the locks in [from, to), page by page.
@@ -164,8 +146,8 @@ func (s *sweep) postpone(l *kvrpcpb.LockInfo, err error) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stuck := Stuck{Lock: lockOf(s.keys, l), Cause: err}
-	i, known := slices.BinarySearchFunc(s.left.Stuck, stuck, func(a, b Stuck) int { return cmp.Compare(a.Lock.Start, b.Lock.Start) })
+	stuck := txnend.Stuck{Lock: s.remaining(l), Cause: err}
+	i, known := slices.BinarySearchFunc(s.left.Stuck, stuck, func(a, b txnend.Stuck) int { return cmp.Compare(a.Lock.Start, b.Lock.Start) })
 	if !known {
 		s.left.Stuck = slices.Insert(s.left.Stuck, i, stuck)
 		s.left.Stuck = s.left.Stuck[:min(len(s.left.Stuck), maxStuck)]
@@ -197,8 +179,12 @@ func (s *sweep) endTransaction(ctx context.Context, held []*kvrpcpb.LockInfo) (e
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if oldest := s.left.Spared.Start; oldest == 0 || Timestamp(start) < oldest {
-		s.left.Spared = lockOf(s.keys, held[0])
+	if oldest := s.left.Spared.Start; oldest == 0 || start < oldest {
+		s.left.Spared = s.remaining(held[0])
 	}
 	return nil
+}
+
+func (s *sweep) remaining(l *kvrpcpb.LockInfo) txnend.Lock {
+	return txnend.Lock{Key: s.keys.Strip(l.Key), Start: l.LockVersion}
 }

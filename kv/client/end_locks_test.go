@@ -70,7 +70,7 @@ func TestEndLocksWhileRegionsSplitAndMerge(t *testing.T) {
 		}
 		return nil
 	}
-	spared, err := f.client(client.Options{}).EndLocks(ctx, client.Timestamp(dead), client.Timestamp(dead))
+	spared, err := f.client(client.Options{}).Internal().EndLocks(ctx, client.Timestamp(dead), client.Timestamp(dead))
 	require.NoError(t, err)
 	require.Zero(t, spared)
 	require.Equal(t, 1, f.locks())
@@ -92,7 +92,7 @@ func TestEndLocksSparesOnlyYoungLiveTransactions(t *testing.T) {
 	young := f.abandon("e", "e", "r")
 	f.row("e").lock.ttl = 30 * ttl // a heartbeat
 	end := func() uint64 {
-		spared, err := c.EndLocks(ctx, client.Timestamp(young), client.Timestamp(old))
+		spared, err := c.Internal().EndLocks(ctx, client.Timestamp(young), client.Timestamp(old))
 		require.NoError(t, err)
 		return uint64(spared)
 	}
@@ -123,10 +123,10 @@ func TestEndLocksReportsWhatItCannotDo(t *testing.T) {
 			return nil
 		}
 		c := f.client(client.Options{Env: hasty{env.Real()}, Budget: 20 * time.Millisecond})
-		_, err := c.EndLocks(withTimeout(t), client.Timestamp(start), client.Timestamp(start))
+		_, err := c.Internal().EndLocks(withTimeout(t), client.Timestamp(start), client.Timestamp(start))
 		require.ErrorAs(t, err, new(*client.Unavailable), "%T", failing)
 	}
-	_, err := newFake(t, 1, "raw").client(client.Options{}).EndLocks(withTimeout(t), 1, 1)
+	_, err := newFake(t, 1, "raw").client(client.Options{}).Internal().EndLocks(withTimeout(t), 1, 1)
 	require.ErrorContains(t, err, "bounded by raw keys")
 }
 
@@ -136,7 +136,7 @@ func TestEndLocksInACluster(t *testing.T) {
 	cluster.SplitTxn([]byte("k"), []byte("x"))
 	older, _ := holdLocks(t, cluster, "a", "l", "z")
 	newer, _ := holdLocks(t, cluster, "b", "y")
-	spared, err := cluster.Client().EndLocks(t.Context(), newer, older)
+	spared, err := cluster.Client().Internal().EndLocks(t.Context(), newer, older)
 	require.NoError(t, err)
 	require.Equal(t, newer, spared)
 	var left []string
@@ -168,7 +168,7 @@ func TestEndLocksThatNameDifferentPrimaries(t *testing.T) {
 	f := newFake(t, 1)
 	start := f.abandon("b", "a", "b")
 	f.row("b").lock.primary = "c"
-	_, err := f.client(client.Options{}).EndLocks(withTimeout(t), client.Timestamp(start), client.Timestamp(start))
+	_, err := f.client(client.Options{}).Internal().EndLocks(withTimeout(t), client.Timestamp(start), client.Timestamp(start))
 	require.NoError(t, err)
 	require.Zero(t, f.locks())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -22,77 +23,22 @@ const (
 	brokenEndingKeys = 1 << 17 // more than the secondary keys that clients list
 )
 
-// Finding is the state in which [Client.PlanEnd] has found a transaction.
-type Finding string
-
-// The findings, and what [Client.ForceEnd] does with the locks. It always releases pessimistic locks,
-// which hold no writes.
-const (
-	// FoundCommitted means that the transaction has committed. Its locks are committed.
-	FoundCommitted Finding = "committed"
-	// FoundPrewritten means that an async commit has locked all keys. Its locks are committed.
-	FoundPrewritten Finding = "prewritten"
-	// FoundRolledBack means that the transaction cannot commit any more. Its locks are rolled back.
-	FoundRolledBack Finding = "rolled back"
-	// FoundUndecided means that its client may still commit. Unless it does, the locks are rolled back.
-	FoundUndecided Finding = "undecided"
-	// FoundCycle means that locks name each other as the primary key. They are rolled back.
-	FoundCycle Finding = "cycle"
-	// FoundBroken means that an async commit is committed on one key and not written on another.
-	// Readers may have seen the commit, so the locks are committed, and the result is not atomic.
-	FoundBroken Finding = "broken"
-)
-
-// Ending describes the forced end of a transaction.
-type Ending struct {
-	Start Timestamp
-
-	// Parts has one element for each primary key that the locks name: none if there are no locks,
-	// and several only if a client has broken the protocol.
-	Parts []EndingPart
-
-	// Omitted counts the locks of further primary keys. They remain for another call.
-	Omitted int
-
-	// Consent identifies what a broken transaction loses. It is empty if no part is broken.
-	Consent string
-}
-
-// EndingPart describes the end of the locks that name one primary key.
-type EndingPart struct {
-	Primary []byte
-	Found   Finding
-	Commit  Timestamp // the locks are committed at this time; 0 means that they are rolled back
-	Locks   int
-	Keys    [][]byte // of the first locks; of all locks of a broken async commit
-
-	// Committed and Lost are the other keys of a broken async commit: those that have their new
-	// values already, and those that will not get them.
-	Committed, Lost [][]byte
-
-	// WholeKeys reports that all keys of the part are whole, because one is outside the client's prefix keyspace.
-	WholeKeys bool
-
-	decider    []byte // the last key of the chain
-	prewritten bool   // not all of its locks are pessimistic
-}
-
-// PlanEnd returns what [Client.ForceEnd] would do with the transaction that started at start. It
+// PlanEnd returns what ForceEnd would do with the transaction that started at start. It
 // changes nothing. It asks every region that the client sees for its locks.
-func (c *Client) PlanEnd(ctx context.Context, start Timestamp) (*Ending, error) {
-	c = c.lastSite()
+func (c internals) PlanEnd(ctx context.Context, start Timestamp) (*txnend.Ending, error) {
+	c.Client = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
 	e, err := c.planEnd(ctx, in, start)
-	e.strip(in)
+	stripEnding(in, e)
 	return e, err
 }
 
 // planEnd is like PlanEnd, but returns whole keys.
-func (c *Client) planEnd(ctx context.Context, in *scope.Keys, start Timestamp) (*Ending, error) {
-	e := &Ending{Start: start}
+func (c *Client) planEnd(ctx context.Context, in *scope.Keys, start Timestamp) (*txnend.Ending, error) {
+	e := &txnend.Ending{Start: uint64(start)}
 	if now, err := c.Now(ctx); err != nil || start > now {
 		return e, err
 	}
@@ -100,21 +46,21 @@ func (c *Client) planEnd(ctx context.Context, in *scope.Keys, start Timestamp) (
 		if err != nil {
 			return nil, err
 		}
-		part := e.partOf(held[0])
+		part := partOf(e, held[0])
 		if part == nil && len(e.Parts) == endingParts {
 			e.Omitted += len(held)
 			continue
 		}
 		if part == nil {
-			e.Parts = append(e.Parts, EndingPart{Primary: held[0].PrimaryLock})
+			e.Parts = append(e.Parts, txnend.Part{Primary: held[0].PrimaryLock})
 			part = &e.Parts[len(e.Parts)-1]
 			if err := c.examine(ctx, uint64(start), part); err != nil {
 				return nil, err
 			}
 		}
-		part.add(held)
+		addLocks(part, held)
 	}
-	e.Consent = e.consent()
+	e.Consent = consentOf(e)
 	return e, nil
 }
 
@@ -123,17 +69,17 @@ func (c *Client) planEnd(ctx context.Context, in *scope.Keys, start Timestamp) (
 //
 // A transaction that keeps to the protocol stays atomic: it is committed if it has committed, also
 // during the call, and otherwise its client gets a conflict. A broken async commit cannot stay atomic.
-// ForceEnd refuses to end it unless consent is the [Ending.Consent] of a plan that still holds.
+// ForceEnd refuses to end it unless consent is the Consent of a plan that still holds.
 //
 // After an error any of the locks may remain, and another call continues the work.
-func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) (*Ending, error) {
-	c = c.lastSite()
+func (c internals) ForceEnd(ctx context.Context, start Timestamp, consent string) (*txnend.Ending, error) {
+	c.Client = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
 	e, err := c.planEnd(ctx, in, start)
-	defer e.strip(in)
+	defer stripEnding(in, e)
 	if err != nil || len(e.Parts) == 0 {
 		return e, err
 	}
@@ -150,7 +96,7 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 		if err != nil {
 			return nil, err
 		}
-		if part := e.partOf(held[0]); part != nil {
+		if part := partOf(e, held[0]); part != nil {
 			if err := c.endInPart(ctx, part, held); err != nil {
 				return nil, err
 			}
@@ -160,14 +106,14 @@ func (c *Client) ForceEnd(ctx context.Context, start Timestamp, consent string) 
 }
 
 // endInPart ends some locks of a decided part.
-func (c *Client) endInPart(ctx context.Context, part *EndingPart, held []*kvrpcpb.LockInfo) error {
-	if !part.prewritten && !wire.IsPessimistic(held[0]) { // the transaction has begun to commit since the plan
-		part.prewritten = true
+func (c *Client) endInPart(ctx context.Context, part *txnend.Part, held []*kvrpcpb.LockInfo) error {
+	if !part.Prewritten && !wire.IsPessimistic(held[0]) { // the transaction has begun to commit since the plan
+		part.Prewritten = true
 		if err := c.decidePart(ctx, held[0].LockVersion, part); err != nil {
 			return err
 		}
 	}
-	return c.endLocks(ctx, held, uint64(part.Commit))
+	return c.endLocks(ctx, held, part.Commit)
 }
 
 // decidePart makes the outcome of a part final, and stores it in the part. The plan may be stale,
@@ -176,20 +122,20 @@ func (c *Client) endInPart(ctx context.Context, part *EndingPart, held []*kvrpcp
 //
 // Pessimistic locks may name a former primary key, which must not get a rollback record. Without its
 // primary lock, a pessimistic transaction cannot commit anyway.
-func (c *Client) decidePart(ctx context.Context, start uint64, part *EndingPart) error {
-	if part.Found == FoundBroken {
-		if err := c.sendAll(ctx, "resolve lock", newTxBatch([][]byte{part.decider}), func(items []item, _ int) command {
-			return &wire.Resolve{Keys: keysOf(items), Start: start, Commit: uint64(part.Commit), Decided: true}
+func (c *Client) decidePart(ctx context.Context, start uint64, part *txnend.Part) error {
+	if part.Found == txnend.FoundBroken {
+		if err := c.sendAll(ctx, "resolve lock", newTxBatch([][]byte{part.Decider}), func(items []item, _ int) command {
+			return &wire.Resolve{Keys: keysOf(items), Start: start, Commit: part.Commit, Decided: true}
 		}); err != nil {
 			return err
 		}
 	}
-	check := wire.Check{Primary: part.Primary, Start: start, Now: endOfTime, Expired: true, Pessimistic: !part.prewritten}
+	check := wire.Check{Primary: part.Primary, Start: start, Now: endOfTime, Expired: true, Pessimistic: !part.Prewritten}
 	status, err := c.followPrimaries(ctx, check)
 	if err == nil && status.live {
 		err = errNotEnded
 	}
-	part.Commit = Timestamp(status.commit)
+	part.Commit = status.commit
 	return err
 }
 
@@ -212,22 +158,22 @@ func (c *Client) locksOf(ctx context.Context, in *scope.Keys, start Timestamp) i
 }
 
 // examine finds the state of a part, and the outcome that follows from it.
-func (c *Client) examine(ctx context.Context, start uint64, part *EndingPart) error {
+func (c *Client) examine(ctx context.Context, start uint64, part *txnend.Part) error {
 	ch, err := c.chainFrom(ctx, start, part.Primary)
-	part.decider = ch.last
+	part.Decider = ch.last
 	switch s := ch.state; {
 	case err != nil:
 		return err
 	case len(ch.cycle) > 0:
-		part.Found = FoundCycle
+		part.Found = txnend.FoundCycle
 	case s.commit != 0:
-		part.Found, part.Commit = FoundCommitted, Timestamp(s.commit)
+		part.Found, part.Commit = txnend.FoundCommitted, s.commit
 	case s.rolledBack:
-		part.Found = FoundRolledBack
+		part.Found = txnend.FoundRolledBack
 	case s.lock.GetUseAsyncCommit():
 		return c.examineAsync(ctx, s.lock, part)
 	default:
-		part.Found = FoundUndecided
+		part.Found = txnend.FoundUndecided
 	}
 	return nil
 }
@@ -262,7 +208,7 @@ func (c *Client) statesOfSecondaries(ctx context.Context, primary *kvrpcpb.LockI
 }
 
 // examineAsync predicts the result of endAsyncCommit.
-func (c *Client) examineAsync(ctx context.Context, primary *kvrpcpb.LockInfo, part *EndingPart) error {
+func (c *Client) examineAsync(ctx context.Context, primary *kvrpcpb.LockInfo, part *txnend.Part) error {
 	states, err := c.statesOfSecondaries(ctx, primary)
 	if err != nil {
 		return err
@@ -279,21 +225,21 @@ func (c *Client) examineAsync(ctx context.Context, primary *kvrpcpb.LockInfo, pa
 	}
 	switch {
 	case commit != 0 && len(lost) > 0:
-		part.Found, part.Commit, part.Committed, part.Lost = FoundBroken, Timestamp(commit), committed, lost
+		part.Found, part.Commit, part.Committed, part.Lost = txnend.FoundBroken, commit, committed, lost
 	case commit != 0:
-		part.Found, part.Commit = FoundCommitted, Timestamp(commit)
+		part.Found, part.Commit = txnend.FoundCommitted, commit
 	case slices.ContainsFunc(states, func(s keyState) bool { return s.rolledBack }):
-		part.Found = FoundRolledBack
+		part.Found = txnend.FoundRolledBack
 	case slices.ContainsFunc(states, func(s keyState) bool { return !s.lock.GetUseAsyncCommit() }):
-		part.Found = FoundUndecided
+		part.Found = txnend.FoundUndecided
 	default:
-		part.Found, part.Commit = FoundPrewritten, Timestamp(minCommit)
+		part.Found, part.Commit = txnend.FoundPrewritten, minCommit
 	}
 	return nil
 }
 
-// strip removes the keyspace's prefix from the keys of e, which may be nil.
-func (e *Ending) strip(in *scope.Keys) {
+// stripEnding removes the keyspace's prefix from the keys of e, which may be nil.
+func stripEnding(in *scope.Keys, e *txnend.Ending) {
 	for i := 0; e != nil && i < len(e.Parts); i++ {
 		p := &e.Parts[i]
 		if p.WholeKeys = in.Outside(p.Primary) || slices.ContainsFunc(slices.Concat(p.Committed, p.Lost), in.Outside); !p.WholeKeys {
@@ -303,30 +249,30 @@ func (e *Ending) strip(in *scope.Keys) {
 }
 
 // partOf returns the part that a lock belongs to, or nil.
-func (e *Ending) partOf(l *kvrpcpb.LockInfo) *EndingPart {
-	i := slices.IndexFunc(e.Parts, func(p EndingPart) bool { return slices.Equal(p.Primary, l.PrimaryLock) })
+func partOf(e *txnend.Ending, l *kvrpcpb.LockInfo) *txnend.Part {
+	i := slices.IndexFunc(e.Parts, func(p txnend.Part) bool { return slices.Equal(p.Primary, l.PrimaryLock) })
 	if i < 0 {
 		return nil
 	}
 	return &e.Parts[i]
 }
 
-func (p *EndingPart) add(held []*kvrpcpb.LockInfo) {
+func addLocks(p *txnend.Part, held []*kvrpcpb.LockInfo) {
 	limit := endingKeys
-	if p.Found == FoundBroken {
+	if p.Found == txnend.FoundBroken {
 		limit = brokenEndingKeys
 	}
 	p.Locks += len(held)
-	p.prewritten = p.prewritten || !wire.IsPessimistic(held[0])
+	p.Prewritten = p.Prewritten || !wire.IsPessimistic(held[0])
 	p.Keys = append(p.Keys, wire.LockedKeys(held[:min(len(held), limit-len(p.Keys))])...)
 }
 
-func (e *Ending) consent() string {
+func consentOf(e *txnend.Ending) string {
 	sum, broken := sha256.New(), false
 	for _, p := range e.Parts {
-		if p.Found == FoundBroken {
+		if p.Found == txnend.FoundBroken {
 			broken = true
-			fmt.Fprintf(sum, "%d %d %q %q\n", e.Start, p.Commit, p.decider, p.Lost)
+			fmt.Fprintf(sum, "%d %d %q %q\n", e.Start, p.Commit, p.Decider, p.Lost)
 		}
 	}
 	if !broken {

@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -14,62 +15,62 @@ func TestAPlanChangesNothingAndForceEndKeepsToIt(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		leave   func(f *fakeCluster) (start, commit uint64)
-		found   client.Finding
+		found   txnend.Finding
 		written []string
 	}{
-		{"two phases", func(f *fakeCluster) (uint64, uint64) { return f.abandon("a", keys...), 0 }, client.FoundUndecided, nil},
-		{"no primary lock yet", func(f *fakeCluster) (uint64, uint64) { return f.abandon("a", "z"), 0 }, client.FoundUndecided, nil},
+		{"two phases", func(f *fakeCluster) (uint64, uint64) { return f.abandon("a", keys...), 0 }, txnend.FoundUndecided, nil},
+		{"no primary lock yet", func(f *fakeCluster) (uint64, uint64) { return f.abandon("a", "z"), 0 }, txnend.FoundUndecided, nil},
 		{"committed primary key", func(f *fakeCluster) (uint64, uint64) {
 			start := f.abandon("a", keys...)
 			f.row("a").commit(start + 1)
 			return start, start + 1
-		}, client.FoundCommitted, keys},
+		}, txnend.FoundCommitted, keys},
 		{"rolled back primary key", func(f *fakeCluster) (uint64, uint64) {
 			start := f.abandon("a", keys...)
 			f.row("a").rollBack(start)
 			return start, 0
-		}, client.FoundRolledBack, nil},
-		{"async", func(f *fakeCluster) (uint64, uint64) { return f.abandonAsync(keys) }, client.FoundPrewritten, keys},
+		}, txnend.FoundRolledBack, nil},
+		{"async", func(f *fakeCluster) (uint64, uint64) { return f.abandonAsync(keys) }, txnend.FoundPrewritten, keys},
 		{"async without a lock", func(f *fakeCluster) (uint64, uint64) {
 			start, _ := f.abandonAsync(keys, "z")
 			return start, 0
-		}, client.FoundUndecided, nil},
+		}, txnend.FoundUndecided, nil},
 		{"async that fell back", func(f *fakeCluster) (uint64, uint64) {
 			start, _ := f.abandonAsync(keys)
 			f.row("z").lock.async = false
 			return start, 0
-		}, client.FoundUndecided, nil},
+		}, txnend.FoundUndecided, nil},
 		{"async with a committed key", func(f *fakeCluster) (uint64, uint64) {
 			start, commit := f.abandonAsync(keys)
 			f.row("z").commit(commit)
 			return start, commit
-		}, client.FoundCommitted, keys},
+		}, txnend.FoundCommitted, keys},
 		{"broken", func(f *fakeCluster) (uint64, uint64) {
 			start, commit := f.abandonAsync(keys)
 			f.row("z").commit(commit)
 			f.row("b").rollBack(start)
 			return start, commit
-		}, client.FoundBroken, []string{"a", "z"}},
+		}, txnend.FoundBroken, []string{"a", "z"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			ctx, f := withTimeout(t), newFake(t, 2, encoded("m"))
 			c, other := f.client(client.Options{}), f.abandon("other", "other")
 			start, commit := test.leave(f)
 			locks := f.locks()
-			plan, err := c.PlanEnd(ctx, client.Timestamp(start))
+			plan, err := c.Internal().PlanEnd(ctx, client.Timestamp(start))
 			require.NoError(t, err)
 			require.Len(t, plan.Parts, 1)
 			require.Equal(t, test.found, plan.Parts[0].Found)
 			require.EqualValues(t, commit, plan.Parts[0].Commit)
 			require.Equal(t, locks-1, plan.Parts[0].Locks)
-			require.Equal(t, test.found == client.FoundBroken, plan.Consent != "")
+			require.Equal(t, test.found == txnend.FoundBroken, plan.Consent != "")
 			if plan.Consent != "" {
-				_, err := c.ForceEnd(ctx, client.Timestamp(start), "")
+				_, err := c.Internal().ForceEnd(ctx, client.Timestamp(start), "")
 				require.ErrorAs(t, err, new(*client.Refused))
 			}
 			require.Equal(t, locks, f.locks())
 
-			done, err := c.ForceEnd(ctx, client.Timestamp(start), plan.Consent)
+			done, err := c.Internal().ForceEnd(ctx, client.Timestamp(start), plan.Consent)
 			require.NoError(t, err)
 			require.Equal(t, plan, done)
 			require.Equal(t, 1, f.locks())
@@ -127,7 +128,7 @@ func TestForceEndKeepsARunningTransactionAtomic(t *testing.T) {
 				}
 				return nil
 			}
-			done, err := f.client(client.Options{}).ForceEnd(withTimeout(t), client.Timestamp(start), "")
+			done, err := f.client(client.Options{}).Internal().ForceEnd(withTimeout(t), client.Timestamp(start), "")
 			require.NoError(t, err, "%s, request %d", name, turn)
 			var want []string
 			if committed {
@@ -149,7 +150,7 @@ func TestACycleOfLocksEndsWhenAllHaveExpired(t *testing.T) {
 	f.row("b").lock.primary = "z"
 	f.row("z").lock.ttl = 3 * ttl
 	f.clock += 2 * ttl << 18
-	spared, err := c.EndLocks(ctx, client.Timestamp(start), 0)
+	spared, err := c.Internal().EndLocks(ctx, client.Timestamp(start), 0)
 	require.NoError(t, err)
 	require.EqualValues(t, start, spared)
 	require.Equal(t, 3, f.locks())
@@ -165,13 +166,13 @@ func TestALockFollowsThePrimaryKeyOfItsPrimaryKey(t *testing.T) {
 	f.row("z").lock.ttl = 30 * ttl
 	f.clock += 2 * ttl << 18
 	stray := []client.Lock{{Key: []byte("a"), Primary: []byte("b"), Start: client.Timestamp(start)}}
-	alive, err := c.ResolveLocks(ctx, stray)
+	alive, err := c.Internal().ResolveLocks(ctx, stray)
 	require.NoError(t, err)
 	require.Equal(t, 1, alive)
 	require.Equal(t, 3, f.locks())
 
 	f.row("z").commit(start + 1)
-	alive, err = c.ResolveLocks(ctx, stray)
+	alive, err = c.Internal().ResolveLocks(ctx, stray)
 	require.NoError(t, err)
 	require.Zero(t, alive)
 	require.Equal(t, []string{"a", "b", "z"}, f.writtenBy(start, []string{"a", "b", "z"}))

@@ -139,11 +139,11 @@ func TestTransactionsInAKeyspace(t *testing.T) {
 			got, err := tx.BatchGet(ctx, bytesOf("own", "none"))
 			require.NoError(t, err)
 			require.Equal(t, [][]byte{[]byte("own"), nil}, got)
-			plan, err := c.PlanEnd(ctx, tx.StartTS())
+			plan, err := c.Internal().PlanEnd(ctx, tx.StartTS())
 			require.NoError(t, err)
 			require.Equal(t, bytesOf(""), plan.Parts[0].Keys)
 			require.NoError(t, tx.Commit(ctx))
-			_, err = c.EndLocks(ctx, tx.StartTS(), tx.StartTS())
+			_, err = c.Internal().EndLocks(ctx, tx.StartTS(), tx.StartTS())
 			require.NoError(t, err)
 			require.Len(t, append(left.locks(t, ""), right.locks(t, "")...), 2)
 
@@ -170,11 +170,11 @@ func TestAPrimaryKeyOutsideTheKeyspace(t *testing.T) {
 		"read": func(client.Lock) error { return nil },
 		"resolve": func(l client.Lock) error {
 			l.Expires = l.Start.Time() // a check of the wrong key would roll it back
-			_, err := s.Client().ResolveLocks(ctx, []client.Lock{l})
+			_, err := s.Client().Internal().ResolveLocks(ctx, []client.Lock{l})
 			return err
 		},
 		"force": func(l client.Lock) error {
-			e, err := s.Client().ForceEnd(ctx, l.Start, "")
+			e, err := s.Client().Internal().ForceEnd(ctx, l.Start, "")
 			require.True(t, err != nil || e.Parts[0].WholeKeys)
 			return err
 		},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -283,9 +284,9 @@ func TestEveryMethodWorksForPair(t *testing.T) {
 	c := dialPair(ctx, east, west, client.Options{})
 	defer c.Close()
 
-	for _, receiver := range []any{c, c.Txn()} {
+	for _, receiver := range []any{c, c.Txn(), c.Internal()} {
 		for method, call := range reflect.ValueOf(receiver).Methods() {
-			if method.Name == "Close" {
+			if slices.Contains([]string{"Close", "CommitAfter", "LimitLocks", "LockWrites"}, method.Name) { // the last three use only a Tx
 				continue
 			}
 			var args []reflect.Value

@@ -16,13 +16,13 @@ const recordBytes = 32
 // Peek returns the last committed values of the keys that s selects in a transactional cluster. It
 // is meant for tools that show data: it neither waits for locks nor resolves them, so it may show
 // only a part of a transaction. Programs use [Tx.Range]. An error ends the sequence.
-func (c *Client) Peek(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
-	return peek(ctx, c, s, (*Tx).Range)
+func (c internals) Peek(ctx context.Context, s Scan) iter.Seq2[Pair, error] {
+	return peek(ctx, c.Client, s, (*Tx).Range)
 }
 
-// PeekEntries is like [Client.Peek], and also returns the commit timestamps and the deadlines.
-func (c *Client) PeekEntries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
-	return peek(ctx, c, s, (*Tx).Entries)
+// PeekEntries is like Peek, and also returns the commit timestamps and the deadlines.
+func (c internals) PeekEntries(ctx context.Context, s Scan) iter.Seq2[Entry, error] {
+	return peek(ctx, c.Client, s, (*Tx).Entries)
 }
 
 func peek[T any](ctx context.Context, c *Client, s Scan, read func(*Tx, context.Context, Scan) iter.Seq2[T, error]) iter.Seq2[T, error] {
@@ -43,7 +43,7 @@ func peek[T any](ctx context.Context, c *Client, s Scan, read func(*Tx, context.
 
 // RecentHistory is like [Client.History], but returns at most the newest n records, and fewer if
 // their values exceed 16 MiB. more reports that the key may have older ones.
-func (c *Client) RecentHistory(ctx context.Context, key []byte, n int) (h History, more bool, err error) {
+func (c internals) RecentHistory(ctx context.Context, key []byte, n int) (h History, more bool, err error) {
 	for _, limit := range recentBytes {
 		if h, err = c.history(ctx, key, limit); err != nil {
 			return History{}, false, err

@@ -31,7 +31,7 @@ import "fmt"
 // as locks that change no value. They conflict like writes, which rules out write skew on these keys.
 // If it has scanned, it also looks for new keys in its ranges before it commits the primary key.
 //
-// A client that breaks the protocol can leave locks that never end. [Client.ForceEnd] ends them.
+// A client that breaks the protocol can leave locks that never end. "flotilla txn end" ends them.
 type Protocol int
 
 // The protocols, the fastest first. A transaction that does not fit one uses the next.

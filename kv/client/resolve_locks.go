@@ -13,10 +13,10 @@ import (
 // commits those of committed transactions, and ends the transactions that have expired. It does not
 // wait for live transactions, and returns the number of locks that it has left to them.
 //
-// A [*Refused] means that only [Client.ForceEnd] may be able to end a transaction. After an error,
+// A [*Refused] means that only ForceEnd may be able to end a transaction. After an error,
 // any of the locks may remain.
-func (c *Client) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err error) {
-	c = c.lastSite()
+func (c internals) ResolveLocks(ctx context.Context, locks []Lock) (alive int, err error) {
+	c.Client = c.lastSite()
 	in, err := c.txnKeys(ctx)
 	if err != nil {
 		return 0, err

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -326,7 +327,7 @@ func deadHolder(t *testing.T, s *realStore) {
 	lock(t, tx, "gone/a")
 	require.NoError(t, tx.Rollback(ctx))
 	put(ctx, t, c.Client, "gone/b", "1")
-	alive, err := c.ResolveLocks(ctx, s.locks(t, "gone/c"))
+	alive, err := c.Internal().ResolveLocks(ctx, s.locks(t, "gone/c"))
 	require.NoError(t, err)
 	require.Zero(t, alive)
 	s.awaitNoLocks(t, "gone/")
@@ -578,11 +579,11 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 		s.abandon(t, "dead/b", "dead/a")
 		now, err := c.Now(ctx)
 		require.NoError(t, err)
-		spared, err := c.EndLocks(ctx, now, 0)
+		spared, err := c.Internal().EndLocks(ctx, now, 0)
 		require.NoError(t, err)
 		require.Equal(t, tx.StartTS(), spared)
 		require.Len(t, s.locks(t, ""), 2)
-		spared, err = c.EndLocks(ctx, now, now)
+		spared, err = c.Internal().EndLocks(ctx, now, now)
 		require.NoError(t, err)
 		require.Zero(t, spared)
 		require.Empty(t, s.locks(t, ""))
@@ -610,7 +611,7 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 					Key: stale[0].Key, PrimaryLock: stale[0].Primary, LockVersion: uint64(stale[0].Start), LockType: kvrpcpb.Op_PessimisticLock,
 				}}}}}, nil
 			})
-		_, err := c.EndLocks(ctx, tx.StartTS(), tx.StartTS())
+		_, err := c.Internal().EndLocks(ctx, tx.StartTS(), tx.StartTS())
 		require.NoError(t, err)
 		require.Equal(t, []string{"1", "1"}, values(ctx, t, c.Client, "stale/primary", "zstale"))
 	})
@@ -629,12 +630,12 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 			return s.call(ctx, q)
 		})
 		lock(t, tx, "force/d")
-		plan, err := c.PlanEnd(ctx, tx.StartTS())
+		plan, err := c.Internal().PlanEnd(ctx, tx.StartTS())
 		require.NoError(t, err)
 		require.Len(t, plan.Parts, 3)
-		require.Equal(t, client.FoundUndecided, plan.Parts[0].Found)
+		require.Equal(t, txnend.FoundUndecided, plan.Parts[0].Found)
 		require.Len(t, s.locks(t, "force/"), 4)
-		_, err = c.ForceEnd(ctx, tx.StartTS(), "")
+		_, err = c.Internal().ForceEnd(ctx, tx.StartTS(), "")
 		require.NoError(t, err)
 		require.Empty(t, s.locks(t, "force/"))
 		s.requireNoRecords(t, "force/former")
@@ -655,7 +656,7 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 			require.NoError(t, tx.Commit(ctx))
 			return a, err
 		})
-		_, err := c.ForceEnd(ctx, tx.StartTS(), "")
+		_, err := c.Internal().ForceEnd(ctx, tx.StartTS(), "")
 		require.NoError(t, err)
 		require.Empty(t, s.locks(t, ""))
 		require.Equal(t, []string{"1", "1"}, values(ctx, t, c.Client, "race/primary", "zrace"))

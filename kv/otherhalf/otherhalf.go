@@ -33,7 +33,7 @@ func HasAllKeys(ctx context.Context, c *client.Client, txn bool) bool {
 		return false
 	}
 
-	for _, err := range c.Peek(ctx, firstKey) {
+	for _, err := range c.Internal().Peek(ctx, firstKey) {
 		return err == nil && !txn
 	}
 	return txn

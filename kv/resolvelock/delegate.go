@@ -59,7 +59,7 @@ func (d *Delegate) Resolve(ctx context.Context, infos []*kvrpcpb.LockInfo) (bool
 		locks[i] = lockOf(l)
 	}
 
-	alive, err := d.client.ResolveLocks(ctx, locks)
+	alive, err := d.client.Internal().ResolveLocks(ctx, locks)
 	if err == nil {
 		return alive > 0, nil
 	}

@@ -162,7 +162,7 @@ func endLocks(ctx context.Context, c *kv.Client, s *span, upTo kv.Timestamp) err
 func awaitEnd(ctx context.Context, c *kv.Client, locks []kv.Lock) error {
 	pause := backoff.Backoff{First: firstPause, Max: lastPause}
 	for len(locks) > 0 {
-		alive, err := c.ResolveLocks(ctx, locks)
+		alive, err := c.Internal().ResolveLocks(ctx, locks)
 		if err == nil && alive == 0 {
 			break
 		}

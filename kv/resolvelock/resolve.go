@@ -146,7 +146,7 @@ func (r *resolver) run(c *kv.Client, lock kv.Lock) (ended bool) {
 	ctx, cancel := context.WithTimeout(r.ctx, resolveTimeout)
 	defer cancel()
 
-	alive, err := c.ResolveLocks(ctx, []kv.Lock{lock})
+	alive, err := c.Internal().ResolveLocks(ctx, []kv.Lock{lock})
 	if err != nil {
 		r.o.Logger.Debug("an expired lock could not be resolved for a client", "start", uint64(lock.Start), "err", err)
 	}

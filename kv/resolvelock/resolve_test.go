@@ -158,7 +158,7 @@ func TestAStalePessimisticLockRollsNothingBack(t *testing.T) {
 
 	lock, expired := resolvelock.Expired(seen, c.now())
 	require.True(t, expired)
-	_, err := c.Client().ResolveLocks(t.Context(), []client.Lock{lock})
+	_, err := c.Client().Internal().ResolveLocks(t.Context(), []client.Lock{lock})
 	require.NoError(t, err)
 	require.Equal(t, []string{"b", "c"}, c.keys())
 }

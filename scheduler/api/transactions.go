@@ -27,11 +27,11 @@ func (h *handler) addLocksLeft(x *admin.GC) {
 		return
 	}
 	left := e.Left()
-	if by := x.HeldBy; by != nil && by.Kind == string(safepoint.Transaction) && by.At.Timestamp == uint64(left.Spared.Start) {
+	if by := x.HeldBy; by != nil && by.Kind == string(safepoint.Transaction) && by.At.Timestamp == left.Spared.Start {
 		x.HeldKey = left.Spared.Key
 	}
 	for _, s := range left.Stuck {
-		x.Stuck = append(x.Stuck, admin.StuckTransaction{Start: showMoment(uint64(s.Lock.Start)), Key: s.Lock.Key, Reason: s.Cause.Error()})
+		x.Stuck = append(x.Stuck, admin.StuckTransaction{Start: showMoment(s.Lock.Start), Key: s.Lock.Key, Reason: s.Cause.Error()})
 	}
 }
 
@@ -72,7 +72,7 @@ func forceEnd(r *http.Request, e *locks.Ender, start uint64, req admin.EndReques
 	for _, p := range ending.Parts {
 		ended, lost = ended+p.Locks, lost+len(p.Lost)
 		x.Parts = append(x.Parts, admin.EndingPart{
-			Primary: p.Primary, Found: string(p.Found), Commit: uint64(p.Commit), Locks: p.Locks,
+			Primary: p.Primary, Found: string(p.Found), Commit: p.Commit, Locks: p.Locks,
 			Keys: txnKeys(p.Keys), Committed: txnKeys(p.Committed), Lost: txnKeys(p.Lost),
 		})
 	}

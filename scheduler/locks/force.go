@@ -4,17 +4,18 @@ import (
 	"context"
 	"errors"
 
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// End is [client.Client.ForceEnd], or [client.Client.PlanEnd] with dryRun. It logs what it has done,
+// End calls ForceEnd of package kv/client, or PlanEnd with dryRun. It logs what it has done,
 // without keys.
-func (e *Ender) End(ctx context.Context, start uint64, dryRun bool, consent string) (done *client.Ending, err error) {
+func (e *Ender) End(ctx context.Context, start uint64, dryRun bool, consent string) (done *txnend.Ending, err error) {
 	err = e.WithClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		if dryRun {
-			done, err = c.PlanEnd(ctx, client.Timestamp(start))
+			done, err = c.Internal().PlanEnd(ctx, client.Timestamp(start))
 		} else {
-			done, err = c.ForceEnd(ctx, client.Timestamp(start), consent)
+			done, err = c.Internal().ForceEnd(ctx, client.Timestamp(start), consent)
 		}
 		return err
 	})
@@ -23,7 +24,7 @@ func (e *Ender) End(ctx context.Context, start uint64, dryRun bool, consent stri
 	}
 	for _, p := range done.Parts {
 		e.Logger.Warn("an administrator has ended a transaction", "start", start, "found", string(p.Found),
-			"commit", uint64(p.Commit), "locks", p.Locks, "lost_writes", len(p.Lost))
+			"commit", p.Commit, "locks", p.Locks, "lost_writes", len(p.Lost))
 	}
 	e.forget(done.Start)
 	return done, nil

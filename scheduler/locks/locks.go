@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -29,23 +30,23 @@ type Ender struct {
 	Logger      *slog.Logger
 
 	mu   sync.Mutex
-	left client.LocksLeft
+	left txnend.LocksLeft
 }
 
-// EndLocks is [client.Client.EndLocks], and remembers the locks that remain.
+// EndLocks calls the method of package kv/client, and remembers the locks that remain.
 func (e *Ender) EndLocks(ctx context.Context, upTo, spareAfter uint64) (oldestSpared uint64, err error) {
-	var left client.LocksLeft
+	var left txnend.LocksLeft
 	if err := e.WithClient(ctx, func(ctx context.Context, c *client.Client) (err error) {
-		left, err = c.SweepLocks(ctx, client.Timestamp(upTo), client.Timestamp(spareAfter))
+		left, err = c.Internal().SweepLocks(ctx, client.Timestamp(upTo), client.Timestamp(spareAfter))
 		return err
 	}); err != nil {
 		return 0, err
 	}
-	e.remember(client.Timestamp(upTo), left)
+	e.remember(upTo, left)
 	if len(left.Stuck) > 0 {
 		return 0, stuck{&left.Stuck[0]}
 	}
-	return uint64(left.Spared.Start), nil
+	return left.Spared.Start, nil
 }
 
 // stuck tells the collector that a pass has failed only for some transactions.

@@ -115,7 +115,7 @@ func TestReaderDecidesNoLiveTransaction(t *testing.T) {
 	secondaries := &kvrpcpb.CheckSecondaryLocksRequest{StartVersion: async, Keys: [][]byte{[]byte(p + "async, delayed")}}
 	require.Contains(t, s.ask(p+"async, delayed", secondaries), "txn_not_found")
 
-	_, err := s.As("viewer").KV(client.Options{Keyspace: "orders"}).ForceEnd(s.ctx, client.Timestamp(live), "")
+	_, err := s.As("viewer").KV(client.Options{Keyspace: "orders"}).Internal().ForceEnd(s.ctx, client.Timestamp(live), "")
 	require.ErrorIs(t, err, client.ErrPermissionDenied)
 
 	s.prewrite(early, time.Hour, p+"delayed", p+"delayed")

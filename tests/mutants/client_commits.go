@@ -42,7 +42,7 @@ var clientCommits = []Mutant{
 	{"T19-rolls-back-link", "a resolver rolls back a lock whose primary key leads to a committed one", "kv/client/tx_primaries.go",
 		"check.Start, status.commit, wire.LockedKeys(ch.links)", "check.Start, 0, wire.LockedKeys(ch.links)"},
 	{"force-keeps-to-plan", "a forced end rolls back a transaction that has committed since its plan", "kv/client/force_end.go",
-		"\tpart.Commit = Timestamp(status.commit)\n", ""},
+		"\tpart.Commit = status.commit\n", ""},
 	{"force-without-consent", "a forced end commits part of a transaction without consent", "kv/client/force_end.go",
 		`e.Consent != "" && e.Consent != consent`, "false"},
 	{"T24-spares-old", "EndLocks spares a live transaction of any age", "kv/client/end_locks.go",

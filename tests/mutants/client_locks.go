@@ -36,7 +36,7 @@ var ClientLocks = []Mutant{
 	{"client-marks-stale-primary", "a committed transaction leaves a rollback record on a key whose lock was in doubt", "kv/client/tx_pessimistic.go",
 		"\tclear(l.unsure)\n", ""},
 	{"client-force-keeps-decision", "a forced end rolls back the keys of a commit that began after its plan", "kv/client/force_end.go",
-		"if !part.prewritten && !wire.IsPessimistic(held[0]) {", "if false {"},
+		"if !part.Prewritten && !wire.IsPessimistic(held[0]) {", "if false {"},
 	{"client-skew-on-absence", "a serializable transaction does not protect an absent key", "kv/client/tx_read.go",
 		"\tif err := tx.noteRead(\"get\"", "\tif a.(*kvrpcpb.GetResponse).NotFound {\n\t} else if err := tx.noteRead(\"get\""},
 	{"client-skew-on-scan", "a serializable transaction does not protect the keys of a scan", "kv/client/tx_range.go",

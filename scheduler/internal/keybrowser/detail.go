@@ -45,7 +45,7 @@ func (b *Browser) DetailIn(ctx context.Context, view View, key []byte) (*admin.K
 
 // addHistory adds the lock, the versions and the value of a transactional key.
 func (r reader) addHistory(ctx context.Context, d *admin.KeyDetail) error {
-	h, more, err := r.kv.RecentHistory(ctx, d.Key, admin.MaxKeyVersions)
+	h, more, err := r.kv.Internal().RecentHistory(ctx, d.Key, admin.MaxKeyVersions)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (r reader) addHistory(ctx context.Context, d *admin.KeyDetail) error {
 		setValue(d, h.Records[newest].Value)
 		d.Deadline = h.Records[newest].Deadline.UTC()
 	case newest < 0 && more: // the value is older than all these rollbacks
-		for pair, err := range r.kv.PeekEntries(ctx, only(d.Key)) {
+		for pair, err := range r.kv.Internal().PeekEntries(ctx, only(d.Key)) {
 			if err != nil {
 				return err
 			}

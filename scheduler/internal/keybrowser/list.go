@@ -142,7 +142,7 @@ func (p *page) addLocks(locks iter.Seq2[client.Lock, error]) error {
 // pairs returns the pairs of a scan, a few megabytes at a time.
 func (r reader) pairs(ctx context.Context, s client.Scan) iter.Seq2[client.Entry, error] {
 	if r.transactional(s.From) {
-		return r.kv.PeekEntries(ctx, s)
+		return r.kv.Internal().PeekEntries(ctx, s)
 	}
 	return func(yield func(client.Entry, error) bool) {
 		for pair, err := range r.kv.RangeTTL(ctx, s) {

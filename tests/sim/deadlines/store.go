@@ -80,7 +80,7 @@ func (s *Store) resolve(ctx context.Context, info *kvrpcpb.LockInfo, now uint64)
 		return false
 	}
 
-	alive, err := s.parts.Client.ResolveLocks(ctx, []kv.Lock{lock})
+	alive, err := s.parts.Client.Internal().ResolveLocks(ctx, []kv.Lock{lock})
 	if err != nil || alive > 0 {
 		return false
 	}

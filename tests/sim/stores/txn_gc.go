@@ -36,7 +36,7 @@ func (c *collection) beginTerm() {
 		KV:        remoteDatabase{c.database, p},
 		Timestamp: p.Timestamp,
 		EndLocks: func(ctx context.Context, upTo, spareAfter uint64) (uint64, error) {
-			spared, err := p.client.EndLocks(ctx, kv.Timestamp(upTo), kv.Timestamp(spareAfter))
+			spared, err := p.client.Internal().EndLocks(ctx, kv.Timestamp(upTo), kv.Timestamp(spareAfter))
 			p.requireNoRefusal("the scheduler", err)
 			if spared != 0 {
 				c.cluster.tally.Counts[sim.SparedTransactions]++

@@ -28,7 +28,7 @@ func (s *source) hasKeys(ctx context.Context, prefix []byte) (found bool, err er
 		}
 
 		if is == kind.Transactional {
-			if found, err = command.AnyKey(kv.Peek(ctx, first)); found || err != nil || !k.V2 {
+			if found, err = command.AnyKey(kv.Internal().Peek(ctx, first)); found || err != nil || !k.V2 {
 				return err
 			}
 		}

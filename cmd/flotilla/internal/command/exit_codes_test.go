@@ -19,6 +19,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/internal/datadir"
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/kv/request"
@@ -113,7 +114,7 @@ var otherExits = []releasedExit{
 var plainFailures = []error{
 	errOther, context.Canceled, context.DeadlineExceeded, syscall.ENOSPC, &net.OpError{Err: net.ErrClosed},
 	status.Error(codes.Unavailable, "down"), status.Error(codes.NotFound, "none"),
-	client.ErrClosed, client.ErrConflict, client.ErrTooOld, &client.Stuck{},
+	client.ErrClosed, client.ErrConflict, client.ErrTooOld, &txnend.Stuck{},
 	&scheduler.NotBootstrapped{}, &scheduler.StoreNotFound{}, &scheduler.StoreRemoved{},
 	&admin.NoRoute{}, &embedded.BadOption{}, &engine.Corrupt{}, &engine.Foreign{}, &storage.Corrupt{},
 }

@@ -83,7 +83,7 @@ func (f *kvFlags) noteTransactionalKeys(ctx context.Context, con *command.Consol
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout/4) // the rest is for the command itself
 	defer cancel()
-	for _, err := range c.Peek(ctx, client.Scan{From: from, To: to, Limit: 1, KeyOnly: true}) {
+	for _, err := range c.Internal().Peek(ctx, client.Scan{From: from, To: to, Limit: 1, KeyOnly: true}) {
 		if err == nil {
 			con.Notef("this command leaves out the transactional keys of the keyspace; --txn selects them")
 		}

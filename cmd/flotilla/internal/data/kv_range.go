@@ -16,7 +16,7 @@ func (f *kvFlags) keyFinder(c *client.Client, transactional bool) command.KeyFin
 		case !transactional:
 			return command.AnyKey(c.RangeTTL(ctx, first))
 		case !f.at.Given():
-			return command.AnyKey(c.Peek(ctx, first))
+			return command.AnyKey(c.Internal().Peek(ctx, first))
 		}
 
 		err = f.view(ctx, c, func(tx *client.Tx) (err error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/txnend"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -20,13 +21,13 @@ import (
 const endTimeout = 5 * time.Minute
 
 // findings explains the state in which txn end has found a transaction.
-var findings = map[client.Finding]string{
-	client.FoundCommitted:  "has committed",
-	client.FoundPrewritten: "is an async commit that has locked all of its keys, and so has committed",
-	client.FoundRolledBack: "is rolled back",
-	client.FoundUndecided:  "has not committed. If its client still runs, it gets a conflict, or commits first, and then the locks are committed",
-	client.FoundCycle:      "has locks that name each other as the primary key",
-	client.FoundBroken:     "is an async commit that its client has committed on some keys and not on others. It will NOT be atomic",
+var findings = map[txnend.Finding]string{
+	txnend.FoundCommitted:  "has committed",
+	txnend.FoundPrewritten: "is an async commit that has locked all of its keys, and so has committed",
+	txnend.FoundRolledBack: "is rolled back",
+	txnend.FoundUndecided:  "has not committed. If its client still runs, it gets a conflict, or commits first, and then the locks are committed",
+	txnend.FoundCycle:      "has locks that name each other as the primary key",
+	txnend.FoundBroken:     "is an async commit that its client has committed on some keys and not on others. It will NOT be atomic",
 }
 
 func txnEnd(con *command.Console, f *kvFlags) *cobra.Command {
@@ -93,7 +94,7 @@ func checkLocksInKeyspace(f *kvFlags, start uint64) error {
 		return nil
 	}
 	return f.AllowingEtcd().WithClient(client.Options{AllKeyspaces: true}, func(ctx context.Context, c *client.Client) error {
-		if plan, err := c.PlanEnd(ctx, client.Timestamp(start)); err != nil || len(plan.Parts) > 0 {
+		if plan, err := c.Internal().PlanEnd(ctx, client.Timestamp(start)); err != nil || len(plan.Parts) > 0 {
 			return err
 		}
 		return command.Advise(command.NotFound(fmt.Sprintf("a lock of transaction %d in keyspace %q", start, f.Keyspace)),
@@ -122,7 +123,7 @@ func requestEnd(f *kvFlags, start uint64, req admin.EndRequest) (e *admin.Ending
 func printEndPlan(w io.Writer, prefix string, e *admin.Ending) {
 	for _, p := range e.Parts {
 		fmt.Fprintf(w, "%stransaction %d, started %s with primary key %s, %s.\n",
-			prefix, e.Start.Timestamp, command.WallTime(e.Start.Time), command.Printable(p.Primary), findings[client.Finding(p.Found)])
+			prefix, e.Start.Timestamp, command.WallTime(e.Start.Time), command.Printable(p.Primary), findings[txnend.Finding(p.Found)])
 		if p.Commit == 0 {
 			printKeyList(w, command.Count(p.Locks, "lock")+" will be rolled back", p.Keys, p.Locks)
 		} else {

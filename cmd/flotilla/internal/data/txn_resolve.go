@@ -62,7 +62,7 @@ func (r *resolution) resolve(ctx context.Context, locks []client.Lock) error {
 	for len(locks) > 0 {
 		start := locks[0].Start
 		another := func(l client.Lock) bool { return l.Start != start }
-		alive, err := r.client.ResolveLocks(ctx, slices.DeleteFunc(slices.Clone(locks), another))
+		alive, err := r.client.Internal().ResolveLocks(ctx, slices.DeleteFunc(slices.Clone(locks), another))
 		switch h := r.dead[start]; {
 		case errors.Is(err, client.ErrConflict), errors.As(err, new(*client.Refused)):
 			h.Unresolved = err.Error()

@@ -48,7 +48,7 @@ func (s *session) peek(ctx context.Context, scan client.Scan) (iter.Seq2[client.
 	}
 	transactional, err := s.transactional(ctx)
 	if transactional {
-		return s.Client.Peek(ctx, scan), nil
+		return s.Client.Internal().Peek(ctx, scan), nil
 	}
 	return func(yield func(client.Pair, error) bool) {
 		s.Client.RangeTTL(ctx, scan)(func(p client.PairTTL, err error) bool { return yield(p.Pair, err) })

@@ -123,7 +123,7 @@ func (j *Job) lastCommits(ctx context.Context, changes []*change) ([]client.Time
 func (j *Job) lastCommit(ctx context.Context, key []byte) (client.Timestamp, error) {
 	isVersion := func(r client.Record) bool { return r.Effect == client.EffectPut || r.Effect == client.EffectDelete }
 
-	h, more, err := j.cluster.KV.RecentHistory(ctx, key, 1)
+	h, more, err := j.cluster.KV.Internal().RecentHistory(ctx, key, 1)
 	if more && !slices.ContainsFunc(h.Records, isVersion) {
 		h, err = j.cluster.KV.History(ctx, key) // this has the newest version, whatever it omits
 	}

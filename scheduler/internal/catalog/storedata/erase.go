@@ -56,7 +56,7 @@ func (w *Worker) erase(ctx context.Context, c *client.Client, j *lifecycle.Job) 
 func finishCommits(ctx context.Context, c *client.Client, upTo client.Timestamp) error {
 	var batch []client.Lock
 	resolve := func() error {
-		alive, err := c.ResolveLocks(ctx, batch)
+		alive, err := c.Internal().ResolveLocks(ctx, batch)
 		if batch = nil; alive > 0 || locks.IsRefusal(err) {
 			return errors.New("a transaction that began before the deletion has not ended: see flotilla txn locks")
 		}

@@ -34,13 +34,13 @@ func findKey(ctx context.Context, c *client.Client, holds kind.Kind, r keyspace.
 		if err != nil {
 			return err
 		}
-		if alive, err := c.ResolveLocks(ctx, []client.Lock{l}); alive > 0 || locks.IsRefusal(err) {
+		if alive, err := c.Internal().ResolveLocks(ctx, []client.Lock{l}); alive > 0 || locks.IsRefusal(err) {
 			return &lifecycle.NotEmpty{Key: l.Key}
 		} else if err != nil {
 			return err
 		}
 	}
-	for p, err := range c.Peek(ctx, firstKey(r)) {
+	for p, err := range c.Internal().Peek(ctx, firstKey(r)) {
 		return cmp.Or[error](err, &lifecycle.NotEmpty{Key: p.Key})
 	}
 	return nil
