@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/connections"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
@@ -50,7 +51,7 @@ type region = cache.Region
 
 // New returns a client that finds regions and stores through l. It connects on first use.
 // Most programs call [Dial] instead.
-func New(l Locator, o Options) *Client {
+func New(l driver.Locator, o Options) *Client {
 	o = o.withDefaults()
 	c := &Client{options: o, scope: scope.New(o.Keyspace, o.AllKeyspaces, l, o.Env), owned: func() {}}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
@@ -86,8 +87,8 @@ func newOwning(s *scheduler.Client, o Options) *Client {
 	return c
 }
 
-// Scheduler returns a [Locator] that queries s. It also implements [Timestamps].
-func Scheduler(s *scheduler.Client) Locator { return locator{s} }
+// Scheduler returns a [driver.Locator] that queries s. It also implements [driver.Timestamps].
+func Scheduler(s *scheduler.Client) driver.Locator { return locator{s} }
 
 type locator struct{ scheduler *scheduler.Client }
 

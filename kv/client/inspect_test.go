@@ -10,20 +10,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
 // noCommitTime never gives a timestamp to a context that is marked with it. A transaction
 // that commits with such a context keeps its locks, and its heartbeats go on.
-type noCommitTime struct{ client.Locator }
+type noCommitTime struct{ driver.Locator }
 
 func (l noCommitTime) Timestamp(ctx context.Context) (uint64, error) {
 	if ctx.Value(noCommitTime{}) != nil {
 		<-ctx.Done()
 		return 0, ctx.Err()
 	}
-	return l.Locator.(client.Timestamps).Timestamp(ctx)
+	return l.Locator.(driver.Timestamps).Timestamp(ctx)
 }
 
 // holdLocks returns when a transaction has locked the keys. abort makes it roll back.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -126,8 +127,8 @@ func TestReadsLeaveANewClusterToItsFirstWriter(t *testing.T) {
 
 // lateLocator reports an undecided cluster, as to a client whose rival decides a moment later.
 type lateLocator struct {
-	client.Locator
-	client.Timestamps
+	driver.Locator
+	driver.Timestamps
 }
 
 func (lateLocator) Kind(context.Context) (kind.Kind, error) { return kind.Undecided, nil }
@@ -139,7 +140,7 @@ func TestAPlainWriteThatLosesTheDecisionIsRaw(t *testing.T) {
 	require.NoError(t, err)
 	defer s.Close()
 	l := client.Scheduler(s)
-	c := client.New(lateLocator{l, l.(client.Timestamps)}, client.Options{})
+	c := client.New(lateLocator{l, l.(driver.Timestamps)}, client.Options{})
 	defer c.Close()
 
 	require.NoError(t, c.Put(ctx, key, key))

@@ -4,31 +4,14 @@ import (
 	"context"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
+
+	"github.com/flotillakv/flotilla/kv/client/driver"
 )
-
-// Locator finds regions and stores, normally by asking the scheduler. It must be safe for
-// concurrent use.
-type Locator interface {
-	// Region returns the region that holds key, with its leader if one is known.
-	Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error)
-
-	// RegionBefore returns the region that ends where the one that holds key begins.
-	RegionBefore(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error)
-
-	Store(ctx context.Context, id uint64) (*metapb.Store, error)
-}
-
-// Timestamps is the additional interface that a [Locator] needs for transactions.
-type Timestamps interface {
-	// Timestamp returns a timestamp greater than any returned before, to any client. The
-	// low 18 bits are a counter, and the high bits are milliseconds.
-	Timestamp(ctx context.Context) (uint64, error)
-}
 
 // closing wraps a Locator so that its calls, including pending ones, fail with ErrClosed
 // once the client is closed.
 type closing struct {
-	Locator
+	driver.Locator
 	client context.Context
 	owned  bool // Close closes the Locator too, which ends its calls
 }
@@ -56,7 +39,7 @@ func (l closing) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
 }
 
 func (l closing) Timestamp(ctx context.Context) (uint64, error) {
-	source, ok := l.Locator.(Timestamps)
+	source, ok := l.Locator.(driver.Timestamps)
 	if !ok {
 		return 0, &Refused{Op: "timestamp", Reason: "the client's Locator does not implement Timestamps"}
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/proto/codec"
 )
 
@@ -41,7 +42,8 @@ type Options struct {
 	// AllKeyspaces implies it.
 	RawOnly bool
 
-	// AtomicWrites changes nothing: raw puts and deletes always exclude a compare-and-swap of their keys.
+	// Deprecated: AtomicWrites changes nothing. Raw puts and deletes always exclude a compare-and-swap
+	// of their keys.
 	AtomicWrites bool
 
 	// Connections is the number of connections to each store. The default is 1. One
@@ -77,8 +79,8 @@ type Options struct {
 
 	DialOptions []grpc.DialOption // for connections to stores; plaintext unless they or Dial set credentials
 	Logger      *slog.Logger
-	Env         env.Env   // clock, tasks and randomness; nil means the real ones
-	Transport   Transport // nil means gRPC
+	Env         env.Env          // clock, tasks and randomness; nil means the real ones
+	Transport   driver.Transport // nil means gRPC
 }
 
 func (o Options) withDefaults() Options {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -29,7 +30,7 @@ var errLost = errors.New("the test has lost the message")
 // realStore is a cluster of one store, whose clients' messages a test can change, lose and repeat.
 type realStore struct {
 	*testcluster.Cluster
-	locator client.Locator
+	locator driver.Locator
 	rpc     tikvpb.TikvClient
 
 	keyspace string // of all its clients

@@ -7,19 +7,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/connections"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
-
-// Transport carries requests to stores in place of gRPC. A client with a Transport waits
-// only through it, its [Locator] and Options.Env, so a simulation can run the client. Commands
-// that BatchCommands lacks, such as compare-and-swap, are refused.
-type Transport interface {
-	// Call returns the store's response. After an error the store may or may not have
-	// received the request. Call must limit its own wait.
-	Call(ctx context.Context, store uint64, request *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error)
-}
 
 // connect returns the connections to a store, or nil if the client has a Transport.
 func (c *Client) connect(ctx context.Context, store uint64) (*connections.Store, error) {
@@ -29,7 +21,7 @@ func (c *Client) connect(ctx context.Context, store uint64) (*connections.Store,
 	return c.stores.Get(ctx, store)
 }
 
-func callTransport(ctx context.Context, t Transport, store uint64, request *tikvpb.BatchCommandsRequest_Request) (answer, error) {
+func callTransport(ctx context.Context, t driver.Transport, store uint64, request *tikvpb.BatchCommandsRequest_Request) (answer, error) {
 	if request == nil {
 		return nil, status.Error(codes.Unimplemented, "the client's Transport carries no unary calls")
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/kv/client/internal/watch"
-	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
 // Watch selects what [Client.Watch] delivers. The zero value is all transactional keys, from now on.
@@ -50,19 +49,6 @@ var (
 	ErrFuturePosition = watch.ErrFuturePosition // it is over a second ahead of the scheduler's clock
 	ErrCannotWatch    = watch.ErrCannotWatch    // a member runs an earlier release, or TiKV
 )
-
-// FeedTransport is the additional interface that a [Transport] needs for watches.
-type FeedTransport interface {
-	// Feed opens a stream of feedpb's Watch to a store. The stream and its calls end with ctx.
-	Feed(ctx context.Context, store uint64) (FeedStream, error)
-}
-
-// FeedStream is a stream of a [FeedTransport]. One task sends while another receives. Recv returns the
-// store's refusal as a gRPC status. After an error without a status, the client opens another stream.
-type FeedStream interface {
-	Send(*feedpb.WatchRequest) error
-	Recv() (*feedpb.WatchResponse, error)
-}
 
 // Watch delivers the changes of a key range: each key's changes once, and in the order of their
 // commits. A deletion of a range arrives as [EventReset]. So does the loss of delivered changes, as

@@ -7,17 +7,17 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/kv/client/internal/watch"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 )
 
 // watched implements watch.Cluster.
 type watched struct{ *Client }
 
-func (c watched) Feed(ctx context.Context, store uint64, failed bool) (watch.Stream, error) {
+func (c watched) Feed(ctx context.Context, store uint64, failed bool) (driver.FeedStream, error) {
 	switch t := c.options.Transport.(type) {
 	case nil:
 		return c.stores.Feed(ctx, store, failed)
-	case FeedTransport:
+	case driver.FeedTransport:
 		return t.Feed(ctx, store)
 	}
 	return nil, status.Error(codes.InvalidArgument, "the client's Transport does not implement FeedTransport")

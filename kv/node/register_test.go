@@ -136,7 +136,7 @@ func (c *cluster) awaitReady() {
 	}
 }
 
-// Region and Store make the cluster a kv.Locator that knows what the stores know.
+// Region and Store make the cluster a driver.Locator that knows what the stores know.
 func (c *cluster) Region(context.Context, []byte) (*metapb.Region, *metapb.Peer, error) {
 	for _, n := range c.nodes {
 		if regions := n.Store().Regions(); len(regions) > 0 {

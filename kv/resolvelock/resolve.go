@@ -169,7 +169,7 @@ func (o Options) newClient() *kv.Client {
 	return kv.New(locator{o.Scheduler, o.Timestamp}, kv.Options{ClusterID: o.ClusterID, Logger: o.Logger, DialOptions: o.DialOptions, AllKeyspaces: true})
 }
 
-// locator implements kv.Locator and kv.Timestamps for the resolution of locks.
+// locator implements driver.Locator and driver.Timestamps for the resolution of locks.
 type locator struct {
 	scheduler Scheduler
 	timestamp func(context.Context) (uint64, error)

@@ -84,7 +84,7 @@ func watchHandshakes(ctx context.Context, creds credentials.TransportCredentials
 	}
 }
 
-// locator implements client.Locator and client.Timestamps.
+// locator implements driver.Locator and driver.Timestamps.
 type locator struct{ e *Ender }
 
 func (l locator) Region(_ context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {

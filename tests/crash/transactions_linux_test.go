@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/tests/cluster"
@@ -132,7 +133,7 @@ type lockedKey struct{}
 // A gate stands between the phases of transactions, because a client asks for the time of
 // the commit when all keys are locked.
 type gate struct {
-	client.Locator
+	driver.Locator
 
 	mu      sync.Mutex
 	opened  env.Event
@@ -153,7 +154,7 @@ func (g *gate) Timestamp(ctx context.Context) (uint64, error) {
 			return 0, err
 		}
 	}
-	return g.Locator.(client.Timestamps).Timestamp(ctx)
+	return g.Locator.(driver.Timestamps).Timestamp(ctx)
 }
 
 func (g *gate) shut() {

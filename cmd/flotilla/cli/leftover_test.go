@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -42,7 +43,7 @@ func (d deadClient) step(key []byte, send func(ctx context.Context, store tikvpb
 		if err != nil {
 			return false, err
 		}
-		now, err := client.Scheduler(s).(client.Timestamps).Timestamp(ctx)
+		now, err := client.Scheduler(s).(driver.Timestamps).Timestamp(ctx)
 		if err != nil {
 			return false, err
 		}

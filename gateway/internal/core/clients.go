@@ -6,6 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 )
 
 const (
@@ -35,7 +36,7 @@ type pooled struct {
 
 // clients keeps the most recently used clients open.
 type clients struct {
-	locator client.Locator
+	locator driver.Locator
 	options client.Options
 	busy    *resource     // has a place for each client with a call in progress
 	opened  chan struct{} // signals a new client; capacity 1

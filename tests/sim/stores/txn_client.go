@@ -137,7 +137,7 @@ func (p *txnProcess) disturb() {
 	}
 }
 
-// Call implements client.Transport.
+// Call implements driver.Transport.
 func (p *txnProcess) Call(ctx context.Context, store uint64, r *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
 	prewrite, lock := r.GetPrewrite(), r.GetPessimisticLock()
 	p.dialect.Translate(r)
@@ -185,7 +185,7 @@ func (p *txnProcess) lock(ctx context.Context, store int, r *tikvpb.BatchCommand
 	return a, err
 }
 
-// Timestamp implements client.Timestamps.
+// Timestamp implements driver.Timestamps.
 func (p *txnProcess) Timestamp(ctx context.Context) (uint64, error) {
 	if err := p.awaitCalm(ctx); err != nil {
 		return 0, err
@@ -193,12 +193,12 @@ func (p *txnProcess) Timestamp(ctx context.Context) (uint64, error) {
 	return p.timestamp(ctx, p.tasks, 0)
 }
 
-// Region implements client.Locator.
+// Region implements driver.Locator.
 func (p *txnProcess) Region(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
 	return p.locate(ctx, func() *knownRegion { return p.cluster.scheduler.find(key) })
 }
 
-// RegionBefore implements client.Locator.
+// RegionBefore implements driver.Locator.
 func (p *txnProcess) RegionBefore(ctx context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
 	return p.locate(ctx, func() *knownRegion {
 		s := p.cluster.scheduler
@@ -226,7 +226,7 @@ func (p *txnProcess) locate(ctx context.Context, find func() *knownRegion) (*met
 	return k.region, k.leader, nil
 }
 
-// Store implements client.Locator. A client with a Transport needs no address, only the zone.
+// Store implements driver.Locator. A client with a Transport needs no address, only the zone.
 func (p *txnProcess) Store(_ context.Context, id uint64) (*metapb.Store, error) {
 	return &metapb.Store{Id: id, Labels: []*metapb.StoreLabel{{Key: "zone", Value: zoneOf(int(id))}}}, nil
 }

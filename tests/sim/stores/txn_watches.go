@@ -6,6 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/tests/sim"
 	"github.com/flotillakv/flotilla/tests/sim/watches"
@@ -59,8 +60,8 @@ func (p *process) withFeed(e engine.Engine) engine.Engine {
 	return e
 }
 
-// Feed implements client.FeedTransport.
-func (p *txnProcess) Feed(ctx context.Context, store uint64) (kv.FeedStream, error) {
+// Feed implements driver.FeedTransport.
+func (p *txnProcess) Feed(ctx context.Context, store uint64) (driver.FeedStream, error) {
 	return p.watches.Dial(ctx, p.tasks, int(store))
 }
 

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flotillakv/flotilla/env"
-	kv "github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/feed"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/feedpb"
@@ -71,7 +71,7 @@ func (s *signal) wake() {
 }
 
 // Dial opens a stream from a client's process to the store of a machine.
-func (r *Run) Dial(ctx context.Context, from *sim.Tasks, machine int) (kv.FeedStream, error) {
+func (r *Run) Dial(ctx context.Context, from *sim.Tasks, machine int) (driver.FeedStream, error) {
 	s := r.stores[machine]
 	if !s.up() {
 		return nil, errBroken
@@ -116,14 +116,14 @@ func (t *stream) carry(last *time.Duration, arrive func()) {
 	}
 }
 
-// Send implements client.FeedStream.
+// Send implements driver.FeedStream.
 func (t *stream) Send(q *feedpb.WatchRequest) error {
 	q = proto.CloneOf(q)
 	t.carry(&t.toStore, func() { t.accept(q) })
 	return t.ctx.Err()
 }
 
-// Recv implements client.FeedStream.
+// Recv implements driver.FeedStream.
 func (t *stream) Recv() (*feedpb.WatchResponse, error) {
 	if err := t.readable.await(t.ctx, func() bool { return len(t.arrived) > 0 || t.err != nil }); err != nil {
 		return nil, err

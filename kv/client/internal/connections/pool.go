@@ -12,23 +12,18 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
 
 // addressAge is the minimum age of a cached address before a failure triggers a new look-up.
 const addressAge = time.Second
 
-// Locator is client.Locator.
-type Locator interface {
-	cache.Locator
-	Store(ctx context.Context, id uint64) (*metapb.Store, error)
-}
-
 // Pool caches the connections to stores. It is safe for concurrent use. All exported fields must be set.
 type Pool struct {
 	Client    context.Context // ends with the client
 	ErrClosed error           // for calls on a closed connection
-	Locator   Locator
+	Locator   driver.Locator
 	Regions   *cache.Cache
 
 	// As in client.Options.

@@ -8,10 +8,10 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
-	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
 // Config describes a watch, and the client that runs it.
@@ -35,7 +35,7 @@ type Config struct {
 // Cluster is the calls that a watch makes. All but Feed retry by themselves.
 type Cluster interface {
 	// Feed opens a stream, which ends with ctx. failed reports that an earlier one to the store has broken.
-	Feed(ctx context.Context, store uint64, failed bool) (Stream, error)
+	Feed(ctx context.Context, store uint64, failed bool) (driver.FeedStream, error)
 
 	// Now is client.Client.Now.
 	Now(ctx context.Context) (uint64, error)
@@ -49,12 +49,6 @@ type Cluster interface {
 
 	// Resolve ends locks of one transaction, unless it is alive.
 	Resolve(ctx context.Context, held []*kvrpcpb.LockInfo) (alive bool, err error)
-}
-
-// Stream is client.FeedStream.
-type Stream interface {
-	Send(*feedpb.WatchRequest) error
-	Recv() (*feedpb.WatchResponse, error)
 }
 
 // Yield delivers an event of the cluster with an id, and reports whether the watch should continue.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
@@ -137,7 +138,7 @@ func (l *loop) open(ctx context.Context, s *stream) {
 		})
 	}
 	_, failed := l.broken[s.store]
-	open := func() (Stream, error) { return l.Cluster.Feed(streaming, s.store, failed) }
+	open := func() (driver.FeedStream, error) { return l.Cluster.Feed(streaming, s.store, failed) }
 	l.Env.Go(func() {
 		err := s.receive(open, func(r *feedpb.WatchResponse) error {
 			taken := env.NewEvent(l.Env)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/base"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/changes"
 	"github.com/flotillakv/flotilla/proto/feedpb"
@@ -24,7 +25,7 @@ type fakeStream struct {
 	requests, until uint64
 }
 
-func (f *fake) Feed(ctx context.Context, store uint64, _ bool) (Stream, error) {
+func (f *fake) Feed(ctx context.Context, store uint64, _ bool) (driver.FeedStream, error) {
 	f.opened = append(f.opened, store)
 	return &fakeStream{fake: f, ctx: ctx, store: store, until: math.MaxUint64}, f.down[store]
 }

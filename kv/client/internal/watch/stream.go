@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/proto/feedpb"
 )
 
@@ -33,7 +34,7 @@ type stream struct {
 	checkedAt time.Time // when the last such task ended
 
 	mu       sync.Mutex
-	conn     Stream                 // nil until it is open
+	conn     driver.FeedStream      // nil until it is open
 	queue    []*feedpb.WatchRequest // not sent yet; they name each key at most once
 	requests uint64                 // sent or queued
 	size     int                    // of the last queued request
@@ -102,7 +103,7 @@ func (s *stream) next() (r *feedpb.WatchRequest) {
 }
 
 // receive opens the stream, and passes its responses to deliver until an error occurs.
-func (s *stream) receive(open func() (Stream, error), deliver func(*feedpb.WatchResponse) error) error {
+func (s *stream) receive(open func() (driver.FeedStream, error), deliver func(*feedpb.WatchResponse) error) error {
 	s.setWaiting(s.env.Now())
 	conn, err := open()
 	if err != nil {

@@ -51,7 +51,7 @@ func (p *product) Scan(ctx context.Context, start, end []byte, limit int) (pairs
 	return pairs, err
 }
 
-// Call implements client.Transport with unary calls, which the suite can watch.
+// Call implements driver.Transport with unary calls, which the suite can watch.
 func (p *product) Call(ctx context.Context, id uint64, req *tikvpb.BatchCommandsRequest_Request) (*tikvpb.BatchCommandsResponse_Response, error) {
 	meta, err := p.scheduler.GetStore(ctx, id)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/kv/client/driver"
 	suite "github.com/flotillakv/flotilla/tests/labs/suites/lab7"
 )
 
@@ -33,7 +34,7 @@ func (steps) Meet(stores suite.Stores, key string, lock suite.Lock, now uint64) 
 // scene is the world of that client. It ends the read at the first pause or failure.
 type scene struct {
 	env.Env
-	client.Locator // the client calls only Region
+	driver.Locator // the client calls only Region
 
 	stores suite.Stores
 	lock   *kvrpcpb.LockInfo // nil once the client has met it

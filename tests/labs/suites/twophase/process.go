@@ -58,7 +58,7 @@ func (p *process) end() {
 	p.tasks.End()
 }
 
-// Call implements client.Transport. With Options.Meet, the client never learns of a reader's locks.
+// Call implements driver.Transport. With Options.Meet, the client never learns of a reader's locks.
 func (p *process) Call(ctx context.Context, _ uint64, q *Request) (*Response, error) {
 	send := func(q *Request) (*Response, error) { return p.send(ctx, q) }
 	for removed := new(kvrpcpb.LockInfo); ; {
@@ -209,25 +209,25 @@ func (p *process) serve(data []byte, remark string) *Response {
 	return a
 }
 
-// Timestamp implements client.Timestamps.
+// Timestamp implements driver.Timestamps.
 func (p *process) Timestamp(ctx context.Context) (uint64, error) {
 	at := p.timestamp()
 	return at, p.tasks.Sleep(ctx, p.upTo(usual))
 }
 
-// Region implements client.Locator.
+// Region implements driver.Locator.
 func (p *process) Region(_ context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
 	r := regionAt(indexOf(key))
 	return r, r.Peers[0], nil
 }
 
-// RegionBefore implements client.Locator.
+// RegionBefore implements driver.Locator.
 func (p *process) RegionBefore(_ context.Context, key []byte) (*metapb.Region, *metapb.Peer, error) {
 	r := regionAt(indexOf(key) - 1)
 	return r, r.Peers[0], nil
 }
 
-// Store implements client.Locator. A client with a Transport needs no address.
+// Store implements driver.Locator. A client with a Transport needs no address.
 func (p *process) Store(_ context.Context, id uint64) (*metapb.Store, error) {
 	return &metapb.Store{Id: id}, nil
 }
