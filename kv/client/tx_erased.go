@@ -8,8 +8,8 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/erased"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
 
@@ -17,7 +17,7 @@ import (
 // the records of an earlier attempt.
 func isErased(err error) bool {
 	r, ok := errors.AsType[*Refused](err)
-	return ok && strings.Contains(r.Reason, erased.Text)
+	return ok && strings.Contains(r.Reason, phrase.Erased)
 }
 
 // erasedOutcome matches ErrTooOld, by which the callers of Settle know that asking again is useless.
@@ -34,7 +34,7 @@ func (c *Client) checkNotErased(ctx context.Context, start uint64, primary []byt
 	}
 
 	if extpb.ScanResponse(a.(*kvrpcpb.ScanResponse)).DeletedAt() != 0 {
-		return erasedOutcome{&erased.Error{Start: start}}
+		return erasedOutcome{&phrase.ErasedError{Start: start}}
 	}
 	_, err = blockingLocks("settle", wire.KeyErrors(a)...)
 	return err

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/flotillakv/flotilla/internal/erased"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -44,7 +44,7 @@ func (kv *KV) newCommit(start, commit uint64, users [][]byte, at *uint64) (*endi
 	// Clients take a missing lock for a rollback, but a range deletion may have removed the commit.
 	amend := func(d *draft, k percolator.Key, err error) error {
 		if _, missing := err.(*percolator.LockNotFound); missing && kv.deletedSince(d.view, start, k, k) {
-			return &erased.Error{Start: start}
+			return &phrase.ErasedError{Start: start}
 		}
 		return err
 	}

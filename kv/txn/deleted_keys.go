@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/erased"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -85,7 +85,7 @@ func (kv *KV) abort(ctx context.Context, ref region.Ref, p *percolator.Prewrite,
 	// An earlier attempt may have committed the transaction in one round. After a conflict, the
 	// client would then run the transaction a second time.
 	if met.deleted && p.Retry && (p.Protocol != percolator.TwoPhase || p.MaxCommit != 0) {
-		return &erased.Error{Start: p.Start}
+		return &phrase.ErasedError{Start: p.Start}
 	}
 
 	return percolator.KeyErrors{&percolator.WriteConflict{

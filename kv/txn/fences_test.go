@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/erased"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
@@ -129,8 +129,8 @@ func TestResetTimeReplacesTheDeletedRecords(t *testing.T) {
 	committed.Retry, rolledBack.Retry = true, true
 	require.ErrorContains(t, r.send(rolledBack), "write conflict")
 	for range 2 { // the second attempt finds the rollback that the first has written
-		require.ErrorAs(t, r.send(committed), new(*erased.Error))
+		require.ErrorAs(t, r.send(committed), new(*phrase.ErasedError))
 	}
 	_, err := r.kv.Commit(t.Context(), r.ref, 10, 11, [][]byte{[]byte("k")})
-	require.ErrorAs(t, err, new(*erased.Error))
+	require.ErrorAs(t, err, new(*phrase.ErasedError))
 }

@@ -4,7 +4,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/internal/erased"
+	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -73,7 +73,7 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		}}, true
 	case *percolator.PrimaryMismatch:
 		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&percolator.Locked{Key: e.Key, Lock: e.Lock})}}, true
-	case *percolator.Committed, *txn.FutureTime, *percolator.TooOld, *percolator.LockRejected, *txn.NotUpgraded, *erased.Error:
+	case *percolator.Committed, *txn.FutureTime, *percolator.TooOld, *percolator.LockRejected, *txn.NotUpgraded, *phrase.ErasedError:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}
 	return &kvrpcpb.KeyError{Abort: err.Error()}, false
