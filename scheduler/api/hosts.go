@@ -11,6 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
 
 // listHosts groups the servers as flotilla host list does. That command also probes the gateways from
@@ -28,7 +29,7 @@ func (h *handler) listHosts(r *http.Request, members *pdpb.GetMembersResponse) (
 	return map[string]hosts.Cluster{"hosts": list}, nil
 }
 
-func addSchedulers(list *hosts.Cluster, members *pdpb.GetMembersResponse, seats []Seat) {
+func addSchedulers(list *hosts.Cluster, members *pdpb.GetMembersResponse, seats []member.Seat) {
 	for _, m := range members.Members {
 		urls := slices.Concat(m.ClientUrls, m.PeerUrls) // a joining member has no client URL
 		if len(urls) == 0 {

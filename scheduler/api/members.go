@@ -13,25 +13,12 @@ import (
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 )
-
-// Seat is a member's place among the others.
-type Seat struct {
-	ID       uint64
-	Name     string
-	URL      string // for clients; empty until the member has started
-	Priority int32
-	Learner  bool   // it is joining, and has no vote
-	Healthy  bool   // false unless it was probed
-	Release  string // empty unless it has reported one to a probe
-
-	Zone     string // like Release
-	ZoneRank int    // of Zone in replication.leader-zones; lower is better
-}
 
 // Roster changes the members and their leader. A refusal is an *admin.Error.
 type Roster interface {
-	Seats(ctx context.Context, probe bool) []Seat
+	Seats(ctx context.Context, probe bool) []member.Seat
 	Add(ctx context.Context, req admin.JoinRequest) (*admin.Joined, error)
 	Remove(ctx context.Context, id uint64) error
 	Transfer(ctx context.Context, id uint64) error // 0: to any other member
@@ -55,14 +42,14 @@ func (h *handler) withMembers(do func(*http.Request, *pdpb.GetMembersResponse) (
 	}
 }
 
-func seatOf(seats []Seat, m *pdpb.Member) Seat {
-	if i := slices.IndexFunc(seats, func(x Seat) bool { return x.ID == m.MemberId }); i >= 0 {
+func seatOf(seats []member.Seat, m *pdpb.Member) member.Seat {
+	if i := slices.IndexFunc(seats, func(x member.Seat) bool { return x.ID == m.MemberId }); i >= 0 {
 		return seats[i]
 	}
-	return Seat{}
+	return member.Seat{}
 }
 
-func showMember(seats []Seat, m *pdpb.Member) *admin.Member {
+func showMember(seats []member.Seat, m *pdpb.Member) *admin.Member {
 	if m == nil {
 		return nil
 	}

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/gc"
 	"github.com/flotillakv/flotilla/scheduler/health"
+	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/transfer"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 )
@@ -111,6 +111,6 @@ func (s *Server) healthWithMembers() *health.Report {
 	if report == nil || !report.Healthy || s.config.single() {
 		return report
 	}
-	report.Healthy = !slices.ContainsFunc(s.roster.Seats(s.ctx, true), func(x api.Seat) bool { return !x.Healthy && !x.Learner })
+	report.Healthy = !slices.ContainsFunc(s.roster.Seats(s.ctx, true), func(x member.Seat) bool { return !x.Healthy && !x.Learner })
 	return report
 }

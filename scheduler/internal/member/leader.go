@@ -9,7 +9,6 @@ import (
 
 	"github.com/pkg/errors"
 
-	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -67,7 +66,7 @@ func (r *Roster) followPriorities(ctx context.Context) {
 
 // candidates is like Seats, but gives members with a wrong clock the lowest priority. Such a leader
 // keeps the cluster's time, but logs and reports by its own date.
-func (r *Roster) candidates(ctx context.Context, probe bool) []api.Seat {
+func (r *Roster) candidates(ctx context.Context, probe bool) []Seat {
 	seats := r.Seats(ctx, probe)
 	for i := range seats {
 		if r.options.WrongClock(seats[i].URL) {
@@ -94,7 +93,7 @@ func (r *Roster) Transfer(ctx context.Context, id uint64) error {
 	})
 }
 
-func (r *Roster) transfer(ctx context.Context, seats []api.Seat, id uint64) (api.Seat, error) {
+func (r *Roster) transfer(ctx context.Context, seats []Seat, id uint64) (Seat, error) {
 	next, err := r.moveLeader(ctx, seats, id)
 	for err == nil && r.options.Ask(ctx, next.URL).Leader != next.ID {
 		err = errors.Wrapf(r.member.env.Sleep(ctx, 20*time.Millisecond), "member %s has not begun to lead", next.Name)
@@ -102,7 +101,7 @@ func (r *Roster) transfer(ctx context.Context, seats []api.Seat, id uint64) (api
 	return next, err
 }
 
-func (r *Roster) moveLeader(ctx context.Context, seats []api.Seat, id uint64) (api.Seat, error) {
+func (r *Roster) moveLeader(ctx context.Context, seats []Seat, id uint64) (Seat, error) {
 	e := r.member.etcd.Load()
 	next, err := successor(seats, e.id(), id)
 	if err != nil {

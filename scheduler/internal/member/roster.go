@@ -10,7 +10,6 @@ import (
 	"github.com/pkg/errors"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -59,14 +58,14 @@ func NewRoster(m *Member, o RosterOptions) *Roster {
 
 // Seats lists the members from this one's copy of the database. With probe it asks each for the
 // leader: a member that knows one is healthy.
-func (r *Roster) Seats(ctx context.Context, probe bool) []api.Seat {
+func (r *Roster) Seats(ctx context.Context, probe bool) []Seat {
 	e := r.member.etcd.Load()
 	members := e.Server.Cluster().Members()
-	seats := make([]api.Seat, len(members))
+	seats := make([]Seat, len(members))
 	var probes sync.WaitGroup
 	for i, x := range members {
 		seat := &seats[i]
-		*seat = api.Seat{ID: uint64(x.ID), Name: x.Name, Learner: x.IsLearner}
+		*seat = Seat{ID: uint64(x.ID), Name: x.Name, Learner: x.IsLearner}
 		if stored, err := e.client.Get(ctx, storage.PriorityPath(seat.ID), clientv3.WithSerializable()); err == nil && len(stored.Kvs) > 0 {
 			priority, _ := strconv.ParseInt(string(stored.Kvs[0].Value), 10, 32) // 0 if it is damaged
 			seat.Priority = int32(priority)
@@ -86,7 +85,7 @@ func (r *Roster) Seats(ctx context.Context, probe bool) []api.Seat {
 	return seats
 }
 
-func (r *Roster) fill(seat *api.Seat, report Report) {
+func (r *Roster) fill(seat *Seat, report Report) {
 	seat.Healthy, seat.Release = report.Leader != 0, report.Release
 	seat.Zone, seat.ZoneRank = report.Zone, r.options.ZoneRank(report.Zone)
 }

@@ -5,22 +5,34 @@ import (
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/flotillakv/flotilla/scheduler/api"
 )
+
+// Seat is a member's place among the others.
+type Seat struct {
+	ID       uint64
+	Name     string
+	URL      string // for clients; empty until the member has started
+	Priority int32
+	Learner  bool   // it is joining, and has no vote
+	Healthy  bool   // false unless it was probed
+	Release  string // empty unless it has reported one to a probe
+
+	Zone     string // like Release
+	ZoneRank int    // of Zone in replication.leader-zones; lower is better
+}
 
 // This file decides who may leave and who should lead.
 
-func findSeat(seats []api.Seat, id uint64) (api.Seat, error) {
-	i := slices.IndexFunc(seats, func(x api.Seat) bool { return x.ID == id })
+func findSeat(seats []Seat, id uint64) (Seat, error) {
+	i := slices.IndexFunc(seats, func(x Seat) bool { return x.ID == id })
 	if i < 0 {
-		return api.Seat{}, refuse(http.StatusNotFound, "member %d: not found", id)
+		return Seat{}, refuse(http.StatusNotFound, "member %d: not found", id)
 	}
 	return seats[i], nil
 }
 
 // checkRemoval requires that the healthy voters that remain are a majority of all that remain.
-func checkRemoval(seats []api.Seat, id uint64) error {
+func checkRemoval(seats []Seat, id uint64) error {
 	leaving, err := findSeat(seats, id)
 	if err != nil || leaving.Learner {
 		return err
@@ -44,7 +56,7 @@ func checkRemoval(seats []api.Seat, id uint64) error {
 
 // successor returns the member to which self hands the leadership: the one with the wanted id,
 // or for 0 the healthy voter that is preferred most.
-func successor(seats []api.Seat, self, wanted uint64) (api.Seat, error) {
+func successor(seats []Seat, self, wanted uint64) (Seat, error) {
 	if wanted != 0 {
 		x, err := findSeat(seats, wanted)
 		if err == nil && (x.Learner || !x.Healthy) {
@@ -52,16 +64,16 @@ func successor(seats []api.Seat, self, wanted uint64) (api.Seat, error) {
 		}
 		return x, err
 	}
-	fit := slices.DeleteFunc(slices.Clone(seats), func(x api.Seat) bool { return x.ID == self || x.Learner || !x.Healthy })
+	fit := slices.DeleteFunc(slices.Clone(seats), func(x Seat) bool { return x.ID == self || x.Learner || !x.Healthy })
 	if len(fit) == 0 {
-		return api.Seat{}, refuse(http.StatusConflict, "no other member is healthy, so none can take over")
+		return Seat{}, refuse(http.StatusConflict, "no other member is healthy, so none can take over")
 	}
 	return slices.MaxFunc(fit, byPreference), nil
 }
 
 // byPreference orders members by their priority and then by their zone, the preferred one last. The
 // priority comes first because earlier releases know only that, and would hand the leadership back.
-func byPreference(a, b api.Seat) int {
+func byPreference(a, b Seat) int {
 	return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(b.ZoneRank, a.ZoneRank))
 }
 
@@ -84,13 +96,13 @@ type yield struct {
 }
 
 // outranked reports whether any member has a higher priority than self.
-func outranked(seats []api.Seat, self uint64) bool {
+func outranked(seats []Seat, self uint64) bool {
 	own, _ := findSeat(seats, self)
-	return slices.ContainsFunc(seats, func(x api.Seat) bool { return x.Priority > own.Priority })
+	return slices.ContainsFunc(seats, func(x Seat) bool { return x.Priority > own.Priority })
 }
 
 // next takes one round of probes, and returns the member that should lead instead of self, or 0.
-func (p *preference) next(now time.Time, seats []api.Seat, self uint64) uint64 {
+func (p *preference) next(now time.Time, seats []Seat, self uint64) uint64 {
 	best, _ := findSeat(seats, self)
 	healthy, waited := make(map[uint64]time.Time), time.Duration(0)
 	for _, x := range seats {

@@ -9,14 +9,13 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/api"
 	"github.com/flotillakv/flotilla/security"
 )
 
 // seatsOf reads a letter for each member, from id 1: up, down, or a learner.
-func seatsOf(states string, priorities ...int32) (seats []api.Seat) {
+func seatsOf(states string, priorities ...int32) (seats []Seat) {
 	for i, state := range states {
-		seats = append(seats, api.Seat{ID: uint64(i + 1), Healthy: state != 'd', Learner: state == 'l'})
+		seats = append(seats, Seat{ID: uint64(i + 1), Healthy: state != 'd', Learner: state == 'l'})
 		if i < len(priorities) {
 			seats[i].Priority = priorities[i]
 		}
@@ -46,7 +45,7 @@ func TestSuccessorIsTheBestHealthyVoter(t *testing.T) {
 func TestPreferredMemberDoesNotFlap(t *testing.T) {
 	p, now := preference{wait: 3 * time.Second, yielded: make(map[uint64]yield)}, time.Unix(1000, 0)
 	// yields returns after how many rounds of a second member 1 yields to member 2, or 0.
-	yields := func(rounds int, seats []api.Seat) int {
+	yields := func(rounds int, seats []Seat) int {
 		for round := 1; round <= rounds; round++ {
 			now = now.Add(time.Second)
 			if id := p.next(now, seats, 1); id != 0 {
@@ -70,7 +69,7 @@ func TestPreferredMemberDoesNotFlap(t *testing.T) {
 }
 
 func TestZonesDecideBetweenEqualPriorities(t *testing.T) {
-	next := func(seats []api.Seat) uint64 {
+	next := func(seats []Seat) uint64 {
 		for i := range seats {
 			seats[i].ZoneRank = len(seats) - 1 - i
 		}
