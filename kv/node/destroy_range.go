@@ -14,7 +14,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
-	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -47,7 +46,7 @@ type rangeDestroyer struct {
 }
 
 // destroy implements server.DestroyFunc.
-func (d *rangeDestroyer) destroy(ctx context.Context, start, end []byte) error {
+func (d *rangeDestroyer) destroy(ctx context.Context, v kvrpcpb.APIVersion, start, end []byte) error {
 	timeout := destroyTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/10*9) // the caller should learn the reason
@@ -62,7 +61,7 @@ func (d *rangeDestroyer) destroy(ctx context.Context, start, end []byte) error {
 	lower, upper := mvcc.EncodeKey(start), mvcc.EncodeKey(end)
 	for _, r := range d.regions() {
 		if from, to, empty := request.Clip(r, lower, upper); !empty {
-			if err := d.deleteAll(ctx, conns, from, to); err != nil {
+			if err := d.deleteAll(ctx, conns, v, from, to); err != nil {
 				return errors.Errorf("the range is only partly destroyed: region %d is not done (limit %v): %v; repeat the call to continue",
 					r.Id, timeout.Round(time.Millisecond), err)
 			}
@@ -73,13 +72,15 @@ func (d *rangeDestroyer) destroy(ctx context.Context, start, end []byte) error {
 
 // deleteAll deletes the encoded range [from, to). It retries until ctx ends, and then returns the
 // last reason.
-func (d *rangeDestroyer) deleteAll(ctx context.Context, conns *storeconn.Pool, from, to []byte) (reason error) {
+func (d *rangeDestroyer) deleteAll(
+	ctx context.Context, conns *storeconn.Pool, v kvrpcpb.APIVersion, from, to []byte,
+) (reason error) {
 	pause := backoff.Backoff{First: destroyPauseFirst, Max: destroyPauseLast}
 	for bytes.Compare(from, to) < 0 {
 		if d.stopping() {
 			return errors.New("the store is stopping")
 		}
-		next, err := d.deleteFirst(ctx, conns, from, to)
+		next, err := d.deleteFirst(ctx, conns, v, from, to)
 		if err == nil {
 			from, reason = next, nil
 			pause.Reset()
@@ -101,7 +102,9 @@ func (d *rangeDestroyer) deleteAll(ctx context.Context, conns *storeconn.Pool, f
 }
 
 // deleteFirst deletes the part of [from, to) that is in the region of from, and returns its end.
-func (d *rangeDestroyer) deleteFirst(ctx context.Context, conns *storeconn.Pool, from, to []byte) (next []byte, err error) {
+func (d *rangeDestroyer) deleteFirst(
+	ctx context.Context, conns *storeconn.Pool, v kvrpcpb.APIVersion, from, to []byte,
+) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, destroyAttempt)
 	defer cancel()
 	r, err := d.locate(ctx, from)
@@ -124,7 +127,7 @@ func (d *rangeDestroyer) deleteFirst(ctx context.Context, conns *storeconn.Pool,
 	}
 	answer, err := tikvpb.NewTikvClient(leader.ClientConn).KvDeleteRange(ctx, &kvrpcpb.DeleteRangeRequest{
 		Context: &kvrpcpb.Context{
-			ClusterId: d.clusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: contexts.Version(ctx),
+			ClusterId: d.clusterID, RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader, ApiVersion: v,
 		},
 		StartKey: start, EndKey: end,
 	})

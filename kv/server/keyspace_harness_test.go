@@ -98,7 +98,7 @@ func startShared(t *testing.T, c *keyspace.Catalog) *shared {
 			}
 			return nil
 		}
-		o.Destroy = func(context.Context, []byte, []byte) error { s.effects.Add(1); return nil }
+		o.Destroy = func(context.Context, kvrpcpb.APIVersion, []byte, []byte) error { s.effects.Add(1); return nil }
 		o.Split = func(context.Context, region.Ref, [][]byte, bool) ([]*metapb.Region, error) {
 			s.effects.Add(1)
 			return nil, nil

@@ -7,7 +7,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 
-	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
@@ -42,7 +41,9 @@ func (s *Server) KvDeleteRange(ctx context.Context, req *kvrpcpb.DeleteRangeRequ
 
 // DestroyFunc removes the transactional keys in [start, end) from every region that has a replica on
 // this store, also if another store leads it. Neither bound is empty.
-type DestroyFunc func(ctx context.Context, start, end []byte) error
+//
+// Its requests must have the client's API version, or they would reach keys that the client's own do not.
+type DestroyFunc func(ctx context.Context, v kvrpcpb.APIVersion, start, end []byte) error
 
 var unsafeDestroyRange = register(&command[*kvrpcpb.UnsafeDestroyRangeRequest, *kvrpcpb.UnsafeDestroyRangeResponse]{
 	method: "UnsafeDestroyRange", name: "unsafe_destroy_range", access: security.Client, txn: true,
@@ -56,7 +57,7 @@ var unsafeDestroyRange = register(&command[*kvrpcpb.UnsafeDestroyRangeRequest, *
 		if err := s.o.Txn.CheckBounds(req.StartKey, req.EndKey); err != nil {
 			return nil, err
 		}
-		if err := s.o.Destroy(contexts.WithVersion(ctx, req.Context.GetApiVersion()), req.StartKey, req.EndKey); err != nil {
+		if err := s.o.Destroy(ctx, req.Context.GetApiVersion(), req.StartKey, req.EndKey); err != nil {
 			return &kvrpcpb.UnsafeDestroyRangeResponse{Error: err.Error()}, nil
 		}
 		return &kvrpcpb.UnsafeDestroyRangeResponse{}, nil

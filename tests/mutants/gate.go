@@ -51,8 +51,8 @@ var Gate = []Mutant{
 		"req.IsRawKv && !isV2(req.Context)", "req.IsRawKv"},
 	{"rows-not-encoded", "raw rows of a keyspace have plain keys, which cannot be bounds", "kv/node/node.go",
 		"encodedOptions.Encoded = true", "encodedOptions.Encoded = false"},
-	{"destroy-sees-all", "a V2 client's range is destroyed with requests that do not reach it", "kv/internal/contexts/version.go",
-		"\treturn v\n", "\treturn v & 0\n"},
+	{"destroy-sees-all", "a V2 client's range is destroyed with requests that do not reach it", "kv/node/destroy_range.go",
+		"ApiVersion: v,", "ApiVersion: v & 0,"},
 	{"expired-kept", "expired values of a keyspace stay on disk", "kv/node/expired.go",
 		"!n.level.Has(feature.Keyspaces)", "n.level.Has(feature.Keyspaces)"},
 }

@@ -344,7 +344,7 @@ var suites = []suite{
 				below: []string{"kv/internal/gate/backup.go"}},
 			{name: "unit", pkg: "./kv/internal/keptcatalog", run: ".", args: brief, below: []string{keptCatalog}},
 			{name: "cluster", pkg: "./tests/keyspaces", run: "^TestStore", args: brief,
-				below: []string{"kv/node", "kv/server/split_region.go", "kv/internal/contexts"}},
+				below: []string{"kv/node", "kv/server/split_region.go"}},
 		},
 	},
 	{
