@@ -9,7 +9,6 @@ import (
 	"github.com/pkg/errors"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/flotillakv/flotilla/kv/internal/contexts"
 	"github.com/flotillakv/flotilla/kv/raw"
 )
 
@@ -247,7 +246,7 @@ func (f *frame) consumeContext(data []byte) bool {
 	if f.context != nil && bytes.Equal(data, f.lastContext) {
 		return true
 	}
-	context, err := contexts.Decode(data)
+	context, err := decodeContext(data)
 	if err != nil {
 		return false
 	}

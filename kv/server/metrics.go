@@ -5,13 +5,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
 // Metrics holds the metrics of a server. A family has TiKV's name if it has the same meaning.
 type Metrics struct {
-	requests  figures.Counter
+	requests  requestCounter
 	durations *prometheus.HistogramVec
 	refusals  *prometheus.CounterVec
 	streams   prometheus.Gauge

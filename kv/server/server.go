@@ -24,7 +24,6 @@ import (
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/claims"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
-	"github.com/flotillakv/flotilla/kv/internal/figures"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
@@ -122,7 +121,7 @@ type Options struct {
 	Served func(region uint64, q traffic.Query, n int)
 
 	// Traffic tells the scheduler about bytes and regions. May be nil.
-	Traffic figures.Traffic
+	Traffic Traffic
 
 	// InContact reports whether the store reaches the leading scheduler. May be nil.
 	InContact func() bool
@@ -232,7 +231,7 @@ func (s *Server) Register(g *grpc.Server) {
 	id := storeconn.Identity{ClusterID: s.o.ClusterID, StoreID: s.o.StoreID}
 	inspectpb.RegisterInspectServer(g, &inspectService{id: id, slow: s.slow, replica: s.o.Replica, survey: s.o.Survey})
 	claimpb.RegisterClaimsServer(g, &claims.Service{ID: id, Table: s.claims, Gate: s.o.Gate})
-	figures.Register(g, id, &s.metrics.requests, s.o.Traffic)
+	registerFigures(g, id, &s.metrics.requests, s.o.Traffic)
 	closedpb.RegisterClosedTimeServer(g, &closedrpc.Service{
 		ID: id, Txn: s.o.Txn, Admit: s.admit, Load: s.load, Stopping: s.peerStreams.Done(),
 	})

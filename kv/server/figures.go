@@ -1,4 +1,4 @@
-package figures
+package server
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 )
 
-// maxRegions keeps a response below gRPC's limit of 4 MiB.
-const maxRegions = 100_000
+// maxFigureRegions keeps a response below gRPC's limit of 4 MiB.
+const maxFigureRegions = 100_000
 
 // Traffic is what the replicas of a store have counted. *raftstore.Store implements it.
 type Traffic interface {
@@ -21,12 +21,15 @@ type Traffic interface {
 	TakeTraffic() []*figurespb.Region
 }
 
-type service struct {
+// figuresService reports a store's counts to the scheduler. All but those of regions are cumulative.
+// The caller computes rates from two responses, so a lost response loses nothing, and several callers
+// do not disturb each other.
+type figuresService struct {
 	figurespb.UnimplementedFiguresServer
 
 	id      storeconn.Identity
 	run     uint64
-	counter *Counter
+	counter *requestCounter
 	traffic Traffic // may be nil
 	began   time.Time
 
@@ -34,14 +37,14 @@ type service struct {
 	taken time.Duration // the uptime at the last TakeTraffic
 }
 
-// Register adds the service of figures.proto to the server of a store. traffic may be nil.
-func Register(g grpc.ServiceRegistrar, id storeconn.Identity, c *Counter, traffic Traffic) {
-	s := &service{id: id, run: rand.Uint64(), counter: c, traffic: traffic, began: time.Now()}
+// registerFigures adds the service of figures.proto to the server of a store. traffic may be nil.
+func registerFigures(g grpc.ServiceRegistrar, id storeconn.Identity, c *requestCounter, traffic Traffic) {
+	s := &figuresService{id: id, run: rand.Uint64(), counter: c, traffic: traffic, began: time.Now()}
 	figurespb.RegisterFiguresServer(g, s)
 }
 
 // GetFigures implements figurespb.FiguresServer.
-func (s *service) GetFigures(_ context.Context, req *figurespb.Request) (*figurespb.Response, error) {
+func (s *figuresService) GetFigures(_ context.Context, req *figurespb.Request) (*figurespb.Response, error) {
 	if err := s.id.Check(req.ClusterId, req.StoreId); err != nil {
 		return nil, err
 	}
@@ -55,7 +58,7 @@ func (s *service) GetFigures(_ context.Context, req *figurespb.Request) (*figure
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		now, regions := time.Since(s.began), s.traffic.TakeTraffic()
-		r.Regions, r.RegionsNanos, s.taken = regions[:min(len(regions), maxRegions)], int64(now-s.taken), now
+		r.Regions, r.RegionsNanos, s.taken = regions[:min(len(regions), maxFigureRegions)], int64(now-s.taken), now
 	}
 	return r, nil
 }

@@ -1,4 +1,4 @@
-package figures
+package server
 
 import (
 	"sync/atomic"
@@ -9,23 +9,23 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/figurespb"
 )
 
-// Counter counts the requests of clients. The zero value is ready.
-type Counter struct {
+// requestCounter counts the requests of clients. The zero value is ready.
+type requestCounter struct {
 	requests [figurespb.Buckets]atomic.Uint64
 	micros   atomic.Uint64 // the sum of their durations
 	errors   atomic.Uint64
 }
 
 // Served counts n requests that took the same time, with or without an error.
-func (c *Counter) Served(n int, took time.Duration) {
+func (c *requestCounter) Served(n int, took time.Duration) {
 	c.requests[figurespb.Bucket(took)].Add(uint64(n))
 	c.micros.Add(uint64(n) * uint64(took.Microseconds()))
 }
 
 // Failed counts n errors.
-func (c *Counter) Failed(n int) { c.errors.Add(uint64(n)) }
+func (c *requestCounter) Failed(n int) { c.errors.Add(uint64(n)) }
 
-func (c *Counter) buckets() []uint64 {
+func (c *requestCounter) buckets() []uint64 {
 	counts := make([]uint64, len(c.requests))
 	for i := range counts {
 		counts[i] = c.requests[i].Load()
@@ -46,10 +46,10 @@ var (
 const firstBound, boundEvery = 16, 4
 
 // Describe implements prometheus.Collector.
-func (c *Counter) Describe(to chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, to) }
+func (c *requestCounter) Describe(to chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, to) }
 
 // Collect implements prometheus.Collector.
-func (c *Counter) Collect(to chan<- prometheus.Metric) {
+func (c *requestCounter) Collect(to chan<- prometheus.Metric) {
 	total, below := uint64(0), make(map[float64]uint64)
 	for i, n := range c.buckets() {
 		if i >= firstBound && i%boundEvery == 0 {

@@ -1,4 +1,4 @@
-package contexts
+package server
 
 import (
 	"strings"
@@ -10,14 +10,14 @@ import (
 
 func TestEachContextIsItsOwn(t *testing.T) {
 	for range 2 {
-		for id := range uint64(3 * slots) { // they share slots
-			data, err := (&kvrpcpb.Context{RegionId: id, RequestSource: strings.Repeat("s", int(id%(2*maxBytes)))}).Marshal()
+		for id := range uint64(3 * contextSlots) { // they share slots
+			data, err := (&kvrpcpb.Context{RegionId: id, RequestSource: strings.Repeat("s", int(id%(2*maxContextBytes)))}).Marshal()
 			require.NoError(t, err)
-			c, err := Decode(data)
+			c, err := decodeContext(data)
 			require.NoError(t, err)
 			clear(data) // the frame's memory is not kept
 			require.Equal(t, id, c.RegionId)
-			require.Equal(t, int(id%(2*maxBytes)), strings.Count(c.RequestSource, "s"))
+			require.Equal(t, int(id%(2*maxContextBytes)), strings.Count(c.RequestSource, "s"))
 		}
 	}
 }
@@ -25,8 +25,8 @@ func TestEachContextIsItsOwn(t *testing.T) {
 func TestOnlyAValidContextIsRemembered(t *testing.T) {
 	valid, cut := []byte{8, 7}, []byte{8, 7, 18, 5}
 	for range 2 {
-		_, err := Decode(cut)
+		_, err := decodeContext(cut)
 		require.Error(t, err)
 	}
-	require.Zero(t, testing.AllocsPerRun(10, func() { _, _ = Decode(valid) }))
+	require.Zero(t, testing.AllocsPerRun(10, func() { _, _ = decodeContext(valid) }))
 }
