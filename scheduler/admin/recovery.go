@@ -29,10 +29,6 @@ type Plan struct {
 	Gone    []GoneRegion    `json:"gone"`
 	Stuck   []StuckRegion   `json:"stuck"`
 	Healthy int             `json:"healthy"` // the number of regions that need no recovery
-
-	// EarlierStores are the remaining stores that run an earlier release. Where such a store leads a
-	// recovered region, a read of the past may succeed with a part of the keys instead of failing.
-	EarlierStores []uint64 `json:"stores_of_earlier_releases,omitempty"`
 }
 
 // PlannedRegion is a region that a recovery restores from its remaining replicas.

@@ -34,7 +34,6 @@ func showRecovery(r coordinator.Recovery, mask *keyspace.Mask) *admin.Recovery {
 	for _, p := range r.Plan.Rebuilt {
 		x.Plan.Regions = append(x.Plan.Regions, showRebuilt(p, mask))
 	}
-	x.Plan.EarlierStores = r.Plan.Earlier
 	for _, g := range r.Plan.Gone {
 		start, end := showBounds(mask, g.StartKey, g.EndKey)
 		x.Plan.Gone = append(x.Plan.Gone, admin.GoneRegion{ID: g.Id, StartKey: start, EndKey: end})

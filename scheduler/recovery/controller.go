@@ -59,14 +59,15 @@ type Controller struct {
 	progress   time.Time // when the round began
 	why        string    // why it failed
 
-	step   uint64
-	heard  map[uint64][]*pdpb.PeerReport // of this step, by store
-	wants  map[uint64]*pdpb.RecoveryPlan // of this step, by store
-	marks  storeMarks                    // of this step
-	plan   *Survey
-	id     string
-	survey *Survey // the newest
-	rounds int     // of Running
+	step  uint64
+	heard map[uint64][]*pdpb.PeerReport // of this step, by store
+	wants map[uint64]*pdpb.RecoveryPlan // of this step, by store
+	plan  *Survey
+	id    string
+
+	restored map[uint64]bool // stores that have reported in this step that their disk was once an older copy
+	survey   *Survey         // the newest
+	rounds   int             // of Running
 
 	preparing bool // Due has returned its tasks
 	execution
@@ -158,7 +159,7 @@ func (c *Controller) Carry(v *cluster.View, plan string) error {
 // round starts a step, in which every store executes its commands and reports.
 func (c *Controller) round(now time.Time, wants map[uint64]*pdpb.RecoveryPlan) {
 	c.step++
-	c.progress, c.wants, c.heard, c.marks = now, wants, map[uint64][]*pdpb.PeerReport{}, storeMarks{}
+	c.progress, c.wants, c.heard, c.restored = now, wants, map[uint64][]*pdpb.PeerReport{}, map[uint64]bool{}
 }
 
 func (c *Controller) asks() bool {
@@ -174,9 +175,9 @@ func (c *Controller) Hear(now time.Time, store uint64, report *pdpb.StoreReport,
 	}
 	if c.asks() && report.GetStep() == c.step && report != nil {
 		c.heard[store] = report.PeerReports
-		c.marks.note(store, report)
+		c.restored[store] = extpb.StoreReport(report).Restored()
 		if len(c.heard) == len(c.left) {
-			c.survey = take(c.lost, c.heard, c.marks, known(), c.stalled)
+			c.survey = take(c.lost, c.heard, c.restored, known(), c.stalled)
 			c.decide(now)
 		}
 	}

@@ -15,7 +15,6 @@
 //
 // A voter counts toward a majority only if its store reports a replica that can vote. So a store
 // that missed a split counts as lost for that region, and so does one whose replica is quarantined.
-// The report of an earlier release may omit a replica, so a region that depends on one is skipped.
 //
 // A round's commands follow from its reports. A region without a leader gets a forced one, the
 // replica with the best log. A forced leader demotes the voters that it was told to lead without.

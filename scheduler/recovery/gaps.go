@@ -67,13 +67,7 @@ func (s *Survey) fillGaps(known []*metapb.Region) {
 	slices.SortStableFunc(s.leftovers, asSource)
 	for _, l := range s.leftovers {
 		for _, keys := range gaps.cut(rangeOf(l.meta())) {
-			if s.marks[l.store].followsExtendedPlan {
-				s.Rebuilt = append(s.Rebuilt, l.rebuild(keys))
-				continue
-			}
-			s.Stuck = append(s.Stuck, Stuck{l.meta().Id, fmt.Sprintf(
-				"%s, and store %d runs an earlier release, which cannot rebuild a region from it; upgrade that store", l.why, l.store)})
-			s.stuckKeys[l.meta().Id] = keys
+			s.Rebuilt = append(s.Rebuilt, l.rebuild(keys))
 		}
 	}
 

@@ -26,13 +26,9 @@ func (s *Survey) judgeUnreported() (others []*metapb.Region) {
 			_, heard := s.reports[p.StoreId]
 			return !heard && !slices.Contains(s.lost, p.StoreId)
 		})
-		unsure := s.marks.mayOmit(r, missingOn(r, s.reports, nil))
-		switch {
-		case unheard:
+		if unheard {
 			s.covered = append(s.covered, rangeOf(r))
-		case len(unsure) > 0 && !s.served.contains(rangeOf(r)):
-			s.skip(r, omitted, unsure)
-		default:
+		} else {
 			others = append(others, r)
 		}
 	}
@@ -83,11 +79,7 @@ func (s *Survey) judge(left []*replica) {
 	if best.isOld() {
 		lost = slices.DeleteFunc(lost, func(store uint64) bool { return store == best.store })
 	}
-	if unsure := s.marks.mayOmit(meta, missing); !forced && len(unsure) > 0 {
-		s.skip(meta, omitted, unsure)
-		return
-	}
-	if late := s.marks.mayGetReplica(best, left, s.reports, missing); !forced && couldElectAnother(meta, lost, late) {
+	if late := s.mayGetReplica(best, left, missing); !forced && couldElectAnother(meta, lost, late) {
 		s.skip(meta, "stores %v have no replica of it, and could elect a second leader if they get one; "+
 			"if it still has no leader after a few minutes, stop one of them and name it as lost too", late)
 		return
@@ -102,9 +94,9 @@ func (s *Survey) judge(left []*replica) {
 		s.abandon(left, fmt.Sprintf("it is closed for a merge into region %d", target.GetId()))
 	case !best.isOld() && best.report.RegionState.State == raft_serverpb.PeerState_Unavailable:
 		s.abandon(left, "its most complete replica is quarantined")
-	case s.hasMoreThanVoter(left[0], best):
+	case hasMoreThanVoter(left[0], best):
 		s.abandon(left, "its most complete replica is a learner, or is being removed")
-	case s.stalled[meta.Id] && s.marks[best.store].followsExtendedPlan:
+	case s.stalled[meta.Id]:
 		s.abandon(left, "a forced leader has made no progress")
 	default:
 		s.force(best, left, lost, old)
@@ -121,9 +113,9 @@ func hasBegunToDissolve(left []*replica) bool {
 // hasMoreThanVoter reports whether a replica that cannot lead has usable entries which the best voter
 // lacks. Forcing that voter would lose them. It may also never win, because the other replica may
 // still have a vote in its configuration.
-func (s *Survey) hasMoreThanVoter(r, voter *replica) bool {
+func hasMoreThanVoter(r, voter *replica) bool {
 	isIntact := !r.isSilent() && !r.isDamaged()
-	return byLog(r, voter) < 0 && !voter.isForced() && isIntact && s.marks[r.store].followsExtendedPlan
+	return byLog(r, voter) < 0 && !voter.isForced() && isIntact
 }
 
 // isSuperseded reports whether a later region has some keys of r.

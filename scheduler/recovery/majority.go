@@ -55,41 +55,11 @@ func missingOn(r *metapb.Region, reports map[uint64][]*pdpb.PeerReport, left []*
 	return stores
 }
 
-// storeMarks is what the stores' reports say besides their replicas.
-type storeMarks map[uint64]storeMark
-
-type storeMark struct {
-	earlier  bool // it runs an earlier release, whose reports may omit a replica
-	restored bool // its disk was once an older copy
-
-	followsExtendedPlan bool // it writes floors, rebuilds regions and removes leftovers
-}
-
-// note records the marks of a store's report, in place of those of an earlier one.
-func (m storeMarks) note(store uint64, report *pdpb.StoreReport) {
-	fields := extpb.StoreReport(report)
-	m[store] = storeMark{earlier: !fields.Complete(), restored: fields.Restored(), followsExtendedPlan: fields.FollowsExtendedPlan()}
-}
-
-// mayOmit returns those of the stores that hold a voter of the region, and may not have reported it.
-func (m storeMarks) mayOmit(r *metapb.Region, stores []uint64) []uint64 {
-	sets := voterSets(r)
-	return slices.DeleteFunc(slices.Clone(stores), func(store uint64) bool {
-		return !m[store].earlier || !slices.Contains(slices.Concat(sets[:]...), store)
-	})
-}
-
-const omitted = "stores %v run an earlier release, and may have a replica of it that they did not report; " +
-	"plan again, and if this remains, upgrade them or stop them and name them as lost"
-
 // mayGetReplica returns those of the stores that may still get a voting replica of a region: from a
-// candidate, by applying a split, or from a forced leader of an earlier release. A quarantined
-// replica supplies none, a restored store takes none from a candidate, and the parts of an older
-// copy are older copies too. The reports do not show tombstones, so the result may be too large.
-func (m storeMarks) mayGetReplica(leader *replica, left []*replica, reports map[uint64][]*pdpb.PeerReport, stores []uint64) []uint64 {
-	if m[leader.store].earlier {
-		return stores
-	}
+// candidate, or by applying a split. A quarantined replica supplies none, a restored store takes
+// none from a candidate, and the parts of an older copy are older copies too. The reports do not
+// show tombstones, so the result may be too large.
+func (s *Survey) mayGetReplica(leader *replica, left []*replica, stores []uint64) []uint64 {
 	hasCandidate := slices.ContainsFunc(left, func(r *replica) bool { return !r.isSilent() && r.self() != nil })
 	isOld := func(report *pdpb.PeerReport) bool { return extpb.PeerReport(report).OldCopy() }
 	maySplit := func(report *pdpb.PeerReport) bool {
@@ -97,8 +67,8 @@ func (m storeMarks) mayGetReplica(leader *replica, left []*replica, reports map[
 		return other != nil && !isOld(report) && rangeOf(other).overlaps(rangeOf(leader.meta()))
 	}
 	return slices.DeleteFunc(slices.Clone(stores), func(store uint64) bool {
-		restored := m[store].restored || slices.ContainsFunc(reports[store], isOld)
-		return (restored || !hasCandidate) && !slices.ContainsFunc(reports[store], maySplit)
+		restored := s.restored[store] || slices.ContainsFunc(s.reports[store], isOld)
+		return (restored || !hasCandidate) && !slices.ContainsFunc(s.reports[store], maySplit)
 	})
 }
 

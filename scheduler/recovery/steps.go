@@ -22,8 +22,8 @@ type execution struct {
 	// misses a region by accident cannot replace it.
 	affected rangeSet
 
-	// without holds the voters that each peer was last told to lead without. A forced leader of an
-	// earlier release demotes only the voters that it is told to, and must demote exactly these.
+	// without holds the voters that each peer was last told to lead without. As a forced leader, it
+	// must demote exactly these, also if one of their stores has got a replica since.
 	without map[uint64][]*metapb.Peer
 
 	heirs   map[string]*metapb.Region // for the gaps of the previous round, by name; nil before its id
@@ -70,12 +70,10 @@ func (c *Controller) steps() (wants map[uint64]*pdpb.RecoveryPlan, done bool) {
 	wants = map[uint64]*pdpb.RecoveryPlan{}
 	for _, store := range slices.Sorted(maps.Keys(r)) {
 		plan := &r[store].RecoveryPlan
-		if c.marks[store].followsExtendedPlan {
-			fields := extpb.RecoveryPlan(plan)
-			fields.AddFloor(c.floor)
-			fields.AddFloorRegions(r[store].floorRegions)
-			fields.AddSources(r[store].sources)
-		}
+		fields := extpb.RecoveryPlan(plan)
+		fields.AddFloor(c.floor)
+		fields.AddFloorRegions(r[store].floorRegions)
+		fields.AddSources(r[store].sources)
 		wants[store] = plan
 	}
 	return wants, done && len(wants) == 0
@@ -183,15 +181,10 @@ func (c *Controller) newHeir(g gap) *metapb.Region {
 	return heir
 }
 
-// emptiest returns the remaining store with the fewest regions. It prefers those that can give a
-// region its floor.
+// emptiest returns the remaining store with the fewest regions.
 func (c *Controller) emptiest() uint64 {
 	return slices.MinFunc(c.left, func(a, b uint64) int {
-		return cmp.Or(
-			compareFalseFirst(!c.marks[a].followsExtendedPlan, !c.marks[b].followsExtendedPlan),
-			cmp.Compare(c.regions[a], c.regions[b]),
-			cmp.Compare(a, b),
-		)
+		return cmp.Or(cmp.Compare(c.regions[a], c.regions[b]), cmp.Compare(a, b))
 	})
 }
 
@@ -202,7 +195,6 @@ func (c *Controller) removeLeftovers(commands round) {
 		keys, id := rangeOf(l.meta()), [2]uint64{l.store, l.meta().Id}
 		switch {
 		case !l.abandoned, !c.affected.overlaps(keys), !c.survey.served.contains(keys):
-		case !c.marks[l.store].followsExtendedPlan:
 		case l.isSilent() && c.removed[id]: // it may be kept until an operator discards it
 		default:
 			c.removed[id] = true
@@ -220,17 +212,14 @@ func (c *Controller) raiseFloors(commands round) {
 			continue
 		}
 
-		// The recovery must not wait for a region that may never write the floor: one that another region
-		// has taken over, or whose leader may run an earlier release.
-		isEarlier := func(r *replica) bool { return !c.marks[r.store].followsExtendedPlan }
-		if g.healthy && (slices.ContainsFunc(g.replicas, isEarlier) || c.survey.isSuperseded(g.meta)) {
+		// A region that another one has taken over may never write the floor, so the recovery must not
+		// wait for it.
+		if g.healthy && c.survey.isSuperseded(g.meta) {
 			continue
 		}
 		for _, r := range g.replicas {
-			if !isEarlier(r) {
-				w := commands.of(r.store)
-				w.floorRegions = append(w.floorRegions, g.meta.Id)
-			}
+			w := commands.of(r.store)
+			w.floorRegions = append(w.floorRegions, g.meta.Id)
 		}
 	}
 }

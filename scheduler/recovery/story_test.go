@@ -25,8 +25,7 @@ import (
 // regions. The peer of region R on store S is R0S.
 //
 //	stores 1 2 3=away                       which stores there are; those that are away are silent
-//	earlier 2 / restored 2                  store 2 runs an earlier release / was once restored
-//	previous 2                              its reports are complete, but it knows no floors and rebuilds nothing
+//	restored 2                              store 2 was once restored
 //	unelectable 7                           no forced election of region 7 ends
 //	whole                                   the keys that the story does not name have no region
 //	drop 1 7                                store 1 no longer reports region 7
@@ -65,7 +64,7 @@ type world struct {
 	replicas map[uint64][]*pdpb.PeerReport // by store
 	steps    map[uint64]uint64             // that each store has done
 
-	earlier, previous, restored []uint64 // stores
+	restored []uint64 // stores
 
 	unelectable   uint64 // a region
 	wholeKeySpace bool   // keys that the story does not name belong to no region
@@ -96,10 +95,6 @@ func (w *world) run(d *datadriven.TestData) {
 			}
 			w.stores = append(w.stores, s)
 		}
-	case "earlier":
-		w.earlier = append(w.earlier, w.number(words[0]))
-	case "previous":
-		w.previous = append(w.previous, w.number(words[0]))
 	case "unelectable":
 		w.unelectable = w.number(words[0])
 	case "whole":
@@ -237,11 +232,7 @@ func (w *world) beat(deaf uint64) {
 			continue
 		}
 		report := &pdpb.StoreReport{Step: w.steps[id]}
-		if !slices.Contains(w.earlier, id) {
-			extpb.StoreReport(report).AddComplete(true)
-			extpb.StoreReport(report).AddRestored(slices.Contains(w.restored, id))
-			extpb.StoreReport(report).AddFollowsExtendedPlan(!slices.Contains(w.previous, id))
-		}
+		extpb.StoreReport(report).AddRestored(slices.Contains(w.restored, id))
 		for _, p := range w.replicas[id] {
 			clone := *p
 			report.PeerReports = append(report.PeerReports, &clone)
@@ -329,9 +320,6 @@ func (w *world) status() {
 	}
 	for _, r := range s.Plan.Gone {
 		w.sayf("region %d: nothing is left, %s to %s", r.Id, r.StartKey, r.EndKey)
-	}
-	if len(s.Plan.Earlier) > 0 {
-		w.sayf("stores %v write no floors", s.Plan.Earlier)
 	}
 	for _, r := range s.Plan.Stuck {
 		w.sayf("region %d: stuck: %s", r.Region, r.Why)

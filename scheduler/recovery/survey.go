@@ -20,15 +20,11 @@ type Survey struct {
 	Stuck   []Stuck          // regions that cannot be recovered
 	Healthy int              // regions that have a majority and stay unchanged
 
-	// Earlier are the remaining stores of an earlier release. A region that such a store leads gets
-	// no floor, so reads of its past may succeed with a part of the keys.
-	Earlier []uint64
-
-	lost    []uint64
-	reports map[uint64][]*pdpb.PeerReport
-	marks   storeMarks
-	known   []*metapb.Region // as the scheduler has them
-	stalled map[uint64]bool  // regions that a forced leader has failed to recover
+	lost     []uint64
+	reports  map[uint64][]*pdpb.PeerReport
+	restored map[uint64]bool  // stores whose disk was once an older copy
+	known    []*metapb.Region // as the scheduler has them
+	stalled  map[uint64]bool  // regions that a forced leader has failed to recover
 
 	all       descriptors     // of all replicas
 	reported  map[uint64]bool // regions of which there is a replica
@@ -62,7 +58,7 @@ type Region struct {
 	Old  []uint64       // stores whose replica is an older copy; that of the leader is accepted
 
 	// Ahead is a store whose replica has a longer log but no vote. Its extra entries are
-	// discarded, because the replica is quarantined or the store runs an earlier release.
+	// discarded, because the replica is quarantined or damaged.
 	Ahead uint64
 }
 
@@ -84,21 +80,18 @@ type Stuck struct {
 // Take builds a survey from the reports of the remaining stores and the scheduler's known regions.
 // The reports must list every replica that has a log.
 func Take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, known []*metapb.Region) *Survey {
-	return take(lost, reports, storeMarks{}, known, nil)
+	return take(lost, reports, nil, known, nil)
 }
 
-func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, marks storeMarks, known []*metapb.Region, stalled map[uint64]bool) *Survey {
+func take(lost []uint64, reports map[uint64][]*pdpb.PeerReport, restored map[uint64]bool, known []*metapb.Region, stalled map[uint64]bool) *Survey {
 	s := &Survey{
-		lost: lost, reports: reports, marks: marks, known: known, stalled: stalled,
+		lost: lost, reports: reports, restored: restored, known: known, stalled: stalled,
 		reported: map[uint64]bool{}, claimed: map[uint64]bool{}, abandoned: map[uint64]bool{},
 		stuckKeys: map[uint64]keyRange{},
 	}
 	byRegion := map[uint64][]*replica{}
 	var all []*metapb.Region
 	for _, store := range slices.Sorted(maps.Keys(reports)) {
-		if !marks[store].followsExtendedPlan {
-			s.Earlier = append(s.Earlier, store)
-		}
 		for _, report := range reports[store] {
 			r := &replica{store, report}
 			if r.meta().GetId() != 0 {

@@ -122,8 +122,4 @@ func printRebuilt(w io.Writer, p admin.PlannedRegion) {
 func printEndOfHistory(w io.Writer, plan admin.Plan) {
 	fmt.Fprintln(w, "The history of these keys ends with the recovery: reads, exports and undos at earlier times will fail, "+
 		"and watches will be reset. Backups keep the earlier times.")
-	if len(plan.EarlierStores) > 0 {
-		fmt.Fprintf(w, "Stores %s run an earlier release, and cannot enforce that: a read of the past may succeed with only "+
-			"a part of the keys. Upgrade them first if you can.\n", commaList(plan.EarlierStores))
-	}
 }
