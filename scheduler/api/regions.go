@@ -49,14 +49,15 @@ func pathKey(r *http.Request) ([]byte, error) {
 	if err != nil {
 		return nil, badRequest("the key is not escaped as in a URL")
 	}
-	key, err := hex.DecodeString(text)
-	switch {
-	case r.URL.Query().Get("format") == "hex" && err != nil:
-		return nil, badRequest("the key is not hexadecimal")
-	case r.URL.Query().Get("format") == "hex", err == nil && fromFirstRelease(r):
-		return key, nil
+	if r.URL.Query().Get("format") != "hex" {
+		return []byte(text), nil
 	}
-	return []byte(text), nil
+
+	key, err := hex.DecodeString(text)
+	if err != nil {
+		return nil, badRequest("the key is not hexadecimal")
+	}
+	return key, nil
 }
 
 // siblings lists the regions before and after one. As in PD, a missing neighbour is null.

@@ -224,7 +224,7 @@ func (h *handler) addRegionRoutes(mux *http.ServeMux) {
 	// Returns one region.
 	mux.HandleFunc("GET /pd/api/v1/region/id/{id}", h.regionByID)
 	// Returns the region that holds a key. The key is URL-escaped, or hexadecimal with `?format=hex`.
-	mux.HandleFunc("GET /pd/api/v1/region/key/{key}", byCaller(h.regionByKey))
+	mux.HandleFunc("GET /pd/api/v1/region/key/{key}", h.regionByKey)
 	// Returns the Raft state of each replica of a region, without waking a hibernating region.
 	mux.HandleFunc("GET /pd/api/v1/flotilla/raft/{id}", h.regionRaft)
 	// Returns the number of regions.

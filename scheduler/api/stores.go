@@ -19,8 +19,7 @@ import (
 )
 
 // stores lists the stores that are not removed. The repeatable ?state= selects stores that are up
-// (0), leaving (1) or removed (2). The first release's flotilla store list gets all stores, because
-// scripts poll it until a store appears as removed.
+// (0), leaving (1) or removed (2).
 func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 	wanted := r.URL.Query()["state"]
 	for _, state := range wanted {
@@ -31,7 +30,7 @@ func (h *handler) stores(w http.ResponseWriter, r *http.Request) {
 	}
 	h.listStores(w, r, func(s *admin.Store, m *metapb.Store) bool {
 		if len(wanted) == 0 {
-			return m.State != metapb.StoreState_Tombstone || fromFirstRelease(r)
+			return m.State != metapb.StoreState_Tombstone
 		}
 		return slices.Contains(wanted, strconv.Itoa(int(m.State)))
 	})

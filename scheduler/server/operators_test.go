@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/proto/refusal"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
 )
@@ -96,9 +95,8 @@ func (o *obedient) obey(command *pdpb.RegionHeartbeatResponse) {
 
 // web is a client of the HTTP API, on the port of the other clients.
 type web struct {
-	t     *testing.T
-	base  string
-	agent string // who it says it is; empty: any program in Go
+	t    *testing.T
+	base string
 }
 
 func (w *web) call(method, path string, body any, want int, into any) {
@@ -111,9 +109,6 @@ func (w *web) call(method, path string, body any, want int, into any) {
 	}
 	req, err := http.NewRequestWithContext(w.t.Context(), method, w.base+path, &text)
 	require.NoError(w.t, err)
-	if w.agent != "" {
-		req.Header.Set("User-Agent", w.agent)
-	}
 	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
 	require.NoError(w.t, err)
 	defer resp.Body.Close()
@@ -165,7 +160,7 @@ func newOperated(t *testing.T, repair bool) (*rig, *metapb.Region, *web, *metapb
 	beat := &pdpb.StoreStats{StoreId: spare.Id, Capacity: 1 << 30, Available: 1 << 29}
 	_, err := r.pd.StoreHeartbeat(t.Context(), &pdpb.StoreHeartbeatRequest{Header: r.header, Stats: beat})
 	require.NoError(t, err)
-	return r, first, &web{t: t, base: "http://" + r.Addr(), agent: "curl/8.5.0"}, spare
+	return r, first, &web{t: t, base: "http://" + r.Addr()}, spare
 }
 
 // What somebody asks for by HTTP reaches the stores on their stream, and what they
@@ -192,22 +187,12 @@ func TestOperatorsByHTTP(t *testing.T) {
 	w.call("GET", "/pd/api/v1/region/key/a", nil, 200, &region)
 	left := region.ID
 	require.NotEqual(t, id, left)
-	released := &web{t: t, base: w.base} // says hexadecimal no better than any program in Go
-	for _, x := range []struct {
-		by   *web
-		key  string
-		want uint64
-	}{
-		{w, "m", id}, {w, "%6d+%2F%00", id}, {w, "l%2F..%2Fm", left}, {w, "6d", left}, {w, "6d?format=hex", id}, {w, "6d?format=raw", left},
-		{released, "6d", id}, {released, "6c", left}, {released, "zz", id}, {released, "6c?format=hex", left},
-		{released, "6D", id}, {released, "6d?format=raw", left}, {released, "%36d", left},
+	for key, want := range map[string]uint64{
+		"m": id, "%6d+%2F%00": id, "l%2F..%2Fm": left, "6d": left, "6d?format=hex": id, "6c?format=hex": left, "6d?format=raw": left,
 	} {
-		x.by.call("GET", "/pd/api/v1/region/key/"+x.key, nil, 200, &region)
-		require.Equal(t, x.want, region.ID, x.key)
+		w.call("GET", "/pd/api/v1/region/key/"+key, nil, 200, &region)
+		require.Equal(t, want, region.ID, key)
 	}
-	_, err := admin.NewClient(w.base, http.DefaultClient.Do).Do(t.Context(), "GET", "/pd/api/v1/region/key/6d", nil, &region)
-	require.NoError(t, err)
-	require.Equal(t, left, region.ID, "our own client is not taken for the first release")
 	w.call("GET", "/pd/api/v1/region/key/m", nil, 200, &region)
 	require.Equal(t, id, region.ID)
 	require.Equal(t, "6D", region.StartKey)
@@ -297,10 +282,6 @@ func TestStoreIsRemovedByHTTP(t *testing.T) {
 	}
 	removed := []uint64{first.Peers[2].StoreId}
 	require.Equal(t, []uint64{first.Peers[0].StoreId, first.Peers[1].StoreId, spare.Id}, listed("/pd/api/v1/stores"))
-	agent := w.agent
-	w.agent = ""
-	require.Len(t, listed("/pd/api/v1/stores"), 4, "scripts with the first release's flotilla wait for it to be removed")
-	w.agent = agent
 	require.Equal(t, removed, listed("/pd/api/v1/stores?state=2"))
 	require.Len(t, listed("/pd/api/v1/stores?state=0&state=1&state=2"), 4)
 	require.Equal(t, removed, listed("/pd/api/v1/stores/check?state=tombstone"))

@@ -210,7 +210,7 @@ func TestStoreRoutesOfPD(t *testing.T) {
 	require.Contains(t, p.ok(fmt.Sprint("GET stores/progress?id=", p.stores[3]), ""), `"progress":0,"current_speed":0,"left_seconds":1.7`)
 	require.Contains(t, p.ok("GET regions/check/offline-peer", ""), `{"count":1,"regions":[{"id":102,`)
 
-	p.caller = "" // a script that was written for the first release
+	p.caller = "" // not one of PD's tools
 	require.Contains(t, p.ok("GET "+fourth, ""), `"labels":{"zone":"east"}`)
 	require.Contains(t, p.ok("GET stores", ""), `"labels":{"zone":"east"}`)
 

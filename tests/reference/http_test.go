@@ -120,7 +120,7 @@ func TestNoNewRouteInspectsTheCaller(t *testing.T) {
 	}
 	require.ElementsMatch(t, []string{
 		"GET stores", "GET stores/check", "GET labels/stores", "GET store/{id}", "DELETE store/{id}",
-		"POST store/{id}/state", "POST store/{id}/label", "DELETE store/{id}/label", "GET region/key/{key}",
+		"POST store/{id}/state", "POST store/{id}/label", "DELETE store/{id}/label",
 	}, found, "a new route must respond in the same way to every program: give it a parameter instead")
 
 	// Only byCaller may read the headers that name the calling program.
@@ -128,7 +128,7 @@ func TestNoNewRouteInspectsTheCaller(t *testing.T) {
 	for _, dir := range []string{sharedRoutes, storeRoutes, schedulerRoutes, "scheduler/server", "kv/node"} {
 		s := parse(t, dir)
 		for _, f := range find[*ast.FuncDecl](s.files...) {
-			if dir == schedulerRoutes && (f.Name.Name == "fromPDClient" || f.Name.Name == "fromFirstRelease") {
+			if dir == schedulerRoutes && f.Name.Name == "byCaller" {
 				continue
 			}
 			for _, e := range find[ast.Expr](f) {
@@ -180,19 +180,9 @@ Bodies are JSON, and responses show keys in hexadecimal. A rejected request gets
 const callerSection = `
 ## Responses that depend on the caller
 
-The routes marked above respond differently to different programs, so that both PD's tools and existing Go programs
-work. No other route does.
-
-| Route | Usually | Exception |
-| --- | --- | --- |
-| all that return stores | ´labels´ is an object. | ´labels´ is a list for PD's tools. |
-| ´GET /pd/api/v1/stores´ without ´?state=´ | Removed stores are left out. | A default Go client gets removed stores too. |
-| ´GET /pd/api/v1/region/key/{key}´ | The key ´7a´ is two characters. | For a default Go client, a key that is valid hexadecimal is decoded: ´7a´ is ´z´. |
+The routes marked above return a store's ´labels´ as a list to PD's tools, and as an object to all other programs. No other route
+depends on the caller.
 
 A request counts as one of **PD's tools** if it has the header ´X-Caller-ID´ or ´Component´, as those of ´pd-ctl´ do. To get the
 same response with curl, add ´-H 'X-Caller-ID: curl'´.
-
-Any other request counts as one of a **default Go client** if it has Go's default User-Agent, ´Go-http-client/1.1´, no parameter
-´format´, and no percent sign in its path. So **a new program in Go should set its own User-Agent**, or add ´?format=raw´.
-The ´flotilla´ command and the package ´scheduler/admin´ send the User-Agent ´flotilla´.
 `
