@@ -7,7 +7,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator"
 	"github.com/flotillakv/flotilla/scheduler/placement"
@@ -44,7 +43,7 @@ func Check(f *placement.Forecast, r *cluster.Region, newID func() (uint64, error
 			return nil, err
 		}
 	}
-	o.Origin, o.By, o.Why = operator.Repair, Name, e.reason
+	o.Origin, o.By, o.Why, o.Replaces = operator.Repair, Name, e.reason, e.replaces
 	return o, nil
 }
 
@@ -56,6 +55,8 @@ type examination struct {
 	goal   operator.Goal
 	reason string // for the change
 	why    *verdict.List
+
+	replaces bool // see operator.Operator.Replaces
 
 	// Replicas hides that of the view. Under unconfirmed settings, a region keeps the number it has.
 	Replicas int
@@ -219,7 +220,8 @@ func (e *examination) repair(p *metapb.Peer, fault string) (name string) {
 	store, waits := e.Best(e.r, others, e.why)
 	if store != 0 {
 		e.goal.Voters = append(others, store)
-		return phrase.Replace + fault + "-replica"
+		e.replaces = true
+		return "replace-" + fault + "-replica"
 	}
 	// A damaged replica is useless, and its own store may be the only place for a new one.
 	if fault == "damaged" && !waits && len(others) < e.View.Replicas && e.healthy(others) == len(others) && len(others) > 0 {

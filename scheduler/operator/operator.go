@@ -59,6 +59,9 @@ type Operator struct {
 	Also    uint64 // a second region that the operator holds, or 0
 	Steps   []Step
 
+	// Replaces means that the operator replaces a faulty replica, such as one on a store that is down.
+	Replaces bool
+
 	confVer, leader uint64 // of the region when it was made; leader is a store
 
 	// The progress. Only the controller changes it.
@@ -174,6 +177,7 @@ type Record struct {
 	Stores       []uint64 // that gain or lose a replica or the leadership
 	Steps        []string
 	OnlyLeader   bool // no step changes the replicas or the range
+	Replaces     bool // as in Operator
 	At           int  // steps done
 	Status       Status
 	Began, Ended time.Time // Ended is zero while it runs
@@ -184,7 +188,7 @@ type Record struct {
 func (o *Operator) record() Record {
 	r := Record{
 		Name: o.Name, Then: o.Then, By: o.By, Why: o.Why, Origin: o.Origin, Region: o.Region, Also: o.Also,
-		At: o.at, Status: o.status, Began: o.began, Ended: o.ended, End: o.end, Hitch: o.hitch,
+		At: o.at, Status: o.status, Began: o.began, Ended: o.ended, End: o.end, Hitch: o.hitch, Replaces: o.Replaces,
 	}
 	r.Stores = slices.Concat(changedStores(o.Steps))
 	for _, s := range o.Steps {

@@ -78,6 +78,9 @@ func (f *Forecast) explainNone(r *cluster.Region, others []uint64, why *verdict.
 		if id := s.Meta.Id; !s.Removed() && r.Peer(id) == nil {
 			err := cmp.Or(f.Fit(r, id), f.Isolated(id, others))
 			why.Add(r.ID(), id, "region %d cannot get a replica: %v", r.ID(), err)
+			if not, ok := err.(*NotFit); ok && not.Full {
+				why.StoreFull = true
+			}
 			tried = true
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -15,6 +14,7 @@ import (
 type NotFit struct {
 	Store uint64
 	Why   string
+	Full  bool // the store has no space for the replica
 }
 
 func (e *NotFit) Error() string { return fmt.Sprintf("store %d %s", e.Store, e.Why) }
@@ -48,7 +48,7 @@ func (f *Forecast) Fit(r *cluster.Region, store uint64) error {
 	case f.links.Separate(store, r.Leader.GetStoreId()):
 		return not("is cut off from the leader of region %d", r.ID())
 	case full(s, r):
-		return not("%s: %d of %d bytes are free", phrase.StoreFull, s.Stats.Available, s.Stats.Capacity)
+		return &NotFit{Store: store, Full: true, Why: fmt.Sprintf("is full: %d of %d bytes are free", s.Stats.Available, s.Stats.Capacity)}
 	}
 	return nil
 }

@@ -19,6 +19,9 @@ const maxPerRegion = 12
 
 // List collects the verdicts of one turn. A nil List discards them.
 type List struct {
+	// StoreFull means that a region gets no replica, and a store has no space for one.
+	StoreFull bool
+
 	all []Verdict
 	run int // how many of the last verdicts are about the same region
 }

@@ -92,7 +92,7 @@ func TestSourceOffendersAreFound(t *testing.T) {
 	check(`var n = extpb.Store(m).Level()`, checkUnknownFields, "")
 	check(`import "strings"; var b = strings.Contains(why, "is full")`, checkSentences, "internal/phrase")
 	check(`import "strings"; var b = strings.HasPrefix(why, name+" is down")`, checkSentences, "internal/phrase")
-	check(`import "strings"; var b = strings.Contains(why, phrase.StoreFull) || strings.HasPrefix(path, "/pd/")`, checkSentences, "")
+	check(`import "strings"; var b = strings.Contains(why, phrase.DiskFull) || strings.HasPrefix(path, "/pd/")`, checkSentences, "")
 	stdout := func(fset *token.FileSet, f *ast.File) []string { return checkStdout("kv/raw", fset, f) }
 	check(`import "fmt"; func f() { fmt.Println() }`, stdout, "prints")
 	check(`import "fmt"; var s = fmt.Sprint()`, stdout, "")

@@ -8,7 +8,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/checker"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
@@ -185,7 +184,7 @@ func (s *simulation) explain(unfinished []*cluster.Region) error {
 	why := new(verdict.List)
 	_, _ = checker.Check(s.forecast, unfinished[0], s.newID, why) // for its verdicts
 	example := strings.Join(shorten(why.Texts()), "; ")
-	if !strings.Contains(example, phrase.StoreFull) {
+	if !why.StoreFull {
 		return Reject("%s cannot be given their replicas: %s%s", count(len(unfinished), "region"), example, s.unavailable())
 	}
 	room, data, remaining := int64(0), s.draft.Total().Bytes, s.remaining()

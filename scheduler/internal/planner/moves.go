@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/plan"
@@ -76,7 +75,7 @@ func (p *Planner) Ended(o operator.Record) {
 func (p *Planner) repaired(o operator.Record) {
 	drains := p.ForChecker().Drains
 	drained := slices.ContainsFunc(o.Stores, func(id uint64) bool { _, found := drains[id]; return found })
-	if !drained || o.Status != operator.Success || !strings.HasPrefix(o.Name, phrase.Replace) {
+	if !drained || o.Status != operator.Success || !o.Replaces {
 		return
 	}
 	if r := p.o.Cluster.Region(o.Region); r != nil {
