@@ -28,7 +28,7 @@ type neighbours struct {
 
 func newNeighbours(ctx context.Context, addr string, schedulers []string, leader func(context.Context) (*admin.Client, error)) *neighbours {
 	n := &neighbours{addr: addr}
-	n.known.Add(clusterconfig.Scheduler, schedulers...) // all that is known with schedulers of earlier releases
+	n.known.Add(clusterconfig.Scheduler, schedulers...) // all that is known until a scheduler responds
 
 	n.fetch = func() (all hosts.Listeners, _ error) {
 		ctx, cancel := context.WithTimeout(ctx, neighboursTimeout)

@@ -103,7 +103,6 @@ type target struct {
 	maxKey    int       // without the prefix of the keyspace
 
 	keyspaceID uint32 // 0 without a keyspace
-	createdAt  int64  // of the keyspace, in Unix seconds
 }
 
 var errRawCluster = errcode.New(errcode.WrongDataKind,
@@ -128,7 +127,6 @@ func (c *Call) open(ctx context.Context, req scope) (target, error) {
 			return t, err
 		}
 		key.id, t.v2, t.only = k.ID, k.V2(), k.Kind
-		t.createdAt = k.CreatedAt
 		t.maxKey -= len(k.Ranges()[0].Start)
 	}
 	if !t.v2 {

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -88,15 +87,6 @@ func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
 	for _, req := range scans {
 		require.Equal(t, errcode.InvalidRequest, codeOf(do(r, (*Call).Scan, req)))
 	}
-}
-
-func TestPageTokenWithoutAnIDIsValidUnlessOlderThanItsKeyspace(t *testing.T) {
-	const scan, second = 7, 1_800_000_000
-	text := pageToken{at: client.TimestampOf(time.Unix(second, 0))}.text(scan)
-	_, err := target{keyspaceID: 2, createdAt: second}.parsePageToken(text, scan)
-	require.NoError(t, err)
-	_, err = target{keyspaceID: 2, createdAt: second + 1}.parsePageToken(text, scan)
-	require.ErrorIs(t, err, errPageToken)
 }
 
 func TestRawBatchThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {

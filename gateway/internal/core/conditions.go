@@ -11,9 +11,6 @@ import (
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
 
-// errNoCommitTs ends when the upgrade does, so its code lets clients try again.
-var errNoCommitTs = unavailable("a store of an earlier release has not reported when a key was committed: finish the upgrade")
-
 // comparesSnapshots reports whether a condition is an unchanged_since. Only those may have a range.
 func comparesSnapshots(c *gatewaypb.Condition) bool {
 	_, ok := c.GetTest().(*gatewaypb.Condition_UnchangedSince)
@@ -38,8 +35,8 @@ func (r *reader) allHold(ctx context.Context, t target, conditions []*gatewaypb.
 		return false, err
 	}
 	for i, c := range onKeys {
-		if ok, err := holds(c, entries[i]); !ok {
-			return false, err
+		if !holds(c, entries[i]) {
+			return false, nil
 		}
 	}
 
@@ -54,19 +51,16 @@ func (r *reader) allHold(ctx context.Context, t target, conditions []*gatewaypb.
 	return true, nil
 }
 
-func holds(c *gatewaypb.Condition, e client.Entry) (bool, error) {
+func holds(c *gatewaypb.Condition, e client.Entry) bool {
 	switch test := c.Test.(type) {
 	case *gatewaypb.Condition_Exists:
-		return test.Exists == (e.Value != nil), nil
+		return test.Exists == (e.Value != nil)
 	case *gatewaypb.Condition_Etag:
-		return matches(e.Value, test.Etag), nil
+		return matches(e.Value, test.Etag)
 	case *gatewaypb.Condition_CommitTs:
-		if e.Value != nil && e.Commit == 0 {
-			return false, errNoCommitTs
-		}
-		return uint64(e.Commit) == test.CommitTs, nil
+		return uint64(e.Commit) == test.CommitTs
 	}
-	return e.Value != nil && bytes.Equal(e.Value, c.GetValue()), nil
+	return e.Value != nil && bytes.Equal(e.Value, c.GetValue())
 }
 
 // isUnchanged compares the keys of a condition with those of an earlier snapshot. The transaction is
@@ -91,9 +85,6 @@ func (r *reader) isUnchanged(ctx context.Context, t target, c *gatewaypb.Conditi
 		return false, err
 	}
 	for _, e := range present {
-		if e.Commit == 0 {
-			return false, errNoCommitTs
-		}
 		if e.Commit > since.at {
 			return false, nil
 		}

@@ -20,9 +20,10 @@ type pageToken struct {
 var errPageToken = Invalid("page_token does not belong to this scan: give the previous page's next_page_token, with the same keyspace, range and direction; " +
 	"if the keyspace was dropped and created again, begin a new scan")
 
-// fingerprint covers what all pages of a scan have in common.
-func fingerprint(cluster uint64, req *gatewaypb.ScanRequest, txn bool) uint32 {
-	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %s %t %x %x %x %t", cluster, req.Keyspace, txn, req.Prefix, req.Start, req.End, req.Reverse))
+// fingerprint covers what all pages of a scan have in common. That includes the keyspace's id,
+// because its name may be given to another keyspace.
+func fingerprint(cluster uint64, req *gatewaypb.ScanRequest, t target) uint32 {
+	return t.keyspaceID ^ crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %s %t %x %x %x %t", cluster, req.Keyspace, t.txn, req.Prefix, req.Start, req.End, req.Reverse))
 }
 
 func (t pageToken) text(scan uint32) string {
@@ -43,21 +44,4 @@ func parsePageToken(text string, scan uint32) (pageToken, error) {
 		return pageToken{}, errPageToken
 	}
 	return t, nil
-}
-
-// inKeyspace adds the keyspace's id to a fingerprint, because its name may be given to another.
-func (t target) inKeyspace(scan uint32) uint32 { return scan ^ t.keyspaceID }
-
-// parsePageToken also accepts the tokens of earlier releases, which cover only the keyspace's name,
-// unless their snapshot is older than the keyspace.
-func (t target) parsePageToken(text string, scan uint32) (pageToken, error) {
-	if token, err := parsePageToken(text, t.inKeyspace(scan)); err == nil {
-		return token, nil
-	}
-
-	token, err := parsePageToken(text, scan)
-	if err == nil && token.at != 0 && token.at.Time().Unix() < t.createdAt {
-		return pageToken{}, errPageToken
-	}
-	return token, err
 }

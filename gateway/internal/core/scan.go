@@ -55,10 +55,10 @@ func (c *Call) scan(ctx context.Context, t target, req *gatewaypb.ScanRequest,
 		return nil, err
 	}
 
-	scan := fingerprint(c.service.clusterID(), req, t.txn)
+	scan := fingerprint(c.service.clusterID(), req, t)
 	token := pageToken{at: when.at}
 	if req.PageToken != "" {
-		if token, err = t.parsePageToken(req.PageToken, scan); err != nil {
+		if token, err = parsePageToken(req.PageToken, scan); err != nil {
 			return nil, err
 		}
 		if when.at != 0 && !when.relative && when.at != token.at {
@@ -85,7 +85,7 @@ func (c *Call) scan(ctx context.Context, t target, req *gatewaypb.ScanRequest,
 		resp.Position = c.service.position(t, token.at)
 	}
 	if p.more {
-		resp.NextPageToken = pageToken{at: token.at, next: p.next}.text(t.inKeyspace(scan))
+		resp.NextPageToken = pageToken{at: token.at, next: p.next}.text(scan)
 	}
 	return resp, err
 }

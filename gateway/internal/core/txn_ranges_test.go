@@ -75,13 +75,6 @@ func TestTheKeysOfRangesAreLimited(t *testing.T) {
 	require.Len(t, must(r, (*Call).Scan, &gatewaypb.ScanRequest{}).Pairs, 1)
 }
 
-// A store of an earlier release reports no commit timestamp, which must not pass for a missing key.
-func TestAnUnknownCommitTimestampIsAnError(t *testing.T) {
-	missing := &gatewaypb.Condition{Test: &gatewaypb.Condition_CommitTs{}}
-	_, err := holds(missing, client.Entry{Value: []byte{}})
-	require.ErrorIs(t, err, errNoCommitTs)
-}
-
 func TestAQueuedAttemptLocksTheKeysOfSmallRangesInOrder(t *testing.T) {
 	plan := lockPlan{keys: [][]byte{[]byte("b")}}
 	plan.addRangeKeys(map[string]bool{"c": true, "b": true, "a": true})

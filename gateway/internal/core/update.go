@@ -134,8 +134,8 @@ func (c *Call) commit(ctx context.Context, kv *client.Client, p *lockPlan,
 		return attempt(tx)
 	})
 
-	// The locks may be all that was rejected: an old store has none, and the caller needs no right on
-	// the keys of the branch that does not run.
+	// The locks may be all that was rejected: the caller needs no right on the keys of the branch
+	// that does not run.
 	if errors.As(err, new(*client.Refused)) && !client.IsOutcomeUnknown(err) {
 		err = kv.UpdateWith(ctx, optimistic, attempt)
 	}

@@ -55,15 +55,11 @@ func (p *schedulerPoller) pollLimits(ctx context.Context, api *admin.Client) err
 		return err
 	}
 
-	stored, listed := make(clusterconfig.Values), false
+	stored := make(clusterconfig.Values)
 	for _, s := range list {
-		listed = listed || s.Key == clusterconfig.EtcdTxnOps.Name
 		if s.Changed {
 			stored[s.Key] = clusterconfig.Encode(s.Value)
 		}
-	}
-	if !listed {
-		return nil // a scheduler of an earlier release keeps the values, but does not show them
 	}
 
 	for _, e := range p.endpoints() {
