@@ -39,7 +39,6 @@ type piece struct {
 type copier struct {
 	*creation
 	meter   *meter
-	guard   bulk.Guard
 	sealers chan *seal.Sealer // those that are not in use
 
 	mu               sync.Mutex // guards the following, and additions to pieces
@@ -63,7 +62,7 @@ func (c *creation) copy(ctx context.Context) error {
 	}
 	begun.TotalBytes = k.estimate()
 	k.meter = c.meter(begun)
-	err := c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
+	return c.each(ctx, len(c.Spans), func(ctx context.Context, i int) error {
 		err := k.copySpan(ctx, i)
 		if remote.ReasonOf(err) != "" || errors.As(err, new(*bulk.Deleted)) || errors.Is(err, errReplicasDiffer) {
 			if now, failure := c.ReadCatalog(ctx); failure == nil && c.areas[c.Spans[i].Area].DroppedFrom(now) {
@@ -72,14 +71,6 @@ func (c *creation) copy(ctx context.Context) error {
 		}
 		return err
 	})
-	if err != nil || c.chain {
-		return err
-	}
-
-	if warning := k.guard.Warning(ctx, c.Cluster); warning != "" {
-		c.notef("%s", warning)
-	}
-	return nil
 }
 
 // account notes a piece that is in k.pieces.
@@ -120,7 +111,7 @@ func (k *copier) copySpan(ctx context.Context, i int) error {
 	second := comparison{copier: k} // without pages, it does nothing
 	traced := &scanopts.Options{OnPage: func(p scanopts.Page) error {
 		// A chain records a deletion as a gap instead; see findDeletions.
-		if err := k.guard.Page(p); err != nil && !k.chain {
+		if err := bulk.CheckPage(p); err != nil && !k.chain {
 			return err
 		}
 		if !k.Compare {

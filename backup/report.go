@@ -8,9 +8,9 @@ import (
 
 	"github.com/flotillakv/flotilla/backup/internal/bucket"
 	"github.com/flotillakv/flotilla/backup/internal/layer"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
-	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 // report tells the scheduler that a backup can restore the keys at the end of a layer.
 func (c *creation) report(ctx context.Context, i Info, last *layer.Manifest, lacksKeys bool) {
 	at := client.Timestamp(last.UpTo)
-	report := scheduler.BackupReport{ID: i.ID, Time: at.Time().UTC(), Partial: lacksKeys || !c.whole(), Keys: i.Keys, Bytes: i.Bytes}
+	report := extpb.BackupReport{ID: i.ID, Time: at.Time().UTC(), Partial: lacksKeys || !c.whole(), Keys: i.Keys, Bytes: i.Bytes}
 	details := c.details(ctx, i, at, last.Gaps)
 	details.Changes = last.ChainChanges
 	if err := c.Scheduler.ReportBackupDetails(ctx, report, details); err != nil && ctx.Err() == nil {
@@ -34,9 +34,9 @@ func (c *creation) report(ctx context.Context, i Info, last *layer.Manifest, lac
 
 // details returns the times that a backup can restore, and the backups that are still beside it.
 // Prune needs no cluster, so only this tells the scheduler what was removed.
-func (c *creation) details(ctx context.Context, i Info, end client.Timestamp, gaps layer.Gaps) scheduler.BackupDetails {
+func (c *creation) details(ctx context.Context, i Info, end client.Timestamp, gaps layer.Gaps) extpb.BackupDetails {
 	url := sha256.Sum256([]byte(c.bucket.String()))
-	d := scheduler.BackupDetails{Destination: hex.EncodeToString(url[:8]), Keyspace: i.Keyspace}
+	d := extpb.BackupDetails{Destination: hex.EncodeToString(url[:8]), Keyspace: i.Keyspace}
 	if i.Kind != kind.Raw {
 		for from, to := range gaps.Around(i.Timestamp, uint64(end)) {
 			d.Restorable = append(d.Restorable, [2]time.Time{timeOf(from), timeOf(to)})

@@ -275,7 +275,7 @@ func (r *restoration) prepare(ctx context.Context, b bucket.Bucket, changes *ove
 	}
 
 	for _, check := range []func(context.Context) error{
-		r.checkCluster, r.checkAdministrator, r.checkPermissions, r.checkKeys, r.checkRange, r.checkRelease, r.checkConsent,
+		r.checkCluster, r.checkAdministrator, r.checkPermissions, r.checkKeys, r.checkRange, r.checkConsent,
 	} {
 		if err := check(ctx); err != nil {
 			return err

@@ -98,7 +98,7 @@ func (r *restoration) acquireClaim(ctx context.Context) error {
 	}
 	if len(unconfirmed) > 0 {
 		r.notef("warning: the stores %v may not keep other writers out of the range, because they have not "+
-			"confirmed the restore's claim; they may be down, or run an earlier release", unconfirmed)
+			"confirmed the restore's claim; they may be down", unconfirmed)
 	}
 
 	if r.unfinished {

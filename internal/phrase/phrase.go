@@ -21,9 +21,6 @@ const (
 	DiskFull     = "disk is almost full"
 	Undetermined = "outcome undetermined"
 
-	// NotOffered ends the error for a request that the store's release does not support.
-	NotOffered = "is not offered"
-
 	// OtherCluster is in the error for a watch that names another cluster's id.
 	OtherCluster = "another cluster"
 
@@ -44,8 +41,7 @@ const (
 	// Unavailable precedes the cause when a client has found no scheduler that serves it.
 	Unavailable = "unavailable: "
 
-	StaleRegion         = "region is stale"
-	InvalidBackupReport = "invalid report of a backup"
+	StaleRegion = "region is stale"
 
 	// UntilSilent is in the rejection of a store's removal that succeeds once the store counts as lost.
 	UntilSilent = "until it has been silent"
@@ -59,12 +55,6 @@ const (
 
 	// AdoptsSettings begins the reasons for unconfirmed settings that end without an administrator.
 	AdoptsSettings = "the scheduler adopts"
-
-	// StoreFull is in the verdict about a store that has no space for a replica.
-	StoreFull = "is full"
-
-	// Replace begins the names of the operators that replace a replica.
-	Replace = "replace-"
 
 	// The place where a key of the configuration was set begins with one of these, or is a file.
 	Flag     = "flag"

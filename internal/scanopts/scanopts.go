@@ -36,7 +36,4 @@ type Page struct {
 	// DeletedAt is the time of a range deletion after the scan's timestamp that may have taken rows
 	// from the page, or 0.
 	DeletedAt uint64
-
-	// OldStore means that the store's release reports neither such deletions nor damage.
-	OldStore bool
 }

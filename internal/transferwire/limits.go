@@ -32,7 +32,7 @@ func AddOwnLimits(stats *pdpb.StoreStats, l Limits) {
 	extpb.StoreStats(stats).AddTransferLimits(body)
 }
 
-// OwnLimits returns the limits in a heartbeat. A store of an older release sends none.
+// OwnLimits returns the limits in a heartbeat. The course's store sends none.
 func OwnLimits(stats *pdpb.StoreStats) (l Limits, found bool) {
 	body := extpb.StoreStats(stats).TransferLimits()
 	found = body != nil && json.Unmarshal(body, &l) == nil

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
@@ -14,9 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/proto/kind"
 )
 
 // forCAS is a Transport that records that field of each request.
@@ -51,26 +48,6 @@ func (l *leveled) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
 	s, err := l.fakeCluster.Store(ctx, id)
 	s.XXX_unrecognized = l.fields
 	return s, err
-}
-
-func TestCompareAndDeleteIsNotSentToTheFirstRelease(t *testing.T) {
-	var deletes []bool
-	record := grpc.WithUnaryInterceptor(func(_ context.Context, _ string, req, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
-		deletes = append(deletes, extpb.RawCASRequest(req.(*kvrpcpb.RawCASRequest)).Delete())
-		return nil
-	})
-	ctx, key, l := withTimeout(t), []byte("a"), &leveled{fakeCluster: newFake(t, 1)}
-	c := client.New(l, client.Options{DialOptions: []grpc.DialOption{record}})
-	defer c.Close()
-	_, err := c.CompareAndSwap(ctx, key, nil, key, 0)
-	require.NoError(t, err)
-	_, err = c.CompareAndDelete(ctx, key, key)
-	require.EqualError(t, err, "compare and delete: refused: store 1 runs a release without conditional deletes: upgrade it")
-
-	l.fields = kind.AppendLevel(nil, 2)
-	_, err = c.CompareAndDelete(ctx, key, key)
-	require.NoError(t, err)
-	require.Equal(t, []bool{false, true}, deletes)
 }
 
 func TestARefusedStreamIsFinalForSentAndQueuedWrites(t *testing.T) {

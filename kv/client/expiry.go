@@ -20,8 +20,8 @@ type PairTTL struct {
 	Pair
 	TTL time.Duration
 
-	// Expires is the Unix time in seconds at which the pair expires, or 0. With TiKV and with stores
-	// of earlier releases it is calculated from the client's clock, and may be a second late.
+	// Expires is the Unix time in seconds at which the pair expires, or 0. With TiKV it is
+	// calculated from the client's clock, and may be a second late.
 	Expires int64
 }
 
@@ -31,7 +31,7 @@ const longestRawTTL = 100 * 366 * 24 * 3600
 // ttlSeconds returns the time to live that a raw write sends.
 //
 // Like TiKV, a store counts from the beginning of its current second: two seconds from 10.7 end at
-// 12.0. One more second makes up for that, also with the stores of earlier releases.
+// 12.0. One more second makes up for that.
 func ttlSeconds(op string, ttl time.Duration) (uint64, error) {
 	if ttl < 0 {
 		return 0, &Refused{Op: op, Reason: fmt.Sprintf("time to live of %v is negative", ttl)}
@@ -144,7 +144,7 @@ func (c *Client) rawRangeTTL(ctx context.Context, s Scan, visit func(PairTTL) (m
 
 func (c *Client) withTTLs(ctx context.Context, page []Pair, answer *kvrpcpb.RawScanResponse) ([]PairTTL, error) {
 	seconds, now, ok := extpb.TTLs(answer)
-	if !ok {
+	if !ok { // TiKV does not know the field
 		return c.fetchTTLs(ctx, page)
 	}
 	pairs := make([]PairTTL, len(page))

@@ -12,7 +12,7 @@ import (
 )
 
 // The fake stores, like those of earlier releases, put no times to live into a scan.
-func TestScanTTLAsksOlderStoresForEachKey(t *testing.T) {
+func TestScanTTLAsksTiKVForEachKey(t *testing.T) {
 	ctx := withTimeout(t)
 	f := newFake(t, 3, "m")
 	c := f.client(client.Options{})

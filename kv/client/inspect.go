@@ -56,7 +56,7 @@ type Record struct {
 	Commit Timestamp // 0 for a rollback
 	Value  []byte    // nil unless Effect is EffectPut
 
-	// Deadline is zero if the value does not expire. Stores of earlier releases do not report it.
+	// Deadline is zero if the value does not expire.
 	Deadline time.Time
 }
 
@@ -65,8 +65,7 @@ type History struct {
 	Lock    *Lock    // nil if the key is not locked
 	Records []Record // the newest first; a rollback is ordered by its start
 
-	// Truncated reports that older records were left out. Stores of 0.3.0 and earlier do not
-	// report that.
+	// Truncated reports that older records were left out.
 	Truncated bool
 }
 

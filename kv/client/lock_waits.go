@@ -10,8 +10,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/deadlock"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/tasks"
@@ -83,8 +81,6 @@ func (c *Client) waitsOn(ctx context.Context, in *scope.Keys, store uint64) ([]L
 	case err == nil:
 		own := slices.DeleteFunc(a.Entries, func(e *deadlock.WaitForEntry) bool { return in.Outside(e.Key) })
 		return lockWaitsOf(in, own, store), refused(op, cmp.Or(a.Error, a.RegionError.GetMessage()))
-	case status.Code(err) == codes.Unimplemented: // nothing waits on a store of an earlier release
-		return nil, nil
 	case final:
 		return nil, refused(op, reason)
 	}

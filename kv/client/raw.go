@@ -117,7 +117,7 @@ func (c *Client) CompareAndSwap(ctx context.Context, key, previous, value []byte
 }
 
 // CompareAndDelete removes a raw key if its current value equals previous. A nil previous requires
-// that the key does not exist. It returns [*Refused] if the store runs the first release, which lacks it.
+// that the key does not exist.
 func (c *Client) CompareAndDelete(ctx context.Context, key, previous []byte) (Swap, error) {
 	if c.pair != nil {
 		return onSite1(ctx, c, func(c *Client) (Swap, error) { return c.CompareAndDelete(ctx, key, previous) })

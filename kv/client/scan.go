@@ -25,7 +25,7 @@ type Scan struct {
 
 	// Verify makes the stores verify the checksums of all blocks that they read, so that damage
 	// which they have not found yet cannot hide keys. Set it for scans that copy data. It makes
-	// short scans on Badger much slower. Stores of earlier releases ignore it.
+	// short scans on Badger much slower.
 	Verify bool
 
 	// Internal is for Flotilla's own programs. Leave it nil.

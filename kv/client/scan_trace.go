@@ -17,12 +17,8 @@ func (p *pager) tracePage(r *region, end []byte) error {
 	if o == nil || o.OnPage == nil || p.tx == nil || p.scan.Reverse {
 		return nil
 	}
-	fields := extpb.ScanResponse(p.txnAnswer)
-	deletedAt, reported := fields.DeletedAt(), fields.HasDeletedAt()
-	return o.OnPage(scanopts.Page{
-		From: p.from, To: minEnd(p.to, end), Store: r.Peer.StoreId, DeletedAt: deletedAt,
-		OldStore: !reported && len(p.txnAnswer.Pairs) > 0, // no store scans a range that it hides
-	})
+	deletedAt := extpb.ScanResponse(p.txnAnswer).DeletedAt()
+	return o.OnPage(scanopts.Page{From: p.from, To: minEnd(p.to, end), Store: r.Peer.StoreId, DeletedAt: deletedAt})
 }
 
 // retryAvoiding is like retry for a read that any replica but that of one store may serve. Unlike a

@@ -44,9 +44,6 @@ func (c *Client) exchange(ctx context.Context, s *connections.Store, r *region, 
 	}
 	lane := s.Lane(c.tickets.Add(1))
 	if request == nil {
-		if err := c.stores.CheckRelease(ctx, r.Peer.StoreId, cmd); err != nil {
-			return nil, err
-		}
 		ctx, cancel := c.stores.Unary(ctx, r)
 		defer cancel()
 		return wire.CallUnary(ctx, cmd, lane, header)

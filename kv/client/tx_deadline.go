@@ -1,9 +1,7 @@
 package client
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -17,8 +15,7 @@ type Entry struct {
 
 	// Commit is the timestamp at which the value was committed. Every put of the key raises it, even
 	// one of the same value, so it serves as the key's version, like etcd's ModRevision. It is 0 for
-	// a missing key and for the transaction's own write. A store of release 0.5.0 or earlier reports
-	// it neither to a scan nor for a key that a pessimistic transaction has locked.
+	// a missing key and for the transaction's own write.
 	Commit Timestamp
 
 	// Deadline is zero if the key does not expire. It may have passed, by up to five seconds in a read
@@ -105,13 +102,4 @@ func (tx *Tx) addLifetime(m *kvrpcpb.Mutation, l lifetime, age time.Duration) {
 	ttl := uint64((l.ttl-1)/time.Millisecond) + 1
 	extpb.Mutation(m).AddDeadline(now + ttl)
 	extpb.Mutation(m).AddTimeToLive(ttl)
-}
-
-// abortReason returns the text of a key error. It explains how earlier releases reject a deadline.
-// Only those releases write the sentence, so its wording cannot change.
-func abortReason(e *kvrpcpb.KeyError) string {
-	if strings.Contains(e.Abort, fmt.Sprintf("mutation %d cannot be prewritten", extpb.OpExpiringPut)) {
-		return extpb.DeadlinesNotUpgraded
-	}
-	return cmp.Or(e.Abort, "a key error of an unknown kind")
 }

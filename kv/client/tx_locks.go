@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,7 +163,7 @@ func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockI
 		case e.Conflict != nil || e.Retryable != "" || wire.LockLost(e):
 			return nil, ErrConflict
 		default:
-			return nil, refused(op, abortReason(e))
+			return nil, refused(op, cmp.Or(e.Abort, "a key error of an unknown kind"))
 		}
 	}
 	return locks, nil

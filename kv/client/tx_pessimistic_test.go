@@ -670,21 +670,6 @@ func TestGarbageCollectionEndsPessimisticLocks(t *testing.T) {
 	})
 }
 
-func TestOlderStoreRefusesLocksAtOnce(t *testing.T) {
-	w := newScripted(t, client.Options{})
-	w.serve = func(context.Context, uint64, *request) (*response, error) {
-		refusal := &kvrpcpb.PessimisticLockResponse{Errors: []*kvrpcpb.KeyError{{Abort: "KvPessimisticLock is not offered"}}}
-		return &response{Cmd: &tikvpb.BatchCommandsResponse_Response_PessimisticLock{PessimisticLock: refusal}}, nil
-	}
-	var err error
-	w.run(func() {
-		err = w.UpdateWith(t.Context(), pessimistic, func(tx *client.Tx) error { return tx.Put([]byte("a"), nil) })
-	})
-	require.ErrorAs(t, err, new(*client.Refused))
-	require.ErrorContains(t, err, "upgrade the cluster")
-	require.Len(t, w.asked, 1)
-}
-
 func TestPessimisticUpdateWaitsForOneBudget(t *testing.T) {
 	w := newScripted(t, client.Options{})
 	w.serve = func(context.Context, uint64, *request) (*response, error) { return nil, errLost }

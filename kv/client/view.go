@@ -198,7 +198,7 @@ func (tx *Tx) askReplicas(ctx context.Context, t target, r *region) (_ answer, c
 		case e.RegionNotFound != nil, e.MismatchPeerId != nil: // the leader would not say that the replica has moved
 			c.regions.Forget(r)
 			fallthrough
-		default: // such as the NotLeader of an older store
+		default:
 			c.replicas.Rejected(peer.StoreId)
 		}
 	}

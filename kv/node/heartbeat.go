@@ -120,7 +120,7 @@ func (r *reporter) StoreHeartbeat(ctx context.Context, stats *pdpb.StoreStats) e
 	if err == nil {
 		received := extpb.StoreHeartbeatResponse(resp)
 		r.settings.Receive(extpb.SettingsOf(received))
-		r.transfers.Answered(received.HasTransfersWanted(), r.settings.Current())
+		r.transfers.Answered(r.settings.Current())
 		r.latest.Store(withoutTraffic(*stats))
 		r.accepted.Store(new(time.Now()))
 		r.followRound(resp)

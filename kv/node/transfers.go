@@ -55,14 +55,10 @@ func (a *transferAgent) wake() {
 // Pause stops the reports until a scheduler has answered a heartbeat.
 func (a *transferAgent) Pause() { a.wanted.Store(false) }
 
-// Answered is called after each heartbeat. The stored limits do not apply under a scheduler of an
-// earlier release, because nobody could see or change them.
-func (a *transferAgent) Answered(wanted bool, c extpb.SettingsCopy) {
-	if !wanted {
-		c = extpb.SettingsCopy{}
-	}
+// Answered is called after each heartbeat.
+func (a *transferAgent) Answered(c extpb.SettingsCopy) {
 	a.Follow(c)
-	if was := a.wanted.Swap(wanted); wanted && !was {
+	if was := a.wanted.Swap(true); !was {
 		a.wake() // the first report tells the scheduler on which stream it reaches this store
 	}
 }

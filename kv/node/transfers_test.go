@@ -44,16 +44,16 @@ func TestAnIdleStoreReportsOnlyChanges(t *testing.T) {
 		none := extpb.SettingsCopy{Revision: 1, Body: []byte(`{}`)}
 		pause := extpb.SettingsCopy{Revision: 2, Body: []byte(`{"changes":{"transfer_limits":{"4":{"send":{"at_once":0}}}}}`)}
 
-		r.Answered(true, none)
+		r.Answered(none)
 		require.Equal(t, []transferwire.Limits{own}, reported())
 		r.Follow(pause)
 		require.Equal(t, []transferwire.Limits{paused}, reported())
-		r.Answered(true, none) // overtaken
-		r.Answered(true, pause)
+		r.Answered(none) // overtaken
+		r.Answered(pause)
 		require.Empty(t, reported())
 
 		r.Pause()
-		r.Answered(false, pause)
+		r.Follow(extpb.SettingsCopy{Revision: 3, Body: none.Body})
 		require.Empty(t, reported())
 		require.Equal(t, own, wireLimits(snapshots.Status().Limits))
 	})

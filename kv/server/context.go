@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
@@ -25,7 +24,7 @@ func (e *wrongCluster) Error() string {
 // unsupported means that the request asks for something this version does not offer.
 type unsupported struct{ what string }
 
-func (e *unsupported) Error() string { return e.what + " " + phrase.NotOffered }
+func (e *unsupported) Error() string { return e.what + " is not offered" }
 
 // call holds the parameters from a request's context. It is comparable: requests with equal
 // calls may be served together.

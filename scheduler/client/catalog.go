@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
@@ -11,17 +10,16 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 )
 
-// noCatalogPause replaces the wait of a scheduler whose release has no catalog.
-const noCatalogPause = 2 * time.Second
+var errNoCatalog = errors.New("the scheduler keeps no catalog: a store needs a Flotilla scheduler of 0.6.0 or later")
 
 // Catalog returns the keyspaces and rights. While rights are on, an unprivileged caller sees only
-// its own grants, unless it may back up. The catalog is empty if the scheduler's release has none.
+// its own grants, unless it may back up. PD has no catalog, so with PD it is empty.
 func (c *Client) Catalog(ctx context.Context) (*keyspace.Catalog, error) {
 	return c.catalog(ctx, nil)
 }
 
 // Role returns a catalog that has only the cluster's role, for callers that ask often. Its cost does
-// not grow with the keyspaces and users, unless the scheduler is of release 0.6.0 or earlier.
+// not grow with the keyspaces and users, unless the scheduler is of release 0.6.0.
 func (c *Client) Role(ctx context.Context) (*keyspace.Catalog, error) {
 	var args extpb.GetClusterConfigRequestFields
 	args.AddRoleOnly(true)
@@ -46,13 +44,11 @@ func (c *Client) catalog(ctx context.Context, args extpb.GetClusterConfigRequest
 }
 
 // SyncCatalog confirms a store's catalog, and waits about two seconds for another. It returns the
-// zero update if there is none, also if the scheduler's release has no catalog.
+// zero update if there is none.
 func (c *Client) SyncCatalog(ctx context.Context, r keyspace.Report) (keyspace.Update, error) {
 	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.SyncCatalog, keyspace.EncodeReport(r))
 	if err == nil && len(fields) == 0 {
-		ctx, cancel := c.limit(ctx)
-		defer cancel()
-		err = c.o.Env.Sleep(ctx, noCatalogPause)
+		err = errNoCatalog // the caller would otherwise ask again at once
 	}
 	return keyspace.DecodeUpdate(&fields), err
 }
@@ -61,10 +57,7 @@ func (c *Client) SyncCatalog(ctx context.Context, r keyspace.Report) (keyspace.U
 // write to it. It makes an undecided cluster transactional and creates the keyspace, or joins a
 // creation in progress. Otherwise it returns a *keyspace.Refusal. The creation outlasts ctx.
 func (c *Client) EnsureDefaultKeyspace(ctx context.Context) error {
-	fields, err := c.agree(ctx, schedulerpb.SchedulerClient.EnsureDefaultKeyspace, nil)
-	if err == nil && len(fields) == 0 {
-		return keyspace.NotFound.Errorf("the scheduler's release has no keyspaces: upgrade it")
-	}
+	_, err := c.agree(ctx, schedulerpb.SchedulerClient.EnsureDefaultKeyspace, nil)
 	if refused := new(Refused); errors.As(err, &refused) {
 		if r := keyspace.ParseRefusal(refused.Why); r != nil {
 			return r

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -150,7 +149,7 @@ func (c *Client) callMember(ctx context.Context, f func(context.Context, *member
 		defer cancel()
 		defer context.AfterFunc(l.ctx, cancel)()
 		err = f(try, l.member)
-		if _, again := callError(err); again && ctx.Err() == nil && !errors.Is(err, errNotForwarded) {
+		if _, again := callError(err); again && ctx.Err() == nil {
 			c.tracker.suspect(l)
 		}
 		return err

@@ -33,7 +33,7 @@ type detours struct {
 
 // try begins to probe the route through a member, if its answer names another one as the leader.
 func (d *detours) try(ctx context.Context, a answer) {
-	r := route{addr: a.addr, to: a.leader, onlyPD: !a.forwardsOwnService}
+	r := route{addr: a.addr, to: a.leader}
 	if a.leader == "" || a.leader == a.addr || slices.Contains(d.tried, r) {
 		return
 	}
@@ -58,12 +58,10 @@ func (d *detours) keepProbing(ctx context.Context, r route) {
 	}
 }
 
-// add records a detour that works. One that passes on every call is better than an earlier one.
+// add records a detour that works. The first one is taken.
 func (d *detours) add(a answer) {
 	if d.due == nil {
 		d.best, d.due = a, time.After(directPatience)
-	} else if d.best.from.onlyPD {
-		d.best = a
 	}
 }
 

@@ -93,22 +93,6 @@ func TestUnsteadyLinkDoesNotEndADetour(t *testing.T) {
 	})
 }
 
-func TestFollowerOfAnEarlierReleaseIsTheLastChoice(t *testing.T) {
-	forEachCut(t, func(t *testing.T, g *group, cut func(string)) {
-		g.with(func() { g.members[second].earlier = true })
-		cut(first)
-		s := g.connect(second)
-		requireRoute(t, s, third)
-
-		cut(third)
-		requireRoute(t, s, second)
-		reopened := reportOnReconnect(t, s)
-		_, err := s.Catalog(t.Context())
-		require.ErrorContains(t, err, "upgrade the schedulers", "an empty catalog would mean that rights are off")
-		require.Zero(t, reopened.Load())
-	})
-}
-
 func TestOnlyBrokenLinksAreReported(t *testing.T) {
 	forEachCut(t, func(t *testing.T, g *group, cut func(string)) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -15,7 +15,7 @@ import (
 )
 
 // DecideKind returns the kind of data that the cluster holds from now on: the wanted one if
-// it was undecided. The kind is empty when the scheduler's release has no kinds.
+// it was undecided. The kind is empty with PD, which has no kinds.
 func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, error) {
 	var args extpb.GetClusterConfigRequestFields
 	args.AddKind(string(wanted))
@@ -24,7 +24,7 @@ func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, e
 }
 
 // RaiseLevel returns the feature level in force: at least the wanted one if every store has it.
-// The level is 0 when the scheduler's release cannot raise it.
+// With PD, the level is 0.
 func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error) {
 	var args extpb.GetClusterConfigRequestFields
 	args.AddLevel(wanted)
@@ -46,7 +46,7 @@ type configMethod func(
 ) (*pdpb.GetClusterConfigResponse, error)
 
 // agree calls a method of our own service. It returns the unknown fields of the cluster's
-// configuration, and none if the scheduler does not have the method.
+// configuration, and none from PD, which does not have the service.
 func (c *Client) agree(ctx context.Context, method configMethod, args extpb.GetClusterConfigRequestFields) (extpb.ClusterFields, error) {
 	var resp *pdpb.GetClusterConfigResponse
 	err := c.callMember(ctx, func(ctx context.Context, m *member) (err error) {

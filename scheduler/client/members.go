@@ -19,7 +19,6 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/proto/codec"
@@ -144,8 +143,6 @@ type list struct {
 	leader  string
 	members []string
 	byID    map[uint64]string // the first address of each member
-
-	forwardsOwnService bool // of the member that has responded
 }
 
 // ask returns a member's list. It records the cluster id, and the addresses that are new.
@@ -161,7 +158,7 @@ func (m *members) ask(ctx context.Context, x *member) (list, error) {
 	if id == 0 || len(resp.Leader.GetClientUrls()) == 0 {
 		return list{}, errors.New(phrase.NoLeader)
 	}
-	l := list{byID: make(map[uint64]string), forwardsOwnService: extpb.GetMembersResponse(resp).ForwardsOwnService()}
+	l := list{byID: make(map[uint64]string)}
 	if l.leader, err = hostPort(resp.Leader.ClientUrls[0]); err != nil {
 		return list{}, err
 	}

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/client"
@@ -52,7 +51,6 @@ type fakeMember struct {
 	frozen      bool // no byte passes
 	refusing    bool
 	down        bool // the other members cannot reach it either
-	earlier     bool // its release lacks our own service
 	dialed      []net.Conn
 	deposed     bool
 	cluster     uint64
@@ -202,7 +200,6 @@ func (m *fakeMember) GetMembers(ctx context.Context, _ *pdpb.GetMembersRequest) 
 	for _, addr := range m.listed {
 		resp.Members = append(resp.Members, &pdpb.Member{MemberId: idOf(addr), ClientUrls: []string{"http://" + addr}})
 	}
-	extpb.GetMembersResponse(resp).AddForwardsOwnService(!m.earlier)
 	return resp, nil
 }
 

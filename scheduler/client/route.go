@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -12,13 +10,10 @@ import (
 // forwardedHost is PD's metadata key for the member to which a follower passes a call.
 const forwardedHost = "pd-forwarded-host"
 
-var errNotForwarded = errors.New("the leader is unreachable, and the follower's release cannot pass this call on: repair the link, or upgrade the schedulers")
-
 // route is a way to a scheduler: directly, or through a follower. Each route has its own connection.
 type route struct {
-	addr   string // what the client dials
-	to     string // the leader's advertised address; empty for a direct route
-	onlyPD bool   // the follower's release does not pass on the calls of our own service
+	addr string // what the client dials
+	to   string // the leader's advertised address; empty for a direct route
 }
 
 func (r route) forwarded() bool { return r.to != "" }
@@ -34,11 +29,6 @@ func (r route) interceptors() []grpc.DialOption {
 func (r route) forwardUnary(
 	ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker, options ...grpc.CallOption,
 ) error {
-	// Such a follower would respond itself. Its Unimplemented would be taken for the leader's, which
-	// means for example that the cluster has no keyspaces and no rights.
-	if r.onlyPD && strings.HasPrefix(method, "/flotilla.Scheduler/") {
-		return errNotForwarded
-	}
 	return next(metadata.AppendToOutgoingContext(ctx, forwardedHost, r.to), method, req, resp, conn, options...)
 }
 

@@ -2,7 +2,6 @@ package server
 
 import (
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
@@ -25,13 +24,5 @@ func (s *Server) newAccessPort() *access.Port {
 }
 
 func (s *Server) newAccessService() *access.Service {
-	return &access.Service{
-		Port: s.access, Members: s.membersForHTTP, HTTP: s.peers.web, Keeper: s.keeper,
-		OlderGateways: func() []string {
-			if in := s.inspector(); in != nil {
-				return in.GatewaysWithout(feature.RevokedUsers)
-			}
-			return nil
-		},
-	}
+	return &access.Service{Port: s.access, Members: s.membersForHTTP, HTTP: s.peers.web, Keeper: s.keeper}
 }

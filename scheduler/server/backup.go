@@ -50,7 +50,7 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 	if err == nil {
 		err = t.backups.Add(ctx, report, details.Changes, safepoint.Time(now), s.clusterEnv().Now())
 	}
-	if err == nil && t.mayListBackups() {
+	if err == nil {
 		err = t.backups.list(report.Partial).add(ctx, report, extpb.GetClusterConfigRequest(req).BackupDetails())
 	}
 	return s.backupResponse(err)
@@ -61,17 +61,6 @@ func (s schedulerService) backupResponse(err error) (*pdpb.GetClusterConfigRespo
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	return &pdpb.GetClusterConfigResponse{Header: s.header()}, callError(err)
-}
-
-// mayListBackups reports whether every store has the level of the lists. They do not put that level
-// in force: an earlier scheduler never reads them, so a backup need not prevent a downgrade.
-func (t *term) mayListBackups() bool {
-	for _, s := range t.cluster.Stores() {
-		if !s.Removed() && !feature.BackupLists.In(extpb.Store(s.Meta).Level()) {
-			return false
-		}
-	}
-	return true
 }
 
 // listBackups returns nil if this member does not lead.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 func TestAFailedCheckStaysUntilItsLocationPasses(t *testing.T) {
@@ -14,7 +14,7 @@ func TestAFailedCheckStaysUntilItsLocationPasses(t *testing.T) {
 	conf := config(t.TempDir())
 	s := start(t, conf)
 	c := undecided(t, s.Addr())
-	report := func(check client.BackupCheck) { require.NoError(t, c.ReportBackupCheck(t.Context(), check)) }
+	report := func(check extpb.BackupCheck) { require.NoError(t, c.ReportBackupCheck(t.Context(), check)) }
 	failures := func() (texts []string) {
 		list, _, err := apiOf(t, s).Findings(t.Context())
 		require.NoError(t, err)
@@ -27,13 +27,13 @@ func TestAFailedCheckStaysUntilItsLocationPasses(t *testing.T) {
 	}
 
 	for _, location := range []string{"/damaged", "/mended", "/retired", ""} {
-		report(client.BackupCheck{Location: location, Host: "a", Fault: "it is damaged"})
+		report(extpb.BackupCheck{Location: location, Host: "a", Fault: "it is damaged"})
 	}
 	require.Len(t, failures(), 4)
-	report(client.BackupCheck{Location: "/mended"})
-	report(client.BackupCheck{Location: "/retired", Forget: true})
+	report(extpb.BackupCheck{Location: "/mended"})
+	report(extpb.BackupCheck{Location: "/retired", Forget: true})
 	for i := range 20 {
-		report(client.BackupCheck{Location: fmt.Sprint("/other\x1b", i)})
+		report(extpb.BackupCheck{Location: fmt.Sprint("/other\x1b", i)})
 	}
 
 	stop(t, s)

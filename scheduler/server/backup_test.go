@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -31,11 +32,11 @@ func TestReportedBackupsSurviveARestart(t *testing.T) {
 	c := undecided(t, s.Addr())
 	require.Contains(t, metricsPage(t, s), "\nflotilla_scheduler_last_backup_seconds 0\n")
 
-	whole := client.BackupReport{ID: "whole", Time: time.Unix(1_700_000_000, 0).UTC(), Keys: 2, Bytes: 3}
-	partial := client.BackupReport{ID: "partial", Time: time.Now().Truncate(time.Second).Add(-time.Hour), Partial: true}
+	whole := extpb.BackupReport{ID: "whole", Time: time.Unix(1_700_000_000, 0).UTC(), Keys: 2, Bytes: 3}
+	partial := extpb.BackupReport{ID: "partial", Time: time.Now().Truncate(time.Second).Add(-time.Hour), Partial: true}
 	require.NoError(t, c.ReportBackup(t.Context(), whole))
 	require.NoError(t, c.ReportBackup(t.Context(), partial))
-	err := c.ReportBackup(t.Context(), client.BackupReport{ID: "future", Time: time.Now().Add(time.Hour)})
+	err := c.ReportBackup(t.Context(), extpb.BackupReport{ID: "future", Time: time.Now().Add(time.Hour)})
 	require.ErrorAs(t, err, new(*client.Refused))
 	require.ErrorContains(t, err, "ahead of the cluster's")
 

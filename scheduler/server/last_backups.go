@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -24,7 +23,7 @@ const maxBackupSkew = time.Minute
 var validBackupID = regexp.MustCompile(`^[!-~]{1,128}$`)
 
 // errInvalidBackupReport means that a report is rejected.
-var errInvalidBackupReport = errors.New(phrase.InvalidBackupReport)
+var errInvalidBackupReport = errors.New("invalid report of a backup")
 
 // lastBackups keeps the newest backup of all keys, and the newest backup of a prefix, in the
 // scheduler's storage.

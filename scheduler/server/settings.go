@@ -79,11 +79,7 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 // setValues is Changes.Set with the checks that depend on other keys and on other members.
 func (s *Server) setValues(ctx context.Context, t *term, c *settings.Changes, values map[string]json.RawMessage) error {
 	before := s.config.scheduling().With(*c).Replication
-	stored := maps.Clone(c.Values)
 	if err := c.Set(values); err != nil {
-		return err
-	}
-	if err := s.checkReleases(ctx, t, stored, c.Values); err != nil {
 		return err
 	}
 	return s.checkZoneChange(ctx, before, s.config.scheduling().With(*c).Replication)

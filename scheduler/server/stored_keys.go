@@ -3,9 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -79,50 +77,6 @@ func (t *term) applyStaged(store *metapb.Store) {
 		fields := extpb.Store(store)
 		fields.SetStaged(clusterconfig.Staged.In(t.storedValues(), fields.Staged()))
 	}
-}
-
-// checkReleases rejects a value that a running server of an earlier release would ignore. A reset
-// is always allowed.
-func (s *Server) checkReleases(ctx context.Context, t *term, before, after clusterconfig.Values) error {
-	olderScheduler := sync.OnceValue(func() string { return s.memberWithoutStoredKeys(ctx) })
-	for _, key := range clusterconfig.Keys {
-		if after[key.Name] == nil || bytes.Equal(after[key.Name], before[key.Name]) {
-			continue
-		}
-
-		role, older := clusterconfig.Scheduler, olderScheduler()
-		if older == "" && key.Role == clusterconfig.Store {
-			role, older = clusterconfig.Store, t.inventory.OlderStore()
-		}
-		if older == "" && key.Role == clusterconfig.Gateway {
-			role, older = clusterconfig.Gateway, t.inventory.GatewayWithout(key.Name)
-		}
-		if older != "" {
-			return &settings.Invalid{Why: fmt.Sprintf(
-				"%s %s runs an earlier release, which would ignore a stored %s: upgrade it first", role, older, key.Name)}
-		}
-	}
-	return nil
-}
-
-// memberWithoutStoredKeys returns the name of a member that would ignore them, or "". As in
-// olderMember, one that is down holds nothing back.
-func (s *Server) memberWithoutStoredKeys(ctx context.Context) (name string) {
-	var first sync.Once
-	var probes sync.WaitGroup
-	for _, x := range s.member.List() {
-		if x.ID == s.member.ID() || len(x.ClientURLs) == 0 {
-			continue
-		}
-		probes.Go(func() {
-			list := s.membersKnownTo(ctx, x.ClientURLs[0])
-			if list.GetLeader() != nil && !extpb.GetMembersResponse(list).AppliesStoredKeys() {
-				first.Do(func() { name = x.Name })
-			}
-		})
-	}
-	probes.Wait()
-	return name
 }
 
 // listStoredKeys implements api.Options.OtherSettings.

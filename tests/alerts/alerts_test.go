@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security/securitytest"
@@ -234,7 +235,7 @@ func upkeepIsNeglected(t *testing.T) {
 	s, err := scheduler.New(t.Context(), c.Endpoints(), scheduler.Options{})
 	require.NoError(t, err)
 	defer s.Close()
-	require.NoError(t, s.ReportBackup(t.Context(), scheduler.BackupReport{ID: "old", Time: time.Now().Add(-27 * time.Hour)}))
+	require.NoError(t, s.ReportBackup(t.Context(), extpb.BackupReport{ID: "old", Time: time.Now().Add(-27 * time.Hour)}))
 	c.awaitFiring("BackupOld")
 	c.run("backup", "create", t.TempDir(), "--state-dir", t.TempDir())
 	c.awaitSilence()

@@ -4,9 +4,9 @@ import "time"
 
 // BackupReport tells the scheduler about a successful backup.
 type BackupReport struct {
-	ID          string
-	Time        time.Time // travels in milliseconds
-	Partial     bool
+	ID          string    // at most 128 visible ASCII characters
+	Time        time.Time // the moment that the data shows; it travels in milliseconds
+	Partial     bool      // the backup has only the keys with a prefix
 	Keys, Bytes uint64
 }
 
@@ -20,8 +20,7 @@ func (r BackupReport) Fields() (f GetClusterConfigRequestFields) {
 	return f
 }
 
-// BackupWithdrawal returns the arguments of ReportBackup that take a report back. They have no
-// time, so a scheduler that does not know withdrawals rejects them, and stores nothing.
+// BackupWithdrawal returns the arguments of ReportBackup that take a report back.
 func BackupWithdrawal(id string, partial bool) GetClusterConfigRequestFields {
 	f := BackupReport{ID: id, Time: time.UnixMilli(0), Partial: partial}.Fields()
 	f.AddBackupWithdrawn(true)
@@ -39,21 +38,31 @@ func (f *GetClusterConfigRequestFields) BackupReport() BackupReport {
 	}
 }
 
-// BackupDetails accompanies a BackupReport. The type of this name in scheduler/client describes the
-// fields.
+// BackupDetails accompanies a BackupReport, and lets the scheduler list a backup beside the earlier
+// ones.
 type BackupDetails struct {
-	Destination string         `json:"destination"`
-	Keyspace    string         `json:"keyspace,omitempty"`
-	Present     []string       `json:"present,omitempty"`
-	Restorable  [][2]time.Time `json:"restorable,omitempty"`
-	Changes     *uint64        `json:"changes,omitempty"`
+	// Destination is equal for all backups at one URL. It has 1 to 128 visible ASCII characters.
+	Destination string `json:"destination"`
+
+	// Keyspace is set if the backup has only keys of that keyspace.
+	Keyspace string `json:"keyspace,omitempty"`
+
+	// Present has the ids of the backups at that URL, and the scheduler forgets its other ones. It is
+	// empty if they are unknown.
+	Present []string `json:"present,omitempty"`
+
+	// Restorable has the first and the last time of each period that can be restored, in order.
+	Restorable [][2]time.Time `json:"restorable,omitempty"`
+
+	// Changes counts the changes in all layers of a chain. It is nil if they are unknown.
+	Changes *uint64 `json:"changes,omitempty"`
 }
 
-// BackupCheck is the result of a check of backups. The type of this name in scheduler/client
-// describes the fields. Its request has no id of a backup, so an earlier scheduler rejects it.
+// BackupCheck is the result of a check of the backups at one URL. Every user of the cluster can
+// read it.
 type BackupCheck struct {
-	Location string `json:"location"`
-	Host     string `json:"host"`
-	Fault    string `json:"fault,omitempty"`
-	Forget   bool   `json:"forget,omitempty"`
+	Location string `json:"location"`         // the URL without secrets; empty if it could not be opened
+	Host     string `json:"host"`             // the host on which the check has run
+	Fault    string `json:"fault,omitempty"`  // empty if the check has passed
+	Forget   bool   `json:"forget,omitempty"` // the backups are no longer checked, so the scheduler deletes their result
 }

@@ -4,7 +4,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
@@ -13,7 +12,7 @@ import (
 // Unsupported means that a request asks for something that this version does not offer.
 type Unsupported struct{ What string }
 
-func (e *Unsupported) Error() string { return e.What + " " + phrase.NotOffered }
+func (e *Unsupported) Error() string { return e.What + " is not offered" }
 
 // Read returns the parameters of a read at a timestamp, with the locks that its client has resolved.
 // A lock has no commit time, so a read that wants those does not read through locks.

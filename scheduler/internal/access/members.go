@@ -28,7 +28,7 @@ type member struct {
 	FirstSerial string                        `json:"first_serial"`
 	Seen        []accessadmin.SeenCertificate `json:"seen"`
 	Sightings   []sighting                    `json:"sightings"`
-	Level       uint64                        `json:"level"` // of its release; 0.4.0 does not send it
+	Level       uint64                        `json:"level"` // of its release; only a leader of 0.6.0 reads it
 
 	name     string // as in "scheduler a"
 	answered bool

@@ -32,9 +32,6 @@ type Service struct {
 	Keeper  func() *catalog.Keeper // nil while the member does not lead
 	Members func() (*pdpb.GetMembersResponse, error)
 	HTTP    *http.Client // calls the other members
-
-	// OlderGateways names the running gateways whose release cannot check revoked users.
-	OlderGateways func() []string
 }
 
 // UnsecuredStores returns the stores that cannot enforce rights, if those are on.
@@ -72,7 +69,6 @@ func (s *Service) show(ctx context.Context, awaitStores bool) (*accessadmin.Acce
 	sightings := s.Port.seen.sightings(s.Port.Env.Now())
 	a := describe(x.Catalog, members, sightings, unsecured(k, unconfirmed), unconfirmed, s.Port.Guard.TLS.GatewayCN)
 	a.TokensEnabled, a.Tokens = x.Access.TokensEnabled, tokensOf(x.Catalog, a.Seen, s.Port.Env.Now())
-	a.Older = s.older(members)
 	return a, err
 }
 
@@ -97,7 +93,7 @@ func (s *Service) Revoke(ctx context.Context, req accessadmin.Request) (_ any, e
 	who, now := caller.From(ctx), s.Port.Env.Now()
 	users := userRevoker{
 		who: who, now: now, force: req.Force, restored: req.Restored,
-		sightings: s.Port.seen.sightings(now), olderGateways: s.OlderGateways(), isServer: s.Port.IsServer,
+		sightings: s.Port.seen.sightings(now), isServer: s.Port.IsServer,
 	}
 	return s.apply(ctx, unlessRevoked(who, forEach(req, revoke, revokeCertificate(who, members, inUse), users.revoke)))
 }

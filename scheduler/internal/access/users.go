@@ -3,12 +3,9 @@ package access
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
 
@@ -21,9 +18,8 @@ type userRevoker struct {
 	now             time.Time
 	force, restored bool
 
-	sightings     []sighting
-	olderGateways []string
-	isServer      func(name string) bool
+	sightings []sighting
+	isServer  func(name string) bool
 }
 
 func (u userRevoker) revoke(c *keyspace.Catalog, given accessadmin.RevokedUser) (string, error) {
@@ -78,9 +74,6 @@ func (u userRevoker) check(c *keyspace.Catalog, r keyspace.RevokedUser) error {
 		return nil
 	case r.User == backupJob && !u.restored && slices.Contains(c.Access.Backup, r.User):
 		return notMet("revoking user %q would stop the backup job until it has a new folder: use --force if you mean that", r.User)
-	case !r.Precaution && len(u.olderGateways) > 0:
-		return notMet("revoking the certificates of user %q would cut off gateways whose release cannot check that: upgrade %s",
-			r.User, strings.Join(u.olderGateways, ", "))
 	}
 	return nil
 }
@@ -165,22 +158,4 @@ func revokedUsersOf(c *keyspace.Catalog) []accessadmin.RevokedUser {
 		all = append(all, shown)
 	}
 	return all
-}
-
-// older names the processes whose release cannot check revoked users.
-func (s *Service) older(members []member) []string {
-	names := []string{}
-	for _, m := range members {
-		if m.Serial != "" && !feature.RevokedUsers.In(m.Level) {
-			names = append(names, m.name)
-		}
-	}
-	if c := s.Port.Cluster(); c != nil {
-		for _, store := range c.Stores() {
-			if !store.Removed() && !feature.RevokedUsers.In(extpb.Store(store.Meta).Level()) {
-				names = append(names, fmt.Sprint("store ", store.Meta.Id))
-			}
-		}
-	}
-	return append(names, s.OlderGateways()...)
 }

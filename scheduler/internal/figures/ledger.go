@@ -78,10 +78,10 @@ func withoutRegions(r *figurespb.Response) *figurespb.Response {
 	}
 }
 
-// usesHeartbeats reports whether heartbeats are the only source of a store's load: it runs an older
-// release, or it still sends them although the calls fail, as behind a firewall.
+// usesHeartbeats reports whether heartbeats are the only source of a store's load: it does not offer
+// the call, or it still sends them although the calls fail, as behind a firewall.
 func (a *account) usesHeartbeats(s *cluster.Store) bool {
-	return storecall.OlderRelease(a.err) || a.err != nil && s.Seen.Sub(a.failed) > inTransit
+	return storecall.NotOffered(a.err) || a.err != nil && s.Seen.Sub(a.failed) > inTransit
 }
 
 // endStep records a step from the observed results of the calls at its end. It returns the traffic of

@@ -228,13 +228,13 @@ func TestAStepIsNoGapWhileItsCallsRun(t *testing.T) {
 	require.Equal(t, []float64{1000, gap}, s.requests(&s.cluster, 2))
 }
 
-func TestAStoreOfAnOlderReleaseShowsItsHeartbeats(t *testing.T) {
+func TestAStoreWithoutFiguresShowsItsHeartbeats(t *testing.T) {
 	s := newStory(t)
 	s.b.err, s.b.beats = errOlder, true
 	s.step()
 	s.step()
 	require.Nil(t, s.figures().Stores[1].Load, "its heartbeats count nothing")
-	require.Equal(t, "the store runs an older release", s.figures().Stores[1].Note)
+	require.Equal(t, "the store does not offer this call", s.figures().Stores[1].Note)
 
 	s.b.model.Stats = &pdpb.StoreStats{
 		QueryStats: &pdpb.QueryStats{Get: 300, Put: 200}, BytesRead: 70, BytesWritten: 990,

@@ -1,10 +1,8 @@
 package inspector
 
 import (
-	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/finding"
@@ -12,26 +10,11 @@ import (
 
 // gatewaySecurity is what a gateway reports of its release and its certificates.
 type gatewaySecurity struct {
-	level                  uint64
 	certificate, authority int64 // when they expire, in Unix seconds; 0 unless that is soon
 }
 
 func securityOf(r *schedulerpb.ReportLinksRequest) gatewaySecurity {
-	return gatewaySecurity{r.Level, r.CertificateExpiry, r.AuthorityExpiry}
-}
-
-// GatewaysWithout names the running gateways whose release lacks a feature of level 7 or higher.
-func (in *Inspector) GatewaysWithout(f feature.Feature) (names []string) {
-	in.gateways.mu.Lock()
-	defer in.gateways.mu.Unlock()
-
-	for address, report := range in.gateways.byAddress {
-		if !report.silent(in.o.Env.Now()) && !f.In(report.security.level) {
-			names = append(names, "gateway "+address)
-		}
-	}
-	slices.Sort(names)
-	return names
+	return gatewaySecurity{r.CertificateExpiry, r.AuthorityExpiry}
 }
 
 // addCertificates adds those of users and gateways that expire soon. A silent gateway counts too,

@@ -113,17 +113,6 @@ func (in *Inventory) Gateways() (all []finding.Gateway) {
 	return all
 }
 
-// GatewayWithout returns the address of a running gateway whose release lacks a key, or "".
-func (in *Inventory) GatewayWithout(key string) string {
-	now := in.o.Env.Now()
-	for _, g := range in.currentGateways() {
-		if g.state(now) == admin.GatewayUp && g.config[key] == nil {
-			return g.Addr
-		}
-	}
-	return ""
-}
-
 func (in *Inventory) currentGateways() map[string]gateway {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -77,7 +77,6 @@ func (in *Inventory) refresh(ctx context.Context) error {
 }
 
 // Configs returns the configurations of the schedulers, and of the running stores and gateways.
-// Servers of earlier releases report none.
 func (in *Inventory) Configs() (all []finding.Config) {
 	for _, s := range in.currentSchedulers().recorded {
 		c := finding.Config{Role: clusterconfig.Scheduler, Server: s.Name, Values: s.Config, MovedMembers: s.MovedMembers}
@@ -111,16 +110,6 @@ func (in *Inventory) Configs() (all []finding.Config) {
 
 	slices.SortStableFunc(all, func(a, b finding.Config) int { return cmp.Compare(a.Server, b.Server) })
 	return all
-}
-
-// OlderStore returns the address of a running store whose release ignores stored keys, or "".
-func (in *Inventory) OlderStore() string {
-	for _, s := range in.runningStores() {
-		if !extpb.StoreStats(s.Stats).HasConfig() {
-			return s.Meta.Address
-		}
-	}
-	return ""
 }
 
 func (in *Inventory) runningStores() (running []*cluster.Store) {

@@ -149,14 +149,3 @@ func TestASilentGatewayStaysUntilItsHostLeavesOrADayPasses(t *testing.T) {
 	w.newTerm(0)
 	require.Empty(t, w.MetricsAddrs()[clusterconfig.Gateway])
 }
-
-func TestAGatewayOfAnEarlierReleaseLacksAKey(t *testing.T) {
-	w, key := newWorld(t), clusterconfig.EtcdTxnOps
-	w.NoteGateway("new:8379", GatewayReport{Addr: "h1:8379", Config: clusterconfig.Values{key.Name: key.Default}})
-	w.pass(0)
-	w.newTerm(0) // which has no report yet
-	require.Empty(t, w.GatewayWithout(key.Name))
-
-	w.NoteGateway("old:8379", GatewayReport{Addr: "h3:8379"})
-	require.Equal(t, "h3:8379", w.GatewayWithout(key.Name))
-}

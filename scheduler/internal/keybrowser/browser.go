@@ -53,7 +53,7 @@ func (b *Browser) Admit(r *http.Request) error {
 		return errcode.New(errcode.FailedPrecondition, "the key browser is turned off: run flotilla config set console.browse-keys=true")
 	case !b.Security.HTTPAllowed(r, security.Admin):
 		return errcode.New(errcode.PermissionDenied, "only administrators may browse keys")
-	case r.Header.Get(forwardedHeader) != "": // by an earlier release, which has not checked the caller
+	case r.Header.Get(forwardedHeader) != "": // the member that has forwarded it may not have checked the caller
 		return errcode.New(errcode.PermissionDenied, "the key browser accepts no forwarded requests: ask a scheduler of this release")
 	}
 	return nil

@@ -49,20 +49,9 @@ func (m *Member) isGoneAt(url string, id uint64) bool {
 // peerConfirmsRemoval reports whether another member lists the cluster without this one. etcd takes
 // every 403 for a removal, also that of a revoked certificate, which the operator can replace.
 func (m *Member) peerConfirmsRemoval(self uint64, known []Info) bool {
-	isSelf := func(x membership.Member) bool { return uint64(x.ID) == self }
-	for _, other := range known {
-		if other.ID == self || len(other.PeerURLs) == 0 {
-			continue
-		}
-		if m.isGoneAt(other.PeerURLs[0], self) {
-			return true
-		}
-		// Earlier releases lack that route.
-		if listed, _ := m.membersAt(other.PeerURLs[0], m.intent()); len(listed) > 0 && !slices.ContainsFunc(listed, isSelf) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(known, func(other Info) bool {
+		return other.ID != self && len(other.PeerURLs) > 0 && m.isGoneAt(other.PeerURLs[0], self)
+	})
 }
 
 // MarkRemoved prevents all later starts, and returns the error that ends the member. Two removed

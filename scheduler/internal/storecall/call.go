@@ -78,14 +78,15 @@ func call[T any](ctx context.Context, p *Pool, id uint64, addr string, f Func[T]
 	return Result[T]{Store: id, Value: value, Err: err}
 }
 
-// OlderRelease reports whether a call failed because the store does not have the method.
-func OlderRelease(err error) bool { return status.Code(err) == codes.Unimplemented }
+// NotOffered reports whether a call failed because the store does not have the method. The store
+// that students build in the course has only those of TiKV.
+func NotOffered(err error) bool { return status.Code(err) == codes.Unimplemented }
 
 // Why explains to a user why a call failed.
 func Why(err error) string {
 	switch s := status.Convert(err); s.Code() {
 	case codes.Unimplemented:
-		return "the store runs an older release"
+		return "the store does not offer this call"
 	case codes.DeadlineExceeded:
 		return "the store did not respond in time"
 	case codes.Unavailable:

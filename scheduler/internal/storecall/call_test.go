@@ -78,7 +78,7 @@ func TestEachStoreHasItsOwnResult(t *testing.T) {
 	})
 	require.ErrorIs(t, results[0].Err, ErrNoStore)
 	require.ErrorIs(t, results[1].Err, ErrNoStore)
-	require.True(t, OlderRelease(results[2].Err), results[2].Err)
+	require.True(t, NotOffered(results[2].Err), results[2].Err)
 }
 
 func TestARestartedStoreIsReachedWithTheNextCall(t *testing.T) {

@@ -51,22 +51,11 @@ func (s *StopChecks) Run(ctx context.Context, q *StopQuery) (canstop.Verdict, er
 	if unknown := q.readRegions(check); unknown != "" {
 		return canstop.Verdict{Reason: unknown}, nil
 	}
-	check.First = q.survey(ctx, check.Regions, storesOf(check))
+	check.First = q.survey(ctx, storesOf(check))
 
-	var pause time.Duration
-	for id, store := range check.First {
-		if store.NoLinks && id != q.Store {
-			pause = canstop.OlderReleasePause
-		}
-	}
-
-	for deadline := time.Now().Add(pause + settleTime); ; pause = settlePause {
-		if err := env.Real().Sleep(ctx, pause); err != nil {
-			return canstop.Verdict{}, err
-		}
-
+	for deadline := time.Now().Add(settleTime); ; {
 		// The regions are read again after the survey, so that they are at least as recent.
-		check.Second = q.survey(ctx, check.Regions, contactsOf(check))
+		check.Second = q.survey(ctx, contactsOf(check))
 		if unknown := q.readRegions(check); unknown != "" {
 			return canstop.Verdict{Reason: unknown}, nil
 		}
@@ -74,6 +63,9 @@ func (s *StopChecks) Run(ctx context.Context, q *StopQuery) (canstop.Verdict, er
 		if v := check.Verdict(); v.CanStop || v.Permanent || time.Now().After(deadline) {
 			v.Together = len(q.With) > 0
 			return v, ctx.Err()
+		}
+		if err := env.Real().Sleep(ctx, settlePause); err != nil {
+			return canstop.Verdict{}, err
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestWaitersAreGroupedByLock(t *testing.T) {
 			{Holder: moment(10), HolderWaitsFor: 5, Store: 2, Region: 9, Waiting: 7, Waiters: oldest},
 			{Holder: moment(5), Store: 1, Waiting: 1, Waiters: []admin.LockWaiter{{Start: moment(10)}}},
 		},
-		Missing: []admin.MissingStore{{Store: 3, Why: "the store runs an older release"}},
+		Missing: []admin.MissingStore{{Store: 3, Why: "the store does not offer this call"}},
 	}, shown)
 }
 

@@ -42,7 +42,7 @@ type ResolvedTimes struct {
 	Stores map[uint64]uint64
 }
 
-// Get returns recent times. A store that does not answer, or runs an older release, holds the
+// Get returns recent times. A store that does not answer, or has no closed times, holds the
 // cluster's time, unless hasReplicas says that it has none.
 //
 // Stores close times only on demand, and an election or a heavy load can delay the first one beyond
@@ -73,7 +73,7 @@ func (r *Resolved) refresh(ctx context.Context, pool *storecall.Pool, cluster ui
 	})
 	r.last, r.asked = r.last.after(results, hasReplicas), time.Now()
 
-	// Waiting does not help if a store is down or runs an older release.
+	// Waiting does not help if a store is down or has no closed times.
 	failed := slices.ContainsFunc(results, func(s storecall.Result[*closedpb.ResolvedResponse]) bool {
 		return s.Err != nil && status.Code(s.Err) != codes.DeadlineExceeded && hasReplicas(s.Store)
 	})

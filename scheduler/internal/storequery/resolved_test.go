@@ -51,12 +51,12 @@ func TestTheFirstResolvedTimeIsAwaited(t *testing.T) {
 		want         uint64
 		returnsAfter time.Duration
 	}{
-		"a store has a time":            {fakeStore{resolved: 5}, soon, 5, 0},
-		"a store has no time yet":       {fakeStore{}, soon, 7, soon},
-		"a store responds late":         {fakeStore{hangs: true}, soon, 7, soon},
-		"a store never has a time":      {fakeStore{}, time.Hour, 0, firstTimePatience},
-		"a store is down":               {fakeStore{fails: codes.Unavailable}, soon, 0, 0},
-		"a store runs an older release": {fakeStore{fails: codes.Unimplemented}, soon, 0, 0},
+		"a store has a time":          {fakeStore{resolved: 5}, soon, 5, 0},
+		"a store has no time yet":     {fakeStore{}, soon, 7, soon},
+		"a store responds late":       {fakeStore{hangs: true}, soon, 7, soon},
+		"a store never has a time":    {fakeStore{}, time.Hour, 0, firstTimePatience},
+		"a store is down":             {fakeStore{fails: codes.Unavailable}, soon, 0, 0},
+		"a store has no closed times": {fakeStore{fails: codes.Unimplemented}, soon, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -91,7 +91,7 @@ func TestARequestIsSentOnceAndOutlastsItsStore(t *testing.T) {
 
 	w.change(1, func(s *fakeStore) { s.fails = codes.Unavailable })
 	w.change(2, func(s *fakeStore) { s.fails = codes.Unimplemented })
-	older := admin.MissingStore{Store: 2, Why: "the store runs an older release"}
+	older := admin.MissingStore{Store: 2, Why: "the store does not offer this call"}
 	require.Equal(t, want, w.listWithout(admin.SlowQuery{}, admin.MissingStore{Store: 1, Why: "the scheduler cannot reach the store"}, older).Requests)
 
 	w.change(1, func(s *fakeStore) { *s = fakeStore{run: 2} })
@@ -127,7 +127,7 @@ func TestEachReplicaHasAStateOrAnError(t *testing.T) {
 	want := []admin.ReplicaRaft{
 		{Store: 1, Peer: 11, Role: "leader", Term: 6, LastIndex: 9, Commit: 8, Applied: 7, Hibernating: true},
 		{Store: 2, Peer: 12, Error: "the store has peer 99 of this region instead"},
-		{Store: 3, Peer: 13, Error: "the store runs an older release"},
+		{Store: 3, Peer: 13, Error: "the store does not offer this call"},
 	}
 	require.Eventually(t, func() bool { return slices.Equal(want, Raft(t.Context(), w.pool, clusterID, region).Replicas) }, time.Minute, time.Millisecond)
 }

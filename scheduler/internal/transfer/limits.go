@@ -38,9 +38,9 @@ func Incoming(set *settings.Settings, s *cluster.Store) int {
 	return atOnce
 }
 
-// ofOlderRelease reports whether a store's heartbeat shows that it neither reports its transfers nor
-// follows the stored limits.
-func ofOlderRelease(s *cluster.Store) bool {
+// lacksTransferReports reports whether a store's heartbeat shows that it neither reports its transfers nor
+// follows the stored limits. That is so for the store that students build in the course.
+func lacksTransferReports(s *cluster.Store) bool {
 	if s == nil || s.Stats == nil {
 		return false
 	}
@@ -61,8 +61,8 @@ func (b *Board) Limits(v *cluster.View, set *settings.Settings) (list []admin.St
 			StoreID: s.Meta.Id, Send: showLimit(limits.Send, own.Send, all.Send), Receive: showLimit(limits.Receive, own.Receive, all.Receive),
 		}
 		switch last, reported := b.reports[s.Meta.Id]; {
-		case ofOlderRelease(s):
-			shown.Note = "its release follows only its own configuration"
+		case lacksTransferReports(s):
+			shown.Note = "follows only its own configuration"
 		case !s.Answers(v.Now):
 			shown.Note = "does not answer; applies them when it is back"
 		case !reported || last.Limits != limits:

@@ -186,15 +186,15 @@ func addQueued(list *admin.Transfers, queue Queue, limit int) {
 
 // notes names the stores that are paused, and those whose snapshots cannot be listed.
 func (l *lister) notes() []string {
-	var older []uint64
+	var unlisted []uint64
 	for _, s := range l.View.Stores {
-		if !s.Removed() && s.Stats.GetSendingSnapCount()+s.Stats.GetReceivingSnapCount() > 0 && s.Answers(l.View.Now) && ofOlderRelease(s) {
-			older = append(older, s.Meta.Id)
+		if !s.Removed() && s.Stats.GetSendingSnapCount()+s.Stats.GetReceivingSnapCount() > 0 && s.Answers(l.View.Now) && lacksTransferReports(s) {
+			unlisted = append(unlisted, s.Meta.Id)
 		}
 	}
 	notes, _ := Pauses(l.View, l.Settings)
-	if len(older) > 0 {
-		notes = append(notes, fmt.Sprintf("the list may lack snapshots of %s, whose earlier release does not report them", nameStores(older)))
+	if len(unlisted) > 0 {
+		notes = append(notes, fmt.Sprintf("the list may lack snapshots of %s, for which there are no reports", nameStores(unlisted)))
 	}
 	return append([]string{}, notes...) // JSON shows an empty list, not null
 }

@@ -109,7 +109,7 @@ func TestStagesAndReasons(t *testing.T) {
 	older(s, 1, 4)
 	list := s.list(t, 10)
 	require.True(t, list.Transfers[0].Unmeasured)
-	require.Equal(t, []string{"the list may lack snapshots of stores 1, 4, whose earlier release does not report them"}, list.Notes)
+	require.Equal(t, []string{"the list may lack snapshots of stores 1, 4, for which there are no reports"}, list.Notes)
 }
 
 func TestASnapshotWithoutAnOperatorIsListedUntilTheReplicaHasCaughtUp(t *testing.T) {

@@ -18,8 +18,8 @@ func Pauses(v *cluster.View, set *settings.Settings) (sentences []string, comple
 				continue
 			}
 			limits := LimitsOf(set, s)
-			// A store of an earlier release sends in spite of a pause, but the scheduler gives it no replica.
-			if direction == "sending" && limits.Send.AtOnce == 0 && !ofOlderRelease(s) || direction == "receiving" && limits.Receive.AtOnce == 0 {
+			// A store that does not follow the stored limits sends in spite of a pause, but the scheduler gives it no replica.
+			if direction == "sending" && limits.Send.AtOnce == 0 && !lacksTransferReports(s) || direction == "receiving" && limits.Receive.AtOnce == 0 {
 				paused = append(paused, s.Meta.Id)
 			} else if s.Answers(v.Now) {
 				othersAnswer = true

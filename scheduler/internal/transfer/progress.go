@@ -32,7 +32,7 @@ func (l *lister) follow(t *admin.Transfer, r *cluster.Region) {
 		t.Stage, t.Bytes = admin.StageInstalling, t.TotalBytes
 	case receives && !receive.Waits():
 		copying(t, receive)
-	case sends && !send.Waits() && ofOlderRelease(l.View.Store(t.To)):
+	case sends && !send.Waits() && lacksTransferReports(l.View.Store(t.To)):
 		copying(t, send)
 	case sends && !send.Waits() && (h.received == 0 || silent != ""):
 		t.Stage = admin.StageCopying
@@ -44,7 +44,7 @@ func (l *lister) follow(t *admin.Transfer, r *cluster.Region) {
 		t.Stage, t.WaitsFor = admin.StageCopying, "another attempt: "+send.Why
 	case builds:
 		t.Stage, t.WaitsFor = admin.StageBuilding, buildWaitsFor(t.Sender, build)
-	case ofOlderRelease(l.View.Store(t.Sender)) && (h.snapshots == 0 || ofOlderRelease(l.View.Store(t.To))):
+	case lacksTransferReports(l.View.Store(t.Sender)) && (h.snapshots == 0 || lacksTransferReports(l.View.Store(t.To))):
 		t.Stage, t.Unmeasured = admin.StageCopying, true
 	case h.snapshots == 0:
 		t.Stage = admin.StageStarting
@@ -94,7 +94,7 @@ func (l *lister) silent(store uint64) string {
 		return "a leader of the region"
 	case !s.Answers(l.View.Now):
 		return fmt.Sprintf("store %d, which does not answer", store)
-	case len(last.Work) > 0 && l.View.Now.Sub(last.at) > staleAfter && !ofOlderRelease(s):
+	case len(last.Work) > 0 && l.View.Now.Sub(last.at) > staleAfter && !lacksTransferReports(s):
 		return fmt.Sprintf("a report from store %d", store)
 	}
 	return ""

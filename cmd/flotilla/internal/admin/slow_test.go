@@ -22,12 +22,12 @@ func TestTheTableNamesTheLongestPhaseAndKeepsTextHarmless(t *testing.T) {
 			Store: 4, Region: 7, Method: "KvCommit", Seconds: 1.2345, Client: "10.0.0.9:5 (\x1b[2J\n\u202e)", Error: "deadline",
 			Phases: []admin.Phase{{Name: "latch", Seconds: 0.2}, {Name: "raft", Seconds: 0.98765}, {Name: "apply", Seconds: 0.04685}},
 		}, {Method: "RawGet"}},
-		Missing: []admin.MissingStore{{Store: 5, Why: "the store runs an older release"}},
+		Missing: []admin.MissingStore{{Store: 5, Why: "the store does not offer this call"}},
 	})
 	require.Regexp(t, ` 4 +7  KvCommit +1.23s  raft 988ms .* deadline`, out.String())
 	require.Equal(t, 3, strings.Count(out.String(), "\n"))
 	require.False(t, strings.ContainsAny(out.String(), "\x1b\u202e"))
-	require.Contains(t, notes.String(), "store 5 may be missing: the store runs an older release")
+	require.Contains(t, notes.String(), "store 5 may be missing: the store does not offer this call")
 }
 
 func TestAnEmptyListSaysWhy(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/backup"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -97,7 +98,7 @@ func (k *checking) check(ctx context.Context, url string) error {
 
 	result := checkJSON{Removed: entriesJSON(removed), Verified: verified, Fault: faultOf(verified, verifyErr, pruneErr)}
 	location, _ := backup.Location(ctx, url) // the verification has failed for the same reason
-	reportErr := k.report(ctx, scheduler.BackupCheck{Location: location, Fault: result.Fault})
+	reportErr := k.report(ctx, extpb.BackupCheck{Location: location, Fault: result.Fault})
 	result.Reported = reportErr == nil
 	if reportErr != nil {
 		k.con.Notef("flotilla status does not show this result: %v", reportErr)
@@ -164,7 +165,7 @@ func (k *checking) forget(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	if err := k.report(ctx, scheduler.BackupCheck{Location: location, Forget: true}); err != nil {
+	if err := k.report(ctx, extpb.BackupCheck{Location: location, Forget: true}); err != nil {
 		return err
 	}
 	return k.con.PrintResult(&k.Format, map[string]string{"forgotten": location}, func() {
@@ -173,7 +174,7 @@ func (k *checking) forget(ctx context.Context, url string) error {
 }
 
 // report waits for a cluster that cannot be reached.
-func (k *checking) report(ctx context.Context, result scheduler.BackupCheck) error {
+func (k *checking) report(ctx context.Context, result extpb.BackupCheck) error {
 	host, _ := os.Hostname()
 	result.Host = cmp.Or(host, "an unknown host")
 

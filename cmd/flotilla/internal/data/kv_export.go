@@ -219,8 +219,7 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 	}
 	w := tabular.NewWriter(out, options)
 
-	var guard bulk.Guard
-	guarded := &scanopts.Options{OnPage: guard.Page}
+	guarded := &scanopts.Options{OnPage: bulk.CheckPage}
 	for row, err := range cluster.RowsWith(ctx, at, e.from, e.to, guarded) {
 		if err == nil {
 			err = cmp.Or(w.Write(row), limiter.Wait(ctx, row.Size()))
@@ -235,9 +234,6 @@ func (e *exporter) copy(ctx context.Context, cluster bulk.Cluster, at client.Tim
 		}
 	}
 
-	if warning := guard.Warning(ctx, cluster); warning != "" {
-		progress.Notef("%s", warning)
-	}
 	for _, remark := range w.Remarks() {
 		progress.Notef("%s", remark)
 	}

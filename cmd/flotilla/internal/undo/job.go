@@ -41,9 +41,8 @@ type Job struct {
 	batchKeys int
 
 	journal  *bulk.Journal[Plan]
-	recorded *Plan      // in the journal, or nil
-	hold     *bulk.Hold // may be nil
-	guard    bulk.Guard
+	recorded *Plan            // in the journal, or nil
+	hold     *bulk.Hold       // may be nil
 	backup   *backup.Snapshot // may be nil
 
 	earlier, previewed func(context.Context) entries
@@ -109,10 +108,6 @@ func (j *Job) Preview(ctx context.Context, show func(Action, []byte)) (s Summary
 	}
 	if err != nil {
 		return s, j.explain(ctx, err)
-	}
-
-	if warning := j.guard.Warning(ctx, j.cluster); warning != "" {
-		j.notef("%s", warning)
 	}
 	return s, nil
 }

@@ -191,7 +191,7 @@ func (j *Job) openBackup(ctx context.Context) (err error) {
 // rowsAt reads a snapshot of the cluster. It fails where a range was deleted since.
 func (j *Job) rowsAt(at client.Timestamp) etcdstore.Rows {
 	return func(ctx context.Context, from, to []byte) entries {
-		guarded := &scanopts.Options{OnPage: j.guard.Page}
+		guarded := &scanopts.Options{OnPage: bulk.CheckPage}
 		return func(yield func(client.Entry, error) bool) {
 			for row, err := range j.cluster.RowsWith(ctx, at, from, to, guarded) {
 				if !yield(client.Entry{Key: row.Key, Value: row.Value, Deadline: row.Expiry()}, err) {

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client/driver"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 )
@@ -45,7 +44,6 @@ type known struct {
 	store  *Store
 	asked  time.Time // when the address was last resolved
 	asking bool
-	level  uint64 // of the store's release, at that time
 }
 
 // Get returns the connections to a store.
@@ -127,10 +125,9 @@ func (p *Pool) resolve(ctx context.Context, id uint64, reconnect bool) (*Store, 
 	if p.closed {
 		return nil, p.ErrClosed
 	}
-	level := extpb.Store(meta).Level()
 	k, ok := p.byID[id]
 	if ok && k.store.Addr == meta.Address && !reconnect {
-		k.asked, k.level = p.Env.Now(), level
+		k.asked = p.Env.Now()
 		return k.store, nil
 	}
 	fresh, err := p.dial(id, meta.Address)
@@ -143,7 +140,7 @@ func (p *Pool) resolve(ctx context.Context, id uint64, reconnect bool) (*Store, 
 	if p.byID == nil {
 		p.byID = make(map[uint64]*known)
 	}
-	p.byID[id] = &known{store: fresh, asked: p.Env.Now(), level: level}
+	p.byID[id] = &known{store: fresh, asked: p.Env.Now()}
 	return fresh, nil
 }
 
