@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup/internal/layer"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/health"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -25,11 +26,11 @@ import (
 
 func (f *follower) awaitNote(text string) {
 	f.t.Helper()
-	require.Eventually(f.t, func() bool {
+	wait.Until(f.t, fmt.Sprintf("a remark has %q", text), func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return strings.Contains(f.notes.String(), text)
-	}, time.Minute, time.Millisecond, "no remark with %q", text)
+	})
 }
 
 func (f *follower) awaitSuccessor(of Added) Added {
@@ -87,7 +88,7 @@ func TestFollowNoticesRawKeys(t *testing.T) {
 	written := s.now()
 	f.awaitNote(`has those of the keyspace "shop" only as of`)
 	f.reach(s.now())
-	require.Eventually(t, func() bool { return s.reported().Partial != nil }, time.Minute, 10*time.Millisecond)
+	wait.Until(t, "the partial backup is reported again", func() bool { return s.reported().Partial != nil })
 	f.stop()
 	require.False(t, s.reported().Whole.Time.After(timeOf(written)))
 
@@ -117,7 +118,7 @@ func TestFollowReplacesAChainThatHasLostFiles(t *testing.T) {
 			removeFiles(t, dir, old.Backup.ID, lost)
 			f.awaitSuccessor(old)
 			f.awaitNote("is missing")
-			require.Eventually(t, func() bool { return heldAt(s.allHolds(), old.Backup.ID) == 0 }, time.Minute, 10*time.Millisecond)
+			wait.Until(t, "the old chain's hold is gone", func() bool { return heldAt(s.allHolds(), old.Backup.ID) == 0 })
 			s.requireRestores(dir, "k/", RestoreOptions{}, s.rows("k/")...)
 		})
 	}
@@ -132,13 +133,13 @@ func TestFollowNoticesOlderDisks(t *testing.T) {
 
 	// The lost change is only in the open layer.
 	s.write(row("k/a", "lost"))
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the hold of the last layer is gone", func() bool {
 		if s.allHolds()[last.Hold] == 0 {
 			return true
 		}
 		s.conn.Release(t.Context(), fullHoldName(last.Backup.ID))
 		return false
-	}, time.Minute, 50*time.Millisecond)
+	})
 	f.awaitNote("older disks")
 	f.awaitSuccessor(last)
 }
@@ -199,11 +200,11 @@ func TestFollowWritesWhatItHasWhenTheClusterIsLost(t *testing.T) {
 			j.follower = "test"
 			l := &layerLoop{chainWriter: c, interval: time.Hour, durable: func(bool) {}}
 			await := func(holds func() bool) {
-				require.Eventually(t, func() bool {
+				wait.Until(t, "the job has come far enough", func() bool {
 					l.mu.Lock()
 					defer l.mu.Unlock()
 					return holds()
-				}, time.Minute, time.Millisecond)
+				})
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			var running sync.WaitGroup
@@ -272,7 +273,7 @@ func TestFailedLayersLeaveNoFiles(t *testing.T) {
 	require.Zero(t, lastEntry(t, service.URL).LayerBytes)
 
 	f := s.follow(service.URL, o)
-	require.Eventually(t, func() bool { return failures.Load() > 2 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the job has failed three times", func() bool { return failures.Load() > 2 })
 	f.stop()
 	require.Zero(t, lastEntry(t, service.URL).LayerBytes)
 }
@@ -337,14 +338,14 @@ func TestAChainOutlastsAFileThatComesBack(t *testing.T) {
 
 	f := s.followEvery(time.Hour, dir, o)
 	f.reach(0)
-	f.mu.Lock() // the job waits at its remark
-	removeFiles(t, rows[0])
-	withdrawn := assert.Eventually(t, func() bool { return s.reported().Partial == nil }, time.Minute, 10*time.Millisecond)
-	err = os.WriteFile(rows[0], data, 0o600)
-	f.mu.Unlock()
-	require.True(t, withdrawn)
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return s.reported().Partial != nil }, time.Minute, 10*time.Millisecond)
+	func() {
+		f.mu.Lock() // the job waits at its remark
+		defer f.mu.Unlock()
+		removeFiles(t, rows[0])
+		wait.Until(t, "the report of the partial backup is withdrawn", func() bool { return s.reported().Partial == nil })
+		require.NoError(t, os.WriteFile(rows[0], data, 0o600))
+	}()
+	wait.Until(t, "the partial backup is reported again", func() bool { return s.reported().Partial != nil })
 	require.Equal(t, first.Backup.ID, s.reported().Partial.ID)
 	f.stop()
 

@@ -123,7 +123,7 @@ func TestFollowBeginsNewChainsWithoutABreak(t *testing.T) {
 	s.Advance(time.Hour)
 	s.write(row("k/a", "2"))
 	second := f.await(func(a Added) bool { return a.Backup.ID != first.Backup.ID && a.Layer > 0 })
-	require.Eventually(t, func() bool { return s.holds() == 1 }, time.Minute, time.Millisecond)
+	wait.Until(t, "one hold remains", func() bool { return s.holds() == 1 })
 	s.requireRestores(dir, "k/", RestoreOptions{AtTimestamp: first.Timestamp}, row("k/a", "1"))
 	entries, err := List(t.Context(), dir)
 	require.NoError(t, err)

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -55,7 +56,7 @@ func (s *site) catalog() *keyspace.Catalog {
 
 func (s *site) dropNow(name string) {
 	s.must(s.keyspaces().Drop(s.t.Context(), name, keyspaceadmin.DropRequest{Now: true}))
-	require.Eventually(s.t, func() bool { return s.catalog().Named(name) == nil }, time.Minute, 10*time.Millisecond)
+	wait.Until(s.t, "the keyspace is dropped", func() bool { return s.catalog().Named(name) == nil })
 }
 
 // in returns the site as an application sees it that uses one mode of a keyspace, or API V1 for "".

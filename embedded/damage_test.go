@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/embedded"
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -87,7 +88,7 @@ func (c *damageCluster) liveTables(t *testing.T, store int) (names []string) {
 // damage flips a bit in the family of a block's first key, which ends Badger's scans there.
 func (c *damageCluster) damage(t *testing.T, store int) (repair func()) {
 	e := c.Store(store).Engine()
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the store has all rows", func() bool {
 		view := e.Snapshot()
 		defer view.Close()
 		it := view.Iterator(c.family, engine.IterOptions{})
@@ -97,7 +98,7 @@ func (c *damageCluster) damage(t *testing.T, store int) (repair func()) {
 			rows++
 		}
 		return rows >= damageRows
-	}, time.Minute, time.Millisecond)
+	})
 	require.NoError(t, e.Flush(t.Context()))
 
 	firstKeys := regexp.MustCompile(fmt.Sprintf(`\x00\x00[^\x00]\x00\x%02xuser0000`, byte(c.family)))
@@ -193,7 +194,7 @@ func TestCopiesAndCountsFindNewDamage(t *testing.T) {
 					rows, err = read(ctx)
 					done <- err
 				}()
-				require.Eventually(t, func() bool { return len(done) > 0 || len(e.DamagedRanges()) > 0 }, time.Minute, time.Millisecond)
+				wait.Until(t, "the compaction has ended, or has found the damage", func() bool { return len(done) > 0 || len(e.DamagedRanges()) > 0 })
 
 				repair()
 				require.NoError(t, <-done)
@@ -214,11 +215,11 @@ func TestCopiesAndCountsFindNewDamage(t *testing.T) {
 
 // storeThat returns a store that leads the only region, or one that does not.
 func (c *damageCluster) storeThat(t *testing.T, leads bool) (store int) {
-	require.Eventually(t, func() bool {
+	wait.Until(t, "a store has the wanted role", func() bool {
 		store = (store + 1) % 3
 		regions := c.Store(store).Store().Status().Regions
 		return len(regions) == 1 && (regions[0].Role == "leader") == leads
-	}, time.Minute, time.Millisecond)
+	})
 	return store
 }
 
@@ -241,8 +242,8 @@ func TestDamageThatNoClientReadsQuarantinesTheReplica(t *testing.T) {
 	require.Error(t, engine.Verify(view, engine.Raw, nil, nil)) // in place of the scrubber
 	view.Close()
 
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the replica is quarantined or gone", func() bool {
 		regions := follower.Store().Status().Regions
 		return len(regions) == 0 || regions[0].Quarantined != ""
-	}, time.Minute, time.Millisecond)
+	})
 }

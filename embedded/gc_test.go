@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -55,10 +56,10 @@ func TestGCUnderTLS(t *testing.T) {
 	_, err = s.RunGC(ctx)
 	require.ErrorContains(t, err, "cert-allowed-cn")
 	require.Positive(t, failures())
-	require.Eventually(t, func() bool { return s.Health().GCFailure != "" }, time.Minute, time.Millisecond)
+	wait.Until(t, "the health report has the failure", func() bool { return s.Health().GCFailure != "" })
 
 	ca.Write(t, files, "scheduler", -time.Hour, time.Hour)
-	require.Eventually(t, func() bool { return failures() == 0 }, time.Minute, 10*time.Millisecond)
+	wait.Until(t, "no failures are counted", func() bool { return failures() == 0 })
 	point, err := s.RunGC(ctx)
 	require.NoError(t, err)
 	require.NotZero(t, point)

@@ -82,12 +82,12 @@ func TestOrdinaryChangesRaiseNoAlarm(t *testing.T) {
 		keys = append(keys, fmt.Sprintf("%02x", 'a'+i))
 	}
 	var regions []uint64
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		split, _, err := api.SplitRegions(ctx, keys)
 		require.NoError(t, err)
 		require.Len(t, split.Regions, len(keys))
 		regions = split.Regions
-	}, time.Minute, 10*time.Millisecond)
+	})
 
 	config := node.DefaultConfig()
 	makeSmall(&config)
@@ -102,11 +102,11 @@ func TestOrdinaryChangesRaiseNoAlarm(t *testing.T) {
 
 	_, _, err = api.ScatterRegions(ctx, regions)
 	require.NoError(t, err)
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		running, _, err := api.Operators(ctx)
 		require.NoError(t, err)
 		require.Empty(t, running)
-	}, time.Minute, 10*time.Millisecond)
+	})
 
 	set(map[string]any{"schedule.leader-schedule-limit": 16})
 	_, _, err = api.RemoveStore(ctx, c.Scheduler().Health().Stores[0].ID)
@@ -139,7 +139,7 @@ func TestKilledStoresAreReportedEarly(t *testing.T) {
 	})
 	stores := c.Scheduler().Health().Stores
 	for _, s := range stores {
-		require.Eventually(t, func() bool { return reads(s.Addr).Load() > firstProbeReads }, time.Minute, 10*time.Millisecond)
+		wait.Until(t, "the store is probed again", func() bool { return reads(s.Addr).Load() > firstProbeReads })
 	}
 
 	require.NoError(t, c.KillStore(t.Context(), 2))

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )
@@ -111,7 +112,7 @@ func TestBothEndsSayWhyTheyDoNotConnect(t *testing.T) {
 				require.ErrorContains(t, err, "the server")
 			}
 			if c.serverSays != "" {
-				require.Eventually(t, func() bool { return log.String() != "" }, 10*time.Second, time.Millisecond)
+				wait.Until(t, "the rejection is logged", func() bool { return log.String() != "" })
 				text := log.String()
 				require.Contains(t, text, c.serverSays)
 				require.Contains(t, text, c.whose)

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )
@@ -140,7 +141,7 @@ func TestNewCertificatesCountOnceTheirRightsAreMended(t *testing.T) {
 	require.Error(t, call(t, addr, creds))
 
 	require.NoError(t, os.Chmod(server.KeyPath, 0o600))
-	require.Eventually(t, func() bool { return call(t, addr, creds) == nil }, time.Minute, 50*time.Millisecond)
+	wait.Until(t, "a call succeeds", func() bool { return call(t, addr, creds) == nil })
 	require.Equal(t, 1, strings.Count(log.String(), "level=ERROR"), log.String())
 }
 

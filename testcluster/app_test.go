@@ -3,11 +3,11 @@ package testcluster_test
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -40,11 +40,11 @@ func TestAnAppIsTransactionalAndAimsFaultsAtItsKeys(t *testing.T) {
 	// Each store leads the key in turn, while the leaders of the other regions stay.
 	api := adminOf(t, cluster)
 	for store := uint64(1); store <= 3; store++ {
-		require.EventuallyWithT(t, func(check *assert.CollectT) {
+		wait.Passes(t, func(check *assert.CollectT) {
 			// The outcome of the transfer shows in the leader.
 			_, _, _ = api.AddOperator(ctx, admin.OperatorRequest{Name: "transfer-leader", Region: region.Meta.Id, ToStore: store})
 			assert.Equal(check, testcluster.Member(store), app.Leader(key))
-		}, patience, 10*time.Millisecond)
+		})
 	}
 
 	require.NoError(t, app.Client().Put(ctx, key, []byte("paid")))

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -115,7 +116,7 @@ func TestAStorageErrorFailsTheTestAndPrintsTheLog(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() { _ = c.Client().Put(ctx, key, nil) }) // the store records the kind of the first write
-	require.Eventually(t, r.Failed, patience, time.Millisecond)
+	wait.Until(t, "the test has failed", r.Failed)
 	cancel()
 	writer.Wait()
 	c.Close()

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -92,7 +93,7 @@ func TestKillsUnderLoadLoseNoAcknowledgedWrite(t *testing.T) {
 			}
 			progress := func() {
 				from := count.Load()
-				require.Eventually(t, func() bool { return count.Load() > from+50 }, patience, time.Millisecond)
+				wait.Until(t, "the load goes on", func() bool { return count.Load() > from+50 })
 			}
 			for range 2 {
 				progress()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -60,10 +61,10 @@ func (c *collected) awaitRefusal(at client.Timestamp, key, want string) {
 	c.t.Helper()
 	var got string
 	var err error
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "the old version is gone", func() bool {
 		got, err = c.readAt(at, key)
 		return err != nil || got != want
-	}, time.Minute, 5*time.Millisecond)
+	})
 	require.ErrorIs(c.t, err, client.ErrTooOld, "read %q", got)
 }
 
@@ -209,7 +210,7 @@ func TestGCGoesOnAfterLocksThatCannotBeEnded(t *testing.T) {
 	store, region := c.leaderOf("a")
 	keys := [][]byte{[]byte("a"), []byte("b"), []byte("c")}
 	var start, commit uint64
-	require.Eventually(t, func() bool { // a new cluster may be busy until it has raised its level
+	wait.Until(t, "the prewrite succeeds", func() bool { // a new cluster may be busy until it has raised its level
 		now, _ := c.Client().Now(ctx) // the store rejects a start of 0
 		prewritten, _ := store.KvPrewrite(ctx, &kvrpcpb.PrewriteRequest{
 			Context: region, Mutations: []*kvrpcpb.Mutation{{Key: keys[0]}, {Key: keys[1]}, {Key: keys[2]}},
@@ -217,7 +218,7 @@ func TestGCGoesOnAfterLocksThatCannotBeEnded(t *testing.T) {
 		})
 		start, commit = uint64(now), prewritten.GetMinCommitTs()
 		return commit != 0
-	}, time.Minute, 5*time.Millisecond)
+	})
 	_, err := store.KvCommit(ctx, &kvrpcpb.CommitRequest{Context: region, Keys: keys[1:2], StartVersion: start, CommitVersion: commit})
 	require.NoError(t, err)
 	_, err = store.KvBatchRollback(ctx, &kvrpcpb.BatchRollbackRequest{Context: region, Keys: keys[2:], StartVersion: start})
@@ -296,7 +297,7 @@ func TestCollectionLeavesCleanRegionsAsleep(t *testing.T) {
 		for i := range byte(regions) { // a new key leaves no garbage, but makes the leader look
 			require.NoError(t, c.Client().Update(t.Context(), func(tx *client.Tx) error { return tx.Put([]byte{i, attempt}, []byte("v")) }))
 		}
-		require.Eventually(t, func() bool { awake, _, _ := look(); return awake == 0 }, time.Minute, 5*time.Millisecond)
+		wait.Until(t, "all regions hibernate", func() bool { awake, _, _ := look(); return awake == 0 })
 		_, before, earlier := look()
 		c.Advance(4 * time.Hour)
 		c.RunGC()

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -24,7 +25,7 @@ func sendTo[A interface{ GetRegionError() *errorpb.Error }](c *collected, key []
 	s, err := scheduler.New(ctx, []string{c.Endpoint()}, scheduler.Options{})
 	require.NoError(c.t, err)
 	defer s.Close()
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "the key's leader is known", func() bool {
 		r, err := s.GetRegion(ctx, mvcc.EncodeKey(key))
 		if err != nil || r.Leader == nil {
 			return false
@@ -40,7 +41,7 @@ func sendTo[A interface{ GetRegionError() *errorpb.Error }](c *collected, key []
 		defer func() { _ = conn.Close() }()
 		answer, err = call(tikvpb.NewTikvClient(conn), &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader})
 		return err == nil && answer.GetRegionError() == nil
-	}, time.Minute, 5*time.Millisecond)
+	})
 	return answer
 }
 

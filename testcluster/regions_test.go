@@ -3,11 +3,11 @@ package testcluster_test
 import (
 	"bytes"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -48,11 +48,11 @@ func TestSplitAndLeader(t *testing.T) {
 
 			for i, k := range []string{"l", "m", "t"} {
 				store := testcluster.Member(i + 1)
-				require.EventuallyWithT(t, func(check *assert.CollectT) {
+				wait.Passes(t, func(check *assert.CollectT) {
 					// Its outcome shows in the leader.
 					_, _, _ = adminOf(t, c).AddOperator(t.Context(), admin.OperatorRequest{Name: "transfer-leader", Region: regions[i].Meta.Id, ToStore: uint64(store)})
 					assert.Equal(check, store, c.Leader([]byte(k)))
-				}, patience, 10*time.Millisecond)
+				})
 				tc.put(t, c, []byte(k), k)
 			}
 		})
@@ -78,11 +78,11 @@ func TestSnapshotsWorkInMemory(t *testing.T) {
 		{Name: "transfer-peer", Region: r.Meta.Id, FromStore: 3, ToStore: fourth},
 		{Name: "transfer-leader", Region: r.Meta.Id, ToStore: fourth},
 	} {
-		require.EventuallyWithT(t, func(check *assert.CollectT) {
+		wait.Passes(t, func(check *assert.CollectT) {
 			_, _, err := operators.AddOperator(t.Context(), request)
 			assert.NoError(check, err)
-		}, patience, 10*time.Millisecond)
+		})
 	}
-	require.Eventually(t, func() bool { return c.Leader(key) == 4 }, patience, 10*time.Millisecond)
+	wait.Until(t, "store 4 leads", func() bool { return c.Leader(key) == 4 })
 	require.Equal(t, "v", raw.get(t, c, key))
 }

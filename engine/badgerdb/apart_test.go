@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // Whoever reads keeps the old values, however many new ones are written, and no longer.
@@ -47,7 +47,7 @@ func TestOldValuesStayForWhoReadsThem(t *testing.T) {
 	require.Zero(t, removed())
 	view.Close()
 	put(t, e, "another", "view") // the last one is kept until then
-	require.Eventually(t, func() bool { return removed() > 0 }, time.Minute, time.Millisecond)
+	wait.Until(t, "a value file is removed", func() bool { return removed() > 0 })
 }
 
 func TestDamagedValueFilesAreNoticed(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 func TestDeletedValuesGiveTheirSpaceBack(t *testing.T) {
@@ -29,7 +30,7 @@ func TestDeletedValuesGiveTheirSpaceBack(t *testing.T) {
 	defer func() { require.NoError(t, e.Close()) }()
 	_, err := e.DeleteRange(engine.Raw, nil, nil)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return e.Stats().DiskBytes < 5<<20 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the disk use has shrunk", func() bool { return e.Stats().DiskBytes < 5<<20 })
 }
 
 // Files that stay a quarter full for ever are given up, too.
@@ -45,7 +46,7 @@ func TestGarbageIsBounded(t *testing.T) {
 		}
 	}
 	bound := uint64(rows*len(value)*5/2 + 4<<20)
-	require.Eventually(t, func() bool { return e.Stats().DiskBytes < bound }, time.Minute, time.Millisecond)
+	wait.Until(t, "the disk use has shrunk", func() bool { return e.Stats().DiskBytes < bound })
 }
 
 func TestUseIsKnownAfterAStart(t *testing.T) {
@@ -65,7 +66,7 @@ func TestUseIsKnownAfterAStart(t *testing.T) {
 	e = open(t, dir, small)
 	defer func() { require.NoError(t, e.Close()) }()
 	used = e.(*badgerdb.Engine).UsedBytes
-	require.Eventually(t, func() bool { return used() == want }, time.Minute, time.Millisecond)
+	wait.Until(t, "the disk use is as expected", func() bool { return used() == want })
 }
 
 // Of many rows only some are followed.
@@ -96,7 +97,7 @@ func TestUseIsLearntAgain(t *testing.T) {
 	used, removed := e.(*badgerdb.Engine).UsedBytes, e.(*badgerdb.Engine).ValueFilesRemoved
 	want := used()
 	e.(*badgerdb.Engine).FollowFew()
-	require.Eventually(t, func() bool { return used() == want || removed() > 10 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the collector has finished, or removes too many files", func() bool { return used() == want || removed() > 10 })
 	require.Zero(t, removed(), "values were moved that are in use")
 }
 
@@ -147,7 +148,7 @@ func TestCrowdedDiskGetsSpaceBack(t *testing.T) {
 	require.NoError(t, e.Close())
 	e = open(t, dir, small.WithValues(crowded{vfs.Default}))
 	defer func() { require.NoError(t, e.Close()) }()
-	require.Eventually(t, func() bool { return e.Stats().DiskBytes < 24<<20 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the disk use has shrunk", func() bool { return e.Stats().DiskBytes < 24<<20 })
 	require.Equal(t, want, contents(t, e))
 }
 
@@ -168,7 +169,7 @@ func TestAValueFileStaysUntilTheMoveOfItsValuesIsDurable(t *testing.T) {
 		}
 		want := contents(t, e)
 		require.NoError(t, e.Rotate())
-		require.Eventually(t, func() bool { return e.ObserveDurable() == e.LastSeq() }, time.Minute, time.Millisecond)
+		wait.Until(t, "all writes are durable", func() bool { return e.ObserveDurable() == e.LastSeq() })
 		require.NoError(t, round())
 		require.Greater(t, e.LastSeq(), e.DurableSeq(), "the values were moved")
 		require.NoError(t, round())
@@ -237,10 +238,10 @@ func TestValuesAreCollectedAgainAfterDamage(t *testing.T) {
 	for range 8 { // enough for a collection, and too little for a compaction
 		fill(t, e, "long", 40, 20_000)
 	}
-	require.Eventually(t, func() bool { return len(noticed) > 0 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the failure is noticed", func() bool { return len(noticed) > 0 })
 	require.Zero(t, e.(*badgerdb.Engine).ValueFilesRemoved())
 	flip()
-	require.Eventually(t, func() bool { return e.(*badgerdb.Engine).ValueFilesRemoved() > 0 }, time.Minute, time.Millisecond)
+	wait.Until(t, "a value file is removed", func() bool { return e.(*badgerdb.Engine).ValueFilesRemoved() > 0 })
 }
 
 // onWrite calls do at every write to a value file.
@@ -312,6 +313,6 @@ func TestAnIdleEngineDoesNotMoveTheSameValuesAgainAndAgain(t *testing.T) {
 	fill(t, e, "k", 10, 100_000)
 	rows := fill(t, e, "k", 10, 100_000)
 	e.FollowNone()
-	require.Eventually(t, e.CollectorHasRested, time.Minute, time.Millisecond)
+	wait.Until(t, "the collector has rested", e.CollectorHasRested)
 	require.Equal(t, rows, contents(t, e))
 }

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
@@ -16,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/enginetest"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // disk knows how much of each value file is durable.
@@ -120,7 +120,7 @@ func TestPowerCutsWhileValuesMove(t *testing.T) {
 			history = append(history, w)
 		}
 		if afterRemoval {
-			require.Eventually(t, removed, time.Minute, time.Millisecond, "cut %d: no value file is removed", cut)
+			wait.Until(t, fmt.Sprintf("cut %d: a value file is removed", cut), removed)
 		}
 		durable := e.DurableSeq()
 		next := filepath.Join(t.TempDir(), "next")

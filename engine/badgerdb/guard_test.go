@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // manyTables returns a closed directory with many tables on one level.
@@ -81,7 +82,7 @@ func TestTheScrubberFindsDamageThatNobodyReads(t *testing.T) {
 	fill(t, e, "key", 40, shortValue)
 	change(t, dir, e.Tables()[0].ID, "key00020", 0, 0x80)
 
-	require.Eventually(t, func() bool { return len(e.DamagedRanges()) > 0 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the damage is found", func() bool { return len(e.DamagedRanges()) > 0 })
 	damaged := e.DamagedRanges()[0]
 	require.Equal(t, engine.Raw, damaged.CF)
 	require.True(t, damaged.Contains([]byte("key00020")))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 func write(t testing.TB, e engine.Engine, b *engine.Batch) uint64 {
@@ -148,7 +149,7 @@ func TestOldVersionsAreDropped(t *testing.T) {
 		put(t, e, string(rune('a'+i%8)), value)
 	}
 	require.NoError(t, e.Flush(t.Context()))
-	require.Eventually(t, func() bool { return e.Stats().DiskBytes < 12<<20 }, time.Minute, time.Millisecond, "of 24 MB written, most is garbage")
+	wait.Until(t, "most of the 24 MB written are collected", func() bool { return e.Stats().DiskBytes < 12<<20 })
 }
 
 func TestReplacedPiecesAreDeleted(t *testing.T) {

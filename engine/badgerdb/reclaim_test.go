@@ -18,6 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // The reclaimer of an eager engine looks often, and that of a lazy one never.
@@ -84,7 +85,7 @@ func mostBytes(live map[string]string) (bytes uint64) {
 
 func requireShrinks(t *testing.T, e engine.Engine, live map[string]string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return e.Stats().DiskBytes < mostBytes(live) }, time.Minute, time.Millisecond)
+	wait.Until(t, "the space is reclaimed", func() bool { return e.Stats().DiskBytes < mostBytes(live) })
 	require.Equal(t, live, contents(t, e))
 }
 
@@ -131,7 +132,7 @@ func TestASmallDeletedRangeIsDropped(t *testing.T) {
 	settle(t, e)
 	before := e.Stats().DiskBytes
 	deletePrefix(t, e, "m", rows)
-	require.Eventually(t, func() bool { return e.Stats().DiskBytes < before-filledRows/5*shortValue }, time.Minute, time.Millisecond)
+	wait.Until(t, "the space is reclaimed", func() bool { return e.Stats().DiskBytes < before-filledRows/5*shortValue })
 	require.Equal(t, rows, contents(t, e))
 }
 
@@ -276,7 +277,7 @@ func TestAFullDiskDropsTablesAlthoughACompactionWaitsForRoom(t *testing.T) {
 		put(t, e, "b", "v")
 		require.NoError(t, e.Rotate())
 	}
-	require.Eventually(t, e.WaitsForRoom, time.Minute, time.Millisecond)
+	wait.Until(t, "the engine waits for room", e.WaitsForRoom)
 	require.NoError(t, e.Compact(t.Context()))
 	require.Less(t, tableBytes(dir), before/2)
 }
@@ -317,7 +318,7 @@ func TestOnlyTheFirstScansPassDeletedRows(t *testing.T) {
 		older := e.Snapshot()
 		put(t, e, "a", "first") // what the engine learns from now on does not hold for the older view
 		require.Greater(t, steps(t, older, reverse), 30)
-		require.Eventually(t, func() bool { return steps(t, e.Snapshot(), reverse) == 1 }, time.Minute, time.Millisecond)
+		wait.Until(t, "an iterator needs only one step", func() bool { return steps(t, e.Snapshot(), reverse) == 1 })
 		put(t, e, "m005000", "back")
 		require.Equal(t, map[string]string{"a": "first", "m005000": "back", "z": "last"}, contents(t, e))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // beginFlush starts a flush, and returns a function that waits for its result.
@@ -17,7 +18,7 @@ func beginFlush(ctx context.Context, t *testing.T, e *badgerdb.Engine) (result f
 	done := make(chan error, 1)
 	go func() { done <- e.Flush(ctx) }()
 	return func() error {
-		require.Eventually(t, func() bool { return len(done) > 0 }, time.Minute, time.Millisecond, "the flush hangs")
+		wait.Until(t, "the flush has ended", func() bool { return len(done) > 0 })
 		return <-done
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 const (
@@ -224,9 +225,9 @@ func TestDeletionsAreCompactedWithoutFurtherWrites(t *testing.T) {
 					h.restart(often)
 				}
 				rows := h.requireRows(h.Snapshot(), kept)
-				require.EventuallyWithT(t, func(e *assert.CollectT) {
+				wait.Passes(t, func(e *assert.CollectT) {
 					assert.Less(e, h.disk.used(), int64(2*rows*value+heapBytes/5+slack))
-				}, time.Minute, often)
+				})
 				h.requireRows(h.Snapshot(), kept)
 			})
 		})
@@ -375,7 +376,7 @@ func TestAnIdleEngineRewritesValueFilesOnceTheyAreOld(t *testing.T) {
 	h.memtables = 3 << 20 // the files must be three seconds old
 	h.restart(often)
 	h.keep(func(i int) bool { return i%10 == 0 })
-	require.Eventually(t, func() bool { return h.disk.used() < heapBytes/2 }, time.Minute, often)
+	wait.Until(t, "half of the space is free", func() bool { return h.disk.used() < heapBytes/2 })
 }
 
 // Rows return to ranges that were just found empty, while tables are dropped and value files are

@@ -3,11 +3,11 @@ package pebbledb_test
 import (
 	"io"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // newCompressibleHeap returns an empty heap, whose values will compress to a quarter.
@@ -66,7 +66,7 @@ func TestCompressedRowsLeaveTheDiskWhenDeleted(t *testing.T) {
 		before := h.disk.used()
 
 		kept := remove(h)
-		require.Eventually(t, func() bool { return h.disk.used() < before/2 }, time.Minute, often)
+		wait.Until(t, "half of the space is free", func() bool { return h.disk.used() < before/2 })
 		h.requireRows(h.Snapshot(), kept)
 	})
 }

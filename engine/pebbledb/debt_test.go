@@ -1,16 +1,17 @@
 package pebbledb_test
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // noTables is a disk on which no table is made until it is opened.
@@ -45,7 +46,7 @@ func TestDebtTellsOfAStallBeforeItComes(t *testing.T) {
 			debts <- e.Debt()
 		}
 	}()
-	require.Eventually(t, func() bool { return e.Stats().Stalls == 1 }, 10*time.Second, time.Millisecond)
+	wait.Until(t, "a write stalls", func() bool { return e.Stats().Stalls == 1 })
 	last := 0.0
 	for len(debts) > 0 {
 		debt := <-debts
@@ -78,11 +79,11 @@ func TestCompactionsScaleWithCoresAndFreeSpace(t *testing.T) {
 		e, err := pebbledb.OpenWithCores("db", pebbledb.Options{FS: disk}, c.cores)
 		require.NoError(t, err)
 
-		require.Eventually(t, func() bool {
+		wait.Until(t, fmt.Sprintf("the limit of compactions is that of %+v", c), func() bool {
 			put(t, e, "k", "v")
 			e.Debt()
 			return e.MostCompactions() == c.writing
-		}, 10*time.Second, time.Millisecond, "%+v", c)
+		})
 
 		e.Debt() // no write since the last poll
 		require.Equal(t, c.idle, e.MostCompactions(), "%+v", c)

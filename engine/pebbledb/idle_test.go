@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // layered returns a heap with so many layers in level 0, which pebble itself leaves there.
@@ -71,5 +72,5 @@ func TestIdleEngineEmptiesLevel0(t *testing.T) {
 func TestIdleEngineNeedsNoCall(t *testing.T) {
 	h := layered(t, 4)
 	h.restartWithUsualLevels(often)
-	require.Eventually(t, func() bool { return h.Layers() == 0 }, time.Minute, often)
+	wait.Until(t, "the layers are compacted", func() bool { return h.Layers() == 0 })
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // newWideHeap returns a heap whose rows lie in tables of the usual size, in the last level.
@@ -54,7 +55,7 @@ func TestWritesGoOnWhileLevel0CannotBeCompacted(t *testing.T) {
 		}
 		h.addLayer()
 	}()
-	require.Eventually(t, func() bool { return isClosed(done) || h.Stats().Stalls > 0 }, time.Minute, often)
+	wait.Until(t, "the writes end or stall", func() bool { return isClosed(done) || h.Stats().Stalls > 0 })
 	stalls := h.Stats().Stalls
 	h.disk.leave(1 << 40)
 	<-done
@@ -97,7 +98,7 @@ func TestWritesWaitForLevel0WhileTheDiskHasRoom(t *testing.T) {
 			e.Debt()
 		}
 	}()
-	require.Eventually(t, func() bool { return isClosed(done) || e.Stats().Stalls > 0 }, time.Minute, often)
+	wait.Until(t, "the writes end or stall", func() bool { return isClosed(done) || e.Stats().Stalls > 0 })
 	stalledAt := layers.Load()
 	close(resume)
 	<-done
@@ -113,7 +114,7 @@ func TestDeletingEverythingFreesTheDiskUnderAPausedCompaction(t *testing.T) {
 	for range 40 {
 		h.addLayer()
 	}
-	require.Eventually(t, h.Paused, time.Minute, often)
+	wait.Until(t, "compactions are paused", h.Paused)
 	h.disk.leave(200 << 10)
 	_, err := h.DeleteRange(engine.Raw, nil, nil)
 	require.NoError(t, err)
@@ -134,14 +135,16 @@ func TestAnEarlierCompactionDoesNotFailThatOfDeletedRows(t *testing.T) {
 	for range 20 { // enough for one compaction, and too few for a second
 		h.addLayer()
 	}
-	require.Eventually(t, func() bool { return isClosed(began) }, time.Minute, often)
+	wait.Until(t, "a compaction has begun", func() bool { return isClosed(began) })
 	h.disk.leave(200 << 10)
 	_, err := h.DeleteRange(engine.Raw, nil, nil)
 	assert.NoError(t, err)
 	compacted := make(chan error, 1)
 	go func() { compacted <- h.Compact(t.Context()) }()
-	assert.Eventually(t, h.Watched, time.Minute, often)
-	close(resume)
+	func() {
+		defer close(resume) // also after a failure, or the engine could not close
+		wait.Until(t, "the compaction is watched", h.Watched)
+	}()
 	require.NoError(t, <-compacted)
 	require.Less(t, h.disk.used(), int64(slack))
 }
@@ -174,7 +177,7 @@ func TestACompactionThatDidNotFitWaitsForMoreRoom(t *testing.T) {
 	for range 30 {
 		require.NoError(t, look())
 	}
-	require.Eventually(t, func() bool { return h.disk.used() < heapBytes*3/4 }, time.Minute, often)
+	wait.Until(t, "a quarter of the space is free", func() bool { return h.disk.used() < heapBytes*3/4 })
 }
 
 func TestAFlushThatTakesTheRoomStopsRewritesOfValueFiles(t *testing.T) {
@@ -197,6 +200,6 @@ func TestTablesThatWereCutAreRewrittenOnADiskWithRoom(t *testing.T) {
 		require.NoError(t, h.Cut(engine.Raw, rowKey(i+1), rowKey(i+10)))
 	}
 	h.restart(often)
-	require.Eventually(t, func() bool { return h.disk.used() < heapBytes/2 }, time.Minute, often)
+	wait.Until(t, "half of the space is free", func() bool { return h.disk.used() < heapBytes/2 })
 	h.requireRows(h.Snapshot(), func(i int) bool { return i%10 == 0 })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // BenchmarkTuning compares settings of pebble. An iteration writes a mebibyte of JSON, so
@@ -80,7 +81,7 @@ func BenchmarkReclaim(b *testing.B) {
 	}
 
 	began := time.Now()
-	require.Eventually(b, func() bool { return e.Stats().DiskBytes < before/3 }, 3*time.Minute, time.Second)
+	wait.Until(b, "two thirds of the space are free", func() bool { return e.Stats().DiskBytes < before/3 })
 	b.ReportMetric(time.Since(began).Seconds(), "reclaim-s")
 	require.NoError(b, e.Close())
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/client/driver"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -41,7 +42,7 @@ func holdLocks(t *testing.T, cluster *testcluster.Cluster, keys ...string) (star
 	}
 	ctx, abort := context.WithCancel(t.Context())
 	go func() { _ = tx.Commit(context.WithValue(ctx, noCommitTime{}, true)) }() // ends with ctx
-	require.Eventually(t, func() bool {
+	wait.Until(t, "all keys are locked", func() bool {
 		held := 0
 		for l, err := range cluster.Client().Locks(ctx, nil, nil, tx.StartTS()) {
 			if err == nil && l.Start == tx.StartTS() {
@@ -49,7 +50,7 @@ func holdLocks(t *testing.T, cluster *testcluster.Cluster, keys ...string) (star
 			}
 		}
 		return held == len(keys)
-	}, time.Minute, 5*time.Millisecond)
+	})
 	return tx.StartTS(), abort
 }
 
@@ -113,11 +114,11 @@ func TestHistoryShowsEveryRecordAndChangesNothing(t *testing.T) {
 
 	abort()
 	var h client.History
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the lock is gone", func() bool {
 		var err error
 		h, err = c.History(t.Context(), key)
 		return err == nil && h.Lock == nil
-	}, time.Minute, 5*time.Millisecond)
+	})
 	require.Equal(t, append([]client.Record{{Effect: client.EffectRollback, Start: start}}, want...), h.Records)
 
 	h, err := c.History(t.Context(), []byte("never written"))

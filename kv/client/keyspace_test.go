@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/testcluster"
@@ -265,12 +267,12 @@ func TestTheWatchInAKeyspace(t *testing.T) {
 		}
 		return 0
 	}
-	before, cut := cached(), byte(0xff)
-	require.Eventually(t, func() bool { // the first splits come before the watch has begun
+	before, cut := cached(), uint16(0xffff)
+	wait.Until(t, "the client has learned of a split", func() bool { // the first splits come before the watch has begun
 		cut--
-		cluster.SplitTxn(append(slices.Clip(prefix), cut))
+		cluster.SplitTxn(binary.BigEndian.AppendUint16(slices.Clip(prefix), cut))
 		return cached() > before
-	}, time.Minute, 300*time.Millisecond)
+	})
 	got, err := c.Scan(ctx, client.Scan{})
 	require.NoError(t, err)
 	require.Equal(t, edges, got)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -61,7 +61,7 @@ func TestTheWatchKeepsTheCacheCurrent(t *testing.T) {
 	}
 	await := func(done func() bool) {
 		t.Helper()
-		require.Eventually(t, done, time.Minute, time.Millisecond)
+		wait.Until(t, "the cache is as expected", done)
 	}
 	require.NoError(t, pd.PutStore(ctx, &metapb.Store{Id: 1, Address: "elsewhere:1"}))
 	await(func() bool { return address(c) == "elsewhere:1" })

@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -28,7 +29,7 @@ func TestStoresLearnAddressesByTheWatch(t *testing.T) {
 		defer l.Close()
 		addr = l.Addr().String()
 		require.NoError(t, pd.PutStore(t.Context(), &metapb.Store{Id: id, Address: addr}))
-		require.Eventually(t, func() bool { return c.nodes[0].addresses.Of(id) == addr }, patience, time.Millisecond)
+		wait.Until(t, "the store knows the address", func() bool { return c.nodes[0].addresses.Of(id) == addr })
 	}
 	c.closeScheduler()
 	resolved, err := c.nodes[0].resolve(t.Context(), id)

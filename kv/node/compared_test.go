@@ -4,13 +4,13 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/eraftpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/raft_serverpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
@@ -55,11 +55,11 @@ func TestAStoreSuppliesNoReplicaUntilItHasRegistered(t *testing.T) {
 		return len(n.Store().Status().Snapshots.Files) > 0
 	}
 	stranded := int64(10 * config.RaftStore.ElectionTicksMax)
-	require.Eventually(t, func() bool { return supplies() || ticks.Load() > stranded }, patience, time.Millisecond)
+	wait.Until(t, "the store supplies its settings, or has had time to", func() bool { return supplies() || ticks.Load() > stranded })
 	require.False(t, supplies())
 
 	c.startScheduler()
-	require.Eventually(t, supplies, patience, time.Millisecond)
+	wait.Until(t, "the store supplies its settings", supplies)
 }
 
 // missingReplica returns the response of a store without a replica to a candidate.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -41,9 +42,9 @@ func TestExpiredValuesLeaveEveryReplica(t *testing.T) {
 	for key, ttl := range map[string]time.Duration{"brief": time.Second, "forever": 0, "long": time.Hour} {
 		require.NoError(t, k.PutTTL(t.Context(), []byte(key), []byte("v"), ttl))
 	}
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the expired keys are gone", func() bool {
 		return fmt.Sprint(c.rawKeys()) == "[[forever long] [forever long] [forever long]]"
-	}, patience, 5*time.Millisecond)
+	})
 	for _, config := range c.configs {
 		require.True(t, marked(t, config.Storage.DataDir))
 	}
@@ -55,7 +56,7 @@ func TestExpiredValueThatCameInASnapshot(t *testing.T) {
 	c.awaitReady()
 	require.NoError(t, c.client().PutTTL(t.Context(), []byte("brief"), []byte("v"), time.Second))
 	for _, n := range c.nodes {
-		require.Eventually(t, n.needs(feature.GarbageCollection), patience, time.Millisecond)
+		wait.Until(t, "the level is in force", n.needs(feature.GarbageCollection))
 	}
 	config := newConfig(t, c.server.Addr())
 	config.GC.Poll = quantity.Duration(20 * time.Millisecond) // the others look much later
@@ -65,12 +66,12 @@ func TestExpiredValueThatCameInASnapshot(t *testing.T) {
 
 	operators, region := admin.NewClient("http://"+c.server.Addr(), http.DefaultClient.Do), c.nodes[0].Store().Regions()[0].Id
 	order := func(r admin.OperatorRequest) {
-		require.Eventually(t, func() bool {
+		wait.Until(t, r.Name, func() bool {
 			_, _, err := operators.AddOperator(t.Context(), r)
 			return err == nil
-		}, patience, 20*time.Millisecond, r.Name)
+		})
 	}
 	order(admin.OperatorRequest{Name: "transfer-peer", Region: region, FromStore: c.nodes[0].StoreID(), ToStore: fresh.StoreID()})
 	order(admin.OperatorRequest{Name: "transfer-leader", Region: region, ToStore: fresh.StoreID()})
-	require.Eventually(t, func() bool { return fmt.Sprint(c.rawKeys()[1:]) == "[[] [] []]" }, patience, 5*time.Millisecond)
+	wait.Until(t, "the expired keys are gone", func() bool { return fmt.Sprint(c.rawKeys()[1:]) == "[[] [] []]" })
 }

@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -35,7 +35,7 @@ func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
 	}
 
 	c.startSome(2) // the third store is down
-	require.Eventually(t, c.nodes[0].needs(feature.AsyncCommit), patience, time.Millisecond)
+	wait.Until(t, "the level is in force", c.nodes[0].needs(feature.AsyncCommit))
 	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("2")))
 	require.True(t, marked(t, c.configs[0].Storage.DataDir))
 	require.True(t, marked(t, c.configs[1].Storage.DataDir), "it has heard from the first store")
@@ -47,13 +47,13 @@ func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
 	c.closeScheduler()
 	c.startStores()
 	require.True(t, c.nodes[0].level.Has(feature.AsyncCommit))
-	require.Eventually(t, c.nodes[2].has(feature.AsyncCommit), patience, time.Millisecond)
+	wait.Until(t, "the third store has the level", c.nodes[2].has(feature.AsyncCommit))
 	require.True(t, marked(t, c.configs[2].Storage.DataDir))
 
 	// A replacement scheduler learns the level, and tells a new store.
 	c.scheduler.DataDir += "-new"
 	c.startScheduler()
-	require.Eventually(t, c.nodes[0].registered.Load, patience, time.Millisecond)
+	wait.Until(t, "the store has registered", c.nodes[0].registered.Load)
 	config := newConfig(t, c.server.Addr())
 	fresh, err := Start(t.Context(), Options{Config: config})
 	require.NoError(t, err)
@@ -68,10 +68,10 @@ func TestFirstPessimisticLockRaisesTheLevel(t *testing.T) {
 	lock := &kvrpcpb.PessimisticLockRequest{
 		StartVersion: 1, ForUpdateTs: 1, PrimaryLock: key, Mutations: []*kvrpcpb.Mutation{{Op: kvrpcpb.Op_PessimisticLock, Key: key}},
 	}
-	require.Eventually(t, func() bool { // the request names no region, which is checked after the level
+	wait.Until(t, "the level admits the lock", func() bool { // the request names no region, which is checked after the level
 		response, err := c.nodes[0].server.KvPessimisticLock(t.Context(), lock)
 		return err == nil && response.RegionError.GetRegionNotFound() != nil
-	}, patience, time.Millisecond)
+	})
 	text, err := os.ReadFile(filepath.Join(c.configs[0].Storage.DataDir, identFile))
 	require.NoError(t, err)
 	require.Contains(t, string(text), "flotilla store, format 4\n")
@@ -80,10 +80,10 @@ func TestFirstPessimisticLockRaisesTheLevel(t *testing.T) {
 // since returns the time from which a store lets watches continue.
 func (c *cluster) since(store int) (since uint64) {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "the store serves feeds", func() bool {
 		since, _ = c.nodes[store].feedsSince(c.t.Context()) // 0 after an error
 		return since != 0
-	}, patience, 10*time.Millisecond)
+	})
 	return since
 }
 
@@ -127,7 +127,7 @@ func undecidedNode(t *testing.T) (*Node, *fakeScheduler) {
 
 func TestKindAndLevelKeepEachOther(t *testing.T) {
 	n, s := undecidedNode(t)
-	require.Eventually(t, n.needs(feature.AsyncCommit), patience, time.Millisecond)
+	wait.Until(t, "the level is in force", n.needs(feature.AsyncCommit))
 	s.kind = kind.Transactional
 	require.ErrorAs(t, n.kind.AdmitSplit(t.Context(), [][]byte{[]byte("raw")}), new(*request.WrongKind))
 	text, err := os.ReadFile(n.dir.Join(identFile))

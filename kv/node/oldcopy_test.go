@@ -17,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/datadir"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // saveDisk copies the directory of a store that is closed; the answer puts it back.
@@ -61,12 +62,12 @@ func (c *cluster) outOfService() (stores []int) {
 
 func (c *cluster) awaitReplaced() {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "the old replica is replaced", func() bool {
 		return len(c.outOfService()) == 0 && !slices.ContainsFunc(c.nodes, func(n *Node) bool {
 			regions := n.Store().Regions()
 			return len(regions) != 1 || len(regions[0].Peers) != 3
 		})
-	}, patience, 20*time.Millisecond, "the old replica is replaced")
+	})
 }
 
 // Healthy stores are trusted by a scheduler that was set back itself, and knows less of them
@@ -207,7 +208,7 @@ func TestOlderDisksAreAccepted(t *testing.T) {
 		return answer.Stage
 	}
 	require.Empty(t, ask(`{"stores":[]}`), "that may be a slip")
-	require.Eventually(t, func() bool { return ask(`{"stores":[],"old_copies":true}`) != "" }, patience, 50*time.Millisecond)
+	wait.Until(t, "the request gets a response", func() bool { return ask(`{"stores":[],"old_copies":true}`) != "" })
 	c.awaitReplaced()
 	c.write(&kept)
 	require.Greater(t, c.since(0), since, "watches must learn of the loss")

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	kv "github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -132,7 +133,7 @@ func (c *cluster) closeStores() {
 func (c *cluster) awaitReady() {
 	c.t.Helper()
 	for _, n := range c.nodes {
-		require.Eventually(c.t, n.Ready, patience, 5*time.Millisecond, "store %d", n.StoreID())
+		wait.Until(c.t, fmt.Sprintf("store %d is ready", n.StoreID()), n.Ready)
 	}
 }
 
@@ -241,7 +242,7 @@ func TestStoresExchangeAddresses(t *testing.T) {
 	c.configs[0].Server.Addr, c.configs[1].Server.Addr = c.configs[1].Server.Addr, c.configs[2].Server.Addr
 	c.startSome(2)
 	require.NoError(t, k.Put(t.Context(), []byte("k"), []byte("3")))
-	require.Eventually(t, c.nodes[0].Ready, patience, 5*time.Millisecond)
+	wait.Until(t, "the store is ready", c.nodes[0].Ready)
 }
 
 // A copy of a store's directory is started beside the original, which goes on.

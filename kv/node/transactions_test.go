@@ -4,11 +4,11 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/txn"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -30,10 +30,10 @@ func TestTransactionalStoresTellHowFarTimestampsGo(t *testing.T) {
 		n.registered.Store(true)
 		var notes sync.WaitGroup
 		notes.Go(n.noteTimestamps)
-		require.Eventually(t, func() bool {
+		wait.Until(t, "the directory has the bound of timestamps", func() bool {
 			bound, err := n.dir.timestamp()
 			return err == nil && bound == want
-		}, 10*time.Second, time.Millisecond)
+		})
 		cancel()
 		notes.Wait()
 		require.NoError(t, n.register(t.Context(), &metapb.Store{Id: 1, Address: "here:1"}))

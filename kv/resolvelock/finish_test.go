@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -63,12 +64,12 @@ func (c *cluster) now() uint64 {
 
 // send repeats a request to the region of a key until it succeeds.
 func (c *cluster) send(key string, request func(*assert.CollectT, *kvrpcpb.Context)) {
-	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
+	wait.Passes(c.t, func(t *assert.CollectT) {
 		r, err := c.scheduler.GetRegion(c.t.Context(), mvcc.EncodeKey([]byte(key)))
 		require.NoError(t, err)
 		require.NotNil(t, r)
 		request(t, &kvrpcpb.Context{RegionId: r.Meta.Id, RegionEpoch: r.Meta.RegionEpoch, Peer: r.Leader})
-	}, time.Minute, time.Millisecond)
+	})
 }
 
 // prewrite locks two keys for ten minutes, and returns a function that commits one of them.

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -61,10 +61,10 @@ func TestADeletionDoesNotReviveARolledBackTransaction(t *testing.T) {
 	c := start(t)
 	request := kvrpcpb.PrewriteRequest{StartVersion: c.now(), LockTtl: 1, PrimaryLock: []byte("b5")}
 	require.Empty(t, c.tryPrewrite(request, "a"))
-	require.Eventually(t, func() bool { // a reader rolls back both keys
+	wait.Until(t, "a read succeeds", func() bool { // a reader rolls back both keys
 		_, _, err := c.Client().Txn().Get(t.Context(), []byte("a"))
 		return err == nil
-	}, time.Minute, time.Millisecond)
+	})
 
 	require.NoError(t, c.destroy(t.Context(), "b", "c"))
 	c.SplitTxn([]byte("b3"))

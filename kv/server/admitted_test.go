@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/server"
 )
 
@@ -27,7 +28,7 @@ func TestReadsGoOnWhileSmallWritesWait(t *testing.T) {
 	for range 16 {
 		l.send(puts(1, 124<<10-frame.Size())...) // 64 KiB in all
 	}
-	require.Eventually(t, func() bool { return r.server.RequestBytes() == 1<<20 }, patience, time.Millisecond)
+	wait.Until(t, "the request is counted", func() bool { return r.server.RequestBytes() == 1<<20 })
 	require.True(t, r.open(t).call(getCmd("x")).GetRawGet().NotFound)
 }
 
@@ -55,7 +56,7 @@ func TestRefusalsDoNotWaitForOtherClients(t *testing.T) {
 	for range 10 {
 		deaf.send(getCmd("k"))
 	}
-	require.Eventually(t, func() bool { return room.Bytes() > 9*500<<10 && r.server.RequestBytes() > 1<<19 }, patience, time.Millisecond)
+	wait.Until(t, "the responses and the request are counted", func() bool { return room.Bytes() > 9*500<<10 && r.server.RequestBytes() > 1<<19 })
 	deaf.send(puts(1, 700<<10)...)
 	for range 10 {
 		require.NotNil(t, l.call(puts(1, 700<<10)[0]).GetRawPut().RegionError.GetServerIsBusy())
@@ -73,13 +74,13 @@ func TestUnaryCallsWaitForRoom(t *testing.T) {
 		o.Limits = server.Limits{RequestBytes: 1 << 20, Patience: patience}
 	})
 	r.open(t).send(puts(1, 1<<20-100)...)
-	require.Eventually(t, func() bool { return r.server.RequestBytes() > 1<<19 }, patience, time.Millisecond)
+	wait.Until(t, "the request is counted", func() bool { return r.server.RequestBytes() > 1<<19 })
 	answered := make(chan *kvrpcpb.RawPutResponse, 1)
 	go func() {
 		response, _ := r.RawPut(t.Context(), &kvrpcpb.RawPutRequest{Context: kctx(), Key: []byte("k"), Value: make([]byte, 100<<10)})
 		answered <- response
 	}()
-	require.Eventually(t, func() bool { return r.server.RequestBytes() > 1<<20 || len(answered) > 0 }, patience, time.Millisecond)
+	wait.Until(t, "the second request is counted or has ended", func() bool { return r.server.RequestBytes() > 1<<20 || len(answered) > 0 })
 	close(slow)
 	response := <-answered
 	require.NotNil(t, response)

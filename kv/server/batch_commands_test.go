@@ -158,7 +158,7 @@ func TestEveryKindIsAnswered(t *testing.T) {
 	l.call(emptyCmd(2, 0))         // and is in service now
 	drained := make(chan error, 1)
 	go func() { drained <- r.server.Drain(t.Context()) }()
-	require.Eventually(t, func() bool { return healthOf(t, r) == "NOT_SERVING" }, patience, time.Millisecond)
+	wait.Until(t, "the server reports that it stops", func() bool { return healthOf(t, r) == "NOT_SERVING" })
 	check(true)
 	cancel()
 	require.NoError(t, <-drained)
@@ -413,7 +413,7 @@ func TestStoppingStoreAnswersAndEnds(t *testing.T) {
 
 	drained := make(chan error, 1)
 	go func() { drained <- r.server.Drain(t.Context()) }()
-	require.Eventually(t, func() bool { return healthOf(t, r) == "NOT_SERVING" }, patience, time.Millisecond)
+	wait.Until(t, "the server reports that it stops", func() bool { return healthOf(t, r) == "NOT_SERVING" })
 	refused := l.call(putCmd("k", "w")).GetRawPut().RegionError
 	require.Contains(t, refused.Message, "stopping")
 	require.Nil(t, refused.ServerIsBusy)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
@@ -157,7 +156,7 @@ func TestALargeAnswerEndsItsFrameOnce(t *testing.T) {
 		_, err := r.RawGet(t.Context(), stuck)
 		answered <- err
 	}()
-	require.Eventually(t, b.waits.Load, patience, time.Millisecond)
+	wait.Until(t, "the backend waits", b.waits.Load)
 	drained := r.drain(t)
 	stillOpen(t, drained, "the drain")
 	close(b.release)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -169,7 +170,7 @@ func TestKeyspaceHidesItsLockWaits(t *testing.T) {
 		b.doors[user][0](t, new(kvrpcpb.GetLockWaitInfoRequest), &response)
 		return len(response.Entries)
 	}
-	require.Eventually(t, func() bool { return waits("reader") == 1 }, patience, time.Millisecond)
+	wait.Until(t, "the reader has waited once", func() bool { return waits("reader") == 1 })
 	require.Zero(t, waits("stranger")+waits("revoked"))
 }
 

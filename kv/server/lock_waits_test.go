@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/internal/lockwait"
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
@@ -73,10 +74,10 @@ func releaseCmd(start uint64, key string) *tikvpb.BatchCommandsRequest_Request {
 // awaitWaiters returns the store's waits when there are n.
 func (r *rig) awaitWaiters(t *testing.T, n int) (info *kvrpcpb.GetLockWaitInfoResponse) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the expected number of requests wait", func() bool {
 		info, _ = r.GetLockWaitInfo(t.Context(), new(kvrpcpb.GetLockWaitInfoRequest))
 		return info != nil && len(info.Entries) == n
-	}, patience, time.Millisecond)
+	})
 	return info
 }
 
@@ -169,7 +170,7 @@ func TestWaitersTakeNoRoomFromOtherRequests(t *testing.T) {
 	for i := range onStream {
 		l.send(waitingLockCmd(waitingLock(ms(uint64(2+i)), "k")))
 		r.awaitWaiters(t, i+1)
-		require.Eventually(t, func() bool { return r.server.RequestBytes() == 0 }, patience, time.Millisecond)
+		wait.Until(t, "the request's memory is released", func() bool { return r.server.RequestBytes() == 0 })
 	}
 	unary := make(chan error)
 	go func() {
@@ -177,14 +178,14 @@ func TestWaitersTakeNoRoomFromOtherRequests(t *testing.T) {
 		unary <- err
 	}()
 	r.awaitWaiters(t, onStream+1)
-	require.Eventually(t, func() bool { return r.server.RequestBytes() == 0 }, patience, time.Millisecond)
+	wait.Until(t, "the request's memory is released", func() bool { return r.server.RequestBytes() == 0 })
 	for i := range uint64(onStream) {
 		l.send(releaseCmd(ms(1+i), "k"))
 		require.Empty(t, l.collect(2)[1+i].GetPessimisticLock().Errors)
 	}
 	l.call(releaseCmd(ms(1+onStream), "k"))
 	require.NoError(t, <-unary)
-	require.Eventually(t, func() bool { return r.server.RequestBytes() == 0 }, patience, time.Millisecond)
+	wait.Until(t, "the request's memory is released", func() bool { return r.server.RequestBytes() == 0 })
 }
 
 func TestWaitersDoNotHoldUpAStoreThatStops(t *testing.T) {
@@ -228,10 +229,10 @@ func TestAWaitForALockIsAPhaseOfItsOwn(t *testing.T) {
 	r.mustLock(t, ms(1), "k")
 	req := waitingLock(ms(2), "k")
 	req.WaitTimeout = 200
-	require.Eventually(t, func() bool { // on a slow machine the time may be over before the request waits
+	wait.Until(t, "a slow request shows its wait for the lock", func() bool { // on a slow machine the time may be over before the request waits
 		r.open(t).call(waitingLockCmd(req))
 		return slices.ContainsFunc(r.recorded(), func(s *inspectpb.SlowRequest) bool { return s.PhaseNanos[phase.Lock] > int64(100*time.Millisecond) })
-	}, patience, time.Millisecond)
+	})
 }
 
 func TestATimeoutSaysHowLongTheHolderHasBeenThere(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/server"
 )
 
@@ -65,7 +66,7 @@ func TestLargeFrameIsServedInParts(t *testing.T) {
 		require.Nil(t, got[first+i].GetRawPut().RegionError)
 	}
 	require.LessOrEqual(t, most.Load(), int32(8))
-	require.Eventually(t, func() bool { return r.server.RequestBytes() == 0 }, patience, time.Millisecond)
+	wait.Until(t, "the requests' memory is released", func() bool { return r.server.RequestBytes() == 0 })
 }
 
 // What finds no room for too long is answered, and so is the rest of its frame at once.
@@ -142,7 +143,7 @@ func TestDecompressorsAreClosed(t *testing.T) {
 	require.NoError(t, err)
 	l := &lane{Tikv_BatchCommandsClient: stream, t: t, next: 1}
 	l.collectAll(puts(3, 10)...)
-	require.Eventually(t, func() bool { return p.reading.Load() == 0 }, patience, time.Millisecond)
+	wait.Until(t, "no read is in progress", func() bool { return p.reading.Load() == 0 })
 }
 
 // A client that goes away within a frame leaves nothing in service.
@@ -160,10 +161,10 @@ func TestLargeFrameIsCutShort(t *testing.T) {
 	go func() {
 		_ = stream.Send(&tikvpb.BatchCommandsRequest{Requests: puts(30, 1<<20), RequestIds: make([]uint64, 30)})
 	}()
-	require.Eventually(t, func() bool { return r.server.RequestBytes() > 3<<20 }, patience, time.Millisecond)
+	wait.Until(t, "the requests are counted", func() bool { return r.server.RequestBytes() > 3<<20 })
 	cancel()
 	close(slow)
-	require.Eventually(t, func() bool { return r.server.RequestBytes() == 0 }, patience, time.Millisecond)
+	wait.Until(t, "the requests' memory is released", func() bool { return r.server.RequestBytes() == 0 })
 }
 
 func TestMessageAboveTheLimitIsRefused(t *testing.T) {

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend/local"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -91,11 +91,11 @@ func TestLargeAnswersForClientGo(t *testing.T) {
 		clientGo := kctx()
 		clientGo.MaxExecutionDurationMs = 60_000
 		scan := func(c *kvrpcpb.Context, limit uint32) (got *kvrpcpb.ScanResponse) {
-			require.Eventually(t, func() bool { // gRPC may not have released the previous answer
+			wait.Until(t, "the scan is admitted", func() bool { // gRPC may not have released the previous answer
 				got = new(kvrpcpb.ScanResponse)
 				call(t, &kvrpcpb.ScanRequest{Context: c, Version: ms(3), Limit: limit}, got)
 				return got.RegionError == nil
-			}, patience, time.Millisecond)
+			})
 			return got
 		}
 		require.Equal(t, 256, len(scan(clientGo, 256).Pairs), "one answer may be larger than the room")
@@ -127,16 +127,16 @@ func TestUnreadAnswerLeavesRoom(t *testing.T) {
 	id := l.send(wrap(t, scan(32)))
 	_, err := l.Header() // the answer is encoded
 	require.NoError(t, err)
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the scan returns both pairs", func() bool {
 		got := new(kvrpcpb.ScanResponse)
 		call(t, scan(2), got)
 		return len(got.Pairs) == 2
-	}, patience, time.Millisecond)
+	})
 	second := new(kvrpcpb.ScanResponse)
 	call(t, scan(32), second)
 	require.NotNil(t, second.RegionError.GetServerIsBusy(), "only one answer may exceed the room")
 	require.Equal(t, 32, len(l.collect(1)[id].GetScan().GetPairs()))
-	require.Eventually(t, func() bool { return room.Bytes() == 0 }, patience, time.Millisecond)
+	wait.Until(t, "the response's memory is released", func() bool { return room.Bytes() == 0 })
 }
 
 // client-go sends such a scan to the first region, and would repeat it after any region error.

@@ -22,6 +22,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/internal/phase"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/internal/slowlog"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/kv/txn"
@@ -64,20 +65,20 @@ func (r *traced) note(ctx context.Context) error {
 // awaitHeld waits until the last request has been in a phase for long enough.
 func (r *traced) awaitHeld(p phase.Phase) {
 	r.t.Helper()
-	require.Eventually(r.t, func() bool {
+	wait.Until(r.t, "the request is in the phase "+phase.Names[p], func() bool {
 		trace := r.last.Load()
 		if trace == nil {
 			return false
 		}
 		spent, _ := trace.Read()
 		return spent[p] >= held
-	}, patience, time.Millisecond, phase.Names[p])
+	})
 }
 
 // holdOnce waits for a condition, and then lets enough time pass.
 func (r *traced) holdOnce(condition func() bool) {
 	r.t.Helper()
-	require.Eventually(r.t, condition, patience, time.Millisecond)
+	wait.Until(r.t, "the request has come far enough", condition)
 	<-time.After(held)
 }
 
@@ -96,14 +97,14 @@ func (r *traced) recorded() (requests []*inspectpb.SlowRequest) {
 // requireHeld waits for a recorded request of a method that was held in a phase.
 func (r *traced) requireHeld(method string, p phase.Phase) (found *inspectpb.SlowRequest) {
 	r.t.Helper()
-	require.Eventually(r.t, func() bool {
+	wait.Until(r.t, method+" is in the phase "+phase.Names[p], func() bool {
 		for _, found = range r.recorded() {
 			if found.Method == method && time.Duration(found.PhaseNanos[p]) >= held {
 				return true
 			}
 		}
 		return false
-	}, patience, time.Millisecond, "%s in %s", method, phase.Names[p])
+	})
 	return found
 }
 
@@ -252,7 +253,7 @@ func TestTimeLandsInThePhaseThatHoldsARequest(t *testing.T) {
 		r.awaitHeld(phase.Execute)
 		release()
 		r.requireHeld("RawGet", phase.Execute)
-		require.Eventually(t, func() bool { return len(r.recorded()) == 2 }, patience, time.Millisecond)
+		wait.Until(t, "both requests are recorded", func() bool { return len(r.recorded()) == 2 })
 		require.GreaterOrEqual(t, time.Duration(r.recorded()[1].PhaseNanos[phase.Worker]), held)
 	})
 	t.Run("scheduler", func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/raw"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -29,7 +30,7 @@ func (r *rig) drain(t *testing.T) <-chan error {
 	t.Helper()
 	drained := make(chan error, 1)
 	go func() { drained <- r.server.Drain(t.Context()) }()
-	require.Eventually(t, func() bool { return healthOf(t, r) == "NOT_SERVING" }, patience, time.Millisecond)
+	wait.Until(t, "the server reports that it stops", func() bool { return healthOf(t, r) == "NOT_SERVING" })
 	return drained
 }
 

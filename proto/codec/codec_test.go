@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/coprocessor"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -20,6 +19,8 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/mem"
+
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 var seed = flag.Uint64("seed", 0, "seed of the random tests; 0 draws one")
@@ -278,10 +279,10 @@ func TestUnsent(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 2*large.Size(), c.Unsent())
 	sent.Free()
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the unsent bytes are released", func() bool {
 		runtime.GC()
 		return c.Unsent() == 0
-	}, time.Minute, time.Millisecond)
+	})
 
 	small, err := c.Marshal(&kvrpcpb.RawGetResponse{Value: make([]byte, largeMessage/2)})
 	require.NoError(t, err)

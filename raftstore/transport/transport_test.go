@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 )
@@ -33,7 +34,7 @@ const (
 	cluster     = 77
 	incarnation = 10      // of the stores that listen and of the one that dials
 	unwanted    = 1 << 40 // a region the store refuses messages for
-	patience    = 10 * time.Second
+	patience    = wait.Deadline
 )
 
 // store is the receiving half of a store.
@@ -331,12 +332,12 @@ func TestLaterIncarnationWins(t *testing.T) {
 
 	_, err := fresh.CloseAndRecv()
 	require.NoError(t, err)
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the stream is accepted", func() bool {
 		back := open(t, s, header(cluster, 1, 2, 5)...)
 		send(t, back, message(2, 3, 1))
 		_, err := back.CloseAndRecv()
 		return err == nil
-	}, patience, time.Millisecond)
+	})
 	require.EqualValues(t, 3, s.await(t).RegionId)
 }
 
@@ -395,5 +396,5 @@ func TestBothEndsKnowOfAnOpenStream(t *testing.T) {
 	require.True(t, d.SendsTo(2))
 	require.True(t, s.receiver.ReceivesFrom(1))
 	s.stop()
-	require.Eventually(t, closed, patience, time.Millisecond)
+	wait.Until(t, "the connection is closed", closed)
 }

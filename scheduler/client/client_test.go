@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -238,10 +239,10 @@ func TestClientOutlivesTheScheduler(t *testing.T) {
 
 func awaitLeader(t *testing.T, c *client.Client, peer uint64) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the scheduler knows the leader", func() bool {
 		r, err := c.GetRegion(t.Context(), nil)
 		return err == nil && r.Leader.GetId() == peer
-	}, time.Minute, time.Millisecond)
+	})
 }
 
 func TestRefusedReportsAreHandedBack(t *testing.T) {

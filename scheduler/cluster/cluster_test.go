@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -387,10 +388,10 @@ func TestFailedSaveIsRepeated(t *testing.T) {
 	require.NoError(t, world.AwaitSleepers(t.Context(), 1))
 	kv.BeforeCommit(nil)
 	world.Advance(time.Second)
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the new epoch is stored", func() bool {
 		c, err := cluster.Load(t.Context(), options(kv, world))
 		return err == nil && c.Region(4).Meta.RegionEpoch.Version == 2
-	}, 10*time.Second, time.Millisecond)
+	})
 }
 
 func TestUnchangedReportsAreNotWritten(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -78,7 +79,7 @@ func TestOneLeadsAndTheNextFollows(t *testing.T) {
 	a := campaign(t, kv, world, "a")
 	first := a.await(t)
 	b := campaign(t, kv, world, "b")
-	require.Eventually(t, func() bool { return string(b.Leader()) == "a" }, time.Minute, time.Millisecond)
+	wait.Until(t, "b knows that a leads", func() bool { return string(b.Leader()) == "a" })
 	require.True(t, first.Valid())
 	require.NoError(t, write(t, kv, first))
 	require.Empty(t, b.terms)
@@ -189,7 +190,7 @@ func TestSlowerClaimIsRefused(t *testing.T) {
 		return err
 	})
 	a := campaign(t, kv, world, "a")
-	require.Eventually(t, func() bool { return string(a.Leader()) == "b" }, time.Minute, time.Millisecond)
+	wait.Until(t, "a knows that b leads", func() bool { return string(a.Leader()) == "b" })
 	require.Empty(t, a.terms)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/election"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -32,7 +33,7 @@ func pair(t *testing.T, kv storage.KV, leader ...func(*election.Options)) (first
 	aClock, bClock = env.NewVirtual(time.Unix(1000, 0), 1), &counting{Virtual: env.NewVirtual(time.Unix(5000, 0), 1)}
 	first = campaign(t, kv, aClock, "a", leader...).await(t)
 	b = campaign(t, kv, bClock, "b", pulsing, func(o *election.Options) { o.Lease = lease / 3 })
-	require.Eventually(t, func() bool { return string(b.Leader()) == "a" }, time.Minute, time.Millisecond)
+	wait.Until(t, "b knows that a leads", func() bool { return string(b.Leader()) == "a" })
 	return first, b, aClock, bClock
 }
 
@@ -55,7 +56,7 @@ func TestPulseRestartsTheWait(t *testing.T) {
 	kv := storage.NewMemory()
 	first, _, aClock, bClock := pair(t, kv, pulsing)
 	for round := range int32(10) {
-		require.Eventually(t, func() bool { return bClock.sleeps.Load() == round+1 }, time.Minute, time.Millisecond)
+		wait.Until(t, "b waits again", func() bool { return bClock.sleeps.Load() == round+1 })
 		require.NoError(t, aClock.AwaitSleepers(t.Context(), 1))
 		bClock.Advance(lease / 3)
 		aClock.Advance(lease / 3)
@@ -73,7 +74,7 @@ func TestLatePulseKeepsTheLeader(t *testing.T) {
 		return err
 	})
 	clock.Advance(lease)
-	require.Eventually(t, func() bool { return clock.sleeps.Load() == 2 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the follower waits again", func() bool { return clock.sleeps.Load() == 2 })
 	require.NoError(t, write(t, kv, first))
 }
 
@@ -111,5 +112,5 @@ func TestSlowRenewalDoesNotDelayTheNext(t *testing.T) {
 	})
 	require.NoError(t, world.AwaitSleepers(t.Context(), 1))
 	world.Advance(lease / 3)
-	require.Eventually(t, func() bool { return renewals.Load() == 2 }, 10*time.Second, time.Millisecond)
+	wait.Until(t, "the lease is renewed twice", func() bool { return renewals.Load() == 2 })
 }

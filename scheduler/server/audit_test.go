@@ -132,7 +132,7 @@ func TestEventsNameTheOriginalCaller(t *testing.T) {
 	cs[1].Join = "https://" + leader.Addr()
 	follower := start(t, cs[1])
 	defer stopAll(leader, follower)
-	require.Eventually(t, func() bool { return follower.ClusterID() != 0 && leader.Leading() }, time.Minute, time.Millisecond)
+	wait.Until(t, "the follower has joined, and the leader leads", func() bool { return follower.ClusterID() != 0 && leader.Leading() })
 
 	const invented = "certificate=bob&address=elsewhere&via=s1&token="
 	files := ca.Write(t, t.TempDir(), "alice", -time.Hour, time.Hour)

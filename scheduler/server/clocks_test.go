@@ -54,7 +54,7 @@ func TestTimestampsFollowMostSchedulers(t *testing.T) {
 		servers = append(servers, startOn(t, c, server.Host{Clock: clocks[i]}))
 	}
 	defer stopAll(servers...)
-	require.Eventually(t, func() bool { return slices.ContainsFunc(servers, (*server.Server).Leading) }, wait.Deadline, time.Millisecond)
+	wait.Until(t, "a member leads", func() bool { return slices.ContainsFunc(servers, (*server.Server).Leading) })
 	c := clientOf(t, servers...)
 
 	// The member is elected with a wrong date, and hands over in spite of its priority.

@@ -185,7 +185,7 @@ func TestForwardingRaisesNoRights(t *testing.T) {
 				return second(admin.NewClient("https://"+pair[0].Addr(), web.Do).SetPriority(t.Context(), "s0", 0))
 			}
 			if allowed.http {
-				require.Eventually(t, func() bool { return change() == nil }, time.Minute, 10*time.Millisecond)
+				wait.Until(t, "the change succeeds", func() bool { return change() == nil })
 			} else {
 				rejected(t, http.StatusForbidden, "administrators", change)
 			}
@@ -238,6 +238,6 @@ func startSecurePair(t *testing.T, cs []server.Config) (leader, follower *server
 	leader = start(t, cs[0])
 	cs[1].Join = "https://" + leader.Addr()
 	follower = start(t, cs[1])
-	require.Eventually(t, func() bool { return follower.ClusterID() != 0 }, time.Minute, time.Millisecond)
+	wait.Until(t, "the follower has joined", func() bool { return follower.ClusterID() != 0 })
 	return leader, follower
 }

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gcpb"
 	"github.com/flotillakv/flotilla/scheduler/gc/safepoint"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -74,11 +75,11 @@ func putSafePoint(t *testing.T, conn *grpc.ClientConn, value uint64) error {
 
 func publishedSafePoint(t *testing.T, conn *grpc.ClientConn) uint64 {
 	var resp *etcdserverpb.RangeResponse
-	require.EventuallyWithT(t, func(c *assert.CollectT) { // a read fails during an election
+	wait.Passes(t, func(c *assert.CollectT) { // a read fails during an election
 		var err error
 		resp, err = etcdserverpb.NewKVClient(conn).Range(t.Context(), &etcdserverpb.RangeRequest{Key: []byte(storage.SafePointPath)})
 		require.NoError(c, err)
-	}, time.Minute, 10*time.Millisecond)
+	})
 	n, err := strconv.ParseUint(string(resp.Kvs[0].Value), 10, 64)
 	require.NoError(t, err)
 	return n
@@ -192,7 +193,7 @@ func TestEveryMemberAcceptsTheSafePoint(t *testing.T) {
 		conns = append(conns, dial(t, addr))
 	}
 	for i, conn := range conns {
-		require.Eventually(t, func() bool { return putSafePoint(t, conn, uint64(10+i)) == nil }, time.Minute, 10*time.Millisecond)
+		wait.Until(t, "the safe point is accepted", func() bool { return putSafePoint(t, conn, uint64(10+i)) == nil })
 		require.EqualValues(t, 10+i, publishedSafePoint(t, conn))
 		require.Error(t, putSafePoint(t, conn, 1))
 	}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -52,6 +53,14 @@ func startOn(t *testing.T, c server.Config, host server.Host) *server.Server {
 	require.NoError(t, err)
 	t.Cleanup(func() { stop(t, s) })
 	return s
+}
+
+// requireNoLongWait fails if a scheduler has waited for a lease or a window of timestamps that lasts
+// a minute.
+func requireNoLongWait(t *testing.T, began time.Time) {
+	t.Helper()
+	//elapsed: etcd needs the real clock, and no setting allows a wait that is longer than wait.Deadline
+	require.Less(t, time.Since(began), 40*time.Second)
 }
 
 // inventedStore begins the address of each store that a test only pretends to run.
@@ -155,8 +164,8 @@ func (r *rig) split(t *testing.T, region *metapb.Region, keys ...string) {
 		require.NoError(t, stream.Send(&pdpb.RegionHeartbeatRequest{Header: r.header, Region: part, Leader: part.Peers[0], Term: 6}))
 		at = key
 	}
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the scheduler knows all regions", func() bool {
 		resp, err := r.pd.ScanRegions(t.Context(), &pdpb.ScanRegionsRequest{Header: r.header})
 		return err == nil && len(resp.Regions) == len(keys)+1
-	}, 30*time.Second, time.Millisecond)
+	})
 }

@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -118,6 +118,6 @@ func TestEveryMemberNotesATransactionalCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, kind.Transactional, got)
 	for _, m := range members {
-		require.Eventually(t, func() bool { return ident(t, m.DataDir) == "flotilla scheduler, format 2\n" }, time.Minute, time.Millisecond)
+		wait.Until(t, "the directory is marked", func() bool { return ident(t, m.DataDir) == "flotilla scheduler, format 2\n" })
 	}
 }

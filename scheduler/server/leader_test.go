@@ -54,7 +54,7 @@ func steady(t *testing.T) []server.Config {
 // elect makes the first member lead, and waits until all members know that.
 func elect(t *testing.T, servers []*server.Server) {
 	t.Helper()
-	require.Eventually(t, func() bool { return slices.ContainsFunc(servers, (*server.Server).Leading) }, 2*time.Minute, time.Millisecond)
+	wait.Until(t, "a member leads", func() bool { return slices.ContainsFunc(servers, (*server.Server).Leading) })
 	lead(t, servers[0], "s0")
 	for _, s := range servers {
 		pd := pdpb.NewPDClient(dial(t, s.Addr()))
@@ -122,7 +122,9 @@ func TestLeadersChangeAndNothingGoesBack(t *testing.T) {
 	_, err = apiOf(t, servers[0]).SetPriority(t.Context(), "s2", 1)
 	require.NoError(t, err)
 	stop(t, servers[1])
-	require.Eventually(t, servers[2].Leading, 25*time.Second, time.Millisecond)
+	stopped := time.Now()
+	wait.Until(t, "s2 leads", servers[2].Leading)
+	requireNoLongWait(t, stopped)
 	check()
 	rejected(t, http.StatusConflict, "s1 cannot lead", func() error {
 		_, err := apiOf(t, servers[0]).TransferLeader(t.Context(), "s1")
@@ -139,7 +141,7 @@ func TestHighestPriorityLeads(t *testing.T) {
 		_, err := apiOf(t, servers[1]).SetPriority(t.Context(), "s2", 7)
 		require.NoError(c, err)
 	})
-	require.Eventually(t, servers[2].Leading, time.Minute, time.Millisecond)
+	wait.Until(t, "s2 leads", servers[2].Leading)
 }
 
 // deaf never reports a change, like the database of a leader that was paused.

@@ -3,11 +3,11 @@ package server_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -22,7 +22,7 @@ func TestEveryMemberNotesTheLevel(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, kind.Level, got)
 	for _, m := range members {
-		require.Eventually(t, func() bool { return ident(t, m.DataDir) == marked }, time.Minute, time.Millisecond)
+		wait.Until(t, "the directory is marked", func() bool { return ident(t, m.DataDir) == marked })
 	}
 	_, err = newStore(t, c, "")
 	require.ErrorContains(t, err, "its release has feature level 0")

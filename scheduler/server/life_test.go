@@ -255,7 +255,7 @@ func TestKilledSchedulerComesBack(t *testing.T) {
 		_, err = fmt.Fscan(out, &word, &addr)
 		require.NoError(t, err)
 		require.Equal(t, "ready", word, addr)
-		require.Less(t, time.Since(began), victimLease*time.Second)
+		requireNoLongWait(t, began)
 
 		conn := dialPD(t, addr)
 		members, err := conn.GetMembers(t.Context(), &pdpb.GetMembersRequest{})

@@ -10,12 +10,12 @@ import (
 	"net/http"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/refusal"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/operator/operatortest"
@@ -123,12 +123,12 @@ func (w *web) call(method, path string, body any, want int, into any) {
 // await asks until the region's operator has ended.
 func (w *web) await(region uint64) (status string) {
 	w.t.Helper()
-	require.Eventually(w.t, func() bool {
+	wait.Until(w.t, "the operator has ended", func() bool {
 		var shown struct{ Status string }
 		w.call("GET", fmt.Sprintf("/pd/api/v1/operators/%d", region), nil, 200, &shown)
 		status = shown.Status
 		return status != "RUNNING"
-	}, 30*time.Second, 5*time.Millisecond)
+	})
 	return status
 }
 
@@ -170,10 +170,10 @@ func TestOperatorsByHTTP(t *testing.T) {
 	newObedient(t, r, first)
 	id, path := first.Id, fmt.Sprintf("/pd/api/v1/region/id/%d", first.Id)
 	var region regionShown
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the region has a leader", func() bool {
 		w.call("GET", path, nil, 200, &region)
 		return region.Leader.StoreID != 0
-	}, 30*time.Second, 5*time.Millisecond)
+	})
 
 	type m = map[string]any
 	post := func(body any, want int) { t.Helper(); w.call("POST", "/pd/api/v1/operators", body, want, nil) }
@@ -196,10 +196,10 @@ func TestOperatorsByHTTP(t *testing.T) {
 	w.call("GET", "/pd/api/v1/region/key/m", nil, 200, &region)
 	require.Equal(t, id, region.ID)
 	require.Equal(t, "6D", region.StartKey)
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the region has a leader", func() bool {
 		w.call("GET", fmt.Sprintf("/pd/api/v1/region/id/%d", left), nil, 200, &region)
 		return region.Leader.StoreID != 0
-	}, 30*time.Second, 5*time.Millisecond)
+	})
 	post(m{"name": "merge-region", "source_region_id": left, "target_region_id": id}, 200)
 	require.Equal(t, "SUCCESS", w.await(left))
 	w.call("GET", fmt.Sprintf("/pd/api/v1/region/id/%d", left), nil, 404, nil)
@@ -258,7 +258,7 @@ func TestStoreIsRemovedByHTTP(t *testing.T) {
 	w.call("DELETE", fmt.Sprintf("/pd/api/v1/store/%d", spare.Id), nil, 409, nil)
 	w.call("DELETE", "/pd/api/v1/store/99999", nil, 404, nil)
 	w.call("POST", path+"/state?state=Gone", nil, 400, nil)
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the store is a tombstone", func() bool {
 		var shown struct {
 			Store struct {
 				StateName string `json:"state_name"`
@@ -266,7 +266,7 @@ func TestStoreIsRemovedByHTTP(t *testing.T) {
 		}
 		w.call("GET", path, nil, 200, &shown)
 		return shown.Store.StateName == "Tombstone"
-	}, 30*time.Second, 5*time.Millisecond)
+	})
 	w.call("POST", path+"/state?state=Up", nil, 409, nil)
 
 	listed := func(path string) (ids []uint64) {
@@ -308,10 +308,10 @@ func TestARefusalEndsAnOperatorOverTheWire(t *testing.T) {
 	stores.mu.Lock()
 	stores.refuses = "it is empty"
 	stores.mu.Unlock()
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the region has a leader", func() bool {
 		resp, err := r.pd.GetRegionByID(t.Context(), &pdpb.GetRegionByIDRequest{Header: r.header, RegionId: first.Id})
 		return err == nil && resp.Leader != nil
-	}, 30*time.Second, 5*time.Millisecond)
+	})
 	w.call("POST", "/pd/api/v1/operators", map[string]any{"name": "split-region", "region_id": first.Id}, 200, nil)
 	require.Equal(t, "FAILED", w.await(first.Id))
 	var shown struct {
@@ -344,11 +344,11 @@ func TestClientsSplitAndScatter(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, split.RegionsId, again.RegionsId, "it is like that already")
 	for _, id := range split.RegionsId {
-		require.Eventually(t, func() bool {
+		wait.Until(t, "the operator has ended", func() bool {
 			resp, err := r.pd.GetOperator(ctx, &pdpb.GetOperatorRequest{Header: r.header, RegionId: id})
 			require.NoError(t, err)
 			return resp.Status != pdpb.OperatorStatus_RUNNING || string(resp.Desc) != "scatter-region"
-		}, 30*time.Second, 5*time.Millisecond)
+		})
 	}
 	scatter, err := r.pd.ScatterRegion(ctx, &pdpb.ScatterRegionRequest{Header: r.header, RegionId: 99999})
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -69,7 +70,7 @@ func newPDTool(t *testing.T) *pdTool {
 	for _, r := range []*pdpb.RegionHeartbeatRequest{report(101, "", "a", 0, 3), written, read, report(104, "d", "", 2, 3)} {
 		require.NoError(t, stream.Send(r))
 	}
-	require.Eventually(t, func() bool { code, _ := p.do("GET region/id/104", ""); return code == http.StatusOK }, time.Minute, time.Millisecond)
+	wait.Until(t, "the scheduler knows the region", func() bool { code, _ := p.do("GET region/id/104", ""); return code == http.StatusOK })
 	return p
 }
 

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -402,7 +403,7 @@ func TestBatchScanTellsGaps(t *testing.T) {
 		require.NoError(t, err)
 		return resp
 	}
-	require.Eventually(t, func() bool { return len(ask(false).Regions) == 1 && ask(true).Header.Error != nil }, 30*time.Second, time.Millisecond)
+	wait.Until(t, "the scheduler knows the region", func() bool { return len(ask(false).Regions) == 1 && ask(true).Header.Error != nil })
 	require.Equal(t, pdpb.ErrorType_REGIONS_NOT_CONTAIN_ALL_KEY_RANGE, ask(true).Header.Error.Type)
 	got, err := r.pd.GetRegion(t.Context(), &pdpb.GetRegionRequest{Header: r.header, RegionKey: []byte("a")})
 	require.NoError(t, err)
@@ -454,10 +455,10 @@ func TestHeartbeatStreamSurvivesRefusals(t *testing.T) {
 		require.Equal(t, region.Id, resp.RegionId)
 	}
 	send(func(req *pdpb.RegionHeartbeatRequest) { req.PendingPeers = region.Peers[1:2] })
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the scheduler has the heartbeat", func() bool {
 		got, err := r.pd.GetRegion(t.Context(), &pdpb.GetRegionRequest{Header: r.header})
 		return err == nil && got.Leader.GetId() == region.Peers[0].Id && len(got.PendingPeers) == 1
-	}, 30*time.Second, time.Millisecond)
+	})
 	send(func(req *pdpb.RegionHeartbeatRequest) { req.Term = 5 })
 	resp, err := stream.Recv()
 	require.NoError(t, err)

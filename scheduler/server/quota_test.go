@@ -39,15 +39,15 @@ func TestFullDatabaseRecovers(t *testing.T) {
 	r := newRig(t, c)
 	for i := range rounds(50, 24) {
 		value := strings.Repeat(string(rune('a'+i%26)), 1<<20)
-		require.Eventually(t, func() bool {
+		wait.Until(t, fmt.Sprintf("write %d succeeds", i), func() bool {
 			_, err := server.Database(r.Server).Put(t.Context(), "/test", value)
 			return err == nil
-		}, time.Minute, 10*time.Millisecond, "write %d", i)
+		})
 	}
-	require.Eventually(t, func() bool { // the last write may have raised the alarm once more
+	wait.Until(t, "an id is allocated", func() bool { // the last write may have raised the alarm once more
 		resp, err := r.pd.AllocID(t.Context(), &pdpb.AllocIDRequest{Header: r.header})
 		return err == nil && resp.Header.Error == nil && resp.Id != 0
-	}, time.Minute, 10*time.Millisecond)
+	})
 	stop(t, r.Server)
 	start(t, c)
 }
@@ -60,7 +60,7 @@ func TestQuotaTooSmallIsTold(t *testing.T) {
 	c.QuotaBackendBytes, c.StatusAddr = 16<<20, "127.0.0.1:0"
 	r := newRig(t, c)
 	written := 0
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the member reports its full database", func() bool {
 		_, err := server.Database(r.Server).Put(t.Context(), fmt.Sprint("/test/", written), strings.Repeat("x", 1<<19))
 		if err == nil {
 			written++
@@ -72,7 +72,7 @@ func TestQuotaTooSmallIsTold(t *testing.T) {
 		require.NoError(t, err)
 		told := resp.StatusCode == http.StatusServiceUnavailable && strings.Contains(string(text), "raise it and restart the scheduler")
 		return told && written > 20 // free pages can raise an earlier alarm, which a compaction clears
-	}, time.Minute, time.Millisecond)
+	})
 	stop(t, r.Server)
 	c.QuotaBackendBytes = 64 << 20
 	require.NotZero(t, newRig(t, c).allocID(t))
@@ -118,11 +118,13 @@ func TestTheDatabaseIsRewrittenUnderEtcdsLock(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- server.Compact(t.Context(), r.Server) }()
 	var stacks strings.Builder
-	assert.Eventually(t, func() bool {
-		stacks.Reset()
-		return pprof.Lookup("goroutine").WriteTo(&stacks, 1) == nil && strings.Contains(stacks.String(), "(*backend).Defrag")
-	}, time.Minute, 5*time.Millisecond)
-	require.NoError(t, reader.Close())
+	func() {
+		defer func() { require.NoError(t, reader.Close()) }() // also after a failure, or the member could not stop
+		wait.Until(t, "the database is being rewritten", func() bool {
+			stacks.Reset()
+			return pprof.Lookup("goroutine").WriteTo(&stacks, 1) == nil && strings.Contains(stacks.String(), "(*backend).Defrag")
+		})
+	}()
 	require.NoError(t, <-done)
 	require.True(t, strings.Contains(stacks.String(), "(*EtcdServer).Defragment"))
 }

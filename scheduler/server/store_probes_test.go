@@ -20,6 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -115,7 +116,7 @@ func TestWhichStoresCountAsSilent(t *testing.T) {
 	defer running.Wait()
 	defer cancel()
 	running.Go(func() { p.run(ctx) })
-	await := func(is func() bool) { t.Helper(); require.Eventually(t, is, time.Minute, time.Millisecond) }
+	await := func(is func() bool) { t.Helper(); wait.Until(t, "the store has the expected state", is) }
 	answers := func(id uint64) bool { return model.View().Store(id).Answers(world.Now()) }
 
 	await(func() bool { return p.reaches.Load() && refused.Load() > 3 })

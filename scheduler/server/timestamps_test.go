@@ -41,7 +41,7 @@ func TestTimestampsFollowTheDateAfterATransfer(t *testing.T) {
 		began := time.Now()
 		lead(t, servers[i], cs[i].Name)
 		last = requireNotAhead(t, servers[i], last)
-		require.Less(t, time.Since(began), time.Duration(longWindow)/2)
+		requireNoLongWait(t, began)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestTimestampsFollowTheDateAfterARestart(t *testing.T) {
 
 	began := time.Now()
 	requireNotAhead(t, start(t, c), last)
-	require.Less(t, time.Since(began), time.Duration(longWindow)/2)
+	requireNoLongWait(t, began)
 }
 
 // crashing is a database that loses all writes once crashed is set.
@@ -94,5 +94,5 @@ func TestAClockThatWasFarAheadDelaysNoTerm(t *testing.T) {
 	began := time.Now()
 	_, _, next := allocate(t, []string{start(t, c).Addr()})
 	require.Greater(t, next, last)
-	require.Less(t, time.Since(began), time.Duration(longWindow)/2)
+	requireNoLongWait(t, began)
 }

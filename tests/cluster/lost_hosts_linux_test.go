@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"os"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -69,19 +71,19 @@ func (h *threeHosts) expect(code int, text string, args ...string) {
 // await repeats a user's command until it succeeds and prints a text.
 func (h *threeHosts) await(user, text string, args ...string) {
 	h.t.Helper()
-	require.EventuallyWithT(h.t, func(t *assert.CollectT) {
+	wait.Passes(h.t, func(t *assert.CollectT) {
 		out, code := h.run(append(args, "--client-dir", h.Path(user))...)
 		require.Zero(t, code, out)
 		require.Contains(t, out, text)
-	}, 90*time.Second, 500*time.Millisecond, "flotilla %v", args)
+	})
 }
 
 func (h *threeHosts) awaitFile(text string, path ...string) {
 	h.t.Helper()
-	require.Eventually(h.t, func() bool {
+	wait.Until(h.t, fmt.Sprintf("%v has %s", path, text), func() bool {
 		content, _ := os.ReadFile(h.Path(h.Hosts[0], "data", strings.Join(path, "/")))
 		return strings.Contains(string(content), text)
-	}, time.Minute, 100*time.Millisecond, "%v lacks %s", path, text)
+	})
 }
 
 func (h *threeHosts) kill(roles ...*process.Role) {

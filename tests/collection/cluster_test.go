@@ -65,9 +65,9 @@ func TestOldVersionsGoThroughSplitsAndNewLeaders(t *testing.T) {
 		t.Helper()
 		c.Advance(4 * time.Hour)
 		c.RunGC()
-		require.EventuallyWithT(t, func(e *assert.CollectT) {
+		wait.Passes(t, func(e *assert.CollectT) {
 			assert.Equal(e, want, records(t.Context(), e, db, 0, keys))
-		}, patience, 50*time.Millisecond)
+		})
 	}
 	first := update(t, db, keys, 0)
 	update(t, db, keys, 1)
@@ -132,11 +132,11 @@ func TestAFollowerDestroysARangeWhileLeadersMoveAndRegionsSplit(t *testing.T) {
 	update(t, db, keys, 0)
 	c.SplitTxn(key(10), key(20))
 	update(t, db, keys, 1)
-	require.EventuallyWithT(t, func(e *assert.CollectT) { // the last commits are sent in the background
+	wait.Passes(t, func(e *assert.CollectT) { // the last commits are sent in the background
 		for _, err := range db.Locks(t.Context(), nil, nil, ^client.Timestamp(0)) {
 			assert.Fail(e, "a lock remains", "%v", err)
 		}
-	}, patience, 10*time.Millisecond)
+	})
 	follower := followerOf(t, c, key(5))
 	require.Contains(t, destroy(t.Context(), t, follower, key(5), nil), "needs a start key and an end key")
 	require.Contains(t, destroy(t.Context(), t, follower, key(5), key(4)), "ends before")

@@ -1,6 +1,8 @@
 package collection_test
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -14,10 +16,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/gc"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/tests/measure"
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 var (
@@ -87,7 +91,7 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	setRate(pausedRate)
 	_, _, err := api.RunGC(t.Context())
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return !waits(0) }, patience, 50*time.Millisecond, "collection does not begin")
+	wait.Until(t, "collection has begun", func() bool { return !waits(0) })
 	var without, during []time.Duration
 	for i := 0; i < *pairs && waits(*keyCount-1); i++ {
 		without, during = append(without, p99(pausedRate)), append(during, p99(gc.DefaultRate))
@@ -101,26 +105,35 @@ func latencyDuringCollection(t *testing.T, engine string) {
 	}
 
 	setRate(0)
-	require.Eventually(t, func() bool { return !waits(*keyCount - 1) }, 10*time.Minute, 50*time.Millisecond, "collection does not end")
-	requireShrunkenEstimates(t, api)
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	defer cancel()
+	require.NoError(t, process.Poll(ctx, 2*time.Second, func() error {
+		if waits(*keyCount - 1) {
+			return errors.New("collection does not end")
+		}
+		return checkEstimates(ctx, api)
+	}))
 }
 
-// requireShrunkenEstimates collects the load's versions too, so that each key has one row left. A store
+// checkEstimates collects the load's versions too, so that each key has one row left. A store
 // measures a region again when half of its rows are gone, so an estimate may stay twice too high.
-func requireShrunkenEstimates(t *testing.T, api *admin.Client) {
-	require.EventuallyWithT(t, func(e *assert.CollectT) {
-		_, _, err := api.RunGC(t.Context())
-		require.NoError(e, err)
-		regions, _, err := api.Regions(t.Context(), nil, 100)
-		require.NoError(e, err)
+func checkEstimates(ctx context.Context, api *admin.Client) error {
+	if _, _, err := api.RunGC(ctx); err != nil {
+		return err
+	}
+	regions, _, err := api.Regions(ctx, nil, 100)
+	if err != nil {
+		return err
+	}
 
-		reported := 0
-		for _, r := range regions.Regions {
-			reported += int(r.ApproximateKeys)
-		}
-		assert.GreaterOrEqual(e, reported, *keyCount/2, "the regions have not reported their rows")
-		assert.LessOrEqual(e, reported, *keyCount*2, "the regions still count the collected rows")
-	}, 5*time.Minute, 2*time.Second)
+	reported := 0
+	for _, r := range regions.Regions {
+		reported += int(r.ApproximateKeys)
+	}
+	if reported < *keyCount/2 || reported > *keyCount*2 {
+		return fmt.Errorf("the regions report %d rows for %d keys", reported, *keyCount)
+	}
+	return nil
 }
 
 // load updates one key in each transaction.

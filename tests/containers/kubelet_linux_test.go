@@ -188,6 +188,7 @@ func (k *kubelet) terminate(p pod, all []pod) {
 				r.signaled = true
 				_ = r.process.Process.Signal(unix.SIGTERM) // it may have exited
 			}
+			//elapsed: a real kubelet would kill the container now
 			require.Less(k.t, time.Since(r.stopAt), r.grace, "%s has not stopped within its grace period", r.name)
 			return
 		}

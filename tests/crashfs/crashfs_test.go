@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/crashfs"
 )
 
@@ -296,7 +296,7 @@ func TestStalledSyncWaitsForReleaseOrCut(t *testing.T) {
 		synced := make(chan error, 1)
 		before := f.Syncs("a")
 		go func() { synced <- file.Sync() }()
-		require.Eventually(t, func() bool { return f.Syncs("a") > before }, 10*time.Second, time.Millisecond)
+		wait.Until(t, "the sync has begun", func() bool { return f.Syncs("a") > before })
 		select {
 		case err := <-synced:
 			t.Fatalf("did not stall: %v", err)
@@ -324,7 +324,7 @@ func TestLostSyncSyncsNothing(t *testing.T) {
 	synced := make(chan error, 1)
 	before := f.Syncs("a")
 	go func() { synced <- syscall.Fsync(int(file.Fd())) }() // File.Sync would try again
-	require.Eventually(t, func() bool { return f.Syncs("a") > before }, 10*time.Second, time.Millisecond)
+	wait.Until(t, "the sync has begun", func() bool { return f.Syncs("a") > before })
 	release()
 	require.ErrorIs(t, <-synced, syscall.EINTR)
 	got, err := os.ReadFile(filepath.Join(after(t, f.Cut(1, crashfs.LoseAll)), "a"))

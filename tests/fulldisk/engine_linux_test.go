@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/badgerdb"
 	"github.com/flotillakv/flotilla/engine/pebbledb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // An engine whose disk is full refuses. It never takes the process with it, and has all
@@ -93,7 +94,7 @@ func TestLife(t *testing.T) {
 		require.NoError(t, write(written))
 	}
 	if os.Getenv("KIND") == "badger" { // a table that is being written has no blocks set aside
-		require.Eventually(t, func() bool { return e.Stats().Compactions > 0 }, 20*time.Second, 10*time.Millisecond)
+		wait.Until(t, "a compaction has ended", func() bool { return e.Stats().Compactions > 0 })
 	}
 	fill(t, disk)
 	go func() {

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/tests/process"
@@ -30,7 +31,7 @@ const (
 	heapBytes    = 24 << 20 // that each remedy deletes
 	segmentBytes = 4 << 20
 
-	patience, poll = 2 * time.Minute, 100 * time.Millisecond
+	patience = 2 * time.Minute
 )
 
 // Both remedies of the manual make a full store accept writes again, without a restart of the store.
@@ -47,10 +48,10 @@ func TestAFullStoreComesBack(t *testing.T) {
 				s.write("versions", heapBytes/12/(16<<10), 16<<10)
 			}
 
-			require.EventuallyWithT(t, func(e *assert.CollectT) {
+			wait.Passes(t, func(e *assert.CollectT) {
 				s.leaveTooLittle() // again and again: once the disk has room, the log keeps what is left
 				assert.LessOrEqual(e, allocated(filepath.Join(s.disk, "log")), int64(2*segmentBytes+1<<20), "the Raft log")
-			}, patience, poll)
+			})
 
 			s.comesBackAfter("deleting a range", func() {
 				conn, err := network.Dial(s.Stores[0].Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -66,7 +67,7 @@ func TestAFullStoreComesBack(t *testing.T) {
 				require.NoError(t, s.Scheduler.Restart())
 			})
 
-			require.EventuallyWithT(t, func(e *assert.CollectT) { // a transaction may last only a second now
+			wait.Passes(t, func(e *assert.CollectT) { // a transaction may last only a second now
 				require.NoError(e, s.db.View(t.Context(), func(tx *client.Tx) error {
 					rows := 0
 					for row, err := range tx.Range(t.Context(), client.Scan{From: []byte("r")}) {
@@ -77,7 +78,7 @@ func TestAFullStoreComesBack(t *testing.T) {
 					require.Equal(e, heapBytes/12/(16<<10), rows)
 					return nil
 				}))
-			}, patience, poll)
+			})
 			require.NoError(t, s.Stores[0].Stop(20*time.Second))
 		})
 	}
@@ -154,17 +155,17 @@ func (s *smallStore) put() error {
 // comesBackAfter fills the disk until the store rejects writes. After the remedy the engine must
 // give back half of what was deleted, and a write must succeed.
 func (s *smallStore) comesBackAfter(what string, remedy func()) {
-	require.EventuallyWithT(s.t, func(e *assert.CollectT) {
+	wait.Passes(s.t, func(e *assert.CollectT) {
 		s.leaveTooLittle()
 		assert.ErrorContains(e, s.put(), "disk is almost full")
-	}, patience, poll, "before "+what)
+	})
 	data := filepath.Join(s.disk, "data")
 	before := allocated(data)
 	remedy()
-	require.EventuallyWithT(s.t, func(e *assert.CollectT) {
+	wait.Passes(s.t, func(e *assert.CollectT) {
 		require.Less(e, allocated(data), before-heapBytes/2)
 		assert.NoError(e, s.put())
-	}, patience, poll, "after "+what)
+	})
 	s.t.Logf("%s: the engine took %d MiB, and now takes %d", what, before>>20, allocated(data)>>20)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -63,7 +64,7 @@ func TestStoreOnAFullDisk(t *testing.T) {
 				require.NoError(t, err)
 				require.NoError(t, store.WaitReady(ctx))
 			}
-			require.Eventually(t, func() bool { return kv.Put(ctx, key(0), nil) == nil }, 30*time.Second, 100*time.Millisecond)
+			wait.Until(t, "a put succeeds", func() bool { return kv.Put(ctx, key(0), nil) == nil })
 			for i := 20; i < 40; i++ {
 				requireThere(t, ctx, kv, key(i))
 			}

@@ -3,12 +3,12 @@ package gateway
 import (
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
@@ -47,7 +47,7 @@ func TestKindsOfKeyspaces(t *testing.T) {
 	t.Run("the empty half has a warning", func(t *testing.T) {
 		ctx, key := t.Context(), []byte("a")
 		await := func(path string, warned bool) {
-			require.Eventually(t, func() bool { return (g.warning(path) != "") == warned }, time.Minute, 20*time.Millisecond)
+			wait.Until(t, "the warning is as expected", func() bool { return (g.warning(path) != "") == warned })
 		}
 		_, err := both.Txn().Put(ctx, key, key)
 		require.NoError(t, err)

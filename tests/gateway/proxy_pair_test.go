@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"sync/atomic"
@@ -10,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/tests/process"
 )
 
 // mockCluster stands for the gateways of one site. Like a rehearsal, it serves every request that it
@@ -143,7 +146,14 @@ func TestNginxDoesNotKeepAskingALostSite(t *testing.T) {
 	// A switch back does not have to wait until nginx has forgotten the failure.
 	east.lost.Store(false)
 	west.promotion.Store("")
-	require.Eventually(t, func() bool { return p.reached("/v1/txn") == "east" }, 30*time.Second, 50*time.Millisecond)
+	soon, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	require.NoError(t, process.Poll(soon, 50*time.Millisecond, func() error {
+		if site := p.reached("/v1/txn"); site != "east" {
+			return fmt.Errorf("requests reach %q", site)
+		}
+		return nil
+	}))
 }
 
 func TestProxiesAvoidAnOldSiteThatStillServes(t *testing.T) {

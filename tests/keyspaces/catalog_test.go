@@ -177,7 +177,7 @@ func TestCatalogDropFreesTheDisk(t *testing.T) {
 			before, began := used(), time.Now()
 			defer func() { t.Logf("%d MiB before the drop, and %d MiB after %v", before, used(), time.Since(began)) }()
 			c.drop("shop")
-			require.Eventually(t, func() bool { return used() < before/2 }, 2*time.Minute, time.Second)
+			wait.Until(t, "half of the space is free", func() bool { return used() < before/2 })
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -77,10 +78,10 @@ func TestCollectionCommitsTheLocksOfADeadClient(t *testing.T) {
 	for _, name := range disabled {
 		_, _, err := keyspaceadmin.New(api).Disable(ctx, name)
 		require.NoError(t, err)
-		require.Eventually(t, func() bool {
+		wait.Until(t, "the keyspace is disabled", func() bool {
 			err := clients[name].Update(ctx, func(tx *client.Tx) error { return tx.Put([]byte("other"), nil) })
 			return errors.Is(err, client.ErrKeyspaceDisabled)
-		}, time.Minute, time.Millisecond)
+		})
 		_, err = client.Dial(ctx, []string{cluster.Endpoint()}, nil, client.Options{Keyspace: name})
 		require.ErrorIs(t, err, client.ErrKeyspaceDisabled)
 	}

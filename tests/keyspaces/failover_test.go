@@ -55,7 +55,7 @@ func killLeaderDuring(p *process.Cluster, c *catalogRig, changes uint64, request
 		require.NoError(t, err)
 	})
 	go request(c.t.Context())
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "the catalog has changed often enough", func() bool {
 		list, _, err := c.spaces.List(c.t.Context())
 		if err != nil || list.Revision < before.Revision+changes {
 			return false
@@ -63,7 +63,7 @@ func killLeaderDuring(p *process.Cluster, c *catalogRig, changes uint64, request
 		last := list.Keyspaces[len(list.Keyspaces)-1]
 		c.t.Logf("the leader is killed while %s is %s: %s", last.Name, last.State, last.WaitsFor)
 		return true
-	}, time.Minute, time.Millisecond)
+	})
 	require.NoError(c.t, leader.Kill())
 	require.NoError(c.t, leader.Restart())
 	require.NoError(c.t, leader.WaitReady(c.t.Context()))

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/tests/rig"
@@ -145,7 +145,7 @@ func runCluster(t *testing.T) (ofScheduler, ofStores, ofGateway metrics) {
 	// scheduler leads.
 	ofScheduler, ofStores = metrics{}, metrics{}
 	names := namesInSource(t)
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		ofScheduler.add(t, registry)
 		for _, r := range stores {
 			ofStores.add(t, r)
@@ -156,7 +156,7 @@ func runCluster(t *testing.T) (ofScheduler, ofStores, ofGateway metrics) {
 		for _, name := range slices.AppendSeq(slices.Clone(names), maps.Keys(all)) {
 			assert.NotEmpty(t, all[name].kind, "%s is not registered, or has no sample that shows its type", name)
 		}
-	}, time.Minute, 10*time.Millisecond)
+	})
 
 	// What disappears when the scheduler stops leading is exported only by a leader.
 	require.NoError(t, scheduler.Close(ctx))

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -228,9 +229,12 @@ func (b *bank) serve() {
 		goals = append(goals, done.Load()+keptMessages)
 	}
 	for i, done := range b.steps {
-		if !assert.Eventually(b.t, func() bool { return b.t.Failed() || done.Load() >= goals[i] }, time.Minute, poll) {
-			b.t.Fatalf("client %d has %d of its %d steps left", i, goals[i]-done.Load(), keptMessages)
-		}
+		wait.NoError(b.t, fmt.Sprintf("client %d goes on", i), func() error {
+			if left := goals[i] - done.Load(); left > 0 && !b.t.Failed() {
+				return fmt.Errorf("it has %d of its %d steps left", left, keptMessages)
+			}
+			return nil
+		})
 	}
 	require.False(b.t, b.t.Failed(), "a client has failed")
 }
@@ -269,7 +273,7 @@ func (b *bank) requireOneRound(stores []*process.Role) {
 	for _, protocol := range []string{"async", "one_phase"} {
 		series := fmt.Sprintf("flotilla_txn_prewrites_total{protocol=%q}", protocol)
 		before := sum(stores, series)
-		require.Eventually(b.t, func() bool { return sum(stores, series) > before }, time.Minute, poll, "%s does not grow", series)
+		wait.Until(b.t, series+" grows", func() bool { return sum(stores, series) > before })
 	}
 }
 
@@ -296,12 +300,12 @@ func (b *bank) requireCollection() {
 // awaitRecords waits until a key has no lock, and that many records.
 func (b *bank) awaitRecords(key []byte, want int) {
 	b.t.Helper()
-	require.EventuallyWithT(b.t, func(t *assert.CollectT) {
+	wait.Passes(b.t, func(t *assert.CollectT) {
 		history, err := b.kv.History(b.t.Context(), key)
 		require.NoError(t, err)
 		require.Nil(t, history.Lock)
 		require.Equal(t, want, len(history.Records), "records of %s", key)
-	}, time.Minute, time.Millisecond)
+	})
 }
 
 // check requires that the accounts hold all the money, and the queues exactly the kept messages.

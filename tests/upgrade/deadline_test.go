@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -36,7 +37,7 @@ func (b *bank) requireExpiry() {
 
 	began := time.Now()
 	require.NoError(t, b.putSession(ttl))
-	require.Eventually(t, func() bool { return !b.has(sessionKey) }, time.Minute, poll)
+	wait.Until(t, "the key has expired", func() bool { return !b.has(sessionKey) })
 	require.GreaterOrEqual(t, time.Since(began), ttl, "the key has expired early")
 	require.True(t, b.has(ownerKey))
 

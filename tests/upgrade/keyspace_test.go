@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -58,11 +59,11 @@ func (s *shop) check(sold int64) error {
 // settle waits until the old versions are collected, and returns the number of live rows.
 func (s *shop) settle(t *testing.T) int {
 	t.Helper()
-	require.EventuallyWithT(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		history, err := s.kv.History(t.Context(), salesKey)
 		require.NoError(c, err)
 		require.Len(c, history.Records, 1)
-	}, time.Minute, poll)
+	})
 	return 2
 }
 

@@ -2,6 +2,7 @@ package upgrade_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -40,7 +41,7 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 
 	require.NoError(t, c.Scheduler.Stop(30*time.Second))
 	run(t, c, late, released(t))
-	require.Eventually(t, func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 }, time.Minute, poll)
+	wait.Until(t, "the late store drops messages", func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 })
 	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("3")))
 	require.Zero(t, counter(late, "flotilla_transport_received_messages_total"))
 	require.NoError(t, late.Stop(30*time.Second))
@@ -77,12 +78,12 @@ func counter(role *process.Role, name string) float64 {
 // awaitLog waits until the log of one of the roles has a text.
 func awaitLog(t *testing.T, roles []*process.Role, text string) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	wait.Until(t, fmt.Sprintf("a log has %q", text), func() bool {
 		for _, role := range roles {
 			if strings.Contains(string(role.Tail(1<<20)), text) {
 				return true
 			}
 		}
 		return false
-	}, time.Minute, poll, "no log has %q", text)
+	})
 }

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
@@ -144,10 +145,10 @@ func (l *load) expire(ctx context.Context) {
 // settled waits until the values of expire have expired, and returns the number of the others.
 func (l *load) settled(t *testing.T) (live int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the expired keys are gone", func() bool {
 		rows, err := l.Scan(within(t, time.Minute), client.Scan{KeyOnly: true})
 		live = len(rows)
 		return err == nil && !slices.ContainsFunc(rows, func(p client.Pair) bool { return bytes.Contains(p.Key, []byte("brief")) })
-	}, time.Minute, poll)
+	})
 	return live
 }

@@ -5,8 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -46,7 +45,7 @@ func (b *bank) requireFollowersServe() {
 	b.t.Helper()
 	for _, outcome := range []string{"asked", "closed"} {
 		series := fmt.Sprintf("flotilla_txn_replica_reads_total{outcome=%q}", outcome)
-		require.Eventually(b.t, func() bool { return sum(b.Stores, series) > 0 }, time.Minute, poll, "%s stays 0", series)
+		wait.Until(b.t, series+" is above 0", func() bool { return sum(b.Stores, series) > 0 })
 	}
 }
 

@@ -110,7 +110,7 @@ func (r *rolling) serve() {
 	require.NoError(r.t, r.load.failure())
 	r.ordered += 2
 	require.NoError(r.t, r.orders.Wait(within(r.t, time.Minute), r.ordered))
-	require.Eventually(r.t, func() bool { _, now := r.load.order.Count(); return now > calls+10 }, time.Minute, poll)
+	wait.Until(r.t, "the load goes on", func() bool { _, now := r.load.order.Count(); return now > calls+10 })
 }
 
 // swap gives a role the other binary.
@@ -141,13 +141,13 @@ func leads(member *process.Role) bool { return counter(member, "flotilla_schedul
 // lead makes a member lead.
 func (r *rolling) lead(member *process.Role) {
 	r.t.Helper()
-	require.EventuallyWithT(r.t, func(t *assert.CollectT) {
+	wait.Passes(r.t, func(t *assert.CollectT) {
 		if !leads(member) {
 			_, err := admin.NewClient("http://"+r.Scheduler.Address, r.Scheduler.Do).TransferLeader(r.t.Context(), member.Name)
 			require.NoError(t, err)
 			require.True(t, leads(member))
 		}
-	}, time.Minute, poll)
+	})
 }
 
 func hasFormat(identity string, format int) bool {
@@ -160,7 +160,7 @@ func awaitFormat(t *testing.T, c *process.Cluster, dir string, format int) {
 	other := func(text string) bool {
 		return !hasFormat(text, format) || strings.Contains(text, string(kind.Undecided))
 	}
-	require.Eventually(t, func() bool { return !slices.ContainsFunc(identities(t, c, dir), other) }, time.Minute, poll, "format %d", format)
+	wait.Until(t, fmt.Sprintf("the directories have format %d", format), func() bool { return !slices.ContainsFunc(identities(t, c, dir), other) })
 }
 
 // endLoad ends the load, checks what it has written, and returns the number of live rows.

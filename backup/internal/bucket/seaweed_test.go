@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/assert"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/testkit/s3test"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 var weed = flag.String("weed", "", "path of SeaweedFS's program weed")
@@ -32,12 +32,12 @@ func TestSeaweedFS(t *testing.T) {
 	top := open(t, "s3://"+s3test.Bucket).(*s3)
 	client, err := top.newClient()
 	require.NoError(t, err)
-	require.EventuallyWithT(t, func(c *assert.CollectT) {
+	wait.Passes(t, func(c *assert.CollectT) {
 		_ = new(call).run(t.Context(), func(ctx context.Context) error {
 			return client.MakeBucket(ctx, top.bucket, minio.MakeBucketOptions{})
 		})
 		assert.NoError(c, top.Put(t.Context(), "ready", []byte("yes")))
-	}, 2*time.Minute, 200*time.Millisecond)
+	})
 
 	empty := func(t *testing.T) Bucket { return open(t, "s3://"+s3test.Bucket+"/"+oddPrefix+"/"+rand.Text()) }
 	conform(t, empty)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/securitytest"
@@ -34,10 +35,14 @@ func TestToolsAndTheirCertificates(t *testing.T) {
 		t.Setenv("FLOTILLA_SECURITY_CERT_PATH", files.CertPath)
 		t.Setenv("FLOTILLA_SECURITY_KEY_PATH", files.KeyPath)
 		var out, failed bytes.Buffer
-		began := time.Now()
-		code := Options{}.run(append(args, "--scheduler", s.Addr(), "--timeout", "1m"), &out, &failed)
-		require.Less(t, time.Since(began), 30*time.Second, "nobody replaces a certificate while a command waits")
-		return code, out.String() + failed.String()
+
+		// Nobody replaces a certificate while a command waits, so the command must not use its timeout.
+		ended := make(chan int, 1)
+		go func() {
+			ended <- Options{}.run(append(args, "--scheduler", s.Addr(), "--timeout", "1h"), &out, &failed)
+		}()
+		wait.Until(t, "the command has ended", func() bool { return len(ended) > 0 })
+		return <-ended, out.String() + failed.String()
 	}
 	good := ca.Write(t, t.TempDir(), "app", -hour, hour)
 	code, text := tool(good, "store", "list")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -101,10 +102,10 @@ func (f faulty) breakAsync(first string) (start uint64) {
 func (f faulty) pass(d time.Duration) {
 	until := client.Timestamp(f.now()).Time().Add(d)
 	f.Advance(d)
-	require.Eventually(f.t, func() bool {
+	wait.Until(f.t, "the cluster's time has come far enough", func() bool {
 		now, _ := f.Client().Now(f.t.Context()) // after an error it is 0
 		return !now.Time().Before(until)
-	}, time.Minute, 5*time.Millisecond)
+	})
 }
 
 func (f faulty) run(wantCode int, args ...string) (stdout, stderr string) {
@@ -245,10 +246,10 @@ func TestManyLocksAreCountedAndResolved(t *testing.T) {
 	require.Regexp(t, fmt.Sprintf(`^{"start_ts":"%d",.*"locks":1500,"state":"alive",.*}\n$`, start), stdout)
 	requireOutput(t, cluster, "no locks older than 1h0m0s\n", "txn", "locks", "--older-than", "1h")
 	cluster.Advance(5 * time.Minute) // no round of garbage collection is due, which would end the locks
-	require.Eventually(t, func() bool {
+	wait.Until(t, "the lock is shown as expired", func() bool {
 		_, stdout, _ = execute(cluster, "txn", "locks", "--older-than", "3m")
 		return strings.Contains(stdout, "expired")
-	}, time.Minute, 10*time.Millisecond)
+	})
 	code, _, stderr := execute(cluster, "txn", "locks", "--resolve")
 	require.Zero(t, code)
 	require.Equal(t, "flotilla: resolved 1500 locks\n", stderr)

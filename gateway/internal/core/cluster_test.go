@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -57,7 +57,7 @@ func TestNameFollowsAKeyspaceThatIsCreatedAgain(t *testing.T) {
 	req := &gatewaypb.PutRequest{Keyspace: "shop", Key: []byte("k")}
 	must(r, (*Call).Put, req)
 	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/drop", `{"now": true}`))
-	require.Eventually(t, func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound }, time.Minute, 10*time.Millisecond)
+	wait.Until(t, "the keyspace is dropped", func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound })
 	r.PrefixKeyspace("shop", []byte("new/"))
 	r.expireCatalog()
 	must(r, (*Call).Put, req)
@@ -81,7 +81,7 @@ func TestPageTokenBelongsToOneKeyspaceOfItsName(t *testing.T) {
 	}
 
 	require.Equal(t, http.StatusOK, r.administer("POST", "/shop/drop", `{"now": true}`))
-	require.Eventually(t, func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound }, time.Minute, 10*time.Millisecond)
+	wait.Until(t, "the keyspace is dropped", func() bool { return r.administer("GET", "/shop", "") == http.StatusNotFound })
 	r.KeyspaceOfKind("shop", "both")
 	r.expireCatalog()
 	for _, req := range scans {

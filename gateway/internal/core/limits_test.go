@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/gateway/internal/fair"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/gatewaypb"
 )
@@ -53,7 +53,7 @@ func TestUnsentResponseDelaysOnlyLargeReads(t *testing.T) {
 
 	second := make(chan string, 1)
 	go func() { second <- codeOf(do(r, (*Call).Get, large)) }()
-	require.Eventually(t, r.service.responses.Waiting, time.Minute, time.Millisecond)
+	wait.Until(t, "a call waits for memory", r.service.responses.Waiting)
 	must(r, (*Call).Get, &gatewaypb.GetRequest{Key: []byte("small")})
 	unsent.End()
 	require.Equal(t, "ok", <-second)
@@ -74,7 +74,7 @@ func TestMoreScansThanFitAllSucceed(t *testing.T) {
 	for range scans {
 		go func() { results <- codeOf(do(r, (*Call).Scan, new(gatewaypb.ScanRequest))) }()
 	}
-	require.Eventually(t, r.service.responses.Waiting, time.Minute, time.Millisecond)
+	wait.Until(t, "a call waits for memory", r.service.responses.Waiting)
 	others.Release()
 	for range scans {
 		require.Equal(t, "ok", <-results)

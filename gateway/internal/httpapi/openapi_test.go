@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 )
@@ -120,11 +121,11 @@ func TestOpenAPIDescribesEveryRouteAndStatus(t *testing.T) {
 	token := f.member(f.expect(200, "GET /v1/scan?limit=1", ""), "next_page_token")
 	f.cluster.Advance(24 * time.Hour)
 	f.cluster.RunGC()
-	require.Eventually(t, func() bool { // the store learns of the safe point
+	wait.Until(t, "the page token is too old", func() bool { // the store learns of the safe point
 		w := httptest.NewRecorder()
 		f.server.Config.Handler.ServeHTTP(w, httptest.NewRequest("GET", "/v1/scan?page_token="+token, nil))
 		return w.Code != http.StatusOK
-	}, time.Minute, 20*time.Millisecond)
+	})
 	f.expect(410, "GET /v1/scan?page_token="+token, "")
 
 	f.loseResponses.Store(true)

@@ -1,7 +1,7 @@
 // Package wait lets a test wait for something that must happen.
 //
 // All waits share one deadline, which only ends a hang: a busy machine must not reach it. A test
-// that checks how long something takes states its own limit instead.
+// that checks how long something takes runs in virtual time instead.
 package wait
 
 import (

@@ -16,6 +16,7 @@ import (
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/engine/memdb"
 	"github.com/flotillakv/flotilla/env"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/backend/backendtest"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
@@ -90,7 +91,7 @@ func (c *cluster) lead(id uint64) {
 		CmdType:        raft_cmdpb.AdminCmdType_TransferLeader,
 		TransferLeader: &raft_cmdpb.TransferLeaderRequest{Peer: region.PeerOn(r, id)},
 	}
-	require.Eventually(c.t, func() bool {
+	wait.Until(c.t, "the wanted store leads", func() bool {
 		for _, s := range c.stores {
 			if status := s.Status().Regions[0]; status.Leads && s.StoreID() != id {
 				s.SubmitAdmin(region.Ref{Region: r.Id, Epoch: region.EpochOf(r)}, transfer, func(*raft_cmdpb.AdminResponse, error) {})
@@ -98,7 +99,7 @@ func (c *cluster) lead(id uint64) {
 		}
 		status := c.stores[id].Status().Regions[0]
 		return status.Leads && (status.Lease || c.config.Lease.Std() == 0)
-	}, time.Minute, 10*time.Millisecond)
+	})
 }
 
 func TestSuite(t *testing.T) {
@@ -170,10 +171,10 @@ func TestLocksEndOnAnAlmostFullDisk(t *testing.T) {
 	}
 	free.Store(uint64(raftstore.DefaultConfig().DiskReserve) - 1)
 	tries := 0
-	require.Eventually(t, func() bool {
+	wait.Until(t, "a new lock is rejected because the disk is full", func() bool {
 		tries++
 		return errors.As(lock(fmt.Sprint("new", tries)), new(*region.DiskFull))
-	}, time.Minute, 10*time.Millisecond)
+	})
 	for name, request := range requests {
 		require.NoError(t, request([]byte(name)), name)
 	}

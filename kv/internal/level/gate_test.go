@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // store is a Gate with its data directory and its scheduler.
@@ -105,7 +105,7 @@ func TestRunRequestsOneLevelAfterTheOther(t *testing.T) {
 	running.Go(func() { s.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 	for _, level := range []uint64{2, 3} {
-		require.Eventually(t, func() bool { return s.need(level) }, 30*time.Second, time.Millisecond)
+		wait.Until(t, "the level is in force", func() bool { return s.need(level) })
 		require.Equal(t, level, s.InForce())
 	}
 }

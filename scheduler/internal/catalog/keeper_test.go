@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog/lifecycle"
@@ -247,7 +248,7 @@ func TestFollowerSeesChanges(t *testing.T) {
 	go f.Run(t.Context(), w.disk.Memory)
 	for _, name := range []string{"a", "b"} {
 		w.mustBegin(name, name)
-		require.Eventually(t, func() bool { x, err := f.Index(); return err == nil && x.Named(name) != nil }, time.Minute, time.Millisecond)
+		wait.Until(t, "the index has the keyspace", func() bool { x, err := f.Index(); return err == nil && x.Named(name) != nil })
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/mvcc"
 	"github.com/flotillakv/flotilla/network"
@@ -91,12 +92,12 @@ func (r rig) atStore(key string, do func(require.TestingT, tikvpb.TikvClient, *k
 	conn, err := network.Dial(stores[0].Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(r.t, err)
 	defer conn.Close()
-	require.EventuallyWithT(r.t, func(t *assert.CollectT) {
+	wait.Passes(r.t, func(t *assert.CollectT) {
 		region, err := s.GetRegion(ctx, mvcc.EncodeKey([]byte(key)))
 		require.NoError(t, err)
 		require.NotNil(t, region)
 		do(t, tikvpb.NewTikvClient(conn), &kvrpcpb.Context{RegionId: region.Meta.Id, RegionEpoch: region.Meta.RegionEpoch, Peer: region.Leader})
-	}, time.Minute, time.Millisecond)
+	})
 }
 
 func (r rig) now() uint64 {
@@ -226,11 +227,11 @@ func TestLargeValuesShortenThePage(t *testing.T) {
 
 func TestANewClusterStaysUndecidedAndThenShowsRawKeys(t *testing.T) {
 	r := newRig(t)
-	require.EventuallyWithT(t, func(c *assert.CollectT) { // until the scheduler knows the first region
+	wait.Passes(t, func(c *assert.CollectT) { // until the scheduler knows the first region
 		d, err := r.Detail(t.Context(), []byte("a"))
 		require.NoError(c, err)
 		require.Nil(c, d.Value)
-	}, time.Minute, time.Millisecond)
+	})
 	keys := r.all(10)
 	require.Empty(t, keys)
 

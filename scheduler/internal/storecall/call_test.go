@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
 
@@ -109,7 +110,7 @@ func TestConnectionsAreKeptUntilTheyAreObsolete(t *testing.T) {
 	require.Same(t, before[2].Value, after[1].Value)
 
 	end()
-	require.Eventually(t, func() bool { return after[1].Value.GetState() == connectivity.Shutdown }, time.Minute, time.Millisecond)
+	wait.Until(t, "the connection is closed", func() bool { return after[1].Value.GetState() == connectivity.Shutdown })
 	require.ErrorIs(t, All(t.Context(), p, time.Minute, check)[0].Err, errTermEnded)
 }
 

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
@@ -21,10 +22,10 @@ import (
 // others may be missing for a while.
 func (w *world) listWithout(q admin.SlowQuery, missing ...admin.MissingStore) (list *admin.SlowRequests) {
 	w.t.Helper()
-	require.Eventually(w.t, func() bool {
+	wait.Until(w.t, "the list names the missing stores", func() bool {
 		list = w.slow.List(q)
 		return slices.Equal(list.Missing, missing)
-	}, time.Minute, time.Millisecond)
+	})
 	return list
 }
 
@@ -112,10 +113,10 @@ func TestAHungStoreIsCalledInTheBackground(t *testing.T) {
 		w.change(1, func(s *fakeStore) { n = s.calls })
 		return n
 	}
-	require.Eventually(t, func() bool {
+	wait.Until(t, "a list needs no new call of the hung store", func() bool {
 		before, newest := calls(), w.record(2, 7)
 		return slices.Equal(timesOf(w.slow.List(admin.SlowQuery{Limit: 1})), []int64{newest}) && calls() == before
-	}, 20*time.Second, time.Millisecond)
+	})
 }
 
 func TestEachReplicaHasAStateOrAnError(t *testing.T) {
@@ -129,7 +130,7 @@ func TestEachReplicaHasAStateOrAnError(t *testing.T) {
 		{Store: 2, Peer: 12, Error: "the store has peer 99 of this region instead"},
 		{Store: 3, Peer: 13, Error: "the store does not offer this call"},
 	}
-	require.Eventually(t, func() bool { return slices.Equal(want, Raft(t.Context(), w.pool, clusterID, region).Replicas) }, time.Minute, time.Millisecond)
+	wait.Until(t, "each replica has its state or its error", func() bool { return slices.Equal(want, Raft(t.Context(), w.pool, clusterID, region).Replicas) })
 }
 
 // BenchmarkList is one poll of 100 stores whose logs are full, including the fake stores' work.

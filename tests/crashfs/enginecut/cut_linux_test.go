@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/tests/crashfs"
 )
 
@@ -198,8 +199,7 @@ func TestPowerCutLeavesAPrefix(t *testing.T) {
 				}
 				var release func()
 				p := r.start(roleWrite, rng.Uint64(), func(fs *crashfs.FS) { release = fs.StallSync("*", at) })
-				require.Eventually(t, func() bool { return p.fs.Syncs("*") >= at || p.hasEnded() },
-					time.Minute, time.Millisecond, "sync %d does not come", at)
+				wait.Until(t, fmt.Sprintf("sync %d has come", at), func() bool { return p.fs.Syncs("*") >= at || p.hasEnded() })
 				require.False(t, p.hasEnded(), "%s", p.stderr.String())
 				if cycle%2 == 0 {
 					p.listenOn(300 * time.Millisecond)
@@ -234,15 +234,14 @@ func TestAKilledProcessesWritesAreNotYetDurable(t *testing.T) {
 				}
 				var release func()
 				p := r.start(roleWrite, rng.Uint64(), func(fs *crashfs.FS) { release = fs.LoseSync(pattern, at) })
-				require.Eventually(t, func() bool { return p.fs.Syncs(pattern) >= at || p.hasEnded() },
-					time.Minute, time.Millisecond, "sync %d of %s does not come", at, pattern)
+				wait.Until(t, fmt.Sprintf("sync %d of %s has come", at, pattern), func() bool { return p.fs.Syncs(pattern) >= at || p.hasEnded() })
 				require.False(t, p.hasEnded(), "%s", p.stderr.String())
 				require.NoError(t, p.cmd.Process.Kill())
 				release()
 				<-p.ended
 
 				next := r.run(p.fs, roleHold, 0)
-				require.Eventually(t, func() bool { return next.has("holds") || next.hasEnded() }, time.Minute, time.Millisecond)
+				wait.Until(t, "the next process holds or has ended", func() bool { return next.has("holds") || next.hasEnded() })
 				next.listenOn(100 * time.Millisecond) // it may say "durable" as well
 				require.False(t, next.hasEnded(), "%s", next.stderr.String())
 				next.cut(rng.Uint64(), crashfs.LoseAll)
@@ -268,10 +267,10 @@ func TestFailedSyncEndsTheEngine(t *testing.T) {
 				r := newRig(t, engine)
 				rng := rand.New(rand.NewPCG(*seed, 0))
 				p := r.start(roleFill, rng.Uint64(), nil)
-				require.Eventually(t, func() bool { return p.last("durable") > 0 || p.hasEnded() }, time.Minute, time.Millisecond)
+				wait.Until(t, "a write is durable, or the process has ended", func() bool { return p.last("durable") > 0 || p.hasEnded() })
 				before := p.fs.Syncs(pattern)
 				p.fs.FailSync(pattern, 1)
-				require.Eventually(t, func() bool { return p.fs.Syncs(pattern) > before || p.hasEnded() }, time.Minute, time.Millisecond)
+				wait.Until(t, "a sync has come, or the process has ended", func() bool { return p.fs.Syncs(pattern) > before || p.hasEnded() })
 				select {
 				case <-p.ended:
 				case <-time.After(time.Second):

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/testcluster"
 )
 
@@ -147,7 +147,7 @@ func TestShellHistoryAndInterruptions(t *testing.T) {
 	c.Stdout = w
 	broken := inTerminal(t, c)
 	// A process that another test is just starting may still hold the other end.
-	require.Eventually(t, func() bool { _, err := w.WriteString("\n"); return err != nil }, time.Minute, time.Millisecond)
+	wait.Until(t, "the shell has closed its input", func() bool { _, err := w.WriteString("\n"); return err != nil })
 	broken.send("get a\r", "broken pipe")
 	broken.ends(command.ExitFailed)
 

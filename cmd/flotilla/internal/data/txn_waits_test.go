@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/testcluster"
 )
@@ -35,10 +35,10 @@ func TestAPessimisticScriptWaitsAndIsListed(t *testing.T) {
 	}()
 	// The waiter is missing for a moment whenever it asks again.
 	awaitListed := func(part string, args ...string) (stdout string) {
-		require.Eventually(t, func() bool {
+		wait.Until(t, "the locks show "+part, func() bool {
 			_, stdout, _ = execute(cluster, append([]string{"txn", "locks"}, args...)...)
 			return strings.Contains(stdout, part)
-		}, time.Minute, 10*time.Millisecond)
+		})
 		return stdout
 	}
 	require.Regexp(t, fmt.Sprintf(`(?s)%[1]d .* alive until .*\n k +%[1]d +\d+ +1 +\d{18}`, holder.StartTS()), awaitListed("Who waits for whom"))

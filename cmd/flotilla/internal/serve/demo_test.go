@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 )
@@ -66,13 +66,13 @@ func TestTheLoadOutlastsAKilledStore(t *testing.T) {
 	require.Equal(t, http.StatusNoContent, post("1/kill"))
 	require.Equal(t, http.StatusConflict, post("1/kill"))
 	var before *admin.Keys
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	wait.Passes(t, func(t *assert.CollectT) {
 		carts, _, err := api.Keys(ctx, nil, admin.MaxListedKeys)
 		require.NoError(t, err)
 		if before == nil {
 			before = carts
 		}
 		require.NotEqual(t, before, carts)
-	}, time.Minute, 20*time.Millisecond)
+	})
 	require.Equal(t, http.StatusNoContent, post("1/restart"))
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
+	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
@@ -178,7 +179,7 @@ func fakes(t *testing.T) (first, second *fake, b *tab) {
 	}
 	m := &members{client: network.HTTPClient(nil), scheme: "http", given: []string{hostOf(first.URL)}, cluster: 7}
 	m.client.Transport.(*http.Transport).DisableKeepAlives = true // so that a closed port always refuses
-	require.Eventually(t, func() bool { return m.check(t.Context(), nil) == nil }, time.Minute, time.Millisecond)
+	wait.Until(t, "the check passes", func() bool { return m.check(t.Context(), nil) == nil })
 	return first, second, start(t, &proxy{members: m})
 }
 
@@ -226,7 +227,7 @@ func TestAMemberThatCannotForwardIsReplaced(t *testing.T) {
 	first, _, b := fakes(t)
 	b.open()
 	first.cutOff.Store(true)
-	require.Eventually(t, func() bool { return strings.HasPrefix(b.ask("GET", b.base+"/pd/api/x", ""), "200 second") }, time.Minute, 50*time.Millisecond)
+	wait.Until(t, "the second member responds", func() bool { return strings.HasPrefix(b.ask("GET", b.base+"/pd/api/x", ""), "200 second") })
 }
 
 func TestAChangeIsNotSentTwice(t *testing.T) {
