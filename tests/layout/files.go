@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"go/types"
 	"maps"
 	"regexp"
 	"slices"
@@ -121,21 +122,82 @@ const sleepAllowance = "//sleep:"
 // checkSleeps finds tests that wait for time to pass instead of for a fact.
 // Polling a condition with a deadline says so in its allowance.
 func checkSleeps(fset *token.FileSet, file *ast.File) (findings []string) {
-	allowed := map[int]bool{}
-	for _, group := range file.Comments {
-		for _, c := range group.List {
-			if reason, ok := strings.CutPrefix(c.Text, sleepAllowance); ok && strings.TrimSpace(reason) != "" {
-				line := fset.Position(c.Pos()).Line
-				allowed[line], allowed[line+1] = true, true
-			}
-		}
-	}
+	allowed := allowedLines(fset, file, sleepAllowance)
 	selectors(file, "time", []string{"Sleep"}, func(sel *ast.SelectorExpr) string {
 		if at := fset.Position(sel.Pos()); !allowed[at.Line] {
 			findings = append(findings, fmt.Sprintf("%s: sleeps; wait for the fact with a deadline, or say why in a %s comment", at, sleepAllowance))
 		}
 		return ""
 	})
+	return findings
+}
+
+// allowedLines returns the lines that have a comment with the allowance and a reason, or follow one.
+func allowedLines(fset *token.FileSet, file *ast.File, allowance string) map[int]bool {
+	allowed := map[int]bool{}
+	for _, group := range file.Comments {
+		for _, c := range group.List {
+			if reason, ok := strings.CutPrefix(c.Text, allowance); ok && strings.TrimSpace(reason) != "" {
+				line := fset.Position(c.Pos()).Line
+				allowed[line], allowed[line+1] = true, true
+			}
+		}
+	}
+	return allowed
+}
+
+// testifyCalls returns the calls of the named assertions, each with its name.
+func testifyCalls(file *ast.File, names ...string) map[*ast.CallExpr]string {
+	packages := []string{importedAs(file, "github.com/stretchr/testify/assert"), importedAs(file, "github.com/stretchr/testify/require")}
+	calls := map[*ast.CallExpr]string{}
+	for n := range ast.Preorder(file) {
+		call, isCall := n.(*ast.CallExpr)
+		if !isCall {
+			continue
+		}
+		if sel, ok := call.Fun.(*ast.SelectorExpr); ok && slices.Contains(packages, types.ExprString(sel.X)) {
+			if name := strings.TrimSuffix(sel.Sel.Name, "f"); slices.Contains(names, name) {
+				calls[call] = name
+			}
+		}
+	}
+	return calls
+}
+
+// checkEventually finds waits with a time limit of their own, which a busy machine may reach.
+func checkEventually(fset *token.FileSet, file *ast.File) (findings []string) {
+	for call, name := range testifyCalls(file, "Eventually", "EventuallyWithT") {
+		findings = append(findings, fmt.Sprintf("%s: calls %s; use internal/testkit/wait", fset.Position(call.Pos()), name))
+	}
+	return findings
+}
+
+// elapsedAllowance lets one line of a test limit the elapsed real time, with the reason.
+const elapsedAllowance = "//elapsed:"
+
+// checkElapsedTime finds upper limits on time.Since in a file that does not use virtual time. A lower
+// limit is harmless, because a busy machine only takes longer.
+func checkElapsedTime(fset *token.FileSet, file *ast.File) (findings []string) {
+	if importedAs(file, "testing/synctest") != "" {
+		return nil
+	}
+
+	allowed := allowedLines(fset, file, elapsedAllowance)
+	for call, name := range testifyCalls(file, "Less", "LessOrEqual", "Greater", "GreaterOrEqual", "InDelta", "InEpsilon") {
+		limited := call.Args[1:3]
+		switch {
+		case strings.HasPrefix(name, "Less"):
+			limited = limited[:1]
+		case strings.HasPrefix(name, "Greater"):
+			limited = limited[1:]
+		}
+
+		isElapsed := func(e ast.Expr) bool { return strings.HasPrefix(types.ExprString(e), "time.Since(") }
+		if at := fset.Position(call.Pos()); slices.ContainsFunc(limited, isElapsed) && !allowed[at.Line] {
+			findings = append(findings, fmt.Sprintf("%s: limits the elapsed time; use virtual time, a condition or a benchmark, or say why in a %s comment",
+				at, elapsedAllowance))
+		}
+	}
 	return findings
 }
 

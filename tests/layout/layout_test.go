@@ -118,6 +118,12 @@ func TestSourceRules(t *testing.T) {
 		files++
 		pkg := filepath.ToSlash(filepath.Dir(name))
 		reportAll(t, checkMarks(fset, file))
+		if pkg != "internal/testkit/wait" {
+			reportAll(t, checkEventually(fset, file))
+		}
+		if !matchesAny(virtualTime, pkg) {
+			reportAll(t, checkElapsedTime(fset, file))
+		}
 		if strings.HasSuffix(name, "_test.go") {
 			reportAll(t, checkSleeps(fset, file))
 			continue

@@ -89,3 +89,7 @@ func Deterministic(importPath string) bool {
 	name, ok := ours(importPath)
 	return ok && matchesAny(deterministic, name)
 }
+
+// virtualTime lists the packages whose rig runs the tests in virtual time, so that a file of tests need
+// not import testing/synctest.
+var virtualTime = []string{"gateway/internal/roundtrips"}

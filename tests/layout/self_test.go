@@ -98,6 +98,13 @@ func TestSourceOffendersAreFound(t *testing.T) {
 	check(`import "fmt"; var s = fmt.Sprint()`, stdout, "")
 	check(`import "time"; func f() { time.Sleep(1) }`, checkSleeps, "sleeps")
 	check("import \"time\"; func f() {\n\ttime.Sleep(1) //sleep: polls the condition above\n}", checkSleeps, "")
+	const testify = `import ("time"; "github.com/stretchr/testify/require"); `
+	check(testify+`func f() { require.Eventually(t, holds, 1, 1) }`, checkEventually, "use internal/testkit/wait")
+	check(testify+`func f() { require.Less(t, time.Since(began), 1) }`, checkElapsedTime, "limits the elapsed time")
+	check(testify+`func f() { require.InDelta(t, 1, time.Since(began).Seconds(), 1) }`, checkElapsedTime, "limits the elapsed time")
+	check(testify+`func f() { require.Greater(t, time.Since(began), 1) }`, checkElapsedTime, "")
+	check(testify+`func f() { require.Less(t, time.Since(began), 1) } //elapsed: a reason`, checkElapsedTime, "")
+	check(testify+`import "testing/synctest"; func f() { require.Less(t, time.Since(began), 1) }`, checkElapsedTime, "")
 	check("// TO"+"DO: finish\nvar x int", checkMarks, "in the code")
 	check("// to do this well, wait\nvar x int", checkMarks, "")
 }
