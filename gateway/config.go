@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/quantity"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // DefaultPort is the port of a gateway unless it is configured.
@@ -114,7 +115,7 @@ func (c *Config) Validate() error {
 func (c *Config) checkAddr(bad *complaint.List, key, addr string) {
 	if !network.IsAddr(addr) {
 		bad.Add(key, "%q is not host:port", addr)
-	} else if security.CheckBinding(addr, c.Security.Enabled(), c.Server.Insecure) != nil {
+	} else if guard.CheckBinding(addr, c.Security.Enabled(), c.Server.Insecure) != nil {
 		bad.Add(key, "%s is reachable from other machines without TLS: "+
 			"set security.ca-path, cert-path and key-path, or server.insecure = true", addr)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/client"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -116,14 +117,14 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	s.rpc = grpcapi.New(s.service, grpcapi.Options{Logger: s.log, Observe: m.observer("grpc"), Idle: idleTimeout, Stall: o.Stall})
 	s.web = &http.Server{
 		Handler:           s.withStatus(httpapi.New(s.service, httpapi.Options{Observe: m.observer("http"), ClientTimeout: o.Stall}), m.registry),
-		ConnContext:       security.ConnContext,
+		ConnContext:       guard.ConnContext,
 		MaxHeaderBytes:    maxHeader,
 		ReadHeaderTimeout: portmux.SniffTimeout,
 		IdleTimeout:       idleTimeout,
 	}
 	s.checks.Store(&[]probe.Check{{Name: "cluster", What: "no scheduler has responded yet"}})
 	m.addReadiness(s.readiness)
-	o.TLS.WarnOfPlaintext(s.log, o.Addr)
+	guard.WarnOfPlaintext(o.TLS, s.log, o.Addr)
 	s.log.Info("gateway started", "addr", s.Addr(), "schedulers", o.Schedulers, "tls", o.TLS.Enabled(),
 		"max_connections", connectionLimit(o))
 

@@ -15,7 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -72,7 +72,7 @@ func (s *Server) statusRoutes(metrics prometheus.Gatherer, ready, serving probe.
 		httpapi.SetPromotion(w.Header(), s.service.Catalog().Promotion())
 		probe.Probe{Checks: func() []probe.Check { return checks }, Format: serving.Format}.ServeHTTP(w, r)
 	})
-	return security.GuardOrigin(mux)
+	return guard.Origin(mux)
 }
 
 // serveProfile serves a route under /debug/pprof/ to an administrator. Every client reaches this port,

@@ -96,7 +96,7 @@ func (l *listener) Accept() (net.Conn, error) {
 // connection has it, and then logs every failure itself, without a limit and without our reason.
 type tlsConn interface {
 	net.Conn
-	Secured
+	ConnectionState() tls.ConnectionState
 	Handshake() error
 	CloseWrite() error
 	NetConn() net.Conn

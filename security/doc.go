@@ -10,7 +10,7 @@
 //     Watch warns in time.
 //   - Policy authorizes RPCs. It rejects a method that it does not list.
 //   - Guard authorizes HTTP: every request but GET and HEAD needs an administrator.
-//   - GuardOrigin keeps web pages out of HTTP ports.
+//   - Origin keeps web pages out of HTTP ports.
 //   - PeerPort admits only the scheduler's members to each other's etcd.
 //   - PairCAPath admits the applications of another site, and none of its other certificates.
 //   - CheckBinding refuses a plaintext port on a public address, unless insecure is set.

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )
 
@@ -90,7 +91,7 @@ func TestFilesAsUsersHaveThem(t *testing.T) {
 		how(files)
 		require.NoError(t, files.Validate(), name)
 		require.NoError(t, files.CheckUse(time.Now(), security.Use{Dials: true, Hosts: []string{"127.0.0.1"}}), name)
-		require.NoError(t, call(t, serve(t, &files, security.Anyone, nil), credentialsOf(t, files)), name)
+		require.NoError(t, call(t, serve(t, &files, guard.Anyone, nil), credentialsOf(t, files)), name)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )
 
@@ -97,7 +98,7 @@ func TestBothEndsSayWhyTheyDoNotConnect(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			log := new(journal)
-			addr := serve(t, &c.server, security.Anyone, log.logger())
+			addr := serve(t, &c.server, guard.Anyone, log.logger())
 			for range 20 {
 				creds := credentialsOf(t, c.client)
 				err := call(t, addr, creds)
@@ -132,8 +133,8 @@ func TestListenerSaysWhomItRefuses(t *testing.T) {
 	require.NoError(t, err)
 	l, err := files.Listener(plain, log.logger())
 	require.NoError(t, err)
-	s := &http.Server{ConnContext: security.ConnContext, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !files.HTTPAllowed(r, security.Admin) {
+	s := &http.Server{ConnContext: guard.ConnContext, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !guard.HTTPAllowed(&files, r, guard.Admin) {
 			w.WriteHeader(http.StatusForbidden)
 		}
 	})}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // newSite returns a directory with a certificate for each role, for both jobs, and for the application shop.
@@ -52,7 +53,7 @@ func TestOnlyTheApplicationsOfTheOtherSiteConnect(t *testing.T) {
 	server := east.Config("scheduler")
 	server.PairCAPath = west.Config("admin").CAPath
 	require.NoError(t, server.Validate())
-	rpc := serve(t, &server, security.Client, nil)
+	rpc := serve(t, &server, guard.Client, nil)
 
 	open := func(l net.Listener) (net.Listener, error) { return server.OpenListener(l, nil, nil) }
 	withTokens := func(l net.Listener) (net.Listener, error) {
@@ -83,7 +84,7 @@ func TestAServerNeverDialsTheOtherSite(t *testing.T) {
 	ours, theirs := east.Config("store"), west.Config("store")
 	ours.PairCAPath, theirs.CAPath = theirs.CAPath, ours.CAPath
 
-	require.ErrorContains(t, call(t, serve(t, &theirs, security.Anyone, nil), credentialsOf(t, ours)), "is not signed by an authority in our ca-path")
+	require.ErrorContains(t, call(t, serve(t, &theirs, guard.Anyone, nil), credentialsOf(t, ours)), "is not signed by an authority in our ca-path")
 	require.False(t, reaches(t, ours, func(l net.Listener) (net.Listener, error) { return theirs.Listener(l, nil) }))
 }
 
@@ -91,7 +92,7 @@ func TestEmptyListsGiveTheOtherSiteNoRole(t *testing.T) {
 	east, west := newSite(t), newSite(t)
 	server, shop := authority.Files(filepath.Join(string(east), "store")), west.Config("shop")
 	server.PairCAPath, shop.CAPath = shop.CAPath, server.CAPath
-	for _, role := range []security.Access{security.Peer, security.Admin} {
+	for _, role := range []guard.Access{guard.Peer, guard.Admin} {
 		require.Equal(t, codes.PermissionDenied, status.Code(call(t, serve(t, &server, role, nil), credentialsOf(t, shop))), role)
 	}
 
@@ -113,7 +114,7 @@ func TestTheOtherSitesAuthorityIsReplacedWithoutRestart(t *testing.T) {
 		require.NoError(t, os.Chtimes(east.PairPath(), modified, modified))
 	}
 	trust(west, time.Unix(1, 0))
-	addr := serve(t, &server, security.Client, nil)
+	addr := serve(t, &server, guard.Client, nil)
 	trust(north, time.Unix(2, 0))
 
 	for site, admitted := range map[authority.Dir]bool{west: false, north: true} {

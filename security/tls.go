@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
 // TLS is the certificate configuration of one process, for both ends of its
@@ -93,24 +91,6 @@ func (t *TLS) Validate() error {
 		}
 	}
 	return errors.Join(err, t.checkPairRoles())
-}
-
-// allows reports whether an identity that may connect is of the wanted class.
-func (t *TLS) allows(name string, wanted Access) bool {
-	mayBeOfOtherSite := t.PairCAPath != "" && name == certinfo.ClientName
-	if mayBeOfOtherSite || slices.Contains(t.GatewayCN, name) { // even if the other lists are empty
-		return wanted != Peer && wanted != Admin
-	}
-	if slices.Contains(t.SchedulerCN, name) {
-		return true
-	}
-	switch wanted {
-	case Peer:
-		return len(t.PeerCN) == 0 || slices.Contains(t.PeerCN, name)
-	case Admin:
-		return len(t.AdminCN) == 0 || slices.Contains(t.AdminCN, name)
-	}
-	return true
 }
 
 // server returns the configuration of an accepting end.

@@ -23,15 +23,16 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )
 
 // serve runs a health server under the configuration and the policy made of it.
-func serve(t *testing.T, config *security.TLS, access security.Access, log *slog.Logger) string {
+func serve(t *testing.T, config *security.TLS, access guard.Access, log *slog.Logger) string {
 	t.Helper()
 	creds, err := config.Credentials(log)
 	require.NoError(t, err)
-	policy := security.NewPolicy(config, map[string]security.Access{"/grpc.health.v1.Health/Check": access})
+	policy := guard.NewPolicy(config, map[string]guard.Access{"/grpc.health.v1.Health/Check": access})
 	s := grpc.NewServer(grpc.Creds(creds), grpc.UnaryInterceptor(policy.Unary()), grpc.StreamInterceptor(policy.Stream()))
 	grpc_health_v1.RegisterHealthServer(s, health.NewServer())
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
@@ -58,8 +59,8 @@ func TestWhoMayConnectAndCall(t *testing.T) {
 	server := ours.Write(t, t.TempDir(), "store", -time.Hour, time.Hour)
 	server.AllowedCN = []string{"store", "app"}
 	server.PeerCN, server.SchedulerCN = []string{"store"}, []string{"scheduler"}
-	open, peers := serve(t, &server, security.Client, nil), serve(t, &server, security.Peer, nil)
-	closed := serve(t, &server, security.Nobody, nil)
+	open, peers := serve(t, &server, guard.Client, nil), serve(t, &server, guard.Peer, nil)
+	closed := serve(t, &server, guard.Nobody, nil)
 
 	credsOf := func(a *securitytest.Authority, name string, from, to time.Duration) credentials.TransportCredentials {
 		config := a.Write(t, t.TempDir(), name, from, to)
@@ -94,7 +95,7 @@ func TestEmptyListsGiveAGatewayNoOtherRole(t *testing.T) {
 	config.GatewayCN = []string{"gateway"}
 	creds, err := config.Credentials(nil)
 	require.NoError(t, err)
-	for access, want := range map[security.Access]codes.Code{security.Client: codes.OK, security.Peer: codes.PermissionDenied, security.Admin: codes.PermissionDenied} {
+	for access, want := range map[guard.Access]codes.Code{guard.Client: codes.OK, guard.Peer: codes.PermissionDenied, guard.Admin: codes.PermissionDenied} {
 		require.Equal(t, want, status.Code(call(t, serve(t, &config, access, nil), creds)), access)
 	}
 	config.PeerCN, config.AdminCN, config.SchedulerCN = config.GatewayCN, config.GatewayCN, config.GatewayCN
@@ -106,7 +107,7 @@ func TestCertificatesAreReplacedWithoutRestart(t *testing.T) {
 	dir, old, fresh := t.TempDir(), securitytest.New(t), securitytest.New(t)
 	server := old.Write(t, dir, "store", -time.Hour, time.Hour)
 	var log bytes.Buffer
-	addr := serve(t, &server, security.Anyone, slog.New(slog.NewTextHandler(&log, nil)))
+	addr := serve(t, &server, guard.Anyone, slog.New(slog.NewTextHandler(&log, nil)))
 
 	trustsOld := old.Write(t, t.TempDir(), "app", -time.Hour, time.Hour)
 	oldCreds, err := trustsOld.Credentials(nil)
@@ -134,7 +135,7 @@ func TestNewCertificatesCountOnceTheirRightsAreMended(t *testing.T) {
 	dir, old, fresh := t.TempDir(), securitytest.New(t), securitytest.New(t)
 	server := old.Write(t, dir, "store", -time.Hour, time.Hour)
 	log := new(journal)
-	addr := serve(t, &server, security.Anyone, log.logger())
+	addr := serve(t, &server, guard.Anyone, log.logger())
 	fresh.Write(t, dir, "store", -time.Hour, time.Hour)
 	require.NoError(t, os.Chmod(server.KeyPath, 0o644))
 	creds := credentialsOf(t, fresh.Write(t, t.TempDir(), "app", -time.Hour, time.Hour))
@@ -170,7 +171,7 @@ func TestBrokenConfigurationsAreRefused(t *testing.T) {
 func TestMethodWithoutPolicyIsFound(t *testing.T) {
 	s := grpc.NewServer()
 	grpc_health_v1.RegisterHealthServer(s, health.NewServer())
-	require.Empty(t, security.NewPolicy(nil, security.CommonMethods()).Missing(s.GetServiceInfo()))
+	require.Empty(t, guard.NewPolicy(nil, guard.CommonMethods()).Missing(s.GetServiceInfo()))
 	require.Equal(t, []string{"/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch"},
-		security.NewPolicy(nil, map[string]security.Access{"/grpc.health.v1.Health/Check": security.Anyone}).Missing(s.GetServiceInfo()))
+		guard.NewPolicy(nil, map[string]guard.Access{"/grpc.health.v1.Health/Check": guard.Anyone}).Missing(s.GetServiceInfo()))
 }

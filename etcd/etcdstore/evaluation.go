@@ -11,7 +11,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/base"
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/redact"
 )
 
 const (
@@ -221,7 +221,7 @@ func (s *Store) reportPanic(value any) {
 	s.panicLog.Do(func() {
 		// The runtime's messages have only types and numbers. Any other may quote a key or a value.
 		if _, safe := value.(runtime.Error); !safe {
-			value = security.Value(fmt.Sprint(value))
+			value = redact.Value(fmt.Sprint(value))
 		}
 		s.log.Error("an etcd request panicked: "+
 			"report this as a bug, unless it was a transaction that changed a key twice",

@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Of returns the sender of a gRPC call to a server with the configuration t.
@@ -26,7 +27,7 @@ func Sender(ctx context.Context) Identity {
 
 // OfRequest is like Of for an HTTP request.
 func OfRequest(r *http.Request, t *security.TLS) keyspace.Caller {
-	return Identify(security.HTTPCertificate(r)).caller(t)
+	return Identify(guard.HTTPCertificate(r)).caller(t)
 }
 
 type contextKey struct{}

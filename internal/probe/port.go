@@ -9,6 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Port is an open status port. Addr and Close accept a nil Port, which is one that is disabled.
@@ -29,12 +30,12 @@ func Listen(addr string, tls *security.TLS, h http.Handler, log *slog.Logger) (*
 		_ = l.Close() // nothing was served
 		return nil, err
 	}
-	return NewPort(secure, tls.Guard(h)), nil
+	return NewPort(secure, guard.HTTP(tls, h)), nil
 }
 
 // NewPort returns a port that passes every request on l to h.
 func NewPort(l net.Listener, h http.Handler) *Port {
-	return &Port{l, &http.Server{Handler: h, ConnContext: security.ConnContext, ReadHeaderTimeout: 10 * time.Second}}
+	return &Port{l, &http.Server{Handler: h, ConnContext: guard.ConnContext, ReadHeaderTimeout: 10 * time.Second}}
 }
 
 // Serve serves requests until the listener fails. After Close it returns nil.

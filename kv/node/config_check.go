@@ -12,6 +12,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/logstore"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Validate checks all settings and changes nothing. Its error joins a complaint.Bad for each
@@ -74,7 +75,7 @@ func (c *Config) checkAddrs(bad *complaint.List) {
 		}
 		if !network.IsAddr(a.addr) {
 			bad.Add(a.key, "%q is not host:port", a.addr)
-		} else if a.listens && security.CheckBinding(a.addr, c.Security.Enabled(), c.Server.Insecure) != nil {
+		} else if a.listens && guard.CheckBinding(a.addr, c.Security.Enabled(), c.Server.Insecure) != nil {
 			bad.Add(a.key, "%s is reachable from other machines without TLS: set security.ca-path, cert-path and key-path, or server.insecure = true", a.addr)
 		}
 	}

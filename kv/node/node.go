@@ -46,6 +46,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/scheduler/client"
+	"github.com/flotillakv/flotilla/security/guard"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -189,7 +190,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 		n.base.Warn("saved store addresses are unreadable, waiting for the scheduler", "err", err)
 	}
 	n.openFence()
-	n.config.Security.WarnOfPlaintext(n.base, n.config.Server.Addr, n.config.Server.StatusAddr)
+	guard.WarnOfPlaintext(&n.config.Security, n.base, n.config.Server.Addr, n.config.Server.StatusAddr)
 	n.tasks.Go(func() { n.config.Security.Watch(n.ctx, n.config.certificateUse(), n.base) })
 	n.base.Info("store starts", "addr", n.Addr(), "status", n.StatusAddr(), "scheduler", n.config.PD.Endpoints)
 	answered, err := n.askScheduler(ctx)

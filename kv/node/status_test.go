@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 func TestABrowserCallsTheStatusPortByAKnownName(t *testing.T) {
@@ -17,7 +17,7 @@ func TestABrowserCallsTheStatusPortByAKnownName(t *testing.T) {
 	for host, want := range map[string]int{"store.example": http.StatusOK, "192.0.2.1": http.StatusOK, "other.example": http.StatusForbidden} {
 		r, w := httptest.NewRequest("GET", "http://"+host+":20180/livez", nil), httptest.NewRecorder()
 		r.Header.Set("Accept-Language", "en")
-		security.GuardOrigin(n.statusHandler()).ServeHTTP(w, r)
+		guard.Origin(n.statusHandler()).ServeHTTP(w, r)
 		require.Equal(t, want, w.Code, host)
 	}
 }

@@ -17,20 +17,20 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/intake"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // command is all that the server knows about one kind of request. The unary call, the
 // BatchCommands stream and the access policy read it.
 type command[Q message, A any] struct {
-	method  string          // of tikvpb.Tikv
-	name    string          // in metrics
-	access  security.Access // the class of callers
-	query   traffic.Query   // in heartbeats
-	txn     bool            // it is a transactional command, not a raw one
-	anyKind bool            // clusters of both kinds serve it
-	keyless bool            // it concerns no keys, and so no keyspace
-	parks   bool            // it may wait for a lock, and gives its room back before
+	method  string        // of tikvpb.Tikv
+	name    string        // in metrics
+	access  guard.Access  // the class of callers
+	query   traffic.Query // in heartbeats
+	txn     bool          // it is a transactional command, not a raw one
+	anyKind bool          // clusters of both kinds serve it
+	keyless bool          // it concerns no keys, and so no keyspace
+	parks   bool          // it may wait for a lock, and gives its room back before
 
 	// decides means that the command may commit a transaction. Its unknown outcome then fails the
 	// call, as if the answer were lost: client-go takes every region error for "no effect".
@@ -71,7 +71,7 @@ type (
 
 // anyCommand is a command without its types.
 type anyCommand interface {
-	policy() (method string, access security.Access)
+	policy() (method string, access guard.Access)
 	matches(*fromClient) bool
 	region(*fromClient) uint64
 	answer(context.Context, *Server, *fromClient) *toClient
@@ -98,7 +98,7 @@ func commandOf(r *fromClient) anyCommand {
 	return nil
 }
 
-func (c *command[Q, A]) policy() (method string, access security.Access) { return c.method, c.access }
+func (c *command[Q, A]) policy() (method string, access guard.Access) { return c.method, c.access }
 
 func (c *command[Q, A]) matches(r *fromClient) bool {
 	var none Q

@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // feedbackEvery is how often health feedback is attached to an ordinary frame.
@@ -73,7 +73,7 @@ func (h *storeHealth) feedbackForFrame(asked bool) *kvrpcpb.HealthFeedback {
 }
 
 var getHealthFeedback = register(&command[*kvrpcpb.GetHealthFeedbackRequest, *kvrpcpb.GetHealthFeedbackResponse]{
-	method: "GetHealthFeedback", name: "get_health_feedback", access: security.Client, anyKind: true, keyless: true,
+	method: "GetHealthFeedback", name: "get_health_feedback", access: guard.Client, anyKind: true, keyless: true,
 	unwrap: (*fromClient).GetGetHealthFeedback,
 	serve: func(_ context.Context, s *Server, _ region.Ref, _ *kvrpcpb.GetHealthFeedbackRequest) (*kvrpcpb.GetHealthFeedbackResponse, error) {
 		return &kvrpcpb.GetHealthFeedbackResponse{HealthFeedback: s.health.feedback()}, nil

@@ -10,11 +10,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/internal/txnwire"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 var kvPessimisticLock = register(&command[*kvrpcpb.PessimisticLockRequest, *kvrpcpb.PessimisticLockResponse]{
-	method: "KvPessimisticLock", name: "kv_pessimistic_lock", query: traffic.Prewrite, access: security.Client, txn: true, parks: true,
+	method: "KvPessimisticLock", name: "kv_pessimistic_lock", query: traffic.Prewrite, access: guard.Client, txn: true, parks: true,
 	unwrap: (*fromClient).GetPessimisticLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PessimisticLockRequest) (*kvrpcpb.PessimisticLockResponse, error) {
 		p, err := txnwire.PessimisticLock(req)
@@ -38,7 +38,7 @@ func (s *Server) KvPessimisticLock(ctx context.Context, req *kvrpcpb.Pessimistic
 }
 
 var kvPessimisticRollback = register(&command[*kvrpcpb.PessimisticRollbackRequest, *kvrpcpb.PessimisticRollbackResponse]{
-	method: "KVPessimisticRollback", name: "kv_pessimistic_rollback", query: traffic.Rollback, access: security.Client, txn: true,
+	method: "KVPessimisticRollback", name: "kv_pessimistic_rollback", query: traffic.Rollback, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetPessimisticRollback, forReader: reader.pessimisticRollback,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PessimisticRollbackRequest) (*kvrpcpb.PessimisticRollbackResponse, error) {
 		return &kvrpcpb.PessimisticRollbackResponse{}, s.o.Txn.PessimisticRollback(ctx, ref, req.StartVersion, req.ForUpdateTs, req.Keys)

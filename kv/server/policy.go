@@ -7,34 +7,34 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/internal/pb/waitpb"
 	"github.com/flotillakv/flotilla/proto/feedpb"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // methods returns the access class of every method of the store. A method that is missing here
 // is rejected; a test compares the table with the service.
-func methods() map[string]security.Access {
-	table := security.CommonMethods()
-	table[inspectpb.Inspect_SlowRequests_FullMethodName] = security.Admin
-	table[inspectpb.Inspect_Replica_FullMethodName] = security.Admin
-	table[inspectpb.Inspect_Survey_FullMethodName] = security.Admin
-	table[figurespb.Figures_GetFigures_FullMethodName] = security.Admin
-	table[waitpb.Detector_Detect_FullMethodName] = security.Peer
-	table[closedpb.ClosedTime_Pull_FullMethodName] = security.Peer
-	table[closedpb.ClosedTime_Ask_FullMethodName] = security.Peer
-	table[closedpb.ClosedTime_AskInTurn_FullMethodName] = security.Peer
-	table[closedpb.ClosedTime_GetResolved_FullMethodName] = security.Admin
-	table[claimpb.Claims_Claim_FullMethodName] = security.Client
-	table[feedpb.Watch] = security.Client
+func methods() map[string]guard.Access {
+	table := guard.CommonMethods()
+	table[inspectpb.Inspect_SlowRequests_FullMethodName] = guard.Admin
+	table[inspectpb.Inspect_Replica_FullMethodName] = guard.Admin
+	table[inspectpb.Inspect_Survey_FullMethodName] = guard.Admin
+	table[figurespb.Figures_GetFigures_FullMethodName] = guard.Admin
+	table[waitpb.Detector_Detect_FullMethodName] = guard.Peer
+	table[closedpb.ClosedTime_Pull_FullMethodName] = guard.Peer
+	table[closedpb.ClosedTime_Ask_FullMethodName] = guard.Peer
+	table[closedpb.ClosedTime_AskInTurn_FullMethodName] = guard.Peer
+	table[closedpb.ClosedTime_GetResolved_FullMethodName] = guard.Admin
+	table[claimpb.Claims_Claim_FullMethodName] = guard.Client
+	table[feedpb.Watch] = guard.Client
 	for _, c := range commands {
 		method, access := c.policy()
 		table["/tikvpb.Tikv/"+method] = access
 	}
-	for access, names := range map[security.Access][]string{
-		security.Peer: {"Raft", "BatchRaft", "Snapshot", "TabletSnapshot", "CheckLeader", "ReadIndex"},
-		security.Admin: {
+	for access, names := range map[guard.Access][]string{
+		guard.Peer: {"Raft", "BatchRaft", "Snapshot", "TabletSnapshot", "CheckLeader", "ReadIndex"},
+		guard.Admin: {
 			"Compact", "RegisterLockObserver", "CheckLockObserver", "RemoveLockObserver", "PhysicalScanLock", "GetLockWaitHistory",
 		},
-		security.Client: {
+		guard.Client: {
 			"BatchCommands", "GetStoreSafeTS", "GetLockWaitInfo", "MvccGetByKey", "MvccGetByStartTs",
 			"CoprocessorStream", "BatchCoprocessor",
 			"DispatchMPPTask", "CancelMPPTask", "EstablishMPPConnection", "IsAlive", "ReportMPPTaskStatus",

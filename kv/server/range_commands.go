@@ -10,11 +10,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 var kvDeleteRange = register(&command[*kvrpcpb.DeleteRangeRequest, *kvrpcpb.DeleteRangeResponse]{
-	method: "KvDeleteRange", name: "kv_delete_range", query: traffic.DeleteRange, access: security.Client, txn: true,
+	method: "KvDeleteRange", name: "kv_delete_range", query: traffic.DeleteRange, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetDeleteRange,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.DeleteRangeRequest) (*kvrpcpb.DeleteRangeResponse, error) {
 		return &kvrpcpb.DeleteRangeResponse{}, s.deleteRange(ctx, ref, req)
@@ -46,7 +46,7 @@ func (s *Server) KvDeleteRange(ctx context.Context, req *kvrpcpb.DeleteRangeRequ
 type DestroyFunc func(ctx context.Context, v kvrpcpb.APIVersion, start, end []byte) error
 
 var unsafeDestroyRange = register(&command[*kvrpcpb.UnsafeDestroyRangeRequest, *kvrpcpb.UnsafeDestroyRangeResponse]{
-	method: "UnsafeDestroyRange", name: "unsafe_destroy_range", access: security.Client, txn: true,
+	method: "UnsafeDestroyRange", name: "unsafe_destroy_range", access: guard.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, _ region.Ref, req *kvrpcpb.UnsafeDestroyRangeRequest) (*kvrpcpb.UnsafeDestroyRangeResponse, error) {
 		if s.o.Destroy == nil {
 			return nil, &unsupported{what: "UnsafeDestroyRange"}

@@ -11,11 +11,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 var rawGet = register(&command[*kvrpcpb.RawGetRequest, *kvrpcpb.RawGetResponse]{
-	method: "RawGet", name: "raw_get", query: traffic.Get, access: security.Client, probesLeader: true,
+	method: "RawGet", name: "raw_get", query: traffic.Get, access: guard.Client, probesLeader: true,
 	unwrap: (*fromClient).GetRawGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetRequest) (*kvrpcpb.RawGetResponse, error) {
 		value, found, err := s.rawOf(req.Context).Get(ctx, ref, req.Cf, req.Key)
@@ -34,7 +34,7 @@ func (s *Server) RawGet(ctx context.Context, req *kvrpcpb.RawGetRequest) (*kvrpc
 }
 
 var rawBatchGet = register(&command[*kvrpcpb.RawBatchGetRequest, *kvrpcpb.RawBatchGetResponse]{
-	method: "RawBatchGet", name: "raw_batch_get", query: traffic.Get, access: security.Client,
+	method: "RawBatchGet", name: "raw_batch_get", query: traffic.Get, access: guard.Client,
 	unwrap: (*fromClient).GetRawBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchGetRequest) (*kvrpcpb.RawBatchGetResponse, error) {
 		pairs, err := s.rawOf(req.Context).BatchGet(ctx, ref, req.Cf, req.Keys)
@@ -53,7 +53,7 @@ func (s *Server) RawBatchGet(ctx context.Context, req *kvrpcpb.RawBatchGetReques
 }
 
 var rawPut = register(&command[*kvrpcpb.RawPutRequest, *kvrpcpb.RawPutResponse]{
-	method: "RawPut", name: "raw_put", query: traffic.Put, access: security.Client,
+	method: "RawPut", name: "raw_put", query: traffic.Put, access: guard.Client,
 	unwrap: (*fromClient).GetRawPut,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawPutRequest) (*kvrpcpb.RawPutResponse, error) {
 		return &kvrpcpb.RawPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, raw.Write{
@@ -73,7 +73,7 @@ func (s *Server) RawPut(ctx context.Context, req *kvrpcpb.RawPutRequest) (*kvrpc
 }
 
 var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBatchPutResponse]{
-	method: "RawBatchPut", name: "raw_batch_put", query: traffic.Put, access: security.Client,
+	method: "RawBatchPut", name: "raw_batch_put", query: traffic.Put, access: guard.Client,
 	unwrap: (*fromClient).GetRawBatchPut,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchPutRequest) (*kvrpcpb.RawBatchPutResponse, error) {
 		ttl, err := ttls(req)
@@ -119,7 +119,7 @@ func ttls(req *kvrpcpb.RawBatchPutRequest) (of func(i int) uint64, _ error) {
 }
 
 var rawDelete = register(&command[*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawDeleteResponse]{
-	method: "RawDelete", name: "raw_delete", query: traffic.Delete, access: security.Client,
+	method: "RawDelete", name: "raw_delete", query: traffic.Delete, access: guard.Client,
 	unwrap: (*fromClient).GetRawDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRequest) (*kvrpcpb.RawDeleteResponse, error) {
 		return &kvrpcpb.RawDeleteResponse{}, s.rawOf(req.Context).Write(ctx, ref, raw.Write{
@@ -139,7 +139,7 @@ func (s *Server) RawDelete(ctx context.Context, req *kvrpcpb.RawDeleteRequest) (
 }
 
 var rawBatchDelete = register(&command[*kvrpcpb.RawBatchDeleteRequest, *kvrpcpb.RawBatchDeleteResponse]{
-	method: "RawBatchDelete", name: "raw_batch_delete", query: traffic.Delete, access: security.Client,
+	method: "RawBatchDelete", name: "raw_batch_delete", query: traffic.Delete, access: guard.Client,
 	unwrap: (*fromClient).GetRawBatchDelete,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchDeleteRequest) (*kvrpcpb.RawBatchDeleteResponse, error) {
 		w := raw.Write{CF: req.Cf, Entries: make([]raw.Entry, len(req.Keys))}
@@ -161,7 +161,7 @@ func (s *Server) RawBatchDelete(ctx context.Context, req *kvrpcpb.RawBatchDelete
 }
 
 var rawScan = register(&command[*kvrpcpb.RawScanRequest, *kvrpcpb.RawScanResponse]{
-	method: "RawScan", name: "raw_scan", query: traffic.Scan, access: security.Client,
+	method: "RawScan", name: "raw_scan", query: traffic.Scan, access: guard.Client,
 	unwrap: (*fromClient).GetRawScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawScanRequest) (*kvrpcpb.RawScanResponse, error) {
 		page := scanPage{limit: extpb.PageLimit(extpb.RawScanRequest(req).PageBytes())}
@@ -189,7 +189,7 @@ func (s *Server) RawScan(ctx context.Context, req *kvrpcpb.RawScanRequest) (*kvr
 }
 
 var rawBatchScan = register(&command[*kvrpcpb.RawBatchScanRequest, *kvrpcpb.RawBatchScanResponse]{
-	method: "RawBatchScan", name: "raw_batch_scan", query: traffic.Scan, access: security.Client,
+	method: "RawBatchScan", name: "raw_batch_scan", query: traffic.Scan, access: guard.Client,
 	unwrap: (*fromClient).GetRawBatchScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawBatchScanRequest) (*kvrpcpb.RawBatchScanResponse, error) {
 		scans := make([]raw.Scan, len(req.Ranges))
@@ -217,7 +217,7 @@ func (s *Server) RawBatchScan(ctx context.Context, req *kvrpcpb.RawBatchScanRequ
 }
 
 var rawDeleteRange = register(&command[*kvrpcpb.RawDeleteRangeRequest, *kvrpcpb.RawDeleteRangeResponse]{
-	method: "RawDeleteRange", name: "raw_delete_range", query: traffic.DeleteRange, access: security.Client,
+	method: "RawDeleteRange", name: "raw_delete_range", query: traffic.DeleteRange, access: guard.Client,
 	unwrap: (*fromClient).GetRawDeleteRange,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawDeleteRangeRequest) (*kvrpcpb.RawDeleteRangeResponse, error) {
 		return &kvrpcpb.RawDeleteRangeResponse{}, s.rawOf(req.Context).DeleteRange(ctx, ref, req.Cf, req.StartKey, req.EndKey)
@@ -235,7 +235,7 @@ func (s *Server) RawDeleteRange(ctx context.Context, req *kvrpcpb.RawDeleteRange
 }
 
 var rawGetKeyTTL = register(&command[*kvrpcpb.RawGetKeyTTLRequest, *kvrpcpb.RawGetKeyTTLResponse]{
-	method: "RawGetKeyTTL", name: "raw_get_key_ttl", query: traffic.Get, access: security.Client,
+	method: "RawGetKeyTTL", name: "raw_get_key_ttl", query: traffic.Get, access: guard.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawGetKeyTTLRequest) (*kvrpcpb.RawGetKeyTTLResponse, error) {
 		ttl, found, err := s.rawOf(req.Context).TTL(ctx, ref, req.Cf, req.Key)
 		return &kvrpcpb.RawGetKeyTTLResponse{Ttl: ttl, NotFound: !found}, err
@@ -252,7 +252,7 @@ func (s *Server) RawGetKeyTTL(ctx context.Context, req *kvrpcpb.RawGetKeyTTLRequ
 // A swap whose outcome is unknown must not be sent again by the client's
 // library: the second would find the first's value and report a failure.
 var rawCompareAndSwap = register(&command[*kvrpcpb.RawCASRequest, *kvrpcpb.RawCASResponse]{
-	method: "RawCompareAndSwap", name: "raw_compare_and_swap", query: traffic.Put, access: security.Client,
+	method: "RawCompareAndSwap", name: "raw_compare_and_swap", query: traffic.Put, access: guard.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawCASRequest) (*kvrpcpb.RawCASResponse, error) {
 		swapped, err := s.rawOf(req.Context).CompareAndSwap(ctx, ref, raw.Swap{
 			CF: req.Cf, Key: req.Key, Value: req.Value, TTL: req.Ttl, Delete: extpb.RawCASRequest(req).Delete(),
@@ -273,7 +273,7 @@ func (s *Server) RawCompareAndSwap(ctx context.Context, req *kvrpcpb.RawCASReque
 }
 
 var rawChecksum = register(&command[*kvrpcpb.RawChecksumRequest, *kvrpcpb.RawChecksumResponse]{
-	method: "RawChecksum", name: "raw_checksum", query: traffic.Scan, access: security.Client,
+	method: "RawChecksum", name: "raw_checksum", query: traffic.Scan, access: guard.Client,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.RawChecksumRequest) (*kvrpcpb.RawChecksumResponse, error) {
 		if req.Algorithm != kvrpcpb.ChecksumAlgorithm_Crc64_Xor {
 			return nil, &unsupported{what: "checksum algorithm " + req.Algorithm.String()}

@@ -9,14 +9,14 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // The commands here are not offered. A unary call gets the status Unimplemented. A stream
 // has no status for one command, so it answers with an error in the command's own form.
 
 var _ = register(&command[*kvrpcpb.GCRequest, *kvrpcpb.GCResponse]{
-	method: "KvGC", access: security.Client,
+	method: "KvGC", access: guard.Client,
 	unwrap: (*fromClient).GetGC,
 	refuse: func(r refusal) *kvrpcpb.GCResponse {
 		return &kvrpcpb.GCResponse{RegionError: r.region, Error: r.key()}
@@ -27,7 +27,7 @@ var _ = register(&command[*kvrpcpb.GCRequest, *kvrpcpb.GCResponse]{
 })
 
 var kvFlush = register(&command[*kvrpcpb.FlushRequest, *kvrpcpb.FlushResponse]{
-	method: "KvFlush", access: security.Client, belongsTo: "pipelined transactions",
+	method: "KvFlush", access: guard.Client, belongsTo: "pipelined transactions",
 	unwrap: (*fromClient).GetFlush,
 	refuse: func(r refusal) *kvrpcpb.FlushResponse {
 		return &kvrpcpb.FlushResponse{RegionError: r.region, Errors: r.keys}
@@ -42,7 +42,7 @@ func (*Server) KvFlush(context.Context, *kvrpcpb.FlushRequest) (*kvrpcpb.FlushRe
 }
 
 var kvBufferBatchGet = register(&command[*kvrpcpb.BufferBatchGetRequest, *kvrpcpb.BufferBatchGetResponse]{
-	method: "KvBufferBatchGet", access: security.Client, belongsTo: "pipelined transactions",
+	method: "KvBufferBatchGet", access: guard.Client, belongsTo: "pipelined transactions",
 	unwrap: (*fromClient).GetBufferBatchGet,
 	refuse: func(r refusal) *kvrpcpb.BufferBatchGetResponse {
 		return &kvrpcpb.BufferBatchGetResponse{RegionError: r.region, Error: r.key()}
@@ -57,7 +57,7 @@ func (*Server) KvBufferBatchGet(context.Context, *kvrpcpb.BufferBatchGetRequest)
 }
 
 var _ = register(&command[importRequest, *kvrpcpb.ImportResponse]{
-	method: "KvImport", access: security.Admin,
+	method: "KvImport", access: guard.Admin,
 	unwrap: func(r *fromClient) importRequest { return importRequest{r.GetImport()} },
 	refuse: func(r refusal) *kvrpcpb.ImportResponse {
 		return &kvrpcpb.ImportResponse{RegionError: r.region, Error: r.text}
@@ -68,7 +68,7 @@ var _ = register(&command[importRequest, *kvrpcpb.ImportResponse]{
 })
 
 var _ = register(&command[*kvrpcpb.PrepareFlashbackToVersionRequest, *kvrpcpb.PrepareFlashbackToVersionResponse]{
-	method: "KvPrepareFlashbackToVersion", access: security.Admin,
+	method: "KvPrepareFlashbackToVersion", access: guard.Admin,
 	unwrap: (*fromClient).GetPrepareFlashbackToVersion,
 	refuse: func(r refusal) *kvrpcpb.PrepareFlashbackToVersionResponse {
 		return &kvrpcpb.PrepareFlashbackToVersionResponse{RegionError: r.region, Error: r.text}
@@ -79,7 +79,7 @@ var _ = register(&command[*kvrpcpb.PrepareFlashbackToVersionRequest, *kvrpcpb.Pr
 })
 
 var _ = register(&command[*kvrpcpb.FlashbackToVersionRequest, *kvrpcpb.FlashbackToVersionResponse]{
-	method: "KvFlashbackToVersion", access: security.Admin,
+	method: "KvFlashbackToVersion", access: guard.Admin,
 	unwrap: (*fromClient).GetFlashbackToVersion,
 	refuse: func(r refusal) *kvrpcpb.FlashbackToVersionResponse {
 		return &kvrpcpb.FlashbackToVersionResponse{RegionError: r.region, Error: r.text}
@@ -90,7 +90,7 @@ var _ = register(&command[*kvrpcpb.FlashbackToVersionRequest, *kvrpcpb.Flashback
 })
 
 var _ = register(&command[*kvrpcpb.RawCoprocessorRequest, *kvrpcpb.RawCoprocessorResponse]{
-	method: "RawCoprocessor", access: security.Client,
+	method: "RawCoprocessor", access: guard.Client,
 	unwrap: (*fromClient).GetRawCoprocessor,
 	refuse: func(r refusal) *kvrpcpb.RawCoprocessorResponse {
 		return &kvrpcpb.RawCoprocessorResponse{RegionError: r.region, Error: r.text}
@@ -101,7 +101,7 @@ var _ = register(&command[*kvrpcpb.RawCoprocessorRequest, *kvrpcpb.RawCoprocesso
 })
 
 var _ = register(&command[*coprocessor.Request, *coprocessor.Response]{
-	method: "Coprocessor", access: security.Client,
+	method: "Coprocessor", access: guard.Client,
 	unwrap: (*fromClient).GetCoprocessor,
 	refuse: func(r refusal) *coprocessor.Response {
 		return &coprocessor.Response{RegionError: r.region, OtherError: r.text}
@@ -112,7 +112,7 @@ var _ = register(&command[*coprocessor.Request, *coprocessor.Response]{
 })
 
 var _ = register(&command[*kvrpcpb.BroadcastTxnStatusRequest, *kvrpcpb.BroadcastTxnStatusResponse]{
-	method: "BroadcastTxnStatus", access: security.Client,
+	method: "BroadcastTxnStatus", access: guard.Client,
 	unwrap: (*fromClient).GetBroadcastTxnStatus,
 	// It has no form for an error.
 	refuse: func(refusal) *kvrpcpb.BroadcastTxnStatusResponse {

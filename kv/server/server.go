@@ -35,6 +35,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/traffic"
 	"github.com/flotillakv/flotilla/raftstore/transport"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Limits of a server; zero fields get their defaults.
@@ -237,8 +238,8 @@ func (s *Server) Register(g *grpc.Server) {
 	})
 
 	reflection.Register(g)
-	if missing := security.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
-		s.log.Warn(security.UnknownMethods, "methods", missing)
+	if missing := guard.NewPolicy(nil, methods()).Missing(g.GetServiceInfo()); len(missing) > 0 {
+		s.log.Warn(guard.UnknownMethods, "methods", missing)
 	}
 }
 
@@ -251,7 +252,7 @@ func (s *Server) GRPCOptions(tls *security.TLS, log *slog.Logger) ([]grpc.Server
 	if err != nil {
 		return nil, err
 	}
-	policy := security.NewPolicy(tls, methods())
+	policy := guard.NewPolicy(tls, methods())
 	return []grpc.ServerOption{
 		grpc.Creds(creds),
 		grpc.ForceServerCodecV2(s.codec),

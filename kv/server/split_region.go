@@ -9,7 +9,7 @@ import (
 
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // SplitFunc splits a region at user keys, raw or transactional. It returns the resulting regions
@@ -25,7 +25,7 @@ func (s *Server) SplitRegion(ctx context.Context, req *kvrpcpb.SplitRegionReques
 }
 
 var splitRegion = register(&command[*kvrpcpb.SplitRegionRequest, *kvrpcpb.SplitRegionResponse]{
-	method: "SplitRegion", name: "split_region", access: security.Client, anyKind: true,
+	method: "SplitRegion", name: "split_region", access: guard.Client, anyKind: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.SplitRegionRequest) (*kvrpcpb.SplitRegionResponse, error) {
 		keys := req.SplitKeys
 		if len(keys) == 0 && len(req.SplitKey) > 0 { //nolint:staticcheck // the old field

@@ -14,11 +14,11 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 	"github.com/flotillakv/flotilla/raftstore/region"
 	"github.com/flotillakv/flotilla/raftstore/traffic"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 var kvGet = register(&command[*kvrpcpb.GetRequest, *kvrpcpb.GetResponse]{
-	method: "KvGet", name: "kv_get", query: traffic.Get, access: security.Client, txn: true,
+	method: "KvGet", name: "kv_get", query: traffic.Get, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.GetRequest) (*kvrpcpb.GetResponse, error) {
 		p, found, err := s.o.Txn.Get(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Key)
@@ -39,7 +39,7 @@ func (s *Server) KvGet(ctx context.Context, req *kvrpcpb.GetRequest) (*kvrpcpb.G
 }
 
 var kvBatchGet = register(&command[*kvrpcpb.BatchGetRequest, *kvrpcpb.BatchGetResponse]{
-	method: "KvBatchGet", name: "kv_batch_get", query: traffic.Get, access: security.Client, txn: true,
+	method: "KvBatchGet", name: "kv_batch_get", query: traffic.Get, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetBatchGet,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchGetRequest) (*kvrpcpb.BatchGetResponse, error) {
 		pairs, err := s.o.Txn.BatchGet(ctx, onReplica(ref, req.Context), txnwire.Read(req.Context, req.Version, req.NeedCommitTs), req.Keys)
@@ -58,7 +58,7 @@ func (s *Server) KvBatchGet(ctx context.Context, req *kvrpcpb.BatchGetRequest) (
 }
 
 var kvScan = register(&command[*kvrpcpb.ScanRequest, *kvrpcpb.ScanResponse]{
-	method: "KvScan", name: "kv_scan", query: traffic.Scan, access: security.Client, txn: true,
+	method: "KvScan", name: "kv_scan", query: traffic.Scan, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetScan,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanRequest) (*kvrpcpb.ScanResponse, error) {
 		page := scanPage{limit: extpb.PageLimit(extpb.ScanRequest(req).PageBytes())}
@@ -97,7 +97,7 @@ func (s *Server) KvScan(ctx context.Context, req *kvrpcpb.ScanRequest) (*kvrpcpb
 }
 
 var kvPrewrite = register(&command[*kvrpcpb.PrewriteRequest, *kvrpcpb.PrewriteResponse]{
-	method: "KvPrewrite", name: "kv_prewrite", query: traffic.Prewrite, access: security.Client, txn: true, decides: true,
+	method: "KvPrewrite", name: "kv_prewrite", query: traffic.Prewrite, access: guard.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetPrewrite,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.PrewriteRequest) (*kvrpcpb.PrewriteResponse, error) {
 		p, err := txnwire.Prewrite(req)
@@ -137,7 +137,7 @@ func (s *Server) prewritten(asked percolator.Protocol, commit uint64) *kvrpcpb.P
 }
 
 var kvCommit = register(&command[*kvrpcpb.CommitRequest, *kvrpcpb.CommitResponse]{
-	method: "KvCommit", name: "kv_commit", query: traffic.Commit, access: security.Client, txn: true, decides: true,
+	method: "KvCommit", name: "kv_commit", query: traffic.Commit, access: guard.Client, txn: true, decides: true,
 	unwrap: (*fromClient).GetCommit,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CommitRequest) (*kvrpcpb.CommitResponse, error) {
 		at, err := s.o.Txn.Commit(ctx, ref, req.StartVersion, req.CommitVersion, req.Keys)
@@ -156,7 +156,7 @@ func (s *Server) KvCommit(ctx context.Context, req *kvrpcpb.CommitRequest) (*kvr
 }
 
 var kvBatchRollback = register(&command[*kvrpcpb.BatchRollbackRequest, *kvrpcpb.BatchRollbackResponse]{
-	method: "KvBatchRollback", name: "kv_batch_rollback", query: traffic.Rollback, access: security.Client, txn: true,
+	method: "KvBatchRollback", name: "kv_batch_rollback", query: traffic.Rollback, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetBatchRollback,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.BatchRollbackRequest) (*kvrpcpb.BatchRollbackResponse, error) {
 		return &kvrpcpb.BatchRollbackResponse{}, s.o.Txn.Rollback(ctx, ref, req.StartVersion, req.Keys)
@@ -174,7 +174,7 @@ func (s *Server) KvBatchRollback(ctx context.Context, req *kvrpcpb.BatchRollback
 }
 
 var kvCleanup = register(&command[*kvrpcpb.CleanupRequest, *kvrpcpb.CleanupResponse]{
-	method: "KvCleanup", name: "kv_cleanup", query: traffic.Rollback, access: security.Client, txn: true,
+	method: "KvCleanup", name: "kv_cleanup", query: traffic.Rollback, access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetCleanup, forReader: reader.cleanup,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CleanupRequest) (*kvrpcpb.CleanupResponse, error) {
 		err := s.o.Txn.Cleanup(ctx, ref, req.StartVersion, req.Key, req.CurrentTs)
@@ -200,7 +200,7 @@ func (s *Server) KvCleanup(ctx context.Context, req *kvrpcpb.CleanupRequest) (*k
 }
 
 var kvCheckTxnStatus = register(&command[*kvrpcpb.CheckTxnStatusRequest, *kvrpcpb.CheckTxnStatusResponse]{
-	method: "KvCheckTxnStatus", name: "kv_check_txn_status", access: security.Client, txn: true,
+	method: "KvCheckTxnStatus", name: "kv_check_txn_status", access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetCheckTxnStatus, forReader: reader.checkTxnStatus,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckTxnStatusRequest) (*kvrpcpb.CheckTxnStatusResponse, error) {
 		status, err := s.checkStatus(ctx, ref, statusCheckOf(req))
@@ -223,7 +223,7 @@ func (s *Server) KvCheckTxnStatus(ctx context.Context, req *kvrpcpb.CheckTxnStat
 }
 
 var kvCheckSecondaryLocks = register(&command[*kvrpcpb.CheckSecondaryLocksRequest, *kvrpcpb.CheckSecondaryLocksResponse]{
-	method: "KvCheckSecondaryLocks", name: "kv_check_secondary_locks", access: security.Client, txn: true,
+	method: "KvCheckSecondaryLocks", name: "kv_check_secondary_locks", access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetCheckSecondaryLocks, forReader: reader.checkSecondaryLocks,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.CheckSecondaryLocksRequest) (*kvrpcpb.CheckSecondaryLocksResponse, error) {
 		found, err := s.o.Txn.CheckSecondaries(ctx, ref, req.StartVersion, req.Keys)
@@ -242,7 +242,7 @@ func (s *Server) KvCheckSecondaryLocks(ctx context.Context, req *kvrpcpb.CheckSe
 }
 
 var kvTxnHeartBeat = register(&command[*kvrpcpb.TxnHeartBeatRequest, *kvrpcpb.TxnHeartBeatResponse]{
-	method: "KvTxnHeartBeat", name: "kv_txn_heart_beat", access: security.Client, txn: true,
+	method: "KvTxnHeartBeat", name: "kv_txn_heart_beat", access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetTxnHeartBeat,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.TxnHeartBeatRequest) (*kvrpcpb.TxnHeartBeatResponse, error) {
 		ttl, err := s.o.Txn.Heartbeat(ctx, ref, req.StartVersion, req.PrimaryLock, req.AdviseLockTtl, req.MinCommitTs)
@@ -261,7 +261,7 @@ func (s *Server) KvTxnHeartBeat(ctx context.Context, req *kvrpcpb.TxnHeartBeatRe
 }
 
 var kvResolveLock = register(&command[*kvrpcpb.ResolveLockRequest, *kvrpcpb.ResolveLockResponse]{
-	method: "KvResolveLock", name: "kv_resolve_lock", access: security.Client, txn: true,
+	method: "KvResolveLock", name: "kv_resolve_lock", access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetResolveLock, forReader: reader.resolveLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ResolveLockRequest) (*kvrpcpb.ResolveLockResponse, error) {
 		if start := extpb.ResolveLockRequest(req).DelegatedStart(); start != 0 {
@@ -287,7 +287,7 @@ func (s *Server) KvResolveLock(ctx context.Context, req *kvrpcpb.ResolveLockRequ
 }
 
 var kvScanLock = register(&command[*kvrpcpb.ScanLockRequest, *kvrpcpb.ScanLockResponse]{
-	method: "KvScanLock", name: "kv_scan_lock", access: security.Client, txn: true,
+	method: "KvScanLock", name: "kv_scan_lock", access: guard.Client, txn: true,
 	unwrap: (*fromClient).GetScanLock,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.ScanLockRequest) (*kvrpcpb.ScanLockResponse, error) {
 		locks, err := s.o.Txn.ScanLocks(ctx, ref, req.MaxVersion, req.StartKey, req.EndKey, req.Limit)
@@ -306,7 +306,7 @@ func (s *Server) KvScanLock(ctx context.Context, req *kvrpcpb.ScanLockRequest) (
 }
 
 var mvccGetByKey = register(&command[*kvrpcpb.MvccGetByKeyRequest, *kvrpcpb.MvccGetByKeyResponse]{
-	method: "MvccGetByKey", name: "mvcc_get_by_key", access: security.Client, txn: true,
+	method: "MvccGetByKey", name: "mvcc_get_by_key", access: guard.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.MvccGetByKeyRequest) (*kvrpcpb.MvccGetByKeyResponse, error) {
 		limit := extpb.PageLimit(extpb.MvccGetByKeyRequest(req).PageBytes())
 		history, err := s.o.Txn.HistoryUpTo(ctx, ref, req.Key, limit)
@@ -326,7 +326,7 @@ func (s *Server) MvccGetByKey(ctx context.Context, req *kvrpcpb.MvccGetByKeyRequ
 }
 
 var mvccGetByStartTs = register(&command[*kvrpcpb.MvccGetByStartTsRequest, *kvrpcpb.MvccGetByStartTsResponse]{
-	method: "MvccGetByStartTs", name: "mvcc_get_by_start_ts", access: security.Client, txn: true,
+	method: "MvccGetByStartTs", name: "mvcc_get_by_start_ts", access: guard.Client, txn: true,
 	serve: func(ctx context.Context, s *Server, ref region.Ref, req *kvrpcpb.MvccGetByStartTsRequest) (*kvrpcpb.MvccGetByStartTsResponse, error) {
 		key, history, found, err := s.o.Txn.FindStart(ctx, ref, req.StartTs)
 		if err != nil || !found {

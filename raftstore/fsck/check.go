@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/recovery"
 	"github.com/flotillakv/flotilla/raftstore/region"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/redact"
 	"github.com/flotillakv/flotilla/snap"
 )
 
@@ -251,7 +251,7 @@ func bound(key []byte, end string) string {
 	if len(key) == 0 {
 		return end
 	}
-	return fmt.Sprint(security.Key(key))
+	return fmt.Sprint(redact.Key(key))
 }
 
 func (c *checker) describeLog(f *found, log *logstore.Region) {

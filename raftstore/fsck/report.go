@@ -5,7 +5,7 @@ import (
 	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
-// Report describes a store's disk. It redacts user keys unless security.ShowUserData allows them.
+// Report describes a store's disk. It redacts user keys unless redact.ShowUserData allows them.
 type Report struct {
 	Dir      string    `json:"dir"`
 	Cluster  uint64    `json:"cluster"`

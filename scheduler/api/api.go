@@ -103,7 +103,7 @@ type handler struct {
 }
 
 // New returns the handler for all routes. A route that changes something must not be GET: the port
-// admits only administrators to the other methods (security.TLS.Guard).
+// admits only administrators to the other methods (guard.HTTP).
 func New(o Options) http.Handler {
 	h := &handler{Options: o}
 	mux := probe.NewMux(probe.Options{

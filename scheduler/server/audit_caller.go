@@ -23,7 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/events"
 	"github.com/flotillakv/flotilla/scheduler/storage"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -106,7 +106,7 @@ func namesOf(c *x509.Certificate) (common, user string) {
 
 func (a *auditor) httpCaller(r *http.Request) (admin.Caller, error) {
 	direct := admin.Caller{Cause: "request", Request: r.Method + " " + r.URL.Path}
-	if c := security.HTTPCertificate(r); c != nil {
+	if c := guard.HTTPCertificate(r); c != nil {
 		direct.Certificate, direct.User = namesOf(c)
 	}
 	direct.Address, _, _ = net.SplitHostPort(r.RemoteAddr) // empty if the address has another form

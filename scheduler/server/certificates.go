@@ -8,11 +8,12 @@ import (
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Methods returns the sorted gRPC methods of the client port, for a check of their rights.
 func (s *Server) Methods() []string {
-	all := slices.AppendSeq(security.Methods(s.grpc.GetServiceInfo()), maps.Keys(offered())) // newer ones are not registered
+	all := slices.AppendSeq(guard.Methods(s.grpc.GetServiceInfo()), maps.Keys(offered())) // newer ones are not registered
 	slices.Sort(all)
 	return slices.Compact(all)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/settings"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Validate checks all settings and changes nothing. Its error joins a complaint.Bad for each
@@ -105,7 +106,7 @@ func (c *Config) checkURLs(bad *complaint.List) {
 }
 
 func (c *Config) checkBinding(bad *complaint.List, key, addr string) {
-	bad.When(security.CheckBinding(addr, c.Security.Enabled(), c.Insecure) != nil, key,
+	bad.When(guard.CheckBinding(addr, c.Security.Enabled(), c.Insecure) != nil, key,
 		"%s is reachable from other machines without TLS: set security.ca-path, cert-path and key-path, or insecure = true", addr)
 }
 

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver"
 
 	"github.com/flotillakv/flotilla/scheduler/storage"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Database is the client of the etcd inside s, with which a test writes what no caller can.
@@ -27,7 +27,7 @@ func Etcd(s *Server) *etcdserver.EtcdServer {
 func Compact(ctx context.Context, s *Server) error { return s.member.Compact(ctx) }
 
 // Methods returns those that have been classified, and all that are registered.
-func Methods() (classified, all map[string]security.Access) { return offered(), notOffered() }
+func Methods() (classified, all map[string]guard.Access) { return offered(), notOffered() }
 
 // Wrapping returns a host whose member sees its database through wrap.
 func Wrapping(h Host, wrap func(storage.KV) storage.KV) Host {

@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // A client that cannot reach the leader sends its calls to a follower, and names the leader in
@@ -98,7 +98,7 @@ func (s *Server) forwardUnary(ctx context.Context, req any, info *grpc.UnaryServ
 	}
 	resp := new(frame)
 	err := s.invoke(metadata.AppendToOutgoingContext(ctx, passedOn, "1"), addr, info.FullMethod, req, resp)
-	if status.Code(err) == codes.PermissionDenied && offered()[info.FullMethod] == security.Peer {
+	if status.Code(err) == codes.PermissionDenied && offered()[info.FullMethod] == guard.Peer {
 		// This member has admitted the store, so the leader has rejected this member's certificate.
 		// The store must not take that for a final rejection of itself.
 		err = status.Errorf(codes.Unavailable, "the leader rejects the calls that member %s forwards: %s; check security.cert-scheduler-cn",

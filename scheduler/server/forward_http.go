@@ -33,7 +33,7 @@ const (
 var ownRoutes = []string{"members", "leader", "health", "version", "ping", "admin/log", "flotilla/keys", "flotilla/keys/detail", "flotilla/keys/etcd", "flotilla/access/member", "flotilla/members/survey"}
 
 // forwarding passes the requests for PD's API to the leader, and all others to local. The leader
-// sees this member's certificate, so the port must have checked the caller's (security.TLS.Guard).
+// sees this member's certificate, so the port must have checked the caller's (guard.HTTP).
 func (s *Server) forwarding(local http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		route := strings.TrimPrefix(r.URL.Path, "/pd/api/v1/")

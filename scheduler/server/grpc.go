@@ -25,7 +25,7 @@ import (
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/internal/keyspaceapi"
 	"github.com/flotillakv/flotilla/scheduler/internal/newer"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // maxMessageBytes limits the size of a request.
@@ -33,12 +33,12 @@ const maxMessageBytes = 64 << 20
 
 func (s *Server) newGRPC() *grpc.Server {
 	// Methods that are not offered answer Unimplemented to every caller.
-	policy := security.NewPolicy(&s.config.Security, notOffered(), security.CommonMethods(), offered())
+	policy := guard.NewPolicy(&s.config.Security, notOffered(), guard.CommonMethods(), offered())
 	calls := newer.ServerOptions(s.gcService().NewerMethods(),
 		[]grpc.UnaryServerInterceptor{s.countUnary, policy.Unary(), s.access.Unary, s.auditor.Unary, s.forwardUnary},
 		[]grpc.StreamServerInterceptor{s.countStream, policy.Stream(), s.access.Stream, s.forwardStream})
 	g := grpc.NewServer(append(calls,
-		grpc.Creds(security.Handshaken()), // the listener made the handshake
+		grpc.Creds(guard.Handshaken()), // the listener made the handshake
 		codec.ServerOption(),
 		grpc.MaxRecvMsgSize(maxMessageBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
@@ -61,16 +61,16 @@ func (s *Server) newGRPC() *grpc.Server {
 	healthpb.RegisterHealthServer(g, s.health.server)
 	reflection.Register(g)
 	if missing := policy.Missing(g.GetServiceInfo()); len(missing) > 0 {
-		s.log.Warn(security.UnknownMethods, "methods", missing)
+		s.log.Warn(guard.UnknownMethods, "methods", missing)
 	}
 	return g
 }
 
 // offered returns the methods that this package serves, with their access classes.
-var offered = sync.OnceValue(func() map[string]security.Access {
-	table := make(map[string]security.Access)
-	for access, methods := range map[security.Access][]string{
-		security.Client: {
+var offered = sync.OnceValue(func() map[string]guard.Access {
+	table := make(map[string]guard.Access)
+	for access, methods := range map[guard.Access][]string{
+		guard.Client: {
 			"/pdpb.PD/GetClusterInfo", "/pdpb.PD/GetMembers", "/pdpb.PD/Tso", "/pdpb.PD/IsBootstrapped",
 			"/pdpb.PD/GetStore", "/pdpb.PD/GetAllStores", "/pdpb.PD/GetClusterConfig", "/pdpb.PD/GetMinTS",
 			"/pdpb.PD/GetRegion", "/pdpb.PD/GetPrevRegion", "/pdpb.PD/GetRegionByID", "/pdpb.PD/QueryRegion",
@@ -86,8 +86,8 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 			"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put", "/etcdserverpb.Cluster/MemberList",
 			"/keyspacepb.Keyspace/LoadKeyspace", "/keyspacepb.Keyspace/GetAllKeyspaces",
 		},
-		security.Admin: {"/keyspacepb.Keyspace/UpdateKeyspaceState"},
-		security.Peer: {
+		guard.Admin: {"/keyspacepb.Keyspace/UpdateKeyspaceState"},
+		guard.Peer: {
 			"/pdpb.PD/AllocID", "/pdpb.PD/Bootstrap", "/pdpb.PD/PutStore",
 			"/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 			"/pdpb.PD/AskSplit", "/pdpb.PD/ReportSplit", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ReportBatchSplit",
@@ -104,17 +104,17 @@ var offered = sync.OnceValue(func() map[string]security.Access {
 })
 
 // notOffered returns all methods of the services; the entries of offered override them.
-func notOffered() map[string]security.Access {
+func notOffered() map[string]guard.Access {
 	g := grpc.NewServer()
 	keyspacepb.RegisterKeyspaceServer(g, &keyspacepb.UnimplementedKeyspaceServer{})
 	pdpb.RegisterPDServer(g, &pdpb.UnimplementedPDServer{})
 	meta_storagepb.RegisterMetaStorageServer(g, &meta_storagepb.UnimplementedMetaStorageServer{})
 	etcdserverpb.RegisterKVServer(g, etcdserverpb.UnimplementedKVServer{})
 	etcdserverpb.RegisterClusterServer(g, etcdserverpb.UnimplementedClusterServer{})
-	table := make(map[string]security.Access)
+	table := make(map[string]guard.Access)
 	for service, info := range g.GetServiceInfo() {
 		for _, m := range info.Methods {
-			table["/"+service+"/"+m.Name] = security.Anyone
+			table["/"+service+"/"+m.Name] = guard.Anyone
 		}
 	}
 	return table

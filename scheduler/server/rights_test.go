@@ -11,7 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/scheduler/server"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // The calls that every client certificate may make. Of those that change something each has a
@@ -49,8 +49,8 @@ func TestEveryMethodIsClassified(t *testing.T) {
 	classified, all := server.Methods()
 	for method, access := range classified {
 		_, open := openToClients[method]
-		require.Equal(t, open, access == security.Client, "%s is for %s", method, access)
-		require.Contains(t, []security.Access{security.Client, security.Peer, security.Admin}, access, method)
+		require.Equal(t, open, access == guard.Client, "%s is for %s", method, access)
+		require.Contains(t, []guard.Access{guard.Client, guard.Peer, guard.Admin}, access, method)
 	}
 	s := start(t, config(t.TempDir()))
 	conn := dial(t, s.Addr(), grpc.WithDefaultCallOptions(codec.CallOption()))

@@ -32,6 +32,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/locks"
 	"github.com/flotillakv/flotilla/scheduler/placement"
 	"github.com/flotillakv/flotilla/scheduler/storage"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Version is the version of PD that the scheduler reports.
@@ -231,7 +232,7 @@ func (s *Server) start(ctx context.Context) error {
 		return exported(err)
 	}
 	s.task(s.serve)
-	s.config.Security.WarnOfPlaintext(s.log, member.HostOf(s.config.ClientURLs), member.HostOf(s.config.PeerURLs), s.config.StatusAddr)
+	guard.WarnOfPlaintext(&s.config.Security, s.log, member.HostOf(s.config.ClientURLs), member.HostOf(s.config.PeerURLs), s.config.StatusAddr)
 	s.task(func() { s.config.Security.Watch(s.ctx, s.config.certificateUse(), s.log) })
 	if !s.config.single() {
 		return nil

@@ -23,7 +23,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/storecall"
 	"github.com/flotillakv/flotilla/scheduler/internal/storequery"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // serveStatus opens the HTTP port.
@@ -49,9 +49,9 @@ func (s *Server) newWeb() *http.Server {
 		Browse: s.browsing.Load, Demo: s.demo,
 	})
 	return &http.Server{
-		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: security.ConnContext,
+		ReadHeaderTimeout: portmux.SniffTimeout, ConnContext: guard.ConnContext,
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
-		Handler: s.config.Security.Guard(s.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: guard.HTTP(&s.config.Security, s.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !strings.HasPrefix(r.URL.Path, "/pd/api/") {
 				page.ServeHTTP(w, r)
 				return

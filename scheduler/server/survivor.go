@@ -18,7 +18,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/internal/takeover"
 	"github.com/flotillakv/flotilla/scheduler/storage"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // This file has the scheduler's part of the steps in package survivor.
@@ -85,7 +85,7 @@ func (s *Server) exchangeNotices(ctx context.Context) error {
 
 	// The directory stays usable, because a store's certificate must not be enough to destroy it.
 	md, _ := metadata.FromIncomingContext(ctx)
-	if survivor.NoticeIn(md).Excludes(s.config.Name, *own) && s.config.Security.CallAllowed(ctx, security.Peer) {
+	if survivor.NoticeIn(md).Excludes(s.config.Name, *own) && guard.CallAllowed(ctx, &s.config.Security, guard.Peer) {
 		s.fail(&NotMember{Why: fmt.Sprintf("a store reports that member %s was removed from its cluster in a recovery: "+
 			"to add it again, empty %s and start it", s.config.Name, s.config.DataDir)})
 		return errNoLeader

@@ -20,7 +20,7 @@ var fences = []fence{
 	}},
 	{"go.etcd.io/raft/...", nil, nil},
 	{"google.golang.org/grpc/...", nil, []string{
-		"proto/...", "internal/...", "security", "network", "raftstore/transport",
+		"proto/...", "internal/...", "security", "security/guard", "network", "raftstore/transport",
 		"kv/server", "kv/node", "kv/client/...", "kv/internal/...", "kv/resolvelock",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "scheduler/internal/...",
 		"gateway/...", "backup/...", "cmd/...", "tests/...",

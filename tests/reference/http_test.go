@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 	"github.com/flotillakv/flotilla/security/securitytest"
 )
 
@@ -62,11 +63,11 @@ func routesOf(t *testing.T, dir string) (routes []route) {
 // read keys or permissions check that themselves.
 func (r route) role() string {
 	tls, response := security.TLS{CAPath: "ca.pem"}, httptest.NewRecorder()
-	tls.Guard(http.NotFoundHandler()).ServeHTTP(response, httptest.NewRequest(r.method, "http://localhost"+r.path, nil))
+	guard.HTTP(&tls, http.NotFoundHandler()).ServeHTTP(response, httptest.NewRequest(r.method, "http://localhost"+r.path, nil))
 	if response.Code == http.StatusForbidden || strings.Contains(r.path+"/", "/flotilla/keys/") || strings.Contains(r.path, "/flotilla/access") {
-		return security.Admin.String()
+		return guard.Admin.String()
 	}
-	return security.Anyone.String()
+	return guard.Anyone.String()
 }
 
 func (p *page) routes(routes []route) {

@@ -10,6 +10,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // No port is opened here: a start validates first.
@@ -28,6 +29,6 @@ func TestEveryPublicPortNeedsTLSOrInsecure(t *testing.T) {
 	require.NoError(t, store.Validate())
 
 	var log strings.Builder
-	new(security.TLS).WarnOfPlaintext(slog.New(slog.NewTextHandler(&log, nil)), "", "127.0.0.1:2379", ":2381")
+	guard.WarnOfPlaintext(new(security.TLS), slog.New(slog.NewTextHandler(&log, nil)), "", "127.0.0.1:2379", ":2381")
 	require.Contains(t, log.String(), "addrs=[:2381]")
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/unifiedlog"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/redact"
 )
 
 func TestText(t *testing.T) {
@@ -21,7 +21,7 @@ func TestText(t *testing.T) {
 	log.Debug("not seen")
 	log.With("store", 1).WithGroup("raft").Warn("a region moved",
 		"region", 7, "took", 1500*time.Millisecond, "err", errors.New("line 1\nline \"2\" <&>"), "empty", "", slog.Group("g", "x", true))
-	log.Error("plain", "key", security.Key("secret"))
+	log.Error("plain", "key", redact.Key("secret"))
 	lines := bytes.Split(bytes.TrimSpace(b.Bytes()), []byte("\n"))
 	require.Len(t, lines, 2)
 	require.Regexp(t, `^\[\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{3} [+-]\d\d:\d\d\] \[WARN\] \[handler_test.go:\d+\] \["a region moved"\] `+
@@ -32,7 +32,7 @@ func TestText(t *testing.T) {
 func TestJSON(t *testing.T) {
 	var b bytes.Buffer
 	log := slog.New(unifiedlog.New(&b, "json", slog.LevelDebug))
-	log.Info("hello", "took", time.Second, "err", errors.New("no"), "value", security.Value("secret"))
+	log.Info("hello", "took", time.Second, "err", errors.New("no"), "value", redact.Value("secret"))
 	var line map[string]any
 	require.NoError(t, json.Unmarshal(b.Bytes(), &line))
 	require.Equal(t, "hello", line["message"])

@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/fair"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -127,7 +127,7 @@ func (cs *Connections) Admission(keyspace string) func(net.Conn) bool {
 // identify claims a share for the application that conn's handshake or port shows.
 func (c *connection) identify(conn net.Conn, keyspace string) error {
 	var who caller.Identity
-	if secure, is := conn.(security.Secured); is {
+	if secure, is := conn.(guard.Secured); is {
 		c.secure = true
 		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
 			who = caller.Identify(chains[0][0])

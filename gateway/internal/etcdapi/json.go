@@ -17,7 +17,7 @@ import (
 	"github.com/flotillakv/flotilla/gateway/internal/httpapi"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // jsonWeight is how much more memory a message takes than over gRPC, for base64 and its copies.
@@ -26,7 +26,7 @@ const jsonWeight = 3
 func (e *endpoint) newJSONServer() *http.Server {
 	routes := newJSONRoutes()
 	handle := func(w http.ResponseWriter, r *http.Request) {
-		c, ctx := e.newCall(r.Context(), caller.Identify(security.HTTPCertificate(r)), jsonWeight)
+		c, ctx := e.newCall(r.Context(), caller.Identify(guard.HTTPCertificate(r)), jsonWeight)
 		x := &jsonExchange{
 			ResponseWriter: w, call: c, request: r.WithContext(ctx), routes: routes,
 			conn: http.NewResponseController(w), patience: e.server.o.Stall,
@@ -41,7 +41,7 @@ func (e *endpoint) newJSONServer() *http.Server {
 
 	return &http.Server{
 		Handler:           http.HandlerFunc(handle),
-		ConnContext:       security.ConnContext,
+		ConnContext:       guard.ConnContext,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: portmux.SniffTimeout,
 		IdleTimeout:       e.server.o.Idle,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // pacedListener lets a JSON message of any size be one write, and thereby one chunk of HTTP/1.1.
@@ -23,7 +23,7 @@ func (l pacedListener) Accept() (net.Conn, error) {
 	}
 
 	paced := pacedConn{conn, l.patience}
-	if secure, is := conn.(security.Secured); is {
+	if secure, is := conn.(guard.Secured); is {
 		return securePacedConn{paced, secure}, nil
 	}
 	return paced, nil
@@ -37,7 +37,7 @@ type pacedConn struct {
 
 type securePacedConn struct {
 	pacedConn
-	security.Secured
+	guard.Secured
 }
 
 func (c pacedConn) Write(data []byte) (n int, _ error) {

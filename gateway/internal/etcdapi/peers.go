@@ -14,6 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/rpc/peerlink"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // leaveTimeout is how long a gateway that stops waits for others to take over its keyspaces.
@@ -33,7 +34,7 @@ func (s *Server) newPeers() *etcdstore.Peers {
 
 // ServePeer serves the link that another gateway has requested on this gateway's own port.
 func (s *Server) ServePeer(w http.ResponseWriter, r *http.Request) {
-	who := caller.Identify(security.HTTPCertificate(r))
+	who := caller.Identify(guard.HTTPCertificate(r))
 	if err := s.checkPeer(who); err != nil {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return

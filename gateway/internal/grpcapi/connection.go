@@ -15,7 +15,7 @@ import (
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Connection is what a call knows of its connection. gRPC carries it as the peer's AuthInfo.
@@ -65,7 +65,7 @@ func (i identifier) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 		i.log.Warn("a client has stalled within a message, closing its connection", "client", conn.RemoteAddr().String())
 		_ = conn.Close() // it may be closed already
 	})}
-	if secure, ok := conn.(security.Secured); ok {
+	if secure, ok := conn.(guard.Secured); ok {
 		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
 			c.Who = caller.Identify(chains[0][0])
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // frameBytes is HTTP/2's default. net/http would keep a buffer of up to 1 MiB for each connection.
@@ -83,7 +83,7 @@ func (l concealing) Accept() (net.Conn, error) {
 		}
 		return *info.(*Connection), nil
 	})
-	if secure, is := conn.(security.Secured); is {
+	if secure, is := conn.(guard.Secured); is {
 		c.state = new(secure.ConnectionState())
 	}
 	return c, nil

@@ -7,7 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 var inertHeaders = http.Header{
@@ -41,12 +41,12 @@ func CheckBrowser(r *http.Request) error {
 	return reject(http.StatusForbidden, errcode.PermissionDenied, "%s", why)
 }
 
-var guards = security.GuardOrigin(browser.GuardHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), false))
+var guards = guard.Origin(browser.GuardHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), false))
 
 // passesGuards reports whether a request passes the guards that all ports have against DNS
 // rebinding. With TLS the certificate does their work.
 func passesGuards(r *http.Request) bool {
-	if r.TLS != nil || security.HTTPCertificate(r) != nil {
+	if r.TLS != nil || guard.HTTPCertificate(r) != nil {
 		return true
 	}
 	var v verdict

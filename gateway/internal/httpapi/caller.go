@@ -5,12 +5,12 @@ import (
 
 	"github.com/flotillakv/flotilla/gateway/internal/core"
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Identify returns the caller of a request, unless its certificate or token is rejected.
 func Identify(service *core.Service, r *http.Request) (caller.Identity, error) {
-	who, err := service.Identify(r.Context(), caller.Identify(security.HTTPCertificate(r)), secretOf(r))
+	who, err := service.Identify(r.Context(), caller.Identify(guard.HTTPCertificate(r)), secretOf(r))
 	if err != nil {
 		return who, err
 	}

@@ -31,7 +31,7 @@ type handler struct {
 }
 
 // New returns the handler of all routes. It needs requests as they arrived: an http.ServeMux in
-// front of it would clean the keys, and security.GuardOrigin would hide foreign pages from it.
+// front of it would clean the keys, and guard.Origin would hide foreign pages from it.
 func New(service *core.Service, opts Options) http.Handler {
 	opts.ClientTimeout = cmp.Or(opts.ClientTimeout, defaultClientTimeout)
 	opts.KeepAlive = cmp.Or(opts.KeepAlive, 25*time.Second)

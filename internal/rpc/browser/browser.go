@@ -16,13 +16,13 @@ import (
 
 type key struct{}
 
-// Mark returns a context that says that a browser has sent the request. security.GuardOrigin uses
+// Mark returns a context that says that a browser has sent the request. guard.Origin uses
 // it, because it removes the headers that show this.
 func Mark(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, true) }
 
 // GuardHost rejects a browser's request unless its Host is an IP address, localhost, or the host of
 // one of addrs, which are URLs or host:port. It does nothing if tls is true. It must be inside
-// security.GuardOrigin.
+// guard.Origin.
 func GuardHost(next http.Handler, tls bool, addrs ...string) http.Handler {
 	if tls {
 		return next

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 func TestABrowserNeedsAKnownHost(t *testing.T) {
@@ -20,7 +20,7 @@ func TestABrowserNeedsAKnownHost(t *testing.T) {
 		if agent == "Mozilla/5.0" {
 			r.Header.Set("Accept-Language", "en")
 		}
-		security.GuardOrigin(browser.GuardHost(ok, tls, "http://0.0.0.0:2379", "http://PD-0.example:2379", "", "status.example:2381")).ServeHTTP(w, r)
+		guard.Origin(browser.GuardHost(ok, tls, "http://0.0.0.0:2379", "http://PD-0.example:2379", "", "status.example:2381")).ServeHTTP(w, r)
 		return w
 	}
 	for _, host := range []string{"10.0.0.1:2379", "10.0.0.1", "[fe80::1]:2379", "[::1]", "localhost:8080", "pd.localhost", "pd-0.example:80", "Pd-0.Example.", "status.example"} {

@@ -9,7 +9,7 @@ import (
 	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/rpc/backoff"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -137,7 +137,7 @@ func (m *Mux) sniff(conn net.Conn) (sniffed, error) {
 		}
 	}
 
-	if secure, ok := conn.(security.Secured); ok {
+	if secure, ok := conn.(guard.Secured); ok {
 		known.conn = &secured{known.conn, secure}
 	}
 	return known, nil
@@ -216,5 +216,5 @@ func (r *rewound) Read(p []byte) (int, error) {
 // secured exposes the TLS state, for authorization.
 type secured struct {
 	net.Conn
-	security.Secured
+	guard.Secured
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/pb/inspectpb"
 	"github.com/flotillakv/flotilla/internal/phase"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // Log holds the last inspectpb.Kept slow requests. The zero value records nothing until
@@ -76,7 +76,7 @@ func client(ctx context.Context) (address, certificate string) {
 	if caller, ok := peer.FromContext(ctx); ok && caller.Addr != nil {
 		address = caller.Addr.String()
 	}
-	certificate, _ = security.Identity(ctx)
+	certificate, _ = guard.Identity(ctx)
 	clean := func(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxName)], "\uFFFD") }
 	return clean(address), clean(certificate)
 }

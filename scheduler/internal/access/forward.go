@@ -13,7 +13,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // userHeader names the caller of a forwarded call or request.
@@ -25,7 +25,7 @@ const hostHeader = "flotilla-caller-host"
 // CallerHost returns the host from which a call came, directly or through another member.
 func (p *Port) CallerHost(ctx context.Context) string {
 	named := metadata.ValueFromIncomingContext(ctx, hostHeader)
-	if len(named) > 0 && net.ParseIP(named[0]) != nil && p.Guard.TLS.CallAllowed(ctx, security.Peer) {
+	if len(named) > 0 && net.ParseIP(named[0]) != nil && guard.CallAllowed(ctx, p.Guard.TLS, guard.Peer) {
 		return named[0]
 	}
 

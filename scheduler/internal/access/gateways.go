@@ -14,7 +14,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // gatewayHeader marks a call that a member passes on for a gateway.
@@ -22,7 +22,7 @@ const gatewayHeader = "flotilla-for-gateway"
 
 // FromGateway reports whether a gateway has made a call, directly or through another member.
 func (p *Port) FromGateway(ctx context.Context) bool {
-	return caller.Sender(ctx).IsGateway(p.Guard.TLS) || markedForGateway(ctx) && p.Guard.TLS.CallAllowed(ctx, security.Peer)
+	return caller.Sender(ctx).IsGateway(p.Guard.TLS) || markedForGateway(ctx) && guard.CallAllowed(ctx, p.Guard.TLS, guard.Peer)
 }
 
 // CatalogForGateway adds what a gateway checks itself to the visible part of a catalog: the revoked
@@ -74,7 +74,7 @@ func (p *Port) checkGatewayRelease(ctx context.Context, method string, req any) 
 // scheduler. The table of methods cannot do so, because a gateway has the role of a client.
 func (p *Port) checkLinkReport(ctx context.Context, req any) error {
 	r, is := req.(*schedulerpb.ReportLinksRequest)
-	if !is || p.Guard.TLS.CallAllowed(ctx, security.Peer) {
+	if !is || guard.CallAllowed(ctx, p.Guard.TLS, guard.Peer) {
 		return nil
 	}
 	if p.FromGateway(ctx) && r.FromStore == 0 && r.FromScheduler == 0 {

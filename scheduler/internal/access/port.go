@@ -20,7 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/usage"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/internal/catalog"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -140,7 +140,7 @@ func (p *Port) checkRequest(who keyspace.Caller, r *http.Request) error {
 	switch err := p.admit(who); {
 	case err != nil:
 		return err
-	case strings.HasPrefix(r.URL.Path, accessRoute) && !p.Guard.TLS.HTTPAllowed(r, security.Admin):
+	case strings.HasPrefix(r.URL.Path, accessRoute) && !guard.HTTPAllowed(p.Guard.TLS, r, guard.Admin):
 		return errcode.New(errcode.PermissionDenied, "only for administrators")
 	case reachesKeys(r.URL.Path) && p.Guard.TLS.Enabled() && p.Guard.Index() == nil: // the administrator may be revoked
 		return errUnknown

@@ -9,6 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // contentSecurityPolicy allows the page its own files and its own origin's API, and nothing else.
@@ -48,7 +49,7 @@ type info struct {
 }
 
 // New returns the handler of / and /console/. The port must admit only administrators to methods
-// other than GET (security.TLS.Guard).
+// other than GET (guard.HTTP).
 func New(o Options) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusFound))
@@ -76,7 +77,7 @@ func New(o Options) http.Handler {
 }
 
 func (o Options) serveInfo(w http.ResponseWriter, r *http.Request) {
-	isAdmin := o.Security.HTTPAllowed(r, security.Admin)
+	isAdmin := guard.HTTPAllowed(o.Security, r, guard.Admin)
 	i := info{Member: o.Member, Release: o.Release, Admin: isAdmin, Demo: o.Demo != nil}
 	i.Browse = isAdmin && o.Browse != nil && o.Browse()
 	if o.Addr != defaultScheduler {

@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const (
@@ -51,7 +52,7 @@ func (b *Browser) Admit(r *http.Request) error {
 	switch {
 	case b == nil, b.Enabled != nil && !b.Enabled():
 		return errcode.New(errcode.FailedPrecondition, "the key browser is turned off: run flotilla config set console.browse-keys=true")
-	case !b.Security.HTTPAllowed(r, security.Admin):
+	case !guard.HTTPAllowed(b.Security, r, guard.Admin):
 		return errcode.New(errcode.PermissionDenied, "only administrators may browse keys")
 	case r.Header.Get(forwardedHeader) != "": // the member that has forwarded it may not have checked the caller
 		return errcode.New(errcode.PermissionDenied, "the key browser accepts no forwarded requests: ask a scheduler of this release")

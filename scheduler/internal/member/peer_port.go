@@ -18,9 +18,10 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
-// peerPort serves etcd's protocol between members, behind the TLS and the guard of package security.
+// peerPort serves etcd's protocol between members, behind TLS and package guard.
 // etcd's own TLS reads the authorities only at startup, and fails every handshake while a
 // certificate and its key do not match. A single member has a nil peerPort.
 type peerPort struct {
@@ -46,7 +47,7 @@ func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, er
 	}
 	cfg.ListenPeerUrls = nil
 	return &peerPort{tls: tls, listener: l, guard: c.guardPeerPort, server: &http.Server{
-		ConnContext:       security.ConnContext,
+		ConnContext:       guard.ConnContext,
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 5 * time.Minute, // for a snapshot, as in etcd
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn), // has the panics of handlers
 	}}, nil
@@ -70,7 +71,7 @@ func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.P
 
 // guardPeerPort keeps web pages away from the peer port.
 func (c *Config) guardPeerPort(next http.Handler) http.Handler {
-	return security.GuardOrigin(browser.GuardHost(next, c.Security.Enabled(), c.PeerURLs, c.AdvertisePeerURLs))
+	return guard.Origin(browser.GuardHost(next, c.Security.Enabled(), c.PeerURLs, c.AdvertisePeerURLs))
 }
 
 // serve connects the port to a started etcd. extend adds routes to etcd's, and guard may be nil.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 // ListenOnLoopback opens the port that the flag --addr names. If addr is not a loopback address,
 // the error ends with alternative.
 func ListenOnLoopback(addr, alternative string) (net.Listener, error) {
-	if err := security.CheckBinding(addr, false, false); errors.As(err, new(*security.UnsafeBinding)) {
+	if err := guard.CheckBinding(addr, false, false); errors.As(err, new(*guard.UnsafeBinding)) {
 		return nil, Usage(fmt.Errorf("--addr %s is not a loopback address: %s", addr, alternative))
 	} else if err != nil {
 		return nil, Usage(fmt.Errorf("--addr %q is not host:port, such as 127.0.0.1:8080", addr))

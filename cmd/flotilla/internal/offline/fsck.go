@@ -20,7 +20,7 @@ import (
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/raftstore/fsck"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/redact"
 )
 
 // fsckFlags are shared by flotilla fsck and its worker process.
@@ -65,7 +65,7 @@ func FsckWorker(con *command.Console) *cobra.Command {
 	c := &cobra.Command{
 		Use: "fsck-worker", Hidden: true, Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			security.ShowUserData(f.show)
+			redact.ShowUserData(f.show)
 			r, err := node.Fsck(f.FsckOptions)
 			if err != nil {
 				return err
@@ -135,7 +135,7 @@ func (f *fsckFlags) inspect() (*fsckReport, error) {
 	if err != nil && !errors.As(err, &ended) {
 		return nil, err
 	}
-	security.ShowUserData(f.show)
+	redact.ShowUserData(f.show)
 	if ended != nil && ended.ExitCode() >= 0 && !crashed(complaint.String()) {
 		_, err := node.Fsck(f.withoutEngine("it is left out")) // reproduces the error with its type
 		return nil, cmp.Or(err, errors.New(firstLine(complaint.String())))

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 const cookieName = "flotilla-console"
@@ -48,7 +48,7 @@ func (s *session) guard(next http.Handler) http.Handler {
 	mux.HandleFunc("/{prefix}/console/{file...}", admit)
 	mux.HandleFunc("/{prefix}/pd/api/{route...}", admit)
 	mux.HandleFunc("/", noSession)
-	return security.GuardOrigin(mux)
+	return guard.Origin(mux)
 }
 
 // open exchanges the link for the session.

@@ -1,4 +1,4 @@
-package security_test
+package guard_test
 
 import (
 	"context"
@@ -11,10 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/security/guard"
 )
 
 func TestGuardKeepsWebPagesOut(t *testing.T) {
-	guard := new(security.TLS).Guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	guard := guard.HTTP(new(security.TLS), http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for _, c := range []struct {
 		request, local, headers string
 		passes                  bool

@@ -1,4 +1,4 @@
-package security
+package guard
 
 import (
 	"net"
@@ -10,14 +10,14 @@ import (
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
 )
 
-// GuardOrigin keeps web pages from using a port through their visitor's browser. It rejects a
+// Origin keeps web pages from using a port through their visitor's browser. It rejects a
 // change from another origin. On a plaintext loopback port it also rejects every request of a
 // browser with a foreign Host, because a page can point its own name at this machine, and is then
-// of the same origin. Other programs pass. TLS.Guard includes this guard.
+// of the same origin. Other programs pass. HTTP includes this guard.
 //
 // next gets the request without the headers that mark a browser, so that a member to which it is
 // forwarded does not take this port for another origin.
-func GuardOrigin(next http.Handler) http.Handler {
+func Origin(next http.Handler) http.Handler {
 	origins := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch marks := browserHeaders(r); {

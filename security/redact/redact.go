@@ -1,4 +1,6 @@
-package security
+// Package redact wraps users' keys and values on their way to a log or an error. They print a length
+// and a fingerprint, unless the operator has asked for more.
+package redact
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package security
+package guard
 
 import (
 	"context"
@@ -11,7 +11,9 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/network"
+	"github.com/flotillakv/flotilla/security"
 )
 
 // Access is the class of callers that may call a method.
@@ -45,11 +47,11 @@ func (a Access) String() string {
 // one cannot be open by accident.
 type Policy struct {
 	methods map[string]Access // full method names, "/package.Service/Method"
-	tls     *TLS
+	tls     *security.TLS
 }
 
 // NewPolicy joins tables; a method that is in two of them keeps the last line.
-func NewPolicy(tls *TLS, tables ...map[string]Access) *Policy {
+func NewPolicy(tls *security.TLS, tables ...map[string]Access) *Policy {
 	p := &Policy{methods: make(map[string]Access), tls: tls}
 	for _, t := range tables {
 		maps.Copy(p.methods, t)
@@ -128,7 +130,7 @@ func (p *Policy) allow(ctx context.Context, method string, access Access) error 
 	if !ok {
 		return status.Errorf(codes.Unauthenticated, "method %s: no client certificate", method)
 	}
-	if !p.tls.allows(name, access) {
+	if !allows(p.tls, name, access) {
 		return status.Errorf(codes.PermissionDenied, "method %s: only for %s", method, access)
 	}
 	return nil
@@ -136,7 +138,7 @@ func (p *Policy) allow(ctx context.Context, method string, access Access) error 
 
 // CallAllowed reports whether the sender of a gRPC call is of the wanted class. Without TLS, every
 // sender is.
-func (t *TLS) CallAllowed(ctx context.Context, wanted Access) bool {
+func CallAllowed(ctx context.Context, t *security.TLS, wanted Access) bool {
 	return (&Policy{tls: t}).allow(ctx, "", wanted) == nil
 }
 
@@ -151,4 +153,22 @@ func Identity(ctx context.Context) (string, bool) {
 		return "", false
 	}
 	return info.State.VerifiedChains[0][0].Subject.CommonName, true
+}
+
+// allows reports whether an identity that may connect is of the wanted class.
+func allows(t *security.TLS, name string, wanted Access) bool {
+	mayBeOfOtherSite := t.PairCAPath != "" && name == certinfo.ClientName
+	if mayBeOfOtherSite || slices.Contains(t.GatewayCN, name) { // even if the other lists are empty
+		return wanted != Peer && wanted != Admin
+	}
+	if slices.Contains(t.SchedulerCN, name) {
+		return true
+	}
+	switch wanted {
+	case Peer:
+		return len(t.PeerCN) == 0 || slices.Contains(t.PeerCN, name)
+	case Admin:
+		return len(t.AdminCN) == 0 || slices.Contains(t.AdminCN, name)
+	}
+	return true
 }

@@ -1,4 +1,4 @@
-package security
+package guard
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+
+	"github.com/flotillakv/flotilla/security"
 )
 
 // UnsafeBinding means that a plaintext port would be open to other machines although insecure is
@@ -34,7 +36,7 @@ func CheckBinding(addr string, tls, insecure bool) error {
 }
 
 // WarnOfPlaintext logs the addresses that CheckBinding accepts only because insecure is set.
-func (t *TLS) WarnOfPlaintext(log *slog.Logger, addrs ...string) {
+func WarnOfPlaintext(t *security.TLS, log *slog.Logger, addrs ...string) {
 	open := slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool {
 		return !errors.As(CheckBinding(addr, t.Enabled(), false), new(*UnsafeBinding))
 	})

@@ -1,4 +1,4 @@
-package security
+package guard
 
 import (
 	"crypto/tls"
