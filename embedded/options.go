@@ -54,19 +54,15 @@ type Options struct {
 	// to Error, because the stores warn about losing each other while they stop.
 	LogLevel *slog.LevelVar
 
-	// GitHash is the revision that the stores report to the scheduler.
-	GitHash string
-
-	// Release is the release of Flotilla that the stores and schedulers report.
-	Release string
-
-	// NewRaft creates the Raft of each replica; nil means raft.New.
-	NewRaft peer.NewRaft
-
 	// AdjustScheduler and AdjustStore, if set, change the options of each scheduler and of store i,
 	// counted from 0. They may be called several times for one start, and must do nothing else.
 	AdjustScheduler func(*server.Options)
 	AdjustStore     func(i int, o *node.Options)
+
+	// The remaining fields are for Flotilla's own commands and its course.
+	GitHash string       // the revision that the stores report to the scheduler
+	Release string       // the release that the stores and schedulers report
+	NewRaft peer.NewRaft // creates the Raft of each replica; nil means raft.New
 }
 
 // BadOption is returned for an option with an invalid value.

@@ -108,7 +108,7 @@ func (c *Config) Validate() error {
 	}
 	c.checkEtcd(&bad)
 	c.Log.Check(bad.Add)
-	c.Security.Check(bad.Add)
+	c.Security.Internal().Check(bad.Add)
 	return bad.Err()
 }
 
@@ -127,7 +127,7 @@ func (c *Config) CheckFiles() error {
 	if err := c.Log.File.CheckPlace(); err != nil {
 		bad.Add("log.file.filename", "%v", err)
 	}
-	security.Report(c.Security.CheckUse(time.Now(), certificateUse(c.Options())), bad.Add)
+	security.Report(c.Security.Internal().CheckUse(time.Now(), certificateUse(c.Options())), bad.Add)
 	return bad.Err()
 }
 

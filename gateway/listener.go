@@ -18,7 +18,7 @@ func listen(o Options, key, addr string) (*portmux.Mux, error) {
 		return nil, fmt.Errorf("%s: %v", key, err) // wrapped, it would count as a server that does not respond
 	}
 	l = o.connections.Listen(l)
-	secure, err := o.TLS.OpenListener(l, o.Logger, o.acceptsTokens, "h2", "http/1.1")
+	secure, err := o.TLS.Internal().OpenListener(l, o.Logger, o.acceptsTokens, "h2", "http/1.1")
 	if err != nil {
 		_ = l.Close() // nothing was served
 		return nil, err

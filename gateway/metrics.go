@@ -24,7 +24,7 @@ func newMetrics(o Options) *metrics {
 		m.registry = prometheus.NewRegistry()
 		m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
-	m.registry.MustRegister(o.TLS.Metrics())
+	m.registry.MustRegister(o.TLS.Internal().Metrics())
 	registered := promauto.With(m.registry)
 	m.requests = registered.NewCounterVec(prometheus.CounterOpts{
 		Name: "flotilla_gateway_requests_total", Help: "Requests that have ended. The protocol is http or grpc, and the code is ok or an error code.",

@@ -189,7 +189,7 @@ func (s *Server) connect(o *Options) error {
 func watchCertificate(ctx context.Context, o Options) {
 	files := *o.TLS
 	files.AdminCN = []string{""} // Watch warns of an empty list, but a gateway has nothing to administer
-	files.Watch(ctx, certificateUse(o), o.Logger)
+	files.Internal().Watch(ctx, certificateUse(o), o.Logger)
 }
 
 // Addr returns the address of the port.

@@ -16,7 +16,7 @@ import (
 // Listener wraps l in TLS with the given ALPN protocols; it returns l when TLS is off. A
 // connection makes its handshake on the first read and exposes the result (ConnContext).
 // Rejected clients are logged.
-func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (net.Listener, error) {
+func (t internals) Listener(l net.Listener, log *slog.Logger, protocols ...string) (net.Listener, error) {
 	return t.listen(l, log, func(m *material, _ net.Addr) *tls.Config {
 		c := t.server(m)
 		c.NextProtos = protocols
@@ -28,7 +28,7 @@ func (t *TLS) Listener(l net.Listener, log *slog.Logger, protocols ...string) (n
 // PairCAPath, and a client without a certificate if open returns true during its handshake. The server
 // must then identify that client in another way. A client whose certificate is invalid is always
 // rejected. A nil function means false.
-func (t *TLS) OpenListener(l net.Listener, log *slog.Logger, open func() bool, protocols ...string) (net.Listener, error) {
+func (t internals) OpenListener(l net.Listener, log *slog.Logger, open func() bool, protocols ...string) (net.Listener, error) {
 	return t.listen(l, log, func(m *material, _ net.Addr) *tls.Config {
 		c := t.applicationServer(m)
 		c.NextProtos = protocols

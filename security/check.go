@@ -2,7 +2,7 @@ package security
 
 // Check reports each value that cannot work, with its key. Configurations of a role call it
 // when they are validated, with --check-config too.
-func (t *TLS) Check(report func(key, format string, args ...any)) {
+func (t internals) Check(report func(key, format string, args ...any)) {
 	Report(t.Validate(), report)
 }
 

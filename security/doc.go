@@ -1,19 +1,13 @@
-// Package security provides TLS, authorization and the redaction of user data.
+// Package security configures TLS for Flotilla's clients and servers.
 //
-//   - Key and Value wrap user bytes on their way to a log or an error: they
-//     print a length and a fingerprint, unless the operator asked for more.
-//   - TLS is the configuration of both ends of a connection; its credentials and
-//     listeners read the files again when they change, so certificates are replaced
-//     without a restart. A broken new pair never replaces a working one.
-//   - A handshake that fails has its cause named on both ends: HandshakeError for the
-//     client, a line in the log for the server. Check finds such causes before, and
-//     Watch warns in time.
-//   - Policy authorizes RPCs. It rejects a method that it does not list.
-//   - Guard authorizes HTTP: every request but GET and HEAD needs an administrator.
-//   - Origin keeps web pages out of HTTP ports.
-//   - PeerPort admits only the scheduler's members to each other's etcd.
-//   - PairCAPath admits the applications of another site, and none of its other certificates.
-//   - CheckBinding refuses a plaintext port on a public address, unless insecure is set.
+// A program needs only [TLS], with the paths of three files, to pass to client.Dial, backup.Cluster or
+// gateway.Options. [TLS.Credentials] and [TLS.HTTPClient] serve its own gRPC and HTTP calls. They read
+// the files again when those change, so certificates are replaced without a restart. A broken new pair
+// never replaces a working one.
 //
-// The package does not know which RPCs exist: each server writes its own table.
+// A [BadFile] names a file that cannot be used, and a [HandshakeError] says why a server and a client
+// do not accept each other. The server logs that cause too.
+//
+// The other names are for Flotilla's own servers and commands. Below this package, guard authorizes
+// the requests to their ports, and redact keeps users' data out of logs.
 package security

@@ -22,7 +22,7 @@ const (
 
 // Watch warns once if no administrator is configured. Until ctx ends, it logs faults of the
 // certificate and its approaching expiry.
-func (t *TLS) Watch(ctx context.Context, use Use, log *slog.Logger) {
+func (t internals) Watch(ctx context.Context, use Use, log *slog.Logger) {
 	if !t.Enabled() {
 		return
 	}
@@ -85,7 +85,7 @@ func expiresSoon(c *x509.Certificate, now time.Time) bool { return now.After(cer
 // ExpiresSoon returns a function that says when our certificate and its authority's expire. A time
 // is zero unless it is so near that Watch warns of it. Like Credentials, the function reads the
 // files again when they change, and keeps the last ones that worked. It is safe for concurrent use.
-func (t *TLS) ExpiresSoon() func(now time.Time) (own, authority time.Time) {
+func (t internals) ExpiresSoon() func(now time.Time) (own, authority time.Time) {
 	var mu sync.Mutex
 	var seen stamp
 	var inUse []expiring
@@ -145,7 +145,7 @@ var expiryDesc = prometheus.NewDesc("flotilla_certificate_expiry_seconds",
 	"Seconds until a certificate expires, negative afterwards. The file is cert-path, or ca-path for the CA that signed it. Only with TLS.", []string{"file"}, nil)
 
 // Metrics returns a collector of certificate expiry times, which is empty when TLS is off.
-func (t *TLS) Metrics() prometheus.Collector { return expiryMetrics{t} }
+func (t internals) Metrics() prometheus.Collector { return expiryMetrics{t.TLS} }
 
 type expiryMetrics struct{ tls *TLS }
 

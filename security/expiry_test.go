@@ -14,7 +14,7 @@ func TestExpiresSoonFollowsTheCertificateInUse(t *testing.T) {
 	ca := securitytest.New(t)
 	used := ca.Write(t, t.TempDir(), "store", -time.Hour, time.Minute)
 	renewed := ca.Write(t, t.TempDir(), "store", -time.Minute, time.Hour)
-	expiresSoon := used.ExpiresSoon()
+	expiresSoon := used.Internal().ExpiresSoon()
 	soon := func() bool {
 		own, _ := expiresSoon(time.Now())
 		return !own.IsZero()

@@ -90,7 +90,7 @@ func TestFilesAsUsersHaveThem(t *testing.T) {
 		files := ca.Write(t, t.TempDir(), "store", -time.Hour, time.Hour)
 		how(files)
 		require.NoError(t, files.Validate(), name)
-		require.NoError(t, files.CheckUse(time.Now(), security.Use{Dials: true, Hosts: []string{"127.0.0.1"}}), name)
+		require.NoError(t, files.Internal().CheckUse(time.Now(), security.Use{Dials: true, Hosts: []string{"127.0.0.1"}}), name)
 		require.NoError(t, call(t, serve(t, &files, guard.Anyone, nil), credentialsOf(t, files)), name)
 	}
 }
@@ -164,7 +164,7 @@ func TestCheckSaysWhatOthersWillRefuse(t *testing.T) {
 		}(),
 	} {
 		require.NoError(t, files.Validate(), "a server starts, and reads the files again")
-		err := files.CheckUse(time.Now(), use)
+		err := files.Internal().CheckUse(time.Now(), use)
 		if want == "" {
 			require.NoError(t, err)
 			continue
@@ -173,5 +173,5 @@ func TestCheckSaysWhatOthersWillRefuse(t *testing.T) {
 		require.ErrorContains(t, err, `cert-path: `+files.CertPath+`: certificate "CN=store", serial `)
 	}
 	good := ca.Write(t, t.TempDir(), "store", -hour, 3*hour)
-	require.ErrorContains(t, good.CheckUse(time.Now().Add(2*hour), use), `is signed by certificate "CN=authority"`)
+	require.ErrorContains(t, good.Internal().CheckUse(time.Now().Add(2*hour), use), `is signed by certificate "CN=authority"`)
 }

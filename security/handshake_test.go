@@ -131,7 +131,7 @@ func TestListenerSaysWhomItRefuses(t *testing.T) {
 	log := new(journal)
 	plain, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	l, err := files.Listener(plain, log.logger())
+	l, err := files.Internal().Listener(plain, log.logger())
 	require.NoError(t, err)
 	s := &http.Server{ConnContext: guard.ConnContext, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !guard.HTTPAllowed(&files, r, guard.Admin) {
@@ -173,7 +173,7 @@ func TestWatchWarns(t *testing.T) {
 		log := new(journal)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // it looks once
-		files.Watch(ctx, security.Use{Hosts: []string{"127.0.0.1"}}, log.logger())
+		files.Internal().Watch(ctx, security.Use{Hosts: []string{"127.0.0.1"}}, log.logger())
 		return log.String()
 	}
 	require.Empty(t, watch(security.TLS{}))
@@ -190,7 +190,7 @@ func TestWatchReportsNewFilesThatPeersWillReject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ca, dir, log := securitytest.New(t), t.TempDir(), new(journal)
 		files := ca.Write(t, dir, "store", 0, time.Hour)
-		go files.Watch(t.Context(), security.Use{Hosts: []string{"127.0.0.1"}}, log.logger())
+		go files.Internal().Watch(t.Context(), security.Use{Hosts: []string{"127.0.0.1"}}, log.logger())
 		synctest.Wait()
 		require.NotContains(t, log.String(), "ERROR")
 		ca.Write(t, dir, "store", 0, time.Hour, "elsewhere.example")
@@ -203,7 +203,7 @@ func TestWatchReportsNewFilesThatPeersWillReject(t *testing.T) {
 func TestSecondsUntilExpiryAreShown(t *testing.T) {
 	files := securitytest.New(t).Write(t, t.TempDir(), "store", -time.Hour, time.Minute)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(files.Metrics())
+	registry.MustRegister(files.Internal().Metrics())
 	seconds := func() map[string]float64 {
 		families, err := registry.Gather()
 		require.NoError(t, err)

@@ -55,13 +55,13 @@ func TestOnlyTheApplicationsOfTheOtherSiteConnect(t *testing.T) {
 	require.NoError(t, server.Validate())
 	rpc := serve(t, &server, guard.Client, nil)
 
-	open := func(l net.Listener) (net.Listener, error) { return server.OpenListener(l, nil, nil) }
+	open := func(l net.Listener) (net.Listener, error) { return server.Internal().OpenListener(l, nil, nil) }
 	withTokens := func(l net.Listener) (net.Listener, error) {
-		return server.OpenListener(l, nil, func() bool { return true })
+		return server.Internal().OpenListener(l, nil, func() bool { return true })
 	}
-	statusPort := func(l net.Listener) (net.Listener, error) { return server.Listener(l, nil) }
+	statusPort := func(l net.Listener) (net.Listener, error) { return server.Internal().Listener(l, nil) }
 	peerPort := func(l net.Listener) (net.Listener, error) {
-		port, err := server.PeerPort(nil)
+		port, err := server.Internal().PeerPort(nil)
 		return port.Listener(l), err
 	}
 
@@ -85,7 +85,7 @@ func TestAServerNeverDialsTheOtherSite(t *testing.T) {
 	ours.PairCAPath, theirs.CAPath = theirs.CAPath, ours.CAPath
 
 	require.ErrorContains(t, call(t, serve(t, &theirs, guard.Anyone, nil), credentialsOf(t, ours)), "is not signed by an authority in our ca-path")
-	require.False(t, reaches(t, ours, func(l net.Listener) (net.Listener, error) { return theirs.Listener(l, nil) }))
+	require.False(t, reaches(t, ours, func(l net.Listener) (net.Listener, error) { return theirs.Internal().Listener(l, nil) }))
 }
 
 func TestEmptyListsGiveTheOtherSiteNoRole(t *testing.T) {

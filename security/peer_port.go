@@ -24,8 +24,8 @@ const lookupTimeout = 5 * time.Second
 type PeerPort struct{ source *source }
 
 // PeerPort reads the files. TLS must be on.
-func (t *TLS) PeerPort(log *slog.Logger) (*PeerPort, error) {
-	s, err := newSource(t, log)
+func (t internals) PeerPort(log *slog.Logger) (*PeerPort, error) {
+	s, err := newSource(t.TLS, log)
 	if err != nil {
 		return nil, err
 	}

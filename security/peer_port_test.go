@@ -33,7 +33,7 @@ func TestWhoPassesThePeerPort(t *testing.T) {
 	} {
 		ours := ca.Write(t, t.TempDir(), "pd1", -time.Hour, time.Hour)
 		ours.AllowedCN, ours.PeerCN, ours.SchedulerCN, ours.GatewayCN = c.lists.AllowedCN, c.lists.PeerCN, c.lists.SchedulerCN, c.lists.GatewayCN
-		port, err := ours.PeerPort(nil)
+		port, err := ours.Internal().PeerPort(nil)
 		require.NoError(t, err)
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)

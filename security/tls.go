@@ -53,6 +53,14 @@ type TLS struct {
 	GatewayCN []string `toml:"cert-gateway-cn"`
 }
 
+// Internal returns the calls that only Flotilla's own servers and commands need, such as those that
+// open ports. They may change in any release.
+func (t *TLS) Internal() internals { return internals{t} }
+
+// internals has the calls of [TLS.Internal], which are beside their subjects. The type is not
+// exported, so that they stay out of the package's documentation.
+type internals struct{ *TLS }
+
 // nameList is a list of common names with its configuration key.
 type nameList struct {
 	key   string

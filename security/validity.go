@@ -4,9 +4,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/flotillakv/flotilla/internal/certinfo"
 )
 
 // Use describes how a process uses its certificate.
@@ -19,7 +20,7 @@ type Use struct {
 // expired, is not valid yet, has another authority, or lacks a name or a purpose. Its error
 // joins a BadFile for each. A server starts despite them, because new files or a corrected clock
 // fix them.
-func (t *TLS) CheckUse(now time.Time, use Use) error {
+func (t internals) CheckUse(now time.Time, use Use) error {
 	if !t.Enabled() {
 		return nil
 	}
@@ -115,18 +116,9 @@ func whyNot(err error, c *x509.Certificate, now time.Time, authorities string) s
 	return "is refused: " + strings.TrimPrefix(err.Error(), "x509: ")
 }
 
-// Hosts returns the names and addresses that a certificate is for.
-func Hosts(c *x509.Certificate) []string {
-	all := slices.Clone(c.DNSNames)
-	for _, ip := range c.IPAddresses {
-		all = append(all, ip.String())
-	}
-	return all
-}
-
-// names returns Hosts, for messages.
+// names returns a certificate's hosts, for messages.
 func names(c *x509.Certificate) string {
-	all := Hosts(c)
+	all := certinfo.Hosts(c)
 	if len(all) == 0 {
 		return "no host (it has no subjectAltName)"
 	}

@@ -115,3 +115,12 @@ func number(digits string) int64 {
 	}
 	return n
 }
+
+// Hosts returns the names and addresses that a certificate is for.
+func Hosts(c *x509.Certificate) []string {
+	all := slices.Clone(c.DNSNames)
+	for _, ip := range c.IPAddresses {
+		all = append(all, ip.String())
+	}
+	return all
+}

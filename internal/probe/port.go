@@ -25,7 +25,7 @@ func Listen(addr string, tls *security.TLS, h http.Handler, log *slog.Logger) (*
 	if err != nil {
 		return nil, err
 	}
-	secure, err := tls.Listener(l, log)
+	secure, err := tls.Internal().Listener(l, log)
 	if err != nil {
 		_ = l.Close() // nothing was served
 		return nil, err

@@ -24,7 +24,7 @@ func (c *Config) Validate() error {
 	c.checkMemory(&bad)
 	c.GC.check(&bad)
 	c.Log.Check(bad.Add)
-	c.Security.Check(bad.Add)
+	c.Security.Internal().Check(bad.Add)
 	c.checkRaftStore(&bad)
 	return bad.Err()
 }
@@ -39,7 +39,7 @@ func (c *Config) CheckFiles() error {
 	if err := c.Log.File.CheckPlace(); err != nil {
 		bad.Add("log.file.filename", "%v", err)
 	}
-	security.Report(c.Security.CheckUse(time.Now(), c.certificateUse()), bad.Add)
+	security.Report(c.Security.Internal().CheckUse(time.Now(), c.certificateUse()), bad.Add)
 	if bad.Len() > 0 {
 		return bad.Err()
 	}

@@ -153,7 +153,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: o.Config, newRaft: o.NewRaft, host: o.Host, base: o.Logger, registry: o.Registry, started: time.Now(), done: make(chan error, 1)}
-	n.left, n.expiry = make(chan struct{}), n.config.Security.ExpiresSoon()
+	n.left, n.expiry = make(chan struct{}), n.config.Security.Internal().ExpiresSoon()
 	n.grace = resolvelock.NewGrace(n.host.Clock, n.timestamp)
 	if n.base == nil {
 		n.base = slog.New(slog.DiscardHandler)
@@ -161,7 +161,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if n.registry == nil {
 		n.registry = newRegistry()
 	}
-	n.registry.MustRegister(n.config.Security.Metrics())
+	n.registry.MustRegister(n.config.Security.Internal().Metrics())
 	n.settings.config, n.settings.level = n.config, o.LogLevel
 	n.settings.slow.SetThreshold(time.Duration(n.config.Server.SlowThreshold))
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -191,7 +191,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	}
 	n.openFence()
 	guard.WarnOfPlaintext(&n.config.Security, n.base, n.config.Server.Addr, n.config.Server.StatusAddr)
-	n.tasks.Go(func() { n.config.Security.Watch(n.ctx, n.config.certificateUse(), n.base) })
+	n.tasks.Go(func() { n.config.Security.Internal().Watch(n.ctx, n.config.certificateUse(), n.base) })
 	n.base.Info("store starts", "addr", n.Addr(), "status", n.StatusAddr(), "scheduler", n.config.PD.Endpoints)
 	answered, err := n.askScheduler(ctx)
 	if err != nil {

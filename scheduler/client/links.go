@@ -84,7 +84,7 @@ func (c *Client) ReportLinks(ctx context.Context, from LinkSource) {
 	defer conns.Close()
 
 	var sent *EtcdState
-	expiresSoon := cmp.Or(c.o.TLS, new(security.TLS)).ExpiresSoon()
+	expiresSoon := cmp.Or(c.o.TLS, new(security.TLS)).Internal().ExpiresSoon()
 	send := func(ctx context.Context, r *schedulerpb.ReportLinksRequest) {
 		if from.EtcdState != nil {
 			sent = from.EtcdState()

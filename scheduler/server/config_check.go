@@ -21,7 +21,7 @@ import (
 // invalid value.
 func (c *Config) Validate() error {
 	bad := complaint.List{Of: "scheduler"}
-	c.Security.Check(bad.Add)
+	c.Security.Internal().Check(bad.Add)
 	c.member().CheckPeerFiles(&bad)
 	c.checkIdentity(&bad)
 	before := bad.Len()
@@ -48,7 +48,7 @@ func (c *Config) CheckFiles() error {
 	if err := c.Log.File.CheckPlace(); err != nil {
 		bad.Add("log.file.filename", "%v", err)
 	}
-	security.Report(c.Security.CheckUse(time.Now(), c.certificateUse()), bad.Add)
+	security.Report(c.Security.Internal().CheckUse(time.Now(), c.certificateUse()), bad.Add)
 	if bad.Len() > 0 {
 		return bad.Err()
 	}

@@ -184,10 +184,10 @@ func newServer(o Options) *Server {
 	if s.host.Listen == nil {
 		s.host.Listen = func(addr string) (net.Listener, error) { return network.Listen(addr, s.log) }
 	}
-	s.started, s.auditor, s.expiry = s.env.Now(), s.newAuditor(), s.config.Security.ExpiresSoon()
+	s.started, s.auditor, s.expiry = s.env.Now(), s.newAuditor(), s.config.Security.Internal().ExpiresSoon()
 	s.access = s.newAccessPort()
 	s.metrics = newMetrics(s.reg, s.healthWithMembers, s.collector)
-	s.reg.MustRegister(s.config.Security.Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector), catalog.Metrics(s.keeper))
+	s.reg.MustRegister(s.config.Security.Internal().Metrics(), s.watchersMetric(), inspector.Metrics(s.inspector), catalog.Metrics(s.keeper))
 	s.reg.MustRegister(s.roleMetrics())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -233,7 +233,7 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	s.task(s.serve)
 	guard.WarnOfPlaintext(&s.config.Security, s.log, member.HostOf(s.config.ClientURLs), member.HostOf(s.config.PeerURLs), s.config.StatusAddr)
-	s.task(func() { s.config.Security.Watch(s.ctx, s.config.certificateUse(), s.log) })
+	s.task(func() { s.config.Security.Internal().Watch(s.ctx, s.config.certificateUse(), s.log) })
 	if !s.config.single() {
 		return nil
 	}
@@ -254,7 +254,7 @@ func (s *Server) listen() error {
 		return errors.Wrap(err, "client-urls")
 	}
 	// gRPC clients offer only h2; a client that also offers HTTP/1.1 wants the HTTP API.
-	secure, err := s.config.Security.OpenListener(l, s.log, nil, "http/1.1", "h2")
+	secure, err := s.config.Security.Internal().OpenListener(l, s.log, nil, "http/1.1", "h2")
 	if err != nil {
 		_ = l.Close() // nothing was served
 		return err

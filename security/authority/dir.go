@@ -164,7 +164,7 @@ func (d Dir) RenewWithHosts(names, hosts []string, life time.Duration) error {
 		if err != nil {
 			return err
 		}
-		requests[i] = Request{Subject: c.Subject, Hosts: security.Hosts(c)}
+		requests[i] = Request{Subject: c.Subject, Hosts: certinfo.Hosts(c)}
 		if len(hosts) > 0 {
 			extended, err := request(d.withoutHost(name), Role(c.Subject.CommonName), append(requests[i].Hosts, hosts...))
 			if err != nil {

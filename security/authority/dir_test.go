@@ -22,8 +22,8 @@ func TestOnlyTheOwnerReadsKeysAndOnlyServersServe(t *testing.T) {
 	for _, role := range Roles {
 		files := d.Config(string(role))
 		keys = append(keys, files.KeyPath)
-		require.NoError(t, files.CheckUse(time.Now(), security.Use{Dials: true}))
-		require.Equal(t, role.Serves(), files.CheckUse(time.Now(), security.Use{Hosts: []string{"kv.example"}}) == nil, role)
+		require.NoError(t, files.Internal().CheckUse(time.Now(), security.Use{Dials: true}))
+		require.Equal(t, role.Serves(), files.Internal().CheckUse(time.Now(), security.Use{Hosts: []string{"kv.example"}}) == nil, role)
 		c, err := d.Certificate(string(role))
 		require.NoError(t, err)
 		require.False(t, c.IsCA)

@@ -19,7 +19,7 @@ func (m *Member) openPeerClient() error {
 		return nil
 	}
 
-	tls, err := m.config.Security.PeerPort(m.log)
+	tls, err := m.config.Security.Internal().PeerPort(m.log)
 	if err != nil {
 		return err
 	}

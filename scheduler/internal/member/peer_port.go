@@ -56,7 +56,7 @@ func takePeerPort(c *Config, cfg *embed.Config, log *slog.Logger) (*peerPort, er
 // listenToPeers listens on the peer port, with etcd's time-outs. With TLS it admits only members.
 func listenToPeers(c *Config, log *slog.Logger) (l net.Listener, tls *security.PeerPort, err error) {
 	if c.Security.Enabled() {
-		if tls, err = c.Security.PeerPort(log); err != nil {
+		if tls, err = c.Security.Internal().PeerPort(log); err != nil {
 			return nil, nil, err
 		}
 	}

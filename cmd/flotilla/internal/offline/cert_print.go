@@ -12,6 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
 )
@@ -86,7 +87,7 @@ func readCertificates(files []string) ([]certificateJSON, error) {
 		for _, c := range all {
 			one := certificateJSON{
 				File: file, CommonName: c.Subject.CommonName, Expires: c.NotAfter.UTC(), Issuer: c.Issuer.CommonName,
-				Hosts: append([]string{}, security.Hosts(c)...), Serial: c.SerialNumber.Text(16),
+				Hosts: append([]string{}, certinfo.Hosts(c)...), Serial: c.SerialNumber.Text(16),
 			}
 			if c.IsCA {
 				one.Role = "authority"

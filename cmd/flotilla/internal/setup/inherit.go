@@ -13,7 +13,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
-	"github.com/flotillakv/flotilla/security"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -151,7 +151,7 @@ func (ch *change) certificateNames(h host, role authority.Role) ([]string, error
 			return nil, err
 		}
 
-		for _, name := range security.Hosts(certificate) {
+		for _, name := range certinfo.Hosts(certificate) {
 			if seen[name] {
 				names = appendNew(names, name)
 			}

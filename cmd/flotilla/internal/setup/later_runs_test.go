@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/backup"
+	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/clientdir"
-	"github.com/flotillakv/flotilla/security"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -74,7 +74,7 @@ func TestNewHostInheritsSettings(t *testing.T) {
 
 	certificate, err := authority.Dir("prod").Certificate("d/gateway")
 	require.NoError(t, err)
-	require.ElementsMatch(t, []string{"d", "kv.example.com", "localhost", "127.0.0.1", "::1"}, security.Hosts(certificate))
+	require.ElementsMatch(t, []string{"d", "kv.example.com", "localhost", "127.0.0.1", "::1"}, certinfo.Hosts(certificate))
 }
 
 func TestFoldersFollowTheHosts(t *testing.T) {
