@@ -110,12 +110,11 @@ func readText(key, path string) ([]byte, error) {
 		return nil, &BadFile{key, path, why}
 	case err != nil:
 		return nil, &BadFile{key, path, err.Error()}
-	case bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")):
-		return nil, &BadFile{key, path, "is UTF-16 text: save it as UTF-8 or ASCII"}
 	}
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
 	if block, _ := pem.Decode(text); block == nil {
-		return nil, &BadFile{key, path, "has no PEM block (-----BEGIN ...): convert DER with openssl x509 -inform der, PKCS#12 with openssl pkcs12"}
+		return nil, &BadFile{key, path, "has no PEM block (-----BEGIN ...): save the file as UTF-8, " +
+			"or convert DER with openssl x509 -inform der, and PKCS#12 with openssl pkcs12"}
 	}
 	return text, nil
 }

@@ -127,7 +127,9 @@ func TestWhatIsWrongWithAFileIsSaid(t *testing.T) {
 		"ca-path: %ca%: has no PEM block": func(c security.TLS) {
 			change(t, c.CAPath, func(text []byte) []byte { b, _ := pem.Decode(text); return b.Bytes })
 		},
-		"ca-path: %ca%: is UTF-16 text":            func(c security.TLS) { change(t, c.CAPath, func([]byte) []byte { return []byte("\xff\xfe-\x00") }) },
+		"ca-path: %ca%: has no PEM block (-----BEGIN ...): save the file as UTF-8": func(c security.TLS) {
+			change(t, c.CAPath, func([]byte) []byte { return []byte("\xff\xfe-\x00") })
+		},
 		"ca-path: %ca%: no such file or directory": func(c security.TLS) { require.NoError(t, os.Remove(c.CAPath)) },
 	} {
 		files := ca.Write(t, t.TempDir(), "store", -time.Hour, time.Hour)

@@ -110,7 +110,7 @@ func (f *File) load(ctx context.Context, size int64) error {
 	return cmp.Or(err, metaErr)
 }
 
-// checkKind names the files that users may take for a snapshot.
+// checkKind tells another kind of file from a damaged snapshot.
 func checkKind(data io.ReaderAt, size int64) error {
 	head := make([]byte, min(size, headerBytes+4))
 	if err := readAt(data, head, 0); err != nil {
@@ -120,10 +120,6 @@ func checkKind(data io.ReaderAt, size int64) error {
 	switch {
 	case size == 0:
 		return foreign("it is empty")
-	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
-		return foreign("it is compressed with gzip")
-	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
-		return foreign("it is a zip archive")
 	case len(head) < headerBytes+4 || little.Uint32(head[headerBytes:]) != boltMagic:
 		return foreign("it does not begin like a database of bbolt")
 	}

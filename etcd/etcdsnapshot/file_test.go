@@ -110,7 +110,7 @@ func TestBadFilesAreRejected(t *testing.T) {
 		file []byte
 	}{
 		{"it is empty", nil},
-		{"gzip", compressed.Bytes()},
+		{"does not begin like a database", compressed.Bytes()},
 		{"does not begin like a database", []byte("key,value\n")},
 		{`without the bucket "key"`, edit(t, db, func(tx *bbolt.Tx) error { return tx.DeleteBucket([]byte(keyBucket)) })},
 		{"cut off before byte", file[:100]},

@@ -10,23 +10,52 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decode converts a file to UTF-8. Editors on Windows may write UTF-16, and may start either
-// encoding with a byte order mark. An error comes with its line.
+// Decoder is [unicode.BOMOverride]: it drops a byte order mark, and converts UTF-16 that has one to
+// UTF-8. All other bytes pass unchanged, even if they are not valid UTF-8.
+//
+// The conversion replaces a damaged character with U+FFFD, and reports no error. A file in UTF-8
+// may contain U+FFFD on purpose, so a Decoder remembers what it has done to the text.
+type Decoder struct {
+	transform.Transformer
+
+	Marked    bool // whether the text began with a byte order mark
+	Converted bool // whether more than the mark was changed
+}
+
+// NewDecoder returns a decoder for one file.
+func NewDecoder() *Decoder { return &Decoder{Transformer: unicode.BOMOverride(transform.Nop)} }
+
+// Transform implements [transform.Transformer].
+func (d *Decoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = d.Transformer.Transform(dst, src, atEOF)
+	d.Marked = d.Marked || !bytes.Equal(src[:nSrc], dst[:nDst])
+	d.Converted = d.Converted || !bytes.HasSuffix(src[:nSrc], dst[:nDst])
+	return nDst, nSrc, err
+}
+
+// Check returns an error if a decoded line cannot be what the user has written.
+func (d *Decoder) Check(line []byte) error {
+	switch {
+	case !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0:
+		return errors.New("has characters that are not UTF-8 text: save the file as UTF-8")
+	case d.Converted && bytes.ContainsRune(line, utf8.RuneError):
+		return errors.New("has a damaged character: correct it, or save the file as UTF-8")
+	}
+	return nil
+}
+
+// Decode converts a whole file to UTF-8, and checks it. An error comes with its line.
 func Decode(file []byte) (text []byte, line int, err error) {
-	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), file)
+	d := NewDecoder()
+	text, _, err = transform.Bytes(d, file)
 	if err != nil {
 		return nil, 1, err
 	}
-	isUTF16 := len(file) > 0 && file[0] >= 0xfe // a byte of the mark, which UTF-8 never has
-	for rest := range bytes.Lines(text) {
+
+	for content := range bytes.Lines(text) {
 		line++
-		switch {
-		case bytes.IndexByte(rest, 0) >= 0:
-			return nil, line, errors.New("is not text, or is UTF-16 without a byte order mark: save the file as UTF-8")
-		case !utf8.Valid(rest):
-			return nil, line, errors.New("has characters that are not UTF-8: save the file as UTF-8")
-		case isUTF16 && bytes.ContainsRune(rest, utf8.RuneError): // the decoder's replacement for half a character
-			return nil, line, errors.New("has a damaged character of UTF-16: correct it, or save the file as UTF-8")
+		if err := d.Check(content); err != nil {
+			return nil, line, err
 		}
 	}
 	return text, 0, nil

@@ -1,6 +1,5 @@
 """Creates a client from URLs or from a client folder."""
 
-import codecs
 import ipaddress
 import os
 import re
@@ -90,13 +89,11 @@ def _client(pools: list[Pool], other_site: list[Pool], token: str | None, keyspa
 
 def _read_settings(file: Path, *names: str) -> Json:
     try:
-        data = file.read_bytes()
-        is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-        settings = tomllib.loads(data.decode("utf-16" if is_utf16 else "utf-8-sig"))
+        settings = tomllib.loads(file.read_bytes().decode("utf-8-sig"))
     except OSError as error:
         raise _invalid(f"cannot read {file}: {error.strerror}; name a folder of flotilla app add") from None
     except ValueError as error:
-        raise _invalid(f"{file} is not TOML in UTF-8: {error}") from None
+        raise _invalid(f"{file} is not TOML: {error}; correct it, or save the file as UTF-8") from None
 
     # A misspelled "keyspace" would otherwise send the keys elsewhere.
     for name in settings:

@@ -75,7 +75,7 @@ class FolderTest(ClientTest):
 
     def test_a_folder_in_each_encoding(self) -> None:
         server = self.gateway(self.folder, self.folder)
-        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+        for encoding in ("utf-8", "utf-8-sig"):
             self.write_settings(server, encoding=encoding)
             with mock.patch.dict(os.environ, FLOTILLA_CLIENT_DIR=str(self.folder)), flotilla.connect_dir() as db:
                 self.assertEqual([db.put("k", "v"), db.put("k", "v")], [7, 7])
@@ -84,6 +84,11 @@ class FolderTest(ClientTest):
 
         self.assertEqual([query["keyspace"] for query in server.queries], ["shop"] * 6 + ["other"])
         self.assertEqual(len(server.connections), 4)
+
+    def test_a_folder_in_utf_16_names_the_cause(self) -> None:
+        for encoding in ("utf-16", "utf-16-le"):
+            (self.folder / "client.toml").write_text("gateways = []", encoding=encoding)
+            self.assertRaisesRegex(flotilla.FlotillaError, "save the file as UTF-8", flotilla.connect_dir, self.folder)
 
     def test_a_folder_names_the_other_site(self) -> None:
         own, other = self.gateway(self.folder, self.new_folder()), self.gateway(self.folder, self.folder)

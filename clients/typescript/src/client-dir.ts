@@ -1,5 +1,6 @@
 // Reads a client folder. Node.js has no parser of TOML, and client.toml needs only a small part of it.
 
+import { isUtf8 } from "node:buffer";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -27,30 +28,25 @@ export async function readClientDir(dir: string | undefined): Promise<ClientDir>
     });
 
   const path = join(dir, "client.toml");
-  const settings = parseSettings(decodeText(await read("client.toml")), path, ["schedulers", "gateways", "keyspace"]);
+  const settings = parseSettings(await read("client.toml"), path, ["schedulers", "gateways", "keyspace"]);
   const gateways = settings.get("gateways") ?? [];
   if (gateways.length === 0) {
     throw invalidConfig(`${path} names no gateway: add a line such as gateways = ["10.0.0.1:8379"]`);
   }
 
   const otherPath = join(dir, "other-site.toml");
-  const otherText = existsSync(otherPath) ? decodeText(await read("other-site.toml")) : "";
-  const otherSite = parseSettings(otherText, otherPath, ["schedulers", "gateways"]).get("gateways") ?? [];
+  const otherFile = existsSync(otherPath) ? await read("other-site.toml") : Buffer.alloc(0);
+  const otherSite = parseSettings(otherFile, otherPath, ["schedulers", "gateways"]).get("gateways") ?? [];
 
   const files = { ca: await read("ca.pem"), cert: await read("cert.pem"), key: await read("key.pem") };
   return { gateways, otherSite, keyspace: settings.get("keyspace")?.[0] || undefined, files };
 }
 
-/** Editors on Windows may save UTF-16. The decoder drops the byte order mark. */
-function decodeText(file: Buffer): string {
-  const encoding = file[0] === 0xff ? "utf-16le" : file[0] === 0xfe ? "utf-16be" : "utf-8";
-  return new TextDecoder(encoding).decode(file).replace(/\r\n?/g, "\n");
-}
-
 /** Returns the strings of each setting. */
-function parseSettings(file: string, path: string, names: string[]): Map<string, string[]> {
-  if (file.includes("\0")) throw invalidConfig(`${path} is not text, or is UTF-16 without a mark: save it as UTF-8`);
-  const text = file.replace(new RegExp(`(${quoted})|#[^\n]*`, "g"), "$1"); // without the comments
+function parseSettings(file: Buffer, path: string, names: string[]): Map<string, string[]> {
+  if (!isUtf8(file) || file.includes(0)) throw invalidConfig(`${path} is not UTF-8 text: save the file as UTF-8`);
+  const lines = new TextDecoder().decode(file).replace(/\r\n?/g, "\n"); // the decoder drops a byte order mark
+  const text = lines.replace(new RegExp(`(${quoted})|#[^\n]*`, "g"), "$1"); // without the comments
   const settings = new Map<string, string[]>();
 
   for (let rest = text.trimStart(); rest !== "";) {

@@ -61,14 +61,7 @@ test("a client folder names the other site", async (t) => {
 test("client.toml may be saved and formatted in any usual way", async (t) => {
   const { dir, save } = newFolder(t);
   const text = `# it's a comment\nschedulers=[]\n gateways = [\n "a:1", # not "c:3"\n '[::1]:2',\n]\n"keyspace" = 'x#y' # z`;
-  const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le");
-  for (const file of [
-    text,
-    `\ufeff${text}`,
-    ...["\r\n", "\r"].map((end) => text.replaceAll("\n", end)),
-    utf16(),
-    utf16().swap16(),
-  ]) {
+  for (const file of [text, `\ufeff${text}`, ...["\r\n", "\r"].map((end) => text.replaceAll("\n", end))]) {
     save(file);
     const { gateways, keyspace } = await readClientDir(dir);
     assert.deepEqual({ gateways, keyspace }, { gateways: ["a:1", "[::1]:2"], keyspace: "x#y" });
@@ -84,7 +77,9 @@ test("a damaged client folder gets a message with the cause", async (t) => {
     ["gateways = ['a:1']\n[table]\nkeyspace = 'shop'", /line 2: expected/],
     ["gateways = 'a:1'", /must be a list/],
     ["keyspace = 'a'\nkeyspace = 'b'", /set twice/],
-    [Buffer.from("gateways = ['a:1']", "utf16le"), /save it as UTF-8/],
+    [Buffer.from("gateways = ['a:1']", "utf16le"), /save the file as UTF-8/],
+    [Buffer.from("\ufeffgateways = ['a:1']", "utf16le"), /save the file as UTF-8/],
+    [Buffer.from("keyspace = 'Läden'", "latin1"), /save the file as UTF-8/],
   ];
   for (const [file, message] of cases) {
     save(file);

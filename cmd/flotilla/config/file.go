@@ -10,6 +10,8 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"github.com/flotillakv/flotilla/internal/textfile"
 )
 
 // file applies a TOML file. It decodes into a map first, so that it can report every error with its line.
@@ -19,7 +21,7 @@ func (a *application) file(path string) {
 		a.refuse(path, plain(err))
 		return
 	}
-	text, line, err := Decode(text)
+	text, line, err := textfile.Decode(text)
 	if err != nil {
 		a.refuse(fmt.Sprintf("%s:%d", path, line), err.Error())
 		return

@@ -207,7 +207,7 @@ func TestFilesAreReadAsWindowsSavesThem(t *testing.T) {
 		require.Equal(t, uint64(7), s.Quota)
 	}
 	for file, want := range map[string]string{
-		little[2:]:                         "c.toml:1: is not text, or is UTF-16 without a byte order mark",
+		little[2:]:                         "c.toml:1: has characters that are not UTF-8 text: save the file as UTF-8",
 		"quota = 7\n# Gr\xf6\xdfe\n":       "c.toml:2: has characters that are not UTF-8",
 		"quota =\u00a07\n":                 `c.toml:1: '\u00a0' (U+00A0) is not allowed here`,
 		"[server]\naddr = \u201cx:1\u201d": "c.toml:2: '\u201c' (U+201C) is not allowed here",

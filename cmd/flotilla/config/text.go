@@ -3,15 +3,7 @@ package config
 import (
 	"bytes"
 	"unicode/utf8"
-
-	"github.com/flotillakv/flotilla/internal/textfile"
 )
-
-// Decode converts a file to UTF-8. Editors on Windows may write UTF-16, and may start either
-// encoding with a byte order mark. An error comes with its line.
-func Decode(file []byte) (text []byte, line int, err error) {
-	return textfile.Decode(file)
-}
 
 // charAt returns the character at a position, which counts bytes from 1; 0 if there is none.
 func charAt(text []byte, line, column int) rune {

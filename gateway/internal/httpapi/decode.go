@@ -29,8 +29,6 @@ func decode(body []byte, fs fields) error {
 	switch {
 	case len(bytes.TrimSpace(body)) == 0:
 		return core.Invalid("the body is empty: send a JSON object")
-	case bytes.IndexByte(body[:min(len(body), 4)], 0) >= 0:
-		return core.Invalid("the body is UTF-16 or binary data: send JSON in UTF-8")
 	case !utf8.Valid(body):
 		return core.Invalid(`the body is not valid UTF-8: send text in UTF-8, and other bytes as {"base64": "..."}`)
 	}
@@ -47,7 +45,7 @@ func decode(body []byte, fs fields) error {
 // explain adds the place at which the decoder has stopped.
 func (d *decoder) explain(err error) error {
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return core.Invalid("the body is not valid JSON at offset %d: %v", syntax.ByteOffset, syntax.Err)
+		return core.Invalid("the body is not valid JSON at offset %d: %v; send a JSON object in UTF-8", syntax.ByteOffset, syntax.Err)
 	}
 	switch place := string(d.StackPointer()); {
 	case errors.Is(err, errTooMany):

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/backup"
-	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/internal/textfile"
 )
 
 const maxKeyFileBytes = 1 << 20
@@ -54,7 +54,7 @@ func readKeyFile(path string) (keys []string, err error) {
 	case strings.HasPrefix(string(text), "age-encryption.org/"), strings.HasPrefix(string(text), "-----BEGIN AGE"):
 		return nil, errors.New("the file is encrypted itself: decrypt it with age --decrypt first")
 	}
-	text, line, err := config.Decode(text)
+	text, line, err := textfile.Decode(text)
 	if err != nil {
 		return nil, fmt.Errorf("line %d %w", line, err)
 	}

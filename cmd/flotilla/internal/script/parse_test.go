@@ -73,7 +73,7 @@ func TestAMistakeInAScriptNamesItsLine(t *testing.T) {
 		"put a \x1b[2J":                          "U+001B",
 		"'\x1b[2J' a":                            `"\x1b[2J" is not`,
 		"put k\xe4se b":                          "save the file as UTF-8",
-		"g\x00e\x00t\x00 \x00":                   "UTF-16 without a byte order mark",
+		"g\x00e\x00t\x00 \x00":                   "save the file as UTF-8",
 		"put a hex:" + strings.Repeat("z", 1000): "z…",
 	} {
 		_, err := Read(strings.NewReader("put a b\r\n\r\n" + line + "\r\n"))

@@ -1,6 +1,6 @@
 // Package tabular reads and writes keys and values as CSV and as JSON lines.
 //
-// A [Reader] takes files as spreadsheets save them. It finds the encoding (encoding.go), the
+// A [Reader] takes files as spreadsheets save them. It decodes the text (encoding.go), finds the
 // separator and the header (header.go), and builds a key and a value from each row. It does not
 // guess: what is ambiguous is an error that says what to do. Its memory is bounded by [MaxRowBytes]
 // and [MaxColumns], and its errors never quote a cell, because they may end up in a log.

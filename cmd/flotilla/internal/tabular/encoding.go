@@ -11,11 +11,16 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"github.com/flotillakv/flotilla/internal/textfile"
 )
 
 const (
 	utf8Name = "utf-8"
 	bom      = "\ufeff"
+
+	readBytes = 64 << 10 // in one call, because the decoder asks for only 4 KiB
 )
 
 // sampleBytes is the beginning of a file in which the header must lie. Fuzzing lowers it.
@@ -37,65 +42,37 @@ func Encodings() string { return strings.Join(slices.Sorted(maps.Keys(encodings)
 
 const saveAsCSV = `save the sheet as "CSV UTF-8"`
 
-// otherFiles are the kinds of file that users give by mistake, by their first bytes.
-var otherFiles = []struct{ magic, what, try string }{
-	{"PK\x03\x04", "a workbook (.xlsx, .ods) or a ZIP archive", saveAsCSV + ", or unpack the archive"},
-	{"\xd0\xcf\x11\xe0", "an Excel workbook (.xls)", saveAsCSV},
-	{"<?xml", "XML", saveAsCSV},
-	{"\x1f\x8b", "compressed with gzip", "gzip -dc FILE | flotilla kv import -"},
-	{"\x28\xb5\x2f\xfd", "compressed with zstd", "zstd -dc FILE | flotilla kv import -"},
-	{"\xfd7zXZ", "compressed with xz", "xz -dc FILE | flotilla kv import -"},
-	{"\xff\xfe\x00\x00", "in UTF-32", "iconv -f UTF-32 -t UTF-8 FILE | flotilla kv import -"},
-	{"\x00\x00\xfe\xff", "in UTF-32", "iconv -f UTF-32 -t UTF-8 FILE | flotilla kv import -"},
+// errNotText is the error for a workbook, an archive, or UTF-16 without a byte order mark.
+var errNotText = &BadFile{
+	Reason: "the file has NUL bytes, so it is not CSV or JSON lines in UTF-8",
+	Try:    `save the file as UTF-8 (a sheet as "CSV UTF-8"), unpack it, or name its encoding, such as --encoding utf-16le`,
 }
 
-// decode returns the text of a file in UTF-8 without a byte order mark, and its encoding. It leaves
-// invalid UTF-8 as it is, so that a row can be named for it.
+// decode returns the text of a file in UTF-8 without a byte order mark, and its encoding. A mark
+// overrides the given encoding. Invalid UTF-8 stays as it is, so that a row can be named for it.
 func decode(file io.Reader, given string) (*bufio.Reader, string, error) {
-	in := bufio.NewReaderSize(file, sampleBytes)
-	head, err := peek(in, 512)
-	if err != nil {
+	decoder := textfile.NewDecoder()
+	in := bufio.NewReaderSize(transform.NewReader(bufio.NewReaderSize(file, readBytes), decoder), sampleBytes)
+	if _, err := peek(in, 1); err != nil { // lets the decoder see the beginning
 		return nil, "", err
 	}
-	for _, other := range otherFiles {
-		if bytes.HasPrefix(head, []byte(other.magic)) {
-			return nil, "", &BadFile{Reason: "the file is " + other.what + ", not CSV or JSON lines", Try: other.try}
-		}
+
+	switch {
+	case decoder.Converted:
+		return in, "utf-16", nil
+	case decoder.Marked || encodings[given] == nil:
+		return in, utf8Name, nil
 	}
-	name := encodingOf(head, given)
-	if name != utf8Name {
-		in = bufio.NewReaderSize(encodings[name].NewDecoder().Reader(in), sampleBytes)
-	}
-	if head, err = peek(in, len(bom)); string(head) == bom {
-		_, err = in.Discard(len(bom))
-	}
-	return in, name, err
+	return bufio.NewReaderSize(encodings[given].NewDecoder().Reader(in), sampleBytes), given, nil
 }
 
-// encodingOf trusts a byte order mark most, and then the user. UTF-16 without a mark shows in the
-// zero bytes of its ASCII characters, which all lie at even or all at odd offsets.
-func encodingOf(head []byte, given string) string {
-	var zeros [2]int
-	for i, b := range head {
-		if b == 0 {
-			zeros[i%2]++
-		}
+// checkIsText rejects a file whose first line has a NUL byte. Otherwise --columns and --skip-bad
+// could import those pieces of a binary file that happen to look like rows.
+func checkIsText(sample []byte) error {
+	if i := bytes.IndexAny(sample, "\x00\r\n"); i >= 0 && sample[i] == 0 {
+		return errNotText
 	}
-	switch {
-	case bytes.HasPrefix(head, []byte(bom)):
-		return utf8Name
-	case bytes.HasPrefix(head, []byte("\xff\xfe")):
-		return "utf-16le"
-	case bytes.HasPrefix(head, []byte("\xfe\xff")):
-		return "utf-16be"
-	case given != "":
-		return given
-	case zeros[1] > 3+4*zeros[0]:
-		return "utf-16le"
-	case zeros[0] > 3+4*zeros[1]:
-		return "utf-16be"
-	}
-	return utf8Name
+	return nil
 }
 
 // peek returns up to n bytes, and an error only if reading fails.

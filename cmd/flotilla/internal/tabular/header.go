@@ -135,7 +135,7 @@ func noHeader(sample []byte, candidates string, m *mapping, o Options) error {
 	e.Reason = fmt.Sprintf("found no header with the column %s in the first %d rows", strings.Join(missing, " and the column "), titleRows)
 	switch first := strings.Join(e.FirstRow, ""); {
 	case bytes.IndexByte(sample, 0) >= 0:
-		return &BadFile{Reason: "the file has NUL bytes, so it is not CSV or JSON lines", Try: saveAsCSV + ", or --encoding utf-16le"}
+		return errNotText
 	case strings.ToValidUTF8(first, "") != first:
 		e.Reason, e.Try = e.Reason+", and the file is not UTF-8", "--encoding windows-1252, or "+saveAsCSV
 	case len(e.FirstRow) == 1:

@@ -88,6 +88,10 @@ func NewReader(file io.Reader, o Options) (_ *Reader, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkIsText(sample); err != nil {
+		return nil, err
+	}
+
 	empty := len(sample) < sampleBytes && len(bytes.TrimSpace(sample)) == 0
 	if r.cells = make([]cell, len(r.mapping.columns)); empty {
 		r.Layout.Format, r.table = JSONLines, &jsonTable{scanner: r.scanner, mapping: r.mapping}

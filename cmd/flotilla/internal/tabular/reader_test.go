@@ -95,8 +95,8 @@ func TestFormsOfOneTable(t *testing.T) {
 		"Excel: formatted range": {text: strings.ReplaceAll(",\r\n"+comma+",\r\n", "\r\n", ",,,\r\n")},
 		"Excel: omitted cells":   {text: "key,value,expires\r\n" + body},
 		"quoted sep=":            {text: "\"sep=^\"\n" + strings.NewReplacer("\t", "^").Replace(tab)},
-		"UTF-16LE without mark":  {text: encoded(t, "utf-16le", comma)},
-		"UTF-16BE without mark":  {text: encoded(t, "utf-16be", comma)},
+		"UTF-16LE without mark":  {text: encoded(t, "utf-16le", comma), options: Options{Encoding: "utf-16le"}},
+		"UTF-16BE without mark":  {text: encoded(t, "utf-16be", comma), options: Options{Encoding: "utf-16be"}},
 		"UTF-16BE":               {text: encoded(t, "utf-16be", bom+comma)},
 		"mark against the flag":  {text: bom + comma, options: Options{Encoding: "windows-1252"}},
 		"no last line end":       {text: strings.TrimSpace(comma)},
@@ -238,6 +238,8 @@ func TestBadRowsAreNamedAndTheNextRowIsRead(t *testing.T) {
 	}
 	cut := encoded(t, "utf-16le", bom+"key,value\na,bc")
 	require.Contains(t, readText(cut[:len(cut)-1], Options{}).bad[0], "not valid in the file's encoding")
+	require.Contains(t, readText(bom+"key,value\nZo\xeb,1", Options{}).bad[0], "the text is not UTF-8")
+	readText(bom+"key,value\na,\ufffd", Options{}).require(t, pairs("a", "\ufffd"))
 }
 
 func TestUnreadableFilesAreExplained(t *testing.T) {
@@ -246,8 +248,13 @@ func TestUnreadableFilesAreExplained(t *testing.T) {
 		options Options
 		want    string
 	}{
-		{"PK\x03\x04\x14\x00", Options{}, "a workbook (.xlsx, .ods)"},
-		{"\x1f\x8b\x08\x00", Options{}, "compressed with gzip"},
+		{"PK\x03\x04\x14\x00", Options{}, "has NUL bytes"},
+		{"PK\x03\x04\x14\x00,\na,1\n", Options{Columns: []string{"key", "value"}}, "has NUL bytes"},
+		{encoded(t, "utf-16le", "key,value\na,1"), Options{}, "not CSV or JSON lines in UTF-8"},
+		{encoded(t, "utf-16be", "a,1\n"), Options{Columns: []string{"key", "value"}}, "has NUL bytes"},
+		{encoded(t, "utf-16le", `{"key":1,"value":1}`), Options{}, "has NUL bytes"},
+		{"\xff\xfe\x00\x00k\x00\x00\x00", Options{}, "has NUL bytes"}, // UTF-32
+		{"\x1f\x8b\x08\x00", Options{}, "has NUL bytes"},
 		{"\x7fELF\x00\x00", Options{}, "has NUL bytes"},
 		{"[\n  {\"key\":1}\n]", Options{}, "a JSON array"},
 		{"{\n  \"key\": 1\n}", Options{}, "takes several lines"},

@@ -43,7 +43,7 @@ func checkSample(t *testing.T, dir, name string) {
 	o := Options{Key: "user:{id}", ValueJSON: true}
 	switch name {
 	case "members.xlsx":
-		require.ErrorContains(t, readText(string(text), o).err, "the file is a workbook")
+		require.ErrorContains(t, readText(string(text), o).err, "not CSV or JSON lines")
 		return
 	case "members-1252.csv":
 		require.Contains(t, readText(string(text), o).bad[0], "line 4, column 2 (Full Name): the text is not UTF-8")
