@@ -39,7 +39,7 @@ func TestNamedCommandsAndFlagsExist(t *testing.T) {
 				helps[command] = string(out)
 			}
 			for _, flag := range namedFlag.FindAllString(m[2], -1) {
-				if !strings.Contains(helps[command], flag+" ") {
+				if !strings.Contains(helps[command], flag+" ") && !strings.Contains(helps[command], flag+"[=") {
 					t.Errorf("%s: %s has no flag %s", page.Path, command, flag)
 				}
 			}

@@ -44,7 +44,7 @@ type flagHelp struct{ short, name, value, usage string }
 
 var (
 	helpHeading = regexp.MustCompile(`(?m)^\S.*$`)
-	flagLine    = regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)(?: (\S+))?  +(.*)$`)
+	flagLine    = regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)(?:\[=true\|false\]| (\S+))?  +(.*)$`)
 )
 
 // read runs the command with --help, without the variables that change its defaults.

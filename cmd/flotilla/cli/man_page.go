@@ -74,8 +74,6 @@ func manSubcommands(c *cobra.Command) string {
 
 // manOptions describes each flag in the words of --help.
 func manOptions(flags *pflag.FlagSet) string {
-	flags.VisitAll(hideBoolValues)
-
 	var b strings.Builder
 	for line := range strings.Lines(flags.FlagUsages()) {
 		flag, usage, _ := strings.Cut(strings.TrimSpace(line), "  ")

@@ -22,7 +22,7 @@ func TestManPagesKeepTheHelpAsItIs(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, "tool-get.1"))
 	require.NoError(t, err)
 	for _, want := range []string{
-		`.B \-\-yes` + "\n",
+		`.B \-\-yes`,
 		`tool-get \- Read a key`, `\&.csv files`, ".nf\n" + `  get \(aqa\ex00*\(aq`,
 		`.B \-o, \-\-output string`, `the format (default \(dqtable\(dq)`, ".BR tool (1)",
 	} {

@@ -72,7 +72,6 @@ source, run flotilla manual, or flotilla manual --serve for a browser.`,
 	root.AddCommand(offline.FsckWorker(con), manCommand(b.Version), kubernetes.Command(con, admin.MemberCanStop, admin.StoreCanStop))
 	root.AddCommand(locked.HiddenCommands(con)...)
 	acceptDays(root)
-	shortenUsage(root)
 	return root
 }
 
