@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/rowfile"
 	"github.com/flotillakv/flotilla/kv/bulk"
@@ -155,49 +154,31 @@ func (r *restoration) restoredRows(ctx context.Context, i int) iter.Seq2[bulk.Ro
 }
 
 // compare merges the rows of the backup with those of the cluster.
-func (r *restoration) compare(
-	ctx context.Context, s *section, wanted, present iter.Seq2[bulk.Row, error],
-) (f finding, _ error) {
-	next, stop := iter.Pull2(wanted)
-	defer stop()
-	want, err, more := next()
+func (r *restoration) compare(ctx context.Context, s *section, wanted, present rowSeq) (f finding, _ error) {
 	var deadlines []int64 // of absent rows
-
-	// passOver counts the backup's rows before a key, or all of them for nil.
-	passOver := func(key []byte) {
-		for ; more && err == nil && area.Within(want.Key, nil, key); want, err, more = next() {
-			switch {
-			case r.unneeded(s, want.Key):
-			case r.expired(want):
-				f.expired++
-			case want.Deadline != 0:
-				deadlines = append(deadlines, want.Deadline)
-			case r.mayHaveExpired(want):
-				f.expired++
-				f.expiring++
-			default:
-				f.missing++
-			}
-		}
-	}
-	for row, failure := range present {
-		if failure != nil {
-			return f, failure
-		}
-		if passOver(row.Key); err != nil {
+	for m, err := range bulk.Join(present, wanted, bulk.CompareKeys) {
+		switch row, want := m.Left, m.Right; {
+		case err != nil:
 			return f, err
-		}
-		f.Keys, f.Bytes = f.Keys+1, f.Bytes+uint64(row.Size())
-		if !more || !equal(row, want) {
-			f.foreign++
-		}
-		if more && bytes.Equal(row.Key, want.Key) {
-			want, err, more = next()
+		case row != nil:
+			f.Keys, f.Bytes = f.Keys+1, f.Bytes+uint64(row.Size())
+			if want == nil || !equal(*row, *want) {
+				f.foreign++
+			}
+		case r.unneeded(s, want.Key):
+		case r.expired(*want):
+			f.expired++
+		case want.Deadline != 0:
+			deadlines = append(deadlines, want.Deadline)
+		case r.mayHaveExpired(*want):
+			f.expired++
+			f.expiring++
+		default:
+			f.missing++
 		}
 	}
-	passOver(nil)
-	if err != nil || len(deadlines) == 0 {
-		return f, err
+	if len(deadlines) == 0 {
+		return f, nil
 	}
 
 	now, err := r.cluster.Now(ctx)

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -154,48 +153,36 @@ func (w *standbyWriter) differences(ctx context.Context, a copiedArea, keys keys
 		end = a.forth(nil, keys.End)
 	}
 
+	present := func(yield func(bulk.Row, error) bool) {
+		var key []byte
+		for row, err := range w.cluster.Rows(ctx, 0, a.forth(nil, keys.Start), end) {
+			if err == nil {
+				key = a.back(key[:0], row.Key)
+				row.Key = key
+			}
+			if !yield(row, err) {
+				return
+			}
+		}
+	}
+
 	return func(yield func(overlay.Change, error) bool) {
-		pull, stop := iter.Pull2(w.cluster.Rows(ctx, 0, a.forth(nil, keys.Start), end))
-		defer stop()
-		var present bulk.Row
-		var more bool
-		next := func() (err error) {
-			if present, err, more = pull(); more && err == nil {
-				present.Key = a.back(nil, present.Key)
+		for m, err := range bulk.Join(wanted, present, bulk.CompareKeys) {
+			var change overlay.Change
+			switch want, row := m.Left, m.Right; {
+			case err != nil:
+			case want == nil:
+				change.Key, change.Deleted = row.Key, true
+			case row != nil && equal(*row, *want):
+				w.meter.add(1, uint64(want.Size()))
+				continue
+			default:
+				change.Row = *want
 			}
-			return err
-		}
-
-		// deleteBefore deletes the present keys before a key, or all of them for nil.
-		err := next()
-		deleteBefore := func(key []byte) bool {
-			for ; more && err == nil && area.Within(present.Key, nil, key); err = next() {
-				if !yield(overlay.Change{Row: bulk.Row{Key: present.Key}, Deleted: true}, nil) {
-					return false
-				}
-			}
-			if err != nil {
-				yield(overlay.Change{}, err)
-			}
-			return err == nil
-		}
-
-		for row, failure := range wanted {
-			if err = cmp.Or(err, failure); !deleteBefore(row.Key) {
-				return
-			}
-
-			same := more && equal(present, row)
-			if more && bytes.Equal(present.Key, row.Key) {
-				err = next()
-			}
-			if same {
-				w.meter.add(1, uint64(row.Size()))
-			} else if !yield(overlay.Change{Row: row}, nil) {
+			if !yield(change, err) {
 				return
 			}
 		}
-		deleteBefore(nil)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/overlay"
 )
@@ -98,36 +99,28 @@ func (l *lastChanges) add(ctx context.Context, c *change, overdue bool) error {
 func (l *lastChanges) join(
 	ctx context.Context, stored []iter.Seq2[client.Entry, error], visit func(row, value []byte, last *lastChange),
 ) error {
-	next, stop := iter.Pull2(l.sorter.Rows(ctx))
-	defer stop()
-	changed, failure, more := next()
-
-	for _, rows := range stored {
-		for row, err := range rows {
-			if err != nil {
-				return err
+	all := func(yield func(client.Entry, error) bool) {
+		for _, rows := range stored {
+			for row, err := range rows {
+				if !yield(row, err) {
+					return
+				}
 			}
-
-			for more && failure == nil && bytes.Compare(changed.Key, row.Key) < 0 {
-				visit(changed.Key, nil, decodeLastChange(changed.Value))
-				changed, failure, more = next()
-			}
-			if failure != nil {
-				return failure
-			}
-
-			var last *lastChange
-			if more && bytes.Equal(changed.Key, row.Key) {
-				last = decodeLastChange(changed.Value)
-				changed, failure, more = next()
-			}
-			visit(row.Key, row.Value, last)
 		}
 	}
 
-	for more && failure == nil {
-		visit(changed.Key, nil, decodeLastChange(changed.Value))
-		changed, failure, more = next()
+	byKey := func(row *client.Entry, changed *bulk.Row) int { return bytes.Compare(row.Key, changed.Key) }
+	for m, err := range bulk.Join(all, l.sorter.Rows(ctx), byKey) {
+		switch row, changed := m.Left, m.Right; {
+		case err != nil:
+			return err
+		case changed == nil:
+			visit(row.Key, row.Value, nil)
+		case row == nil:
+			visit(changed.Key, nil, decodeLastChange(changed.Value))
+		default:
+			visit(row.Key, row.Value, decodeLastChange(changed.Value))
+		}
 	}
-	return failure
+	return nil
 }

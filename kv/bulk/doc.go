@@ -5,7 +5,7 @@
 // pages, whatever the size of the range and of the values.
 //
 // A [Hold] keeps one timestamp readable during a long scan, and a [Limiter] paces a job. A [Claim]
-// keeps other writers out of the ranges that a job loads.
+// keeps other writers out of the ranges that a job loads. [Join] walks two sorted sequences together.
 //
 // A [Journal] lets a job continue after it was killed. It is a private local file with one JSON
 // record in each line. A record is durable when Append returns. A last line that a crash has left

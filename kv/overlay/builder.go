@@ -129,27 +129,16 @@ func merge(sources ...iter.Seq2[entry, error]) iter.Seq2[entry, error] {
 		return sources[0]
 	}
 	older, newer := merge(sources[:len(sources)/2]...), merge(sources[len(sources)/2:]...)
+	byKey := func(a, b *entry) int { return bytes.Compare(a.key, b.key) }
 	return func(yield func(entry, error) bool) {
-		next, stop := iter.Pull2(newer)
-		defer stop()
-		e, failure, more := next()
-		for old, err := range older {
-			replaced := false
-			for ; more && failure == nil && bytes.Compare(e.key, old.key) <= 0; e, failure, more = next() {
-				if replaced = bytes.Equal(e.key, old.key); !yield(e, nil) {
-					return
-				}
-			}
-			if err := cmp.Or(err, failure); err != nil {
+		for m, err := range bulk.Join(older, newer, byKey) {
+			if err != nil {
 				yield(entry{}, err)
 				return
 			}
-			if !replaced && !yield(old, nil) {
+			if !yield(*cmp.Or(m.Right, m.Left), nil) {
 				return
 			}
-		}
-		for more && yield(e, failure) {
-			e, failure, more = next()
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -55,39 +56,24 @@ func expiryTime(at client.Timestamp) time.Time {
 
 // join visits each key of either sequence in order. The earlier entry always has its Key set.
 func join(earlier, present entries, visit func(pair) error) error {
-	next, stop := iter.Pull2(present)
-	defer stop()
-	head, headErr, more := next()
-
-	// passUntil visits the present keys before a key, or all of them if that is nil.
-	passUntil := func(key []byte) error {
-		for more && headErr == nil && (key == nil || bytes.Compare(head.Key, key) < 0) {
-			if err := visit(pair{client.Entry{Key: head.Key}, head}); err != nil {
-				return err
-			}
-			head, headErr, more = next()
-		}
-		return headErr
-	}
-
-	for e, err := range earlier {
-		if err == nil {
-			err = passUntil(append([]byte{}, e.Key...))
-		}
+	byKey := func(a, b *client.Entry) int { return bytes.Compare(a.Key, b.Key) }
+	for m, err := range bulk.Join(earlier, present, byKey) {
 		if err != nil {
 			return err
 		}
 
-		p := pair{earlier: e}
-		if more && bytes.Equal(head.Key, e.Key) {
-			p.present = head
-			head, headErr, more = next()
+		var p pair
+		if m.Right != nil {
+			p.earlier.Key, p.present = m.Right.Key, *m.Right
+		}
+		if m.Left != nil {
+			p.earlier = *m.Left
 		}
 		if err := visit(p); err != nil {
 			return err
 		}
 	}
-	return passUntil(nil)
+	return nil
 }
 
 // Counts has the number of keys for each action.
