@@ -39,7 +39,7 @@ func Judge(s State) *Report {
 	j.locations = newLocations(&s)
 	j.links = replica.LinksOf(s.Now, s.Stores)
 	j.early = s.Now.Sub(s.Began) <= cluster.DisconnectedAfter
-	j.report = Report{Replicas: s.Replicas, Unconfirmed: s.Unconfirmed, Stores: []Store{}, Marked: []Region{}}
+	j.report = Report{Replicas: s.Replicas, GCFailure: s.GCFailure, Unconfirmed: s.Unconfirmed, Stores: []Store{}, Marked: []Region{}}
 	for _, store := range s.Stores {
 		if !store.Removed() {
 			j.report.Stores = append(j.report.Stores, j.describe(store))
@@ -61,12 +61,6 @@ func Judge(s State) *Report {
 	}
 	for _, a := range j.report.Advice {
 		j.report.Warnings = append(j.report.Warnings, a.String())
-	}
-	if j.report.GCFailure = s.GCFailure; s.GCFailure != "" {
-		j.report.Summary += "; garbage collection fails: see flotilla gc show"
-	}
-	if s.Unconfirmed != "" {
-		j.report.Summary += "; the settings are not confirmed since the scheduler was recovered, so nothing is balanced, merged or collected: " + s.Unconfirmed
 	}
 	return &j.report
 }

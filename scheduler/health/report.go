@@ -3,8 +3,6 @@ package health
 import (
 	"fmt"
 	"strings"
-
-	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Report describes a cluster's health. Programs read it as JSON.
@@ -38,6 +36,9 @@ type Report struct {
 
 	// Backups are the last backups that were reported. Their age does not affect Healthy.
 	Backups Backups `json:"backups,omitzero"`
+
+	// Sentence has the parts of Summary.
+	Sentence Sentence `json:"-"`
 }
 
 // Counts holds totals over all stores and regions.
@@ -109,29 +110,39 @@ func (c *Counts) well() bool {
 	return c.StoresDown+c.StoresFull+c.StoresImpaired+c.BrokenLinks+c.WithoutMajority+c.WithoutLeader+c.Short+c.Gaps == 0
 }
 
-// sumUp sets Summary and Healthy.
+// sumUp sets Sentence, Summary and Healthy.
 func (r *Report) sumUp(bootstrapped bool, silentStores, silentRegions int) {
-	c := &r.Counts
+	c, s := &r.Counts, &r.Sentence
 	stores, regions := count(c.Stores, "store"), count(c.Regions, "region")
 	switch {
 	case !bootstrapped:
-		r.Summary = fmt.Sprintf("waiting for stores: %d of the %d that the first region needs have registered", c.Stores, r.Replicas)
+		s.waiting = true
+		s.add(fmt.Sprintf("waiting for stores: %d of the %d that the first region needs have registered", c.Stores, r.Replicas))
 	case c.Stores == 0:
-		r.Summary = "waiting for stores: none has registered since the scheduler took the cluster over"
+		s.waiting = true
+		s.add("waiting for stores: none has registered since the scheduler took the cluster over")
 	case r.Starting:
-		r.Summary = fmt.Sprintf("waiting for reports: the scheduler has just begun to lead; %d of %s and %d of %s have reported",
-			c.Stores-silentStores-r.countSilent(), stores, c.Regions-silentRegions, regions) + r.noAnswer()
+		s.waiting = true
+		s.add(fmt.Sprintf("waiting for reports: the scheduler has just begun to lead; %d of %s and %d of %s have reported",
+			c.Stores-silentStores-r.countSilent(), stores, c.Regions-silentRegions, regions) + r.noAnswer())
 	case c.well():
-		r.Healthy = true
+		s.Healthy = true
 		replicas := count(r.Replicas, "replica")
 		if r.Unconfirmed != "" { // surplus replicas stay
 			replicas = "at least " + replicas
 		}
-		r.Summary = fmt.Sprintf(phrase.Healthy+": %s up, %s, each with %s and a leader%s", stores, regions, replicas, r.leaving())
+		s.add(fmt.Sprintf("%s up, %s, each with %s and a leader%s", stores, regions, replicas, r.leaving()))
 	default:
-		r.Summary = fmt.Sprintf(phrase.NotWell+": %d of %s up%s",
-			c.Stores-c.StoresDown, stores, c.regionFaults()+r.alsoWrong()+r.leaving())
+		s.add(fmt.Sprintf("%d of %s up%s", c.Stores-c.StoresDown, stores, c.regionFaults()+r.alsoWrong()+r.leaving()))
 	}
+
+	if r.GCFailure != "" {
+		s.add("garbage collection fails: see flotilla gc show")
+	}
+	if r.Unconfirmed != "" {
+		s.add("the settings are not confirmed since the scheduler was recovered, so nothing is balanced, merged or collected: " + r.Unconfirmed)
+	}
+	r.Healthy, r.Summary = s.Healthy, s.String()
 }
 
 // regionFaults counts the regions with each fault that at least one region has.

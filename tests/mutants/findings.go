@@ -29,5 +29,5 @@ var Findings = []Mutant{
 	{"findings-thief-locks-out", "a thief with a revoked credential keeps a served application locked out", "scheduler/internal/finding/rejections.go",
 		"(servedLately || !needsCredential) {", "!u.Application {"},
 	{"findings-stopped-gateways-unhealthy", "a script that starts the gateways last waits for ever", "scheduler/internal/finding/gateways.go",
-		"list.OnlyGatewaysDown = list.Healthy", "list.OnlyGatewaysDown = false"},
+		"onlyFault = summary.Healthy", "onlyFault = false"},
 }

@@ -1,6 +1,9 @@
 package finding
 
-import "github.com/flotillakv/flotilla/scheduler/admin"
+import (
+	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/health"
+)
 
 // EtcdKeyspace describes an etcd keyspace that gateways should serve.
 type EtcdKeyspace struct {
@@ -43,10 +46,10 @@ func (o *observer) etcdKeyspaces() {
 }
 
 // noteStoppedKeyspaces makes the cluster unhealthy while gateways reject all requests of a keyspace.
-func noteStoppedKeyspaces(list *admin.Findings, keyspaces []EtcdKeyspace) {
+func noteStoppedKeyspaces(summary *health.Sentence, keyspaces []EtcdKeyspace) {
 	for _, k := range keyspaces {
 		if k.Stopped {
-			list.Healthy, list.Summary = false, withFault(list.Summary, "keyspace "+k.Name+" is out of service")
+			summary.AddFault("keyspace " + k.Name + " is out of service")
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
 // GatewaySilentAfter is longer than three of a gateway's pauses between its reports.
@@ -65,9 +66,9 @@ func (o *observer) gateways() {
 
 // noteGatewayOutage makes the cluster unhealthy if none of its gateways runs. It must follow all other
 // faults, to know whether this is the only one.
-func noteGatewayOutage(list *admin.Findings, gateways []Gateway) {
+func noteGatewayOutage(summary *health.Sentence, gateways []Gateway) (onlyFault bool) {
 	if !allSilent(gateways) {
-		return
+		return false
 	}
 
 	fault := "no gateway is running"
@@ -75,6 +76,7 @@ func noteGatewayOutage(list *admin.Findings, gateways []Gateway) {
 	if last.State == admin.GatewayDown {
 		fault = "all gateways are down"
 	}
-	list.OnlyGatewaysDown = list.Healthy
-	list.Healthy, list.Summary = false, withFaultFirst(list.Summary, fault)
+	onlyFault = summary.Healthy
+	summary.AddFaultFirst(fault)
+	return onlyFault
 }

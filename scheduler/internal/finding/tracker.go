@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/scheduler/health"
 )
 
 // MaxPerCode is how many findings of one code are listed, so that one fault of many stores does not
@@ -43,25 +42,25 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 	}
 	t.merge(s.View.Now, observe(s, t))
 	list := &admin.Findings{
-		Now: s.View.Now.UTC(), Healthy: s.Health.Healthy, Summary: s.Health.Summary,
-		Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},
+		Now: s.View.Now.UTC(), Survives: append([]admin.Survival{}, s.Survives...), Findings: []admin.Finding{},
 	}
+	summary := s.Health.Sentence
 	peerLinks := t.peerLinks()
 	if len(peerLinks) > 0 {
-		list.Healthy, list.Summary = false, withFault(list.Summary, "a link between schedulers is broken")
+		summary.AddFault("a link between schedulers is broken")
 	}
 	if len(s.Members) > 0 {
 		list.Survives = append(list.Survives, admin.Survival{Of: admin.SubjectScheduler, Failures: spareMembers(s.Members, peerLinks)})
 	}
 	for i := range s.Members {
 		if m := &s.Members[i]; s.cutOff(m) {
-			list.Healthy, list.Summary = false, withMemberDown(list.Summary, m.Name)
+			summary.AddFault(memberDown(m.Name))
 		}
 	}
 	if s.serves() {
-		noteStoppedKeyspaces(list, s.EtcdKeyspaces)
+		noteStoppedKeyspaces(&summary, s.EtcdKeyspaces)
 	}
-	t.noteLockouts(list)
+	t.noteLockouts(&summary)
 
 	counts := make(map[*Kind]int)
 	lostHosts := make(map[string]admin.Subject) // they are listed before their parts
@@ -71,7 +70,7 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 			continue
 		}
 		if e.kind == schedulerDown {
-			list.Healthy, list.Summary = false, withMemberDown(list.Summary, e.subject.ID)
+			summary.AddFault(memberDown(e.subject.ID))
 		}
 		if counts[e.kind]++; counts[e.kind] > MaxPerCode {
 			list.Omitted++
@@ -86,22 +85,25 @@ func (t *Tracker) Update(s *State) *admin.Findings {
 		})
 	}
 
-	noteCritical(list)
-	noteGatewayOutage(list, s.Gateways)
+	noteCritical(&summary, list.Findings)
+	list.OnlyGatewaysDown = noteGatewayOutage(&summary, s.Gateways)
+	list.Healthy, list.Summary = summary.Healthy, summary.String()
 	return list
 }
 
+func memberDown(name string) string { return "scheduler " + name + " is down" }
+
 // noteCritical makes the cluster unhealthy beside a critical finding that no other check covers.
-func noteCritical(list *admin.Findings) {
-	for i := range list.Findings {
-		if f := &list.Findings[i]; list.Healthy && f.Severity == admin.SeverityCritical && f.Code != gatewaysDown.Code {
-			list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "it has the critical finding "+f.Code)
+func noteCritical(summary *health.Sentence, findings []admin.Finding) {
+	for i := range findings {
+		if f := &findings[i]; summary.Healthy && f.Severity == admin.SeverityCritical && f.Code != gatewaysDown.Code {
+			summary.AddFaultFirst("it has the critical finding " + f.Code)
 		}
 	}
 }
 
 // noteLockouts makes the cluster unhealthy while all requests of an application are rejected.
-func (t *Tracker) noteLockouts(list *admin.Findings) {
+func (t *Tracker) noteLockouts(summary *health.Sentence) {
 	var names []string
 	for i := range t.entries {
 		if e := &t.entries[i]; e.listed && e.kind == applicationLockedOut {
@@ -112,9 +114,9 @@ func (t *Tracker) noteLockouts(list *admin.Findings) {
 	switch names = slices.Compact(names); len(names) {
 	case 0:
 	case 1:
-		list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "application "+names[0]+" is locked out")
+		summary.AddFaultFirst("application " + names[0] + " is locked out")
 	default:
-		list.Healthy, list.Summary = false, withFaultFirst(list.Summary, "applications "+enumerate(names)+" are locked out")
+		summary.AddFaultFirst("applications " + enumerate(names) + " are locked out")
 	}
 }
 
@@ -206,25 +208,4 @@ func spareMembers(members []Member, broken []Link) int {
 		}
 	}
 	return max(0, len(up)-len(members)/2-1)
-}
-
-// withFault extends the summary of a health report, which knows nothing of the schedulers.
-func withFault(summary, fault string) string {
-	if rest, healthy := strings.CutPrefix(summary, phrase.Healthy); healthy {
-		summary = phrase.NotWell + rest
-	}
-	return summary + "; " + fault
-}
-
-// withFaultFirst is like withFault for a fault that matters more to applications than the stores' state.
-func withFaultFirst(summary, fault string) string {
-	verdict, rest, _ := strings.Cut(summary, ": ")
-	if verdict != phrase.Healthy && verdict != phrase.NotWell { // the cluster is starting
-		return withFault(summary, fault)
-	}
-	return phrase.NotWell + ": " + fault + "; " + rest
-}
-
-func withMemberDown(summary, name string) string {
-	return withFault(summary, "scheduler "+name+" is down")
 }
