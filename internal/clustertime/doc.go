@@ -1,8 +1,8 @@
 // Package clustertime keeps one host's wrong date from deciding when something expires.
 //
-// The leading scheduler compares the dates of the hosts, and [Agree] derives the cluster's time from
-// them. Timestamps follow that time. The scheduler also sends it to the stores and the gateways, with
-// the catalog.
+// The leading scheduler compares the dates of the hosts, and an [Agreement] derives the cluster's time
+// from them. Timestamps follow that time. The scheduler also sends it to the stores and the gateways,
+// with the catalog.
 //
 // Each process keeps the last such time in a [Clock], and advances it by its monotonic clock, which
 // does not jump. The process uses its own date while that is within [Tolerance] of the cluster's time,

@@ -23,19 +23,17 @@ const (
 	// leader can ask them at once. Otherwise the stores' hosts count too.
 	enoughHosts = 3
 
-	// readingLife is how long a host's date counts. It outlasts two heartbeats of a store.
-	readingLife = 30 * time.Second
-
 	// A new leader waits at most firstDatesTimeout for the dates of the other schedulers. A scheduler
 	// reports none until it knows the new leader, and is asked again after firstDatesPause.
 	firstDatesTimeout = 500 * time.Millisecond
 	firstDatesPause   = 5 * time.Millisecond
 )
 
-// hostClocks compares the dates of the hosts during one term, and keeps the cluster's time. The dates
-// arrive in the inspector's probes of the schedulers, and in the heartbeats of the stores.
+// hostClocks collects the dates of the hosts during one term, and publishes the time that package
+// clustertime derives from them. The dates arrive in the inspector's probes of the schedulers, and in
+// the heartbeats of the stores.
 type hostClocks struct {
-	agreed clustertime.Clock // unset while the cluster has only this host
+	agreed clustertime.Clock // a copy of the agreement's time, which timestamps read without a lock
 
 	own     env.Env // has this host's date
 	self    string  // this host
@@ -44,38 +42,25 @@ type hostClocks struct {
 	ask     func(ctx context.Context, url string) *pdpb.GetMembersResponse
 	log     *slog.Logger
 
-	mu       sync.Mutex
-	readings map[string]hostReading // by host
-	basis    clustertime.Basis
-	ownWrong bool // what the log has said last
-
-	latest clustertime.Reading // the latest date of any host
-
-	// guessed is true if the time has moved to one of the dates of hosts that disagree, after an outage.
-	guessed bool
-}
-
-type hostReading struct {
-	clustertime.Reading
-	abstains bool // the host's release reports no date
+	mu        sync.Mutex
+	agreement *clustertime.Agreement
+	ownWrong  bool // what the log has said last
 }
 
 // openClocks finds the cluster's time. bound is the bound of timestamps that the last term has left.
 func (s *Server) openClocks(ctx context.Context, t *term, bound time.Time) *hostClocks {
 	c := &hostClocks{
 		own: s.host.Clock, self: hostOf(s.clientURL), members: s.member.List, stores: t.cluster.Stores,
-		ask: s.membersKnownTo, log: s.log, readings: make(map[string]hostReading),
+		ask: s.membersKnownTo, log: s.log,
 	}
 
 	// This member may have had a wrong date all along, so the time continues from the last term.
-	c.agreed.Set(lastTermEnd(bound, c.own.Now(), s.window()))
-	c.mu.Lock()
-	c.decide()
-	c.mu.Unlock()
+	c.agreement = clustertime.NewAgreement(lastTermEnd(bound, c.own.Now(), s.window()), c.readOwn())
+	c.update(func(own clustertime.Reading) { c.agreement.Decide(c.otherHosts(), own) })
 	c.awaitMajority(ctx)
 
-	if bound.UnixMilli() == 0 && !c.rests(clustertime.Disputed) { // a new cluster has no other time
-		c.agreed.Forget()
+	if bound.UnixMilli() == 0 && !c.hasBasis(clustertime.Disputed) { // a new cluster has no other time
+		c.update(func(clustertime.Reading) { c.agreement.Forget() })
 	}
 	return c
 }
@@ -112,7 +97,7 @@ func (c *hostClocks) awaitMajority(ctx context.Context) {
 					return
 				}
 			}
-			if c.rests(clustertime.Majority) {
+			if c.hasBasis(clustertime.Majority) {
 				cancel()
 			}
 		})
@@ -132,47 +117,39 @@ func (c *hostClocks) askMember(ctx context.Context, url string) *pdpb.GetMembers
 
 // observe takes the date of the server at an address or URL, or zero if that server reports none.
 func (c *hostClocks) observe(server string, date time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.readings[hostOf(server)] = hostReading{clustertime.Read(date), date.IsZero()}
-	c.decide()
+	c.update(func(own clustertime.Reading) {
+		c.agreement.Observe(hostOf(server), date, own)
+		c.agreement.Decide(c.otherHosts(), own)
+	})
 }
 
-// decide updates the cluster's time. REQUIRES: c.mu.
-func (c *hostClocks) decide() {
-	maps.DeleteFunc(c.readings, func(_ string, r hostReading) bool { return r.Age() > readingLife })
-	hosts := slices.DeleteFunc(c.otherHosts(), func(host string) bool { return c.readings[host].abstains })
-	if len(hosts) == 0 {
+func (c *hostClocks) readOwn() clustertime.Reading { return clustertime.Read(c.own.Now()) }
+
+// update changes the agreement, and publishes the result.
+func (c *hostClocks) update(change func(own clustertime.Reading)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	change(c.readOwn())
+
+	// The change may have waited for the lists of members and stores, so the date is read again.
+	own := c.readOwn()
+	if now, known := c.agreement.Time(own); known {
+		c.agreed.Set(now)
+	} else {
 		c.agreed.Forget()
-		c.basis = clustertime.Unconfirmed
+	}
+
+	ahead, confirmed := c.agreement.OwnError(own)
+	if !confirmed || c.ownWrong == (ahead != 0) {
 		return
 	}
-
-	own := c.own.Now().Round(0)
-	dates := []time.Time{own}
-	for _, host := range hosts {
-		if r, found := c.readings[host]; found {
-			dates = append(dates, r.Now())
-		}
-	}
-	now, known := c.agreed.Running()
-	if !known {
-		now = own
-	}
-	before := now
-	now, c.basis = clustertime.Agree(now, dates, 1+len(hosts))
-	c.agreed.Set(now)
-	c.latest = clustertime.Read(slices.MaxFunc(dates, time.Time.Compare))
-	c.guessed = c.basis != clustertime.Majority && (c.guessed || !clustertime.Close(before, now))
-
-	if wrong := !clustertime.Close(own, now); wrong != c.ownWrong && c.basis != clustertime.Unconfirmed {
-		c.ownWrong = wrong
-		if wrong {
-			c.log.Warn("this host's date differs from the cluster's time, and is not used: check its time service",
-				"ahead", own.Sub(now).Round(time.Second))
-		} else {
-			c.log.Info("this host's date agrees with the cluster's time again")
-		}
+	c.ownWrong = ahead != 0
+	if c.ownWrong {
+		c.log.Warn("this host's date differs from the cluster's time, and is not used: check its time service",
+			"ahead", ahead.Round(time.Second))
+	} else {
+		c.log.Info("this host's date agrees with the cluster's time again")
 	}
 }
 
@@ -209,11 +186,11 @@ func (c *hostClocks) memberURLs() (urls []string) {
 	return urls
 }
 
-// rests reports whether the cluster's time has at least the given basis.
-func (c *hostClocks) rests(on clustertime.Basis) bool {
+// hasBasis reports whether the cluster's time has at least the given basis.
+func (c *hostClocks) hasBasis(b clustertime.Basis) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.basis >= on
+	return c.agreement.HasBasis(b)
 }
 
 // env returns the clock that timestamps follow.
@@ -228,7 +205,7 @@ func (c *hostClocks) ownAhead() time.Duration {
 // outageEnd returns the time at which the term begins. An outage that ends too early would hide lost
 // writes from watches, so without a majority a later date of this host counts.
 func (c *hostClocks) outageEnd() time.Time {
-	if c.ownAhead() > 0 && !c.rests(clustertime.Majority) {
+	if c.ownAhead() > 0 && !c.hasBasis(clustertime.Majority) {
 		return c.own.Now()
 	}
 	return c.env().Now()
@@ -236,37 +213,24 @@ func (c *hostClocks) outageEnd() time.Time {
 
 // addTime adds the cluster's time to a response, if other hosts have had a part in it.
 func (c *hostClocks) addTime(fields *extpb.ClusterFields) {
-	if _, known := c.agreed.Running(); !known || !c.rests(clustertime.Disputed) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.agreement.HasBasis(clustertime.Disputed) {
 		return
 	}
 
-	earliest, latest := c.bounds()
+	earliest, latest := c.agreement.Bounds(c.readOwn())
 	fields.AddClusterTime(uint64(max(earliest.UnixMilli(), 0)))
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.guessed {
+	if c.agreement.Guessed() {
 		fields.AddLatestDate(uint64(max(latest.UnixMilli(), 0)))
 	}
 }
 
-// bounds returns the time by which something may be deleted, and the time from which a new deadline
-// counts. They differ only without a majority. The cluster's time may then be behind after an outage,
-// or may continue timestamps that were ahead of every date.
+// bounds is [clustertime.Agreement.Bounds].
 func (c *hostClocks) bounds() (earliest, latest time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-
-	now, known := c.agreed.Running()
-	switch date := c.latest.Now(); {
-	case !known, c.basis == clustertime.Majority:
-		now = c.env().Now()
-		return now, now
-	case date.Before(now):
-		return date, now
-	default:
-		return now, date
-	}
+	return c.agreement.Bounds(c.readOwn())
 }
 
 // isWrong reports whether the date of the member at a client URL is known to be wrong.
@@ -274,15 +238,11 @@ func (c *hostClocks) isWrong(url string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	now, known := c.agreed.Running()
-	if !known || c.basis == clustertime.Unconfirmed {
-		return false
+	if host := hostOf(url); host != c.self {
+		return c.agreement.IsWrong(host, c.readOwn())
 	}
-	if hostOf(url) == c.self {
-		return !clustertime.Close(c.own.Now(), now)
-	}
-	r, found := c.readings[hostOf(url)]
-	return found && !r.abstains && !clustertime.Close(r.Now(), now)
+	ahead, _ := c.agreement.OwnError(c.readOwn())
+	return ahead != 0
 }
 
 // hostOf returns the host of an address or URL. The names of this machine count as one host, because
