@@ -24,7 +24,7 @@ type etcdModel map[string]string
 
 func modelKey(i int) string { return fmt.Sprintf("k%05d", i) }
 
-// change writes enough keys for counts of stretches, and deletes enough to omit their values.
+// change writes enough keys for counted ranges, and deletes enough to omit their values.
 func (m etcdModel) change(e etcdSpace, random *rand.Rand) {
 	const keys = 20_000
 

@@ -33,8 +33,8 @@ type counter struct {
 	*Store
 	at *state
 
-	// stretches belongs to the latest state. It also serves a state of the recent past.
-	stretches *stretchCounts
+	// counted belongs to the latest state. It also serves a state of the recent past.
+	counted *countedRanges
 }
 
 // count returns the number of keys in the rows [from, to).
@@ -58,11 +58,11 @@ func (c counter) count(ctx context.Context, from, to []byte) (int, error) {
 	return first + rest.keys, nil
 }
 
-// countBase is like count, but ignores the tail. It reads only the rows that no known stretch covers,
+// countBase is like count, but ignores the tail. It reads only the rows that no counted range covers,
 // and the regions of a long range in parallel.
 func (c counter) countBase(ctx context.Context, from, to []byte) (int, error) {
 	revision := c.at.base.folded.revision
-	known, unknown := c.stretches.lookUp(revision, from, to)
+	known, unknown := c.counted.lookUp(revision, from, to)
 
 	var total atomic.Int64
 	total.Store(int64(known))
@@ -76,17 +76,17 @@ func (c counter) countBase(ctx context.Context, from, to []byte) (int, error) {
 			r.to = next
 		}
 		if total.Add(int64(keys)) >= int64(c.thresholds.CountStep) { // a short range is not worth the memory
-			c.stretches.add(revision, stretch{string(r.from), string(r.to), keys}, c.thresholds)
+			c.counted.add(revision, countedRange{string(r.from), string(r.to), keys}, c.thresholds)
 		}
 		return next, nil
 	}
 
 	// Most parts end within a step, and need no bounds of regions.
-	rests := make([][]rowRange, len(unknown))
+	remainders := make([][]rowRange, len(unknown))
 	err := inParallel(ctx, unknown, func(ctx context.Context, i int, r rowRange) error {
 		next, err := step(ctx, r)
 		if next != nil {
-			rests[i] = c.divideAtRegions(ctx, next, r.to)
+			remainders[i] = c.divideAtRegions(ctx, next, r.to)
 		}
 		return err
 	})
@@ -94,7 +94,7 @@ func (c counter) countBase(ctx context.Context, from, to []byte) (int, error) {
 		return 0, err
 	}
 
-	err = inParallel(ctx, slices.Concat(rests...), func(ctx context.Context, _ int, r rowRange) (err error) {
+	err = inParallel(ctx, slices.Concat(remainders...), func(ctx context.Context, _ int, r rowRange) (err error) {
 		for r.from != nil {
 			r.from, err = step(ctx, r)
 		}

@@ -24,8 +24,8 @@
 //
 // # Long ranges
 //
-// A count uses the numbers of keys in stretches that were counted before, which follow the base like the
-// cache (stretch_counts.go). A long list reads several parts at a time (read_ahead.go). A filter or an
+// A count uses the numbers of keys in ranges that were counted before, which follow the base like the
+// cache (counted_ranges.go). A long list reads several parts at a time (read_ahead.go). A filter or an
 // order is applied while the range is read (selection.go).
 //
 // # Large deletions

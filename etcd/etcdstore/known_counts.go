@@ -9,7 +9,7 @@ import (
 const maxKnownCounts = 512
 
 // knownCounts remembers how many keys follow the latest pages. Every page of a list must count all
-// remaining keys, and its revision may be too old for stretchCounts. A client may send each page to
+// remaining keys, and its revision may be too old for countedRanges. A client may send each page to
 // another gateway, so a count also serves the pages after the next.
 type knownCounts struct {
 	mu     sync.Mutex

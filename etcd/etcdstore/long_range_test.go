@@ -155,7 +155,7 @@ func (m *manyKeys) undo(earlier saved) {
 	m.first, m.revisions = must(u.Finish(ctx)), append(m.revisions[:0], earlier.keys)
 }
 
-// The stores keep counts of stretches, and read lists in parts. They take turns at writing, as after a
+// The stores keep the counts of ranges, and read lists in parts. They take turns at writing, as after a
 // takeover, and their bases differ.
 func TestLongRangesFollowTheModel(t *testing.T) {
 	t.Logf("-seed %d", *seed)
@@ -174,7 +174,7 @@ func TestLongRangesFollowTheModel(t *testing.T) {
 		return func() { turns.Add(-1) }
 	})
 
-	earlier, stretches := m.save(), 0
+	earlier, ranges := m.save(), 0
 	for range *steps {
 		s := stores[m.IntN(2)]
 		switch n := m.IntN(400); {
@@ -185,7 +185,7 @@ func TestLongRangesFollowTheModel(t *testing.T) {
 		case n < 320:
 			s.link.dropHints.Store(m.IntN(20) == 0)
 			m.checkRange(ctx, s)
-			stretches = max(stretches, len(s.latest().counts.stretches))
+			ranges = max(ranges, len(s.latest().counts.ranges))
 		case n < 350:
 			s.foldAll()
 		case n < 392:
@@ -200,7 +200,7 @@ func TestLongRangesFollowTheModel(t *testing.T) {
 			m.undo(earlier)
 		}
 	}
-	require.Greater(t, stretches, 3)
+	require.Greater(t, ranges, 3)
 	require.Zero(t, turns.Load())
 }
 
@@ -223,7 +223,7 @@ func TestCountUnderWritesReadsOnlyItsEnds(t *testing.T) {
 	}
 }
 
-func TestStretchThatHasGrownIsDivided(t *testing.T) {
+func TestCountedRangeThatHasGrownIsDivided(t *testing.T) {
 	s := start(t).manual()
 	s.thresholds.CountStep = 100
 	s.fill(200, 0)

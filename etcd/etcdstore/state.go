@@ -66,7 +66,7 @@ type state struct {
 
 	base    checkpoint
 	cache   *rowCache              // has rows of the base
-	counts  *stretchCounts         // has numbers of keys of the base
+	counts  *countedRanges         // has numbers of keys of the base
 	entries []*entry               // from base.folded to position
 	tail    *btree.BTreeG[*change] // the last change of each row in the entries
 	size    int                    // of the entries
@@ -79,7 +79,7 @@ type state struct {
 func newState(base checkpoint) *state {
 	return &state{
 		position: base.folded, compacted: base.compacted, format: base.format, storedTerm: base.storedTerm,
-		base: base, cache: newRowCache(base), counts: newStretchCounts(base), tail: newTail(),
+		base: base, cache: newRowCache(base), counts: newCountedRanges(base), tail: newTail(),
 	}
 }
 

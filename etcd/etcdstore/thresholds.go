@@ -3,8 +3,8 @@ package etcdstore
 // Thresholds has the sizes from which a range counts as large.
 type Thresholds struct {
 	ShortCount  int // rows that are counted one by one, which costs less than a pass over the tail
-	CountStep   int // rows that the stores count before they return a key, and the usual length of a stretch
-	RecentBytes int // of the changes that connect the counts of stretches with earlier bases
+	CountStep   int // rows that the stores count before they return a key, and the usual length of a counted range
+	RecentBytes int // of the changes that connect the counted ranges with earlier bases
 
 	ListAfterBytes int // after which the rest of a list is divided into parts
 	ListBytes      int // of one part

@@ -11,9 +11,9 @@ import (
 // start of a scheduler. Afterwards the cluster has only one host, or its scheduler was downgraded.
 const forgetAfter = time.Minute
 
-// jumpVerdict is how long the scheduler may need to learn that the dates of most hosts have jumped. It
-// covers a heartbeat of the stores, and the next response with the cluster's time.
-const jumpVerdict = 20 * time.Second
+// jumpGracePeriod is how long the scheduler may need to learn that the dates of most hosts have jumped.
+// It covers a heartbeat of the stores, and the next response with the cluster's time.
+const jumpGracePeriod = 20 * time.Second
 
 // A Reading is a date from elsewhere that advances by this machine's monotonic clock.
 type Reading struct{ date, taken time.Time }
@@ -93,11 +93,21 @@ func (c *Clock) Correct(date time.Time) time.Time {
 
 // DeadlineBase is like Correct, but returns the time from which a new deadline counts. If that time
 // turned out to be behind, the deadline would be early. So in doubt it is the later of the candidates.
+//
+// There are two such doubts:
+//
+//   - The machine's date has just jumped ahead. A laptop sleeps from 12:00 to 13:00, and its containers
+//     wake with the date 13:00 and the cluster's time 12:00. A deadline of 12:10 would pass as soon as
+//     the scheduler learns that all hosts have jumped. So the base is 13:00 for jumpGracePeriod. If the
+//     cluster's time has not followed by then, only this machine is wrong.
+//   - The cluster's time is a guess. After an outage, one of two hosts says 12:00 and the other 13:00.
+//     The cluster takes 12:00, which deletes nothing early, but 13:00 may be right. So the base is
+//     13:00 until the hosts agree.
 func (c *Clock) DeadlineBase(date time.Time) time.Time {
 	base := c.Correct(date)
 
 	// All hosts may have jumped, as when they are containers on a laptop that wakes.
-	if jumped := c.jumped.Load(); jumped != nil && time.Since(*jumped) < jumpVerdict && date.After(base) {
+	if jumped := c.jumped.Load(); jumped != nil && time.Since(*jumped) < jumpGracePeriod && date.After(base) {
 		base = date
 	}
 	if latest := c.latest.Load(); latest != nil && latest.Now().After(base) {

@@ -102,8 +102,8 @@ func TestDeadlinesCountFromTheLaterTimeInDoubt(t *testing.T) {
 		require.Equal(t, noon, c.DeadlineBase(noon.Add(-hour)))
 
 		require.Equal(t, noon.Add(hour), c.DeadlineBase(noon.Add(hour)), "the other hosts may have jumped too")
-		time.Sleep(jumpVerdict) //sleep: the clock is synctest's
-		now := noon.Add(jumpVerdict)
+		time.Sleep(jumpGracePeriod) //sleep: the clock is synctest's
+		now := noon.Add(jumpGracePeriod)
 		require.Equal(t, now, c.DeadlineBase(now.Add(hour)))
 
 		c.Receive(now, now.Add(2*hour), 0)

@@ -63,7 +63,7 @@ func (d *Disk) takeInventory() (in inventory, errs []error) {
 			in.logged = append(in.logged, r)
 		}
 	}
-	if err := d.checkResting(in.logged, in.tombstones); err != nil {
+	if err := d.checkNotEmptied(in.logged, in.tombstones); err != nil {
 		errs = append(errs, err)
 	}
 	if in.unlogged, err = d.inspectUnlogged(view, in.logged, in.tombstones); err != nil {
@@ -198,13 +198,13 @@ func (d *Disk) inspectUnlogged(view engine.Snapshot, others []recovered, gone ma
 	return unlogged, errors.Wrap(it.Err(), "read region states")
 }
 
-// checkResting returns an error if the engine was emptied. A log that waits for a lost
+// checkNotEmptied returns an error if the engine was emptied. A log that waits for a lost
 // split (isAhead) implies a region with entries to apply, or the tombstone of one.
-func (d *Disk) checkResting(found []recovered, gone map[uint64]tombstone) error {
+func (d *Disk) checkNotEmptied(found []recovered, gone map[uint64]tombstone) error {
 	if len(gone) > 0 {
 		return nil
 	}
-	rests := uint64(0)
+	waiting := uint64(0)
 	for _, id := range d.Log.Regions() {
 		log, _ := d.Log.Region(id)
 		at := slices.IndexFunc(found, func(r recovered) bool { return r.shape().Id == id })
@@ -212,11 +212,11 @@ func (d *Disk) checkResting(found []recovered, gone map[uint64]tombstone) error 
 		case at >= 0 && found[at].appliedIndex() < log.HardState().Commit:
 			return nil
 		case at < 0 && isAhead(log):
-			rests = id
+			waiting = id
 		}
 	}
-	if rests != 0 {
-		return &Corrupt{rests, "its log waits for a split that no region here can apply: the engine was emptied"}
+	if waiting != 0 {
+		return &Corrupt{waiting, "its log waits for a split that no region here can apply: the engine was emptied"}
 	}
 	return nil
 }

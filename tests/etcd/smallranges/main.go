@@ -1,5 +1,5 @@
 // Command smallranges is the binary flotilla, except that its gateways treat a few keys as a large range.
-// They keep counts of stretches, read lists in parts, and omit the values of all deleted keys. The checks
+// They keep the counts of ranges, read lists in parts, and omit the values of all deleted keys. The checks
 // of etcd's API write too few keys to reach that code otherwise. They use this binary with RANGES=small.
 package main
 

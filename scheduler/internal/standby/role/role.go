@@ -227,6 +227,18 @@ func acquire(s *keyspace.Standby, req standby.Request, w World) error {
 }
 
 // checkStep returns an error unless a new step may lead to the position of a request.
+//
+// Usually a step continues the position that the standby has reached: from time 100 of cluster A it may
+// lead to 130 of A, but not to 90, not to cluster B, and not while a step to 120 is still open.
+//
+// A load replaces all keys, and so need not continue anything in two cases:
+//
+//   - A reload was permitted for backups after 150. A load of any cluster's backup at 160 may begin, even
+//     if a promotion has changed rows. A load at 140 may not, because that backup is too old.
+//   - A load to 200 is open, and its backup has been pruned. A load to 260 may take its place.
+//
+// If the last load began at 300 and a recovery at 400 may have lost writes, no step continues the
+// position, because a layer has only the keys that have changed, and would not bring the others back.
 func checkStep(s *keyspace.Standby, req standby.Request, w World) error {
 	to, from := req.Position, s.Reached
 	continues := from.IsSet() && to.Cluster == from.Cluster && to.At > from.At && !s.Next.IsSet()

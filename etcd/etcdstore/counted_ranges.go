@@ -7,19 +7,19 @@ import (
 )
 
 const (
-	// maxStretchBytes holds the stretches of 100 million usual keys. Beyond it, all are forgotten.
-	maxStretchBytes = 4 << 20
+	// maxCountedBytes holds the counted ranges of 100 million usual keys. Beyond it, all are forgotten.
+	maxCountedBytes = 4 << 20
 
-	stretchOverhead = 40 // estimates the memory of a stretch or a recent change, beside its rows
+	countedOverhead = 40 // estimates the memory of a counted range or a recent change, beside its rows
 )
 
-// stretch is the number of keys in the rows [from, to).
-type stretch struct {
+// countedRange has the number of keys in the rows [from, to).
+type countedRange struct {
 	from, to string
 	keys     int
 }
 
-func (s stretch) size() int { return stretchOverhead + len(s.from) + len(s.to) }
+func (s countedRange) size() int { return countedOverhead + len(s.from) + len(s.to) }
 
 // recentChange is the creation of a key, or its deletion.
 type recentChange struct {
@@ -28,18 +28,18 @@ type recentChange struct {
 	keys     int // 1 or -1
 }
 
-func (c recentChange) size() int { return stretchOverhead + len(c.row) }
+func (c recentChange) size() int { return countedOverhead + len(c.row) }
 
-// stretchCounts keeps the numbers of keys in stretches that have been counted once. A count of a long
+// countedRanges keeps the numbers of keys in ranges that have been counted once. A count of a long
 // range then reads only the rows at its two ends. Like a rowCache, it is shared by a loaded state and
 // its successors, which have seen every change since.
 //
 // The numbers are those of the latest base. A count may work on an earlier one, so the keys that were
 // created and deleted recently are kept too.
-type stretchCounts struct {
-	mu        sync.Mutex
-	revision  int64     // of the latest base
-	stretches []stretch // in order, without overlaps
+type countedRanges struct {
+	mu       sync.Mutex
+	revision int64          // of the latest base
+	ranges   []countedRange // in order, without overlaps
 
 	since       int64          // recent has all changes after this revision
 	recent      []recentChange // the oldest first
@@ -47,12 +47,12 @@ type stretchCounts struct {
 	recentLimit int // 0 until a long range is counted
 }
 
-func newStretchCounts(base checkpoint) *stretchCounts {
-	return &stretchCounts{revision: base.folded.revision, since: base.folded.revision}
+func newCountedRanges(base checkpoint) *countedRanges {
+	return &countedRanges{revision: base.folded.revision, since: base.folded.revision}
 }
 
 // advance moves to a base that contains the given entries in addition.
-func (c *stretchCounts) advance(base checkpoint, folded []*entry) {
+func (c *countedRanges) advance(base checkpoint, folded []*entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -71,9 +71,9 @@ func (c *stretchCounts) advance(base checkpoint, folded []*entry) {
 	}
 }
 
-func (c *stretchCounts) note(change recentChange) {
-	if i := c.firstAfter(change.row); i < len(c.stretches) && c.stretches[i].from <= change.row {
-		c.stretches[i].keys += change.keys
+func (c *countedRanges) note(change recentChange) {
+	if i := c.firstAfter(change.row); i < len(c.ranges) && c.ranges[i].from <= change.row {
+		c.ranges[i].keys += change.keys
 	}
 
 	c.recent, c.recentBytes = append(c.recent, change), c.recentBytes+change.size()
@@ -83,17 +83,17 @@ func (c *stretchCounts) note(change recentChange) {
 	}
 }
 
-// firstAfter returns the index of the first stretch that ends after a row.
-func (c *stretchCounts) firstAfter(row string) int {
-	return sort.Search(len(c.stretches), func(i int) bool { return c.stretches[i].to > row })
+// firstAfter returns the index of the first counted range that ends after a row.
+func (c *countedRanges) firstAfter(row string) int {
+	return sort.Search(len(c.ranges), func(i int) bool { return c.ranges[i].to > row })
 }
 
-func (c *stretchCounts) reaches(revision int64) bool {
+func (c *countedRanges) reaches(revision int64) bool {
 	return c.since <= revision && revision <= c.revision
 }
 
 // addedAfter returns by how many keys the rows [from, to) have grown since a revision.
-func (c *stretchCounts) addedAfter(revision int64, from, to string) (keys int) {
+func (c *countedRanges) addedAfter(revision int64, from, to string) (keys int) {
 	for _, change := range slices.Backward(c.recent) {
 		if change.revision <= revision {
 			break
@@ -105,9 +105,9 @@ func (c *stretchCounts) addedAfter(revision int64, from, to string) (keys int) {
 	return keys
 }
 
-// lookUp returns how many keys the stretches within [from, to) had at a revision, and the parts of the
+// lookUp returns how many keys the counted ranges in [from, to) had at a revision, and the parts of the
 // range that they do not cover.
-func (c *stretchCounts) lookUp(revision int64, from, to []byte) (keys int, unknown []rowRange) {
+func (c *countedRanges) lookUp(revision int64, from, to []byte) (keys int, unknown []rowRange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -116,7 +116,7 @@ func (c *stretchCounts) lookUp(revision int64, from, to []byte) (keys int, unkno
 	}
 
 	next := string(from)
-	for _, s := range c.stretches[c.firstAfter(next):] {
+	for _, s := range c.ranges[c.firstAfter(next):] {
 		if s.to > string(to) {
 			break
 		}
@@ -140,16 +140,16 @@ func (c *stretchCounts) lookUp(revision int64, from, to []byte) (keys int, unkno
 	return keys, unknown
 }
 
-// add records the keys that a stretch had at a revision. A stretch with the usual number of keys replaces
+// add records the keys that a range had at a revision. A range with the usual number of keys replaces
 // those that it overlaps, which divides the ones that have grown. A shorter one only fills a gap.
-func (c *stretchCounts) add(revision int64, s stretch, sizes Thresholds) {
+func (c *countedRanges) add(revision int64, s countedRange, sizes Thresholds) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	c.recentLimit = sizes.RecentBytes
 	first := c.firstAfter(s.from)
 	end := first
-	for end < len(c.stretches) && c.stretches[end].from < s.to {
+	for end < len(c.ranges) && c.ranges[end].from < s.to {
 		end++
 	}
 	if !c.reaches(revision) || s.keys < sizes.CountStep && end > first {
@@ -157,14 +157,14 @@ func (c *stretchCounts) add(revision int64, s stretch, sizes Thresholds) {
 	}
 
 	s.keys += c.addedAfter(revision, s.from, s.to)
-	c.stretches = slices.Replace(c.stretches, first, end, s)
+	c.ranges = slices.Replace(c.ranges, first, end, s)
 	c.tidy(sizes.CountStep)
 }
 
-// tidy joins neighbours that have few keys, so that the number of stretches follows that of the keys.
-func (c *stretchCounts) tidy(usual int) {
-	joined, size := c.stretches[:0], 0
-	for _, s := range c.stretches {
+// tidy joins neighbours that have few keys, so that the number of ranges follows that of the keys.
+func (c *countedRanges) tidy(usual int) {
+	joined, size := c.ranges[:0], 0
+	for _, s := range c.ranges {
 		if n := len(joined); n > 0 && joined[n-1].to == s.from && joined[n-1].keys+s.keys <= usual {
 			joined[n-1].to, joined[n-1].keys = s.to, joined[n-1].keys+s.keys
 		} else {
@@ -172,8 +172,8 @@ func (c *stretchCounts) tidy(usual int) {
 		}
 	}
 
-	clear(c.stretches[len(joined):])
-	if c.stretches = joined; size > maxStretchBytes {
-		c.stretches = nil
+	clear(c.ranges[len(joined):])
+	if c.ranges = joined; size > maxCountedBytes {
+		c.ranges = nil
 	}
 }
