@@ -82,8 +82,8 @@ class FolderTest(ClientTest):
         with flotilla.connect_dir(self.folder, keyspace="other") as db:
             db.get("k")
 
-        self.assertEqual([query["keyspace"] for query in server.queries], ["shop"] * 6 + ["other"])
-        self.assertEqual(len(server.connections), 4)
+        self.assertEqual([query["keyspace"] for query in server.queries], ["shop"] * 4 + ["other"])
+        self.assertEqual(len(server.connections), 3)
 
     def test_a_folder_in_utf_16_names_the_cause(self) -> None:
         for encoding in ("utf-16", "utf-16-le"):
