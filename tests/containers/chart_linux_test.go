@@ -277,31 +277,3 @@ func TestChartRecoversTheSchedulers(t *testing.T) {
 		require.ErrorContains(t, err, "403")
 	})
 }
-
-func TestChartTakesOverTheManifests(t *testing.T) {
-	withKubernetes(t, "flotilla", threeZones, func(r *release) {
-		r.run(blockOf(t, manifestsPage, "Create the secrets", "sh"))
-		r.run("kubectl apply -f deploy/kubernetes && kubectl -n flotilla rollout status deployment/gateway")
-		r.run("deploy/kubernetes/rollout.sh scheduler && deploy/kubernetes/rollout.sh store")
-		r.admin("may write", "access", "grant", "client", "write", "--outside")
-		const path = "/v1/kv/hello"
-		_, err := r.clientOf("client", 8379).call(http.MethodPut, path, "world")
-		require.NoError(t, err)
-
-		r.values["applications"] = []fields{{"name": "shop"}}
-
-		// The first attempt lacks the Secret, and leaves a failed release.
-		out, err := r.try("helm upgrade --install flotilla deploy/helm -n flotilla -f kv.yaml --take-ownership --timeout 3s")
-		require.Error(t, err)
-		require.Contains(t, out, "check-no-store-is-dropped")
-
-		r.run(blockOf(t, chartReadme, "Move from the manifests", "sh"))
-		require.Len(t, r.replaced, 3, "only the schedulers get other arguments")
-		r.requireEngine("pebble")
-		r.admin("shop", "app", "list")
-
-		out, err = r.clientOf("client", 8379).call(http.MethodGet, path, "")
-		require.NoError(t, err)
-		require.Equal(t, "world", out)
-	})
-}

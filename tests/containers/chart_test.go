@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -15,8 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/yaml"
 )
-
-var update = flag.Bool("update", false, "write deploy/kubernetes from the chart")
 
 func needPrograms(t *testing.T, names ...string) {
 	if os.Getenv("FLOTILLA_BIN") == "" {
@@ -47,37 +44,6 @@ func renderDocuments(t *testing.T, values string, flags ...string) (all []string
 		all = append(all, strings.TrimSpace(document)+"\n")
 	}
 	return all
-}
-
-const (
-	manifestHeader = `# You can edit your copy of this file; see deploy/kubernetes/README.md.
-# In the repository it is generated from deploy/helm; see tests/containers/doc.go.
-`
-	manifestNamespace = `apiVersion: v1
-kind: Namespace
-metadata:
-  name: flotilla
-  labels:
-    pod-security.kubernetes.io/enforce: restricted
----
-`
-)
-
-func TestChartGeneratesTheManifests(t *testing.T) {
-	for _, name := range []string{"common.yaml", "scheduler.yaml", "store.yaml", "gateway.yaml"} {
-		want := manifestHeader
-		if name == "common.yaml" {
-			want += manifestNamespace
-		}
-		documents := renderDocuments(t, readFile(t, "testdata/manifests.yaml"), "--namespace=flotilla", "--show-only=templates/"+name)
-		want += strings.Join(documents, "---\n")
-
-		path := filepath.Join(repository, "deploy/kubernetes", name)
-		if *update {
-			require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
-		}
-		require.Equal(t, want, readFile(t, path), "tests/containers/doc.go says how to generate it")
-	}
 }
 
 // The chart checks only the form of these public keys.

@@ -32,28 +32,35 @@ func unpackRelease(t *testing.T, paths ...string) string {
 	return dir
 }
 
-// buildRelease must run outside the test's network, because it may download modules.
-func buildRelease(t *testing.T) {
-	if os.Getenv(releasedVariable) != "" {
-		return
+// buildRelease returns the released binary. The first call must be outside the test's network,
+// because it may download modules. The process with that network then finds the same file.
+func buildRelease(t *testing.T) string {
+	needPrograms(t, "git")
+	if binary := os.Getenv(releasedVariable); binary != "" {
+		return binary
 	}
-	binary := filepath.Join(t.TempDir(), "flotilla")
-	out, err := exec.Command("go", "-C", unpackRelease(t), "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/flotilla").CombinedOutput()
-	require.NoError(t, err, "%s", out)
 
-	// t.Setenv rejects a parallel test. The process with the test's network inherits the variable.
-	require.NoError(t, os.Setenv(releasedVariable, binary))
-	t.Cleanup(func() { require.NoError(t, os.Unsetenv(releasedVariable)) })
+	binary := filepath.Join(filepath.Dir(os.Getenv("FLOTILLA_BIN")), "flotilla-"+releasedCommit)
+	if os.Getenv(isolatedVariable) == "" {
+		out, err := exec.Command("go", "-C", unpackRelease(t), "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/flotilla").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	return binary
+}
+
+// addReleasedImage lets pods with releasedImage run a binary, and returns the directory of its copy.
+func (r *release) addReleasedImage(binary string) string {
+	dir := filepath.Dir(r.write(filepath.Join(r.dir, "released/flotilla"), readFile(r.t, binary), 0o755))
+	r.programs = map[string]string{releasedImage: dir}
+	return dir
 }
 
 // TestChartUpgradesTheRelease begins with the chart and the image of the last release, in only two zones.
 func TestChartUpgradesTheRelease(t *testing.T) {
-	needPrograms(t, "git")
-	buildRelease(t)
+	binary := buildRelease(t)
 
 	withKubernetes(t, "kv", []string{"a", "a", "b"}, func(r *release) {
-		program := r.write(filepath.Join(r.dir, "released/flotilla"), readFile(t, os.Getenv(releasedVariable)), 0o755)
-		r.programs = map[string]string{releasedImage: filepath.Dir(program)}
+		r.addReleasedImage(binary)
 		r.values["image"] = releasedImage
 		r.follow("Create the certificates")
 		r.backUpToClaim()

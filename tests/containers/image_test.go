@@ -23,17 +23,21 @@ func readFile(t *testing.T, path ...string) string {
 
 // The pages whose commands the tests run, from the root of the repository.
 const (
-	composePage   = "docs/run/containers.md"
-	manifestsPage = "deploy/kubernetes/README.md"
-	chartPage     = "docs/run/kubernetes.md"
-	chartReadme   = "deploy/helm/README.md"
+	composePage = "docs/run/containers.md"
+	chartPage   = "docs/run/kubernetes.md"
+	upgradePage = "docs/run/upgrade.md"
 )
 
 // blockOf returns the first block of a language below a heading of a page.
 func blockOf(t *testing.T, page, heading, language string) string {
 	t.Helper()
+	return blockIn(t, readFile(t, repository, page), heading, language)
+}
+
+func blockIn(t *testing.T, text, heading, language string) string {
+	t.Helper()
 	block := regexp.MustCompile("(?s)\n#+ " + heading + "\n.*?```" + language + "\n(.*?)```")
-	m := block.FindStringSubmatch(readFile(t, repository, page))
+	m := block.FindStringSubmatch(text)
 	require.NotNil(t, m, heading)
 	return m[1]
 }

@@ -23,9 +23,6 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 	for _, from := range pod.Containers[0].EnvFrom {
 		maps.Copy(variables, k.object("configmap/"+from.ConfigMapRef.Name).Data)
 	}
-	if name, value, set := strings.Cut(k.added[w.Metadata.Name], "="); set {
-		variables[name] = value
-	}
 
 	volumes := make(map[string]string)
 	for _, claim := range w.Spec.VolumeClaimTemplates {
@@ -36,8 +33,8 @@ func (k *kubernetes) podPlan(w *object, ordinal int) plan {
 			volumes[v.Name] = k.claim(v.Name+"-"+name, group)
 			continue
 		}
-		require.Contains(k.t, k.secrets, v.Secret.SecretName)
-		volumes[v.Name] = k.project(name, v, k.readDir(k.secrets[v.Secret.SecretName]), group)
+		folder := filepath.Join(k.dir, "certs", strings.TrimSuffix(v.Secret.SecretName, "-tls"))
+		volumes[v.Name] = k.project(name, v, k.readDir(folder), group)
 	}
 
 	p := k.planOf(name, w.Metadata.Namespace, fmt.Sprint("zone-", ordinal%3), pod, variables, volumes)

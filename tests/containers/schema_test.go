@@ -80,13 +80,14 @@ func validate(schemas *jsonschema.Compiler, document string) error {
 	return schema.Validate(value)
 }
 
-func TestManifestsMatchTheirSchemas(t *testing.T) {
-	t.Parallel()
+func TestChartMatchesTheSchemas(t *testing.T) {
+	all := renderDocuments(t, "image: flotilla")
 	schemas := kubernetesSchemas(t)
-	for _, document := range documents(t, "deploy/kubernetes") {
+	for _, document := range all {
 		require.NoError(t, validate(schemas, document))
 	}
-	stores := documents(t, "deploy/kubernetes/store.yaml")
+
+	stores := renderDocuments(t, "image: flotilla", "--show-only=templates/store.yaml")
 	for right, wrong := range map[string]string{
 		"readinessProbe": "readinessprobe", "replicas: 3": "replicas: three", "runAsGroup": "runAsUser", "maxSkew: 1": "", "apps/v1": "apps/v2",
 	} {

@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -112,24 +111,14 @@ type containerSpec struct {
 	}
 }
 
-// documents returns the YAML documents of a file or directory of the repository.
-func documents(t *testing.T, path string) (all []string) {
-	if filepath.Ext(path) == "" {
-		path += "/*.yaml"
-	}
-	files, err := filepath.Glob(filepath.Join(repository, path))
-	require.NoError(t, err)
-	require.NotEmpty(t, files, path)
-	for _, file := range files {
-		all = append(all, strings.Split(readFile(t, file), "\n---\n")...)
-	}
-	return all
-}
+// workloads names the objects that run the servers.
+var workloads = []string{"statefulset/scheduler", "statefulset/store", "deployment/gateway"}
 
-// readObjects returns the objects by their names in kubectl, such as service/store.
-func readObjects(t *testing.T, path string) map[string]*object {
+// renderObjects returns the chart's objects for the namespace kv by their names in kubectl, such as
+// service/store.
+func renderObjects(t *testing.T, values string) map[string]*object {
 	all := make(map[string]*object)
-	for _, document := range documents(t, path) {
+	for _, document := range renderDocuments(t, values, "--namespace=kv") {
 		o := new(object)
 		require.NoError(t, yaml.Unmarshal([]byte(document), o))
 		all[strings.ToLower(o.Kind)+"/"+o.Metadata.Name] = o
@@ -138,8 +127,8 @@ func readObjects(t *testing.T, path string) map[string]*object {
 }
 
 // Kubernetes rejects a change of these fields, and the clusters of users have volumes with these names.
-func TestManifestsKeepTheirReleasedFields(t *testing.T) {
-	all := readObjects(t, "deploy/kubernetes")
+func TestChartKeepsItsReleasedFields(t *testing.T) {
+	all := renderObjects(t, "image: flotilla")
 	for name, size := range map[string]string{"statefulset/scheduler": "10Gi", "statefulset/store": "100Gi", "deployment/gateway": ""} {
 		w := all[name]
 		role := w.Metadata.Name
@@ -147,7 +136,6 @@ func TestManifestsKeepTheirReleasedFields(t *testing.T) {
 		require.Equal(t, map[string]any{"matchLabels": labels}, w.Spec.Selector)
 
 		args := strings.Join(w.Spec.Template.Spec.Containers[0].Args, " ")
-		require.NotRegexp(t, "engine|new-cluster", args)
 		if size != "" {
 			require.Equal(t, role, w.Spec.ServiceName)
 			require.Contains(t, args, "--data-dir=/var/lib/flotilla/"+role)
@@ -161,12 +149,12 @@ func TestManifestsKeepTheirReleasedFields(t *testing.T) {
 }
 
 // This test covers what neither the schemas nor a run can show.
-func TestWorkloadsAreSelectedAndRestricted(t *testing.T) {
-	all := readObjects(t, "deploy/kubernetes")
+func TestChartSelectsAndRestrictsTheServers(t *testing.T) {
+	all := renderObjects(t, "image: flotilla")
 	for name, o := range all {
-		require.True(t, o.Kind == "Namespace" || all["namespace/"+o.Metadata.Namespace] != nil, "the namespace of %s", name)
+		require.Equal(t, "kv", o.Metadata.Namespace, name)
 	}
-	for _, name := range []string{"statefulset/scheduler", "statefulset/store", "deployment/gateway"} {
+	for _, name := range workloads {
 		t.Run(name, func(t *testing.T) {
 			w := all[name]
 			labels, pod, budget := w.Spec.Template.Metadata.Labels, w.Spec.Template.Spec, all["poddisruptionbudget/"+w.Metadata.Name].Spec
@@ -175,6 +163,7 @@ func TestWorkloadsAreSelectedAndRestricted(t *testing.T) {
 			require.Equal(t, w.Spec.Selector, budget.Selector)
 			require.Equal(t, 1, budget.MaxUnavailable)
 			require.Equal(t, w.Kind == "StatefulSet", w.Spec.UpdateStrategy.Type == "OnDelete")
+			require.Equal(t, w.Kind == "StatefulSet", w.Spec.PodManagementPolicy == "Parallel", "the first pod cannot become ready alone")
 			require.Equal(t, zoneLabel, pod.TopologySpreadConstraints[0].TopologyKey)
 			require.Equal(t, w.Spec.Selector, pod.TopologySpreadConstraints[0].LabelSelector)
 			require.Equal(t, "ScheduleAnyway", pod.TopologySpreadConstraints[0].WhenUnsatisfiable, "a pod must follow its volume")
