@@ -27,17 +27,6 @@ groups:
           description: The status port {{ $labels.instance }} of {{ $labels.job }} does not respond.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/run/monitoring.md#scrape-the-metrics
 
-      # A leader of an earlier release has no findings.
-      - alert: FlotillaNotHealthy
-        expr: max by (job) (flotilla_scheduler_healthy unless on (job, instance) flotilla_scheduler_findings) == 0
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: The cluster is not healthy.
-          description: Run "flotilla status" on {{ $labels.job }} for the details.
-          runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#read-a-finding
-
       - alert: FlotillaWritesSlowed
         expr: flotilla_raftstore_engine_debt > 0.5
         for: 10m
@@ -194,7 +183,7 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#disk-full
 
-      # Stores of an earlier release do not tell the leader.
+      # The stores' own metric keeps the alert firing while no scheduler leads.
       - alert: FlotillaReplicasDiffer
         expr: |
           max by (job, code) (flotilla_scheduler_findings{code="replicas-differ"}) > 0
@@ -402,7 +391,7 @@ groups:
           description: Run "flotilla status" on {{ $labels.job }} for the details and the next command.
           runbook_url: https://github.com/flotillakv/flotilla/blob/main/docs/repair/troubleshoot.md#safe-point-held
 
-      # Gateways and processes of an earlier release do not tell the leader, and lack the two metrics after "unless".
+      # The servers' own metric counts while no scheduler leads, and always for gateways, which lack the two metrics after "unless".
       # No metric has the validity, so the most time that was left within 30 days stands in for it. That
       # spares short-lived certificates. More than 45 days were left only of one that has been replaced.
       - alert: FlotillaCertificateExpiring

@@ -9,8 +9,7 @@
 // faults need a store in the test's own process: a file system that syncs slowly, a clock that is
 // ahead, and rows that are changed in one engine or in two. The old backup is only reported.
 //
-// What takes hours, or needs processes of an earlier release, is a history of samples that promtool
-// replays with the real waiting times.
+// What takes hours is a history of samples that promtool replays with the real waiting times.
 //
 // The stories run only when FLOTILLA_BIN names the binary, and prometheus and promtool are on PATH.
 // `make campaign NAME=alerts` runs all of them, and FLAGS=-short the panels and the failures of

@@ -37,8 +37,8 @@ const (
 	lastDay          = "86400-60x2000"
 )
 
-// histories are what no story can cause in minutes, or without an earlier release. In each, at most
-// one alert fires. The leader is healthy unless the samples say otherwise.
+// histories are what no story can cause in minutes. In each, at most one alert fires.
+// The leader is healthy unless the samples say otherwise.
 var histories = []struct {
 	name, at, fires string
 	samples         samples
@@ -117,19 +117,15 @@ var histories = []struct {
 		hasFindings: always0, expiry + gateway1: lastDay,
 	}},
 
-	{"an earlier leader is not healthy", "15m", "NotHealthy", samples{healthy: always0}},
-	{"a leader with findings needs no second alert", "15m", "", samples{healthy: always0, hasFindings: always0}},
-	{"replicas differ on an earlier store", "5m", "ReplicasDiffer", samples{hasFindings: always0, differing: always1}},
+	{"replicas differ, and the leader has not heard of it", "5m", "ReplicasDiffer", samples{hasFindings: always0, differing: always1}},
 
-	{"the certificate of an earlier store expires", "20h", "CertificateExpiring", samples{hasFindings: always0, expiry + store1: lastDay}},
-	{"the certificate of an earlier scheduler expires", "20h", "CertificateExpiring", samples{hasFindings: always0, expiry + scheduler2: lastDay}},
-	{"a certificate expires under an earlier leader", "20h", "CertificateExpiring", samples{
+	{"a certificate expires, and no leader has findings", "20h", "CertificateExpiring", samples{
 		expiry + store1: lastDay, "flotilla_server_requests_total" + store1: always1,
 	}},
 	{"a short-lived certificate is in its second half", "17h", "", samples{expiry + store1: lastDay}},
 	{"a short-lived certificate is renewed", "20h", "", samples{expiry + store1: "86400-60x960 86400-60x960"}},
-	{"short-lived certificates replace an old one on an earlier store", "1h", "", samples{expiry + store1: "9000000 " + lastDay}},
-	{"the leader judges the certificates of this release", "20h", "", samples{
+	{"short-lived certificates replace an old one", "1h", "", samples{expiry + store1: "9000000 " + lastDay}},
+	{"the leader judges the certificates of stores and schedulers", "20h", "", samples{
 		hasFindings:     always0,
 		expiry + store1: lastDay, "flotilla_server_requests_total" + store1: always1,
 		expiry + scheduler2: lastDay, "flotilla_scheduler_topology_watchers" + scheduler2: always0,
