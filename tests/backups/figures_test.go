@@ -23,7 +23,7 @@ import (
 
 var (
 	figures      = flag.Bool("figures", false, "measure incremental and continuous backups, and a standby")
-	figureEngine = flag.String("engine", "badger", "of the measured cluster")
+	figureEngine = flag.String("engine", "pebble", "of the measured cluster")
 	figureKeys   = flag.Int("keys", 500_000, "of the measured cluster")
 	figurePairs  = flag.Int("pairs", 3, "incremental and full backups, in turn")
 	followFor    = flag.Duration("duration", 50*time.Second, "of the load under backup follow")

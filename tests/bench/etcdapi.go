@@ -35,7 +35,7 @@ func (p *etcdPlan) flags(name string, valueSize int) *flag.FlagSet {
 	flags := flag.NewFlagSet(name, flag.ExitOnError)
 	flags.StringVar(&p.binary, "flotilla", "bin/flotilla", "the binary to measure")
 	flags.StringVar(&p.dir, "dir", "", "where the clusters keep their data; a temporary directory if empty")
-	flags.StringVar(&p.engine, "engine", cmp.Or(p.engine, "badger"), "engine of the stores")
+	flags.StringVar(&p.engine, "engine", cmp.Or(p.engine, "pebble"), "engine of the stores")
 	flags.IntVar(&p.valueSize, "value-size", valueSize, "bytes of a value")
 	return flags
 }

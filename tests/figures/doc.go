@@ -8,6 +8,6 @@
 // watches (-watch-load, -watch-idle), or that of keyspaces, rights and a neighbour above its quota
 // (-keyspaces).
 //
-// It prints a table with the goals, and exits with 1 if one is missed. The current
+// It prints a table with the goals, and exits with 1 if one is missed. Some
 // results are in RESULTS.md.
 package main
