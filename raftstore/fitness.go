@@ -73,6 +73,8 @@ func (s *Store) observe(stores *peer.Stores) fitness.Observation {
 		Full:    s.disk.Level() >= diskguard.Low,
 		Sync:    s.logWriter.InProgress(),
 		Others:  others,
+
+		BelowFloor: s.options.AtFloor != nil && !s.options.AtFloor(),
 	}
 }
 

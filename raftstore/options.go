@@ -47,9 +47,10 @@ type Options struct {
 	// has.
 	Compared func() bool
 
-	// Upgraded reports whether older releases refuse the store's directory. Until then the store
-	// writes no progress rows, which they would ignore. nil means that they do.
-	Upgraded func() bool
+	// AtFloor reports whether feature.Floor is in force on the store. Until then the store is unfit to
+	// lead, and writes no progress rows, which the release of its directory may ignore. nil means that
+	// the level is in force.
+	AtFloor func() bool
 
 	// Follow, if set, reports the changes of one column family to a follower in memory. The
 	// follower must know the family's content when Open is called. It then receives every

@@ -175,7 +175,7 @@ func (s *Store) raftWorkerOptions() raftWorkerOptions {
 func (s *Store) applyWorkerOptions(number int) applyWorkerOptions {
 	o := &s.options
 	round := apply.NewRound(o.Engine, s.onApplied)
-	round.Store, round.Worker, round.MayShare = o.StoreID, uint32(number), o.Upgraded
+	round.Store, round.Worker, round.MayShare = o.StoreID, uint32(number), o.AtFloor
 	round.OnBatch = o.Events.OnBatch
 	round.OnHash = s.consistency.offerHash
 	round.OnFloor, round.OnResetTime = s.onFloor, s.onResetTime

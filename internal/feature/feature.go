@@ -47,6 +47,13 @@ var levels = [...]uint64{
 	Pair:              9,
 }
 
+// Floor is the lowest level at which a store serves clients, so nothing asks for the features up to
+// it. A new cluster begins at the floor, and the stores of an older one request it when they start.
+const Floor = 8
+
+// TooOld completes a sentence about a server below the floor, and says what to do.
+const TooOld = "is older than 0.6.0: stop the cluster and upgrade all its servers, or upgrade them to 0.6.0 first"
+
 // Newest is the level of this release, which is the highest in the table.
 const Newest = 9
 

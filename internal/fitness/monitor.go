@@ -25,6 +25,8 @@ type Observation struct {
 	Full    bool          // its disk is below the reserve
 	Sync    time.Duration // how long the current write of the Raft log has taken; 0 without one
 	Others  []Condition   // of the stores that respond to its pings, in any order
+
+	BelowFloor bool // feature.Floor is not in force on it
 }
 
 // Monitor derives the condition of one store. It is not safe for concurrent use.
@@ -45,6 +47,9 @@ func (m *Monitor) Tick(o Observation) Condition {
 	}
 	if o.Sync >= m.StalledAfter {
 		c |= Condition(StalledDisk)
+	}
+	if o.BelowFloor {
+		c |= Condition(BelowFloor)
 	}
 	return c
 }

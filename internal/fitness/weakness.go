@@ -10,11 +10,14 @@ const (
 	SlowDisk
 	FullDisk
 	StalledDisk
+	BelowFloor // it serves no clients until feature.Floor is in force
 )
 
 // String describes the worst weakness, as in "store 3 has a full disk".
 func (w Weakness) String() string {
 	switch {
+	case w&BelowFloor != 0:
+		return "waits for the feature level"
 	case w&StalledDisk != 0:
 		return "has a stalled disk"
 	case w&FullDisk != 0:

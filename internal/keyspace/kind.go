@@ -19,6 +19,15 @@ func (k *Keyspace) CheckMode(m Mode) error {
 	return nil
 }
 
+// LevelOf returns the feature level that a server needs to enforce a catalog, or 0 if feature.Floor
+// suffices.
+func LevelOf(c *Catalog) uint64 {
+	if s := &c.Standby; s.Promotion.Number != 0 || s.Successor.Number != 0 || s.Rehearsal || c.Access.Pair.Site != 0 {
+		return feature.Pair.Level()
+	}
+	return 0
+}
+
 // FeatureOf returns the newest feature that a server needs to enforce a catalog.
 func FeatureOf(c *Catalog) feature.Feature {
 	if s := &c.Standby; s.Promotion.Number != 0 || s.Successor.Number != 0 || s.Rehearsal || c.Access.Pair.Site != 0 {

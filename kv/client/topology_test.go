@@ -14,6 +14,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
+	"github.com/flotillakv/flotilla/proto/kind"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
@@ -38,7 +39,9 @@ func TestTheWatchKeepsTheCacheCurrent(t *testing.T) {
 		return &metapb.Region{Id: id, StartKey: []byte(start), EndKey: []byte(end), RegionEpoch: &metapb.RegionEpoch{ConfVer: 1, Version: version},
 			Peers: []*metapb.Peer{{Id: id + 1, StoreId: 1}, {Id: id + 2, StoreId: 2}, {Id: id + 3, StoreId: 3}}}
 	}
-	store := func(id uint64) *metapb.Store { return &metapb.Store{Id: id, Address: fmt.Sprintf("store-%d:1", id)} }
+	store := func(id uint64) *metapb.Store {
+		return &metapb.Store{Id: id, Address: fmt.Sprintf("store-%d:1", id), XXX_unrecognized: kind.AppendLevel(nil, kind.Level)}
+	}
 	whole := part(10, 1, "", "")
 	require.NoError(t, pd.PutStore(ctx, store(2)))
 	require.NoError(t, pd.PutStore(ctx, store(3)))
@@ -63,7 +66,7 @@ func TestTheWatchKeepsTheCacheCurrent(t *testing.T) {
 		t.Helper()
 		wait.Until(t, "the cache is as expected", done)
 	}
-	require.NoError(t, pd.PutStore(ctx, &metapb.Store{Id: 1, Address: "elsewhere:1"}))
+	require.NoError(t, pd.PutStore(ctx, &metapb.Store{Id: 1, Address: "elsewhere:1", XXX_unrecognized: kind.AppendLevel(nil, kind.Level)}))
 	await(func() bool { return address(c) == "elsewhere:1" })
 
 	conn, err := grpc.NewClient("passthrough:///"+s.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()))

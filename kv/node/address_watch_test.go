@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/proto/topologypb"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -28,7 +29,7 @@ func TestStoresLearnAddressesByTheWatch(t *testing.T) {
 		require.NoError(t, err)
 		defer l.Close()
 		addr = l.Addr().String()
-		require.NoError(t, pd.PutStore(t.Context(), &metapb.Store{Id: id, Address: addr}))
+		require.NoError(t, pd.PutStore(t.Context(), &metapb.Store{Id: id, Address: addr, XXX_unrecognized: kind.AppendLevel(nil, kind.Level)}))
 		wait.Until(t, "the store knows the address", func() bool { return c.nodes[0].addresses.Of(id) == addr })
 	}
 	c.closeScheduler()

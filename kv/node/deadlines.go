@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/expiry"
 	"github.com/flotillakv/flotilla/kv/server"
@@ -13,7 +12,7 @@ import (
 // followDeadlines returns the engine for raftstore, whose writes keep n.deadlines up to date.
 func (n *Node) followDeadlines(e engine.Engine) engine.Engine {
 	n.deadlines = expiry.NewIndex(expiry.IndexBytes)
-	return n.deadlines.Follow(e, n.has(feature.Deadlines))
+	return n.deadlines.Follow(e, func() bool { return true })
 }
 
 // newExpirer returns the task that deletes transactional keys at their deadlines.
@@ -30,7 +29,7 @@ func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
 type txnDeadlines struct{ node *Node }
 
 func (d txnDeadlines) Allowed(ctx context.Context) (bool, error) {
-	return d.node.level.Require(ctx, feature.Deadlines)
+	return true, nil
 }
 
 func (d txnDeadlines) Overdue(key []byte, deadline uint64) { d.node.deadlines.Note(key, deadline) }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend/replicated"
 	"github.com/flotillakv/flotilla/kv/gc"
 	"github.com/flotillakv/flotilla/kv/raw"
@@ -26,15 +25,13 @@ func (n *Node) followExpiries() engine.Engine {
 // expiredValues is the gc.Sweeper of expired raw values. Its times are Unix seconds. raw.Expiries
 // knows better than the collector's notes which regions are due, so it leaves those notes empty.
 type expiredValues struct {
-	none    func() bool // reports whether the cluster can have no raw values
 	store   *raftstore.Store
 	sweeper raw.Sweeper
 	led     map[uint64]*metapb.Region // as of the last Point
 }
 
 func (n *Node) expiredValues() *expiredValues {
-	none := func() bool { return n.kind.Transactional() && !n.level.Has(feature.Keyspaces) }
-	return &expiredValues{none: none, store: n.store, sweeper: raw.Sweeper{
+	return &expiredValues{store: n.store, sweeper: raw.Sweeper{
 		Backend: replicated.New(n.store, env.Real()), Engine: n.engine, Expiries: n.expiries, Env: n.clusterClock(),
 		ClusterTime: func(ctx context.Context) (time.Time, error) {
 			physical, _, err := n.scheduler.GetTS(ctx)
@@ -48,9 +45,6 @@ func (*expiredValues) Name() string { return "expired" }
 
 // Point implements gc.Sweeper.
 func (e *expiredValues) Point(ctx context.Context) (uint64, error) {
-	if e.none() {
-		return 0, nil
-	}
 	e.led = make(map[uint64]*metapb.Region)
 	var led []*metapb.Region
 	for r := range e.store.Led() {

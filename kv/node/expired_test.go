@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/engine"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -45,9 +44,6 @@ func TestExpiredValuesLeaveEveryReplica(t *testing.T) {
 	wait.Until(t, "the expired keys are gone", func() bool {
 		return fmt.Sprint(c.rawKeys()) == "[[forever long] [forever long] [forever long]]"
 	})
-	for _, config := range c.configs {
-		require.True(t, marked(t, config.Storage.DataDir))
-	}
 }
 
 // The snapshot follows an announcement of the level, and its receiver has seen no put of the value.
@@ -55,9 +51,6 @@ func TestExpiredValueThatCameInASnapshot(t *testing.T) {
 	c := newCluster(t)
 	c.awaitReady()
 	require.NoError(t, c.client().PutTTL(t.Context(), []byte("brief"), []byte("v"), time.Second))
-	for _, n := range c.nodes {
-		wait.Until(t, "the level is in force", n.needs(feature.GarbageCollection))
-	}
 	config := newConfig(t, c.server.Addr())
 	config.GC.Poll = quantity.Duration(20 * time.Millisecond) // the others look much later
 	fresh, err := Start(t.Context(), Options{Config: config})

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/complaint"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/gc"
 	"github.com/flotillakv/flotilla/quantity"
@@ -41,12 +40,11 @@ func (n *Node) collect() {
 			n.oldVersions(),
 			n.expiredValues(),
 		},
-		Regions:  n.replicas,
-		Upgraded: n.needs(feature.GarbageCollection),
-		Rate:     func() int { return n.settings.inForce().GC.Rate },
-		Poll:     time.Duration(n.config.GC.Poll),
-		Logger:   n.log,
-		Metrics:  n.registry,
+		Regions: n.replicas,
+		Rate:    func() int { return n.settings.inForce().GC.Rate },
+		Poll:    time.Duration(n.config.GC.Poll),
+		Logger:  n.log,
+		Metrics: n.registry,
 	}).Run(n.ctx)
 }
 

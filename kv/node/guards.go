@@ -6,6 +6,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/internal/datakind"
 	"github.com/flotillakv/flotilla/kv/internal/level"
@@ -23,7 +24,7 @@ func (n *Node) openGuards() {
 	})
 	n.level = level.New(level.Options{
 		Marked: n.ident.level,
-		Mark:   n.markLevel,
+		Mark:   func(level uint64) error { return n.amend(func(i *ident) { i.level = level }) },
 		Kind:   n.kind.Known,
 		Told:   n.kind.Told,
 		Raise:  n.scheduler.RaiseLevel,
@@ -31,11 +32,30 @@ func (n *Node) openGuards() {
 	})
 }
 
-func (n *Node) markLevel(level uint64) error {
-	if feature.Keyspaces.In(level) {
-		n.catalog.Require()
+// startAtFloor starts the tasks that need feature.Floor, once that level is in force.
+func (n *Node) startAtFloor() {
+	if n.level.Reach(n.ctx, feature.Floor) != nil {
+		return // the store is closing, or has failed
 	}
-	return n.amend(func(i *ident) { i.level = level })
+	n.tasks.Go(func() { n.catalog.Run(n.ctx) })
+	n.tasks.Go(n.collect)
+	n.tasks.Go(func() { n.expirer.Run(n.ctx) })
+}
+
+// servedCatalog implements gate.Catalog. It has no catalog below feature.Floor, so the gate admits
+// no client, and no request has to ask for a feature up to that level.
+type servedCatalog struct{ node *Node }
+
+func (c servedCatalog) Index() *keyspace.Index {
+	if !c.node.level.AtFloor() {
+		return nil
+	}
+	return c.node.catalog.Index()
+}
+
+func (c servedCatalog) Await(ctx context.Context, old *keyspace.Index) {
+	c.node.level.AwaitFloor(ctx)
+	c.node.catalog.Await(ctx, old)
 }
 
 // amend persists a change of the identity. A failure ends the store.
@@ -47,21 +67,9 @@ func (n *Node) amend(change func(*ident)) error {
 	return err
 }
 
-// needs returns a callback that reports whether a feature may be used, and requests it if not.
-func (n *Node) needs(f feature.Feature) func() bool {
-	return func() bool { return n.level.Need(f) }
-}
-
-// has is like needs, but requests nothing. It suits a feature that is not worth losing the ability
-// to downgrade.
-func (n *Node) has(f feature.Feature) func() bool {
-	return func() bool { return n.level.Has(f) }
-}
-
-// feedsSince puts the level of transactional watches in force, and returns the time from which they
-// can rely on reset times. It returns 0 while older releases hold the level back.
+// feedsSince returns the time from which transactional watches can rely on reset times.
 func (n *Node) feedsSince(ctx context.Context) (uint64, error) {
-	return n.reports.since.Get(ctx, n.level, n.client.EnableFeeds)
+	return n.reports.since.Get(ctx, n.client.EnableFeeds)
 }
 
 // withKindAndLevel returns a copy of self with the store's kind of data and its release's level.

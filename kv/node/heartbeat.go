@@ -38,7 +38,6 @@ type reporter struct {
 	config    []byte // the result of Config.report
 	transfers *transferAgent
 	uptime    *uptime.Tracker // may be nil
-	level     *level.Gate
 	inContact func() bool
 	vitals    func() extpb.Vitals
 

@@ -7,7 +7,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/internal/gate"
 	"github.com/flotillakv/flotilla/kv/internal/keptcatalog"
@@ -22,7 +21,7 @@ func (n *Node) openCatalog() error {
 		Read:  func() ([]byte, bool, error) { return n.dir.Read(catalogFile) },
 		Write: func(text []byte) error { return n.dir.Write(catalogFile, text) },
 		Mark:  n.level.Adopt,
-	}, n.level.Has(feature.Keyspaces))
+	})
 }
 
 // guard keeps revoked certificates away from the ports, and checks the names that gateways forward.
@@ -44,7 +43,7 @@ const ensureTimeout = 10 * time.Second
 // newGate returns the gate that enforces the catalog.
 func (n *Node) newGate(b backend.Backend, values gate.Values, delegate *resolvelock.Delegate) *gate.Gate {
 	return gate.New(gate.Options{
-		Catalog: &n.catalog, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
+		Catalog: servedCatalog{n}, TLS: &n.config.Security, Backend: b, Metrics: n.registry, WaitingBytes: int(n.memory.requests / 4),
 		UseMargin: n.catalog.UseMargin, Values: values, Versions: delegate.History, Region: n.regionOf,
 		Undecided: func() bool {
 			k, _ := n.kind.Learn() // an error ends the store

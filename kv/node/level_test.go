@@ -2,111 +2,193 @@ package node
 
 import (
 	"context"
+	"fmt"
+	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/fitness"
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/scheduler/client"
 )
 
-// marked reports whether the directory of a store has the format of level 2.
-func marked(t *testing.T, dir string) bool {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(dir, identFile))
-	require.NoError(t, err)
-	return strings.HasPrefix(string(text), "flotilla store, format 3\n")
+// levelOf returns the level that the directory of a store records.
+func (c *cluster) levelOf(store int) uint64 {
+	c.t.Helper()
+	text, err := os.ReadFile(filepath.Join(c.configs[store].Storage.DataDir, identFile))
+	require.NoError(c.t, err)
+	i, err := decodeIdent(text)
+	require.NoError(c.t, err)
+	return i.level
 }
 
-func TestLevelComesIntoForceWhenAStoreNeedsIt(t *testing.T) {
+// loseScheduler closes the scheduler. The next one has an empty directory, and so no level.
+func (c *cluster) loseScheduler() {
+	c.scheduler.RecoverClusterID = c.server.ClusterID()
+	c.closeScheduler()
+	c.scheduler.DataDir += "-new"
+}
+
+// newOldCluster returns a stopped cluster with the key k, whose stores look as if an earlier release
+// had left them at a level. Its scheduler learns that level from the stores.
+func newOldCluster(t *testing.T, level uint64) *cluster {
 	c := newCluster(t)
 	c.awaitReady()
-	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("1")))
-	c.closeStores()
-	for _, config := range c.configs {
-		require.False(t, marked(t, config.Storage.DataDir), "no store has needed it")
+	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("old")))
+	for _, n := range c.nodes {
+		require.NoError(t, n.dir.amend(func(i *ident) { i.level, i.kind = level, kind.Raw }))
 	}
+	c.closeStores()
+	c.loseScheduler()
 
-	c.startSome(2) // the third store is down
-	wait.Until(t, "the level is in force", c.nodes[0].needs(feature.AsyncCommit))
-	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("2")))
-	require.True(t, marked(t, c.configs[0].Storage.DataDir))
-	require.True(t, marked(t, c.configs[1].Storage.DataDir), "it has heard from the first store")
-	require.False(t, marked(t, c.configs[2].Storage.DataDir))
+	for i, config := range c.configs {
+		require.Equal(t, level, c.levelOf(i))
+		if !feature.Keyspaces.In(level) {
+			require.NoError(t, os.Remove(filepath.Join(config.Storage.DataDir, catalogFile)))
+		}
+	}
+	return c
+}
 
-	// Without the scheduler, the stores keep what they knew and tell the third.
-	c.scheduler.RecoverClusterID = c.server.ClusterID()
+func (c *cluster) requireOldKey() {
+	c.t.Helper()
+	value, _, err := c.client().Get(c.t.Context(), []byte("k"))
+	require.NoError(c.t, err)
+	require.Equal(c.t, "old", string(value))
+}
+
+// rawGet returns the region error with which a store responds to a read.
+func rawGet(t *testing.T, n *Node) *errorpb.Error {
+	r := n.Store().Regions()[0]
+	where := &kvrpcpb.Context{RegionId: r.Id, RegionEpoch: r.RegionEpoch, Peer: region.PeerOn(r, n.StoreID())}
+	response, err := n.server.RawGet(t.Context(), &kvrpcpb.RawGetRequest{Context: where, Key: []byte("k")})
+	require.NoError(t, err)
+	return response.RegionError
+}
+
+func TestNewStoresBeginAtTheFloor(t *testing.T) {
+	c := newCluster(t)
+	for i := range c.configs {
+		require.EqualValues(t, feature.Floor, c.levelOf(i))
+	}
+}
+
+// The stores have never had a catalog, which the replacement scheduler must not take for its loss.
+func TestOldClusterReachesTheFloorWhileAStoreIsDown(t *testing.T) {
+	c := newOldCluster(t, 0)
+	c.startScheduler()
+	c.startSome(2)
+	c.awaitReady()
+	c.requireOldKey()
+	require.Equal(t, []uint64{feature.Floor, feature.Floor, 0}, []uint64{c.levelOf(0), c.levelOf(1), c.levelOf(2)})
+
+	// Without the scheduler, the third store hears of the level from the others, but lacks the catalog.
 	c.closeStores()
 	c.closeScheduler()
 	c.startStores()
-	require.True(t, c.nodes[0].level.Has(feature.AsyncCommit))
-	wait.Until(t, "the third store has the level", c.nodes[2].has(feature.AsyncCommit))
-	require.True(t, marked(t, c.configs[2].Storage.DataDir))
+	wait.Until(t, "the store hears of the floor", c.nodes[2].level.AtFloor)
+	require.EqualValues(t, feature.Floor, c.levelOf(2))
+	require.Contains(t, rawGet(t, c.nodes[2]).String(), keyspace.AwaitsCatalog)
 
-	// A replacement scheduler learns the level, and tells a new store.
-	c.scheduler.DataDir += "-new"
 	c.startScheduler()
-	wait.Until(t, "the store has registered", c.nodes[0].registered.Load)
-	config := newConfig(t, c.server.Addr())
-	fresh, err := Start(t.Context(), Options{Config: config})
-	require.NoError(t, err)
-	c.nodes = append(c.nodes, fresh)
-	require.True(t, marked(t, config.Storage.DataDir))
+	c.awaitReady()
+	c.requireOldKey()
 }
 
-func TestFirstPessimisticLockRaisesTheLevel(t *testing.T) {
-	c := newCluster(t)
-	c.awaitReady()
-	key := []byte("k")
-	lock := &kvrpcpb.PessimisticLockRequest{
-		StartVersion: 1, ForUpdateTs: 1, PrimaryLock: key, Mutations: []*kvrpcpb.Mutation{{Op: kvrpcpb.Op_PessimisticLock, Key: key}},
-	}
-	wait.Until(t, "the level admits the lock", func() bool { // the request names no region, which is checked after the level
-		response, err := c.nodes[0].server.KvPessimisticLock(t.Context(), lock)
-		return err == nil && response.RegionError.GetRegionNotFound() != nil
-	})
-	text, err := os.ReadFile(filepath.Join(c.configs[0].Storage.DataDir, identFile))
+func TestStoreBelowTheFloorReplicatesButServesNoClient(t *testing.T) {
+	const level = feature.Floor - 1
+	c := newOldCluster(t, level)
+	c.startScheduler()
+	pd, err := client.New(t.Context(), []string{c.server.Addr()}, client.Options{})
 	require.NoError(t, err)
-	require.Contains(t, string(text), "flotilla store, format 4\n")
+	defer pd.Close()
+	id, err := pd.AllocID(t.Context(), 1)
+	require.NoError(t, err)
+	port, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer port.Close()
+	register := func(release uint64) {
+		other := &metapb.Store{Id: id, Address: port.Addr().String(), XXX_unrecognized: kind.Append(kind.AppendLevel(nil, release), kind.Raw)}
+		require.NoError(t, pd.PutStore(t.Context(), other))
+	}
+
+	conn, err := grpc.NewClient("passthrough:///"+c.server.Addr(),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(codec.CallOption()))
+	require.NoError(t, err)
+	defer conn.Close()
+	header := &pdpb.RequestHeader{ClusterId: c.server.ClusterID()}
+
+	register(level)
+	c.startStores()
+	for _, n := range c.nodes {
+		wait.Until(t, "the store replicates, and is unfit to lead", func() bool {
+			register(level) // so that it counts as running
+			seen, _ := pdpb.NewPDClient(conn).GetStore(t.Context(), &pdpb.GetStoreRequest{Header: header, StoreId: n.StoreID()})
+			weakness := fitness.Weakness(extpb.StoreStats(seen.GetStats()).Weakness())
+			return n.regions().Regions[0].Leader != 0 && weakness&fitness.BelowFloor != 0
+		})
+	}
+	for i, n := range c.nodes {
+		register(level)
+		require.Contains(t, rawGet(t, n).String(), keyspace.AwaitsCatalog)
+		require.False(t, n.Ready())
+		require.Contains(t, fmt.Sprint(n.checks()), feature.TooOld)
+		require.EqualValues(t, level, c.levelOf(i))
+	}
+
+	register(feature.Floor)
+	c.awaitReady()
+	c.requireOldKey()
 }
 
 // since returns the time from which a store lets watches continue.
 func (c *cluster) since(store int) (since uint64) {
 	c.t.Helper()
-	wait.Until(c.t, "the store serves feeds", func() bool {
+	wait.Until(c.t, "watches are enabled", func() bool {
 		since, _ = c.nodes[store].feedsSince(c.t.Context()) // 0 after an error
 		return since != 0
 	})
 	return since
 }
 
-// The level of watches includes that of keyspaces, although this cluster has never had a catalog.
-func TestLevelOfWatchesOutlastsTheScheduler(t *testing.T) {
+// The level says that a catalog may exist, and only the stores' empty copies show that none is lost.
+func TestClusterWithoutKeyspacesOutlastsItsScheduler(t *testing.T) {
 	c := newCluster(t)
 	c.awaitReady()
 	since := c.since(0)
 	require.Equal(t, since, c.since(1))
-	text, err := os.ReadFile(filepath.Join(c.configs[0].Storage.DataDir, identFile))
-	require.NoError(t, err)
-	require.Contains(t, string(text), "flotilla store, format 6\n")
 	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("1")))
 
-	c.scheduler.RecoverClusterID = c.server.ClusterID()
-	c.closeScheduler()
+	c.loseScheduler()
 	require.Equal(t, since, c.since(0))
-	c.scheduler.DataDir += "-new"
 	c.closeStores()
 	c.startScheduler()
 	c.startStores()
 	require.Greater(t, c.since(0), since)
 	require.NoError(t, c.client().Put(t.Context(), []byte("k"), []byte("2")))
+
+	// A new store gets the level and the catalog from the replacement.
+	fresh, err := Start(t.Context(), Options{Config: newConfig(t, c.server.Addr())})
+	require.NoError(t, err)
+	c.nodes = append(c.nodes, fresh)
+	require.EqualValues(t, feature.Floor, fresh.ident.level)
+	c.awaitReady()
 }
 
 // granting is a scheduler that puts every level in force.
@@ -114,20 +196,18 @@ type granting struct{ *fakeScheduler }
 
 func (granting) RaiseLevel(_ context.Context, wanted uint64) (uint64, error) { return wanted, nil }
 
-// undecidedNode returns a store of a cluster that has no kind yet, and that requests levels.
+// undecidedNode returns a store of a cluster that has no kind yet.
 func undecidedNode(t *testing.T) (*Node, *fakeScheduler) {
 	s := &fakeScheduler{kind: kind.Undecided}
 	n := newNode(t, granting{s})
 	n.dir.ident.kind, n.ident.kind = kind.Undecided, kind.Undecided
 	n.openGuards()
-	n.tasks.Go(func() { n.level.Run(n.ctx) })
-	t.Cleanup(n.tasks.Wait)
 	return n, s
 }
 
 func TestKindAndLevelKeepEachOther(t *testing.T) {
 	n, s := undecidedNode(t)
-	wait.Until(t, "the level is in force", n.needs(feature.AsyncCommit))
+	require.NoError(t, n.level.Reach(t.Context(), 2))
 	s.kind = kind.Transactional
 	require.ErrorAs(t, n.kind.AdmitSplit(t.Context(), [][]byte{[]byte("raw")}), new(*request.WrongKind))
 	text, err := os.ReadFile(n.dir.Join(identFile))
@@ -147,7 +227,7 @@ func TestKindAndLevelKeepEachOther(t *testing.T) {
 func TestKindOrLevelThatCannotBePersistedEndsTheStore(t *testing.T) {
 	for name, change := range map[string]func(*Node) bool{
 		"kind":  func(n *Node) bool { return n.kind.AdmitSplit(n.ctx, [][]byte{[]byte("raw")}) == nil },
-		"level": func(n *Node) bool { return n.level.Need(feature.AsyncCommit) },
+		"level": func(n *Node) bool { return n.level.Reach(n.ctx, feature.Floor) == nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, _ := undecidedNode(t)

@@ -17,7 +17,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/pb/waitpb"
@@ -216,7 +215,6 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	}
 	n.registered.Store(answered)
 	n.joined.Store(n.dir.hasRegions) // even if the scheduler does not know the regions
-	n.tasks.Go(func() { n.catalog.Run(n.ctx) })
 	n.store.Start()
 	n.serving.Store(true)
 	if n.joined.Load() {
@@ -225,11 +223,9 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 	n.log.Info("store started", "cluster", n.ident.cluster, "addr", n.Addr(), "status", n.StatusAddr(),
 		"engine", n.ident.engine, "took", time.Since(n.started))
 	n.tasks.Go(n.noteTimestamps)
-	n.tasks.Go(n.collect)
-	n.tasks.Go(func() { n.expirer.Run(n.ctx) })
+	n.tasks.Go(n.startAtFloor)
 	n.tasks.Go(func() { n.reports.settings.Run(n.ctx) })
 	n.tasks.Go(func() { n.reports.transfers.Run(n.ctx, n.reports.stream.Send, n.store.ReportStore) })
-	n.tasks.Go(func() { n.level.Run(n.ctx) })
 	n.tasks.Go(func() {
 		if n.registerLate(self) {
 			n.tasks.Go(n.followAddresses)
@@ -278,7 +274,6 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		reportedPosition: n.reportedPosition, register: func(ctx context.Context) error { return n.register(ctx, self) }}
 	reports.inContact = n.client.InContact
 	reports.uptime = n.uptime
-	reports.level = n.level
 	reports.config = n.config.report()
 	reports.settings = openKeptSettings(n.dir, settingsFile, n.log)
 	reports.transfers = n.settings.transfers
@@ -299,7 +294,7 @@ func (n *Node) openStore(ctx context.Context, self *metapb.Store, answered bool)
 		NewRaft:   n.newRaft,
 		Scheduler: reports,
 		Follow:    locks,
-		Upgraded:  n.has(feature.SharedProgress),
+		AtFloor:   n.level.AtFloor,
 		OldCopy:   oldCopy,
 		Restored:  oldCopy != nil || n.offset > 0,
 		Compared:  n.registered.Load,

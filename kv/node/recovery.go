@@ -7,8 +7,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
 // recoveryPause separates two rounds of a recovery, so that a step such as an election can take
@@ -31,11 +29,6 @@ func (r *reporter) recover(stats *pdpb.StoreStats, plan *pdpb.RecoveryPlan) {
 			store := r.store.Load()
 			if store == nil || r.stopping.Load() {
 				return
-			}
-			if extpb.RecoveryPlan(plan).Floor() != 0 { // the level is in force, but the store may not have heard of it
-				if err := r.level.Adopt(feature.GarbageCollection.Level(), ""); err != nil {
-					return // the error has ended the store
-				}
 			}
 			store.Recover(plan)
 			if env.Real().Sleep(r.ctx, recoveryPause) != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/probe"
 	"github.com/flotillakv/flotilla/internal/rpc/browser"
+	"github.com/flotillakv/flotilla/kv/internal/level"
 	"github.com/flotillakv/flotilla/kv/server"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/raftstore"
@@ -119,7 +120,11 @@ func (n *Node) checks() []probe.Check {
 		registered.What = "the scheduler is not reached; a store that had regions serves them all the same"
 	}
 	checks := append(n.live(), registered, probe.Check{Name: "joined", OK: n.joined.Load(), What: "the cluster has its first region"})
-	if n.opened.Load() != nil && n.catalog.Index() == nil {
+	switch {
+	case n.opened.Load() == nil:
+	case !n.level.AtFloor():
+		checks = append(checks, probe.Check{Name: "level", What: level.BelowFloor})
+	case n.catalog.Index() == nil:
 		checks = append(checks, probe.Check{Name: "catalog", What: "the store waits for the scheduler's catalog of keyspaces and rights"})
 	}
 	if s := n.opened.Load(); s != nil && s.LacksScheduler() {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/env"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/kv/backend"
 	"github.com/flotillakv/flotilla/kv/closedtime"
 	"github.com/flotillakv/flotilla/kv/internal/closedrpc"
@@ -47,13 +46,13 @@ func (n *Node) keepsHead(key []byte) bool {
 		return false
 	}
 	k := x.OfKey(key).Keyspace // encoding leaves the prefix of a keyspace as it is
-	return k != nil && k.Etcd() && n.level.Has(feature.ValueHeads)
+	return k != nil && k.Etcd()
 }
 
 // transactions returns the transaction layer over b. Its large answers share room with raw ones.
 func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 	return txn.New(b, txn.Options{
-		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Spare: n.grace.Spare, Upgraded: n.needs(feature.AsyncCommit),
+		Env: n.host.Clock, Locks: n.locks, Now: n.timestamp, Spare: n.grace.Spare,
 		Room: room, AnswerBytes: n.memory.largestAnswer(), ReportWaits: n.detector.Detect, Metrics: n.registry,
 		BeginScan: n.deletedRuns.Begin, KeepsHead: n.keepsHead, Date: deadlineClock{n}.Now,
 		Catalog: n.catalog.Index, Region: n.regionOf,
@@ -61,9 +60,7 @@ func (n *Node) transactions(b backend.Backend, room request.Room) *txn.KV {
 			StoreID: n.ident.store, Replicas: n.store, Context: n.ctx, Metrics: n.registry,
 			Stores: closedrpc.NewStores(n.ctx, n.ident.cluster, n.storeConnOptions()),
 		},
-		Pessimistic: func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.PessimisticLocks) },
-		ResetTimes:  func(ctx context.Context) (bool, error) { return n.level.Require(ctx, feature.ResetTimes) },
-		Deadlines:   txnDeadlines{n},
+		Deadlines: txnDeadlines{n},
 	})
 }
 

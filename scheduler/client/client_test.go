@@ -19,6 +19,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/security"
@@ -71,7 +72,7 @@ func bootstrap(t *testing.T, c *client.Client) *metapb.Region {
 	for range 3 {
 		id, err := c.AllocID(ctx, 1)
 		require.NoError(t, err)
-		s := &metapb.Store{Id: id, Address: fmt.Sprintf("127.0.0.1:%d", 20000+id)}
+		s := &metapb.Store{Id: id, Address: fmt.Sprintf("127.0.0.1:%d", 20000+id), XXX_unrecognized: kind.AppendLevel(nil, kind.Level)}
 		require.NoError(t, c.PutStore(ctx, s))
 		stores = append(stores, s)
 	}

@@ -27,15 +27,8 @@ type Options struct {
 	KV          storage.KV           // guarded by the term's leader key
 	Issued      func(id uint64) bool // reports whether the scheduler has allocated an id
 
-	// Transactional is called before the cluster becomes transactional: from then on no
-	// older scheduler may run on the data directory. May be nil.
-	Transactional func() error
-
-	// Upgraded is called for the same purpose before the level in force rises to 2 or above. May
-	// be nil.
-	Upgraded func() error
-
-	// Raising is like Upgraded, but also receives the new level. May be nil.
+	// Raising is called before the level in force rises: from then on no older scheduler may run on
+	// the data directory. May be nil.
 	Raising func(level uint64) error
 
 	// KeepsBound says why the regions that meet at a bound must not merge, or returns "". It must not

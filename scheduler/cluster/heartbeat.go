@@ -147,6 +147,10 @@ func (c *Cluster) StoreHeartbeat(stats *pdpb.StoreStats) (*Store, error) {
 	case s.Removed():
 		return nil, &StoreRemoved{Store: stats.StoreId}
 	}
+	if err := c.checkRelease(s.Meta); err != nil { // it was cut off while the level rose to the floor
+		return nil, err
+	}
+
 	now := c.o.Env.Now()
 	meta := *s.Meta
 	meta.LastHeartbeat = now.UnixNano()

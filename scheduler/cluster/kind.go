@@ -7,7 +7,6 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/metapb"
 
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -73,11 +72,6 @@ func (c *Cluster) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, 
 // writeKind stores the kind atomically with the other changes. After ErrConflict, c.kind
 // holds the stored kind. REQUIRES: c.changing.
 func (c *Cluster) writeKind(ctx context.Context, k kind.Kind, others ...storage.Op) error {
-	if k == kind.Transactional && c.o.Transactional != nil {
-		if err := c.o.Transactional(); err != nil {
-			return err
-		}
-	}
 	revision, err := c.o.KV.Commit(ctx, storage.Txn{
 		If:   []storage.Cond{{Key: storage.KindPath, Revision: c.kind.revision}},
 		Then: append(others, storage.Put(storage.KindPath, []byte(k))),
@@ -100,7 +94,7 @@ func (c *Cluster) writeKind(ctx context.Context, k kind.Kind, others ...storage.
 // kindOf returns the kind of data that a store can hold. A release without kinds holds raw
 // keys only.
 func kindOf(s *metapb.Store) kind.Kind {
-	if k := kind.Kind(extpb.Store(s).Kind()); k.Valid() && feature.Transactions.In(extpb.Store(s).Level()) {
+	if k := kind.Kind(extpb.Store(s).Kind()); k.Valid() {
 		return k
 	}
 	return kind.Raw

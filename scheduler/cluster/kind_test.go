@@ -8,7 +8,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/storage"
@@ -163,24 +162,6 @@ func TestDecisionWhoseAnswerWasLostHolds(t *testing.T) {
 	kv.lose = true
 	require.Error(t, c.PutStore(t.Context(), storeOf(4, old)))
 	got, err := c.DecideKind(t.Context(), kind.Transactional)
-	require.NoError(t, err)
-	require.Equal(t, kind.Raw, got)
-}
-
-// The scheduler's own directory is refused by older releases before the cluster is
-// transactional.
-func TestNothingIsDecidedWithoutTheDirectory(t *testing.T) {
-	kv := storage.NewMemory()
-	made(t, kv, undecided, undecided, undecided)
-	o := options(kv, env.NewVirtual(start, 1))
-	full := errors.New("disk full")
-	o.Transactional = func() error { return full }
-	c, err := cluster.Load(t.Context(), o)
-	require.NoError(t, err)
-	_, err = c.DecideKind(t.Context(), kind.Transactional)
-	require.ErrorIs(t, err, full)
-	require.Equal(t, kind.Undecided, load(t, kv).Kind())
-	got, err := c.DecideKind(t.Context(), kind.Raw)
 	require.NoError(t, err)
 	require.Equal(t, kind.Raw, got)
 }

@@ -9,12 +9,11 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
 // The level in force is the feature level whose data the stores may write. It rises when a store
-// asks and every store has that level, or when a store registers that knows a higher one from a
+// asks and no store holds it back, or when a store registers that knows a higher one from a
 // lost scheduler. It never falls, and no store below it registers.
 
 func loadLevel(ctx context.Context, kv storage.KV) (uint64, error) {
@@ -25,43 +24,44 @@ func loadLevel(ctx context.Context, kv storage.KV) (uint64, error) {
 	return storage.DecodeNumber(item)
 }
 
-// Level returns the level in force. Level 1 is not stored: it is that of transactions.
+// Level returns the level in force.
 func (c *Cluster) Level() uint64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if c.kind.kind == kind.Transactional {
-		return max(c.level, feature.Transactions.Level())
-	}
 	return c.level
 }
 
-// RaiseLevel puts the wanted level in force if this release and every store that is not removed
-// have it. A store that holds it back is no error.
+// RaiseLevel puts the wanted level in force, or feature.Floor if that is higher. It is no error that
+// this release or a store holds the level back.
 func (c *Cluster) RaiseLevel(ctx context.Context, wanted uint64) error {
-	return c.raiseLevel(ctx, wanted, c.KnowsAllStores)
-}
+	wanted = max(wanted, feature.Floor)
 
-// RaiseLevelInRecovery is like RaiseLevel, but does not wait for the regions to report, which they
-// cannot do without a majority. The reports of the recovery have shown all stores instead.
-func (c *Cluster) RaiseLevelInRecovery(ctx context.Context, wanted uint64) error {
-	return c.raiseLevel(ctx, wanted, func() bool { return true })
-}
-
-func (c *Cluster) raiseLevel(ctx context.Context, wanted uint64, knowsAllStores func() bool) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	switch {
 	case !c.Bootstrapped():
 		return ErrNotBootstrapped
-	case wanted <= c.Level() || wanted < feature.FirstRecorded || wanted > c.newest || !knowsAllStores():
+	case wanted <= c.Level() || wanted > c.newest:
+		return nil
+	case wanted > feature.Floor && !c.KnowsAllStores(), len(c.HoldingBack(wanted)) > 0:
 		return nil
 	}
+	return c.writeLevel(ctx, wanted)
+}
+
+// HoldingBack returns the stores that keep a level from coming into force.
+//
+// Above the floor, a store that is down counts, so that it can return with its release. The floor
+// cannot wait for such a store, because the upgraded stores serve no clients meanwhile.
+func (c *Cluster) HoldingBack(level uint64) (ids []uint64) {
+	now := c.o.Env.Now()
 	for _, s := range c.Stores() {
-		if !s.Removed() && extpb.Store(s.Meta).Level() < wanted {
-			return nil
+		runs := s.Registered() && s.Answers(now)
+		if !s.Removed() && extpb.Store(s.Meta).Level() < level && (runs || level > feature.Floor) {
+			ids = append(ids, s.Meta.Id)
 		}
 	}
-	return c.writeLevel(ctx, wanted)
+	return ids
 }
 
 // KnowsAllStores reports whether the model has every store with a replica. A recovered scheduler
@@ -82,17 +82,23 @@ func (c *Cluster) KnowsAllStores() bool {
 	return false
 }
 
-// admitLevel rejects a store below the level in force, and adopts a higher level that the store
-// knows to be in force. REQUIRES: c.changing.
-func (c *Cluster) admitLevel(ctx context.Context, s *metapb.Store) error {
-	if err := c.settleLevel(ctx); err != nil {
-		return err
-	}
-	own, known := extpb.Store(s).Level(), extpb.Store(s).LevelInForce()
-	switch {
-	case own < c.level:
+// checkRelease rejects a store whose release is below the level in force. REQUIRES: c.changing or c.mu.
+func (c *Cluster) checkRelease(s *metapb.Store) error {
+	switch own := extpb.Store(s).Level(); {
+	case own >= c.level:
+		return nil
+	case own < feature.Floor:
+		return &BadStore{Store: s.Id, Why: "its release " + feature.TooOld + "; its data directory is intact"}
+	default:
 		return &BadStore{Store: s.Id, Why: fmt.Sprintf("its release has feature level %d, and this cluster writes data of level %d: "+
 			"start it with the release of the other stores, in the same data directory", own, c.level)}
+	}
+}
+
+// adoptLevel adopts a higher level that a store knows to be in force. REQUIRES: c.changing.
+func (c *Cluster) adoptLevel(ctx context.Context, s *metapb.Store) error {
+	own, known := extpb.Store(s).Level(), extpb.Store(s).LevelInForce()
+	switch {
 	case known <= c.level:
 		return nil
 	case known > min(own, c.newest):
@@ -104,11 +110,6 @@ func (c *Cluster) admitLevel(ctx context.Context, s *metapb.Store) error {
 
 // writeLevel stores a higher level. REQUIRES: c.changing.
 func (c *Cluster) writeLevel(ctx context.Context, level uint64) error {
-	if c.o.Upgraded != nil {
-		if err := c.o.Upgraded(); err != nil {
-			return err
-		}
-	}
 	if c.o.Raising != nil {
 		if err := c.o.Raising(level); err != nil {
 			return err

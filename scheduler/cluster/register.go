@@ -47,14 +47,20 @@ func (c *Cluster) writeStore(ctx context.Context, m *metapb.Store) error {
 }
 
 // admit rejects a store that cannot hold the cluster's data, and returns the kind of the cluster
-// with that store. A cluster can have a kind and a level before its first region, if it was created
-// with them. REQUIRES: c.changing.
+// with that store. REQUIRES: c.changing.
 func (c *Cluster) admit(ctx context.Context, m *metapb.Store) (kind.Kind, error) {
-	k, err := kindWith(c.Kind(), m)
-	if err != nil || !c.Bootstrapped() && c.level == 0 {
-		return k, err
+	if err := c.settleLevel(ctx); err != nil {
+		return "", err
 	}
-	return k, c.admitLevel(ctx, m)
+	if err := c.checkRelease(m); err != nil {
+		return "", err
+	}
+
+	k, err := kindWith(c.Kind(), m)
+	if err != nil {
+		return "", err
+	}
+	return k, c.adoptLevel(ctx, m)
 }
 
 // register validates a registration and returns the resulting Store. REQUIRES: c.changing.

@@ -172,7 +172,7 @@ func TestEventsNameTheOriginalCaller(t *testing.T) {
 	wait.Passes(t, func(c *assert.CollectT) {
 		id, err := pd.AllocID(forwarded, &pdpb.AllocIDRequest{Header: header})
 		require.NoError(c, err)
-		store := &metapb.Store{Id: id.Id, Address: fmt.Sprint(inventedStore, id.Id)}
+		store := &metapb.Store{Id: id.Id, Address: fmt.Sprint(inventedStore, id.Id), XXX_unrecognized: rawStore()}
 		require.NoError(c, second(pd.PutStore(forwarded, &pdpb.PutStoreRequest{Header: header, Store: store})))
 	})
 	expect("registered at", "s1")

@@ -19,12 +19,13 @@ func (s schedulerService) EnableFeeds(ctx context.Context, req *pdpb.GetClusterC
 	if err != nil {
 		return nil, err
 	}
-	if !feature.ResetTimes.In(t.cluster.Level()) && !t.cluster.KnowsAllStores() { // that passes, so the watch should not fail
+	var since uint64 // only a store of 0.6.0 asks below the floor, and 0 tells it to reject the watch
+	err = s.tryLevel(ctx, t, feature.Floor)
+	switch {
+	case err != nil:
+	case t.catalog.MayBeUnused(): // that passes, so the watch should not fail
 		return nil, status.Error(codes.Unavailable, "some regions have not reported to the scheduler: try again")
-	}
-	var since uint64
-	err = s.tryLevel(ctx, t, feature.ResetTimes.Level())
-	if err == nil && feature.ResetTimes.In(t.cluster.Level()) {
+	case t.cluster.Level() >= feature.Floor:
 		since, err = t.feedsSince(ctx)
 	}
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/codec"
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -116,10 +117,13 @@ func (r *rig) allocID(t *testing.T) uint64 {
 	return resp.Id
 }
 
+// rawStore returns the fields with which a store of this release registers for raw keys.
+func rawStore() []byte { return kind.Append(kind.AppendLevel(nil, kind.Level), kind.Raw) }
+
 func (r *rig) putStore(t *testing.T) *metapb.Store {
 	t.Helper()
 	id := r.allocID(t)
-	s := &metapb.Store{Id: id, Address: fmt.Sprint(inventedStore, 20000+id)}
+	s := &metapb.Store{Id: id, Address: fmt.Sprint(inventedStore, 20000+id), XXX_unrecognized: rawStore()}
 	resp, err := r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: s})
 	require.NoError(t, err)
 	require.Nil(t, resp.Header.Error)

@@ -5,12 +5,10 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"github.com/pkg/errors"
 
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
@@ -38,31 +36,6 @@ func (s schedulerService) DecideKind(ctx context.Context, req *pdpb.GetClusterCo
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
 }
 
-// becomeTransactional makes releases without transactions refuse the data directory.
-func (s *Server) becomeTransactional() error { return s.raiseFormat(member.FormatTransactional) }
-
-// raiseFormat raises the format of the data directory. A failure ends the member.
-func (s *Server) raiseFormat(to int) error {
-	err := s.dir.RaiseFormat(to)
-	if err != nil {
-		s.fail(err)
-	}
-	return err
-}
-
-// noteKind marks the directory of a member that need not lead. It reports whether the kind is final.
-func (s *Server) noteKind(item *storage.Item) (final bool, err error) {
-	switch kind.Kind(item.Value) {
-	case kind.Transactional:
-		return true, s.becomeTransactional()
-	case kind.Raw:
-		return true, nil
-	case kind.Undecided:
-		return false, nil
-	}
-	return false, errors.Errorf("%q is not a kind of data", item.Value)
-}
-
 // follow passes the values of a key to note, until note reports a final one or the member closes.
 func (s *Server) follow(key string, note func(*storage.Item) (final bool, err error)) {
 	for s.ctx.Err() == nil {
@@ -70,7 +43,7 @@ func (s *Server) follow(key string, note func(*storage.Item) (final bool, err er
 		if err == nil || s.ctx.Err() != nil {
 			return
 		}
-		s.log.Warn("the cluster's kind, level or settings are not known, trying again", "path", key, "err", err)
+		s.log.Warn("the cluster's level or settings are not known, trying again", "path", key, "err", err)
 		_ = s.env.Sleep(s.ctx, time.Second)
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/testkit/testlength"
-	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -63,9 +61,7 @@ func ident(t *testing.T, dir string) string {
 }
 
 func TestKindIsDecidedOnceAndOverRestarts(t *testing.T) {
-	for want, format := range map[kind.Kind]string{
-		kind.Raw: "flotilla scheduler, format 1\n", kind.Transactional: "flotilla scheduler, format 2\n",
-	} {
+	for _, want := range []kind.Kind{kind.Raw, kind.Transactional} {
 		t.Run(string(want), func(t *testing.T) {
 			conf := config(t.TempDir())
 			s := start(t, conf)
@@ -77,7 +73,6 @@ func TestKindIsDecidedOnceAndOverRestarts(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, want, got)
 			}
-			require.Equal(t, format, ident(t, conf.DataDir))
 			stop(t, s)
 
 			s = start(t, conf)
@@ -85,7 +80,7 @@ func TestKindIsDecidedOnceAndOverRestarts(t *testing.T) {
 			require.NoError(t, err)
 			defer c.Close()
 			require.Equal(t, want, kindOf(t, c))
-			_, err = newStore(t, c, "")
+			_, err = newStore(t, c, kind.Raw)
 			if want == kind.Raw {
 				require.NoError(t, err)
 			} else {
@@ -103,21 +98,6 @@ func TestKindIsDecidedOnceAndOverRestarts(t *testing.T) {
 			_, err = newStore(t, recovered, want)
 			require.NoError(t, err)
 			require.Equal(t, want, kindOf(t, recovered))
-			require.Equal(t, format, ident(t, conf.DataDir))
 		})
-	}
-}
-
-// Members that do not lead have their directories refused by older releases, too.
-func TestEveryMemberNotesATransactionalCluster(t *testing.T) {
-	testlength.SkipIfShort(t)
-	t.Parallel()
-	members := three(t)
-	_, endpoints := startAll(t, members)
-	got, err := undecided(t, endpoints...).DecideKind(t.Context(), kind.Transactional)
-	require.NoError(t, err)
-	require.Equal(t, kind.Transactional, got)
-	for _, m := range members {
-		wait.Until(t, "the directory is marked", func() bool { return ident(t, m.DataDir) == "flotilla scheduler, format 2\n" })
 	}
 }

@@ -6,12 +6,9 @@ import (
 	"sync/atomic"
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/member"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -29,12 +26,13 @@ func (s schedulerService) RaiseLevel(ctx context.Context, req *pdpb.GetClusterCo
 	return &pdpb.GetClusterConfigResponse{Header: s.header(), Cluster: t.cluster.Meta()}, nil
 }
 
-// tryLevel puts a level in force, unless a member or a store holds it back.
+// tryLevel puts a level in force, and at least feature.Floor, unless a member or a store holds it back.
 func (s *Server) tryLevel(ctx context.Context, t *term, wanted uint64) error {
-	if wanted > t.cluster.Level() && s.olderMember(ctx, wanted) == "" && ctx.Err() == nil {
-		return t.cluster.RaiseLevel(ctx, wanted)
+	level := max(wanted, feature.Floor)
+	if wanted <= t.cluster.Level() || t.catalog.MayBeUnused() || s.olderMember(ctx, level) != "" || ctx.Err() != nil {
+		return nil
 	}
-	return nil
+	return t.cluster.RaiseLevel(ctx, level)
 }
 
 // olderMember returns a member that responds that it does not know a level, or "". It may lead next,
@@ -49,26 +47,25 @@ func (s *Server) olderMember(ctx context.Context, level uint64) string {
 		if x.ID == s.member.ID() || len(x.ClientURLs) == 0 {
 			continue
 		}
-		probes.Go(func() { // a newer member rejects the request, which has no header
-			err := s.invoke(ctx, member.Authority(x.ClientURLs[0]), kind.RaiseLevel, new(pdpb.GetClusterConfigRequest), new(frame))
-			if status.Code(err) == codes.Unimplemented {
+		probes.Go(func() {
+			if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list.GetLeader() != nil && extpb.GetMembersResponse(list).Level() < level {
 				older.Store(&x.Name)
 			}
 		})
-		if level > feature.FirstRecorded { // members of later levels name theirs
-			probes.Go(func() {
-				if list := s.membersKnownTo(ctx, x.ClientURLs[0]); list.GetLeader() != nil && extpb.GetMembersResponse(list).Level() < level {
-					older.Store(&x.Name)
-				}
-			})
-		}
 	}
 	probes.Wait()
 	return *older.Load()
 }
 
-// markLevel makes the releases below a feature level refuse the data directory.
-func (s *Server) markLevel(level uint64) error { return s.raiseFormat(feature.Format(level)) }
+// markLevel makes the releases below a feature level refuse the data directory. A failure ends the
+// member.
+func (s *Server) markLevel(level uint64) error {
+	err := s.dir.RaiseFormat(feature.Format(level))
+	if err != nil {
+		s.fail(err)
+	}
+	return err
+}
 
 // noteLevel marks the directory of a member that need not lead, as far as this release knows the
 // level. It reports whether the mark can rise no further.

@@ -6,9 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/proto/kind"
+	"github.com/flotillakv/flotilla/scheduler/server"
+	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
 func TestEveryMemberNotesTheLevel(t *testing.T) {
@@ -25,6 +28,46 @@ func TestEveryMemberNotesTheLevel(t *testing.T) {
 		wait.Until(t, "the directory is marked", func() bool { return ident(t, m.DataDir) == marked })
 	}
 	_, err = newStore(t, c, "")
-	require.ErrorContains(t, err, "its release has feature level 0")
+	require.ErrorContains(t, err, feature.TooOld)
 	require.Equal(t, kind.Undecided, kindOf(t, c), "a store that is refused decides nothing")
+}
+
+func TestNewClusterBeginsAtTheFloor(t *testing.T) {
+	t.Parallel()
+	cfg := config(t.TempDir())
+	c := connectTo(t, start(t, cfg))
+	meta, err := c.GetClusterConfig(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, feature.Floor, kind.InForce(meta.XXX_unrecognized))
+	require.Equal(t, "flotilla scheduler, format 9\n", ident(t, cfg.DataDir))
+
+	older, err := newStore(t, c, "")
+	require.ErrorContains(t, err, feature.TooOld)
+	older.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, feature.Floor-1), kind.Undecided)
+	require.ErrorContains(t, c.PutStore(t.Context(), older), feature.TooOld)
+}
+
+// Only a store of 0.6.0 asks for watches below the floor.
+func TestFirstWatchOfAnOldClusterRaisesTheLevel(t *testing.T) {
+	t.Parallel()
+	cfg := config(t.TempDir())
+	s := start(t, cfg)
+	undecided(t, s.Addr())
+	_, err := server.Database(s).Delete(t.Context(), storage.LevelPath)
+	require.NoError(t, err)
+	stop(t, s)
+
+	c := connectTo(t, start(t, cfg))
+	store, err := newStore(t, c, kind.Undecided)
+	require.NoError(t, err)
+	for _, release := range []uint64{feature.Floor - 1, feature.Floor} {
+		store.XXX_unrecognized = kind.Append(kind.AppendLevel(nil, release), kind.Undecided)
+		require.NoError(t, c.PutStore(t.Context(), store))
+		since, err := c.EnableFeeds(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, release == feature.Floor, since != 0)
+	}
+	level, err := c.RaiseLevel(t.Context(), 0)
+	require.NoError(t, err)
+	require.EqualValues(t, feature.Floor, level)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/internal/complaint"
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/internal/access"
@@ -14,8 +15,8 @@ import (
 )
 
 // The section new-cluster is stored in the transaction that gives the cluster its id. So it applies
-// exactly once, and before any member leads. A new store reads the kind and the feature level before
-// it has an id, and with that level it serves no client until it has the catalog.
+// exactly once, and before any member leads. A new store reads the kind before it has an id, and
+// serves no client until it has the catalog.
 
 // maxBackupUsers keeps the first catalog far below its limit.
 const maxBackupUsers = 100
@@ -52,25 +53,17 @@ func (n NewClusterConfig) text() string {
 	return fmt.Sprintf("%q %t %q", n.Kind, n.Permissions, n.access().Backup)
 }
 
-// newClusterState returns the writes that apply the section new-cluster. It first marks the data
-// directory, so that a release which would misread them rejects it.
+// newClusterState returns the writes that put feature.Floor in force and apply the section
+// new-cluster. It first marks the data directory, so that a release which would misread them rejects it.
 func (s *Server) newClusterState() ([]storage.Op, error) {
 	n := s.config.NewCluster
-	var state []storage.Op
+	state := []storage.Op{storage.Put(storage.LevelPath, storage.EncodeNumber(feature.Floor))}
 	if n.Kind != "" {
 		state = append(state, storage.Put(storage.KindPath, []byte(n.Kind)))
 	}
-	if kind.Kind(n.Kind) == kind.Transactional {
-		if err := s.becomeTransactional(); err != nil {
-			return nil, err
-		}
+	if n.Permissions || len(n.BackupUsers) > 0 {
+		first := &keyspace.Catalog{Revision: 1, Kind: kind.Kind(n.Kind), Access: n.access()}
+		state = append(state, catalog.InitialState(first)...)
 	}
-	if !n.Permissions && len(n.BackupUsers) == 0 {
-		return state, nil
-	}
-
-	first := &keyspace.Catalog{Revision: 1, Kind: kind.Kind(n.Kind), Access: n.access()}
-	level := keyspace.FeatureOf(first).Level()
-	state = append(state, storage.Put(storage.LevelPath, storage.EncodeNumber(level)))
-	return append(state, catalog.InitialState(first)...), s.markLevel(level)
+	return state, s.markLevel(feature.Floor)
 }

@@ -46,7 +46,6 @@ func (kv *interruptedCreation) Commit(ctx context.Context, txn storage.Txn) (int
 	return 0, errors.New("the leader has changed")
 }
 
-// The kind and the level are what keeps a new store from serving before it has the catalog.
 func TestNewClusterHoldsBeforeTheFirstStore(t *testing.T) {
 	t.Parallel()
 	host := server.Wrapping(server.Host{}, func(kv storage.KV) storage.KV { return &interruptedCreation{KV: kv} })
@@ -56,16 +55,13 @@ func TestNewClusterHoldsBeforeTheFirstStore(t *testing.T) {
 	require.Equal(t, kind.Transactional, kindOf(t, c))
 	meta, err := c.GetClusterConfig(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, feature.BackupPermission.Level(), extpb.Cluster(meta).LevelInForce())
+	require.EqualValues(t, feature.Floor, extpb.Cluster(meta).LevelInForce())
 	access, _, err := accessadmin.New(apiOf(t, s)).Show(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []accessadmin.Grant{{User: "backup", Right: accessadmin.Backup}}, access.Grants)
 
-	older, err := newStore(t, c, "")
+	_, err = newStore(t, c, kind.Raw)
 	require.ErrorContains(t, err, "raw keys only")
-	extpb.Store(older).AddKind(string(kind.Transactional))
-	extpb.Store(older).AddLevel(feature.Keyspaces.Level())
-	require.ErrorContains(t, c.PutStore(t.Context(), older), "its release has feature level")
 }
 
 func TestNewClusterCanBeRaw(t *testing.T) {
@@ -88,7 +84,6 @@ func TestNewClusterChangesNoOtherCluster(t *testing.T) {
 	for _, cfg := range []server.Config{existing, recovered} {
 		s := start(t, withNewCluster(cfg))
 		require.Equal(t, kind.Undecided, kindOf(t, connectTo(t, s)))
-		require.Equal(t, "flotilla scheduler, format 1\n", ident(t, cfg.DataDir))
 		head, err := server.Database(s).Get(t.Context(), "/flotilla/catalog/head")
 		require.NoError(t, err)
 		require.Empty(t, head.Kvs)

@@ -7,7 +7,6 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 
 	"github.com/flotillakv/flotilla/internal/base"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
 
@@ -28,17 +27,8 @@ func (t *term) recordRecovery(ctx context.Context, regions []*metapb.Region) err
 
 // recoveryFloor implements coordinator.Options.RecoveryFloor. Raw keys have no past, and a floor
 // would make an undecided cluster transactional.
-func (s *Server) recoveryFloor(ctx context.Context, t *term) (uint64, error) {
+func (t *term) recoveryFloor(ctx context.Context) (uint64, error) {
 	if t.cluster.Kind() != kind.Transactional {
-		return 0, nil
-	}
-	if level := feature.GarbageCollection.Level(); level > t.cluster.Level() && s.olderMember(ctx, level) == "" {
-		if err := t.cluster.RaiseLevelInRecovery(ctx, level); err != nil {
-			return 0, err
-		}
-	}
-	if !feature.GarbageCollection.In(t.cluster.Level()) {
-		s.log.Warn("reads of the recovered regions' past may be incomplete, because a server of the first release cannot reject them")
 		return 0, nil
 	}
 	return t.timestamp(ctx)

@@ -77,7 +77,6 @@ func (s *Server) run() error {
 	s.clusterID.Store(id)
 	s.health.serve(true)
 	s.log.Info("scheduler joined its cluster", "cluster", id, "clients", s.clientURL)
-	s.task(func() { s.follow(storage.KindPath, s.noteKind) })
 	s.task(func() { s.follow(storage.LevelPath, s.noteLevel) })
 	s.task(func() { s.follow(storage.SettingsPath, s.noteSettings) })
 	s.task(s.recordSelf)

@@ -82,7 +82,7 @@ func (s *Server) setValues(ctx context.Context, t *term, c *settings.Changes, va
 	if err := c.Set(values); err != nil {
 		return err
 	}
-	return s.checkZoneChange(ctx, before, s.config.scheduling().With(*c).Replication)
+	return checkZoneChange(before, s.config.scheduling().With(*c).Replication)
 }
 
 // confirmSettings serves an administrator's confirmation.

@@ -60,7 +60,7 @@ func (r *rig) comeBack(t *testing.T, store uint64, started int64, has extpb.Sett
 func (r *rig) register(t *testing.T, store uint64, started int64, fields []byte, labels ...*metapb.StoreLabel) {
 	t.Helper()
 	resp, err := r.pd.PutStore(t.Context(), &pdpb.PutStoreRequest{Header: r.header, Store: &metapb.Store{
-		Id: store, Address: fmt.Sprint(inventedStore, 20000+store), StartTimestamp: started, Labels: labels, XXX_unrecognized: fields,
+		Id: store, Address: fmt.Sprint(inventedStore, 20000+store), StartTimestamp: started, Labels: labels, XXX_unrecognized: append(rawStore(), fields...),
 	}})
 	require.NoError(t, err)
 	require.Nil(t, resp.Header.Error)

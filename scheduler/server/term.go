@@ -121,7 +121,7 @@ func (s *Server) newTerm(ctx context.Context, l *election.Leadership) (_ *term, 
 	t := &term{ctx: ctx, valid: l.Valid, kv: termKV{kv, ctx}, ids: ids, topology: feed, events: log}
 	model, err := cluster.Load(ctx, cluster.Options{
 		ID: s.ClusterID(), MaxReplicas: uint32(s.config.Replication.MaxReplicas),
-		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Transactional: s.becomeTransactional, Raising: s.markLevel,
+		KV: kv, Issued: ids.Issued, Env: s.env, Logger: s.log, Raising: s.markLevel,
 		Observer: feed.Observer(), KeepsBound: t.keepsBound,
 	})
 	if err != nil {
@@ -203,7 +203,7 @@ func (s *Server) openCoordinator(ctx context.Context, t *term, kv storage.KV) (*
 		Cluster:   t.cluster, KV: kv, Config: s.config.scheduling(),
 		NewID: func(ctx context.Context) (uint64, error) { return t.ids.Alloc(ctx, 1) },
 		Send:  s.streams.send, Ended: s.metrics.operatorEnded, BeforeRecovery: t.recordRecovery,
-		RecoveryFloor:   func(ctx context.Context) (uint64, error) { return s.recoveryFloor(ctx, t) },
+		RecoveryFloor:   t.recoveryFloor,
 		OperatorChanged: t.topology.OperatorChanged, SettingsChanged: t.topology.SettingsChanged,
 		PlansChanged: func(p admin.Plans) { t.topology.PlanChanged(p) }, Event: t.events.Record,
 		Env: s.env, Logger: s.log,

@@ -11,6 +11,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/client"
 	"github.com/flotillakv/flotilla/tests/process"
 )
@@ -81,7 +82,7 @@ func (f *fleet) start(ctx context.Context) error {
 		if err != nil {
 			return errors.Join(err, port.Close())
 		}
-		meta := &metapb.Store{Address: port.Addr().String()}
+		meta := &metapb.Store{Address: port.Addr().String(), XXX_unrecognized: kind.AppendLevel(nil, kind.Level)}
 		f.stores = append(f.stores, fakeStore{meta, port, c, c.Heartbeats(ctx, func(*pdpb.RegionHeartbeatResponse) {})})
 		if meta.Id, err = c.AllocID(ctx, 1); err != nil {
 			return err

@@ -111,7 +111,8 @@ func (c probedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// A store is down while the cluster is decided, and returns without reaching the scheduler.
+// A store was down while the cluster was decided, and returns without reaching the scheduler. It has
+// no catalog, as when 0.6.0 has created the first keyspace without it.
 func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	var cut atomic.Value // the address that store 3 cannot reach
 	var probes atomic.Int64
@@ -143,8 +144,13 @@ func TestStoreThatMissedTheFirstKeyspace(t *testing.T) {
 	})
 	// Otherwise only missing heartbeats show that the store is down, and the creation waits for 20 seconds.
 	wait.Until(t, "the scheduler probes the store", func() bool { return probes.Load() >= 2 })
+	undecided, err := os.ReadFile(filepath.Join(c.dir, "store-3", "STORE"))
+	require.NoError(t, err)
+	shop := c.use("shop")
 	require.NoError(t, c.KillStore(t.Context(), 2))
-	require.NoError(t, c.use("shop").Put(t.Context(), []byte("k"), []byte("v")))
+	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "store-3", "STORE"), undecided, 0o600))
+	require.NoError(t, os.Remove(filepath.Join(c.dir, "store-3", "CATALOG")))
+	require.NoError(t, shop.Put(t.Context(), []byte("k"), []byte("v")))
 	cut.Store(c.Endpoint())
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -11,7 +11,7 @@ var Catalog = []Mutant{
 	{"no-fence", "delayed writes and deletions are not stopped", "scheduler/internal/catalog/lifecycle/machine.go",
 		"j.Ranges); !done {", "j.Ranges); !done && false {"},
 	{"absent-store", "nothing waits for an absent store that has an older catalog", "scheduler/internal/catalog/lifecycle/world.go",
-		"case every && ", "case false && "},
+		"case every, ", "case false, "},
 	{"first-copy", "a replacement scheduler adopts a copy before it has heard the other stores", "scheduler/internal/catalog/lifecycle/adopt.go",
 		"return !s.Removed() && !heard(s.Meta.Id)", "return false"},
 	{"late-store-wins", "a store that returns undoes the changes of a replacement scheduler", "scheduler/internal/catalog/lifecycle/adopt.go",

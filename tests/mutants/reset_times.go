@@ -38,7 +38,7 @@ var ResetTimes = []Mutant{
 	{"reset-without-level", "a reset time is written while older stores run", "kv/txn/reset_time.go",
 		"return f, 0, nil", "return f, resetTime, nil"},
 	{"reset-since-early", "the scheduler lets watches begin before the level is in force", "scheduler/server/feeds.go",
-		"err == nil && feature.ResetTimes.In(t.cluster.Level())", "err == nil"},
+		"case t.cluster.Level() >= feature.Floor:", "default:"},
 	{"reset-recovery-cached", "a store keeps the time of watches through a recovery", "kv/internal/level/since.go",
 		"s.time, s.recovering = 0, recovering", "s.recovering = recovering"},
 	{"reset-recovery-unseen", "the scheduler keeps the time of watches through a recovery", "scheduler/coordinator/recovery.go",

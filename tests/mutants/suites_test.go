@@ -82,9 +82,10 @@ var suites = []suite{
 		mutants: Levels,
 		rigs: []rig{
 			{name: "raw", pkg: "./kv/raw", run: "Sweep", args: briefRapid, below: []string{"kv/raw"}},
-			{name: "scheduler", pkg: "./scheduler/cluster", run: "Level", args: brief, below: []string{"scheduler"}},
+			{name: "scheduler", pkg: "./scheduler/cluster", run: "Level|Floor", args: brief, below: []string{"scheduler/cluster"}},
 			{name: "store", pkg: "./kv/internal/level", run: ".", args: brief, below: []string{"kv/internal"}},
-			{name: "store", pkg: "./kv/node", run: "Level", args: brief, below: []string{"kv/node"}},
+			{name: "store", pkg: "./kv/node", run: "Level|Floor|Outlasts", args: brief,
+				below: []string{"kv/node", "internal/fitness", "scheduler/server"}},
 		},
 	},
 	{
@@ -132,7 +133,6 @@ var suites = []suite{
 				below: []string{"kv/mvcc", "kv/txn"}},
 			{name: "unit", pkg: "./kv/txn/memlock", run: "TableEqualsEngine", args: briefRapid,
 				below: []string{"kv/txn/memlock"}},
-			{name: "unit", pkg: "./kv/internal/level", run: "Require", args: brief, below: []string{"kv/internal/level"}},
 			{name: "server", pkg: "./kv/server", run: "TestPessimistic", args: brief,
 				below: []string{"kv/server", "kv/internal/txnwire"}},
 		},

@@ -16,12 +16,13 @@ import (
 var laterRelease = []struct{ file, old, new string }{
 	{"internal/feature/feature.go", "const Newest = 9\n", "const Newest = 10\n\nconst Later Feature = 100 // above all real ones\n"},
 	{"internal/feature/feature.go", "var levels = [...]uint64{\n", "var levels = [...]uint64{\nLater: 10,\n"},
-	{"kv/node/node.go", "\tn.tasks.Go(n.collect)\n", `n.tasks.Go(n.collect)
-n.tasks.Go(func() {
-	for !n.level.Need(feature.Later) && env.Real().Sleep(n.ctx, 50*time.Millisecond) == nil {
-	}
-})
+	{"kv/node/node.go", "\tn.tasks.Go(n.startAtFloor)\n", `n.tasks.Go(n.startAtFloor)
+n.tasks.Go(n.reachLater)
 `},
+	{"kv/node/guards.go", "\n// amend persists", `
+func (n *Node) reachLater() { _ = n.level.Reach(n.ctx, feature.Later.Level()) }
+
+// amend persists`},
 }
 
 // LaterSource returns the content of the files, by their paths, in which a release of the next

@@ -4,7 +4,5 @@
 // catalog. The store saves that in a file, enforces it, and confirms it with its next request. It
 // can therefore serve without the scheduler, and hand the catalog to a replacement.
 //
-// The feature level of keyspaces tells a store that there may be something to enforce. It hears of
-// the level from the other stores too, before it receives any data from them. From then on it
-// serves no client without a catalog, whether its file is damaged or has never been written.
+// A store serves no client without a catalog, whether its file is damaged or has never been written.
 package keptcatalog

@@ -37,18 +37,16 @@ type Keeper struct {
 	index atomic.Pointer[keyspace.Index]
 
 	mu        sync.Mutex
-	body      []byte             // of index
-	confirmed keyspace.Stamp     // what the scheduler is told
-	required  bool               // the feature level is in force
-	interrupt context.CancelFunc // ends the open request, if not nil
-	changed   chan struct{}      // closed when index changes; nil if nobody waits
+	body      []byte         // of index
+	confirmed keyspace.Stamp // what the scheduler is told
+	changed   chan struct{}  // closed when index changes; nil if nobody waits
 
 	marginUsed map[uint32]uint64 // bytes, by the id of a full keyspace; guarded by mu
 }
 
-// Open reads the saved catalog. required is true if the feature level is in force.
-func (k *Keeper) Open(o Options, required bool) error {
-	k.o, k.required = o, required
+// Open reads the saved catalog.
+func (k *Keeper) Open(o Options) error {
+	k.o = o
 	text, found, err := o.Read()
 	var body []byte
 	var c *keyspace.Catalog
@@ -59,14 +57,11 @@ func (k *Keeper) Open(o Options, required bool) error {
 	}
 	switch {
 	case c != nil:
-		return k.enforce(context.Background(), c, body, true)
-	case err == nil && required: // as on every new store of such a cluster
+		return k.enforce(c, body, true)
+	case err == nil: // as on every new store
 		o.Logger.Info("waiting for the scheduler's catalog of keyspaces before serving clients")
-	case err != nil:
-		k.required = true
-		o.Logger.Warn("the catalog of keyspaces is unreadable, clients are refused until the scheduler sends it", "err", err)
 	default:
-		k.index.Store(keyspace.NewIndex(new(keyspace.Catalog)))
+		o.Logger.Warn("the catalog of keyspaces is unreadable, clients are refused until the scheduler sends it", "err", err)
 	}
 	return nil
 }
@@ -90,21 +85,6 @@ func (k *Keeper) Await(ctx context.Context, old *keyspace.Index) {
 	}
 }
 
-// Require is called when the feature level comes into force. That the catalog was empty before
-// then says nothing any more, so the Keeper asks again.
-func (k *Keeper) Require() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.required {
-		return
-	}
-	k.required, k.body, k.confirmed = true, nil, keyspace.Stamp{}
-	k.publish(nil)
-	if k.interrupt != nil {
-		k.interrupt()
-	}
-}
-
 // REQUIRES: k.mu.
 func (k *Keeper) publish(x *keyspace.Index) {
 	k.renewMargins(k.index.Swap(x), x)
@@ -117,7 +97,8 @@ func (k *Keeper) publish(x *keyspace.Index) {
 // The pause after a request that has brought nothing doubles up to pauseLast.
 const pauseFirst, pauseLast = 10 * time.Millisecond, time.Second
 
-// Run follows the scheduler's catalog until ctx ends.
+// Run follows the scheduler's catalog until ctx ends. REQUIRES: feature.Floor is in force. At the
+// lowest levels, a scheduler of 0.6.0 assumes that no store has saved a catalog.
 func (k *Keeper) Run(ctx context.Context) {
 	pause := backoff.Backoff{First: pauseFirst, Max: pauseLast}
 	for offer := false; ctx.Err() == nil; {
@@ -136,11 +117,9 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // exchange makes one request. Heartbeats already log that the scheduler does not respond.
 func (k *Keeper) exchange(ctx context.Context, offer bool) (keyspace.Update, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	k.mu.Lock()
-	report, required := keyspace.Report{Store: k.o.Store, Stamp: k.confirmed, Secured: k.o.Secured}, k.required
-	if k.interrupt = cancel; offer {
+	report := keyspace.Report{Store: k.o.Store, Stamp: k.confirmed, Secured: k.o.Secured}
+	if offer {
 		report.Offer = k.body
 	}
 	k.mu.Unlock()
@@ -149,15 +128,15 @@ func (k *Keeper) exchange(ctx context.Context, offer bool) (keyspace.Update, err
 	if err != nil || u.Catalog == nil {
 		return u, err
 	}
-	if err = k.receive(ctx, u.Catalog, required); err != nil {
+	if err = k.receive(u.Catalog); err != nil {
 		k.o.Logger.Warn("the scheduler's catalog of keyspaces is not confirmed, retrying", "err", err)
 	}
 	return u, err
 }
 
-// receive enforces a catalog even if it cannot be saved, but then does not confirm it. A cluster
-// that has never used the catalog gets no file.
-func (k *Keeper) receive(ctx context.Context, body []byte, required bool) error {
+// receive enforces a catalog even if it cannot be saved, but then does not confirm it. It saves the
+// empty catalog too, which shows a scheduler that replaces a lost one that no permissions are lost.
+func (k *Keeper) receive(body []byte) error {
 	c, err := keyspace.Decode(body)
 	if err != nil {
 		return err
@@ -165,31 +144,24 @@ func (k *Keeper) receive(ctx context.Context, body []byte, required bool) error 
 	if x := k.Index(); x != nil && c.Revision < x.Revision {
 		return errors.Errorf("its revision %d is below this store's %d", c.Revision, x.Revision)
 	}
-	var unsaved error
-	if c.Revision > 0 || required {
-		unsaved = k.o.Write(encodeFile(body))
-	}
-	if err := k.enforce(ctx, c, body, unsaved == nil); err != nil {
+	unsaved := k.o.Write(encodeFile(body))
+	if err := k.enforce(c, body, unsaved == nil); err != nil {
 		return err
 	}
 	return unsaved
 }
 
-// enforce puts a catalog in force. ctx is that of the request, which Require may have ended.
-func (k *Keeper) enforce(ctx context.Context, c *keyspace.Catalog, body []byte, saved bool) error {
-	if c.Revision > 0 {
-		if err := k.o.Mark(keyspace.FeatureOf(c).Level(), c.Kind); err != nil {
-			return err
-		}
+// enforce puts a catalog in force.
+func (k *Keeper) enforce(c *keyspace.Catalog, body []byte, saved bool) error {
+	if err := k.o.Mark(keyspace.LevelOf(c), c.Kind); err != nil {
+		return err
 	}
 	x := keyspace.NewIndex(c)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if c.Revision > 0 || ctx.Err() == nil {
-		if k.body = body; saved {
-			k.confirmed = keyspace.StampOf(c.Revision, body)
-		}
-		k.publish(x)
+	if k.body = body; saved {
+		k.confirmed = keyspace.StampOf(c.Revision, body)
 	}
+	k.publish(x)
 	return nil
 }

@@ -17,7 +17,7 @@ type store struct {
 	*Keeper
 	file   []byte
 	broken error // of writes
-	marked bool
+	level  uint64
 	kind   kind.Kind
 }
 
@@ -31,9 +31,9 @@ func (s *store) start(t *testing.T) *store {
 			}
 			return s.broken
 		},
-		Mark:   func(_ uint64, k kind.Kind) error { s.Require(); s.marked, s.kind = true, k; return nil },
+		Mark:   func(level uint64, k kind.Kind) error { s.level, s.kind = level, k; return nil },
 		Logger: slog.New(slog.DiscardHandler),
-	}, s.marked))
+	}))
 	return s
 }
 
@@ -42,32 +42,29 @@ func bodyOf(revision uint64) []byte {
 }
 
 // sync makes one request that gets body as its response, and returns what the store has reported.
-func (s *store) sync(body []byte, meanwhile ...func()) (report keyspace.Report) {
+func (s *store) sync(body []byte) (report keyspace.Report) {
 	s.o.Sync = func(_ context.Context, r keyspace.Report) (keyspace.Update, error) {
 		report = r
-		for _, f := range meanwhile {
-			f()
-		}
 		return keyspace.Update{Catalog: body}, nil
 	}
 	_, _ = s.exchange(context.Background(), true) // the tests look at its effects
 	return report
 }
 
-func TestAnUnusedCatalogLeavesNoTrace(t *testing.T) {
+func TestAnEmptyCatalogIsSavedToo(t *testing.T) {
 	s := new(store).start(t)
-	require.NotNil(t, s.Index())
 	s.sync(bodyOf(0))
+	require.NotNil(t, s.start(t).Index())
 	require.Equal(t, keyspace.StampOf(0, bodyOf(0)), s.sync(nil).Stamp)
-	require.True(t, s.file == nil && !s.marked)
 }
 
 func TestTheCatalogSurvivesARestartAndNeverGoesBack(t *testing.T) {
 	s := new(store).start(t)
 	s.sync(bodyOf(5))
-	s.marked, s.kind = false, "" // as after a crash between the two writes
+	s.kind = "" // as after a crash between the two writes
 	s.start(t)
-	require.True(t, s.marked && s.kind == kind.Transactional)
+	require.Equal(t, kind.Transactional, s.kind)
+	require.Zero(t, s.level, "the catalog of an earlier release must not put the floor in force")
 	s.sync(bodyOf(4))
 	s.sync([]byte("{"))
 	require.EqualValues(t, 5, s.Index().Revision)
@@ -78,21 +75,11 @@ func TestAStoreWithoutItsFileServesNobody(t *testing.T) {
 	damaged := encodeFile(bodyOf(5))
 	damaged[len(head)+len(`{"revision":`)]++
 	for _, file := range [][]byte{nil, {}, damaged} {
-		s := (&store{file: file, marked: true}).start(t)
+		s := (&store{file: file}).start(t)
 		require.Nil(t, s.Index())
 		require.Zero(t, s.sync(bodyOf(5)).Stamp)
 		require.EqualValues(t, 5, s.start(t).Index().Revision)
 	}
-}
-
-func TestTheLevelOutdatesAnEmptyCatalog(t *testing.T) {
-	s := new(store).start(t)
-	s.sync(bodyOf(0))
-	s.sync(bodyOf(0), s.Require)
-	require.Nil(t, s.Index(), "the response may predate the level")
-	require.Zero(t, s.sync(bodyOf(0)).Stamp)
-	s.marked = true
-	require.NotNil(t, s.start(t).Index())
 }
 
 func TestACatalogThatIsNotSavedIsEnforcedButNotConfirmed(t *testing.T) {

@@ -13,4 +13,10 @@
 // So data of a level passes only from one marked directory to another, and no store waits for one
 // that is down. The steps repeat for each higher level. A level that is held back does not affect
 // the features of lower levels.
+//
+// A store whose directory is below feature.Floor takes these steps when it starts. For that level,
+// step 2 ignores an older store that does not answer, because it can neither register again nor
+// receive a Raft message. Meanwhile the store replicates, so that no region loses a voter, and a
+// scheduler that replaces a lost one learns the regions. But it serves no client, deletes nothing,
+// and is unfit to lead. Its directory therefore stays readable for the release that wrote it.
 package level

@@ -17,8 +17,9 @@ const (
 	// The pause between two requests for a level that is held back doubles up to pauseLast.
 	pauseFirst, pauseLast = 20 * time.Millisecond, time.Second
 
-	// heldBackInterval is the time between two log lines of a store that waits for a level.
-	heldBackInterval = 10 * time.Minute
+	// A store warns that its level is held back after heldBackDelay, in which the other servers of a
+	// stopped cluster may still be starting, and then every heldBackInterval.
+	heldBackDelay, heldBackInterval = 10 * time.Second, time.Minute
 )
 
 // Options configure a Gate.
@@ -32,8 +33,8 @@ type Options struct {
 	// Raise asks the scheduler for a level, and returns the level in force.
 	Raise func(ctx context.Context, wanted uint64) (inForce uint64, err error)
 
-	// Kind returns the cluster's kind as the store knows it, and Told records what others know. From
-	// the level of keyspaces on, the kind is announced too: a raw row no longer reveals it.
+	// Kind returns the cluster's kind as the store knows it, and Told records what others know. The
+	// kind is announced with the level, because a raw row may belong to a keyspace of either cluster.
 	Kind func() kind.Kind
 	Told func(kind.Kind) error
 
@@ -47,94 +48,63 @@ type Gate struct {
 
 	marking sync.Mutex    // held while inForce rises
 	inForce atomic.Uint64 // as the data directory records it
-
-	wanted atomic.Uint64 // bit n is set if the scheduler should be asked for level n
-	wake   chan struct{} // capacity 1: wanted has changed
-
-	requiring chan struct{}              // capacity 1: a call of Require has its turn
-	required  atomic.Uint64              // numbers the requests of Require
-	heldBack  map[feature.Feature]uint64 // the last of them that was in vain; guarded by requiring
+	atFloor chan struct{} // closed when inForce has reached feature.Floor
 }
 
-// New returns a Gate. Need has an effect only while Run runs.
+// New returns a Gate.
 func New(o Options) *Gate {
-	g := &Gate{o: o, newest: feature.Newest, wake: make(chan struct{}, 1)}
-	g.requiring, g.heldBack = make(chan struct{}, 1), map[feature.Feature]uint64{}
-	g.inForce.Store(o.Marked)
+	g := &Gate{o: o, newest: feature.Newest, atFloor: make(chan struct{})}
+	g.setInForce(o.Marked)
 	return g
 }
 
 // InForce returns the level that the data directory records, or 0.
 func (g *Gate) InForce() uint64 { return g.inForce.Load() }
 
-// Has reports whether the store may use a feature of a recorded level.
-func (g *Gate) Has(f feature.Feature) bool { return f.In(g.InForce()) }
+// AtFloor reports whether feature.Floor is in force.
+func (g *Gate) AtFloor() bool { return g.InForce() >= feature.Floor }
 
-// Need is like Has, but also requests a missing level in the background. The cluster then loses the
-// ability to downgrade, so call Need only when there is data of the feature to write.
-func (g *Gate) Need(f feature.Feature) bool { return g.need(f.Level()) }
-
-func (g *Gate) need(level uint64) bool {
-	if g.InForce() >= level {
-		return true
-	}
-	g.wanted.Or(1 << level)
+// AwaitFloor returns when feature.Floor is in force, or ctx has ended.
+func (g *Gate) AwaitFloor(ctx context.Context) {
 	select {
-	case g.wake <- struct{}{}:
-	default:
+	case <-g.atFloor:
+	case <-ctx.Done():
 	}
-	return false
 }
 
-// Run requests the levels that are needed, until ctx ends.
-func (g *Gate) Run(ctx context.Context) {
-	var logged time.Time
+// Reach asks the scheduler for a level until it is in force. It fails only if ctx ends, or if the
+// directory cannot be marked. The releases below that level can no longer run the cluster afterwards.
+func (g *Gate) Reach(ctx context.Context, level uint64) error {
 	pause := backoff.Backoff{First: pauseFirst, Max: pauseLast}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-g.wake:
+	warnAt := time.Now().Add(heldBackDelay)
+	for g.InForce() < level {
+		inForce, err := g.o.Raise(ctx, level)
+		if inForce >= level {
+			return g.adopt(min(inForce, g.newest))
 		}
-		heldBack, err := g.request(ctx)
-		if heldBack == 0 {
-			pause.Reset()
-			continue
+
+		if now := time.Now(); now.After(warnAt) && ctx.Err() == nil {
+			g.warn(level, err)
+			warnAt = now.Add(heldBackInterval)
 		}
-		if pause.AtMax() && time.Since(logged) > heldBackInterval {
-			g.warn(heldBack, err)
-			logged = time.Now()
+		if err := pause.Sleep(ctx, env.Real()); err != nil {
+			return err
 		}
-		_ = pause.Sleep(ctx, env.Real()) // the loop checks the context
 	}
+	return nil
 }
 
-// request asks for each wanted level, and returns the first that does not come into force, or 0.
-// It begins with the lowest, because the scheduler grants exactly the level that was asked for or
-// nothing: a store that asked only for level 3 would not get level 2 while level 3 is held back.
-func (g *Gate) request(ctx context.Context) (heldBack uint64, err error) {
-	wanted := g.wanted.Swap(0)
-	for level := uint64(feature.FirstRecorded); level <= g.newest; level++ {
-		if wanted&(1<<level) == 0 || g.InForce() >= level {
-			continue
-		}
-		inForce, err := g.o.Raise(ctx, level)
-		if inForce < level {
-			return level, err
-		}
-		if err := g.adopt(min(inForce, g.newest)); err != nil {
-			return level, err
-		}
-	}
-	return 0, nil
-}
+// BelowFloor says why a store serves no clients. A scheduler of 0.6.0 also waits for a store that
+// has been down since an earlier release.
+const BelowFloor = "the store serves no clients until the scheduler has raised the feature level to 8. " +
+	"If this lasts, a scheduler or a store that flotilla status names " + feature.TooOld + "; remove such a store if it is lost"
 
 func (g *Gate) warn(level uint64, err error) {
-	message := "feature level is not in force"
-	if !g.Has(feature.AsyncCommit) {
-		message += ", so no garbage is collected and commits take two phases"
+	message := "feature level is not in force: upgrade the schedulers and the stores that flotilla status names"
+	if !g.AtFloor() {
+		message = BelowFloor
 	}
-	g.o.Logger.Warn(message+": upgrade the scheduler and the stores that flotilla status names", "level", level, "err", err)
+	g.o.Logger.Warn(message, "level", level, "err", err)
 }
 
 // Adopt records a level that is in force in the cluster, and the cluster's kind unless that is empty.
@@ -147,7 +117,7 @@ func (g *Gate) Adopt(level uint64, k kind.Kind) error {
 
 // announcedKind returns the kind to announce with a level, or "".
 func (g *Gate) announcedKind(level uint64) kind.Kind {
-	if g.o.Kind == nil || !feature.Keyspaces.In(level) {
+	if g.o.Kind == nil || level == 0 {
 		return ""
 	}
 	return g.o.Kind()
@@ -164,7 +134,14 @@ func (g *Gate) adopt(level uint64) error {
 	if err := g.o.Mark(level); err != nil {
 		return err
 	}
-	g.inForce.Store(level)
+	g.setInForce(level)
 	g.o.Logger.Info("feature level is in force: older releases refuse the data directory from now on", "level", level)
 	return nil
+}
+
+// setInForce publishes a level that the directory records. REQUIRES: g.marking, except in New.
+func (g *Gate) setInForce(level uint64) {
+	if before := g.inForce.Swap(level); before < feature.Floor && level >= feature.Floor {
+		close(g.atFloor)
+	}
 }

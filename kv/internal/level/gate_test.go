@@ -4,13 +4,11 @@ import (
 	"context"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/internal/testkit/wait"
 )
 
 // store is a Gate with its data directory and its scheduler.
@@ -41,81 +39,69 @@ func newStore(newest, marked uint64) *store {
 	return s
 }
 
-// ask does one round of Run, and returns the level that is held back.
-func (s *store) ask(t *testing.T) uint64 {
-	heldBack, err := s.request(t.Context())
-	require.NoError(t, err)
-	return heldBack
-}
-
-func TestLaterReleaseKeepsTheFeaturesOfLevel2(t *testing.T) {
-	s := newStore(3, 2)
-	for _, f := range []feature.Feature{feature.AsyncCommit, feature.GarbageCollection, feature.SharedProgress} {
-		require.True(t, s.Has(f))
-		require.True(t, s.Need(f))
+// reach calls Reach until the scheduler has been asked some times, and reports whether it has succeeded.
+func (s *store) reach(t *testing.T, level uint64, requests int) bool {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	raise := s.o.Raise
+	defer func() { s.o.Raise = raise }()
+	s.o.Raise = func(ctx context.Context, wanted uint64) (uint64, error) {
+		if requests--; requests == 0 {
+			cancel()
+		}
+		return raise(ctx, wanted)
 	}
-	require.Zero(t, s.ask(t))
-	require.EqualValues(t, 2, s.cluster)
-	require.False(t, s.need(3))
+	return s.Reach(ctx, level) == nil
 }
 
-func TestOnlyTheLevelThatIsNeededIsRequested(t *testing.T) {
-	s := newStore(3, 0)
-	require.False(t, s.Has(feature.SharedProgress))
-	require.Zero(t, s.ask(t))
-	require.Zero(t, s.cluster)
+func TestFloorIsRequestedUntilItIsGranted(t *testing.T) {
+	s := newStore(feature.Newest, 5)
+	s.oldest = feature.Floor - 1
+	require.False(t, s.reach(t, feature.Floor, 3))
+	require.False(t, s.AtFloor())
+	require.EqualValues(t, 5, s.marked)
 
-	require.False(t, s.Need(feature.AsyncCommit))
-	require.Zero(t, s.ask(t))
-	require.True(t, s.Need(feature.AsyncCommit))
-	require.EqualValues(t, 2, s.cluster)
-	require.EqualValues(t, 2, s.marked)
+	s.oldest = feature.Newest
+	require.True(t, s.reach(t, feature.Floor, 1))
+	require.True(t, s.AtFloor())
+	require.EqualValues(t, feature.Floor, s.cluster, "a later level rises only on request")
+	require.EqualValues(t, feature.Floor, s.marked)
+	s.AwaitFloor(t.Context())
 }
 
-func TestLevelThatIsHeldBackDoesNotHoldBackALowerOne(t *testing.T) {
-	s := newStore(3, 0)
-	s.oldest = 2
-	require.False(t, s.Need(feature.AsyncCommit))
-	require.False(t, s.need(3))
-	require.EqualValues(t, 3, s.ask(t))
-	require.True(t, s.Has(feature.AsyncCommit))
-	require.False(t, s.need(3))
-	require.EqualValues(t, 2, s.marked)
+func TestStoreAtTheFloorAsksForNothing(t *testing.T) {
+	s := newStore(feature.Newest, feature.Floor)
+	s.o.Raise = nil
+	require.NoError(t, s.Reach(t.Context(), feature.Floor))
+	s.AwaitFloor(t.Context())
+}
 
-	s.oldest = 3
-	require.Zero(t, s.ask(t))
-	require.True(t, s.need(3))
-	require.True(t, s.Need(feature.AsyncCommit))
-	require.EqualValues(t, 3, s.marked)
+func TestLevelThatIsHeldBackDoesNotAffectTheFloor(t *testing.T) {
+	s := newStore(feature.Newest, feature.Floor)
+	s.oldest = feature.Floor
+	require.False(t, s.reach(t, feature.Newest, 1))
+	require.True(t, s.AtFloor())
+
+	s.oldest = feature.Newest
+	require.True(t, s.reach(t, feature.Newest, 1))
+	require.EqualValues(t, feature.Newest, s.marked)
 }
 
 func TestStoreAdoptsTheClustersLevelAsFarAsItKnowsIt(t *testing.T) {
-	for _, newest := range []uint64{2, 3} {
+	for _, newest := range []uint64{feature.Floor, feature.Newest} {
 		s := newStore(newest, 0)
-		s.cluster = 3
-		s.Need(feature.AsyncCommit)
-		require.Zero(t, s.ask(t))
+		s.cluster = feature.Newest
+		require.True(t, s.reach(t, feature.Floor, 1))
 		require.Equal(t, newest, s.marked)
 	}
 }
 
-func TestRunRequestsOneLevelAfterTheOther(t *testing.T) {
-	s := newStore(3, 0)
-	var running sync.WaitGroup
-	running.Go(func() { s.Run(t.Context()) })
-	t.Cleanup(running.Wait)
-	for _, level := range []uint64{2, 3} {
-		wait.Until(t, "the level is in force", func() bool { return s.need(level) })
-		require.Equal(t, level, s.InForce())
-	}
-}
+func TestWarningSaysWhatToDo(t *testing.T) {
+	s := newStore(feature.Newest, 0)
+	s.warn(feature.Floor, nil)
+	require.Contains(t, s.log.String(), feature.TooOld)
 
-func TestWarningNamesOnlyWhatIsMissing(t *testing.T) {
-	const advice = ": upgrade the scheduler and the stores that flotilla status names"
-	s := newStore(3, 0)
-	s.warn(2, nil)
-	require.Contains(t, s.log.String(), "feature level is not in force, so no garbage is collected and commits take two phases"+advice)
-	s = newStore(3, 2)
-	s.warn(3, nil)
-	require.Contains(t, s.log.String(), "feature level is not in force"+advice)
+	s = newStore(feature.Newest, feature.Floor)
+	s.warn(feature.Newest, nil)
+	require.Contains(t, s.log.String(), "upgrade the schedulers and the stores that flotilla status names")
 }

@@ -1,11 +1,12 @@
 package level
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 )
 
@@ -25,9 +26,11 @@ type Since struct {
 	changes    int // of recovering and round
 }
 
-// Get returns the time, or 0 while older releases hold its feature level back. enable is the
-// scheduler's EnableFeeds, which puts the level in force. g adopts it.
-func (s *Since) Get(ctx context.Context, g *Gate, enable func(context.Context) (uint64, error)) (uint64, error) {
+// errNoSince is the result of a scheduler that has not heard of the level in force yet.
+var errNoSince = errors.New("the scheduler has not enabled watches yet")
+
+// Get returns the time. enable is the scheduler's EnableFeeds.
+func (s *Since) Get(ctx context.Context, enable func(context.Context) (uint64, error)) (uint64, error) {
 	s.mu.Lock()
 	since, changes := s.time, s.changes
 	s.mu.Unlock()
@@ -38,10 +41,7 @@ func (s *Since) Get(ctx context.Context, g *Gate, enable func(context.Context) (
 	defer cancel()
 	since, err := enable(ctx)
 	if err != nil || since == 0 {
-		return 0, err
-	}
-	if err := g.adopt(feature.ResetTimes.Level()); err != nil {
-		return 0, err
+		return 0, cmp.Or(err, errNoSince)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

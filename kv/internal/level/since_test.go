@@ -8,19 +8,18 @@ import (
 )
 
 func TestSinceIsCachedExceptDuringARecovery(t *testing.T) {
-	s, since, meanwhile := newStore(5, 2), new(Since), func() {}
+	since, meanwhile := new(Since), func() {}
 	get := func(atScheduler uint64) int {
-		got, err := since.Get(t.Context(), s.Gate, func(context.Context) (uint64, error) {
+		got, err := since.Get(t.Context(), func(context.Context) (uint64, error) {
 			meanwhile()
 			return atScheduler, nil
 		})
 		require.NoError(t, err)
 		return int(got)
 	}
-	require.Zero(t, get(0))
-	require.EqualValues(t, 2, s.marked, "the level is held back")
+	_, err := since.Get(t.Context(), func(context.Context) (uint64, error) { return 0, nil })
+	require.ErrorIs(t, err, errNoSince)
 	require.Equal(t, 70, get(70))
-	require.EqualValues(t, 5, s.marked)
 	since.SetRecovering(false)
 	require.Equal(t, 70, get(71))
 

@@ -133,9 +133,9 @@ func TestStreamOfALowerLevelLowersNothing(t *testing.T) {
 }
 
 // Raw rows may belong to a keyspace, so a store must know the kind before it receives any.
-func TestTheKindIsAnnouncedWithKeyspaces(t *testing.T) {
+func TestTheKindIsAnnouncedWithTheLevel(t *testing.T) {
 	eachStream(t, func(t *testing.T, s stream) {
-		level, wire := feature.Keyspaces.Level(), new(sentFrames)
+		level, wire := uint64(feature.Floor), new(sentFrames)
 		sender, receiver := newStore(level, level), newStore(level, 0)
 		out := &announcing{ClientStream: wire, gate: sender.Gate}
 		for _, k := range []kind.Kind{kind.Undecided, kind.Transactional, kind.Transactional} {

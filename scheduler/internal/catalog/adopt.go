@@ -27,7 +27,7 @@ func (k *Keeper) upToDate() bool {
 	if k.current.Load().origin == offered || k.storeAhead() {
 		return false
 	}
-	if k.heard.Load() || !k.levelInForce() {
+	if k.heard.Load() || !k.mayHaveCatalog() {
 		return true
 	}
 	some := false
@@ -94,15 +94,15 @@ func (k *Keeper) finishAdoption(ctx context.Context) (lost bool, err error) {
 	if k.covered.IsZero() {
 		k.covered = k.o.Env.Now()
 	}
-	used, copies := r.stamp.Revision > 0 || k.levelInForce(), r.stamp.Revision > 0
+	used, copies := r.stamp.Revision > 0 || k.mayHaveCatalog(), r.stamp.Revision > 0
 	heard := k.storesWhere(func(s *cluster.Store, state storeState, polled bool) bool {
 		copies = copies || state.has != keyspace.Stamp{} && !state.invalid
-		return s.Registered() && !state.ahead(r) && (polled || !used) // older releases do not poll
+		return s.Registered() && !state.ahead(r) && (polled || !used) // stores below the floor do not poll
 	})
 	switch {
 	case !lifecycle.HeardEnough(model.View(), func(id uint64) bool { return slices.Contains(heard, id) }, k.o.Env.Now().Sub(k.covered).Abs()):
 		return false, nil
-	case !used && k.levelInForce(): // a store has registered meanwhile
+	case !used && k.mayHaveCatalog(): // a store has registered meanwhile
 		return false, nil
 	case used && !copies:
 		return true, nil
@@ -118,7 +118,7 @@ func (k *Keeper) adopt(ctx context.Context, c *keyspace.Catalog) error {
 		}
 	}
 	if c.Revision > 0 {
-		if err := k.o.Cluster.RaiseLevel(ctx, keyspace.FeatureOf(c).Level()); err != nil {
+		if err := k.o.Cluster.RaiseLevel(ctx, keyspace.LevelOf(c)); err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,6 @@ type Keeper struct {
 	current atomic.Pointer[record]
 	heard   atomic.Bool   // the running stores have shown that none is ahead
 	first   atomic.Int64  // running calls of EnsureDefault that have found the cluster undecided
-	raised  atomic.Bool   // this term has put the feature level in force
 	lost    atomic.Bool   // the last step has found no copy to adopt
 	wake    chan struct{} // of Run; capacity 1
 	jobs    sync.WaitGroup
@@ -85,6 +84,7 @@ func Open(ctx context.Context, o Options) (*Keeper, error) {
 		stores: make(map[uint64]storeState), changed: make(chan struct{}),
 	}
 	k.working, k.endWork = context.WithCancel(ctx)
+	k.heard.Store(!o.Cluster.Bootstrapped()) // the stores of a new cluster have no newer catalog
 	k.publish(r)
 	return k, k.sizes.load(ctx, o.KV)
 }

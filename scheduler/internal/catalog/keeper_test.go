@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -32,7 +33,7 @@ func TestBadCreationChangesNothing(t *testing.T) {
 		_, err := w.begin(s)
 		require.ErrorContains(t, err, want)
 	}
-	require.False(t, w.raised)
+	require.Zero(t, w.index().Revision)
 	require.Equal(t, kind.Undecided, w.model.Kind())
 
 	w.create("x", "x")
@@ -42,25 +43,20 @@ func TestBadCreationChangesNothing(t *testing.T) {
 }
 
 func TestOlderProcessesAreNamed(t *testing.T) {
-	w := newWorld(t, 1)
+	w := newWorldBelowFloor(t, 1)
 	older := w.descriptor(1)
 	older.XXX_unrecognized = kind.AppendLevel(kind.Append(nil, kind.Undecided), 3)
 	require.NoError(t, w.model.PutStore(t.Context(), older))
 	_, err := w.begin(Spec{Name: "shop"})
-	require.ErrorContains(t, err, "upgrade or remove store 2")
+	require.ErrorContains(t, err, "store 2 "+feature.TooOld)
 	w.heartbeat(1)
 	w.keeper.o.OlderMember = func(context.Context, uint64) string { return "pd2" }
 	require.ErrorContains(t, w.keeper.EnsureDefault(t.Context()), `scheduler "pd2"`)
 	require.Equal(t, kind.Undecided, w.model.Kind())
 }
 
-func TestReservationWaitsOnlyForAStoreThatHasACatalog(t *testing.T) {
+func TestReservationWaitsForEveryStore(t *testing.T) {
 	w := newWorld(t, 1)
-	w.stores[2].cut = true
-	w.settle()
-	w.create("shop", "")
-
-	w = newWorld(t, 1)
 	w.create("vol", "v")
 	w.stores[2].cut = true
 	id := w.mustBegin("shop", "")
@@ -72,23 +68,6 @@ func TestReservationWaitsOnlyForAStoreThatHasACatalog(t *testing.T) {
 	_, err = w.begin(Spec{Name: "shop"})
 	require.ErrorContains(t, err, "needs store 3")
 	w.create("other", "o")
-}
-
-// A store may be killed during its poll, whose handler ends only after the creation has begun.
-func TestAbandonedPollGetsNoCatalog(t *testing.T) {
-	w := newWorld(t, 1)
-	w.stores[2].cut = true
-	w.settle()
-	id := w.mustBegin("shop", "")
-
-	abandoned, cancel := context.WithCancel(t.Context())
-	cancel()
-	u, err := w.keeper.Sync(abandoned, keyspace.Report{Store: 3})
-	require.NoError(t, err)
-	require.Nil(t, u.Catalog)
-
-	w.settle()
-	require.Equal(t, keyspace.Enabled, w.index().WithID(id).State, w.keeper.Waits(id))
 }
 
 func TestKeyThatArrivesDuringAReservationUndoesIt(t *testing.T) {
@@ -204,15 +183,32 @@ func TestLossOfEveryCopyNeedsAnAdministrator(t *testing.T) {
 	require.Greater(t, w.create("other", ""), id)
 }
 
-func TestClusterWithoutACatalogRecoversWithItsFirstStore(t *testing.T) {
-	w := newWorld(t, 1)
+// The stores have no copies, so the floor must wait until the scheduler has seen that none is missing.
+func TestOldClusterWithoutACatalogRecoversWithItsFirstStore(t *testing.T) {
+	w := newWorldBelowFloor(t, 1)
 	w.loseScheduler()
 	w.heartbeat(0)
 	require.Zero(t, w.index().Revision)
 	require.NotNil(t, duringAdoption(t.Context(), w.disk, w.keeper.current.Load()))
+	require.True(t, w.keeper.MayBeUnused())
+
 	w.settle()
 	require.Empty(t, w.keeper.KeepsBound([]byte("m")))
+	require.False(t, w.keeper.MayBeUnused())
 	require.False(t, w.raised)
+	w.raise()
+	require.False(t, w.keeper.Lost())
+	require.NotNil(t, w.stores[0].index)
+}
+
+func TestEmptyCatalogOutlastsItsScheduler(t *testing.T) {
+	w := newWorld(t, 1)
+	w.loseScheduler()
+	w.heartbeat(0)
+	require.False(t, w.keeper.MayBeUnused())
+	w.settle()
+	require.False(t, w.keeper.Adopting())
+	require.Zero(t, w.index().Revision)
 }
 
 func TestFullCatalogStillRevokesAndDrops(t *testing.T) {

@@ -10,20 +10,6 @@ import (
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
 
-func TestOnlyAKindNeedsItsLevel(t *testing.T) {
-	w := newWorld(t, 1)
-	w.create("both", "")
-	require.Equal(t, feature.Keyspaces.Level(), w.model.Level())
-	require.NotContains(t, w.keeper.current.Load().parts, levelPath)
-
-	older := w.descriptor(1)
-	older.XXX_unrecognized = kind.AppendLevel(kind.Append(nil, kind.Undecided), 5)
-	require.NoError(t, w.model.PutStore(t.Context(), older))
-	_, err := w.begin(Spec{Name: "shop", Kind: kind.Raw})
-	require.ErrorContains(t, err, "upgrade or remove store 2")
-	require.Nil(t, w.index().Named("shop"))
-}
-
 func TestAKindOutlastsItsScheduler(t *testing.T) {
 	w := newWorld(t, 1)
 	id, err := w.begin(Spec{Name: "shop", Kind: kind.Raw})
@@ -36,8 +22,8 @@ func TestAKindOutlastsItsScheduler(t *testing.T) {
 		replace()
 		w.settle()
 		require.Equal(t, kind.Raw, w.index().WithID(id).Kind)
-		require.Equal(t, feature.KeyspaceKinds.Level(), w.model.Level())
-		require.Equal(t, "6", string(w.keeper.current.Load().parts[levelPath]))
+		require.EqualValues(t, feature.Floor, w.model.Level())
+		require.Equal(t, "8", string(w.keeper.current.Load().parts[levelPath]))
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 	groupPrefix = prefix + "keyspaces/"
 	groups      = 64
 
-	// levelPath holds the feature level of a catalog that needs more than feature.Keyspaces. A member
+	// levelPath holds the feature level of the catalog. Old catalogs may lack the key. A member
 	// that was down when the level rose may return with an older release. If it led, it would drop
 	// the fields that it does not know. The releases of level 5 take this key for a damaged group,
 	// and end with an error that quotes its name.
@@ -150,9 +150,7 @@ func (r *record) replacing(old *record) storage.Txn {
 	h.Keyspaces, h.Access = nil, keyspace.Access{}
 	put(headPath, h)
 	put(accessPath, r.index.Access)
-	if f := keyspace.FeatureOf(r.index.Catalog); f != feature.Keyspaces {
-		put(levelPath, f.Level())
-	}
+	put(levelPath, max(keyspace.LevelOf(r.index.Catalog), feature.Floor))
 
 	var grouped [groups][]keyspace.Keyspace
 	for _, k := range r.index.Keyspaces {

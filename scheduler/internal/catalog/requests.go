@@ -73,7 +73,7 @@ func (k *Keeper) CreatesDefault() bool { return k.first.Load() > 0 }
 
 func (k *Keeper) create(c *keyspace.Catalog, s Spec) error {
 	if len(s.Prefix) == 0 && c.Reservation == keyspace.Unreserved {
-		if err := lifecycle.CheckReservable(k.o.Cluster.View(), k.blankStores()); err != nil {
+		if err := lifecycle.CheckReservable(k.o.Cluster.View()); err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func (k *Keeper) world() lifecycle.World {
 	r := k.current.Load()
 	earliest, _ := k.timeBounds()
 	w := lifecycle.World{Index: r.index, View: k.o.Cluster.View(), Now: earliest, Confirmed: make(map[uint64]uint64)}
-	w.Blank, w.Sizes = k.blankStores(), k.sizes.measure(w.Index, w.View, maxPause)
+	w.Sizes = k.sizes.measure(w.Index, w.View, maxPause)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for id, s := range k.stores {

@@ -97,10 +97,6 @@ func (s *simulation) act() {
 // administer makes a request, which may fail.
 func (s *simulation) administer() {
 	if !s.keeper.upToDate() {
-		// The scheduler may have been lost between raising the level and handing out the first catalog.
-		if !slices.ContainsFunc(s.stores[:], func(store simulatedStore) bool { return store.index != nil }) {
-			_ = s.keeper.AcceptLoss(s.t.Context())
-		}
 		return
 	}
 	maps.DeleteFunc(s.rows, func(_ string, by int) bool { return by == byV1 })

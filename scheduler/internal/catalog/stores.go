@@ -21,7 +21,6 @@ type storeState struct {
 	confirmed uint64 // the revision of has, if that is a catalog of this scheduler
 	invalid   bool   // it has offered has, which cannot be decoded
 	secured   bool
-	saves     bool // it may have saved a catalog, which it does only with the feature level in force
 }
 
 // ahead reports whether the scheduler needs the store's catalog.
@@ -46,10 +45,6 @@ func (k *Keeper) Sync(ctx context.Context, report keyspace.Report) (u keyspace.U
 		return u, err
 	}
 	k.await(ctx, holdPoll, func() bool {
-		// A catalog that counts as sent makes the first keyspace wait for the store, which may have died.
-		if ctx.Err() != nil {
-			return true
-		}
 		u = k.updateFor(report.Store)
 		return u.Wanted || u.Catalog != nil
 	})
@@ -74,7 +69,7 @@ func (k *Keeper) receive(ctx context.Context, report keyspace.Report) error {
 	}
 	k.mu.Lock()
 	old, known := k.stores[report.Store]
-	s := storeState{has: report.Stamp, sent: old.sent, saves: old.saves || report.Stamp.Revision > 0, secured: report.Secured, invalid: invalid}
+	s := storeState{has: report.Stamp, sent: old.sent, secured: report.Secured, invalid: invalid}
 	if s.has == old.has {
 		s.confirmed, s.invalid = old.confirmed, invalid || old.invalid
 	}
@@ -98,7 +93,7 @@ func (k *Keeper) updateFor(store uint64) keyspace.Update {
 	if !upToDate || r.origin == offered || s.has == r.stamp || s.has.Revision > r.stamp.Revision {
 		return keyspace.Update{Wanted: s.ahead(r)}
 	}
-	s.sent, s.saves = r.stamp, s.saves || k.levelInForce()
+	s.sent = r.stamp
 	k.stores[store] = s
 	return keyspace.Update{Catalog: r.body}
 }
@@ -116,14 +111,6 @@ func (k *Keeper) storesWhere(meets func(s *cluster.Store, state storeState, poll
 		}
 	}
 	return ids
-}
-
-// blankStores returns the stores that are known to have no saved catalog.
-func (k *Keeper) blankStores() []uint64 {
-	if k.levelInForce() && !k.raised.Load() {
-		return nil
-	}
-	return k.storesWhere(func(_ *cluster.Store, state storeState, _ bool) bool { return !state.saves })
 }
 
 // Unconfirmed returns the stores that are not known to enforce a revision or a later one.

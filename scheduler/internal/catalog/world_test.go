@@ -40,7 +40,7 @@ type world struct {
 	stores  [3]simulatedStore // each has a replica of every region
 	regions []*metapb.Region  // in order; the scheduler knows them only from reports
 	lastID  uint64
-	raised  bool           // the feature level is in force
+	raised  bool           // the floor is in force
 	rows    map[string]int // the id of the keyspace whose client wrote each key, or byV1
 	queue   []func()
 	delayed []func() // requests that take much longer
@@ -75,6 +75,19 @@ func (kv *flakyKV) Commit(ctx context.Context, txn storage.Txn) (int64, error) {
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
+	w := newWorldBelowFloor(t, seed)
+	w.raise()
+	return w
+}
+
+// raise puts the floor in force, and lets the stores save the catalog.
+func (w *world) raise() {
+	require.NoError(w.t, w.model.RaiseLevel(w.t.Context(), feature.Floor))
+	w.settle()
+}
+
+// newWorldBelowFloor returns an old cluster at level 0.
+func newWorldBelowFloor(t *testing.T, seed uint64) *world {
 	w := &world{Virtual: env.NewVirtual(time.Unix(1_800_000_000, 0), seed), t: t, end: func() {}, rows: make(map[string]int)}
 	w.regions, w.disk = []*metapb.Region{w.newRegion(nil, nil, 1)}, &flakyKV{Memory: storage.NewMemory()}
 	w.failOver()
@@ -138,7 +151,7 @@ func (w *world) loseScheduler() {
 func (w *world) descriptor(i int) *metapb.Store {
 	fields := kind.AppendLevel(kind.Append(nil, kind.Undecided), feature.Newest)
 	if w.raised {
-		fields = kind.AppendInForce(fields, feature.Keyspaces.Level())
+		fields = kind.AppendInForce(fields, feature.Floor)
 	}
 	return &metapb.Store{Id: uint64(i + 1), Address: fmt.Sprintf("store%d:1", i+1), XXX_unrecognized: fields}
 }

@@ -21,13 +21,11 @@ const (
 	identText = "flotilla scheduler, format "
 )
 
-// The formats of a data directory. They differ only in the number, which keeps out the releases
-// that would register stores that cannot hold the cluster's data. The later ones follow from the
-// feature level.
+// The formats of a data directory. They differ only in the number, which follows from the feature
+// level, and keeps out the releases that would register stores that cannot hold the cluster's data.
 const (
-	FormatRaw           = 1
-	FormatTransactional = 2
-	formatVersion       = feature.NewestFormat
+	firstFormat   = 1
+	formatVersion = feature.NewestFormat
 )
 
 // Dir is the data directory of a member.
@@ -54,7 +52,7 @@ func OpenDir(path string) (*Dir, error) {
 	if err := d.Lock(); err != nil {
 		return nil, err
 	}
-	if err := d.RaiseFormat(FormatRaw); err != nil {
+	if err := d.RaiseFormat(firstFormat); err != nil {
 		d.Close()
 		return nil, err
 	}

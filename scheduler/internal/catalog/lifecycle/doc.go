@@ -19,6 +19,5 @@
 // read afterwards, as in steps 3 and 4: that stops delayed deletions as well as delayed writes.
 //
 // Only step 2 and archiving wait for a store that is down. It could return with an older catalog,
-// become a leader without reaching the scheduler, and accept writes. They do not wait for a store
-// that never had a catalog: it refuses clients once its peers have announced the feature level.
+// become a leader without reaching the scheduler, and accept writes.
 package lifecycle

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -19,7 +18,6 @@ type World struct {
 	View      *cluster.View
 	Now       time.Time
 	Confirmed map[uint64]uint64 // the revision that each store enforces
-	Blank     []uint64          // stores that have never had a catalog, and so refuse clients
 	Sizes     map[uint32]Size
 }
 
@@ -75,7 +73,7 @@ func (w *World) unconfirmed(ranges []keyspace.Range, revision uint64, every bool
 			case has(p.StoreId), s == nil, s.Removed():
 			case s.Registered() && s.Answers(w.View.Now):
 				return fmt.Sprintf("store %d has not confirmed the catalog", p.StoreId)
-			case every && !slices.Contains(w.Blank, p.StoreId), !majority(r, has):
+			case every, !majority(r, has):
 				return fmt.Sprintf("store %d does not answer, and must be started or removed", p.StoreId)
 			}
 		}
@@ -99,12 +97,12 @@ func majority(r *cluster.Region, holds func(store uint64) bool) bool {
 }
 
 // CheckReservable returns an error if a reservation would have to wait for a store that is down.
-func CheckReservable(v *cluster.View, blank []uint64) error {
+func CheckReservable(v *cluster.View) error {
 	w := World{Index: keyspace.NewIndex(&keyspace.Catalog{Kind: kind.Transactional}), View: v}
 	regions, _ := w.regions(ReservedRanges())
 	for _, r := range regions {
 		for _, p := range r.Meta.Peers {
-			if s := v.Store(p.StoreId); s != nil && !s.Removed() && s.Health(v.Now) != cluster.Up && !slices.Contains(blank, p.StoreId) {
+			if s := v.Store(p.StoreId); s != nil && !s.Removed() && s.Health(v.Now) != cluster.Up {
 				return refusedf("the first keyspace of API V2 needs store %d, which does not answer: start it or remove it", p.StoreId)
 			}
 		}
