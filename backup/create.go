@@ -18,7 +18,6 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/backup/internal/remote"
 	"github.com/flotillakv/flotilla/backup/internal/seal"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -69,16 +68,16 @@ type CreateOptions struct {
 // record is an entry of a backup's journal. The first has the plan, and each other a piece.
 type record struct {
 	Written time.Time
-	Plan    *plan  `json:",omitempty"`
 	Piece   *piece `json:",omitempty"`
 
-	// KeyspacePlan takes the place of Plan if there is a catalog. An earlier release, which would
-	// misread the spans, then starts a new backup.
-	KeyspacePlan *plan `json:",omitempty"`
-
-	// DeadlinePlan takes the place of both if the cluster may have deadlines or kinds of keyspaces.
-	// An earlier release drops those, so neither release continues such a backup of the other.
+	// DeadlinePlan is the plan. A release that would drop deadlines or kinds of keyspaces does not
+	// know this name, and starts a new backup.
 	DeadlinePlan *plan `json:",omitempty"`
+
+	// Plan and KeyspacePlan take its place in the journals of earlier releases, whose pieces may lack
+	// deadlines. Such a backup begins again.
+	Plan         *plan `json:",omitempty"`
+	KeyspacePlan *plan `json:",omitempty"`
 }
 
 func (r record) plan() *plan { return cmp.Or(r.Plan, r.KeyspacePlan, r.DeadlinePlan) }
@@ -256,15 +255,10 @@ func (c *creation) resume(ctx context.Context, earlier []record, changed []strin
 		return d.manifest(ctx)
 	}
 
-	deadlines, err := c.InForce(ctx, feature.Deadlines)
-	if err != nil {
-		return nil, err
-	}
-
 	pieces, files := c.piecesOf(earlier)
 	obstacle := d.requireFiles(found, files)
-	if deadlines && earlier[0].DeadlinePlan == nil {
-		obstacle = errors.New("it was begun without deadlines, which the cluster now allows")
+	if earlier[0].DeadlinePlan == nil {
+		obstacle = errors.New("an earlier release has begun it without deadlines")
 	}
 	if len(changed) > 0 {
 		obstacle = fmt.Errorf("the cluster has gained or lost the %s", problem.Keyspaces(changed))
@@ -336,15 +330,7 @@ func (c *creation) begin(ctx context.Context) (_ *manifest, err error) {
 		return nil, err
 	}
 
-	switch deadlines, err := c.InForce(ctx, feature.Deadlines); {
-	case err != nil:
-		return nil, err
-	case deadlines:
-		return c.complete(ctx, record{DeadlinePlan: &c.plan})
-	case c.Catalog.Revision > 0:
-		return c.complete(ctx, record{KeyspacePlan: &c.plan})
-	}
-	return c.complete(ctx, record{Plan: &c.plan})
+	return c.complete(ctx, record{DeadlinePlan: &c.plan})
 }
 
 // planSpans completes a plan that has its timestamp.

@@ -91,8 +91,8 @@ func TestPrimaryLockEndsAfterASecondaryCommittedTooEarly(t *testing.T) {
 	}
 }
 
-// The first commit of a cluster needs the feature level and a timestamp of the scheduler. A store
-// waits a second for them, so a loaded machine may need another attempt with a new cluster.
+// The first commit of a cluster needs a timestamp of the scheduler. A store waits a second for it,
+// so a loaded machine may need another attempt with a new cluster.
 func TestFirstCommitTakesOneRound(t *testing.T) {
 	for name, onePhase := range map[string]bool{"one phase": true, "async": false} {
 		t.Run(name, func(t *testing.T) {

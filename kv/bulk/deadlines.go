@@ -19,12 +19,8 @@ func (c Cluster) InForce(ctx context.Context, f feature.Feature) (inForce bool, 
 }
 
 // HasDeadlines reports whether a transactional key in [from, to) has a deadline as of at. It reads
-// the keys up to the first such one, unless the cluster cannot have any.
+// the keys up to the first such one.
 func (c Cluster) HasDeadlines(ctx context.Context, at client.Timestamp, from, to []byte, l *Limiter) (bool, error) {
-	if possible, err := c.InForce(ctx, feature.Deadlines); !possible {
-		return false, err
-	}
-
 	for row, err := range c.rows(ctx, at, client.Scan{From: from, To: to, KeyOnly: true}) {
 		if err == nil {
 			err = l.Wait(ctx, row.Size())

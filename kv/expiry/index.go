@@ -51,17 +51,14 @@ func NewIndex(limit int) *Index {
 	return &Index{limit: limit, width: minWidth, byKey: btree.NewG(32, less)}
 }
 
-// Follow returns an engine whose changes keep x up to date. possible reports whether rows can have
-// deadlines. While they cannot, no rows are read.
-func (x *Index) Follow(e engine.Engine, possible func() bool) engine.Engine {
-	if possible() {
-		x.readLater(unread{})
-	}
+// Follow returns an engine whose changes keep x up to date.
+func (x *Index) Follow(e engine.Engine) engine.Engine {
+	x.readLater(unread{})
 
 	return engine.Wrap(e, engine.Hooks{
 		AfterWrite: func(b *engine.Batch) { x.applied(b.Ops()) },
 		AfterIngest: func(cf engine.CF, from, to []byte) {
-			if cf == engine.Write && possible() {
+			if cf == engine.Write {
 				x.readLater(unread{from: bytes.Clone(from), to: bytes.Clone(to)})
 			}
 		},

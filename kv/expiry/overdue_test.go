@@ -11,10 +11,8 @@ import (
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
 )
 
-// The store implements txn.Deadlines.
-func (s *store) Allowed(context.Context) (bool, error) { return true, nil }
-func (s *store) Overdue(key []byte, deadline uint64)   { s.o.Index.Note(key, deadline) }
-func (s *store) Kept([]byte) bool                      { return s.kept }
+func (s *store) Overdue(key []byte, deadline uint64) { s.o.Index.Note(key, deadline) }
+func (s *store) Kept([]byte) bool                    { return s.kept }
 
 var late = []byte("late")
 

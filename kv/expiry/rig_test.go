@@ -53,7 +53,7 @@ func (s *store) restart(limit int) {
 	s.stop()
 	index, locks := NewIndex(limit), memlock.NewTable(1000)
 	require.NoError(s.t, locks.Load(s.engine))
-	followed := index.Follow(engine.Follow(s.engine, engine.Lock, locks), func() bool { return true })
+	followed := index.Follow(engine.Follow(s.engine, engine.Lock, locks))
 
 	e := New(Options{
 		Index: index, Engine: s.engine, Replicas: s, Env: s.world, Go: s.world.Go, Logger: slog.New(slog.DiscardHandler),

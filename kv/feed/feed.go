@@ -20,10 +20,8 @@ import (
 // Errors of a watch. It can also end with *request.Invalid, *request.TooOld, or an error of the
 // engine, of Watcher.Admit, of Uptime, of Options.CollectPoint or of Options.TrackDeletions.
 var (
-	ErrFull        = errors.New("the store serves too many watches")
-	ErrWrongKind   = errors.New("the cluster holds raw keys of API V1; watch them as such")
-	ErrNotUpgraded = errors.New("a member of the cluster runs a release without watches; " +
-		"upgrade all schedulers, and the stores that flotilla status names")
+	ErrFull      = errors.New("the store serves too many watches")
+	ErrWrongKind = errors.New("the cluster holds raw keys of API V1; watch them as such")
 )
 
 // ClosedTimes is implemented by *closedtime.Keeper.
@@ -52,9 +50,8 @@ type Options struct {
 	// process.
 	RestartedAt func() uint64
 
-	// TrackDeletions tells the cluster to record range deletions, and returns the time since which
-	// it does. It returns 0 if older members prevent that. Every step calls it, because the time
-	// rises when the cluster has lost data.
+	// TrackDeletions returns the time since which the cluster records range deletions. Every step
+	// calls it, because the time rises when the cluster has lost data.
 	TrackDeletions func(context.Context) (since uint64, _ error)
 
 	// CollectPoint asks for the latest time up to which garbage may be collected in any region. A later

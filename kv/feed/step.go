@@ -74,9 +74,6 @@ func (w *Watch) updateResetTime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if since == 0 {
-		return ErrNotUpgraded
-	}
 	if since <= w.trackedSince {
 		return nil
 	}

@@ -239,11 +239,6 @@ func TestRefusals(t *testing.T) {
 	s.pass(time.Second)
 	require.ErrorContains(t, overlapping.err, "overlap")
 	require.ErrorContains(t, future.err, "in the future")
-
-	s.since = 0
-	early := s.watch(Watcher{})
-	s.pass(time.Second)
-	require.ErrorIs(t, early.err, ErrNotUpgraded)
 	require.Zero(t, s.feed.rangeBytes.total+s.feed.watches.Load())
 	require.Nil(t, s.feed.opts.Buffer.spans)
 }

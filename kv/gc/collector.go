@@ -27,10 +27,6 @@ type Options struct {
 	// Regions returns the store's replicas, in an order that depends on nothing else.
 	Regions func() []Region
 
-	// Upgraded reports whether all stores can apply the sweepers' writes. It is called only when
-	// there is something to delete. Nil means true.
-	Upgraded func() bool
-
 	// Rate returns the rows that may be deleted per second while collection keeps up, or 0 for no
 	// limit. Nil means DefaultRate.
 	Rate func() int
@@ -46,16 +42,12 @@ type Collector struct {
 	notes   []notes // of each sweeper
 	pace    *pace
 	metrics *metrics
-	blocked bool // garbage waits for the upgrade
 }
 
 // New returns a collector. It does nothing until Run is called.
 func New(o Options) *Collector {
 	if o.Env == nil {
 		o.Env = env.Real()
-	}
-	if o.Upgraded == nil {
-		o.Upgraded = func() bool { return true }
 	}
 	if o.Rate == nil {
 		o.Rate = func() int { return DefaultRate }
@@ -79,9 +71,6 @@ func (c *Collector) Run(ctx context.Context) {
 // Poll makes one pass for each sweeper that has work. The next call retries the regions that fail.
 func (c *Collector) Poll(ctx context.Context) {
 	for i, s := range c.o.Sweepers {
-		if c.blocked = c.blocked && !c.o.Upgraded(); c.blocked {
-			return
-		}
 		point, err := s.Point(ctx)
 		if err != nil {
 			continue // the store reports a missing scheduler elsewhere
@@ -97,9 +86,6 @@ func (c *Collector) Poll(ctx context.Context) {
 		}
 	}
 }
-
-// errNotUpgraded ends a pass.
-var errNotUpgraded = errors.New("not all stores can apply deletions of garbage")
 
 // pass is one visit of the regions that are due. It is the Pace of their sweeps.
 type pass struct {
@@ -124,10 +110,7 @@ func (p *pass) run(ctx context.Context, due []Region) {
 	var failure error
 	for _, r := range due {
 		err := p.sweep(ctx, r, now)
-		if p.blocked = errors.Is(err, errNotUpgraded); p.blocked {
-			p.o.Logger.Info("garbage collection waits until all stores are upgraded", "garbage", name)
-		}
-		if p.blocked || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			return
 		}
 		if err != nil {
@@ -179,9 +162,6 @@ func (p *pass) Batch() int {
 
 // Wait implements Pace. It also polls the point, for the boost and for the remaining regions.
 func (p *pass) Wait(ctx context.Context, read, deleting int) error {
-	if deleting > 0 && !p.o.Upgraded() {
-		return errNotUpgraded
-	}
 	if now := p.o.Env.Now(); now.Sub(p.polled) >= p.o.Poll {
 		if point, err := p.sweeper.Point(ctx); err == nil {
 			p.point = max(p.point, point)

@@ -19,16 +19,15 @@ type world struct {
 	env.Env
 	clock time.Time
 
-	region           gc.Region
-	point            func() uint64
-	now, next        uint64
-	rows             int // of garbage
-	failure          error
-	upgraded         bool
-	fixed            bool // no garbage appears when the point moves
-	sweeps, upgrades int  // calls
-	largest          int  // write
-	fits             int  // rows of a log entry; 0 means any number
+	region    gc.Region
+	point     func() uint64
+	now, next uint64
+	rows      int // of garbage
+	failure   error
+	fixed     bool // no garbage appears when the point moves
+	sweeps    int  // calls
+	largest   int  // write
+	fits      int  // rows of a log entry; 0 means any number
 }
 
 func (w *world) Sleep(_ context.Context, d time.Duration) error { w.clock = w.clock.Add(d); return nil }
@@ -60,13 +59,12 @@ func (s sweeper) Sweep(ctx context.Context, _ region.Ref, _ uint64, p gc.Pace) (
 }
 
 func newWorld() (*world, *gc.Collector) {
-	w := &world{Env: env.Real(), clock: time.Unix(1e9, 0), now: 100, next: gc.Never, upgraded: true}
+	w := &world{Env: env.Real(), clock: time.Unix(1e9, 0), now: 100, next: gc.Never}
 	w.region = gc.Region{Ref: region.Ref{Region: 1}, Leads: true}
 	w.at(10)
 	return w, gc.New(gc.Options{
 		Env: clock{w}, Sweepers: []gc.Sweeper{sweeper{w}},
-		Regions:  func() []gc.Region { return []gc.Region{w.region} },
-		Upgraded: func() bool { w.upgrades++; return w.upgraded },
+		Regions: func() []gc.Region { return []gc.Region{w.region} },
 	})
 }
 
@@ -99,7 +97,6 @@ func TestRegionIsScannedOnlyIfItMayHoldGarbage(t *testing.T) {
 		collector.Poll(t.Context())
 		require.Equal(t, c.scanned, w.sweeps > 1, name)
 		require.LessOrEqual(t, w.sweeps, 2, name)
-		require.Zero(t, w.upgrades, "nothing to delete")
 	}
 }
 
@@ -119,19 +116,6 @@ func TestFailedSweepIsRepeated(t *testing.T) {
 		collector.Poll(t.Context())
 		require.Zero(t, w.rows)
 	}
-}
-
-func TestNothingIsDeletedBeforeTheUpgrade(t *testing.T) {
-	w, collector := newWorld()
-	w.rows, w.upgraded = 5, false
-	for range 3 {
-		collector.Poll(t.Context())
-	}
-	require.Equal(t, 5, w.rows)
-	require.Equal(t, 1, w.sweeps)
-	w.upgraded = true
-	collector.Poll(t.Context())
-	require.Zero(t, w.rows)
 }
 
 func TestRateFollowsTheBacklog(t *testing.T) {

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"context"
-
 	"github.com/flotillakv/flotilla/engine"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/expiry"
@@ -12,7 +10,7 @@ import (
 // followDeadlines returns the engine for raftstore, whose writes keep n.deadlines up to date.
 func (n *Node) followDeadlines(e engine.Engine) engine.Engine {
 	n.deadlines = expiry.NewIndex(expiry.IndexBytes)
-	return n.deadlines.Follow(e, func() bool { return true })
+	return n.deadlines.Follow(e)
 }
 
 // newExpirer returns the task that deletes transactional keys at their deadlines.
@@ -27,10 +25,6 @@ func (n *Node) newExpirer(resolve server.ResolveFunc) *expiry.Expirer {
 
 // txnDeadlines implements txn.Deadlines.
 type txnDeadlines struct{ node *Node }
-
-func (d txnDeadlines) Allowed(ctx context.Context) (bool, error) {
-	return true, nil
-}
 
 func (d txnDeadlines) Overdue(key []byte, deadline uint64) { d.node.deadlines.Note(key, deadline) }
 

@@ -8,8 +8,7 @@ import "github.com/flotillakv/flotilla/internal/rpc/storeconn"
 // reports while its store is not that leader, and a client, which then asks the scheduler again.
 // Nothing is handed over when the leader changes, because each report is complete.
 //
-// Only a store with waiters sends reports. Pessimistic locks need a feature level, so all stores
-// have the service by then.
+// Only a store with waiters sends reports.
 func (n *Node) newDetector() *detectorClient {
 	id := storeconn.Identity{ClusterID: n.ident.cluster, StoreID: n.ident.store}
 	own := &detectorService{id: id, leads: func() bool {

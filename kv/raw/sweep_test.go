@@ -126,7 +126,7 @@ func TestSweepAgainstAModel(t *testing.T) {
 			"pass":    func(*rapid.T) { s.pass(1) },
 			"restart": func(*rapid.T) { s.restart() },
 			"fail": func(*rapid.T) {
-				s.waiting = func() error { return errors.New("not upgraded") }
+				s.waiting = func() error { return errors.New("the store stops") }
 				_ = s.sweep("", "") // fails unless nothing is due
 			},
 			"sweep": func(t *rapid.T) {

@@ -86,7 +86,7 @@ func startShared(t *testing.T, c *keyspace.Catalog) *shared {
 	require.NoError(t, err)
 	s.rig = start(t, func(o *server.Options) {
 		o.Raw, o.RawV2 = raw.New(s, raw.Options{}), raw.New(s, raw.Options{Encoded: true})
-		o.Txn = txn.New(s, txn.Options{Locks: memlock.NewTable(0), Pessimistic: func(context.Context) (bool, error) { return true, nil }})
+		o.Txn = txn.New(s, txn.Options{Locks: memlock.NewTable(0)})
 		o.Gate = gate.New(gate.Options{
 			Catalog: s, TLS: &tls, Backend: s, Undecided: func() bool { return false },
 			Values: gate.Values{Raw: o.Raw, RawV2: o.RawV2, Txn: o.Txn},

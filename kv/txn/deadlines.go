@@ -1,22 +1,15 @@
 package txn
 
 import (
-	"context"
-	"slices"
 	"time"
 
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/request"
 	"github.com/flotillakv/flotilla/kv/txn/percolator"
-	"github.com/flotillakv/flotilla/raftstore/region"
 )
 
 // Deadlines connects a KV with the expiry of keys. The KV itself only stores deadlines and returns
 // them: a key that is due exists until an ordinary transaction deletes it. See also overdue.go.
 type Deadlines interface {
-	// Allowed reports whether every store understands deadlines, and may ask the scheduler for that.
-	Allowed(context.Context) (bool, error)
-
 	// Overdue is called with an encoded key that a read has found well after its deadline. After a
 	// restart, the store may not have found that key yet. Overdue must not wait.
 	Overdue(key []byte, deadline uint64)
@@ -35,10 +28,6 @@ const (
 	overdueAfter = time.Second
 )
 
-func hasDeadlines(p *percolator.Prewrite) bool {
-	return slices.ContainsFunc(p.Mutations, func(m percolator.Mutation) bool { return m.Deadline != 0 || m.TTL != 0 })
-}
-
 func checkDeadline(m *percolator.Mutation) error {
 	switch {
 	case m.Deadline == 0 && m.TTL == 0:
@@ -49,29 +38,6 @@ func checkDeadline(m *percolator.Mutation) error {
 		return request.Invalidf("a deadline is after the year 9999: give an earlier one, or none")
 	}
 	return nil
-}
-
-// mustAskForDeadlines reports whether a prewrite has to wait for allowDeadlines.
-func (kv *KV) mustAskForDeadlines(p *percolator.Prewrite) bool {
-	return kv.deadlines != nil && !kv.deadlinesAllowed.Load() && hasDeadlines(p)
-}
-
-// allowDeadlines returns an error if a prewrite has deadlines, and some store cannot read them.
-func (kv *KV) allowDeadlines(ctx context.Context, p *percolator.Prewrite) error {
-	if !kv.mustAskForDeadlines(p) {
-		return nil
-	}
-
-	switch allowed, err := kv.deadlines.Allowed(ctx); {
-	case allowed:
-		kv.deadlinesAllowed.Store(true)
-		return nil
-	case err == nil:
-		return request.Invalidf(extpb.DeadlinesNotUpgraded)
-	case ctx.Err() != nil:
-		return ctx.Err()
-	}
-	return &region.Busy{Reason: "cannot ask the scheduler for the feature level of deadlines"}
 }
 
 // setDeadlines converts times to live to deadlines, by this store's date. It only ever postpones a

@@ -23,7 +23,7 @@ import (
 // first to last.
 func (kv *KV) deletedSince(view backend.Snapshot, start uint64, first, last percolator.Key) bool {
 	// This is the usual case, and needs no allocation.
-	if v, ok := view.(interface{ ResetTime() uint64 }); ok && max(v.ResetTime(), kv.unrecorded.latest.Load()) <= start {
+	if v, ok := view.(interface{ ResetTime() uint64 }); ok && v.ResetTime() <= start {
 		return false
 	}
 	return kv.deletedAfter(view, first.Stored, mvcc.After(last.Stored), start) != 0

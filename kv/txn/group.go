@@ -38,7 +38,7 @@ func (kv *KV) Group() *Group { return &Group{kv: kv} }
 // methods, or in checkPrewrite, which both call. Here a failed check returns nil, and KV.Prewrite
 // then reports the error.
 func (g *Group) Prewrite(p percolator.Prewrite) *Outcome {
-	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) || g.kv.mustAskForDeadlines(&p) {
+	if g.kv.checkPrewrite(&p) != nil || !g.kv.mutationsFit(&p, p.Mutations) {
 		return nil
 	}
 	c := g.kv.newPrewrite(p)

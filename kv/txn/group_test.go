@@ -39,11 +39,12 @@ func TestGroupThatCannotWrite(t *testing.T) {
 
 func TestGroupLeavesOutWhatMustWait(t *testing.T) {
 	s := newStore(t, 1000)
-	kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return 100, nil }, Upgraded: func() bool { return false }})
+	kv := txn.New(s, txn.Options{Locks: s.locks, Now: func(context.Context) (uint64, error) { return 100, nil }})
 	ref, g := s.one([]byte("a")), kv.Group()
 	require.NoError(t, errOf(kv.Prewrite(t.Context(), ref, write(10, "a"))))
 	require.Nil(t, g.Prewrite(write(1<<50, "b")), "only the scheduler knows whether this time has come")
 	require.Nil(t, g.Commit(10, 1<<50, [][]byte{[]byte("a")}))
+	s.local[1].Change(s.regions[0], 7) // max_ts is not settled in a new term
 	p := oneRound(percolator.Async, 20, "b")
 	p.MaxCommit = 0
 	o := g.Prewrite(p)

@@ -55,7 +55,6 @@ func newSharedStore(t *testing.T, splits ...string) *sharedStore {
 			}
 			return catalog
 		},
-		ResetTimes: func(context.Context) (bool, error) { return false, nil },
 	})
 	return s
 }

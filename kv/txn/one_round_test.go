@@ -191,26 +191,35 @@ func TestCommitTimesWaitForANewTimestamp(t *testing.T) {
 	})
 }
 
+// whileUp returns a txn.Options.Now that fails while the scheduler is down.
+func whileUp(scheduler *atomic.Bool) func(context.Context) (uint64, error) {
+	return func(context.Context) (uint64, error) {
+		if !scheduler.Load() {
+			return 0, errors.New("the scheduler is down")
+		}
+		return 100, nil
+	}
+}
+
 // client-rust sets no MaxCommit. It takes a commit time of 0 for success, and reports writes
 // as committed that are rolled back later.
 func TestPrewriteThatCannotFallBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, upgraded := newStore(t, 1000), false
-		kv := txn.New(s, txn.Options{
-			Locks: s.locks, Upgraded: func() bool { return upgraded }, Now: func(context.Context) (uint64, error) { return 100, nil },
-		})
+		var scheduler atomic.Bool
+		s := newStore(t, 1000)
+		kv := txn.New(s, txn.Options{Locks: s.locks, Now: whileUp(&scheduler)})
 		p := oneRound(percolator.Async, 10, "k")
 		p.MaxCommit = 0
 		_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
 		require.ErrorAs(t, err, new(*region.Busy))
-		require.ErrorContains(t, err, "this release on every store")
+		require.ErrorContains(t, err, "cannot get a timestamp")
 		require.Zero(t, s.engine.LastSeq())
 
 		at, err := kv.Prewrite(t.Context(), s.one(p.Primary), oneRound(percolator.Async, 10, "other"))
 		require.NoError(t, err)
-		require.Zero(t, at, "older stores cannot read the lock of an async commit")
+		require.Zero(t, at, "other prewrites fall back")
 
-		upgraded = true
+		scheduler.Store(true)
 		s.local[1].Change(s.regions[0], 7)
 		at, err = kv.Prewrite(t.Context(), s.one(p.Primary), p)
 		require.NoError(t, err)
@@ -218,18 +227,13 @@ func TestPrewriteThatCannotFallBack(t *testing.T) {
 	})
 }
 
-// A prewrite that could fall back waits for the feature level and for the timestamp that settles
-// its region. After one has waited in vain, the others fall back at once.
+// A prewrite that could fall back waits for the timestamp that settles its region. After one has
+// waited in vain, the others fall back at once.
 func TestPrewriteWaitsBeforeItFallsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var level, scheduler atomic.Bool
+		var scheduler atomic.Bool
 		s, n := newStore(t, 1000), 0
-		kv := txn.New(s, txn.Options{Locks: s.locks, Upgraded: level.Load, Now: func(context.Context) (uint64, error) {
-			if !scheduler.Load() {
-				return 0, errors.New("the scheduler is down")
-			}
-			return 100, nil
-		}})
+		kv := txn.New(s, txn.Options{Locks: s.locks, Now: whileUp(&scheduler)})
 		commit := func() (at uint64, waited time.Duration) {
 			n++
 			began := time.Now()
@@ -254,9 +258,7 @@ func TestPrewriteWaitsBeforeItFallsBack(t *testing.T) {
 			needed.Store(true)
 			commit()
 		}
-		scheduler.Store(true)
-		waitsFor(&level)
-		givesUp(&level)
+		waitsFor(&scheduler)
 		s.local[1].Change(s.regions[0], 7)
 		givesUp(&scheduler)
 		s.local[1].Change(s.regions[0], 8)

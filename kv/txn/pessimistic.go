@@ -14,7 +14,7 @@ import (
 
 // PessimisticLock locks keys before their prewrite, and returns a result for each, in the order of
 // the request. It never waits for another transaction. It fails with Locked, WriteConflict,
-// AlreadyExists, LockRejected, Committed, TooOld, NotUpgraded, Overdue or a store error.
+// AlreadyExists, LockRejected, Committed, TooOld, Overdue or a store error.
 //
 // It checks all keys before it locks any. A request that exceeds one write is written in pieces,
 // so a store error, or a transaction that comes between two pieces, may leave some keys locked.
@@ -28,9 +28,6 @@ func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p percolator.Pess
 		return nil, err
 	}
 	if err := kv.times.check(ctx, max(p.Start, p.ForUpdate, max(p.MinCommit, 1)-1)); err != nil {
-		return nil, err
-	}
-	if err := kv.checkLevel(ctx); err != nil {
 		return nil, err
 	}
 	// The request is a read at ForUpdate, and a key that it has read may be left without a lock. It
@@ -49,22 +46,6 @@ func (kv *KV) attemptLock(ctx context.Context, ref region.Ref, p percolator.Pess
 		return nil, err
 	}
 	return l.results, nil
-}
-
-// checkLevel returns an error unless every store understands pessimistic locks.
-func (kv *KV) checkLevel(ctx context.Context) error {
-	if kv.pessimistic == nil {
-		return nil
-	}
-	switch inForce, err := kv.pessimistic(ctx); {
-	case inForce:
-		return nil
-	case err == nil:
-		return &NotUpgraded{}
-	case ctx.Err() != nil:
-		return ctx.Err()
-	}
-	return &region.Busy{Reason: "cannot ask the scheduler for the feature level of pessimistic locks"}
 }
 
 func (kv *KV) checkPessimisticLock(p *percolator.PessimisticLock) error {

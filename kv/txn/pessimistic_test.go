@@ -3,7 +3,6 @@ package txn_test
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -403,24 +402,6 @@ func TestPessimisticLockInPieces(t *testing.T) {
 		}
 	}
 	require.Equal(t, len(keys), b.locks.View().Len())
-}
-
-func TestPessimisticLockNeedsItsLevel(t *testing.T) {
-	var inForce bool
-	var failure error
-	asked := 0
-	o := newOne(t, txn.Options{Pessimistic: func(context.Context) (bool, error) { asked++; return inForce, failure }})
-	o.prewriteOK(write(5, "a"))
-	require.NoError(t, o.PessimisticRollback(t.Context(), o.ref, 10, 11, nil))
-	require.ErrorAs(t, o.tryEarly(early(10, 0, "k")), new(*kvrequest.Invalid))
-	require.Zero(t, asked, "only a lock ends the ability to downgrade")
-
-	require.ErrorAs(t, o.tryEarly(early(10, 11, "k")), new(*txn.NotUpgraded))
-	failure = errors.New("no scheduler")
-	require.ErrorAs(t, o.tryEarly(early(10, 11, "k")), new(*region.Busy))
-	require.Equal(t, []string{"a"}, o.lockedKeys())
-	inForce, failure = true, nil
-	o.takeEarly(early(10, 11, "k"))
 }
 
 func TestPessimisticLocksThatMakeNoSense(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/base"
@@ -31,9 +30,6 @@ func (kv *KV) Prewrite(ctx context.Context, ref region.Ref, p percolator.Prewrit
 		return 0, err
 	}
 	if err := kv.times.check(ctx, latest(&p)); err != nil {
-		return 0, err
-	}
-	if err := kv.allowDeadlines(ctx, &p); err != nil {
 		return 0, err
 	}
 
@@ -216,11 +212,8 @@ var errUnsettled = fmt.Errorf("max_ts is not settled: %w", ErrApart)
 // the transaction must fall back. From now on, later reads of the keys wait for the write.
 func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 	kv, most := c.kv, c.request.MaxCommit
-	switch {
-	case !kv.upgraded():
-		return 0, c.waitOrFallBack(&kv.levelLate)
-	case d.settled == 0:
-		return 0, c.waitOrFallBack(&kv.settler.late)
+	if d.settled == 0 {
+		return 0, c.waitOrFallBack()
 	}
 	c.flight = kv.flights.begin(d.view.Region(), c.keys, least)
 	commit := c.flight.commit
@@ -239,7 +232,8 @@ func (c *prewrite) calculate(d *draft, least uint64) (uint64, error) {
 
 // waitOrFallBack returns errUnsettled if the prewrite should wait for the scheduler, and nil if it
 // should fall back. The first prewrite that has waited in vain sets late, which spares the others.
-func (c *prewrite) waitOrFallBack(late *atomic.Bool) error {
+func (c *prewrite) waitOrFallBack() error {
+	late := &c.kv.settler.late
 	if c.request.MaxCommit == 0 || c.waits < settleTries && !late.Load() {
 		return errUnsettled
 	}
@@ -283,9 +277,6 @@ func (c *prewrite) awaitCalculation(ctx context.Context) error {
 	if pause, ok := c.nextPause(); ok {
 		defer phase.From(ctx).Enter(phase.Scheduler).Resume()
 		return c.kv.env.Sleep(ctx, pause)
-	}
-	if !c.kv.upgraded() {
-		return &region.Busy{Reason: "async commit and one-phase commit need the scheduler, and this release on every store"}
 	}
 	return &region.Busy{Reason: "cannot get a timestamp from the scheduler to calculate the commit time"}
 }

@@ -3,7 +3,6 @@ package txn
 import (
 	"cmp"
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -23,58 +22,31 @@ import (
 //     and the closed times of earlier leaders (see settler). The write is refused in any other term.
 //  2. It begins a flight at that timestamp, for which later reads wait until the outcome is known.
 //     The reset time is also above the reads that it has served meanwhile.
-//  3. Only then it asks for the feature level. If that is held back, it stores nothing. Watches
-//     rely on reset times only from a timestamp that the scheduler takes with the level in force.
-//     That timestamp is then younger than the flight, so the reads at or above it wait too.
 
-// unrecordedResets remembers the reset times that this store could not write for lack of the feature
-// level. That is enough for the scans of a backup while this store keeps leading. A reset time
-// follows max_ts and rejects older transactions, so it too must stay within its keyspace.
-type unrecordedResets struct {
-	keyspaces *keyspaceTimes
-	latest    atomic.Uint64 // the largest in any keyspace, which spares most prewrites the search
-}
-
-func (u *unrecordedResets) note(r *metapb.Region, resetTime uint64) {
-	u.keyspaces.raise(r.StartKey, r.EndKey, resetTime)
-	raise(&u.latest, resetTime)
-}
-
-// resetTimeout bounds the wait for the scheduler, during which reads of the range may have to wait.
+// resetTimeout bounds the wait for the timestamp, during which writes to the range may have to wait.
 const resetTimeout = 3 * time.Second
 
-// beginReset returns the flight for the deletion of some user keys, and the reset time to record or 0.
+// beginReset returns the flight for the deletion of some user keys, and the reset time to record.
 // REQUIRES: the caller has seen the term in which it will write.
 func (kv *KV) beginReset(ctx context.Context, r *metapb.Region, users engine.Range) (f *flight, resetTime uint64, err error) {
 	defer phase.From(ctx).Enter(phase.Scheduler).Resume()
 	asking, cancel := env.WithTimeout(ctx, kv.env, resetTimeout)
 	defer cancel()
-	var busy error = &region.Busy{Region: r.Id, Reason: "cannot delete a range while the scheduler does not respond"}
 	var now uint64
 	if kv.times.now != nil {
 		if now, err = kv.times.now(asking); err != nil {
+			var busy error = &region.Busy{Region: r.Id, Reason: "cannot delete a range while the scheduler does not respond"}
 			return nil, 0, cmp.Or(ctx.Err(), busy)
 		}
 	}
 	f, resetTime = kv.flights.beginDeletion(r, users, now)
-	if kv.resetTimes == nil {
-		return f, resetTime, nil
-	}
-	switch inForce, err := kv.resetTimes(asking); {
-	case err != nil:
-		f.end()
-		return nil, 0, cmp.Or(ctx.Err(), busy)
-	case !inForce:
-		kv.unrecorded.note(r, resetTime)
-		return f, 0, nil
-	}
 	return f, resetTime, nil
 }
 
 // deletedAfter returns the time of the last range deletion that may have taken rows of the encoded
 // range [from, to) from a view, or 0 if that is not after some time.
 func (kv *KV) deletedAfter(view backend.Snapshot, from, to []byte, after uint64) uint64 {
-	last := kv.unrecorded.keyspaces.max(from, to)
+	var last uint64
 	switch rows := view.(type) {
 	case interface {
 		DeletedAfter(key []byte, after uint64) (uint64, []byte)
@@ -85,7 +57,7 @@ func (kv *KV) deletedAfter(view backend.Snapshot, from, to []byte, after uint64)
 			more = len(end) > 0 && (engine.Range{From: from, To: to}).Contains(end)
 		}
 	case interface{ ResetTime() uint64 }:
-		last = max(last, rows.ResetTime())
+		last = rows.ResetTime()
 	}
 
 	if last <= after {

@@ -2,7 +2,6 @@ package txn_test
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -21,21 +20,17 @@ type resetting struct {
 	writes   uint64 // of a deletion: that of a lock is followed by that of the range
 	clock    atomic.Uint64
 	afterNow func() error // is called once, between a timestamp's allocation and its arrival
-	inForce  func(context.Context) (bool, error)
 }
 
 // newResetting writes "k", and leaves it locked if commit is 0.
 func newResetting(t *testing.T, commit uint64) *resetting {
-	r := &resetting{both: newBoth(t), inForce: func(context.Context) (bool, error) { return true, nil }}
+	r := &resetting{both: newBoth(t)}
 	r.other(10, commit)
 	if r.writes = 1; commit == 0 {
 		r.writes = 2
 	}
 	r.clock.Store(100)
-	r.kv = txn.New(r.store, txn.Options{
-		Locks: r.locks, Now: r.now,
-		ResetTimes: func(ctx context.Context) (bool, error) { return r.inForce(ctx) },
-	})
+	r.kv = txn.New(r.store, txn.Options{Locks: r.locks, Now: r.now})
 	return r
 }
 
@@ -107,60 +102,48 @@ func TestResetTimeOfAnEarlierTermIsRefused(t *testing.T) {
 	})
 }
 
-// The reads begin while the store asks for the level, and wait also after the caller has left.
+// The reads begin during the write, and wait although its caller has left.
 func TestReadsAtTheResetTimeWaitForTheDeletion(t *testing.T) {
-	for inForce, want := range map[bool]uint64{true: 101, false: 0} {
-		t.Run(fmt.Sprint("level=", inForce), func(t *testing.T) {
-			forLockAndVersion(t, func(t *testing.T, r *resetting) {
-				found := make(chan bool, 4)
-				r.inForce = func(context.Context) (bool, error) {
-					for _, name := range []string{"get", "batch", "scan"} {
-						go func() {
-							met, err := readers[name](t.Context(), r.both, 101)
-							found <- met || err != nil
-						}()
-					}
-					go func() {
-						pairs, err := r.kv.Scan(t.Context(), r.ref, txn.Read{At: 101}, txn.Scan{Limit: 9})
-						found <- len(pairs) > 0 || err != nil
-					}()
-					synctest.Wait()
-					return inForce, nil
-				}
-				r.hold = true
-				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				defer cancel()
-				require.ErrorAs(t, r.delete(ctx), new(*region.Undetermined))
-				synctest.Wait()
-				require.Empty(t, found)
+	forLockAndVersion(t, func(t *testing.T, r *resetting) {
+		r.hold = true
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorAs(t, r.delete(ctx), new(*region.Undetermined))
 
-				// Earlier reads and other keys do not wait.
-				require.True(t, r.finds(100))
-				_, err := r.kv.BatchGet(t.Context(), r.ref, txn.Read{At: 101}, [][]byte{[]byte("j"), []byte("l")})
-				require.NoError(t, err)
-				for _, s := range []txn.Scan{{End: []byte("jz"), Limit: 9}, {Start: []byte("l"), Limit: 9}} {
-					_, err = r.kv.Scan(t.Context(), r.ref, txn.Read{At: 101}, s)
-					require.NoError(t, err)
-				}
+		found := make(chan bool, 4)
+		for _, name := range []string{"get", "batch", "scan"} {
+			go func() {
+				met, err := readers[name](t.Context(), r.both, 101)
+				found <- met || err != nil
+			}()
+		}
+		go func() {
+			pairs, err := r.kv.Scan(t.Context(), r.ref, txn.Read{At: 101}, txn.Scan{Limit: 9})
+			found <- len(pairs) > 0 || err != nil
+		}()
+		synctest.Wait()
+		require.Empty(t, found)
 
-				r.held[0]()
-				for range cap(found) {
-					require.False(t, <-found)
-				}
-				require.Equal(t, want, r.resetTime())
-			})
-		})
-	}
+		// Earlier reads and other keys do not wait.
+		require.True(t, r.finds(100))
+		_, err := r.kv.BatchGet(t.Context(), r.ref, txn.Read{At: 101}, [][]byte{[]byte("j"), []byte("l")})
+		require.NoError(t, err)
+		for _, s := range []txn.Scan{{End: []byte("jz"), Limit: 9}, {Start: []byte("l"), Limit: 9}} {
+			_, err = r.kv.Scan(t.Context(), r.ref, txn.Read{At: 101}, s)
+			require.NoError(t, err)
+		}
+
+		r.held[0]()
+		for range cap(found) {
+			require.False(t, <-found)
+		}
+		require.EqualValues(t, 101, r.resetTime())
+	})
 }
 
 func TestResetTimeNeedsTheScheduler(t *testing.T) {
 	forLockAndVersion(t, func(t *testing.T, r *resetting) {
 		r.afterNow = func() error { return errCut }
-		require.ErrorAs(t, r.delete(t.Context()), new(*region.Busy))
-		r.inForce = func(ctx context.Context) (bool, error) {
-			<-ctx.Done()
-			return false, ctx.Err()
-		}
 		require.ErrorAs(t, r.delete(t.Context()), new(*region.Busy))
 		require.True(t, r.finds(r.clock.Add(1)))
 	})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -56,23 +55,10 @@ type Options struct {
 	// been unable to extend it. ttl is in milliseconds. It may wait for the scheduler. nil spares none.
 	Spare func(ctx context.Context, start, ttl uint64) bool
 
-	// Upgraded reports whether every store understands the locks of async commit. Until
-	// then transactions fall back to two phases; the first ones wait for up to a second. nil
-	// means that they do.
-	Upgraded func() bool
-
 	// Closed lets followers serve reads. It needs Now. With nil, only leaders serve them.
 	Closed *closedtime.Options
 
-	// Pessimistic reports whether every store understands pessimistic locks, and may ask the
-	// scheduler for that. It is called before each such lock. nil means that they do.
-	Pessimistic func(context.Context) (bool, error)
-
-	// ResetTimes reports whether range deletions must raise their region's reset time. It may return
-	// false only if the feature level was not in force at some moment of the call. nil means that they must.
-	ResetTimes func(context.Context) (bool, error)
-
-	Deadlines Deadlines        // nil means that they are allowed
+	Deadlines Deadlines        // may be nil
 	Date      func() time.Time // the time from which deadlines count; nil means Env.Now
 
 	// ReportWaits sends a report to the cluster's deadlock detector, after it has filled in the ids of
@@ -110,20 +96,12 @@ type KV struct {
 	keepsHead func(key []byte) bool                                            // likewise
 	slowScans slowScans
 
-	unrecorded unrecordedResets
-
 	largestAnswer int // for a Read with AnySize
 
-	pessimistic func(context.Context) (bool, error)
-	resetTimes  func(context.Context) (bool, error)
-	spare       func(ctx context.Context, start, ttl uint64) bool
+	spare func(ctx context.Context, start, ttl uint64) bool
 
-	deadlines        Deadlines // may be nil
-	deadlinesAllowed atomic.Bool
-	date             func() time.Time
-
-	upgraded  func() bool
-	levelLate atomic.Bool // a prewrite has waited in vain for upgraded
+	deadlines Deadlines // may be nil
+	date      func() time.Time
 }
 
 // Clients ask for 5,120 keys or 256 rows at once, whatever their values are, and cannot be told to
@@ -148,9 +126,6 @@ func New(b backend.Backend, o Options) *KV {
 	if o.Date == nil {
 		o.Date = o.Env.Now
 	}
-	if o.Upgraded == nil {
-		o.Upgraded = func() bool { return true }
-	}
 	if o.Catalog == nil {
 		o.Catalog = func() *keyspace.Index { return nil }
 	}
@@ -158,8 +133,7 @@ func New(b backend.Backend, o Options) *KV {
 		env: o.Env, limits: o.Limits, room: o.Room, locks: o.Locks, fences: fences{env: o.Env},
 		latches: latch.New(o.Env), times: times{now: o.Now, env: o.Env}, spare: o.Spare,
 		maxTS:   maxTS{store: o.Locks, keyspaces: newKeyspaceTimes(o.Catalog), region: o.Region},
-		settler: newSettler(o.Env, o.Now, o.Locks), unrecorded: unrecordedResets{keyspaces: newKeyspaceTimes(o.Catalog)},
-		upgraded: o.Upgraded, pessimistic: o.Pessimistic, resetTimes: o.ResetTimes, steps: o.Steps.withDefaults(),
+		settler: newSettler(o.Env, o.Now, o.Locks), steps: o.Steps.withDefaults(),
 		largestAnswer: max(o.Limits.AnswerBytes, min(o.AnswerBytes, largestAnswerBytes)), deadlines: o.Deadlines, date: o.Date,
 		beginScan: o.BeginScan, keepsHead: o.KeepsHead, slowScans: slowScans{env: o.Env}, catalog: o.Catalog,
 	}

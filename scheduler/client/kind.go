@@ -23,7 +23,7 @@ func (c *Client) DecideKind(ctx context.Context, wanted kind.Kind) (kind.Kind, e
 	return kind.Kind(fields.Kind()), err
 }
 
-// RaiseLevel returns the feature level in force: at least the wanted one if every store has it.
+// RaiseLevel returns the feature level in force: at least the wanted one unless a server holds it back.
 // With PD, the level is 0.
 func (c *Client) RaiseLevel(ctx context.Context, wanted uint64) (inForce uint64, err error) {
 	var args extpb.GetClusterConfigRequestFields

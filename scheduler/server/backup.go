@@ -37,9 +37,9 @@ func (s schedulerService) ReportBackup(ctx context.Context, req *pdpb.GetCluster
 	}
 
 	// The stores cannot tell such a job from other readers, but the job prints this error.
-	if feature.Deadlines.In(t.cluster.Level()) && !feature.Deadlines.In(extpb.GetClusterConfigRequest(req).Level()) {
+	if extpb.GetClusterConfigRequest(req).Level() < feature.Floor {
 		return nil, status.Error(codes.InvalidArgument,
-			"this program's release leaves out the deadlines of keys and the kinds of keyspaces, which the cluster uses: "+
+			"this program is older than 0.6.0, and may leave out some of the cluster's data: "+
 				"upgrade the program, and create a new full backup")
 	}
 

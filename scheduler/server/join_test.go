@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
-	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -109,11 +109,9 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 	alone := cs[0]
 	alone.PeerURLs = ""
 	first := start(t, alone)
-	_, err := undecided(t, first.Addr()).DecideKind(t.Context(), kind.Transactional)
-	require.NoError(t, err)
 	id := first.ClusterID()
 	ends(t, start(t, joining(cs[1], first)), "restart it with --peer-urls")
-	_, err = server.Start(t.Context(), server.Options{Config: cs[1]})
+	_, err := server.Start(t.Context(), server.Options{Config: cs[1]})
 	require.ErrorContains(t, err, "start it with --join again", "it must not found a cluster")
 	stop(t, first)
 
@@ -123,7 +121,7 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 	request := admin.JoinRequest{Name: "s1", PeerURL: cs[1].PeerURLs, Format: 1}
 	ask := func() error { _, err := api.Join(t.Context(), request); return err }
 	rejected(t, http.StatusConflict, "run the newer release", ask)
-	request.Format = 2
+	request.Format = feature.Format(feature.Floor)
 	wait.Passes(t, func(c *assert.CollectT) { require.NoError(c, ask()) })
 	_, err = server.Database(first).Put(t.Context(), "/probe", "")
 	require.NoError(t, err)
@@ -135,7 +133,7 @@ func TestOneMemberGrowsAndShrinks(t *testing.T) {
 	third := start(t, joining(cs[2], second)) // through a follower
 	awaitMembers(t, third, "s0", "s1", "s2")
 	require.Equal(t, id, third.ClusterID())
-	require.Equal(t, "flotilla scheduler, format 2\n", ident(t, cs[2].DataDir))
+	require.Equal(t, "flotilla scheduler, format 9\n", ident(t, cs[2].DataDir))
 	require.NoFileExists(t, filepath.Join(cs[2].DataDir, "JOINING"))
 	wait.Passes(t, func(c *assert.CollectT) {
 		list, _, err := apiOf(t, third).Members(t.Context())

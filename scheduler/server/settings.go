@@ -59,7 +59,7 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 		if t == nil {
 			return errors.New(phrase.NotLeader)
 		}
-		set := func(c *settings.Changes) error { return s.setValues(ctx, t, c, stored) }
+		set := func(c *settings.Changes) error { return s.setValues(c, stored) }
 		if err := t.coordinator.Change(ctx, set); err != nil {
 			return err
 		}
@@ -76,8 +76,8 @@ func (s *Server) changeSettings(ctx context.Context, values map[string]json.RawM
 	return nil
 }
 
-// setValues is Changes.Set with the checks that depend on other keys and on other members.
-func (s *Server) setValues(ctx context.Context, t *term, c *settings.Changes, values map[string]json.RawMessage) error {
+// setValues is Changes.Set with the checks that depend on other keys.
+func (s *Server) setValues(c *settings.Changes, values map[string]json.RawMessage) error {
 	before := s.config.scheduling().With(*c).Replication
 	if err := c.Set(values); err != nil {
 		return err

@@ -40,7 +40,7 @@ const (
 	// earlier release has bootstrapped lacks it.
 	EtcdFormatPath = root + "etcd_format"
 
-	// LevelPath holds the feature level in force, once that is above 1.
+	// LevelPath holds the feature level in force. Old clusters below level 2 lack the key.
 	LevelPath = root + "level"
 
 	// FeedsSincePath holds the time from which watches can rely on the reset times of regions.

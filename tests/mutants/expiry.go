@@ -41,7 +41,7 @@ var Expiry = []Mutant{
 	{"expiry-no-first-scan", "a store that starts does not read its deadlines", indexFile,
 		"x.readLater(unread{})", ""},
 	{"expiry-misses-snapshot", "the deadlines of a snapshot are not read", indexFile,
-		"cf == engine.Write && possible()", "false"},
+		"if cf == engine.Write {", "if false {"},
 	{"expiry-drops-failed", "the keys of a failed deletion do not return to the index", deletionFile,
 		"e.retry(append(users, e.queues.fail(q)...)...)", "e.queues.fail(q)"},
 	{"expiry-follower-forgets", "a follower forgets the keys that are due", expirerFile,

@@ -24,6 +24,4 @@ var MaxTSRules = []Mutant{
 		"kv.maxTS.raise(view.Region(), at)", "kv.maxTS.raise(view.Region(), 0)"},
 	{"maxts-no-catalog", "a store does not tell its transactions of the keyspaces", "kv/node/transactions.go",
 		"Catalog: n.catalog.Index, ", ""},
-	{"maxts-reset-shared", "a reset time that is not stored rejects the transactions of other keyspaces", "kv/txn/reset_time.go",
-		"kv.unrecorded.keyspaces.max(from, to)", "kv.unrecorded.latest.Load()"},
 }

@@ -8,11 +8,9 @@ const (
 
 // Pessimistic are the mutants of pessimistic locks, and of reads that check their timestamp.
 var Pessimistic = []Mutant{
-	// The lock and its level.
+	// The lock.
 	{"lock-without-time", "a stored pessimistic lock loses its for_update_ts", "kv/mvcc/lock.go",
 		"b = binary.AppendUvarint(b, l.ForUpdate)", "b = binary.AppendUvarint(b, l.Start)"},
-	{"lock-before-level", "a lock is written while an older store holds the level back", "kv/txn/pessimistic.go",
-		"return &NotUpgraded{}", "return nil"},
 	{"lock-not-replicated", "a lock is granted without a write", "kv/txn/command.go",
 		"writing.fail(request.Write(ctx, kv.backend, kv.env, ref, change, writing))",
 		"kv.env.Go(func() { _ = request.Write(ctx, kv.backend, kv.env, ref, change, writing) })"},

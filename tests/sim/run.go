@@ -124,7 +124,6 @@ const (
 	OldReads
 	OldWrites
 	PessimisticLocks
-	EarlyLocks
 	LockWaits
 	ForcedLocks
 	Deadlocks
@@ -178,12 +177,12 @@ var countNames = [counts]string{"seeds", "events", "simulated seconds", "message
 	"transactions expired", "locks resolved", "requests repeated", "clients killed", "clock steps",
 	"one-phase commits", "async commits", "fallbacks", "async recoveries", "reads that waited", "leaders changed before a commit",
 	"rows collected", "live transactions spared", "old reads under a barrier", "reads too old", "writes too old",
-	"pessimistic locks", "locks before their feature level", "lock waits", "forced locks", "deadlocks", "deadlocks across stores", "pessimistic locks expired",
+	"pessimistic locks", "lock waits", "forced locks", "deadlocks", "deadlocks across stores", "pessimistic locks expired",
 	"commits where no write skew is allowed", "closed times judged", "follower reads on followers", "stale reads on followers",
 	"scheduler terms", "timestamp requests", "metadata answers lost", "metadata requests late", "repairs", "balance operators",
 	"settings acknowledged", "stores removed",
 	"watches", "watches resumed", "watches that reached their end", "watches too old", "changes watched", "contents watched",
-	"transactions watched", "raw changes watched", "marks judged", "ranges deleted", "ranges deleted before their feature level",
+	"transactions watched", "raw changes watched", "marks judged", "ranges deleted", "ranges deleted before the first watch",
 	"resets for deleted keys", "scans after lost notes", "pages that end within a key", "snapshots under a stream", "ranges ended by a store",
 	"streams broken", "sends that blocked", "old locks named",
 	"keys expired", "contended keys expired", "locks ended for an expiry", "writes of due keys", "deadlines kept",

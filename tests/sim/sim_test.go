@@ -56,7 +56,7 @@ var tenants = []struct {
 	{"transactions", stores.Transactions, stores.Faults, stores.EnoughTransactions,
 		without(sim.Terms, sim.RemovedStores, sim.TornWrites, sim.Writes, sim.FollowerReads, sim.RefusedOps, sim.UnknownOps, sim.Healed), 70, 150},
 	{"transactions-in-keyspaces", stores.Keyspaces, stores.Faults, stores.EnoughKeyspaces,
-		without(sim.Terms, sim.RemovedStores, sim.Deadlocks, sim.DeadlocksAcrossStores, sim.ExpiredPessimisticLocks, sim.EarlyLocks, sim.WriteSkews), 10, 0},
+		without(sim.Terms, sim.RemovedStores, sim.Deadlocks, sim.DeadlocksAcrossStores, sim.ExpiredPessimisticLocks, sim.WriteSkews), 10, 0},
 	{"scheduler", stores.Scheduled, stores.ScheduledFaults, stores.EnoughScheduled,
 		without(sim.Transactions, sim.StaleTxnReads, sim.TornWrites, sim.Ill, sim.Healed), 4, 5},
 }

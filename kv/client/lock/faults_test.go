@@ -36,10 +36,6 @@ func faultyClient(t *testing.T, cluster *testcluster.Cluster, onWatch func(), on
 		return faultyStream{stream, onCommit}, err
 	}
 
-	// The first deadline raises the feature level, which may take several prewrites.
-	_, err := cluster.Client().Txn().PutTTL(t.Context(), []byte("first"), []byte("x"), time.Hour)
-	require.NoError(t, err)
-
 	c, err := client.Dial(t.Context(), []string{cluster.Endpoint()}, nil, client.Options{
 		Budget:      200 * time.Millisecond,
 		DialOptions: []grpc.DialOption{grpc.WithChainStreamInterceptor(intercept)},

@@ -21,7 +21,7 @@ func (s *stream) admitFirst(ctx context.Context, req *feedpb.WatchRequest) error
 		return statusErrorf(codes.FailedPrecondition, "the watch is for %s, %d, and this is cluster %d: "+
 			"check the address, or watch again from the present", phrase.OtherCluster, id, s.o.ClusterID)
 	}
-	if len(req.Ranges) == 0 { // or a caller without any right could raise the feature level
+	if len(req.Ranges) == 0 { // or a caller without any right could open a watch
 		return statusErrorf(codes.InvalidArgument, "the first request has no range: add one, with empty bounds for all keys")
 	}
 

@@ -73,7 +73,6 @@ func TestFirstRequestNeverComes(t *testing.T) {
 func TestStatusCodes(t *testing.T) {
 	for err, want := range map[error]codes.Code{
 		&request.TooOld{Asked: 1, Floor: 2}:                      codes.OutOfRange,
-		feed.ErrNotUpgraded:                                      codes.FailedPrecondition,
 		context.DeadlineExceeded:                                 codes.Unavailable,
 		feed.ErrWrongKind:                                        codes.FailedPrecondition,
 		fmt.Errorf("%w: ranges", feed.ErrFull):                   codes.ResourceExhausted,

@@ -39,7 +39,7 @@ func statusOf(err error) error {
 		return err
 	case errors.As(err, &refusal) && refusal.Reason == keyspace.Denied:
 		return statusErrorf(codes.PermissionDenied, "%v", err)
-	case refusal != nil, errors.As(err, new(*request.WrongKind)), errors.Is(err, feed.ErrNotUpgraded):
+	case refusal != nil, errors.As(err, new(*request.WrongKind)):
 		return statusErrorf(codes.FailedPrecondition, "%v", err)
 	case errors.Is(err, feed.ErrWrongKind):
 		return statusOf(new(request.WrongKind))

@@ -73,7 +73,7 @@ func KeyError(err error) (_ *kvrpcpb.KeyError, known bool) {
 		}}, true
 	case *percolator.PrimaryMismatch:
 		return &kvrpcpb.KeyError{PrimaryMismatch: &kvrpcpb.PrimaryMismatch{LockInfo: LockInfo(&percolator.Locked{Key: e.Key, Lock: e.Lock})}}, true
-	case *percolator.Committed, *txn.FutureTime, *percolator.TooOld, *percolator.LockRejected, *txn.NotUpgraded, *phrase.ErasedError:
+	case *percolator.Committed, *txn.FutureTime, *percolator.TooOld, *percolator.LockRejected, *phrase.ErasedError:
 		return &kvrpcpb.KeyError{Abort: err.Error()}, true
 	}
 	return &kvrpcpb.KeyError{Abort: err.Error()}, false

@@ -15,8 +15,7 @@ const (
 	Write = "write" // includes Read
 	Hold  = "hold"  // to set barriers and service safe points
 
-	// Backup permits reading all keys and grants, and holding and reporting backups. It needs
-	// feature level 6.
+	// Backup permits reading all keys and grants, and holding and reporting backups.
 	Backup = "backup"
 )
 
@@ -78,8 +77,7 @@ type Request struct {
 	Serials []string `json:"serials,omitempty"` // of certificates, in hexadecimal
 	Force   bool     `json:"force,omitempty"`   // revoke them even if that cuts off stores or schedulers
 
-	// Users are revoked with all their certificates, which needs feature level 7. Grant undoes
-	// that, and reads only their names.
+	// Users are revoked with all their certificates. Grant undoes that, and reads only their names.
 	Users []RevokedUser `json:"users,omitempty"`
 
 	// Restored means that Users come from a backup, and keep their times.

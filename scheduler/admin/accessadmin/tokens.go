@@ -60,7 +60,7 @@ func (a *Access) CheckTokens() error {
 }
 
 // EnableTokens lets the gateways accept callers without a certificate, which they do within about a
-// second. It needs permissions to be on, and feature level 7.
+// second. It needs permissions to be on.
 func (c *Client) EnableTokens(ctx context.Context) (*Access, json.RawMessage, error) {
 	return c.call(ctx, http.MethodPost, "/tokens/enable", nil)
 }

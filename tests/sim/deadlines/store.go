@@ -42,7 +42,7 @@ func (r *Run) NewStore(m *sim.Machine, e engine.Engine) (*Store, engine.Engine) 
 		e = ingest.Engine{Engine: e}
 	}
 	s := &Store{run: r, clock: r.clocks.stores[m.ID-1], engine: e, index: expiry.NewIndex(r.options.indexBytes)}
-	return s, s.index.Follow(e, func() bool { return true })
+	return s, s.index.Follow(e)
 }
 
 // expirerKey is the key of a context value. It holds the Store whose expirer makes a call.

@@ -130,9 +130,6 @@ func newTransactions(c *cluster, weather sim.Weather) *transactions {
 	return t
 }
 
-// upgraded reports whether stores may calculate commit times and collect.
-func (t *transactions) upgraded() bool { return t.world.Now() >= t.options.upgradeAt }
-
 // end releases the coroutines of a run.
 func (t *transactions) end() {
 	for _, p := range t.processes {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
@@ -73,7 +72,6 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 			p.tasks.Wake()
 		})
 	}
-	early := p.world.Now() < p.options.locksAt
 	var err error
 	if p.deadlines != nil {
 		err = p.deadlines.Step(ctx, p.client, p.tasks)
@@ -82,10 +80,6 @@ func (p *txnProcess) step(number int, r *rand.Rand) {
 	}
 	if p.world.Traced() {
 		p.world.Sayf("client %d: %v", number, err)
-	}
-	if early && err != nil && strings.Contains(err.Error(), "feature level") {
-		p.cluster.tally.Counts[sim.EarlyLocks]++
-		return
 	}
 	p.requireNoRefusal("a client", err)
 	if kv.IsOutcomeUnknown(err) {

@@ -31,7 +31,7 @@ func Expiry(run sim.Run) sim.Report {
 
 	t := o.txn
 	t.deadlines = deadlines.Draw(r)
-	t.tasks, t.upgradeAt, t.settles = 2, 0, false
+	t.tasks, t.settles = 2, false
 	t.life, t.upsetGap, t.linger = t.life*4, t.upsetGap*4, t.linger/4
 	t.dawdlePerMille, t.dawdle = r.IntN(300), 300*time.Millisecond
 	return play(run, w, o)

@@ -126,7 +126,7 @@ func (s *service) collect(executor *txn.KV) {
 		CollectPoint: func(ctx context.Context) (uint64, error) { return t.collection.point(ctx, s.tasks) },
 	}
 	storegc.New(storegc.Options{
-		Env: s.tasks, Sweepers: []storegc.Sweeper{sweeper{versions, s}}, Upgraded: t.upgraded, Poll: t.options.poll,
+		Env: s.tasks, Sweepers: []storegc.Sweeper{sweeper{versions, s}}, Poll: t.options.poll,
 		Regions: func() (all []storegc.Region) {
 			for _, r := range p.store.Status().Regions {
 				all = append(all, storegc.Region{Ref: region.Ref{Region: r.ID, Epoch: r.Epoch}, Leads: r.Leads, Applied: r.Applied})

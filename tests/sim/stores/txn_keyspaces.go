@@ -39,7 +39,6 @@ func Keyspaces(run sim.Run) sim.Report {
 	o.txn.keyspaces, o.txn.keys = true, min(o.txn.keys, registers-firstQuiet)
 
 	// Only commits in one round depend on max_ts. Fallbacks still take two phases.
-	o.txn.upgradeAt = 0
 	for i := range o.txn.dialects {
 		if d := &o.txn.dialects[i]; d.Protocol == kv.TwoPhases {
 			d.Protocol = kv.AsyncCommit

@@ -19,8 +19,7 @@ type txnOptions struct {
 	kinds         []workload.Kind
 	dialects      []dialect.Dialect // each client draws one
 	locksInMemory int
-	settles       bool          // clients ask for outcomes that are unknown
-	upgradeAt     time.Duration // before it, stores neither calculate commit times nor collect
+	settles       bool // clients ask for outcomes that are unknown
 
 	budget, patience time.Duration // of an operation, and of one call
 	hurryPerMille    int           // of the transactions have a short deadline
@@ -37,7 +36,6 @@ type txnOptions struct {
 	sweepRows      int           // of one write
 
 	modes          []workload.Mode // nil: transactions are optimistic, and read on leaders
-	locksAt        time.Duration   // before it, stores refuse pessimistic locks
 	lockWait       time.Duration
 	dawdlePerMille int // of the pessimistic locks are held for a while before their client goes on
 	dawdle         time.Duration
@@ -68,9 +66,6 @@ func (o *options) drawTransactions(r *rand.Rand) {
 		protocols := []kv.Protocol{kv.OnePhase, kv.OnePhase, kv.AsyncCommit, kv.TwoPhases}
 		o.txn.dialects = append(o.txn.dialects, dialect.Dialect{Protocol: protocols[r.IntN(len(protocols))], Causal: r.IntN(3) == 0, Adamant: r.IntN(3) == 0})
 	}
-	if r.IntN(8) == 0 {
-		o.txn.upgradeAt = milliseconds(0, 10_000)
-	}
 	o.damaged = false // the planted row is not a valid version
 	o.config.RegionSplitKeys *= 4
 	o.config.RegionMaxKeys *= 4 // a key has many rows
@@ -93,10 +88,6 @@ func (o *txnOptions) drawModes(r *rand.Rand) {
 	}
 	for i := range o.dialects {
 		o.dialects[i].Unforced = r.IntN(4) == 0
-	}
-	o.locksAt = o.upgradeAt
-	if r.IntN(6) == 0 {
-		o.locksAt += time.Duration(r.IntN(10_000)) * time.Millisecond
 	}
 	o.lockWait = []time.Duration{0, 0, 0, -1, 30 * time.Millisecond, 2 * time.Second}[r.IntN(6)]
 	o.dawdlePerMille, o.dawdle = r.IntN(300), time.Duration(10<<r.IntN(6))*time.Millisecond

@@ -37,7 +37,6 @@ type service struct {
 	metrics  *prometheus.Registry
 	graph    waitgraph.Graph  // of the deadlock detector
 	shown    map[uint64]shown // by region
-	mayLock  bool             // the store has learned of the feature level of pessimistic locks
 
 	catalog *keyspace.Index   // nil without keyspaces
 	reads   map[string]uint64 // the latest timestamp of an early read or a follower's read, by key
@@ -72,8 +71,8 @@ func (s *service) start() {
 	}
 	b := replicated.New(p.store, s.tasks)
 	s.executor = txn.New(watchedBackend{b, p}, txn.Options{
-		Env: s.tasks, Locks: s.locks, Now: s.timestamp, Upgraded: t.upgraded, Pessimistic: s.askLevel, ReportWaits: s.reportWaits, Metrics: s.metrics,
-		ResetTimes: s.feed.ResetTimes, Catalog: func() *keyspace.Index { return s.catalog }, Region: s.regionOf,
+		Env: s.tasks, Locks: s.locks, Now: s.timestamp, ReportWaits: s.reportWaits, Metrics: s.metrics,
+		Catalog: func() *keyspace.Index { return s.catalog }, Region: s.regionOf,
 		Closed: &closedtime.Options{StoreID: uint64(p.machine.ID), Replicas: p.store, Stores: s, Env: s.tasks, Interval: t.options.pullGap},
 	})
 	s.server = server.New(server.Options{StoreID: uint64(p.machine.ID), Backend: b, Txn: s.executor, Env: s.tasks})
@@ -86,14 +85,6 @@ func (s *service) start() {
 	if t.options.life > 0 {
 		s.tasks.Start(func() { s.collect(s.executor) })
 	}
-}
-
-// askLevel reports whether pessimistic locks are in force. Stores learn that at different times.
-func (s *service) askLevel(ctx context.Context) (_ bool, err error) {
-	if t := s.process.cluster.txns; !s.mayLock {
-		s.mayLock, err = ask(ctx, t, s.tasks, 0, func() (bool, error) { return t.world.Now() >= t.options.locksAt, nil })
-	}
-	return s.mayLock, err
 }
 
 // timestamp returns a new timestamp for the executor. It may be old by the time it arrives, most

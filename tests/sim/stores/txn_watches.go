@@ -23,7 +23,7 @@ func Watches(run sim.Run) sim.Report {
 	if r.IntN(3) == 0 {
 		t.drawModes(r)
 	}
-	t.watches, t.watchClosed, t.upgradeAt, t.locksAt = watches.Draw(r), false, 0, 0
+	t.watches, t.watchClosed = watches.Draw(r), false
 	t.keys, t.life, t.upsetGap = min(t.keys, 24), t.life*4, t.upsetGap*4
 	o.machines, o.replicas, o.clients, o.segmentBytes = min(o.machines, 4), min(o.replicas, 3), 2, 16<<10
 	o.gap, o.checkGap, o.applyDelay = o.gap/4, time.Hour, o.applyDelay/4

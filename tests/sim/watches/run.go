@@ -24,7 +24,7 @@ type Options struct {
 
 	watchers int
 	raw      bool          // one of them watches raw keys
-	beginAt  time.Duration // the first watch, which raises the feature level
+	beginAt  time.Duration // the first watch
 	life     time.Duration // of a watch, on average
 
 	keys          int           // that this package writes
@@ -87,7 +87,7 @@ type Run struct {
 	stores   []*Store // by machine: the last that has started
 	watchers []*watcher
 
-	since uint64 // 0 until the feature level is in force
+	since uint64 // 0 until the first watch
 	goal  uint64 // that all watchers must reach; 0 until the faults have ended
 }
 

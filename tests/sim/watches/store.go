@@ -75,15 +75,6 @@ func (s *Store) Busy() bool {
 	return s.writes > 0 || s.streams > 0 && changed
 }
 
-// ResetTimes is txn.Options.ResetTimes. A nil Store says no.
-func (s *Store) ResetTimes(ctx context.Context) (inForce bool, err error) {
-	if s == nil || s.since != 0 {
-		return s != nil, nil
-	}
-	since, err := s.run.Ask(ctx, s.parts.Tasks, func() uint64 { return s.run.since })
-	return since != 0, err
-}
-
 // enable is feed.Options.TrackDeletions.
 func (s *Store) enable(ctx context.Context) (uint64, error) {
 	if s.since != 0 {

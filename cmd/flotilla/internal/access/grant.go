@@ -183,8 +183,7 @@ func (g *commands) revoke() *cobra.Command {
 or backup.
 
 With --user, revoke all tokens and certificates of a person or an application, and their later
-renewals. The grants stay, and apply to a folder that flotilla cert add creates afterwards. This
-needs feature level 7.
+renewals. The grants stay, and apply to a folder that flotilla cert add creates afterwards.
 
 With --certificate or --serial, revoke only one certificate. flotilla access show lists the recent
 ones. Every port rejects a revoked certificate, even while permissions are off.

@@ -39,7 +39,7 @@ func (g *commands) enableTokens() *cobra.Command {
 A client without a certificate can then connect to a gateway. Without a token it reaches only the
 probes and the login of the etcd API. Stores and schedulers still demand certificates.
 
-Permissions must be on. The command puts feature level 7 in force.`,
+Permissions must be on.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return g.run((*accessadmin.Client).EnableTokens, func(a *accessadmin.Access) {

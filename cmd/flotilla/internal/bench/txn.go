@@ -28,8 +28,7 @@ Each transaction chooses its keys at random, so a lower --keys causes more confl
 conflict the transaction is retried, and its latency includes all attempts. The keys stay in the
 cluster after the run.
 
-With --pessimistic, an update locks its keys together, and waits for them instead of being retried.
-That raises the cluster's feature level to 3.`,
+With --pessimistic, an update locks its keys together, and waits for them instead of being retried.`,
 		Example: `  flotilla bench txn --verify
   flotilla bench txn --keys 10 --inflight 8
   flotilla bench txn --keys 1 --keys-per-txn 1 --pessimistic

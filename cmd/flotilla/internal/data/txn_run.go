@@ -36,7 +36,7 @@ deadline. These flags have no effect on a script that only reads:
                   What get, scan and count have read may change before the commit. This avoids
                   their conflicts, and the limit of 100000 keys that are read.
   --pessimistic   Each read of one key locks it, waits for it if necessary, and returns its
-                  newest value. The first such script raises the cluster's feature level to 3.
+                  newest value.
 
 ` + script.WordsHelp + `
 

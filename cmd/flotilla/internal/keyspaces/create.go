@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -137,14 +136,6 @@ func permanentEffects(list *keyspaceadmin.List, req keyspaceadmin.CreateRequest)
 	}
 	if len(req.Prefix) == 0 && !list.Reserved {
 		effects = append(effects, `this reserves the keys that begin with r\x00 and x\x00 permanently: V1 writes to them will fail, which matters to applications with binary keys`)
-	}
-
-	hasKind := func(k keyspaceadmin.Keyspace) bool { return k.Kind != "" }
-	switch {
-	case req.OnlyKind() != "" && !slices.ContainsFunc(list.Keyspaces, hasKind):
-		effects = append(effects, "older releases, whose keyspaces have no kind, will no longer start in this cluster")
-	case list.Revision == 0:
-		effects = append(effects, "older releases, which have no keyspaces, will no longer start in this cluster")
 	}
 	return effects
 }
