@@ -39,7 +39,7 @@ func RequireLevel(ctx context.Context, pd *scheduler.Client, api *admin.Client, 
 		return nil
 	}
 	described, err := pd.GetClusterConfig(ctx)
-	if err != nil || feature.OmittedValues.In(extpb.Cluster(described).LevelInForce()) {
+	if err != nil || extpb.Cluster(described).LevelInForce() >= feature.Floor {
 		return err
 	}
 

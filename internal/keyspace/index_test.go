@@ -98,11 +98,10 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestThePermissionToBackUpNeedsItsFeatureLevel(t *testing.T) {
+func TestThePermissionToBackUpIsDecoded(t *testing.T) {
 	c, err := Decode([]byte(`{"revision":1,"access":{"enabled":true,"backup":["nightly"]}}`))
 	require.NoError(t, err)
 	require.True(t, c.MayBackUp(Caller{User: "nightly"}))
-	require.EqualValues(t, 6, FeatureOf(c).Level())
 
 	_, err = Decode([]byte(`{"revision":1,"access":{"backup":["b","a"]}}`))
 	require.ErrorContains(t, err, "not sorted")

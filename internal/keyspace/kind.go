@@ -1,8 +1,6 @@
 package keyspace
 
 import (
-	"slices"
-
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -26,27 +24,4 @@ func LevelOf(c *Catalog) uint64 {
 		return feature.Pair.Level()
 	}
 	return 0
-}
-
-// FeatureOf returns the newest feature that a server needs to enforce a catalog.
-func FeatureOf(c *Catalog) feature.Feature {
-	if s := &c.Standby; s.Promotion.Number != 0 || s.Successor.Number != 0 || s.Rehearsal || c.Access.Pair.Site != 0 {
-		return feature.Pair
-	}
-	if c.Standby.Role != Serving {
-		return feature.Standby
-	}
-	if c.Access.TokensEnabled || len(c.Access.Tokens) > 0 {
-		return feature.Tokens
-	}
-	if c.Access.RevokesUsers() {
-		return feature.RevokedUsers
-	}
-	if slices.ContainsFunc(c.Keyspaces, func(k Keyspace) bool { return k.Kind != "" }) {
-		return feature.KeyspaceKinds
-	}
-	if len(c.Access.Backup) > 0 {
-		return feature.BackupPermission
-	}
-	return feature.Keyspaces
 }

@@ -17,7 +17,7 @@ type RevokedUser struct {
 	ExceptCreated int64  `json:"except_created,omitempty"`
 
 	// Precaution means that the name was given out without any sign of an earlier holder. Such an
-	// entry needs no feature level, so earlier releases may ignore and drop it.
+	// entry spares administrators, and callers whose certificates cannot be checked.
 	Precaution bool `json:"precaution,omitempty"`
 }
 

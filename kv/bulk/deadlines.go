@@ -3,20 +3,8 @@ package bulk
 import (
 	"context"
 
-	"github.com/flotillakv/flotilla/internal/feature"
-	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client"
 )
-
-// InForce reports whether the cluster has begun to use the level of a feature.
-func (c Cluster) InForce(ctx context.Context, f feature.Feature) (inForce bool, err error) {
-	err = Retry(ctx, func() error {
-		described, err := c.Scheduler.GetClusterConfig(ctx)
-		inForce = err == nil && f.In(extpb.Cluster(described).LevelInForce())
-		return err
-	})
-	return inForce, err
-}
 
 // HasDeadlines reports whether a transactional key in [from, to) has a deadline as of at. It reads
 // the keys up to the first such one.

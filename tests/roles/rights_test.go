@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/mvcc"
@@ -80,6 +81,10 @@ func (c *shared) requestFor(user, method string) any {
 		return &pdpb.ScatterRegionRequest{Header: h, RegionsId: []uint64{c.region}}
 	case "GetRegion":
 		return &pdpb.GetRegionRequest{Header: h, RegionKey: mvcc.EncodeKey([]byte(prefix + "u"))}
+	case "GetCatalog":
+		req := &pdpb.GetClusterConfigRequest{Header: h}
+		extpb.GetClusterConfigRequest(req).AddLevel(feature.Newest)
+		return req
 	case "ReportBackup":
 		return &pdpb.GetClusterConfigRequest{Header: h, XXX_unrecognized: extpb.BackupReport{ID: "b"}.Fields()}
 	}

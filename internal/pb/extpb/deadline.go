@@ -12,7 +12,3 @@ func SetExpiringPut(m *kvrpcpb.Mutation) {
 	const encodedBytes = 24
 	m.Op, m.XXX_unrecognized = OpExpiringPut, make([]byte, 0, encodedBytes)
 }
-
-// DeadlinesNotUpgraded is the reason for rejecting [OpExpiringPut] during an upgrade.
-const DeadlinesNotUpgraded = "a time to live on transactional keys needs feature level 6: " +
-	"upgrade all schedulers, and the stores that flotilla status names"

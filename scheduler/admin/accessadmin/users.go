@@ -27,9 +27,8 @@ type RevokedUser struct {
 	ExceptSerial  string    `json:"except_serial,omitempty"`
 	ExceptCreated time.Time `json:"except_created,omitzero"`
 
-	// Precaution means that the name seems to be new. That needs no feature level, and the processes
-	// in Access.Older ignore it. It spares administrators. The scheduler clears it if it knows of an
-	// earlier holder.
+	// Precaution means that the name seems to be new. It spares administrators. The scheduler
+	// clears it if it knows of an earlier holder.
 	Precaution bool `json:"precaution,omitempty"`
 }
 

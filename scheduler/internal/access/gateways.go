@@ -55,17 +55,16 @@ func (p *Port) checkGatewayMark(ctx context.Context, method string) error {
 	return nil
 }
 
-// checkGatewayRelease withholds the catalog from a gateway that would admit revoked users to etcd's
-// API. A gateway stops serving that API as soon as the scheduler rejects it.
+// checkGatewayRelease withholds the catalog from a gateway below feature.Floor, which may admit revoked
+// users to etcd's API. A gateway stops serving that API as soon as the scheduler rejects it.
 func (p *Port) checkGatewayRelease(ctx context.Context, method string, req any) error {
 	r, is := req.(*pdpb.GetClusterConfigRequest)
 	if !is || method != schedulerpb.Scheduler_GetCatalog_FullMethodName || !p.FromGateway(ctx) {
 		return nil
 	}
 
-	x := p.Guard.Index()
-	if x != nil && x.Access.RevokesUsers() && !feature.RevokedUsers.In(extpb.GetClusterConfigRequest(r).Level()) {
-		return caller.Status(keyspace.ErrCannotCheckUsers)
+	if extpb.GetClusterConfigRequest(r).Level() < feature.Floor {
+		return caller.Status(keyspace.Denied.Errorf("this gateway %s", feature.TooOld))
 	}
 	return nil
 }

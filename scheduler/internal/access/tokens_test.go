@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 )
@@ -41,7 +40,6 @@ func mustAddToken(t *testing.T, c *keyspace.Catalog, second int64, o accessadmin
 func TestBadTokensAreRejected(t *testing.T) {
 	c := catalogWithTokens()
 	existing := mustAddToken(t, c, 1, accessadmin.TokenOptions{User: "shop"})
-	require.Equal(t, feature.Tokens, keyspace.FeatureOf(c))
 
 	for o, why := range map[accessadmin.TokenOptions]string{
 		{}:                                        "the name of a user",

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/internal/certinfo"
-	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
 	"github.com/flotillakv/flotilla/security"
@@ -50,20 +49,20 @@ func TestRevocationsHoldWhenClocksDiffer(t *testing.T) {
 		string(c.Encode()))
 }
 
-func TestOnlyANameWithAnEarlierHolderNeedsTheLevel(t *testing.T) {
+func TestANameWithAnEarlierHolderIsNoPrecaution(t *testing.T) {
 	c, u := new(keyspace.Catalog), revokerAt(100)
 	r := accessadmin.RevokedUser{User: "shop", ExceptSerial: "b", Precaution: true}
 	behindOldGateway := keyspace.Caller{User: "shop", Serial: "b", Certificate: certinfo.Info{Missing: true}}
 
 	mustRevoke(t, u, c, r)
-	require.Equal(t, feature.Keyspaces, keyspace.FeatureOf(c))
+	require.False(t, c.Access.RevokesUsers())
 	require.True(t, c.Revokes(holder("shop", "a", 0)))
 	require.False(t, c.Revokes(behindOldGateway))
 
 	u.sightings = []sighting{{Who: holder("shop", "a", 0)}}
 	mustRevoke(t, u, c, r)
 	mustRevoke(t, revokerAt(200), c, r) // a later precaution does not weaken it
-	require.Equal(t, feature.RevokedUsers, keyspace.FeatureOf(c))
+	require.True(t, c.Access.RevokesUsers())
 	require.ErrorContains(t, c.CheckCertificates(behindOldGateway), "upgrade it")
 }
 
