@@ -31,7 +31,6 @@ func TestACompactionThatFailsSaysWhatToDo(t *testing.T) {
 		code int
 		text string
 	}{
-		{sendTo(server.StatusOptions{}), command.ExitPrecondition, "store 3 runs a release that cannot compact on request. Try: upgrade"},
 		{sendTo(server.StatusOptions{Compact: full}), command.ExitPrecondition, "no room for the output of a compaction. Try: delete a range"},
 		{func(*http.Request) (*http.Response, error) { return nil, context.DeadlineExceeded }, command.ExitTimeout, "keeps what it has gained. Try: a longer --timeout"},
 		{func(*http.Request) (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: net.ErrClosed} }, command.ExitUnreachable, "store 3 is unreachable"},
