@@ -13,7 +13,7 @@ type Backups struct {
 	Whole   []Backup `json:"whole"`   // of all keys
 	Partial []Backup `json:"partial"` // of a keyspace or a prefix, or without the changes of raw keys
 
-	// Checks has the last check of each location. It is nil from a scheduler of an earlier release.
+	// Checks has the last check of each location.
 	Checks []BackupCheck `json:"checks"`
 }
 

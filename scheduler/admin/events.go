@@ -62,7 +62,7 @@ type EventQuery struct {
 	Certificate string
 	Since       time.Time
 
-	// Text must occur in the text, the request or the caller, in any case. Release 0.5.0 ignores it.
+	// Text must occur in the text, the request or the caller, in any case.
 	Text string
 }
 

@@ -28,7 +28,7 @@ type Region struct {
 	ApproximateKeys uint64      `json:"approximate_keys"`
 
 	// ApproximateBytes is the size without rounding, and 0 for an empty region. It is nil until the
-	// region has reported its size, and from a scheduler of an earlier release.
+	// region has reported its size.
 	ApproximateBytes *uint64 `json:"approximate_bytes,omitempty"`
 }
 

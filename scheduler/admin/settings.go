@@ -12,13 +12,12 @@ type Setting struct {
 	Value   any    `json:"value"`
 	Changed bool   `json:"changed"` // a stored value overrides the members' configuration
 
-	// Default is the value of a key that is set nowhere. Release 0.5.0 does not report it.
+	// Default is the value of a key that is set nowhere.
 	Default any `json:"default,omitempty"`
 
 	// Configured is the value in the leader's own configuration, to which a reset returns. Source says
 	// where it comes from: "default", "file", "flag", "environment variable", or "program" if one embeds
-	// the scheduler. Place is the file and line, or the name of the flag or variable. Earlier releases
-	// report none of the three.
+	// the scheduler. Place is the file and line, or the name of the flag or variable.
 	//
 	// Source is "store" or "gateway" if Configured comes from such a server's configuration, and
 	// "scheduler" if another scheduler asks for a longer history than the leader.

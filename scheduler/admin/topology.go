@@ -101,7 +101,6 @@ func (c *Client) Topology(ctx context.Context, q TopologyQuery) (*Topology, json
 
 // Tracking returns a client whose requests demand at least *revision, and whose responses raise
 // it. Clients of different members may share the variable, but must not use it concurrently.
-// Schedulers of earlier releases ignore the demand, and return no revision.
 func (c *Client) Tracking(revision *uint64) *Client {
 	return NewClient(c.url, func(req *http.Request) (*http.Response, error) {
 		req.Header.Set(MinRevisionHeader, strconv.FormatUint(*revision, 10))

@@ -29,10 +29,10 @@ type Connection struct {
 	bulk.Cluster
 	Kind      kind.Kind
 	HTTP      *http.Client
-	scheme    string
 	NewClient func(allKeyspaces bool) *client.Client
 
 	endpoints   []string
+	secure      bool
 	credentials grpc.DialOption
 }
 
@@ -57,11 +57,8 @@ func Connect(ctx context.Context, endpoints []string, tls *security.TLS, timeout
 		s.Close()
 		return nil, err
 	}
-	conn := &Connection{Kind: kind.Kind(extpb.Cluster(described).Kind()), HTTP: network.HTTPClient(config), scheme: "http"}
-	if config != nil {
-		conn.scheme = "https"
-	}
-	conn.endpoints = endpoints
+	conn := &Connection{Kind: kind.Kind(extpb.Cluster(described).Kind()), HTTP: network.HTTPClient(config)}
+	conn.endpoints, conn.secure = endpoints, config != nil
 	conn.credentials = grpc.WithTransportCredentials(credentials)
 	conn.NewClient = func(allKeyspaces bool) *client.Client {
 		return client.New(client.Scheduler(s), client.Options{
@@ -96,7 +93,7 @@ func (c *Connection) Keys(transactional bool) bulk.Cluster {
 }
 
 // HasTLS reports whether the cluster's users have certificates.
-func (c *Connection) HasTLS() bool { return c.scheme == "https" }
+func (c *Connection) HasTLS() bool { return c.secure }
 
 // AreEmpty reports whether none of the areas has a key.
 func (c *Connection) AreEmpty(ctx context.Context, all []area.Area) (bool, error) {

@@ -270,7 +270,7 @@ func (r *hostRemoval) tidy(ctx context.Context, api *admin.Client) error {
 		return nil
 	}
 
-	// An earlier release keeps the evictions and grants of removed stores.
+	// The scheduler ends the evictions and grants of a removed store only while it has its record.
 	balancers, _, err := api.Schedulers(ctx)
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ func hasLayers(b *health.Backup) bool {
 	return err == nil && b.Time.After(began)
 }
 
-// printChecks prints the results of flotilla backup check, if the scheduler's release keeps them.
+// printChecks prints the results of flotilla backup check, unless they could not be fetched.
 func (s *clusterStatus) printChecks(w io.Writer) {
 	if s.Checks != nil && len(s.Checks) == 0 && s.Backups.Whole != nil && !s.follows() {
 		fmt.Fprintln(w, "no check of the backups has been reported yet.")
