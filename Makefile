@@ -20,8 +20,8 @@ export CGO_ENABLED = 0
 # both, so the compiler need not write it.
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
 
-# Many tests wait for elections and heartbeats, so more packages run at a time than there are cores.
-TEST_JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+# Test clusters run on the real clock, and more packages than cores would starve them.
+TEST_JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 
 # The models and the linker have small heaps and much garbage, so fewer collections save a fifth of
 # their CPU time. Vet is off because `make lint` runs it.
