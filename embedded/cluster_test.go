@@ -21,6 +21,7 @@ import (
 	"github.com/flotillakv/flotilla/raft"
 	"github.com/flotillakv/flotilla/raftstore/peer"
 	"github.com/flotillakv/flotilla/raftstore/region"
+	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -28,6 +29,9 @@ func start(t *testing.T, o Options) (*Cluster, *client.Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+	if o.AdjustScheduler == nil && o.withDefaults().Schedulers == 1 { // a stall of the machine must not end the term
+		o.AdjustScheduler = func(s *server.Options) { s.Config.Lease = server.MaxLease }
+	}
 	cluster, err := Start(ctx, o)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, cluster.Close(context.Background())) })

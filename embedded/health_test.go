@@ -30,6 +30,7 @@ func startHealthy(t *testing.T, stores int, dial func(context.Context, string) (
 		Dir: t.TempDir(), Stores: stores, Engine: "pebble",
 		AdjustScheduler: func(o *server.Options) {
 			o.Host = server.Host{NoSync: true, Dial: dial}
+			o.Config.Lease = server.MaxLease
 			o.Config.Schedule.NoBalancing()
 		},
 		AdjustStore: func(_ int, o *node.Options) { makeSmall(&o.Config) },

@@ -68,6 +68,9 @@ func (c *Cluster) adjustScheduler(o *server.Options) {
 	o.Host = server.Host{Listen: c.network.ports[Scheduler].listen, Dial: c.network.dialer(Scheduler), Clock: c.clock, NoSync: c.memory != nil}
 	// A scheduler that could not end its term in order waits this long at its next start.
 	o.Config.TSOSaveInterval = 100 * quantity.Millisecond
+	// No other scheduler waits for this lease, so a short one would only end the term whenever a
+	// busy machine stalls the test.
+	o.Config.Lease = server.MaxLease
 	o.Config.Schedule.NoBalancing()
 }
 

@@ -25,6 +25,7 @@ func TestTheWatchKeepsTheCacheCurrent(t *testing.T) {
 	t.Parallel()
 	ctx, config := t.Context(), server.DefaultConfig()
 	config.DataDir, config.ClientURLs, config.StatusAddr = t.TempDir(), "http://127.0.0.1:0", ""
+	config.Lease = server.MaxLease
 	config.Schedule.NoBalancing()
 	nowhere := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 	s, err := server.Start(ctx, server.Options{Config: config, Host: server.Host{NoSync: true, Dial: nowhere}})

@@ -65,6 +65,7 @@ func newCluster(t *testing.T) *cluster {
 	testlength.SkipIfShort(t)
 	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), scheduler: server.DefaultConfig()}
+	c.scheduler.Lease = server.MaxLease
 	c.scheduler.Schedule.NoBalancing()
 	host := ownHost()
 	c.scheduler.DataDir, c.scheduler.StatusAddr = filepath.Join(c.dir, "scheduler"), ""

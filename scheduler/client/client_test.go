@@ -37,6 +37,7 @@ func startAdvertising(t *testing.T, dir, addr, url string) *server.Server {
 	t.Helper()
 	c := server.DefaultConfig()
 	c.DataDir, c.ClientURLs, c.AdvertiseClientURLs, c.StatusAddr = dir, "http://"+addr, url, ""
+	c.Lease = server.MaxLease
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	noStore := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed } // their addresses are invented

@@ -155,6 +155,9 @@ const (
 // MaxMembers is the largest number of members.
 const MaxMembers = member.MaxMembers
 
+// MaxLease is the longest Config.Lease, in seconds.
+const MaxLease = 60
+
 // DefaultConfig returns the configuration of a single member on the loopback interface.
 func DefaultConfig() Config {
 	return Config{

@@ -116,8 +116,8 @@ func (c *Config) checkTimes(bad *complaint.List) {
 		bad.Add("tick-interval", "%s is not between 1ms and 1m", tick)
 	case election < 5*tick || election > 50*time.Second:
 		bad.Clash(true, "election-interval", []string{"tick-interval"}, "%s is not between five ticks (%s) and 50s", election, 5*tick)
-	case c.Lease < 1 || c.Lease > 60:
-		bad.Add("lease", "%d is not between 1 and 60 seconds", c.Lease)
+	case c.Lease < 1 || c.Lease > MaxLease:
+		bad.Add("lease", "%d is not between 1 and %d seconds", c.Lease, MaxLease)
 	case c.leaseTime() < 3*election/2:
 		bad.Clash(true, "lease", []string{"election-interval", "tick-interval"}, "%s is shorter than one and a half election-interval (%s)", c.leaseTime(), election)
 	}

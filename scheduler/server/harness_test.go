@@ -47,6 +47,9 @@ func startOn(t *testing.T, c server.Config, host server.Host) *server.Server {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	host.NoSync = true // no test cuts the power
+	if c.PeerURLs == "" && c.Lease == server.DefaultConfig().Lease {
+		c.Lease = server.MaxLease // a stall of the machine must not end a single member's term
+	}
 	if host.Dial == nil {
 		host.Dial = dialNoStore
 	}

@@ -30,7 +30,6 @@ import (
 	"github.com/flotillakv/flotilla/proto/codec"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
-	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
 
@@ -46,12 +45,7 @@ func startOpenStores(t *testing.T, count int, adjust func(int, *node.Options)) o
 	t.Parallel()
 	dir := t.TempDir()
 
-	// A stall of the machine must not end the scheduler's term. In a new term the scheduler cannot know
-	// that a killed store never had a catalog, so the first keyspace would wait for that store.
-	keepTerm := func(o *server.Options) { o.Config.Lease = 60 }
-	c := rig.StartEmbedded(t, embedded.Options{
-		Dir: dir, Stores: count, Engine: node.Pebble, AdjustScheduler: keepTerm, AdjustStore: adjust,
-	})
+	c := rig.StartEmbedded(t, embedded.Options{Dir: dir, Stores: count, Engine: node.Pebble, AdjustStore: adjust})
 	return openStores{c, t, dir}
 }
 

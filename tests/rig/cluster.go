@@ -116,10 +116,19 @@ func (c *Cluster) configureScheduler(i int, adjust func(*server.Options)) server
 	}
 
 	o := server.Options{Config: config, Host: server.Host{NoSync: true}}
+	lengthenLease(&o)
 	if adjust != nil {
 		adjust(&o)
 	}
 	return o
+}
+
+// lengthenLease keeps a single scheduler in its term while a busy machine stalls the test. No other
+// scheduler waits for its lease.
+func lengthenLease(o *server.Options) {
+	if o.Config.PeerURLs == "" {
+		o.Config.Lease = server.MaxLease
+	}
 }
 
 func (c *Cluster) configureStore(i int, adjust func(int, *node.Options)) node.Options {

@@ -15,6 +15,7 @@ import (
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/scheduler/server"
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
@@ -29,7 +30,10 @@ func testOptions(t *testing.T, engine string) embedded.Options {
 	t.Helper()
 	offset, err := process.FreeOffset(3)
 	require.NoError(t, err)
-	return embedded.Options{Stores: 3, FixedPorts: true, PortOffset: offset, Dir: t.TempDir(), Engine: engine}
+	return embedded.Options{
+		Stores: 3, FixedPorts: true, PortOffset: offset, Dir: t.TempDir(), Engine: engine,
+		AdjustScheduler: func(o *server.Options) { o.Config.Lease = server.MaxLease },
+	}
 }
 
 func startWith(t *testing.T, o embedded.Options) (*embedded.Cluster, *client.Client) {
