@@ -171,5 +171,6 @@ func (rp *reporter) endInterval(stats *pdpb.StoreStats) {
 	rp.counted = rp.now().Sub(rp.origin)
 	stats.Interval = &pdpb.TimeInterval{StartTimestamp: uint64(rp.origin.Add(from).Unix()), EndTimestamp: uint64(rp.origin.Add(rp.counted).Unix())}
 	facts.Interval = rp.counted - from
-	stats.XXX_unrecognized = storefacts.Append(stats.XXX_unrecognized, facts)
+	fields := extpb.StoreStats(stats)
+	*fields = storefacts.Append(*fields, facts)
 }

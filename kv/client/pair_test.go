@@ -294,8 +294,10 @@ func TestEveryMethodWorksForPair(t *testing.T) {
 				args = append(args, argumentOf(ctx, in))
 			}
 			require.NotPanics(t, func() {
-				if result := call.Call(args)[0]; result.Kind() == reflect.Func { // an iterator
-					result.Call([]reflect.Value{argumentOf(ctx, result.Type().In(0))})
+				for _, result := range call.Call(args) {
+					if result.Kind() == reflect.Func { // an iterator
+						result.Call([]reflect.Value{argumentOf(ctx, result.Type().In(0))})
+					}
 				}
 			}, method.Name)
 		}

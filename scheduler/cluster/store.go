@@ -91,7 +91,7 @@ func (s *Store) Facts() storefacts.Facts {
 	if s.Stats == nil {
 		return storefacts.Facts{}
 	}
-	return storefacts.Of(s.Stats.XXX_unrecognized)
+	return storefacts.Of(*extpb.StoreStats(s.Stats))
 }
 
 // Registered reports whether the store has registered an address.

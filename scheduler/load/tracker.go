@@ -6,6 +6,7 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/pdpb"
 
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/proto/storefacts"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 )
@@ -59,7 +60,7 @@ type Tracker struct {
 
 // Report records a store's heartbeat.
 func (t *Tracker) Report(v *cluster.View, stats *pdpb.StoreStats) {
-	interval := storefacts.Of(stats.XXX_unrecognized).Interval
+	interval := storefacts.Of(*extpb.StoreStats(stats)).Interval
 	if interval <= 0 {
 		return // it counts nothing, or comes from an older release
 	}

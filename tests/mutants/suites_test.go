@@ -265,7 +265,7 @@ var suites = []suite{
 		mutants: Recovery,
 		rigs: []rig{
 			unit("scheduler/recovery"),
-			{name: "unit", pkg: "./kv/feed", run: "Floor", args: brief, below: []string{"kv/internal"}},
+			{name: "unit", pkg: "./kv/feed", run: "Floor", args: brief, below: []string{"kv/feed"}},
 			{name: "unit", pkg: "./kv/txn", run: "AFloor", args: brief, below: []string{"kv/txn"}},
 			{name: "exploration", pkg: "./raftstore", run: "EveryRangeIsServed", args: []string{"-loss-seeds=12"},
 				long: []string{"-loss-seeds=100"}, below: []string{"raftstore", "scheduler/recovery"}},
