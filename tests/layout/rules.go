@@ -23,7 +23,7 @@ var fences = []fence{
 		"proto/...", "internal/...", "security", "security/guard", "network", "raftstore/transport",
 		"kv/server", "kv/node", "kv/client/...", "kv/internal/...", "kv/resolvelock",
 		"scheduler/server", "scheduler/client", "scheduler/locks", "scheduler/internal/...",
-		"gateway/...", "backup/...", "cmd/...", "tests/...",
+		"kv/bulk", "etcd/...", "gateway/...", "backup/...", "cmd/...", "tests/...",
 	}},
 	{"github.com/minio/minio-go/...", nil, []string{"backup/internal/bucket"}},
 	{"github.com/nyaosorg/...", nil, []string{"cmd/flotilla/internal/lineedit"}},
