@@ -1,15 +1,12 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
@@ -20,8 +17,7 @@ type PairTTL struct {
 	Pair
 	TTL time.Duration
 
-	// Expires is the Unix time in seconds at which the pair expires, or 0. With TiKV it is
-	// calculated from the client's clock, and may be a second late.
+	// Expires is the Unix time in seconds at which the pair expires, or 0.
 	Expires int64
 }
 
@@ -126,7 +122,7 @@ func (c *Client) rawRangeTTL(ctx context.Context, s Scan, visit func(PairTTL) (m
 		page, err := p.next(ctx, p.wanted(read))
 		var pairs []PairTTL
 		if err == nil && len(page) > 0 {
-			pairs, err = c.withTTLs(ctx, p.strip(page), p.rawAnswer)
+			pairs, err = withTTLs(p.strip(page), p.rawAnswer)
 		}
 		if err != nil {
 			return err
@@ -142,41 +138,14 @@ func (c *Client) rawRangeTTL(ctx context.Context, s Scan, visit func(PairTTL) (m
 	return nil
 }
 
-func (c *Client) withTTLs(ctx context.Context, page []Pair, answer *kvrpcpb.RawScanResponse) ([]PairTTL, error) {
+func withTTLs(page []Pair, answer *kvrpcpb.RawScanResponse) ([]PairTTL, error) {
 	seconds, now, ok := extpb.TTLs(answer)
-	if !ok { // TiKV does not know the field
-		return c.fetchTTLs(ctx, page)
+	if !ok {
+		return nil, &Refused{Op: "scan", Reason: "the store is not Flotilla's, and sends no times to live with a scan: use Scan and GetKeyTTL instead"}
 	}
 	pairs := make([]PairTTL, len(page))
 	for i, p := range page {
 		pairs[i] = expiring(p, seconds[i], int64(now))
-	}
-	return pairs, nil
-}
-
-// fetchTTLs asks for each key's time to live, and omits the keys that no longer exist.
-func (c *Client) fetchTTLs(ctx context.Context, page []Pair) (pairs []PairTTL, err error) {
-	ttls, found := make([]uint64, len(page)), make([]bool, len(page))
-	errs, done := make([]error, maxGroups), env.NewEvent(c.options.Env)
-	var ended atomic.Int32
-	for w := range maxGroups {
-		c.options.Env.Go(func() {
-			for i := w; i < len(page) && errs[w] == nil; i += maxGroups {
-				ttls[i], found[i], errs[w] = c.secondsLeft(ctx, page[i].Key)
-			}
-			if ended.Add(1) == maxGroups {
-				done.Wake()
-			}
-		})
-	}
-	_ = done.Wait(context.Background()) // the workers end with ctx
-	if err := cmp.Or(errs...); err != nil {
-		return nil, err
-	}
-	for i, p := range page {
-		if found[i] {
-			pairs = append(pairs, expiring(p, ttls[i], c.options.Env.Now().Unix()))
-		}
 	}
 	return pairs, nil
 }

@@ -95,9 +95,7 @@ func (c *Client) Scan(ctx context.Context, s Scan) (pairs []Pair, err error) {
 	})
 }
 
-// ScanTTL is like [Client.Scan], and also returns each pair's time to live. For raw keys it is much
-// slower with TiKV, which needs a request for each key. There a
-// concurrent write can change a key between the reads of its value and of its time to live.
+// ScanTTL is like [Client.Scan], and also returns each pair's time to live.
 func (c *Client) ScanTTL(ctx context.Context, s Scan) (pairs []PairTTL, err error) {
 	if c.pair != nil {
 		return onSite1(ctx, c, func(c *Client) ([]PairTTL, error) { return c.ScanTTL(ctx, s) })
