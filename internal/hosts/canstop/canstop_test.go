@@ -25,7 +25,7 @@ func newScene(roles string) *scene {
 	survey := func() Survey {
 		s, all := make(Survey), []uint64{1, 2, 3, 4, 5}
 		for _, id := range all {
-			s[id] = Store{SurveyResponse: &inspectpb.SurveyResponse{Ready: true, Reached: except(all, id)}}
+			s[id] = &inspectpb.SurveyResponse{Ready: true, Reached: except(all, id)}
 		}
 		for _, p := range meta.Peers {
 			state := &inspectpb.ReplicaResponse{PeerId: p.Id, Role: "follower", Commit: 100, Applied: 100, ConfVer: 5}
@@ -113,16 +113,6 @@ func TestTooFewReplicasAreNoReasonToWait(t *testing.T) {
 		v := s.Verdict()
 		require.True(t, v.Permanent && !v.CanStop)
 		require.Contains(t, v.Advice, "max-replicas=3")
-	}
-}
-
-func TestUntestedLinksCauseAWarning(t *testing.T) {
-	s := newScene("vvv")
-	for i, warning := range []string{"", "", olderReleaseWarning} {
-		id, older := uint64(i+1), OlderStore()
-		older.Replicas = s.Second[id].Replicas
-		s.Second[id] = older
-		require.Equal(t, Verdict{CanStop: true, Warning: warning}, s.Verdict())
 	}
 }
 

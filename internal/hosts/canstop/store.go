@@ -11,21 +11,7 @@ import (
 )
 
 // Survey holds the stores that have responded, by id.
-type Survey map[uint64]Store
-
-// Store is one store's part of a Survey.
-type Store struct {
-	*inspectpb.SurveyResponse
-
-	NoLinks    bool // its release cannot test links
-	NoReplicas bool // its release cannot show replicas either
-}
-
-// OlderStore returns a store of an earlier release that has responded. The caller adds its replicas.
-func OlderStore() Store {
-	replicas := make(map[uint64]*inspectpb.ReplicaResponse)
-	return Store{SurveyResponse: &inspectpb.SurveyResponse{Ready: true, Replicas: replicas}, NoLinks: true}
-}
+type Survey map[uint64]*inspectpb.SurveyResponse
 
 // Region is a region as the scheduler knows it.
 type Region struct {
@@ -75,7 +61,7 @@ type StoreCheck struct {
 // Verdict decides whether the store can stop.
 func (c *StoreCheck) Verdict() Verdict {
 	var first Verdict
-	failed, warning := 0, ""
+	failed := 0
 	for i := range c.Regions {
 		switch v := c.region(&c.Regions[i]); {
 		case v.Permanent:
@@ -85,13 +71,11 @@ func (c *StoreCheck) Verdict() Verdict {
 				first = v
 			}
 			failed++
-		case v.Warning != "":
-			warning = v.Warning
 		}
 	}
 
 	if failed == 0 {
-		return Verdict{CanStop: true, Warning: warning}
+		return Verdict{CanStop: true}
 	}
 	if failed > 1 {
 		first.Reason += fmt.Sprintf("; %d regions fail the check", failed)
@@ -106,7 +90,7 @@ func (c *StoreCheck) Verdict() Verdict {
 func (c *StoreCheck) region(r *Region) Verdict {
 	id, stores := r.Meta.Id, r.Stores()
 	var commit uint64
-	led, older := false, 0
+	led := false
 	for _, store := range union(stores, []uint64{c.Store}) {
 		before, now := c.First[store].GetReplicas()[id], c.Second[store].GetReplicas()[id]
 		if now.GetConfVer() > r.Meta.GetRegionEpoch().GetConfVer() {
@@ -114,10 +98,7 @@ func (c *StoreCheck) region(r *Region) Verdict {
 		}
 
 		commit = max(commit, before.GetCommit())
-		led = led || before.GetRole() == "leader" || now.GetRole() == "leader" || c.Second[store].NoReplicas
-		if store != c.Store && c.Second[store].NoLinks {
-			older++
-		}
+		led = led || before.GetRole() == "leader" || now.GetRole() == "leader"
 	}
 	if !slices.Contains(stores, c.Store) || c.isOut(r) {
 		return Verdict{CanStop: true}
@@ -136,8 +117,6 @@ func (c *StoreCheck) region(r *Region) Verdict {
 		return Verdict{Reason: fmt.Sprintf("region %d would have no majority: %s", id, strings.Join(obstacles, ", "))}
 	case !led: // only a leader is sure to know the commit index
 		return Verdict{Reason: fmt.Sprintf("region %d has no leader that responds", id)}
-	case older > 1:
-		return Verdict{CanStop: true, Warning: olderReleaseWarning}
 	}
 	return Verdict{CanStop: true}
 }
@@ -173,7 +152,6 @@ func (c *StoreCheck) problem(r *Region, store, commit uint64) string {
 	}
 
 	switch state := s.Replicas[r.Meta.Id]; {
-	case s.NoReplicas:
 	case state.GetPeerId() != r.Meta.Peers[i].Id:
 		return "lacks its replica"
 	case state.Role != "leader" && state.Role != "follower":
@@ -194,8 +172,8 @@ func (c *StoreCheck) isOut(r *Region) bool {
 		!slices.ContainsFunc(r.sets(), func(set []uint64) bool { return majority(set, silent) })
 }
 
-func (c *StoreCheck) responds(store uint64) bool { return c.Second[store].SurveyResponse != nil }
+func (c *StoreCheck) responds(store uint64) bool { return c.Second[store] != nil }
 
 func (c *StoreCheck) reaches(from, to uint64) bool {
-	return c.Second[from].NoLinks || slices.Contains(c.Second[from].GetReached(), to)
+	return slices.Contains(c.Second[from].GetReached(), to)
 }

@@ -37,9 +37,7 @@ type Access struct {
 	Grants  []Grant  `json:"grants"`  // sorted by user
 	Revoked []string `json:"revoked"` // the serial numbers of certificates, in hexadecimal
 
-	// Older lists the processes whose release cannot check RevokedUsers.
 	RevokedUsers []RevokedUser `json:"revoked_users"`
-	Older        []string      `json:"older"`
 
 	// Certificates lists those of the clients and administrators that have connected recently.
 	Certificates []Certificate `json:"certificates"`

@@ -70,10 +70,6 @@ func (c *Client) RevokeUser(ctx context.Context, user string) (*Access, json.Raw
 
 // AdmitOnly revokes all certificates of a user but a new one and its renewals. Call it before the
 // user gets a grant, because a grant is a sign of an earlier holder.
-//
-// With such a sign, or for an administrator, it needs an upgraded cluster, like RevokeUser.
-// Otherwise it works in any cluster, and Access.Older names the processes that would still admit an
-// earlier certificate.
 func (c *Client) AdmitOnly(ctx context.Context, certificate *x509.Certificate) (*Access, json.RawMessage, error) {
 	r, err := AllExcept(certificate)
 	if err != nil {

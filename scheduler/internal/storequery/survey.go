@@ -22,7 +22,7 @@ const (
 
 // survey asks the stores that are the keys of contacts to contact the listed ones.
 func (q *StopQuery) survey(ctx context.Context, contacts map[uint64][]uint64) canstop.Survey {
-	ask := func(ctx context.Context, store uint64, conn storecall.Conn) (canstop.Store, error) {
+	ask := func(ctx context.Context, store uint64, conn storecall.Conn) (*inspectpb.SurveyResponse, error) {
 		timeout := surveyTimeout
 		if len(contacts[store]) > 0 {
 			timeout += contactTimeout
@@ -32,8 +32,7 @@ func (q *StopQuery) survey(ctx context.Context, contacts map[uint64][]uint64) ca
 
 		client := inspectpb.NewInspectClient(conn)
 		request := &inspectpb.SurveyRequest{ClusterId: q.Cluster.ID(), StoreId: store, Contact: contacts[store]}
-		response, err := client.Survey(call, request, grpc.MaxCallRecvMsgSize(math.MaxInt32))
-		return canstop.Store{SurveyResponse: response}, err
+		return client.Survey(call, request, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	}
 
 	survey := make(canstop.Survey)

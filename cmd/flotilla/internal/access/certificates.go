@@ -104,7 +104,6 @@ func (g *commands) revokeUser(req accessadmin.Request, except string, yes bool) 
 	case !slices.ContainsFunc(a.Certificates, func(c accessadmin.Certificate) bool { return c.User == user }):
 		g.con.Notef("no user named %s has a grant or has connected recently; if the name is mistyped, the user that you mean still has access", name)
 	}
-	g.note("these processes cannot check revoked users, and are rejected until you upgrade them", a.Older)
 
 	return command.CheckRevocation(a.Unconfirmed)
 }

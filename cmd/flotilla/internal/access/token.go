@@ -45,7 +45,6 @@ Permissions must be on.`,
 			return g.run((*accessadmin.Client).EnableTokens, func(a *accessadmin.Access) {
 				time.Sleep(gatewayLag) // so that the next command of a script can connect
 				g.printTokenState(a)
-				g.note("these processes accept no tokens until you upgrade them", a.Older)
 			})
 		},
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"slices"
-	"strings"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/certinfo"
@@ -105,16 +104,12 @@ func (a *appAdd) claimName(ctx context.Context, api *accessadmin.Client, revisio
 	}
 
 	others.Precaution = true
-	access, _, err := api.Revoke(ctx, accessadmin.Request{Users: []accessadmin.RevokedUser{others}, IfRevision: revision})
+	_, _, err = api.Revoke(ctx, accessadmin.Request{Users: []accessadmin.RevokedUser{others}, IfRevision: revision})
 	if err != nil {
 		return err
 	}
 
 	a.claimed = true
-	if len(access.Older) > 0 {
-		a.con.Notef("if the name %s was used before, these processes of an earlier release admit its old certificates: %s",
-			a.result.User, strings.Join(access.Older, ", "))
-	}
 	return nil
 }
 
