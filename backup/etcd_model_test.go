@@ -10,8 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"github.com/flotillakv/flotilla/etcd/etcdstore"
 )
 
 var (
@@ -71,8 +69,6 @@ func TestEtcdKeyspaceFollowsTheModel(t *testing.T) {
 
 	s, dir, o := newSite(t, true), t.TempDir(), ChainOptions{CreateOptions: CreateOptions{Keyspace: "kube"}}
 	kube, present := s.addEtcd("kube"), make(etcdModel)
-	_, err := etcdstore.Upgrade(t.Context(), kube.kv)
-	require.NoError(t, err)
 	s.increment(dir, o, 0)
 
 	for layer := 1; layer <= *etcdLayers; layer++ {

@@ -9,12 +9,10 @@ import (
 	"github.com/flotillakv/flotilla/backup/internal/area"
 	"github.com/flotillakv/flotilla/backup/internal/problem"
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
-	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/bulk"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 )
 
 // An etcd keyspace is restored in four steps, during which gateways may run:
@@ -218,9 +216,6 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 					return err
 				}
 			}
-			if err := r.upgradeEtcd(ctx, c, name); err != nil {
-				return err
-			}
 			revision, err = etcdstore.Restart(ctx, c)
 			return err
 		})
@@ -229,25 +224,4 @@ func (r *restoration) restartHistory(ctx context.Context, name string) (revision
 		return 0, nil
 	}
 	return revision, err
-}
-
-// upgradeEtcd upgrades a keyspace in a new cluster. Elsewhere it keeps the backup's format, and puts
-// the feature level of that format in force.
-func (r *restoration) upgradeEtcd(ctx context.Context, c *client.Client, name string) error {
-	present, err := etcdstore.FormatOf(ctx, c)
-	if err != nil {
-		return err
-	}
-
-	var format byte
-	err = r.cluster.WithAPI(ctx, func(ctx context.Context, api *admin.Client) (err error) {
-		format, err = etcdupgrade.Prepare(ctx, r.cluster.Scheduler, api, name, byte(present))
-		return err
-	})
-	if err != nil {
-		return err
-	}
-
-	_, err = etcdstore.UpgradeTo(ctx, c, etcdstore.Format(format))
-	return err
 }

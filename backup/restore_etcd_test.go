@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
@@ -79,10 +82,46 @@ func TestAnEtcdKeyspaceIsRestoredToAnyMoment(t *testing.T) {
 		_, _, err := restored.Events(t.Context(), newest)
 		require.ErrorIs(t, err, rpctypes.ErrGRPCCompacted)
 		newest = restored.put("k", "later")
+	}
+}
 
-		format, err := etcdstore.FormatOf(t.Context(), restored.kv)
-		require.NoError(t, err)
-		require.EqualValues(t, 3, format, "the cluster is new")
+// setVersion gives the folded position and the entries, which must each have one part, the version
+// of an earlier release.
+func (e etcdSpace) setVersion(version byte) {
+	require.NoError(e.t, e.kv.Update(e.t.Context(), func(tx *client.Tx) error {
+		for row, err := range tx.Range(e.t.Context(), client.Scan{}) {
+			require.NoError(e.t, err)
+			value := bytes.Clone(row.Value)
+			switch {
+			case row.Key[0] == etcdrow.Journal:
+				entry, _ := etcdrow.Parse(value, new(int64))
+				entry[0] = version
+			case bytes.Equal(row.Key, []byte{etcdrow.Fold}):
+				value[0] = version
+			default:
+				continue
+			}
+			require.NoError(e.t, tx.Put(row.Key, value))
+		}
+		return nil
+	}))
+}
+
+func TestAnEtcdKeyspaceOfAnyVersionIsRestored(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, true)
+	for version := byte(etcdrow.FirstVersion); version <= etcdrow.NewestVersion; version++ {
+		name, dir := fmt.Sprint("version", version), t.TempDir()
+		kube := s.addEtcd(name)
+		revision := kube.put("k", "v")
+		kube.Close()
+		kube.setVersion(version)
+		s.increment(dir, ChainOptions{CreateOptions: CreateOptions{Keyspace: name}}, 0)
+
+		s.mustRestore(dir, RestoreOptions{Keyspace: name + "-copy"})
+		restored := s.openEtcd(name + "-copy")
+		restored.requireKey("k", "v", revision)
+		restored.requireKey("later", "v", restored.put("later", "v"))
 	}
 }
 
@@ -91,8 +130,6 @@ func TestAnEtcdKeyspaceIsRestoredAroundALargeDeletion(t *testing.T) {
 	t.Parallel()
 	s, dir, o := newSite(t, true), t.TempDir(), ChainOptions{CreateOptions: CreateOptions{Keyspace: "kube"}}
 	kube, value := s.addEtcd("kube"), strings.Repeat("v", 1<<20)
-	_, err := etcdstore.Upgrade(t.Context(), kube.kv)
-	require.NoError(t, err)
 	s.increment(dir, o, 0)
 
 	kube.put("a", value)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/caller"
-	"github.com/flotillakv/flotilla/internal/etcdupgrade"
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/rpc/storeconn"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -61,7 +61,7 @@ func (s *Server) followCluster(ctx context.Context) {
 	host = cmp.Or(s.links.host, host)
 	leader, _ := s.scheduler.LeaderAddr(ctx)
 	source := scheduler.LinkSource{Gateway: reportedName(s.Addr(), host, leader), UnreachableStores: func() []uint64 { return *unreachable.Load() }}
-	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdupgrade.Format
+	source.EtcdState, source.EtcdFormat = s.clusterPorts.state.Load, etcdrow.NewestVersion
 	source.MetricsAddr, source.Config = s.advertised, s.report()
 	source.ReachedLimits = s.reached.recent
 	source.Usage, source.Stopping = func() []byte { return s.service.Usage().Encode() }, s.orderly.Load

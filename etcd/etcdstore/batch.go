@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
@@ -36,10 +37,13 @@ func (b *batch) committed() *state {
 }
 
 // nextEntry returns an entry without changes that follows the state.
+//
+// The entry has the newest version, which upgrades the keyspace. A gateway of 0.6.0 may still be the
+// sequencer then. It reads that version, and gives it to its own entries from there on.
 func (st *state) nextEntry(start client.Timestamp) *entry {
 	return &entry{
-		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted, format: st.format,
-		history: st.base.history.id, start: start, own: true, arrived: time.Now(),
+		from: st.position, to: position{st.revision, st.index + 1}, compacted: st.compacted,
+		version: etcdrow.NewestVersion, history: st.base.history.id, start: start, own: true, arrived: time.Now(),
 	}
 }
 

@@ -133,7 +133,7 @@ func (e *evaluation) reserveFor(id int64) time.Duration {
 	defer t.mu.Unlock()
 
 	full := len(t.leases) >= maxDeadlines && t.leases[id] == nil
-	if full || !e.state.format.upgraded() || !s.sequences(e.state) || s.contested(e.state) {
+	if full || !s.sequences(e.state) || s.contested(e.state) {
 		return 0
 	}
 	return leaseReserve + rand.N(leaseReserve)
@@ -180,7 +180,7 @@ func (s *Store) noteLeases(st *state, added []*entry, complete bool) {
 				written := s.expiry.timeOf(e.start)
 				t.add(&deadline{
 					stored: l, index: e.to.index, storedAt: written, left: l.deadline - written, since: s.expiry.now(),
-					reserved: e.format.upgraded() && l.hasReserve(s.expiry.latestTime(e.start)),
+					reserved: l.hasReserve(s.expiry.latestTime(e.start)),
 				})
 			}
 		}
@@ -220,7 +220,7 @@ func (s *Store) inheritLeases(ctx context.Context) error {
 		if d := t.leases[l.id]; d == nil || d.index < st.index && d.stored != l {
 			t.add(&deadline{
 				stored: l, index: st.index, left: s.expiry.afterJump(l).deadline - earliest, since: now,
-				reserved: st.format.upgraded() && l.hasReserve(clock), inherited: l.hasReserve(clock),
+				reserved: l.hasReserve(clock), inherited: l.hasReserve(clock),
 			})
 		}
 	}

@@ -38,10 +38,9 @@ func (c *stoppedClock) manual(r *rig, dateError time.Duration) *testStore {
 
 func newStoppedClock() *stoppedClock { return &stoppedClock{zero: time.Now().Add(time.Hour)} }
 
-// startUpgraded returns a sequencer and another store, which are not connected.
-func startUpgraded(t *testing.T) (a, b *testStore, clock *stoppedClock) {
+// startTwo returns a sequencer and another store, which are not connected.
+func startTwo(t *testing.T) (a, b *testStore, clock *stoppedClock) {
 	r, clock := start(t), newStoppedClock()
-	must(Upgrade(t.Context(), r.kv))
 	return clock.manual(r, 0).takeOver(), clock.manual(r, 0), clock
 }
 
@@ -60,7 +59,7 @@ func (s *testStore) secondsLeft(id int64) int64 {
 
 // The package comment tells this story.
 func TestWorkedExample(t *testing.T) {
-	a, b, clock := startUpgraded(t)
+	a, b, clock := startTwo(t)
 	id := a.grant(10)
 	a.fill(1, id)
 
@@ -95,7 +94,7 @@ func TestWorkedExample(t *testing.T) {
 }
 
 func TestDeposedSequencerRenewsThroughTheJournal(t *testing.T) {
-	a, b, clock := startUpgraded(t)
+	a, b, clock := startTwo(t)
 	id := a.grant(10)
 	require.NoError(t, b.takeOver().inheritLeases(t.Context()))
 
@@ -105,7 +104,7 @@ func TestDeposedSequencerRenewsThroughTheJournal(t *testing.T) {
 }
 
 func TestRenewalDuringTheCommitOfAnExpiryFails(t *testing.T) {
-	a, _, clock := startUpgraded(t)
+	a, _, clock := startTwo(t)
 	id := a.grant(10)
 	clock.seconds.Store(20)
 
@@ -121,7 +120,7 @@ func TestRenewalDuringTheCommitOfAnExpiryFails(t *testing.T) {
 }
 
 func TestStoredDeadlineCoversEveryRenewal(t *testing.T) {
-	a, b, clock := startUpgraded(t)
+	a, b, clock := startTwo(t)
 	id := a.grant(60)
 	before := a.latest().index
 
@@ -134,7 +133,7 @@ func TestStoredDeadlineCoversEveryRenewal(t *testing.T) {
 }
 
 func TestShortTermsDoNotProlongALease(t *testing.T) {
-	a, b, clock := startUpgraded(t)
+	a, b, clock := startTwo(t)
 	id := a.grant(60)
 
 	for _, s := range []*testStore{b, a, b, a} {
@@ -145,7 +144,7 @@ func TestShortTermsDoNotProlongALease(t *testing.T) {
 }
 
 func TestNoLeaseEndsWhileTheRowsOfLeasesCannotBeRead(t *testing.T) {
-	s, _, _ := startUpgraded(t)
+	s, _, _ := startTwo(t)
 	overdue := lease{ttl: 10, deadline: 1}
 
 	spared := make(chan struct{})
@@ -177,7 +176,7 @@ func TestRenewalsGoAheadOfOtherWrites(t *testing.T) {
 }
 
 func TestSlowRenewalWithAReserveIsWrittenOnce(t *testing.T) {
-	s, _, clock := startUpgraded(t)
+	s, _, clock := startTwo(t)
 	id, before := s.grant(2*shortTTL), s.Stats().Commits
 	clock.seconds.Add(shortTTL) // on a slow machine, the grant's margin would cover an early renewal
 
@@ -188,7 +187,7 @@ func TestSlowRenewalWithAReserveIsWrittenOnce(t *testing.T) {
 
 // If it were one, a slow transaction in every half minute would keep most leases from ending.
 func TestSlowEvaluationIsNoOutage(t *testing.T) {
-	s, _, clock := startUpgraded(t)
+	s, _, clock := startTwo(t)
 	clock.seconds.Add(maxGrace)
 	must(serveWrite(t.Context(), s.Store, namedRows{}, func(e *evaluation) (struct{}, error) {
 		e.batch.entry.arrived = e.batch.entry.arrived.Add(-outage)

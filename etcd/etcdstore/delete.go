@@ -29,7 +29,7 @@ func (e *evaluation) DeleteRange(key, end []byte) (deleted, revision int64) {
 }
 
 func (e *evaluation) omitsValues() bool {
-	return e.state.format.omitsValues() && e.written >= e.store.thresholds.KeptDeletionBytes
+	return e.written >= e.store.thresholds.KeptDeletionBytes
 }
 
 func (e *evaluation) deleteSingle(row []byte) (deleted int64) {

@@ -31,7 +31,7 @@ func deleteOp(req *pb.DeleteRangeRequest) *pb.RequestOp {
 func numberedKey(i, length int) string { return fmt.Sprintf("k%0*d", length-1, i) }
 
 // load imports keys into a new keyspace. The value of each begins with its number.
-func (r *rig) load(f Format, keys, keyBytes, valueBytes int) *rig {
+func (r *rig) load(keys, keyBytes, valueBytes int) *rig {
 	r = r.emptyKeyspace("loaded")
 	target := must(BeginImport(r.t.Context(), r.kv))
 	for i := range keys {
@@ -41,7 +41,6 @@ func (r *rig) load(f Format, keys, keyBytes, valueBytes int) *rig {
 		require.NoError(r.t, target.AddKey(r.t.Context(), kv))
 	}
 	require.NoError(r.t, target.Finish(r.t.Context(), 2))
-	must(UpgradeTo(r.t.Context(), r.kv, f))
 	return r
 }
 
@@ -53,10 +52,8 @@ func (s *testStore) countKeys() int64 {
 
 func TestValuesDoNotCountTowardADeletion(t *testing.T) {
 	const keys, valueBytes = 400, 100 << 10
-	r := start(t).load(etcdrow.UpgradedVersion, keys, 8, valueBytes)
+	r := start(t).load(keys, 8, valueBytes)
 	s := r.manual()
-	require.Equal(t, errTooLargeForFormat, errorOf(s.DeleteRange(t.Context(), deleteAll())))
-	must(Upgrade(t.Context(), r.kv))
 
 	withPrevious := deleteAll()
 	withPrevious.PrevKv = true
@@ -93,7 +90,7 @@ func TestValuesDoNotCountTowardADeletion(t *testing.T) {
 
 func TestSingleKeysOfATransactionOmitTheirValues(t *testing.T) {
 	const keys = 40
-	s := start(t).load(etcdrow.NewestVersion, keys, 8, 1<<20).manual()
+	s := start(t).load(keys, 8, 1<<20).manual()
 	req := new(pb.TxnRequest)
 	for i := keys; i >= 0; i-- {
 		req.Success = append(req.Success, deleteOp(&pb.DeleteRangeRequest{Key: []byte(numberedKey(i, 8))}))
@@ -107,7 +104,7 @@ func TestSingleKeysOfATransactionOmitTheirValues(t *testing.T) {
 }
 
 func TestASmallDeletionKeepsItsValues(t *testing.T) {
-	s := start(t).load(etcdrow.NewestVersion, 100, 8, 4<<10).manual()
+	s := start(t).load(100, 8, 4<<10).manual()
 	must(s.DeleteRange(t.Context(), deleteAll()))
 	for _, c := range s.latest().lastEntry.changes {
 		require.Greater(t, len(c.previous), 4<<10)
@@ -124,7 +121,6 @@ func TestADeletionFindsALeaseBeyondTheHead(t *testing.T) {
 		CreateRevision: revision, ModRevision: revision, Version: 1 << 40,
 	}))
 	require.NoError(t, target.Finish(t.Context(), revision))
-	must(Upgrade(t.Context(), r.kv))
 
 	s := r.manual()
 	s.thresholds.KeptDeletionBytes = 0
@@ -134,7 +130,7 @@ func TestADeletionFindsALeaseBeyondTheHead(t *testing.T) {
 }
 
 func TestOmittedValuesAreCompactedByGarbageCollection(t *testing.T) {
-	r := start(t, testcluster.GCLifeTime(10*time.Second)).load(etcdrow.NewestVersion, 10, 8, 100)
+	r := start(t, testcluster.GCLifeTime(10*time.Second)).load(10, 8, 100)
 	s := r.manual()
 	s.thresholds.KeptDeletionBytes = 0
 	revision := must(s.DeleteRange(t.Context(), deleteAll())).Header.Revision
@@ -151,7 +147,7 @@ func TestOneRevisionDeletes150000Keys(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it loads 150,000 keys")
 	}
-	s := start(t).load(etcdrow.NewestVersion, 150_000, 100, 10).manual()
+	s := start(t).load(150_000, 100, 10).manual()
 	require.EqualValues(t, 150_000, must(s.DeleteRange(t.Context(), deleteAll())).Deleted)
 }
 
@@ -162,7 +158,7 @@ func TestADeletionInSteps(t *testing.T) {
 
 	// The keys are so long that the first step is too large as well.
 	const longKeys, longKeyBytes = 14_000, 2500
-	s := start(t, testcluster.OnDisk(testcluster.Pebble)).load(etcdrow.NewestVersion, longKeys, longKeyBytes, 10).open()
+	s := start(t, testcluster.OnDisk(testcluster.Pebble)).load(longKeys, longKeyBytes, 10).open()
 	err := errorOf(s.DeleteRange(t.Context(), deleteAll()))
 	require.ErrorContains(t, err, "flotilla keyspace deletions NAME --divide")
 	require.True(t, IsTooLarge(err))
@@ -186,7 +182,7 @@ func TestADeletionInSteps(t *testing.T) {
 }
 
 func TestAnInterruptedDeletionHasAnUnknownOutcome(t *testing.T) {
-	s := start(t).load(etcdrow.NewestVersion, stepKeys+1, 8, 10).manual()
+	s := start(t).load(stepKeys+1, 8, 10).manual()
 	before := s.latest().revision
 
 	// The interruption comes while the deletion reads the keys of its second step.
@@ -201,7 +197,7 @@ func TestAnInterruptedDeletionHasAnUnknownOutcome(t *testing.T) {
 
 func TestStepsEndWhileOthersCreateKeys(t *testing.T) {
 	const keys = 10
-	s := start(t).load(etcdrow.NewestVersion, keys, 8, 10).manual()
+	s := start(t).load(keys, 8, 10).manual()
 	s.put("z", "the last old key")
 	d := steppedDeletion{store: s.Store, keys: 2}
 	d.from, d.to = keyRows([]byte("k"), nil)

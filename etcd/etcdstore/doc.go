@@ -47,8 +47,8 @@
 //
 // The sequencer keeps the true deadlines of leases in memory, on its monotonic clock, and ends the
 // leases by those (deadlines.go). A lease's row has a deadline too, for the next sequencer and for a
-// Store that writes by itself (expiry.go). In an upgraded keyspace, that stored deadline is minutes too
-// late. While this reserve lasts, a renewal writes nothing. Leases end later while renewals may be
+// Store that writes by itself (expiry.go). That stored deadline is minutes too late.
+// While this reserve lasts, a renewal writes nothing. Leases end later while renewals may be
 // delayed (availability.go).
 //
 // Stored deadlines have the time of the scheduler's timestamps, so no gateway's date matters

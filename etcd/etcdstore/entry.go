@@ -46,7 +46,7 @@ type entry struct {
 	history   client.Timestamp // the id of the history that it belongs to
 	start     client.Timestamp // unique; its snapshot has exactly the entries before this one
 	compacted int64
-	format    Format
+	version   byte // one of the versions in package etcdrow
 	changes   []*change
 
 	// The other fields are not stored.
@@ -81,17 +81,17 @@ func (e *entry) encode() []byte {
 
 	//lint:ignore SA1019 S2 is part of the stored format
 	value := rowValue(s2.Encode(nil, body), e.to.revision, int64(e.history), int64(e.start), e.compacted)
-	return markFormat(value, e.format)
+	return withVersion(value, e.version)
 }
 
 func decodeEntry(from position, encoded []byte) (*entry, error) {
 	e := &entry{from: from, to: position{index: from.index + 1}, arrived: time.Now()}
 	var history, start int64
-	compressed, err := parseMarkedValue(encoded, &e.format, &e.to.revision, &history, &start, &e.compacted)
+	compressed, err := parseAnyVersion(encoded, &e.to.revision, &history, &start, &e.compacted)
 	if err != nil {
 		return nil, err
 	}
-	e.history, e.start = client.Timestamp(history), client.Timestamp(start)
+	e.version, e.history, e.start = encoded[0], client.Timestamp(history), client.Timestamp(start)
 
 	valid := e.to.revision >= from.revision && etcdrow.ParseChanges(compressed, maxEntryBytes, func(parsed etcdrow.Change) {
 		c := &change{revision: parsed.Revision, row: parsed.Row, value: parsed.Value, previous: parsed.Previous}

@@ -80,8 +80,6 @@ var (
 	errWriteTooLarge  error = &failure{codes.InvalidArgument, tooLargeText}
 	errTooManyChanges error = &failure{codes.InvalidArgument, tooLargeText + "; or, for a deletion without prev_kv " +
 		"and outside a transaction, allow several revisions with flotilla keyspace deletions NAME --divide"}
-	errTooLargeForFormat error = &failure{codes.InvalidArgument, tooLargeText + "; the values of deleted keys count " +
-		"until you run flotilla keyspace upgrade, because the keyspace has the format of an earlier release"}
 )
 
 var tooLargeText = fmt.Sprintf("a write can read or change up to %d MiB: divide its range", maxWriteBytes>>20)

@@ -320,11 +320,7 @@ func (e *evaluation) set(row, value, previous []byte) {
 	e.batch.add(c)
 
 	e.written += c.size()
-	switch {
-	case e.written <= maxWriteBytes:
-	case e.state.format.omitsValues():
+	if e.written > maxWriteBytes {
 		check(errTooManyChanges)
-	default:
-		check(errTooLargeForFormat)
 	}
 }

@@ -2,6 +2,7 @@ package etcdstore
 
 import (
 	"encoding/hex"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ func sampleEntry() *entry {
 	kv := &mvccpb.KeyValue{Value: []byte("value"), CreateRevision: 2, ModRevision: 301, Version: 4, Lease: l.id}
 	return &entry{
 		from: position{300, 20}, to: position{301, 21}, history: 1000, start: 2000, compacted: 7,
+		version: etcdrow.FirstVersion,
 		changes: []*change{
 			{row: leaseRow(l.id), value: l.encode()},
 			{row: l.dueRow(), value: l.encode()},
@@ -70,22 +72,65 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-func TestFormatOfTermsAndUpgrades(t *testing.T) {
+func TestFormatOfTermsAndVersions(t *testing.T) {
 	stored := term{member: member{5, "a:1"}, history: 6, began: 8, previous: 7, contested: true}
 	require.Equal(t, "\x01\x0a\x0c\x10\x0e\x02a:1", string(stored.encode()))
 	require.Equal(t, stored, decodeTerm(stored.encode()))
 
 	e := sampleEntry()
 	before := e.encode()
-	e.format = etcdrow.UpgradedVersion
+	e.version = etcdrow.UpgradedVersion
 	require.Equal(t, append([]byte{2}, before[1:]...), e.encode())
+}
+
+// setVersion gives the journal and the folded position the version of an earlier release.
+func (r *rig) setVersion(version byte) {
+	tx := must(r.kv.Begin(r.t.Context()))
+	for _, row := range r.rows(etcdrow.Journal) {
+		e := must(new(partJoiner).add(row))
+		e.version = version
+		require.NoError(r.t, putEntry(tx, e))
+	}
+
+	fold := r.rows(etcdrow.Fold)[0]
+	require.NoError(r.t, tx.Put(fold.Key, withVersion(fold.Value, version)))
+	require.NoError(r.t, tx.Commit(r.t.Context()))
+}
+
+func TestTheSequencerUpgradesAKeyspaceOfAnyVersion(t *testing.T) {
+	for version := byte(etcdrow.FirstVersion); version <= etcdrow.NewestVersion; version++ {
+		t.Run(fmt.Sprint(version), func(t *testing.T) {
+			r := start(t)
+			earlier := r.manual()
+			lease := earlier.grant(600)
+			earlier.put("folded", "v")
+			earlier.foldAll()
+			earlier.put("in the journal", "v")
+			r.setVersion(version)
+
+			s := r.manual()
+			requireData := func() {
+				require.EqualValues(t, 2, s.countKeys())
+				require.Len(t, must(s.eventsFrom(2)), 2)
+				require.Positive(t, s.secondsLeft(lease))
+			}
+			requireData()
+			require.Equal(t, version, s.latest().lastEntry.version, "a read changes nothing")
+
+			s.takeOver()
+			require.EqualValues(t, etcdrow.NewestVersion, s.latest().lastEntry.version)
+			s.foldAll()
+			require.EqualValues(t, etcdrow.NewestVersion, r.rows(etcdrow.Fold)[0].Value[0])
+			requireData()
+		})
+	}
 }
 
 // The golden file has an entry of the version 3, in which a deletion omits the previous value.
 func TestFormatOfOmittedValues(t *testing.T) {
 	want := &entry{
 		from: position{301, 21}, to: position{302, 22}, history: 1000, start: 2100, compacted: 7,
-		format: etcdrow.OmittedValuesVersion,
+		version: etcdrow.OmittedValuesVersion,
 		changes: []*change{
 			{row: keyRow([]byte("key")), previous: omittedValue, revision: 302},
 			{row: boundRow(9, []byte("key")), previous: boundValue},

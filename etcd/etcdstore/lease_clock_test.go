@@ -1,7 +1,6 @@
 package etcdstore
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -9,19 +8,6 @@ import (
 )
 
 const twoHours = 7200
-
-// inBothFormats runs a test with a keyspace that is upgraded, and with one that is not.
-func inBothFormats(t *testing.T, test func(*testing.T, *rig, *stoppedClock)) {
-	for _, upgraded := range []bool{true, false} {
-		t.Run(fmt.Sprint("upgraded=", upgraded), func(t *testing.T) {
-			r := start(t)
-			if upgraded {
-				must(Upgrade(t.Context(), r.kv))
-			}
-			test(t, r, newStoppedClock())
-		})
-	}
-}
 
 // left returns the seconds that leases have after a round and a step of the expiry.
 func (s *testStore) left(ids ...int64) (seconds []int64) {
@@ -33,101 +19,96 @@ func (s *testStore) left(ids ...int64) (seconds []int64) {
 	return seconds
 }
 
-// A lease of 20 seconds gets a reserve in an upgraded keyspace, and one of 600 seconds does not.
+// A lease of 20 seconds gets a reserve, and one of 600 seconds does not.
 func TestJumpOfTheDateChangesNoLease(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {
-		s := clock.manual(r, 0).takeOver()
-		renewed, short, long := s.grant(20), s.grant(20), s.grant(600)
+	r, clock := start(t), newStoppedClock()
+	s := clock.manual(r, 0).takeOver()
+	renewed, short, long := s.grant(20), s.grant(20), s.grant(600)
 
-		clock.seconds.Add(10)
-		clock.stepped.Add(twoHours)
-		require.Equal(t, []int64{10, 10, 590}, s.left(renewed, short, long))
-		require.EqualValues(t, 20, s.renew(renewed))
+	clock.seconds.Add(10)
+	clock.stepped.Add(twoHours)
+	require.Equal(t, []int64{10, 10, 590}, s.left(renewed, short, long))
+	require.EqualValues(t, 20, s.renew(renewed))
 
-		commits := s.Stats().Commits
-		require.Equal(t, []int64{20, 10, 590}, s.left(renewed, short, long))
-		require.Equal(t, commits, s.Stats().Commits, "the deadlines are stored once")
+	commits := s.Stats().Commits
+	require.Equal(t, []int64{20, 10, 590}, s.left(renewed, short, long))
+	require.Equal(t, commits, s.Stats().Commits, "the deadlines are stored once")
 
-		clock.seconds.Add(12)
-		clock.stepped.Add(twoHours)
-		require.Equal(t, []int64{8, 0, 578}, s.left(renewed, short, long))
+	clock.seconds.Add(12)
+	clock.stepped.Add(twoHours)
+	require.Equal(t, []int64{8, 0, 578}, s.left(renewed, short, long))
 
-		// This gateway has not seen the jumps.
-		require.Equal(t, []int64{8 + 3, 578 + 3}, clock.manual(r, 0).takeOver().left(renewed, long))
-	})
+	// This gateway has not seen the jumps.
+	require.Equal(t, []int64{8 + 3, 578 + 3}, clock.manual(r, 0).takeOver().left(renewed, long))
 }
 
 func TestSequencerDiesInAJumpOfTheDate(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {
-		first, next := clock.manual(r, 0).takeOver(), clock.manual(r, 0)
-		short, long := first.grant(20), first.grant(600)
-		next.latest()
+	r, clock := start(t), newStoppedClock()
+	first, next := clock.manual(r, 0).takeOver(), clock.manual(r, 0)
+	short, long := first.grant(20), first.grant(600)
+	next.latest()
 
-		clock.stepped.Add(twoHours)
-		require.Equal(t, []int64{20, 600}, next.left(short, long), "by the stored deadlines")
-		require.Equal(t, []int64{20, 600}, next.takeOver().left(short, long))
+	clock.stepped.Add(twoHours)
+	require.Equal(t, []int64{20, 600}, next.left(short, long), "by the stored deadlines")
+	require.Equal(t, []int64{20, 600}, next.takeOver().left(short, long))
 
-		clock.seconds.Add(22)
-		require.Equal(t, []int64{0, 578}, next.left(short, long))
-	})
+	clock.seconds.Add(22)
+	require.Equal(t, []int64{0, 578}, next.left(short, long))
 }
 
 func TestTakeoverLongAfterAJumpProlongsNoLease(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {
-		first, next := clock.manual(r, 0).takeOver(), clock.manual(r, 0)
-		long := first.grant(600)
-		next.latest()
+	r, clock := start(t), newStoppedClock()
+	first, next := clock.manual(r, 0).takeOver(), clock.manual(r, 0)
+	long := first.grant(600)
+	next.latest()
 
-		clock.seconds.Add(400)
-		clock.stepped.Add(twoHours)
-		require.Equal(t, []int64{200}, first.left(long))
-		next.latest()
+	clock.seconds.Add(400)
+	clock.stepped.Add(twoHours)
+	require.Equal(t, []int64{200}, first.left(long))
+	next.latest()
 
-		clock.seconds.Add(100)
-		require.Equal(t, []int64{100 + 3}, next.takeOver().left(long))
-	})
+	clock.seconds.Add(100)
+	require.Equal(t, []int64{100 + 3}, next.takeOver().left(long))
 }
 
 // Timestamps stand still after the date was set back.
 func TestStandingTimestampsKeepNoLeaseAlive(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {
-		pass := func(seconds int64) {
-			clock.seconds.Add(seconds)
-			clock.stepped.Add(-seconds)
-		}
-		s := clock.manual(r, 0).takeOver()
-		before, renewed := s.grant(61), s.grant(61)
+	r, clock := start(t), newStoppedClock()
+	pass := func(seconds int64) {
+		clock.seconds.Add(seconds)
+		clock.stepped.Add(-seconds)
+	}
+	s := clock.manual(r, 0).takeOver()
+	before, renewed := s.grant(61), s.grant(61)
 
-		pass(40)
-		require.Equal(t, []int64{21, 21}, s.left(before, renewed))
-		after := s.grant(61)
-		require.EqualValues(t, 61, s.renew(renewed))
+	pass(40)
+	require.Equal(t, []int64{21, 21}, s.left(before, renewed))
+	after := s.grant(61)
+	require.EqualValues(t, 61, s.renew(renewed))
 
-		pass(23)
-		require.Equal(t, []int64{0, 38, 38}, s.left(before, renewed, after))
+	pass(23)
+	require.Equal(t, []int64{0, 38, 38}, s.left(before, renewed, after))
 
-		next := clock.manual(r, 0).takeOver()
-		require.Equal(t, []int64{61, 61}, next.left(renewed, after))
-		pass(63)
-		require.Equal(t, []int64{0, 0}, next.left(renewed, after))
-	})
+	next := clock.manual(r, 0).takeOver()
+	require.Equal(t, []int64{61, 61}, next.left(renewed, after))
+	pass(63)
+	require.Equal(t, []int64{0, 0}, next.left(renewed, after))
 }
 
 func TestDateOfAGatewayDoesNotMatter(t *testing.T) {
-	inBothFormats(t, func(t *testing.T, r *rig, clock *stoppedClock) {
-		s := clock.manual(r, 0).takeOver()
-		for _, dateError := range []time.Duration{2 * time.Hour, -2 * time.Hour, 2 * time.Hour, 0} {
-			id := s.grant(600)
-			clock.seconds.Add(100)
+	r, clock := start(t), newStoppedClock()
+	s := clock.manual(r, 0).takeOver()
+	for _, dateError := range []time.Duration{2 * time.Hour, -2 * time.Hour, 2 * time.Hour, 0} {
+		id := s.grant(600)
+		clock.seconds.Add(100)
 
-			s = clock.manual(r, dateError)
-			require.Equal(t, []int64{500}, s.left(id))
-			require.Equal(t, []int64{500 + 3}, s.takeOver().left(id))
+		s = clock.manual(r, dateError)
+		require.Equal(t, []int64{500}, s.left(id))
+		require.Equal(t, []int64{500 + 3}, s.takeOver().left(id))
 
-			clock.seconds.Add(505)
-			require.Equal(t, []int64{0}, s.left(id))
-		}
-	})
+		clock.seconds.Add(505)
+		require.Equal(t, []int64{0}, s.left(id))
+	}
 }
 
 func TestRealTimestampsJump(t *testing.T) {

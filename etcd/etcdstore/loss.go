@@ -213,7 +213,7 @@ func checkContinues(ctx context.Context, tx *client.Tx, earlier *state, h histor
 func startOfEntry(value []byte) client.Timestamp {
 	var parts, revision, history, start int64
 	encoded, _ := parseRowValue(value, &parts)
-	_, _ = parseMarkedValue(encoded, new(Format), &revision, &history, &start)
+	_, _ = parseAnyVersion(encoded, &revision, &history, &start)
 	return client.Timestamp(start)
 }
 

@@ -108,9 +108,6 @@ func TestStoresFollowTheModel(t *testing.T) {
 	stores[0].thresholds.KeptDeletionBytes, stores[1].thresholds.KeptDeletionBytes = 0, 2*rowOverhead
 
 	for step := range *steps {
-		if step == *steps/10 { // deletions omit values from here on
-			must(Upgrade(t.Context(), r.kv))
-		}
 		s := stores[m.IntN(41)/20] // the third one falls behind
 
 		switch n := m.IntN(100); {

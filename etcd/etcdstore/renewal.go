@@ -38,7 +38,8 @@ func (s *Store) RenewLeases(ctx context.Context, ids []int64) (r Renewed, _ erro
 	var calls errgroup.Group
 	for i, group := range groups {
 		calls.Go(func() (err error) {
-			responses[i], err = s.dispatchRenewals(ctx, &sequencerpb.RenewRequest{Ids: group})
+			req := &sequencerpb.RenewRequest{Ids: group}
+			responses[i], err = dispatch(ctx, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
 			if err == nil && len(responses[i].Ttls) != len(group) {
 				return errNoResult
 			}
@@ -56,23 +57,6 @@ func (s *Store) RenewLeases(ctx context.Context, ids []int64) (r Renewed, _ erro
 		r.TTLs[i], r.Revision = resp.Ttls[at%maxRenewals], max(r.Revision, resp.Revision)
 	}
 	return r, nil
-}
-
-// dispatchRenewals waits only briefly for the sequencer of a keyspace that is not upgraded. Gateways
-// of 0.4.0 may serve that, and would end the leases without knowing that the sequencer has failed.
-func (s *Store) dispatchRenewals(ctx context.Context, req *sequencerpb.RenewRequest) (*sequencerpb.RenewResponse, error) {
-	if st := s.current.Load(); st == nil || st.format.upgraded() || !s.subscribed() {
-		return dispatch(ctx, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
-	}
-
-	brief, cancel := context.WithTimeout(ctx, commitAllowance+s.expiry.commitMargin())
-	defer cancel()
-
-	resp, err := dispatch(brief, s, sequencerpb.Method_RENEW, req, (*Store).serveRenewals)
-	if err != nil && brief.Err() != nil {
-		return s.serveRenewals(ctx, req)
-	}
-	return resp, err
 }
 
 // renewals is a request in progress.

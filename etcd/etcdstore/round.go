@@ -68,7 +68,7 @@ func (r *rounds) run(ctx context.Context) {
 
 func (r *rounds) interval() time.Duration {
 	st := r.current.Load()
-	informed := st != nil && st.format.upgraded() && !r.contested(st) && r.Head().Err == nil
+	informed := st != nil && !r.contested(st) && r.Head().Err == nil
 
 	switch sequencer := r.sequences(st); {
 	case informed && (r.subscribed() || sequencer && !r.hasOtherWriters(st)):

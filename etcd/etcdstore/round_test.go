@@ -297,7 +297,7 @@ func TestLargeWrites(t *testing.T) {
 	last := s.latest().revision
 
 	_, err := s.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
-	require.ErrorIs(t, err, errTooLargeForFormat)
+	require.ErrorIs(t, err, errTooManyChanges)
 
 	tooMuch := errors.New("too much")
 	limited := WithHold(t.Context(), func(total int) error {

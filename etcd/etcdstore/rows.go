@@ -58,20 +58,18 @@ func rowValue(payload []byte, numbers ...int64) []byte {
 	return append(append(make([]byte, 0, len(head)+len(payload)), head...), payload...)
 }
 
-// markFormat changes the version of a result of rowValue. The zero Format is the first.
-func markFormat(value []byte, f Format) []byte {
-	value[0] = max(byte(f), etcdrow.FirstVersion)
+// withVersion changes the version of a result of rowValue. Only entries and the folded position have
+// a version other than the first.
+func withVersion(value []byte, version byte) []byte {
+	value[0] = version
 	return value
 }
 
-// parseMarkedValue is parseRowValue for a result of markFormat.
-func parseMarkedValue(value []byte, f *Format, numbers ...*int64) (payload []byte, err error) {
-	if len(value) > 0 && value[0] >= etcdrow.UpgradedVersion && value[0] <= etcdrow.NewestVersion {
-		*f = Format(value[0])
+// parseAnyVersion is parseRowValue for a result of withVersion.
+func parseAnyVersion(value []byte, numbers ...*int64) (payload []byte, err error) {
+	if len(value) > 0 && value[0] > etcdrow.FirstVersion && value[0] <= etcdrow.NewestVersion {
 		return parseNumbers(value[1:], numbers)
 	}
-
-	*f = etcdrow.FirstVersion
 	return parseRowValue(value, numbers...)
 }
 

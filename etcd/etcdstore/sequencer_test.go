@@ -51,7 +51,6 @@ func (*testMemory) End()               {}
 
 // openPair returns a sequencer and its subscriber, with all their loops.
 func (r *rig) openPair(memory *testMemory) (sequencer, subscriber *testStore) {
-	must(Upgrade(r.t.Context(), r.kv))
 	var gateways sync.Map
 	dial := func(_ context.Context, addr string) (io.ReadWriteCloser, error) {
 		near, far := net.Pipe()
@@ -138,10 +137,8 @@ func TestSlowCommitNoticesThatTheJournalHasGoneBack(t *testing.T) {
 	require.True(t, client.IsOutcomeUnknown(errorOf(s.Txn(t.Context(), create("next", "v")))))
 }
 
-func TestTermAndUpgradeAfterARebuild(t *testing.T) {
+func TestTermAfterARebuild(t *testing.T) {
 	r := start(t)
-	require.True(t, must(Upgrade(t.Context(), r.kv)))
-	require.False(t, must(Upgrade(t.Context(), r.kv)))
 	s := r.manual().takeOver()
 	s.foldAll()
 	require.Equal(t, s.id, r.manual().latest().term().id)
@@ -151,7 +148,6 @@ func TestTermAndUpgradeAfterARebuild(t *testing.T) {
 	_, _, err := Rebuild(t.Context(), r.kv, RebuildOptions{})
 	require.NoError(t, err)
 	require.Zero(t, s.latest().term())
-	require.EqualValues(t, 3, must(FormatOf(t.Context(), r.kv)))
 }
 
 func TestPushesAreAppliedInTheJournalsOrder(t *testing.T) {

@@ -20,7 +20,6 @@ type checkpoint struct {
 
 	// These are the values at that position.
 	compacted  int64
-	format     Format
 	storedTerm term
 }
 
@@ -45,13 +44,13 @@ func (c *checkpoint) decode(root, fold []byte) (err error) {
 	if c.history, err = decodeHistory(root); err != nil {
 		return err
 	}
-	_, err = parseMarkedValue(fold, &c.format, &c.folded.revision, &c.folded.index, &c.compacted)
+	_, err = parseAnyVersion(fold, &c.folded.revision, &c.folded.index, &c.compacted)
 	return err
 }
 
 // putFolded records that the rows contain all entries up to and including e.
 func putFolded(tx *client.Tx, e *entry) error {
-	return tx.Put(rowKey(etcdrow.Fold), markFormat(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.format))
+	return tx.Put(rowKey(etcdrow.Fold), withVersion(rowValue(nil, e.to.revision, e.to.index, e.compacted), e.version))
 }
 
 // state is the contents of the keyspace at one position. A state that other goroutines can see is
@@ -59,7 +58,6 @@ func putFolded(tx *client.Tx, e *entry) error {
 type state struct {
 	position
 	compacted  int64
-	format     Format
 	storedTerm term
 
 	storedSummary *summary // loadState leaves it nil if it is folded
@@ -78,7 +76,7 @@ type state struct {
 // newState returns the state at the folded position.
 func newState(base checkpoint) *state {
 	return &state{
-		position: base.folded, compacted: base.compacted, format: base.format, storedTerm: base.storedTerm,
+		position: base.folded, compacted: base.compacted, storedTerm: base.storedTerm,
 		base: base, cache: newRowCache(base), counts: newCountedRanges(base), tail: newTail(),
 	}
 }
@@ -123,7 +121,7 @@ func (st *state) apply(e *entry) {
 	}
 
 	st.entries, st.lastEntry = append(st.entries, e), e
-	st.position, st.compacted, st.format = e.to, e.compacted, e.format
+	st.position, st.compacted = e.to, e.compacted
 	st.storedTerm = termAfter(st.storedTerm, e)
 	st.size += e.size
 }

@@ -24,7 +24,6 @@ type survey struct {
 	lastFolded position // the beginning of the entry that leads to folded
 	end        position // no entry and no folded position is later
 	newestKey  int64    // the highest revision of a key
-	format     Format
 
 	lastChanges *lastChanges      // of the journal
 	changes     map[string]repair // by row
@@ -87,8 +86,8 @@ func (s *survey) readGuard(ctx context.Context, row []byte) (value []byte, err e
 
 // takeFold takes the value of the row that has the folded position.
 func (s *survey) takeFold(fold []byte) {
-	if _, err := parseMarkedValue(fold, &s.format, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
-		s.folded, s.format, s.Damaged = position{}, 0, true
+	if _, err := parseAnyVersion(fold, &s.folded.revision, &s.folded.index, new(int64)); err != nil {
+		s.folded, s.Damaged = position{}, true
 	}
 }
 

@@ -50,7 +50,6 @@ func (s *survey) addEntry(ctx context.Context, e *entry) error {
 		s.JournalLost = true
 	}
 	s.end = position{max(s.end.revision, e.to.revision), max(s.end.index, e.to.index)}
-	s.format = max(s.format, e.format)
 	if e.to == s.folded {
 		s.lastFolded = e.from
 	}

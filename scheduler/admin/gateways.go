@@ -12,8 +12,7 @@ import (
 type Gateways struct {
 	Gateways []Gateway `json:"gateways"`
 
-	// InitialEtcdFormat is the EtcdFormat of the release that has created the cluster. New keyspaces
-	// of etcd's API get that format.
+	// InitialEtcdFormat is the format that the commands of 0.6.0 give to new etcd keyspaces.
 	InitialEtcdFormat uint64 `json:"initial_etcd_format,omitempty"`
 }
 
@@ -49,7 +48,7 @@ type Gateway struct {
 	StoppedKeyspaces []string `json:"stopped_keyspaces,omitempty"`
 	UndoingKeyspaces []string `json:"undoing_keyspaces,omitempty"`
 
-	// EtcdFormat is the newest format of such keyspaces that it reads, or 0 for release 0.4.0.
+	// EtcdFormat is the newest format of such keyspaces that it reads.
 	EtcdFormat uint64 `json:"etcd_format,omitempty"`
 }
 

@@ -40,11 +40,11 @@ func (h *handler) outOfService() func(name string) bool {
 }
 
 func (h *handler) setHistory(s keyspaces, ctx context.Context, name string, req keyspaceadmin.HistoryRequest) (*keyspaceadmin.Keyspace, error) {
-	c, ender := h.GC(), h.ender()
-	if c == nil || ender == nil {
+	c := h.GC()
+	if c == nil {
 		return nil, errNotLeading
 	}
-	return s.SetHistory(ctx, name, req, c.Settings().Life, ender)
+	return s.SetHistory(ctx, name, req, c.Settings().Life)
 }
 
 func listKeyspaces(s keyspaces, _ *http.Request) (any, error) { return s.List() }

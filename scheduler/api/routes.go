@@ -363,7 +363,7 @@ func (h *handler) addKeyspaceRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/history", h.withKeyspaces(changeKeyspace(h.setHistory)))
 	// With `{"divide": true}`, an etcd deletion that is too large for one revision takes several.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/deletions", h.withKeyspaces(changeKeyspace(keyspaces.SetDeletions)))
-	// Puts the feature level in force that `flotilla keyspace upgrade` needs. The keyspace does not change.
+	// Puts feature level 8 in force. Only the commands of 0.6.0 call it, before they create or restore an etcd keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/prepare-upgrade", h.withKeyspaces(prepareKeyspaceUpgrade))
 	// Makes the stores reject the requests to a keyspace.
 	mux.HandleFunc("POST /pd/api/v1/flotilla/keyspaces/{name}/disable", h.withKeyspaces(setKeyspaceState(keyspace.Disabled)))

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pkg/errors"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/scheduler/storage"
 )
@@ -14,9 +15,6 @@ import (
 // FirstRegionLost replaces the first region's id in the storage of a recovered scheduler,
 // which does not know that id.
 const FirstRegionLost = 0
-
-// newEtcdFormat is the format of the etcd keyspaces in a cluster that this release creates.
-const newEtcdFormat = 3
 
 // Bootstrap creates the cluster's first region, once. The region must have the configured
 // number of replicas, so that data is fully replicated from the start. All must be on
@@ -69,7 +67,7 @@ func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *me
 		If: []storage.Cond{{Key: storage.BootstrapPath}},
 		Then: []storage.Op{
 			storage.Put(storage.BootstrapPath, storage.EncodeNumber(first.Id)), storage.Put(storage.KindPath, []byte(k)), store, region,
-			storage.Put(storage.EtcdFormatPath, storage.EncodeNumber(newEtcdFormat)),
+			storage.Put(storage.EtcdFormatPath, storage.EncodeNumber(etcdrow.NewestVersion)),
 		},
 	})
 	if errors.Is(err, storage.ErrConflict) {
@@ -80,24 +78,8 @@ func (c *Cluster) writeBootstrap(ctx context.Context, s *metapb.Store, first *me
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.kind, c.etcdFormat = kindMark{k, revision}, newEtcdFormat
+	c.kind = kindMark{k, revision}
 	return nil
-}
-
-// InitialEtcdFormat returns the format of new etcd keyspaces, or 0 if the bootstrap has
-// recorded none.
-func (c *Cluster) InitialEtcdFormat() uint64 {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.etcdFormat
-}
-
-func loadEtcdFormat(ctx context.Context, kv storage.KV) (uint64, error) {
-	item, err := kv.Get(ctx, storage.EtcdFormatPath)
-	if err != nil || item == nil {
-		return 0, err
-	}
-	return storage.DecodeNumber(item)
 }
 
 // adopt loads a bootstrap that an earlier attempt of this term wrote with an unknown outcome.
@@ -109,7 +91,6 @@ func (c *Cluster) adopt(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.bootstrapped, c.kind, c.stores, c.forgotten, c.regions = true, fresh.kind, fresh.stores, fresh.forgotten, fresh.regions
-	c.etcdFormat = fresh.etcdFormat
 	return ErrAlreadyBootstrapped
 }
 

@@ -57,7 +57,6 @@ type Cluster struct {
 	recovered    bool // the scheduler's data was lost and rebuilt
 	kind         kindMark
 	level        uint64 // in force, as it is in storage
-	etcdFormat   uint64
 	stores       storeList
 	forgotten    map[uint64]bool // removed stores; only the id is kept, to reject it
 	regions      *regionTree
@@ -81,9 +80,6 @@ func Load(ctx context.Context, o Options) (*Cluster, error) {
 		c.bootstrapped, c.recovered = true, first == FirstRegionLost
 	}
 	if c.kind, err = loadKind(ctx, o.KV, c.bootstrapped); err != nil {
-		return nil, err
-	}
-	if c.etcdFormat, err = loadEtcdFormat(ctx, o.KV); err != nil {
 		return nil, err
 	}
 	if c.level, err = loadLevel(ctx, o.KV); err != nil {

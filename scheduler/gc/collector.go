@@ -25,7 +25,7 @@ type Settings struct {
 }
 
 // Options connects a Collector to its cluster. Ended may be nil, and so may Keyspaces together
-// with Uncompacted and CheckLife.
+// with Uncompacted.
 type Options struct {
 	Settings
 
@@ -49,9 +49,6 @@ type Options struct {
 	// Uncompacted returns the oldest time that the uncompacted revisions of a keyspace with etcd's
 	// API need, or 0 if nothing is compacted.
 	Uncompacted func(ctx context.Context, keyspace uint32) (uint64, error)
-
-	// CheckLife returns an error if the life time of a keyspace with etcd's API must not be applied.
-	CheckLife func(context.Context, Keyspace) error
 
 	// Transactional reports whether the cluster holds transactions. No round runs until it does.
 	Transactional func() bool

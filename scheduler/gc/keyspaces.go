@@ -1,7 +1,6 @@
 package gc
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -20,7 +19,6 @@ type Keyspace struct {
 	ID               uint32
 	Name             string
 	Prefix           string        // empty for a keyspace of API V2
-	Etcd             bool          // it has etcd's API
 	Life             time.Duration // 0 means the cluster's
 	FollowCompaction bool
 }
@@ -109,9 +107,7 @@ func (c *Collector) goalsOf(ctx context.Context, keyspaces []Keyspace) (goals []
 
 	for _, k := range keyspaces {
 		var wanted uint64
-		if err := c.checkLife(ctx, k); err != nil {
-			unread = cmp.Or(unread, err)
-		} else if k.Life != 0 {
+		if k.Life != 0 {
 			wanted = ago(k.Life)
 		}
 		if k.FollowCompaction {
@@ -126,15 +122,6 @@ func (c *Collector) goalsOf(ctx context.Context, keyspaces []Keyspace) (goals []
 		}
 	}
 	return goals, unread
-}
-
-// checkLife runs in every round, because a life time can also come with a keyspace's
-// configuration, before the keyspace has any rows to check.
-func (c *Collector) checkLife(ctx context.Context, k Keyspace) error {
-	if !k.Etcd || k.Life == 0 {
-		return nil
-	}
-	return c.o.CheckLife(ctx, k)
 }
 
 // unchanged returns the goals of the keyspaces whose settings are still the same. A pass can take

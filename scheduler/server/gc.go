@@ -27,7 +27,7 @@ func (s *Server) openGC(ctx context.Context, t *term, kv storage.KV) (*gc.Collec
 		CurrentSettings: func() gc.Settings { return s.gcSettings(t) },
 
 		KV: kv, Timestamp: t.timestamp, EndLocks: ender.EndLocks,
-		Keyspaces: s.gcKeyspaces, Uncompacted: uncompacted(ender), CheckLife: checkLife(ender),
+		Keyspaces: s.gcKeyspaces, Uncompacted: uncompacted(ender),
 		Transactional: func() bool { return t.cluster.Kind() == kind.Transactional },
 		Ended:         s.metrics.gcRoundEnded, Env: s.host.Clock, Logger: s.log,
 	})
@@ -48,7 +48,7 @@ func (s *Server) gcKeyspaces() (all []gc.Keyspace) {
 		if k := &x.Keyspaces[i]; k.State == keyspace.Enabled || k.State == keyspace.Disabled {
 			h := k.History()
 			all = append(all, gc.Keyspace{
-				ID: k.ID, Name: k.Name, Prefix: string(k.Prefix), Etcd: k.Etcd(),
+				ID: k.ID, Name: k.Name, Prefix: string(k.Prefix),
 				Life: h.LifeTime, FollowCompaction: h.FollowCompaction,
 			})
 		}
@@ -77,14 +77,6 @@ func (t *term) keepsBound(bound []byte) string {
 		}
 	}
 	return ""
-}
-
-func checkLife(ender *locks.Ender) func(context.Context, gc.Keyspace) error {
-	return func(ctx context.Context, k gc.Keyspace) error {
-		return ender.WithClient(ctx, func(ctx context.Context, c *client.Client) error {
-			return etcdhistory.CheckLifeTime(ctx, c, k.ID, k.Name)
-		})
-	}
 }
 
 func uncompacted(ender *locks.Ender) func(context.Context, uint32) (uint64, error) {

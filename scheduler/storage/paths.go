@@ -36,8 +36,7 @@ const (
 	// without it holds raw keys, because it was created before kinds existed.
 	KindPath = root + "kind"
 
-	// EtcdFormatPath holds the format of new etcd keyspaces. A cluster that 0.4.0 or an
-	// earlier release has bootstrapped lacks it.
+	// EtcdFormatPath holds the format of new etcd keyspaces. Only 0.6.0 reads it, after a downgrade.
 	EtcdFormatPath = root + "etcd_format"
 
 	// LevelPath holds the feature level in force. Old clusters below level 2 lack the key.

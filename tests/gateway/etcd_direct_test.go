@@ -14,7 +14,6 @@ import (
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/scheduler/admin/accessadmin"
-	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	"github.com/flotillakv/flotilla/tests/rig"
 )
 
@@ -79,13 +78,9 @@ func TestUsersImportAndRestoreEtcdKeyspaces(t *testing.T) {
 	c.addEtcdOfShop(t, "k8s")
 	source := c.As("shop").KV(client.Options{Keyspace: "source"})
 
-	// The commands put the feature level in force before they give a keyspace the newest format.
-	_, _, err := keyspaceadmin.New(c.As("admin").Admin()).PrepareUpgrade(c.ctx, "source")
-	require.NoError(t, err)
-	require.NoError(t, errorOnly(etcdstore.Upgrade(c.ctx, source)))
-
 	// The second import deletes the rows of the first.
 	var imported *etcdstore.Import
+	var err error
 	for _, prefix := range []string{"abandoned", "pod"} {
 		imported, err = etcdstore.BeginImport(c.ctx, source)
 		require.NoError(t, err)

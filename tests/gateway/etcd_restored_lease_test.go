@@ -11,9 +11,7 @@ import (
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/flotillakv/flotilla/backup"
-	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
-	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -27,8 +25,6 @@ func TestALeaseThatWasRenewedInMemorySurvivesARestore(t *testing.T) {
 	from, to := startSecuredCluster(t), startSecuredCluster(t)
 	createEtcdKeyspace(t, from.As("admin"), "k8s")
 	createEtcdKeyspace(t, to.As("admin"), "k8s")
-	rows := from.As("admin").KV(client.Options{Keyspace: "k8s"})
-	require.NoError(t, errorOnly(etcdstore.Upgrade(from.ctx, rows)))
 
 	original := from.startEtcd(t, "gateway")("admin")
 	stop := original.keepAlive(original.putLeased("held", ttl))

@@ -35,7 +35,7 @@ var prohibitions = []prohibition{
 		"the foundation is below all servers and clients"},
 	{"internal/...", servers + " -raftstore/region",
 		"shared code does not depend on a server"},
-	{"internal/... -internal/etcdupgrade", clients + " " + aboveClients,
+	{"internal/...", clients + " " + aboveClients,
 		"the clients build on the shared code"},
 
 	// Consensus and storage.

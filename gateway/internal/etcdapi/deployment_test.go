@@ -47,13 +47,6 @@ func deployAdvertising(t *testing.T, addr string) *deployment {
 }
 
 func deployWithoutGateways(t *testing.T) *deployment {
-	d := deployWithoutUpgrade(t)
-	_, err := etcdstore.Upgrade(d.ctx, d.kv)
-	require.NoError(t, err)
-	return d
-}
-
-func deployWithoutUpgrade(t *testing.T) *deployment {
 	const name = "etcd"
 	d := &deployment{t: t, ctx: t.Context(), cluster: testcluster.Start(t, testcluster.Stores(1))}
 

@@ -3,17 +3,13 @@ package etcdapi_test
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/flotillakv/flotilla/etcd/etcdstore"
-	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/network"
@@ -90,35 +86,6 @@ func TestGatewaysCompactWithinTheKeyspacesLifeTime(t *testing.T) {
 		_, err := d.clients[0].Get(d.ctx, "a", clientv3.WithRev(revision-1))
 		return errors.Is(err, rpctypes.ErrCompacted)
 	})
-}
-
-func TestALifeTimeNeedsAnUpgradedKeyspace(t *testing.T) {
-	t.Parallel()
-	const advice = "run flotilla keyspace upgrade"
-	d, short := deployWithoutUpgrade(t), keyspaceadmin.HistoryRequest{LifeTime: new("1m")}
-	assert.ErrorContains(t, d.setHistory(short), advice)
-	require.NoError(t, d.setHistory(keyspaceadmin.HistoryRequest{LifeTime: new("0"), FollowCompaction: new(true)}))
-
-	// The setting can also arrive as a part of the configuration.
-	web := network.HTTPClient(nil)
-	defer web.CloseIdleConnections()
-	api := admin.NewClient("http://"+d.cluster.Endpoint(), web.Do)
-	change := map[string]any{"config": map[string]string{keyspace.ConfigLifeTime: "1m"}}
-	_, err := api.Do(d.ctx, http.MethodPatch, "/pd/api/v2/keyspaces/etcd/config", change, nil)
-	require.NoError(t, err)
-
-	state, _, err := api.RunGC(d.ctx)
-	require.NoError(t, err)
-	assert.Contains(t, state.Failure, advice)
-	require.Equal(t, state.TxnSafePoint.Timestamp, state.Keyspaces[0].SafePoint.Timestamp)
-
-	_, err = etcdstore.Upgrade(d.ctx, d.kv) // no gateway folds this entry
-	require.NoError(t, err)
-	require.NoError(t, d.setHistory(short))
-	state, _, err = api.RunGC(d.ctx)
-	require.NoError(t, err)
-	require.Empty(t, state.Failure)
-	require.Greater(t, state.Keyspaces[0].SafePoint.Timestamp, state.TxnSafePoint.Timestamp)
 }
 
 func TestCompactFreesSpaceWhereThatIsChosen(t *testing.T) {

@@ -87,9 +87,8 @@ func explore(t *testing.T, seed uint64, sum *tally) {
 		c.weather = newWeather(&c.network, rand.New(rand.NewPCG(seed, 0)))
 		history = histories.NewHistory()
 
-		// Every fourth keyspace is not upgraded, so its gateways poll, and write each renewal.
 		x := &exploration{seed: seed, ledger: newLedger(t), history: history, tally: sum}
-		x.leaseHistory = watchLeases(startGateways(t, c, seed%4 != 0), x.ledger.observe)
+		x.leaseHistory = watchLeases(startGateways(t, c), x.ledger.observe)
 		x.storm()
 		x.requireRecovery()
 		x.ledger.checkPuts()

@@ -107,12 +107,8 @@ type unlimited struct{}
 func (unlimited) TryHold(int) bool { return true }
 func (unlimited) End()             {}
 
-func startGateways(t *testing.T, c *cluster, upgraded bool) *gateways {
+func startGateways(t *testing.T, c *cluster) *gateways {
 	require.NoError(t, etcdstore.Create(t.Context(), c.kv))
-	if upgraded {
-		_, err := etcdstore.Upgrade(t.Context(), c.kv)
-		require.NoError(t, err)
-	}
 
 	g := &gateways{cluster: c, t: t}
 	for i := range 3 {

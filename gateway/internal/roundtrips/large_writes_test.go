@@ -90,7 +90,7 @@ func TestDeathDuringALargeWriteIsBrief(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, cluster *cluster) {
 				cluster.protocol = c.protocol
-				g := startGateways(t, cluster, true)
+				g := startGateways(t, cluster)
 				victim, others := g.roles()
 				if c.another {
 					victim, others[1] = others[1], victim
@@ -137,7 +137,7 @@ func slowTxn() *pb.TxnRequest {
 
 func TestSlowWriteSucceedsBesideABusySequencer(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c, true)
+		g := startGateways(t, c)
 		sequencer, others := g.roles()
 		busy, stop := context.WithTimeout(t.Context(), 45*time.Second)
 		var writer sync.WaitGroup
@@ -160,7 +160,7 @@ func TestSlowWriteSucceedsBesideABusySequencer(t *testing.T) {
 
 func TestLongTurnEndsWithItsGateway(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c, true)
+		g := startGateways(t, c)
 		sequencer, others := g.roles()
 		slow := others[0].running.Load()
 		go func() { _, _ = slow.Txn(slow.ctx, slowTxn()) }()

@@ -156,43 +156,41 @@ func (l *leaseHistory) renewLate(ctx context.Context, h *host, random *rand.Rand
 }
 
 func TestNoLeaseEndsEarly(t *testing.T) {
-	for _, upgraded := range []bool{true, false} {
-		inVirtualTime(t, func(t *testing.T, c *cluster) {
-			l := watchLeases(startGateways(t, c, upgraded))
-			ctx, stop := context.WithCancel(t.Context())
-			defer stop()
+	inVirtualTime(t, func(t *testing.T, c *cluster) {
+		l := watchLeases(startGateways(t, c))
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
 
-			var holders sync.WaitGroup
-			for n := range 9 {
-				id, err := l.grant(ctx, l.hosts[n%3], 4)
-				require.NoError(t, err)
-				holders.Go(func() { l.keepAlive(ctx, n, id, 4) })
-			}
-			var won, lost atomic.Int64
-			for n := range uint64(30) {
-				holders.Go(func() { l.renewLate(ctx, l.hosts[n%3], rand.New(rand.NewPCG(*seed, n)), &won, &lost) })
-			}
+		var holders sync.WaitGroup
+		for n := range 9 {
+			id, err := l.grant(ctx, l.hosts[n%3], 4)
+			require.NoError(t, err)
+			holders.Go(func() { l.keepAlive(ctx, n, id, 4) })
+		}
+		var won, lost atomic.Int64
+		for n := range uint64(30) {
+			holders.Go(func() { l.renewLate(ctx, l.hosts[n%3], rand.New(rand.NewPCG(*seed, n)), &won, &lost) })
+		}
 
-			random := rand.New(rand.NewPCG(0, *seed))
-			for _, i := range random.Perm(*faultRounds * len(faults)) {
-				pass(time.Duration(2000+random.IntN(8000)) * time.Millisecond)
-				sequencer, _ := l.roles()
-				faults[i%len(faults)].strike(l.gateways, sequencer)
-			}
-			pass(5 * time.Second)
-			stop()
-			holders.Wait()
+		random := rand.New(rand.NewPCG(0, *seed))
+		for _, i := range random.Perm(*faultRounds * len(faults)) {
+			pass(time.Duration(2000+random.IntN(8000)) * time.Millisecond)
+			sequencer, _ := l.roles()
+			faults[i%len(faults)].strike(l.gateways, sequencer)
+		}
+		pass(5 * time.Second)
+		stop()
+		holders.Wait()
 
-			t.Logf("-seed %d, upgraded %v: %d late renewals have succeeded, and %d not", *seed, upgraded, won.Load(), lost.Load())
-			assert.Greater(t, min(won.Load(), lost.Load()), int64(10))
-		})
-	}
+		t.Logf("-seed %d: %d late renewals have succeeded, and %d not", *seed, won.Load(), lost.Load())
+		assert.Greater(t, min(won.Load(), lost.Load()), int64(10))
+	})
 }
 
 func TestAbandonedLeaseEndsWhileTheSequencerKeepsChanging(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		const ttl = 15
-		l := watchLeases(startGateways(t, c, true))
+		l := watchLeases(startGateways(t, c))
 		for _, f := range faults {
 			id, err := l.grant(t.Context(), l.hosts[0], ttl)
 			require.NoError(t, err)
@@ -208,7 +206,7 @@ func TestAbandonedLeaseEndsWhileTheSequencerKeepsChanging(t *testing.T) {
 
 func TestRenewalsInMemoryWriteNothing(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		l := watchLeases(startGateways(t, c, true))
+		l := watchLeases(startGateways(t, c))
 		_, others := l.roles()
 		id, err := l.grant(t.Context(), others[0], 6)
 		require.NoError(t, err)
@@ -234,7 +232,7 @@ func TestRenewalsInMemoryWriteNothing(t *testing.T) {
 func TestRenewalWaitsOnASlowLink(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
 		const ttl, delay = 3, 6 * time.Second
-		l := watchLeases(startGateways(t, c, true))
+		l := watchLeases(startGateways(t, c))
 		sequencer, others := l.roles()
 		sequencer.toPeers.narrow.Store(true)
 		id, err := l.grant(t.Context(), others[0], ttl)

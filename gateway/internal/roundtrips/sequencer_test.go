@@ -16,7 +16,7 @@ import (
 
 func TestRoundTripsOfEtcdWrites(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c, true)
+		g := startGateways(t, c)
 		sequencer, others := g.roles()
 		trips := func(callers int, do call) int { return operation{callers: callers, call: do}.run(t) }
 		put := func(h *host) call {
@@ -83,7 +83,7 @@ func keepWriting(ctx context.Context, t *testing.T, h *host, key string) (longes
 
 func TestWritesOutliveTheirSequencer(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c, true)
+		g := startGateways(t, c)
 		for _, f := range faults {
 			sequencer, others := g.roles()
 			ctx, stop := context.WithCancel(t.Context())
@@ -111,7 +111,7 @@ func TestWritesOutliveTheirSequencer(t *testing.T) {
 
 func TestGatewaysThatCannotReachEachOtherSeeAllWrites(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c, true)
+		g := startGateways(t, c)
 		for _, h := range g.hosts {
 			h.toPeers.closeFor(time.Hour)
 			defer h.running.Load().Follow()()
@@ -135,7 +135,7 @@ func TestGatewaysThatCannotReachEachOtherSeeAllWrites(t *testing.T) {
 
 func TestSequencerMovesToTheOnlyGatewayWithWrites(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		g := startGateways(t, c, true)
+		g := startGateways(t, c)
 		_, others := g.roles()
 
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -154,7 +154,7 @@ func TestSequencerMovesToTheOnlyGatewayWithWrites(t *testing.T) {
 // A client that has given up on a lock deletes its key, which must not be put after that.
 func TestCanceledWriteDoesNotFollowLaterOnes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *cluster) {
-		sequencer, others := startGateways(t, c, true).roles()
+		sequencer, others := startGateways(t, c).roles()
 		before := sequencer.running.Load().Head().Revision
 		sequencer.toCluster.closeFor(time.Second)
 

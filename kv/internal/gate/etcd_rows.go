@@ -81,6 +81,7 @@ func beginsHistory(row, value []byte, start int64) bool {
 }
 
 // isUpgrade reports whether a row is an upgraded entry that names the start of its transaction.
+// The commands of 0.6.0 write one when they create, import or restore a keyspace.
 func isUpgrade(row, value []byte, start int64) bool {
 	if len(row) != journalKeyBytes || row[0] != etcdrow.Journal {
 		return false

@@ -50,12 +50,6 @@ func (c *Client) SetDeletions(ctx context.Context, name string, req DeletionsReq
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/deletions", req)
 }
 
-// PrepareUpgrade puts the feature level in force that the newest format of an etcd keyspace
-// needs. It fails while a store or a scheduler has an earlier release.
-func (c *Client) PrepareUpgrade(ctx context.Context, name string) (*Keyspace, json.RawMessage, error) {
-	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/prepare-upgrade", nil)
-}
-
 // Disable makes the stores refuse the requests to a keyspace. Its data is kept.
 func (c *Client) Disable(ctx context.Context, name string) (*Keyspace, json.RawMessage, error) {
 	return call[Keyspace](ctx, c, http.MethodPost, pathOf(name)+"/disable", nil)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flotillakv/flotilla/internal/etcdrow"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
 	"github.com/flotillakv/flotilla/internal/usage"
@@ -60,7 +61,7 @@ func (in *Inspector) Gateways() *admin.Gateways {
 		}
 	}
 
-	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: in.o.Cluster.InitialEtcdFormat()}
+	list := &admin.Gateways{Gateways: []admin.Gateway{}, InitialEtcdFormat: etcdrow.NewestVersion}
 	for _, address := range slices.Sorted(maps.Keys(byAddress)) {
 		list.Gateways = append(list.Gateways, *byAddress[address])
 	}

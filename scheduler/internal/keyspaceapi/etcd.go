@@ -26,6 +26,7 @@ func (s Service) SetDeletions(ctx context.Context, name string, req keyspaceadmi
 }
 
 // PrepareUpgrade puts the feature level in force that the newest format of etcd's API needs.
+// The commands of 0.6.0 ask for that until the first upgraded store has raised the level.
 func (s Service) PrepareUpgrade(ctx context.Context, name string) (*keyspaceadmin.Keyspace, error) {
 	_, k, err := s.named(name)
 	if err != nil {

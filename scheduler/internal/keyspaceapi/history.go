@@ -5,17 +5,14 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/keyspace"
-	"github.com/flotillakv/flotilla/kv/client"
 	"github.com/flotillakv/flotilla/proto/kind"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
-	"github.com/flotillakv/flotilla/scheduler/internal/etcdhistory"
-	"github.com/flotillakv/flotilla/scheduler/locks"
 )
 
 // SetHistory changes how long a keyspace keeps old versions. longest is gc.life-time.
 func (s Service) SetHistory(
-	ctx context.Context, name string, req keyspaceadmin.HistoryRequest, longest time.Duration, ender *locks.Ender,
+	ctx context.Context, name string, req keyspaceadmin.HistoryRequest, longest time.Duration,
 ) (*keyspaceadmin.Keyspace, error) {
 	changes, err := historyChanges(req, longest)
 	if err != nil {
@@ -27,15 +24,6 @@ func (s Service) SetHistory(
 	}
 	if x.Kind == kind.Raw || k.Kind == kind.Raw {
 		return nil, invalidf("keyspace %s holds raw keys, which have no history", k.Name)
-	}
-
-	if k.Etcd() && changes[keyspace.ConfigLifeTime] != nil {
-		err := ender.WithClient(ctx, func(ctx context.Context, c *client.Client) error {
-			return etcdhistory.CheckLifeTime(ctx, c, k.ID, k.Name)
-		})
-		if err != nil {
-			return nil, err
-		}
 	}
 
 	k, err = s.Keeper.SetConfig(ctx, k.ID, changes)

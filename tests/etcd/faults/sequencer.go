@@ -53,9 +53,6 @@ func readTerm(ctx context.Context, tx *client.Tx) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(parts) == 0 && part[0] == 1 {
-			continue // the entry of the keyspace's creation precedes the upgrade
-		}
 		parts = append(parts, part)
 		if len(parts) < int(count[0]) {
 			continue

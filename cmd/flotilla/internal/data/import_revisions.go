@@ -109,11 +109,8 @@ func (m *etcdMove) prepareKeyspace() error {
 	return nil
 }
 
-func (m *etcdMove) write(ctx context.Context, pd *scheduler.Client, c *client.Client) (err error) {
+func (m *etcdMove) write(ctx context.Context, _ *scheduler.Client, c *client.Client) (err error) {
 	if m.target, err = etcdstore.BeginImport(ctx, c); err != nil {
-		return err
-	}
-	if err := keyspaces.UpgradeNew(ctx, &m.Cluster, pd, c, m.progress.Notef); err != nil {
 		return err
 	}
 

@@ -124,10 +124,6 @@ func TestImportKeepsRevisionsAndLeases(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 76+revisionGap, head.Compacted)
 
-	format, err := etcdstore.FormatOf(ctx, w.cluster.Keyspace("late"))
-	require.NoError(t, err)
-	require.EqualValues(t, 3, format, "the cluster is new")
-
 	// By default, a client's change fails the import, which can then be repeated without a drop.
 	const strict = "import --keep-revisions --keyspace strict --from-etcd "
 	must(etcd.Put(ctx, "released", "", clientv3.WithLease(2)))

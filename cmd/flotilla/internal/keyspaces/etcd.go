@@ -35,9 +35,9 @@ func starvesEtcd(quota keyspaceadmin.Quota) bool {
 	return quota.Requests > 0 && quota.Requests < minEtcdRequests
 }
 
-// InitializeEtcd writes the first rows of an etcd keyspace, unless it has them, and calls
-// UpgradeNew. In a standby or a demoted cluster, it fails with command.ErrNotServing.
-func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string, notef func(string, ...any)) error {
+// InitializeEtcd writes the first rows of an etcd keyspace, unless it has them. In a standby or
+// a demoted cluster, it fails with command.ErrNotServing.
+func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string) error {
 	return inEtcd(ctx, cluster, name, func(pd *scheduler.Client, c *client.Client) error {
 		if err := command.CheckServing(ctx, pd); err != nil {
 			return err
@@ -45,7 +45,7 @@ func InitializeEtcd(ctx context.Context, cluster *command.Cluster, name string, 
 		if err := etcdstore.Create(ctx, c); err != nil {
 			return fmt.Errorf("initialize keyspace %s: %w", name, err)
 		}
-		return UpgradeNew(ctx, cluster, pd, c, notef)
+		return nil
 	})
 }
 
@@ -138,7 +138,7 @@ func (p *commands) createEtcd(req keyspaceadmin.CreateRequest) error {
 		}
 
 		if err == nil {
-			err = InitializeEtcd(ctx, &p.Cluster, req.Name, p.con.Notef)
+			err = InitializeEtcd(ctx, &p.Cluster, req.Name)
 		}
 		if err != nil && ctx.Err() != nil {
 			p.con.Notef("keyspace %s is not ready yet; the same command completes it", req.Name)

@@ -47,7 +47,7 @@ permissions, and can be dropped as a whole. See docs/run/applications.md.`,
 	p.Add(c)
 	c.AddCommand(p.create(), p.list(), p.acceptLoss())
 	for _, sub := range []*cobra.Command{
-		p.show(), p.quota(), p.history(), p.deletions(), p.disable(), p.enable(), p.drop(), p.restartHistory(), p.upgrade(),
+		p.show(), p.quota(), p.history(), p.deletions(), p.disable(), p.enable(), p.drop(), p.restartHistory(),
 	} {
 		sub.Args, sub.ValidArgsFunction = oneName, p.completeName
 		c.AddCommand(sub)

@@ -2,7 +2,6 @@ package keyspaces
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,9 +9,7 @@ import (
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/etcd/etcdstore"
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/etcdupgrade"
 	"github.com/flotillakv/flotilla/kv/client"
-	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/admin/keyspaceadmin"
 	scheduler "github.com/flotillakv/flotilla/scheduler/client"
 )
@@ -85,17 +82,6 @@ func (p *commands) restart(name string, o etcdstore.RebuildOptions) error {
 		}
 		if k := catalog.Named(name); k != nil {
 			o.RecoveredAt = client.Timestamp(k.RecoveredAt)
-		}
-
-		// A restore that has failed at its end leaves rows whose feature level may not be in force. If
-		// the format cannot be read, the rows are damaged, which is for the rebuild to handle.
-		if format, err := etcdstore.FormatOf(ctx, c); err == nil && !o.DryRun {
-			err := p.Cluster.AtLeader(ctx, pd, func(api *admin.Client) error {
-				return etcdupgrade.RequireLevel(ctx, pd, api, name, byte(format))
-			})
-			if err != nil {
-				return fmt.Errorf("restart the history of keyspace %s: %w", name, err)
-			}
 		}
 
 		revision, repairs, err := etcdstore.Rebuild(ctx, c, o)

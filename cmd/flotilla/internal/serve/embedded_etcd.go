@@ -41,7 +41,7 @@ func ensureEtcdKeyspace(ctx context.Context, cluster *embedded.Cluster) (port in
 	}
 
 	// An old data directory would repeat the advice to upgrade at every start.
-	err = keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace, func(string, ...any) {})
+	err = keyspaces.InitializeEtcd(ctx, &local, etcdKeyspace)
 	if errors.Is(err, command.ErrNotServing) { // a standby or a demoted cluster must start all the same
 		return port, nil
 	}

@@ -218,7 +218,7 @@ func (a *appAdd) register(ctx context.Context, api *admin.Client) error {
 		return err
 	}
 	if initialize {
-		if err := keyspaces.InitializeEtcd(ctx, &a.Cluster, a.result.Keyspace, a.con.Notef); err != nil {
+		if err := keyspaces.InitializeEtcd(ctx, &a.Cluster, a.result.Keyspace); err != nil {
 			return err
 		}
 	}

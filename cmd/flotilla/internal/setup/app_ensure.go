@@ -167,7 +167,7 @@ func (a appAdd) ensure(ctx context.Context, api *admin.Client) error {
 		return err
 	}
 	if initialize {
-		if err := keyspaces.InitializeEtcd(ctx, &a.Cluster, grant.Keyspace, a.con.Notef); err != nil {
+		if err := keyspaces.InitializeEtcd(ctx, &a.Cluster, grant.Keyspace); err != nil {
 			return err
 		}
 	}

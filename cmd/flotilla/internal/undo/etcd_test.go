@@ -17,7 +17,6 @@ import (
 
 func TestLeasesReturnWithTheirKeys(t *testing.T) {
 	r := start(t, true)
-	must(etcdstore.Upgrade(r.ctx, r.KV))
 	lease := func(id int64, key string) {
 		must(r.store.LeaseGrant(r.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 6000}))
 		must(r.store.Put(r.ctx, &pb.PutRequest{Key: []byte(key), Lease: id}))
@@ -61,7 +60,6 @@ func TestLeaseThatHasRunOutDoesNotReturn(t *testing.T) {
 	for _, source := range []string{"history", "backup"} {
 		t.Run(source, func(t *testing.T) {
 			r := start(t, true)
-			must(etcdstore.Upgrade(r.ctx, r.KV))
 			sequencer := etcdstore.Open(etcdstore.Options{Client: r.KV, Peers: etcdstore.NewPeers(etcdstore.PeerOptions{})})
 			defer sequencer.Close()
 			wait.Until(t, "the keyspace has a sequencer", func() bool { return sequencer.Stats().Sequencer })
