@@ -279,7 +279,7 @@ func (f *standbyJob) advance(ctx context.Context) (bool, error) {
 
 func (f *standbyJob) acquire(ctx context.Context) error {
 	err := f.send(ctx, standby.Acquire, keyspace.Position{})
-	waits := standby.Is(err, standby.ErrOccupied) || standby.Is(err, standby.ErrPromoting)
+	waits := errors.Is(err, standby.ErrOccupied) || errors.Is(err, standby.ErrPromoting)
 	f.enlisted = f.enlisted || err == nil || waits
 	if err == nil {
 		f.acquiredAt, f.mirrored = time.Now(), false

@@ -86,7 +86,7 @@ func (j *steppedJob) dieInStep() {
 	defer cancel()
 	j.once(standby.Mirror, func() { require.NoError(j.t, j.send(ctx, standby.Release, keyspace.Position{})) })
 	_, err := j.advance(ctx)
-	require.ErrorContains(j.t, err, standby.ErrSuperseded.Error())
+	require.ErrorIs(j.t, err, standby.ErrSuperseded)
 }
 
 // newPair returns a source with one key, and its standby.
@@ -157,7 +157,7 @@ func TestAnOpenStepIsFinishedBeforeThePromotion(t *testing.T) {
 	_, err = Promote(ctx, copied.address, dir, o)
 	require.ErrorIs(t, err, context.Canceled)
 	require.Equal(t, admin.RolePromoting, copied.role().Role)
-	require.ErrorContains(t, j.catchUp(), standby.ErrPromoting.Error())
+	require.ErrorIs(t, j.catchUp(), standby.ErrPromoting)
 	require.NoError(t, copied.conn.InKeyspace("kube", func(c *client.Client) error {
 		_, err := etcdstore.Restart(t.Context(), c)
 		return err

@@ -117,7 +117,7 @@ func Promote(ctx context.Context, cluster Cluster, url string, o PromoteOptions)
 		ClockDifference: cmp.Or(max(o.ClockDifference, 0), DefaultClockDifference), Patience: plannedTimeout,
 	})}
 	result, err := p.promote(ctx)
-	if err != nil && p.run.Begun() && !standby.Is(err, standby.ErrSuperseded) {
+	if err != nil && p.run.Begun() && !errors.Is(err, standby.ErrSuperseded) {
 		p.giveUp(ctx)
 	}
 	return result, err

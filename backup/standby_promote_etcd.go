@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -109,7 +110,7 @@ func (p *promoter) whileInCharge(ctx context.Context, do func(context.Context) e
 			asked := time.Now()
 			if err := p.confirm(ctx); err == nil {
 				expiry.Reset(batchTimeout - time.Since(asked))
-			} else if standby.Is(err, standby.ErrSuperseded) {
+			} else if errors.Is(err, standby.ErrSuperseded) {
 				cancel(err)
 			}
 		}

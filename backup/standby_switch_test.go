@@ -39,7 +39,7 @@ func TestACancelledPlannedSwitchLosesNothingWhenItIsRepeated(t *testing.T) {
 	source.increment(dir, ChainOptions{}, 2)
 	planned := PromoteOptions{Demotion: source.catalog().Standby.Final}
 
-	require.ErrorContains(t, j.catchUp(), standby.ErrPromoting.Error())
+	require.ErrorIs(t, j.catchUp(), standby.ErrPromoting)
 	for _, url := range []string{"", dir} {
 		_, err := copied.promote(url, planned)
 		require.ErrorContains(t, err, "the source has served again")

@@ -17,6 +17,9 @@ const (
 	// TransactionalKeyspace follows the name of a keyspace that rejects a raw request.
 	TransactionalKeyspace = "is transactional: use a transactional client, or another keyspace for raw keys"
 
+	// ThisCluster begins the detail of a refusal by a cluster that does not serve.
+	ThisCluster = "this cluster "
+
 	TooOld       = "is older than the GC safe point"
 	DiskFull     = "disk is almost full"
 	Undetermined = "outcome undetermined"
@@ -42,6 +45,11 @@ const (
 	Unavailable = "unavailable: "
 
 	StaleRegion = "region is stale"
+
+	// These are a standby's rejections of its follower. Only 0.6.0 sends and reads them without a reason.
+	FollowerSuperseded = "another process has taken the place of this follower"
+	FollowerRunning    = "another follower is running"
+	BeingPromoted      = "the standby is being promoted"
 
 	// UntilSilent is in the rejection of a store's removal that succeeds once the store counts as lost.
 	UntilSilent = "until it has been silent"

@@ -30,6 +30,11 @@ func TestPhrasesAreThoseOfTheReleases(t *testing.T) {
 		"invalid store ID 7, not found": UnknownStore(7),
 		"certificate 1f is revoked":     Revoked("1f"),
 
+		"this cluster ": ThisCluster,
+		"another process has taken the place of this follower": FollowerSuperseded,
+		"another follower is running":                          FollowerRunning,
+		"the standby is being promoted":                        BeingPromoted,
+
 		"healthy":              Healthy,
 		"not well":             NotWell,
 		"the scheduler adopts": AdoptsSettings,

@@ -3,12 +3,12 @@
 package standby
 
 import (
-	"errors"
 	"strings"
 	"time"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Route is the scheduler's route for a Request. Only an administrator may send one.
@@ -122,14 +122,35 @@ type Response struct {
 	Unconfirmed []uint64 `json:"unconfirmed,omitempty"`
 }
 
-// The errors that a follower recognizes, by their texts.
+// The errors that a follower recognizes.
 var (
-	ErrSuperseded = errcode.New(errcode.FailedPrecondition, "another process has taken the place of this follower")
-	ErrOccupied   = errcode.New(errcode.FailedPrecondition, "another follower is running")
-	ErrPromoting  = errcode.New(errcode.FailedPrecondition, "the standby is being promoted")
+	ErrSuperseded = &Rejection{Reason: "superseded", Text: phrase.FollowerSuperseded}
+	ErrOccupied   = &Rejection{Reason: "occupied", Text: phrase.FollowerRunning}
+	ErrPromoting  = &Rejection{Reason: "promoting", Text: phrase.BeingPromoted}
 )
 
-// Is is like errors.Is for an error that may have come from the scheduler.
-func Is(err, target error) bool {
-	return errors.Is(err, target) || err != nil && strings.Contains(err.Error(), target.Error())
+// Rejection is an error of a Request on which the follower acts. Its reason travels in the field of
+// that name in admin.Error.
+type Rejection struct{ Reason, Text string }
+
+func (e *Rejection) Error() string { return e.Text }
+
+// Code returns "failed_precondition".
+func (e *Rejection) Code() string { return errcode.FailedPrecondition }
+
+// Is reports whether target is a Rejection with the same reason.
+func (e *Rejection) Is(target error) bool {
+	other, ok := target.(*Rejection)
+	return ok && other.Reason == e.Reason
+}
+
+// ParseRejection returns the Rejection in a scheduler's response, or nil. A scheduler of 0.6.0 sends
+// no reason, so only the text shows its rejections.
+func ParseRejection(reason, text string) *Rejection {
+	for _, known := range []*Rejection{ErrSuperseded, ErrOccupied, ErrPromoting} {
+		if reason == known.Reason || reason == "" && strings.Contains(text, known.Text) {
+			return &Rejection{Reason: known.Reason, Text: text}
+		}
+	}
+	return nil
 }

@@ -37,6 +37,9 @@ type Error struct {
 	StatusCode int    `json:"-"`
 	Message    string `json:"error"`
 	NoRoute    bool   `json:"no_route,omitempty"` // the route is missing, not the object that it names
+
+	// Reason tells apart errors with the same code, for the few that a program must recognize.
+	Reason string `json:"reason,omitempty"`
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -63,7 +66,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("User-Agent", "flotilla") // a scheduler takes Go's default for the first release
+	req.Header.Set("User-Agent", "flotilla") // a scheduler of 0.6.0 responds differently to Go's default
 	resp, err := c.send(req)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/internal/standby"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/coordinator"
@@ -38,7 +39,11 @@ func replyCompact(w http.ResponseWriter, v any) {
 
 // fail responds with err and the status of its code.
 func fail(w http.ResponseWriter, err error) {
-	reply(w, errcode.HTTPStatus(err), admin.Error{Message: err.Error()})
+	body := admin.Error{Message: err.Error()}
+	if rejection, ok := errors.AsType[*standby.Rejection](err); ok {
+		body.Reason = rejection.Reason
+	}
+	reply(w, errcode.HTTPStatus(err), body)
 }
 
 func refuse(w http.ResponseWriter, err error) {

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/flotillakv/flotilla/internal/standby"
@@ -14,6 +15,12 @@ func (c *Connection) ChangeRole(ctx context.Context, req standby.Request) (resp 
 		_, err := api.Do(ctx, http.MethodPost, standby.Route, req, &resp)
 		return err
 	})
+
+	if rejected, ok := errors.AsType[*admin.Error](err); ok {
+		if rejection := standby.ParseRejection(rejected.Reason, rejected.Message); rejection != nil {
+			return resp, rejection
+		}
+	}
 	return resp, err
 }
 
