@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"fmt"
+
 	"github.com/flotillakv/flotilla/internal/feature"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/proto/kind"
@@ -10,7 +12,8 @@ import (
 func (k *Keyspace) CheckMode(m Mode) error {
 	switch {
 	case k.Kind == kind.Transactional && m == Raw:
-		return WrongKind.Errorf("keyspace %q %s", k.Name, phrase.TransactionalKeyspace)
+		detail := fmt.Sprintf("keyspace %q %s", k.Name, phrase.TransactionalKeyspace)
+		return &Refusal{Reason: WrongKind, Detail: detail, Cause: CauseTransactionalKeyspace}
 	case k.Kind == kind.Raw && m == Txn:
 		return WrongKind.Errorf("keyspace %q holds raw keys: use a raw client, or another keyspace for transactions", k.Name)
 	}

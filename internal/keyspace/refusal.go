@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
+	"github.com/flotillakv/flotilla/internal/phrase"
 )
 
 // Reason is the text with which a Refusal begins. TiKV's protocol has no field for it, so clients
@@ -30,13 +31,37 @@ const AwaitsCatalog = "the store waits for the scheduler's catalog of keyspaces 
 // ForeignHold is in the refusal to change another user's hold. Backups recognize the text.
 const ForeignHold = "belongs to another user"
 
-// ofCluster begins the detail of a refusal by a cluster that does not serve. Such a refusal has no reason
-// of its own, because clients that do not know a reason cannot tell that their request had no effect.
-const ofCluster = "this cluster "
+// Cause names a refusal on which a client acts. A store sends the number beside the text, so the
+// numbers never change.
+type Cause uint64
+
+// The causes. Any other refusal has the zero Cause.
+const (
+	CauseTransactionalCluster  Cause = 1 // a raw request has reached a transactional cluster
+	CauseTransactionalKeyspace Cause = 2 // a raw request has reached a transactional keyspace
+	CauseNotServing            Cause = 3 // the cluster serves no application
+)
+
+// CauseOf returns the cause of a refusal that has arrived only as text: from a store of 0.6.0, or
+// as a status of gRPC.
+func CauseOf(text string) Cause {
+	switch {
+	case strings.Contains(text, phrase.TransactionalCluster):
+		return CauseTransactionalCluster
+	case strings.Contains(text, phrase.TransactionalKeyspace):
+		return CauseTransactionalKeyspace
+	case strings.HasPrefix(text, string(NotEnabled)+": "+phrase.ThisCluster):
+		return CauseNotServing
+	}
+	return 0
+}
 
 // NotServing returns a *Refusal with the code errcode.NotServing. The text continues "this cluster".
+//
+// The refusal has no Reason of its own, because clients that do not know a reason cannot tell that
+// their request had no effect.
 func NotServing(format string, args ...any) error {
-	return NotEnabled.Errorf(ofCluster+format, args...)
+	return &Refusal{Reason: NotEnabled, Detail: phrase.ThisCluster + fmt.Sprintf(format, args...), Cause: CauseNotServing}
 }
 
 // Refusal is the error of a request that the catalog or a restore's claim does not allow. The
@@ -44,11 +69,12 @@ func NotServing(format string, args ...any) error {
 type Refusal struct {
 	Reason Reason
 	Detail string
+	Cause  Cause
 }
 
 // Errorf returns a *Refusal.
 func (r Reason) Errorf(format string, args ...any) error {
-	return &Refusal{r, fmt.Sprintf(format, args...)}
+	return &Refusal{Reason: r, Detail: fmt.Sprintf(format, args...)}
 }
 
 func (e *Refusal) Error() string { return string(e.Reason) + ": " + e.Detail }
@@ -60,7 +86,7 @@ func (e *Refusal) Code() string {
 		return errcode.PermissionDenied
 	case e.Reason == WrongKind:
 		return errcode.WrongDataKind
-	case e.Reason == NotEnabled && strings.HasPrefix(e.Detail, ofCluster):
+	case e.Cause == CauseNotServing:
 		return errcode.NotServing
 	}
 	return errcode.FailedPrecondition
@@ -70,7 +96,7 @@ func (e *Refusal) Code() string {
 func ParseRefusal(text string) *Refusal {
 	for _, r := range []Reason{Denied, NotFound, NotEnabled, OverQuota, WrongKeyspace, WrongKind, Restoring, Unclaimed} {
 		if detail, is := strings.CutPrefix(text, string(r)+": "); is {
-			return &Refusal{r, detail}
+			return &Refusal{Reason: r, Detail: detail, Cause: CauseOf(text)}
 		}
 	}
 	return nil

@@ -32,7 +32,7 @@ func (c *Client) rawBatchGet(ctx context.Context, keys [][]byte) ([][]byte, erro
 		values := make(map[string][]byte)
 		for _, p := range a.(*kvrpcpb.RawBatchGetResponse).Pairs {
 			if p.Error != nil {
-				return 0, &Refused{Op: "batch get", Reason: cmp.Or(p.Error.Abort, p.Error.String())}
+				return 0, newRefused("batch get", cmp.Or(p.Error.Abort, p.Error.String()), p.Error.XXX_unrecognized)
 			}
 			values[string(in.Strip(p.Key))] = present(p.Value)
 		}
@@ -97,7 +97,8 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.
 		if err != nil {
 			return 0, err
 		}
-		return taken, refused("batch put", a.(*kvrpcpb.RawBatchPutResponse).Error)
+		response := a.(*kvrpcpb.RawBatchPutResponse)
+		return taken, refusedWith("batch put", response.Error, response.XXX_unrecognized)
 	})
 	return c.advise(err, "Tx.Put in Client.Update")
 }
@@ -120,7 +121,8 @@ func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 		if err != nil {
 			return 0, err
 		}
-		return taken, refused("batch delete", a.(*kvrpcpb.RawBatchDeleteResponse).Error)
+		response := a.(*kvrpcpb.RawBatchDeleteResponse)
+		return taken, refusedWith("batch delete", response.Error, response.XXX_unrecognized)
 	})
 	return c.advise(err, "Tx.Delete in Client.Update")
 }

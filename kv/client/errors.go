@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -131,39 +132,45 @@ func (e *Canceled) Unwrap() error { return e.Cause }
 type Refused struct {
 	Op     string
 	Reason string
+
+	sent keyspace.Cause // zero unless the store has sent a cause beside the text
 }
 
-func (e *Refused) Error() string { return e.Op + ": refused: " + withoutWireReason(e.Reason) }
+// cause prefers what the store has sent to the text.
+func (e *Refused) cause() keyspace.Cause { return cmp.Or(e.sent, keyspace.CauseOf(e.Reason)) }
 
-// withoutWireReason removes the words about a keyspace with which a cluster that does not serve begins
-// its refusal. They are only for the clients of TiKV and of earlier releases.
-func withoutWireReason(text string) string {
-	if r := keyspace.ParseRefusal(text); r != nil && r.Code() == errcode.NotServing {
-		return r.Detail
+func (e *Refused) Error() string {
+	// A cluster that does not serve begins its refusal with words about a keyspace. They are only for
+	// the clients of TiKV and of 0.6.0.
+	if r := keyspace.ParseRefusal(e.Reason); r != nil && e.cause() == keyspace.CauseNotServing {
+		return e.Op + ": refused: " + r.Detail
 	}
-	return text
+	return e.Op + ": refused: " + e.Reason
 }
 
 // Code returns "wrong_data_kind", "too_old", "permission_denied", "not_serving", "failed_precondition"
 // or "rejected".
 func (e *Refused) Code() string {
-	switch r := keyspace.ParseRefusal(e.Reason); {
-	case r == nil:
-		return errcode.FromStoreText(e.Reason)
-	case r.Reason == keyspace.Denied:
-		return errcode.PermissionDenied
-	case r.Reason == keyspace.WrongKind:
+	switch e.cause() {
+	case keyspace.CauseTransactionalCluster, keyspace.CauseTransactionalKeyspace:
 		return errcode.WrongDataKind
-	case r.Code() == errcode.NotServing:
+	case keyspace.CauseNotServing:
 		return errcode.NotServing
 	}
-	return errcode.FailedPrecondition
+
+	if r := keyspace.ParseRefusal(e.Reason); r != nil {
+		return r.Code()
+	}
+	return errcode.FromStoreText(e.Reason)
 }
 
 // Is reports whether target is the reason, such as [ErrTooOld] or [ErrPermissionDenied].
 func (e *Refused) Is(target error) bool {
+	if target == ErrNotServing {
+		return e.cause() == keyspace.CauseNotServing
+	}
 	if r := keyspace.ParseRefusal(e.Reason); r != nil {
-		return target == catalogErrors[r.Reason] || target == ErrNotServing && r.Code() == errcode.NotServing
+		return target == catalogErrors[r.Reason]
 	}
 	return target == ErrTooOld && e.Code() == errcode.TooOld
 }

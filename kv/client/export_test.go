@@ -23,3 +23,6 @@ func Resolve(ctx context.Context, c *Client, id uint64) error {
 	_, err := c.stores.Resolve(ctx, id)
 	return err
 }
+
+// Reworded returns the refusal with another text, and with the cause that its store has sent.
+func (e *Refused) Reworded() *Refused { return &Refused{Op: e.Op, Reason: "other words", sent: e.sent} }

@@ -3,10 +3,9 @@ package client
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
-	"github.com/flotillakv/flotilla/internal/phrase"
+	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/kv/client/internal/scope"
 	"github.com/flotillakv/flotilla/proto/kind"
 )
@@ -83,13 +82,17 @@ func (c *Client) learnKind(err error) bool {
 		return false
 	}
 	rejected, ok := errors.AsType[*Refused](err)
-	if !ok || !errcode.SaysTransactional(rejected.Reason) {
+	if !ok {
 		return false
 	}
 
-	if strings.Contains(rejected.Reason, phrase.TransactionalCluster) {
+	switch rejected.cause() {
+	case keyspace.CauseTransactionalCluster:
 		c.transactionalCluster.Store(true) // a cluster never changes its kind
 		c.decidedCluster.Store(true)
+	case keyspace.CauseTransactionalKeyspace:
+	default:
+		return false
 	}
 	return c.usesTransactions()
 }
@@ -100,5 +103,5 @@ func (c *Client) advise(err error, call string) error {
 	if !ok || !c.learnKind(err) {
 		return err
 	}
-	return &Refused{Op: rejected.Op, Reason: rejected.Reason + "; for transactional keys, call " + call}
+	return &Refused{Op: rejected.Op, Reason: rejected.Reason + "; for transactional keys, call " + call, sent: rejected.sent}
 }

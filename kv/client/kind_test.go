@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ func requireWrongKind(t *testing.T, err error) {
 	var rejected *client.Refused
 	require.ErrorAs(t, err, &rejected)
 	require.Equal(t, errcode.WrongDataKind, rejected.Code())
+	require.Equal(t, errcode.WrongDataKind, (&client.Refused{Reason: rejected.Reason}).Code(), "0.6.0 sends only the text")
 }
 
 // Each call gets a new client, because any of them may be the first, which learns the kind.
@@ -70,6 +72,8 @@ func TestPlainCallsWorkOnTransactionalKeys(t *testing.T) {
 			for call, err := range rawCalls(ctx, fresh) {
 				requireWrongKind(t, err)
 				require.ErrorContains(t, err, call)
+				rejected, _ := errors.AsType[*client.Refused](err)
+				require.Equal(t, errcode.WrongDataKind, rejected.Reworded().Code(), call)
 			}
 			require.Equal(t, []string{"1"}, values(ctx, t, fresh(), "k/a"))
 

@@ -211,8 +211,12 @@ func (p *pair) serves(s site) bool {
 func (p *pair) obstacle() error {
 	err := ErrNotServing
 	for _, s := range p.sites {
-		if why := p.check(s); why != nil {
-			err = fmt.Errorf("%w; %s: %s", err, s.endpoints[0], withoutWireReason(why.Error()))
+		why := p.check(s)
+		if r, ok := why.(*keyspace.Refusal); ok && r.Cause == keyspace.CauseNotServing {
+			why = errors.New(r.Detail) // as in Refused.Error
+		}
+		if why != nil {
+			err = fmt.Errorf("%w; %s: %v", err, s.endpoints[0], why)
 		}
 	}
 	return err

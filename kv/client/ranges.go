@@ -18,7 +18,10 @@ func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
 	}
 	err := c.overRange(ctx, "delete range", from, to,
 		func(start, end []byte) command { return &wire.RawDeleteRange{Start: start, End: end} },
-		func(a answer) error { return refused("delete range", a.(*kvrpcpb.RawDeleteRangeResponse).Error) })
+		func(a answer) error {
+			response := a.(*kvrpcpb.RawDeleteRangeResponse)
+			return refusedWith("delete range", response.Error, response.XXX_unrecognized)
+		})
 	return c.advise(err, "Tx.DeleteRange in Client.Update, or Client.Txn().DeletePrefix")
 }
 
@@ -43,7 +46,7 @@ func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, e
 			sum.CRC64Xor ^= part.Checksum
 			sum.Pairs += part.TotalKvs
 			sum.Bytes += part.TotalBytes
-			return refused("checksum", part.Error)
+			return refusedWith("checksum", part.Error, part.XXX_unrecognized)
 		})
 	return sum, c.advise(err, "Tx.Range in Client.View")
 }

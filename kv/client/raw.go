@@ -9,6 +9,8 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/phrase"
 	"github.com/flotillakv/flotilla/kv/client/internal/wire"
 )
@@ -27,7 +29,7 @@ func (c *Client) rawGet(ctx context.Context, key []byte) (value []byte, found bo
 		return nil, false, err
 	}
 	get := a.(*kvrpcpb.RawGetResponse)
-	if err := refused(cmd.Name(), get.Error); err != nil || get.NotFound {
+	if err := refusedWith(cmd.Name(), get.Error, get.XXX_unrecognized); err != nil || get.NotFound {
 		return nil, false, err
 	}
 	return present(get.Value), true, nil
@@ -51,7 +53,8 @@ func (c *Client) rawPut(ctx context.Context, key, value []byte, ttl time.Duratio
 	if err != nil {
 		return err
 	}
-	return refused(cmd.Name(), a.(*kvrpcpb.RawPutResponse).Error)
+	response := a.(*kvrpcpb.RawPutResponse)
+	return refusedWith(cmd.Name(), response.Error, response.XXX_unrecognized)
 }
 
 func (c *Client) rawDelete(ctx context.Context, key []byte) error {
@@ -64,7 +67,8 @@ func (c *Client) rawDelete(ctx context.Context, key []byte) error {
 	if err != nil {
 		return err
 	}
-	return refused(cmd.Name(), a.(*kvrpcpb.RawDeleteResponse).Error)
+	response := a.(*kvrpcpb.RawDeleteResponse)
+	return refusedWith(cmd.Name(), response.Error, response.XXX_unrecognized)
 }
 
 // GetKeyTTL returns the remaining time to live of a raw key, or 0 if the key does not expire. The
@@ -89,7 +93,7 @@ func (c *Client) secondsLeft(ctx context.Context, key []byte) (seconds uint64, f
 		return 0, false, err
 	}
 	answer := a.(*kvrpcpb.RawGetKeyTTLResponse)
-	if err := refused(cmd.Name(), answer.Error); err != nil || answer.NotFound {
+	if err := refusedWith(cmd.Name(), answer.Error, answer.XXX_unrecognized); err != nil || answer.NotFound {
 		return 0, false, err
 	}
 	return answer.Ttl, true, nil
@@ -141,7 +145,7 @@ func (c *Client) swap(ctx context.Context, cmd *wire.RawSwap, key, previous, val
 		return Swap{}, err
 	}
 	answer := a.(*kvrpcpb.RawCASResponse)
-	if err := refused(cmd.Name(), answer.Error); err != nil {
+	if err := refusedWith(cmd.Name(), answer.Error, answer.XXX_unrecognized); err != nil {
 		return Swap{}, err
 	}
 	swap := Swap{Swapped: answer.Succeed}
@@ -170,12 +174,19 @@ func present(value []byte) []byte {
 
 // refused converts a response's error text to nil, *Refused or *OutcomeUnknown. Stores report an
 // unknown outcome as text, because other clients would retry after a region error.
-func refused(op, text string) error {
+func refused(op, text string) error { return refusedWith(op, text, nil) }
+
+// refusedWith is like refused, and takes the unknown fields of the message that has the text.
+func refusedWith(op, text string, fields extpb.RejectionFields) error {
 	switch {
 	case text == "":
 		return nil
 	case strings.Contains(text, phrase.Undetermined):
 		return &OutcomeUnknown{Op: op, Cause: errors.New(text)}
 	}
-	return &Refused{Op: op, Reason: text}
+	return newRefused(op, text, fields)
+}
+
+func newRefused(op, text string, fields extpb.RejectionFields) *Refused {
+	return &Refused{Op: op, Reason: text, sent: keyspace.Cause(fields.Cause())}
 }

@@ -104,10 +104,7 @@ func (k TxnKeys) DeleteIf(ctx context.Context, key []byte, commit Timestamp) (Ti
 
 func (k TxnKeys) writeIf(ctx context.Context, key []byte, commit Timestamp, write func(*Tx) error) (Timestamp, error) {
 	return k.updateKey(ctx, key, func(tx *Tx, r row) error {
-		switch {
-		case r.Value != nil && r.commit == 0:
-			return refused("conditional write", "the store has not reported when the key was committed: upgrade the cluster")
-		case r.commit != uint64(commit):
+		if r.commit != uint64(commit) {
 			return ErrChanged
 		}
 		return write(tx)

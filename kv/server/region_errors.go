@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -21,6 +22,20 @@ type refusal struct {
 	region *errorpb.Error
 	text   string
 	keys   []*kvrpcpb.KeyError // not empty when there is a text
+	fields []byte              // the unknown fields of a response that has the text
+}
+
+// withCause adds a cause to a refusal that has a text, unless the cause is zero.
+func (r refusal) withCause(cause keyspace.Cause) refusal {
+	if cause == 0 {
+		return r
+	}
+
+	var fields extpb.RejectionFields
+	fields.AddCause(uint64(cause))
+	r.fields = slices.Clip(fields) // several messages share the bytes
+	r.key().XXX_unrecognized = r.fields
+	return r
 }
 
 // key returns the refusal of a response that has room for one key error.
@@ -86,6 +101,7 @@ func translate(err error) (r refusal, kind string) {
 		unsupported  *unsupported
 		foreign      *wrongCluster
 		wrongKind    *request.WrongKind
+		ofCatalog    *keyspace.Refusal
 	)
 	keys, known := txnwire.KeyErrors(err)
 	if known {
@@ -132,11 +148,13 @@ func translate(err error) (r refusal, kind string) {
 		kind = "undetermined"
 	case errors.As(err, &stopping):
 		kind = "stopping" // the message alone: the client tries another store
+	case errors.As(err, &wrongKind) && wrongKind.Transactional:
+		return refusal{text: err.Error(), keys: keys}.withCause(keyspace.CauseTransactionalCluster), kindInvalid
 	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, new(*txnwire.Unsupported)),
 		errors.As(err, &foreign), errors.As(err, &wrongKind):
 		return refusal{text: err.Error(), keys: keys}, kindInvalid
-	case errors.As(err, new(*keyspace.Refusal)):
-		return refusal{text: err.Error(), keys: keys}, "keyspace"
+	case errors.As(err, &ofCatalog):
+		return refusal{text: err.Error(), keys: keys}.withCause(ofCatalog.Cause), "keyspace"
 	case errors.As(err, &declined):
 		kind = "refused" // the message alone: a retry may succeed
 	case errors.Is(err, context.DeadlineExceeded):
@@ -158,7 +176,7 @@ func (r refusal) hard() *errorpb.Error {
 	if r.region != nil {
 		return r.region
 	}
-	return &errorpb.Error{Message: r.text, RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}}
+	return &errorpb.Error{Message: r.text, RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}, XXX_unrecognized: r.fields}
 }
 
 // undetermined reports whether the request may still take effect.

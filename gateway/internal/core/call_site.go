@@ -38,7 +38,7 @@ func (c *Call) afterRefusal(ctx context.Context, err error) error {
 		return err
 	}
 	refusal := keyspace.ParseRefusal(refused.Reason)
-	if refusal == nil || refusal.Code() != errcode.NotServing {
+	if refusal == nil || refused.Code() != errcode.NotServing {
 		return err
 	}
 

@@ -2132,6 +2132,20 @@ func (f *ErrorFields) AddUndeterminedResult(v UndeterminedResultFields) {
 	addBytes(f, fieldErrorUndeterminedResult, v)
 }
 
+// RejectionFields are the encoded fields of the schema's message Rejection.
+type RejectionFields []byte
+
+const fieldRejectionCause = 52200
+
+// Cause returns the field "optional uint64 Rejection.cause = 52200".
+func (f *RejectionFields) Cause() uint64 { return getUint64(f, fieldRejectionCause) }
+
+// HasCause reports whether the field is present.
+func (f *RejectionFields) HasCause() bool { return has(f, fieldRejectionCause) }
+
+// AddCause appends a value of the field.
+func (f *RejectionFields) AddCause(v uint64) { addUint64(f, fieldRejectionCause, v) }
+
 // UndeterminedResultFields are the encoded fields of the schema's message UndeterminedResult.
 type UndeterminedResultFields []byte
 

@@ -299,6 +299,9 @@ var goldenCases = []goldenCase{
 	viewCase("role only",
 		func(f *extpb.GetClusterConfigRequestFields, n uint64) { f.AddRoleOnly(n != 0) },
 		func(f *extpb.GetClusterConfigRequestFields) any { return f.RoleOnly() }),
+	viewCase("cause of a rejection",
+		func(f *extpb.RejectionFields, n uint64) { f.AddCause(n) },
+		func(f *extpb.RejectionFields) any { return f.Cause() }),
 }
 
 // viewCase returns a case that uses the accessors of a view.

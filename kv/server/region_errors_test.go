@@ -1,0 +1,27 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/flotillakv/flotilla/internal/keyspace"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
+	"github.com/flotillakv/flotilla/kv/request"
+	"github.com/flotillakv/flotilla/proto/kind"
+)
+
+func TestARefusalHasItsCauseBesideTheText(t *testing.T) {
+	for want, err := range map[keyspace.Cause]error{
+		0: keyspace.NotEnabled.Errorf("keyspace %q is disabled", "a"),
+		1: &request.WrongKind{Transactional: true},
+		2: (&keyspace.Keyspace{Kind: kind.Transactional}).CheckMode(keyspace.Raw),
+		3: keyspace.NotServing("is demoted"),
+	} {
+		r, _ := translate(err)
+		for _, fields := range []extpb.RejectionFields{r.fields, r.key().XXX_unrecognized, r.hard().XXX_unrecognized} {
+			require.EqualValues(t, want, fields.Cause(), r.text)
+		}
+		require.Equal(t, want, keyspace.CauseOf(r.text))
+	}
+}
