@@ -226,31 +226,6 @@ func TestALateSnapshotOfACandidateIsNotTaken(t *testing.T) {
 	require.False(t, m.nodes[2].store.Reserves(id))
 }
 
-// A store of an earlier release responds although its disk may be an older copy. Its response has
-// no context.
-func TestAStoreOfAnEarlierReleaseGetsOnlyTheStateOfTheSplit(t *testing.T) {
-	earlier := func(r *raft_serverpb.RaftMessage) bool {
-		if r.FromPeer.StoreId == 3 && r.Message.GetMsgType() == eraftpb.MessageType_MsgRequestPreVoteResponse {
-			r.Message.Context = nil
-		}
-		return false
-	}
-	t.Run("the region has writes", func(t *testing.T) {
-		m := newSplitting(t, 3).withSnapshots().boot()
-		id := m.missWrites()
-		m.lost = earlier
-		m.tick(400)
-		require.Nil(t, m.nodes[2].regionOf(id))
-	})
-	t.Run("the region never had a leader", func(t *testing.T) {
-		m := newSplitting(t, 3).withSnapshots().boot()
-		m.lost = func(r *raft_serverpb.RaftMessage) bool { return r.RegionId > 1 }
-		m.missSplit()
-		m.cut[1], m.lost = true, earlier
-		m.await("a leader of the new region", func() bool { return m.nodes[1].leads("a") || m.nodes[2].leads("a") })
-	})
-}
-
 // Store 1 still leads the term of the candidate's snapshot, and reaches store 3 right after it.
 func TestACandidatesSnapshotDoesNotMakeItTheLeader(t *testing.T) {
 	m := newSplitting(t, 3).withSnapshots().boot()

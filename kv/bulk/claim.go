@@ -81,7 +81,7 @@ func (c *Claim) Recall(ctx context.Context) (unaware []uint64, _ error) {
 }
 
 // Acquire puts the claim in force, and renews it until Close. It returns the stores that have not
-// confirmed it, because they are unreachable or of an earlier release.
+// confirmed it, because they are unreachable.
 //
 // If another claim overlaps, Acquire calls waiting. It then returns ErrOccupied when that claim is
 // renewed, and succeeds when it expires.

@@ -22,15 +22,14 @@ import (
 //
 // This is safe only for a peer that has never voted or acknowledged an entry. Any other has a log
 // or a tombstone, and the store creates no newcomer in its place. A disk that is or may be an
-// older copy may lack both, so its newcomers do not respond. Those of earlier releases do unless
-// the disk is known to be one, so they get only the state of a region that has never had an entry.
+// older copy may lack both, so its newcomers do not respond.
 // docs/adr/0009-replicas-come-and-go.md has the whole argument.
 
 // strandedTimeouts is how many election time-outs a region gets to elect a leader without help.
 const strandedTimeouts = 2
 
 // diskCompared is the context of a response of step 2 from a store that has ruled out an older
-// copy. Earlier releases send none.
+// copy. A candidate of 0.6.0 looks for it.
 const diskCompared = "compared"
 
 // tickStranded counts the ticks for which the region has had no leader. Two replicas that the
@@ -105,9 +104,6 @@ func (p *Peer) answerOffer(m *raft_serverpb.RaftMessage, out *Output) {
 // older copy must not gain a voter this way, because it may lack entries that it has acknowledged.
 func (p *Peer) supply(m *raft_serverpb.RaftMessage, out *Output) {
 	to := m.FromPeer
-	if string(m.Message.Context) != diskCompared && p.lastIndex != keys.InitialIndex {
-		return
-	}
 	if !p.stranded() || out.Uncompared || slices.ContainsFunc(p.snapshots.sending, func(s sentSnapshot) bool { return s.to == to.Id }) {
 		return
 	}

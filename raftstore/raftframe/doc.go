@@ -19,6 +19,6 @@
 //
 // The sender and the receiver are peer ids. Their stores are those of the stream.
 //
-// An older store would ignore the field. So a store sends it only on a stream whose receiver has
+// The course's store would ignore the field. So a store sends it only on a stream whose receiver has
 // offered to take it (raftstore/transport).
 package raftframe

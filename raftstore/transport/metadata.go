@@ -30,7 +30,8 @@ func offerCompact(stream grpc.ServerStream) error {
 	return stream.SendHeader(metadata.Pairs(keyFrames, compactFrames))
 }
 
-// offersCompact waits for the receiver's header. An older store sends none until the stream ends.
+// offersCompact waits for the receiver's header. A receiver whose Handler takes no compact messages,
+// as in the course, sends none until the stream ends.
 func offersCompact(stream grpc.ClientStream) bool {
 	header, _ := stream.Header() // RecvMsg returns the error too
 	return slices.Contains(header.Get(keyFrames), compactFrames)

@@ -79,8 +79,6 @@ var Regions = append([]Mutant{
 		"(p.config.Restored || out.Uncompared)", "out.Uncompared"},
 	{"S4-supply-uncompared", "a store that may be an older copy takes a replica from a candidate", "raftstore/peer/missed_split.go",
 		"(p.config.Restored || out.Uncompared)", "p.config.Restored"},
-	{"S4-supply-earlier", "a store of an earlier release gets a replica with writes from a candidate", "raftstore/peer/missed_split.go",
-		"string(m.Message.Context) != diskCompared &&", "false &&"},
 	{"S4-pending-split", "a removed peer goes without the split that it has acknowledged", "raftstore/peer/destroy.go",
 		"case !m.TakenOver && !p.fault.halted && p.awaitsSplit(m, out):", "case false:"},
 	{"S4-no-log", "a child whose log was lost in a crash is not given one", "raftstore/recovery/inspect.go",
