@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -272,6 +273,7 @@ func TestClaimOfADeadStoreEnds(t *testing.T) {
 func TestLargeWrites(t *testing.T) {
 	r := start(t)
 	s := r.manual()
+	s.thresholds.KeptDeletionBytes = math.MaxInt // so that a deletion is as large as its values
 	value := make([]byte, 1<<20)
 
 	var keys int
