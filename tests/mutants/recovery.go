@@ -17,7 +17,7 @@ var Recovery = []Mutant{
 	{"S23-commit-forgotten", "a crash loses the commit of the demotion", "raftstore/peer/ready.go",
 		"lost voters once more.\n\t\tp.writeHardState(out)\n", "lost voters once more.\n"},
 	{"S23-shorter-log", "a voter is forced although a learner has more", "scheduler/recovery/judge.go",
-		"case s.hasMoreThanVoter(left[0], best):", "case false:"},
+		"case hasMoreThanVoter(left[0], best):", "case false:"},
 	{"S23-never-gives-up", "a recovery waits for ever for a forced leader", "scheduler/recovery/controller.go",
 		"c.stalled[r.Meta.Id] = true", "c.stalled[r.Meta.Id] = false"},
 }

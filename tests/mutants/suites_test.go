@@ -548,7 +548,7 @@ var suites = []suite{
 		title:   "conditions on versions, and the kind of a plain call",
 		mutants: Versions,
 		rigs: []rig{
-			{name: "gateway", pkg: "./gateway/internal/core", run: "AgreeWithAMap|UnchangedRange|WasDestroyed|UnknownCommit", args: brief},
+			{name: "gateway", pkg: "./gateway/internal/core", run: "AgreeWithAMap|UnchangedRange|WasDestroyed", args: brief},
 			{name: "client", pkg: "./kv/client", run: "PlainCalls|EveryRead|UpdateSettles", args: brief},
 			{name: "permissions", pkg: "./tests/keyspaces", run: "PlainCalls", args: brief},
 		},

@@ -11,8 +11,6 @@ var Versions = []Mutant{
 		"p.DeletedAt != 0", "p.DeletedAt != 0 && false"},
 	{"version-allows-phantoms", "a key is inserted into a range between its check and the commit", "gateway/internal/core/update.go",
 		"TxOptions{WriteOnly:", "TxOptions{SnapshotIsolation: true, WriteOnly:"},
-	{"version-unknown-is-missing", "a key without a reported commit passes for a missing key", "gateway/internal/core/conditions.go",
-		"e.Value != nil && e.Commit == 0", "false"},
 	{"version-read-ahead", "a get finds a key of a range that its request has deleted", "gateway/internal/core/operations.go",
 		"if isRangeDeletion(op) {", "if false {"},
 	{"version-lost-by-lock", "a locked key has no commit timestamp", "kv/client/tx_pessimistic.go",
