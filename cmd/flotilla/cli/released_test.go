@@ -7,43 +7,141 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/flotillakv/flotilla/embedded"
+	"github.com/flotillakv/flotilla/internal/release"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/kv/client"
 )
 
-// What released commits have stored opens, whole, and takes writes. Each archive is the
-// directory of `flotilla dev`, made by the commit it is named after; "killed" ones were written
-// until kill -9.
+// recordings has a folder for each release, named after its commit. The script record in it says what
+// the files hold. The folder a3a2c45 is from a commit between the first two releases.
+const recordings = "testdata/released"
+
+// since reports whether the release of a folder is the given one, or later.
+func since(commit, number string) bool {
+	all := release.All()
+	index := slices.IndexFunc(all, func(r release.Release) bool { return r.Commit == commit })
+	return index >= slices.IndexFunc(all, func(r release.Release) bool { return r.Number == number })
+}
+
+// What the releases have stored opens, whole, and takes writes. "killed" clusters were written until
+// kill -9. No cluster runs at its recorded ports.
 func TestWhatWasReleasedOpens(t *testing.T) {
 	testlength.SkipIfShort(t)
-	archives, err := filepath.Glob("testdata/released/*/*.tar.gz")
-	require.NoError(t, err)
-	require.Len(t, archives, 6)
-	for _, archive := range archives {
-		name := strings.TrimSuffix(archive, ".tar.gz")
-		t.Run(strings.TrimPrefix(name, "testdata/released/"), func(t *testing.T) {
-			t.Parallel()
-			engine, _, _ := strings.Cut(filepath.Base(archive), "-")
-			o := testOptions(t, engine)
-			require.NoError(t, unpack(archive, o.Dir))
-			cluster, c := startWith(t, o)
-			if expected, err := os.ReadFile(name + ".expected"); err == nil {
-				var out, failed bytes.Buffer
-				require.Zero(t, Options{}.run([]string{"kv", "scan", "--scheduler", cluster.Endpoint()}, &out, &failed), failed.String())
-				require.Equal(t, string(expected), out.String())
-				require.NoError(t, c.Put(t.Context(), []byte("after"), []byte("release")))
-				return
-			}
-			requireReleasedTransactions(t, c)
-		})
+	for pattern, open := range map[string]func(*testing.T, recording){
+		"*.tar.gz":       openDevCluster,
+		"backups/*.tgz":  restoreRawBackup,
+		"tls/killed.tgz": openTLSCluster,
+		"tls/chain.tgz":  restoreChain,
+	} {
+		archives, err := fs.Glob(os.DirFS(recordings), "*/"+pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, archives)
+		for _, archive := range archives {
+			name, _, _ := strings.Cut(archive, ".")
+			commit, _, _ := strings.Cut(archive, "/")
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				r := recording{commit: commit, name: filepath.Join(recordings, name), dir: t.TempDir()}
+				require.NoError(t, unpack(filepath.Join(recordings, archive), r.dir))
+				open(t, r)
+			})
+		}
 	}
+}
+
+// A recording is an archive that has been unpacked.
+type recording struct {
+	commit string
+	name   string // the archive's path, without its extension
+	dir    string // with the archive's files
+}
+
+// A commandLine runs commands with the flags that reach one cluster.
+type commandLine struct {
+	t     *testing.T
+	flags []string
+}
+
+func (c commandLine) try(args ...string) (code int, stdout, stderr string) {
+	var out, failed bytes.Buffer
+	code = Options{}.run(slices.Concat(args, c.flags, []string{"--timeout", "1m"}), &out, &failed)
+	return code, out.String(), failed.String()
+}
+
+// output requires that the command succeeds.
+func (c commandLine) output(args ...string) string {
+	c.t.Helper()
+	code, out, failed := c.try(args...)
+	require.Zero(c.t, code, "%v: %s", args, failed)
+	return out
+}
+
+// requireKeys compares the keys with a file, and then writes one.
+func (c commandLine) requireKeys(expected string, flags ...string) {
+	c.t.Helper()
+	require.Equal(c.t, readRecorded(c.t, expected), c.output(append([]string{"kv", "scan", "--limit", "0"}, flags...)...))
+
+	c.output(append([]string{"kv", "put", "after", "release"}, flags...)...)
+	require.Equal(c.t, "release\n", c.output(append([]string{"kv", "get", "after"}, flags...)...))
+}
+
+func (c commandLine) requireSettings() {
+	c.t.Helper()
+	require.Regexp(c.t, `location-labels.*zone`, c.output("config", "show"))
+}
+
+func (c commandLine) requireKeyspaces() {
+	c.t.Helper()
+	require.Equal(c.t, "tea\n", c.output("kv", "get", "--keyspace", "orders", "--txn", "cart"))
+	require.Equal(c.t, "coffee\n", c.output("kv", "get", "--keyspace", "orders", "cart"))
+	require.Equal(c.t, "1\n", c.output("kv", "get", "--keyspace", "vol", "--txn", "inode"))
+}
+
+func readRecorded(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// openDevCluster opens a directory of `flotilla dev`.
+func openDevCluster(t *testing.T, r recording) {
+	engine, _, _ := strings.Cut(filepath.Base(r.name), "-")
+	o := testOptions(t, engine)
+	o.Dir = r.dir
+	cluster, kv := startWith(t, o)
+	c := commandLine{t, []string{"--scheduler", cluster.Endpoint()}}
+
+	switch {
+	case r.commit == "a3a2c45":
+		requireReleasedTransactions(t, kv)
+	case strings.Contains(r.name, "-txn-"):
+		c.requireKeys(r.name+".expected", "--txn")
+		c.requireSettings()
+		require.Contains(t, c.output("gc", "show"), "kept")
+		if since(r.commit, "0.3.0") {
+			c.requireKeyspaces()
+		}
+	default:
+		c.requireKeys(r.name + ".expected")
+	}
+}
+
+func restoreRawBackup(t *testing.T, r recording) {
+	cluster, _ := startWith(t, embedded.Options{Dir: t.TempDir(), Stores: 1})
+	c := commandLine{t, []string{"--scheduler", cluster.Endpoint()}}
+	c.output("restore", r.dir, "--state-dir", t.TempDir())
+	c.requireKeys(r.name + ".expected")
 }
 
 // requireReleasedTransactions looks for 30 commits, of which every fifth has deleted the key of
