@@ -46,7 +46,7 @@ func message(n int64) string                { return strings.Repeat("m", 100<<(n
 // probeKey is the key whose versions show that garbage is collected.
 var probeKey = []byte("probe")
 
-// bank is a transactional cluster with three stores that collects garbage, and its load. Tellers
+// bank is a transactional cluster that collects garbage, and its load. Tellers
 // move money between accounts, one of them in serializable transactions. Auditors check the sum on
 // leaders and followers, and writers fill and empty queues. Meanwhile regions split and merge, and
 // their leaders move.
@@ -99,6 +99,14 @@ func startBank(t *testing.T, binary string, s shape) *bank {
 	b.repeat("auditor", func(int64) error { return b.audit(client.ViewOptions{}) })
 	b.repeat("auditor of replicas", b.auditReplicas)
 
+	b.startOrders()
+	b.serve()
+	return b
+}
+
+// startOrders lets regions split and merge, and their leaders move.
+func (b *bank) startOrders() {
+	t := b.t
 	layout := cluster.Layout{Fewest: 4, Most: 8}
 	for n := range accounts {
 		layout.Borders = append(layout.Borders, mvcc.EncodeKey(accountKey(n)), mvcc.EncodeKey(messageKey(n%writers, 0)))
@@ -108,8 +116,6 @@ func startBank(t *testing.T, binary string, s shape) *bank {
 	require.NoError(t, err)
 	t.Cleanup(b.orders.End)
 	require.NoError(t, b.orders.Wait(within(t, time.Minute), 2))
-	b.serve()
-	return b
 }
 
 // repeat adds a client to the load, and returns its count of steps. Each step is told that count.
@@ -245,17 +251,6 @@ func (b *bank) roll(binary string, roles ...*process.Role) {
 	for _, role := range roles {
 		replace(b.t, b.Cluster, role, binary)
 		b.serve()
-	}
-}
-
-// startAll starts the stopped cluster with a binary.
-func (b *bank) startAll(binary string) {
-	b.t.Helper()
-	for _, role := range b.Roles() {
-		run(b.t, b.Cluster, role, binary)
-	}
-	for _, role := range b.Roles() {
-		require.NoError(b.t, role.WaitReady(within(b.t, time.Minute)))
 	}
 }
 

@@ -18,6 +18,9 @@
 // upgrade of the gateways, and that of the keyspace's rows. In a production cluster, tokens and
 // revocations must stay in force.
 //
+// A cluster below level 8 must reach that level by itself while one of its stores is down. That store
+// is rejected with an older release, and rejoins with this one.
+//
 // A standby of the last release follows a source of this checkout. It can be promoted in the middle of
 // its upgrade, and can go back until a promotion takes a number. Its follower must stop with a finding
 // before a layer of a later format. tests/standby switches between the two releases.

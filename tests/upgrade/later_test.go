@@ -60,7 +60,7 @@ func TestRollingUpgradeToTheNextLevel(t *testing.T) {
 	b.finish()
 
 	requireRefusedDirectories(t, b.Cluster, current(t), "format 11 is newer than 10")
-	b.startAll(next)
+	startAll(t, b.Cluster, next)
 	requireLevel(10)
 	b.check()
 	b.requireCollection()

@@ -49,6 +49,17 @@ func run(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
 	require.NoError(t, role.Restart())
 }
 
+// startAll starts a stopped cluster with a binary.
+func startAll(t *testing.T, c *process.Cluster, binary string) {
+	t.Helper()
+	for _, role := range c.Roles() {
+		run(t, c, role, binary)
+	}
+	for _, role := range c.Roles() {
+		require.NoError(t, role.WaitReady(within(t, time.Minute)))
+	}
+}
+
 // replace restarts a role with a binary, as the manual describes.
 func replace(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
 	t.Helper()

@@ -47,8 +47,9 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-// A shape is a way to deploy three stores.
+// A shape is a way to deploy a cluster. Each store has a replica of every region.
 type shape struct {
+	stores  int // 0 is three
 	members int // 0 is one scheduler without a peer port
 	tls     bool
 	engine  string
@@ -68,7 +69,7 @@ func (s shape) options(t *testing.T, binary string) process.ClusterOptions {
 	if s.members > 0 && runtime.GOOS != "linux" {
 		t.Skip("SKIPPED: the links between members need Linux")
 	}
-	o := process.ClusterOptions{Binary: binary, Stores: 3, Schedulers: s.members, Engine: s.engine}
+	o := process.ClusterOptions{Binary: binary, Stores: cmp.Or(s.stores, 3), Schedulers: s.members, Engine: s.engine}
 	if !s.tls {
 		return o
 	}
