@@ -3,7 +3,6 @@ package upgrade_test
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,13 +26,15 @@ const (
 // the first version of the rows, so the first new sequencer also upgrades it.
 func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 	t.Parallel()
-	c, _, _ := startWith(t, shape{}.options(t, released(t)))
+	c, s, dir := startWith(t, shape{}.options(t, released(t)))
 	ctx := within(t, 5*time.Minute)
 
-	// The release's own command would give the keyspace the newest version.
-	create := map[string]any{"name": "etcd", "config": map[string]string{"api": "etcd"}}
-	_, err := c.Admin().Do(ctx, http.MethodPost, "/pd/api/v2/keyspaces", create, nil)
+	// A recovered scheduler does not know which release has created its cluster, so the last release
+	// gives new keyspaces the first version.
+	_, err := dial(t, c).Txn().Put(ctx, []byte("kind"), []byte("transactional"))
 	require.NoError(t, err)
+	loseScheduler(t, c, dir, s.ClusterID(), released(t))
+	wait.NoError(t, "the keyspace is created", func() error { return c.CreateEtcdKeyspace(ctx, "etcd") })
 	for range 3 {
 		_, err := c.StartEtcdGateway(ctx, "etcd")
 		require.NoError(t, err)

@@ -1,9 +1,6 @@
 package upgrade_test
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -66,11 +63,7 @@ func TestAClusterWithoutKeyspacesOutlastsItsSchedulerAroundTheUpgrade(t *testing
 				replace(t, c, role, current(t))
 			}
 
-			require.NoError(t, c.Kill())
-			require.NoError(t, os.RemoveAll(filepath.Join(dir, c.Scheduler.Name)))
-			c.Scheduler.Args = append(c.Scheduler.Args, fmt.Sprint("--recover-cluster-id=", s.ClusterID()))
-			startAll(t, c, current(t))
-
+			loseScheduler(t, c, dir, s.ClusterID(), current(t))
 			awaitFormat(t, c, dir, feature.Format(feature.Floor))
 			kv = dial(t, c)
 			wait.NoError(t, "the cluster takes a write", func() error { return kv.Put(ctx, []byte("z"), []byte("after")) })

@@ -60,6 +60,15 @@ func startAll(t *testing.T, c *process.Cluster, binary string) {
 	}
 }
 
+// loseScheduler kills a cluster, deletes the data of its only scheduler, and starts it with a binary.
+func loseScheduler(t *testing.T, c *process.Cluster, dir string, clusterID uint64, binary string) {
+	t.Helper()
+	require.NoError(t, c.Kill())
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, c.Scheduler.Name)))
+	c.Scheduler.Args = append(c.Scheduler.Args, fmt.Sprint("--recover-cluster-id=", clusterID))
+	startAll(t, c, binary)
+}
+
 // replace restarts a role with a binary, as the manual describes.
 func replace(t *testing.T, c *process.Cluster, role *process.Role, binary string) {
 	t.Helper()
