@@ -104,7 +104,10 @@ func (k TxnKeys) DeleteIf(ctx context.Context, key []byte, commit Timestamp) (Ti
 
 func (k TxnKeys) writeIf(ctx context.Context, key []byte, commit Timestamp, write func(*Tx) error) (Timestamp, error) {
 	return k.updateKey(ctx, key, func(tx *Tx, r row) error {
-		if r.commit != uint64(commit) {
+		switch {
+		case r.Value != nil && r.commit == 0: // as with TiKV; the key must not pass for a missing one
+			return refused("conditional write", "the store has not reported when the key was committed, which only the stores of Flotilla do")
+		case r.commit != uint64(commit):
 			return ErrChanged
 		}
 		return write(tx)
