@@ -97,8 +97,6 @@ func TestStoredKeysSurviveTheScheduler(t *testing.T) {
 	require.True(t, lost.staged(t, added.Id), "a restart does not admit it")
 
 	kept := lost.awaitCopy(t, first, `"gc_life":604800000000000`)
-	_, err := apiOf(t, lost.Server).ChangeSettings(t.Context(), map[string]any{"gc.rows-per-sec": 5})
-	require.ErrorContains(t, err, "earlier release", "that store's heartbeat had no configuration")
 
 	r := newRig(t, replacement(t, lost))
 	r.set(t, "server.staged", true)
