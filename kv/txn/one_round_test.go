@@ -210,9 +210,18 @@ func TestPrewriteThatCannotFallBack(t *testing.T) {
 		kv := txn.New(s, txn.Options{Locks: s.locks, Now: whileUp(&scheduler)})
 		p := oneRound(percolator.Async, 10, "k")
 		p.MaxCommit = 0
-		_, err := kv.Prewrite(t.Context(), s.one(p.Primary), p)
+
+		// The store knows that the start time has come, but cannot settle max_ts in a new term.
+		scheduler.Store(true)
+		_, _, err := kv.Get(t.Context(), s.one(p.Primary), txn.Read{At: 10}, p.Primary)
+		require.NoError(t, err)
+		synctest.Wait()
+		scheduler.Store(false)
+		s.local[1].Change(s.regions[0], 7)
+
+		_, err = kv.Prewrite(t.Context(), s.one(p.Primary), p)
 		require.ErrorAs(t, err, new(*region.Busy))
-		require.ErrorContains(t, err, "cannot get a timestamp")
+		require.ErrorContains(t, err, "to calculate the commit time")
 		require.Zero(t, s.engine.LastSeq())
 
 		at, err := kv.Prewrite(t.Context(), s.one(p.Primary), oneRound(percolator.Async, 10, "other"))
@@ -220,7 +229,7 @@ func TestPrewriteThatCannotFallBack(t *testing.T) {
 		require.Zero(t, at, "other prewrites fall back")
 
 		scheduler.Store(true)
-		s.local[1].Change(s.regions[0], 7)
+		s.local[1].Change(s.regions[0], 8)
 		at, err = kv.Prewrite(t.Context(), s.one(p.Primary), p)
 		require.NoError(t, err)
 		require.EqualValues(t, 101, at)
@@ -258,7 +267,8 @@ func TestPrewriteWaitsBeforeItFallsBack(t *testing.T) {
 			needed.Store(true)
 			commit()
 		}
-		waitsFor(&scheduler)
+		scheduler.Store(true)
+		commit()
 		s.local[1].Change(s.regions[0], 7)
 		givesUp(&scheduler)
 		s.local[1].Change(s.regions[0], 8)

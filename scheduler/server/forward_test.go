@@ -20,6 +20,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/flotillakv/flotilla/internal/feature"
+	"github.com/flotillakv/flotilla/internal/pb/extpb"
 	"github.com/flotillakv/flotilla/internal/testkit/testlength"
 	"github.com/flotillakv/flotilla/internal/testkit/wait"
 	"github.com/flotillakv/flotilla/network"
@@ -221,7 +223,9 @@ func TestCallsThroughAnUnlistedMemberMayBeRetried(t *testing.T) {
 		require.NoError(t, err)
 		defer conn.Close()
 
-		err = conn.Invoke(to, method, new(pdpb.AllocIDRequest), new(pdpb.AllocIDResponse))
+		req := new(pdpb.GetClusterConfigRequest)
+		extpb.GetClusterConfigRequest(req).AddLevel(feature.Newest) // an older gateway is rejected first
+		err = conn.Invoke(to, method, req, new(pdpb.AllocIDResponse))
 		require.Equal(t, codes.Unavailable, status.Code(err), "%s: %v", name, err)
 		require.ErrorContains(t, err, "cert-scheduler-cn")
 	}
