@@ -52,8 +52,6 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 
 			// The first etcd keyspace raises the level to the highest of that release.
 			require.NoError(t, b.CreateEtcdKeyspace(within(t, 2*time.Minute), "etcd"))
-			awaitFormat(t, b.Cluster, b.dir, releasedFormat)
-			before := identities(t, b.Cluster, b.dir)
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
@@ -70,6 +68,8 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 			b.requireKind()
 			b.requireOneRound(b.Stores)
 			b.requireFollowersServe()
+			awaitFormat(t, b.Cluster, b.dir, releasedFormat)
+			before := identities(t, b.Cluster, b.dir)
 
 			back := []*process.Role{b.Stores[0], b.Scheduler}
 			if !testing.Short() {

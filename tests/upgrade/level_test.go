@@ -19,30 +19,21 @@ import (
 func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c, s, dir := start(t, released(t), 3)
-	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
-	for _, role := range c.Roles() {
-		replace(t, c, role, current(t))
-	}
+	p := startStandbyPair(t)
+	c, dir := p.standby, p.dir
+	p.replace(current(t), c.Roles()...)
 	late, others := c.Stores[2], c.Stores[:2]
-	kv := dial(t, c)
-	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("1")))
-	awaitFormat(t, c, dir, releasedFormat)
 	require.NoError(t, late.Stop(30*time.Second))
 
-	_, err := s.RaiseLevel(within(t, time.Minute), releasedLevel+1)
-	require.NoError(t, err)
+	p.promote(current(t)) // its number raises the level
 	for _, store := range others {
-		wait.Until(t, "the store has the next level", func() bool {
-			return hasFormat(identity(t, dir, store.Name, "STORE"), releasedFormat+1)
-		})
+		wait.Until(t, "the store has the next level", func() bool { return hasFormat(identity(t, dir, store.Name, "STORE"), pairFormat) })
 	}
-	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("2")))
+	p.requireServes("first")
 
 	require.NoError(t, c.Scheduler.Stop(30*time.Second))
 	run(t, c, late, released(t))
 	wait.Until(t, "the late store drops messages", func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 })
-	require.NoError(t, kv.Put(within(t, time.Minute), []byte("forever"), []byte("3")))
 	require.Zero(t, counter(late, "flotilla_transport_received_messages_total"))
 	require.NoError(t, late.Stop(30*time.Second))
 	require.True(t, hasFormat(identity(t, dir, late.Name, "STORE"), releasedFormat))
@@ -54,9 +45,9 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 
 	run(t, c, late, current(t))
 	require.NoError(t, late.WaitReady(within(t, time.Minute)))
-	requireValue(t, kv, "forever", "3")
-	require.Equal(t, 1, rowsOnDisk(t, c, dir, 1))
-	require.True(t, hasFormat(identity(t, dir, late.Name, "STORE"), releasedFormat+1))
+	require.NoError(t, c.WaitCaughtUp(within(t, time.Minute)))
+	awaitFormat(t, c, dir, pairFormat)
+	p.requireServes("first")
 }
 
 func requireValue(t *testing.T, kv *client.Client, key, want string) {
