@@ -33,6 +33,23 @@ func since(commit, number string) bool {
 	return index >= slices.IndexFunc(all, func(r release.Release) bool { return r.Number == number })
 }
 
+func TestEveryReleaseIsRecorded(t *testing.T) {
+	for _, r := range release.All() {
+		if r.Commit == "" { // this checkout
+			continue
+		}
+		patterns := []string{"pebble-*.tar.gz", "badger-*killed.tar.gz"}
+		if since(r.Commit, "0.3.0") {
+			patterns = append(patterns, "backups/raw-full.tgz", "tls/killed.tgz", "tls/chain.tgz")
+		}
+		for _, pattern := range patterns {
+			found, err := filepath.Glob(filepath.Join(recordings, r.Commit, pattern))
+			require.NoError(t, err)
+			require.NotEmpty(t, found, "%s lacks %s: run %s/record", r.Number, pattern, recordings)
+		}
+	}
+}
+
 // What the releases have stored opens, whole, and takes writes. "killed" clusters were written until
 // kill -9. No cluster runs at its recorded ports.
 func TestWhatWasReleasedOpens(t *testing.T) {
