@@ -97,7 +97,8 @@ func (g *Gate) Reach(ctx context.Context, level uint64) error {
 // BelowFloor says why a store serves no clients. A scheduler of 0.6.0 also waits for a store that
 // has been down since an earlier release.
 const BelowFloor = "the store serves no clients until the scheduler has raised the feature level to 8. " +
-	"If this lasts, a scheduler or a store that flotilla status names " + feature.TooOld + "; remove such a store if it is lost"
+	"If this lasts, a scheduler or a store that flotilla status names " + feature.TooOld + "; remove such a store if it is lost. " +
+	"A scheduler that replaces a lost one first waits for all regions, so run flotilla recover quorum if a region has lost its majority"
 
 func (g *Gate) warn(level uint64, err error) {
 	message := "feature level is not in force: upgrade the schedulers and the stores that flotilla status names"
