@@ -42,7 +42,7 @@ func Encodings() string { return strings.Join(slices.Sorted(maps.Keys(encodings)
 
 const saveAsCSV = `save the sheet as "CSV UTF-8"`
 
-// errNotText is the error for a workbook, an archive, or UTF-16 without a byte order mark.
+// errNotText is the error for a file with NUL bytes, such as a workbook or an archive.
 var errNotText = &BadFile{
 	Reason: "the file has NUL bytes, so it is not CSV or JSON lines in UTF-8",
 	Try:    `save the file as UTF-8 (a sheet as "CSV UTF-8"), unpack it, or name its encoding, such as --encoding utf-16le`,
