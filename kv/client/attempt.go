@@ -219,7 +219,7 @@ func (c *Client) afterRegionError(ctx context.Context, p *retrier, r *region, cm
 		return p.pause(ctx, stale, cause, 0)
 
 	case e.RaftEntryTooLarge != nil, e.FlashbackInProgress != nil, e.FlashbackNotPrepared != nil:
-		return newRefused(p.op, e.Message, e.XXX_unrecognized)
+		return newRefused(p.op, e.Message, e)
 
 	case e.ReadIndexNotReady != nil, e.ProposalInMergingMode != nil:
 		return p.pause(ctx, scheduling, cause, 0)

@@ -32,7 +32,7 @@ func (c *Client) rawBatchGet(ctx context.Context, keys [][]byte) ([][]byte, erro
 		values := make(map[string][]byte)
 		for _, p := range a.(*kvrpcpb.RawBatchGetResponse).Pairs {
 			if p.Error != nil {
-				return 0, newRefused("batch get", cmp.Or(p.Error.Abort, p.Error.String()), p.Error.XXX_unrecognized)
+				return 0, newRefused("batch get", cmp.Or(p.Error.Abort, p.Error.String()), p.Error)
 			}
 			values[string(in.Strip(p.Key))] = present(p.Value)
 		}
@@ -98,7 +98,7 @@ func (c *Client) batchPut(ctx context.Context, pairs []Pair, expire func(*scope.
 			return 0, err
 		}
 		response := a.(*kvrpcpb.RawBatchPutResponse)
-		return taken, refusedWith("batch put", response.Error, response.XXX_unrecognized)
+		return taken, refusedWith("batch put", response.Error, response)
 	})
 	return c.advise(err, "Tx.Put in Client.Update")
 }
@@ -122,7 +122,7 @@ func (c *Client) BatchDelete(ctx context.Context, keys [][]byte) error {
 			return 0, err
 		}
 		response := a.(*kvrpcpb.RawBatchDeleteResponse)
-		return taken, refusedWith("batch delete", response.Error, response.XXX_unrecognized)
+		return taken, refusedWith("batch delete", response.Error, response)
 	})
 	return c.advise(err, "Tx.Delete in Client.Update")
 }

@@ -20,7 +20,7 @@ func (c *Client) DeleteRange(ctx context.Context, from, to []byte) error {
 		func(start, end []byte) command { return &wire.RawDeleteRange{Start: start, End: end} },
 		func(a answer) error {
 			response := a.(*kvrpcpb.RawDeleteRangeResponse)
-			return refusedWith("delete range", response.Error, response.XXX_unrecognized)
+			return refusedWith("delete range", response.Error, response)
 		})
 	return c.advise(err, "Tx.DeleteRange in Client.Update, or Client.Txn().DeletePrefix")
 }
@@ -46,7 +46,7 @@ func (c *Client) Checksum(ctx context.Context, from, to []byte) (sum Checksum, e
 			sum.CRC64Xor ^= part.Checksum
 			sum.Pairs += part.TotalKvs
 			sum.Bytes += part.TotalBytes
-			return refusedWith("checksum", part.Error, part.XXX_unrecognized)
+			return refusedWith("checksum", part.Error, part)
 		})
 	return sum, c.advise(err, "Tx.Range in Client.View")
 }

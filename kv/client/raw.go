@@ -29,7 +29,7 @@ func (c *Client) rawGet(ctx context.Context, key []byte) (value []byte, found bo
 		return nil, false, err
 	}
 	get := a.(*kvrpcpb.RawGetResponse)
-	if err := refusedWith(cmd.Name(), get.Error, get.XXX_unrecognized); err != nil || get.NotFound {
+	if err := refusedWith(cmd.Name(), get.Error, get); err != nil || get.NotFound {
 		return nil, false, err
 	}
 	return present(get.Value), true, nil
@@ -54,7 +54,7 @@ func (c *Client) rawPut(ctx context.Context, key, value []byte, ttl time.Duratio
 		return err
 	}
 	response := a.(*kvrpcpb.RawPutResponse)
-	return refusedWith(cmd.Name(), response.Error, response.XXX_unrecognized)
+	return refusedWith(cmd.Name(), response.Error, response)
 }
 
 func (c *Client) rawDelete(ctx context.Context, key []byte) error {
@@ -68,7 +68,7 @@ func (c *Client) rawDelete(ctx context.Context, key []byte) error {
 		return err
 	}
 	response := a.(*kvrpcpb.RawDeleteResponse)
-	return refusedWith(cmd.Name(), response.Error, response.XXX_unrecognized)
+	return refusedWith(cmd.Name(), response.Error, response)
 }
 
 // GetKeyTTL returns the remaining time to live of a raw key, or 0 if the key does not expire. The
@@ -93,7 +93,7 @@ func (c *Client) secondsLeft(ctx context.Context, key []byte) (seconds uint64, f
 		return 0, false, err
 	}
 	answer := a.(*kvrpcpb.RawGetKeyTTLResponse)
-	if err := refusedWith(cmd.Name(), answer.Error, answer.XXX_unrecognized); err != nil || answer.NotFound {
+	if err := refusedWith(cmd.Name(), answer.Error, answer); err != nil || answer.NotFound {
 		return 0, false, err
 	}
 	return answer.Ttl, true, nil
@@ -145,7 +145,7 @@ func (c *Client) swap(ctx context.Context, cmd *wire.RawSwap, key, previous, val
 		return Swap{}, err
 	}
 	answer := a.(*kvrpcpb.RawCASResponse)
-	if err := refusedWith(cmd.Name(), answer.Error, answer.XXX_unrecognized); err != nil {
+	if err := refusedWith(cmd.Name(), answer.Error, answer); err != nil {
 		return Swap{}, err
 	}
 	swap := Swap{Swapped: answer.Succeed}
@@ -176,17 +176,17 @@ func present(value []byte) []byte {
 // unknown outcome as text, because other clients would retry after a region error.
 func refused(op, text string) error { return refusedWith(op, text, nil) }
 
-// refusedWith is like refused, and takes the unknown fields of the message that has the text.
-func refusedWith(op, text string, fields extpb.RejectionFields) error {
+// refusedWith is like refused, and also reads the cause in the message that has the text.
+func refusedWith(op, text string, message any) error {
 	switch {
 	case text == "":
 		return nil
 	case strings.Contains(text, phrase.Undetermined):
 		return &OutcomeUnknown{Op: op, Cause: errors.New(text)}
 	}
-	return newRefused(op, text, fields)
+	return newRefused(op, text, message)
 }
 
-func newRefused(op, text string, fields extpb.RejectionFields) *Refused {
-	return &Refused{Op: op, Reason: text, sent: keyspace.Cause(fields.Cause())}
+func newRefused(op, text string, message any) *Refused {
+	return &Refused{Op: op, Reason: text, sent: keyspace.Cause(extpb.Rejection(message).Cause())}
 }

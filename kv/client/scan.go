@@ -143,7 +143,7 @@ func (p *pager) read(ctx context.Context, limit int) (_ []*kvrpcpb.KvPair, full 
 	kvs := p.rawAnswer.Kvs
 	for _, kv := range kvs {
 		if kv.Error != nil {
-			return nil, false, nil, newRefused("scan", kv.Error.Abort, kv.Error.XXX_unrecognized)
+			return nil, false, nil, newRefused("scan", kv.Error.Abort, kv.Error)
 		}
 	}
 	return kvs, extpb.RawScanResponse(p.rawAnswer).PageFull(), r, nil

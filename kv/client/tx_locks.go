@@ -163,7 +163,7 @@ func blockingLocks(op string, errs ...*kvrpcpb.KeyError) (locks []*kvrpcpb.LockI
 		case e.Conflict != nil || e.Retryable != "" || wire.LockLost(e):
 			return nil, ErrConflict
 		default:
-			return nil, refusedWith(op, cmp.Or(e.Abort, "a key error of an unknown kind"), e.XXX_unrecognized)
+			return nil, refusedWith(op, cmp.Or(e.Abort, "a key error of an unknown kind"), e)
 		}
 	}
 	return locks, nil

@@ -22,7 +22,7 @@ var rawGet = register(&command[*kvrpcpb.RawGetRequest, *kvrpcpb.RawGetResponse]{
 		return &kvrpcpb.RawGetResponse{Value: value, NotFound: !found}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawGetResponse {
-		return &kvrpcpb.RawGetResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawGetResponse{RegionError: r.region, Error: r.text})
 	},
 	wrap: func(a *kvrpcpb.RawGetResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_RawGet{RawGet: a}}
@@ -61,7 +61,7 @@ var rawPut = register(&command[*kvrpcpb.RawPutRequest, *kvrpcpb.RawPutResponse]{
 		})
 	},
 	refuse: func(r refusal) *kvrpcpb.RawPutResponse {
-		return &kvrpcpb.RawPutResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawPutResponse{RegionError: r.region, Error: r.text})
 	},
 	wrap: func(a *kvrpcpb.RawPutResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_RawPut{RawPut: a}}
@@ -93,7 +93,7 @@ var rawBatchPut = register(&command[*kvrpcpb.RawBatchPutRequest, *kvrpcpb.RawBat
 		return &kvrpcpb.RawBatchPutResponse{}, s.rawOf(req.Context).Write(ctx, ref, w)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchPutResponse {
-		return &kvrpcpb.RawBatchPutResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawBatchPutResponse{RegionError: r.region, Error: r.text})
 	},
 	wrap: func(a *kvrpcpb.RawBatchPutResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_RawBatchPut{RawBatchPut: a}}
@@ -127,7 +127,7 @@ var rawDelete = register(&command[*kvrpcpb.RawDeleteRequest, *kvrpcpb.RawDeleteR
 		})
 	},
 	refuse: func(r refusal) *kvrpcpb.RawDeleteResponse {
-		return &kvrpcpb.RawDeleteResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawDeleteResponse{RegionError: r.region, Error: r.text})
 	},
 	wrap: func(a *kvrpcpb.RawDeleteResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_RawDelete{RawDelete: a}}
@@ -149,7 +149,7 @@ var rawBatchDelete = register(&command[*kvrpcpb.RawBatchDeleteRequest, *kvrpcpb.
 		return &kvrpcpb.RawBatchDeleteResponse{}, s.rawOf(req.Context).Write(ctx, ref, w)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawBatchDeleteResponse {
-		return &kvrpcpb.RawBatchDeleteResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawBatchDeleteResponse{RegionError: r.region, Error: r.text})
 	},
 	wrap: func(a *kvrpcpb.RawBatchDeleteResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_RawBatchDelete{RawBatchDelete: a}}
@@ -223,7 +223,7 @@ var rawDeleteRange = register(&command[*kvrpcpb.RawDeleteRangeRequest, *kvrpcpb.
 		return &kvrpcpb.RawDeleteRangeResponse{}, s.rawOf(req.Context).DeleteRange(ctx, ref, req.Cf, req.StartKey, req.EndKey)
 	},
 	refuse: func(r refusal) *kvrpcpb.RawDeleteRangeResponse {
-		return &kvrpcpb.RawDeleteRangeResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawDeleteRangeResponse{RegionError: r.region, Error: r.text})
 	},
 	wrap: func(a *kvrpcpb.RawDeleteRangeResponse) *toClient {
 		return &toClient{Cmd: &tikvpb.BatchCommandsResponse_Response_RawDeleteRange{RawDeleteRange: a}}
@@ -241,7 +241,7 @@ var rawGetKeyTTL = register(&command[*kvrpcpb.RawGetKeyTTLRequest, *kvrpcpb.RawG
 		return &kvrpcpb.RawGetKeyTTLResponse{Ttl: ttl, NotFound: !found}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawGetKeyTTLResponse {
-		return &kvrpcpb.RawGetKeyTTLResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawGetKeyTTLResponse{RegionError: r.region, Error: r.text})
 	},
 })
 
@@ -264,7 +264,7 @@ var rawCompareAndSwap = register(&command[*kvrpcpb.RawCASRequest, *kvrpcpb.RawCA
 	},
 	refuse: func(r refusal) *kvrpcpb.RawCASResponse {
 		r = r.final()
-		return &kvrpcpb.RawCASResponse{RegionError: r.region, Error: r.text, XXX_unrecognized: r.fields}
+		return withCause(r, &kvrpcpb.RawCASResponse{RegionError: r.region, Error: r.text})
 	},
 })
 
@@ -286,7 +286,7 @@ var rawChecksum = register(&command[*kvrpcpb.RawChecksumRequest, *kvrpcpb.RawChe
 		return &kvrpcpb.RawChecksumResponse{Checksum: c.Sum, TotalKvs: c.Rows, TotalBytes: c.Bytes}, err
 	},
 	refuse: func(r refusal) *kvrpcpb.RawChecksumResponse {
-		return &kvrpcpb.RawChecksumResponse{RegionError: r.hard(), Error: r.text, XXX_unrecognized: r.fields} // client-go ignores the text
+		return withCause(r, &kvrpcpb.RawChecksumResponse{RegionError: r.hard(), Error: r.text}) // client-go ignores the text
 	},
 })
 

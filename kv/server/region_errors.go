@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -22,19 +21,21 @@ type refusal struct {
 	region *errorpb.Error
 	text   string
 	keys   []*kvrpcpb.KeyError // not empty when there is a text
-	fields []byte              // the unknown fields of a response that has the text
+	cause  keyspace.Cause      // zero unless there is a text
 }
 
-// withCause adds a cause to a refusal that has a text, unless the cause is zero.
-func (r refusal) withCause(cause keyspace.Cause) refusal {
-	if cause == 0 {
-		return r
+// withCause adds the cause of a refusal, if it has one, to a message that has its text.
+func withCause[M any](r refusal, m M) M {
+	if r.cause != 0 {
+		extpb.Rejection(m).AddCause(uint64(r.cause))
 	}
+	return m
+}
 
-	var fields extpb.RejectionFields
-	fields.AddCause(uint64(cause))
-	r.fields = slices.Clip(fields) // several messages share the bytes
-	r.key().XXX_unrecognized = r.fields
+// refusalWithCause returns a refusal that has a text, and one key error with that text.
+func refusalWithCause(err error, key *kvrpcpb.KeyError, cause keyspace.Cause) refusal {
+	r := refusal{text: err.Error(), cause: cause}
+	r.keys = []*kvrpcpb.KeyError{withCause(r, key)}
 	return r
 }
 
@@ -149,12 +150,12 @@ func translate(err error) (r refusal, kind string) {
 	case errors.As(err, &stopping):
 		kind = "stopping" // the message alone: the client tries another store
 	case errors.As(err, &wrongKind) && wrongKind.Transactional:
-		return refusal{text: err.Error(), keys: keys}.withCause(keyspace.CauseTransactionalCluster), kindInvalid
+		return refusalWithCause(err, keys[0], keyspace.CauseTransactionalCluster), kindInvalid
 	case errors.As(err, &invalid), errors.As(err, &large), errors.As(err, &unsupported), errors.As(err, new(*txnwire.Unsupported)),
 		errors.As(err, &foreign), errors.As(err, &wrongKind):
 		return refusal{text: err.Error(), keys: keys}, kindInvalid
 	case errors.As(err, &ofCatalog):
-		return refusal{text: err.Error(), keys: keys}.withCause(ofCatalog.Cause), "keyspace"
+		return refusalWithCause(err, keys[0], ofCatalog.Cause), "keyspace"
 	case errors.As(err, &declined):
 		kind = "refused" // the message alone: a retry may succeed
 	case errors.Is(err, context.DeadlineExceeded):
@@ -176,7 +177,7 @@ func (r refusal) hard() *errorpb.Error {
 	if r.region != nil {
 		return r.region
 	}
-	return &errorpb.Error{Message: r.text, RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}, XXX_unrecognized: r.fields}
+	return withCause(r, &errorpb.Error{Message: r.text, RaftEntryTooLarge: &errorpb.RaftEntryTooLarge{}})
 }
 
 // undetermined reports whether the request may still take effect.

@@ -19,8 +19,8 @@ func TestARefusalHasItsCauseBesideTheText(t *testing.T) {
 		3: keyspace.NotServing("is demoted"),
 	} {
 		r, _ := translate(err)
-		for _, fields := range []extpb.RejectionFields{r.fields, r.key().XXX_unrecognized, r.hard().XXX_unrecognized} {
-			require.EqualValues(t, want, fields.Cause(), r.text)
+		for _, m := range []any{rawGetKeyTTL.refuse(r), r.key(), r.hard()} {
+			require.EqualValues(t, want, extpb.Rejection(m).Cause(), r.text)
 		}
 		require.Equal(t, want, keyspace.CauseOf(r.text))
 	}
