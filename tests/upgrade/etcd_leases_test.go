@@ -3,6 +3,7 @@ package upgrade_test
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -40,7 +41,8 @@ func TestEtcdLeasesSurviveTheUpgradeOfGatewaysAndKeyspace(t *testing.T) {
 		require.NoError(t, err)
 	}
 	isUpgraded := func() bool {
-		out, err := c.Run(ctx, "keyspace", "upgrade", "etcd", "--dry-run", "-o", "json") // of the release
+		args := append([]string{"keyspace", "upgrade", "etcd", "--dry-run", "-o", "json"}, c.Flags()...)
+		out, err := exec.CommandContext(ctx, released(t), args...).Output()
 		require.NoError(t, err)
 		return strings.Contains(string(out), `"upgraded":true`)
 	}

@@ -32,8 +32,13 @@ func TestReleaseGetsNothingInAStoreThatWasDown(t *testing.T) {
 	p.requireServes("first")
 
 	require.NoError(t, c.Scheduler.Stop(30*time.Second))
+	streams := func() float64 {
+		return counter(others[0], "flotilla_transport_connects_total") + counter(others[1], "flotilla_transport_connects_total")
+	}
+	before := streams()
 	run(t, c, late, released(t))
-	wait.Until(t, "the late store drops messages", func() bool { return counter(late, "flotilla_transport_receive_dropped_total") > 0 })
+	// Each of the two opens one stream to the late store, and another only if that stream has ended.
+	wait.Until(t, "the late store ends streams", func() bool { return streams() > before+2 })
 	require.Zero(t, counter(late, "flotilla_transport_received_messages_total"))
 	require.NoError(t, late.Stop(30*time.Second))
 	require.True(t, hasFormat(identity(t, dir, late.Name, "STORE"), releasedFormat))
