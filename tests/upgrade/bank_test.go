@@ -59,6 +59,7 @@ type bank struct {
 	orders    *cluster.Orders
 	opened    time.Time // when the accounts were there
 	shop      *shop     // nil until the cluster has a keyspace
+	otherRows int       // live rows that no client of the load has written
 
 	direct        []tikvpb.TikvClient // of the stores, once ranges are deleted
 	deleting      sync.Mutex          // guards the range trash
@@ -330,7 +331,7 @@ func (b *bank) finish() {
 	t.Helper()
 	b.stopLoad()
 	require.NoError(t, b.orders.Stop(within(t, time.Minute)))
-	live := accounts + 1 // with the probe
+	live := accounts + 1 + b.otherRows // with the probe
 	for _, value := range b.check() {
 		if live++; len(value) > mvcc.ValueInline { // the value has a row of its own
 			live++

@@ -27,6 +27,9 @@ const (
 	releasedFormat = releasedLevel + 1
 )
 
+// emptyEtcdRows is the number of rows that the last release writes when it creates an etcd keyspace.
+const emptyEtcdRows = 4
+
 // A cluster uses all features of its release while it is upgraded, and downgraded again. A short run
 // has only the shape that flotilla init creates. It downgrades one store and one scheduler, and checks
 // watches, range deletions and deadlines only in that mixture.
@@ -52,6 +55,7 @@ func TestRollingUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 
 			// The first etcd keyspace raises the level to the highest of that release.
 			require.NoError(t, b.CreateEtcdKeyspace(within(t, 2*time.Minute), "etcd"))
+			b.otherRows = emptyEtcdRows
 
 			for _, role := range b.Roles() {
 				b.roll(current(t), role)
