@@ -82,7 +82,6 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Files:               scripts(t),
 		RequireExplicitExec: true,
-		Deadline:            time.Now().Add(8 * time.Minute),
 		UpdateScripts:       *update,
 		Setup: func(e *testscript.Env) error {
 			offset, err := process.FreeOffset(4)
