@@ -58,7 +58,7 @@ func TestAStatusLeadsBackToItsCode(t *testing.T) {
 }
 
 // strayCodes returns the places where a Code method returns, or New receives, anything but one of
-// the constants or the result of one of this package's From functions.
+// the constants, or the result of one of this package's From functions or of another Code method.
 func strayCodes(t *testing.T, name string, source []byte, constants map[string]string) (places []string) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, name, source, 0)
@@ -71,10 +71,14 @@ func strayCodes(t *testing.T, name string, source []byte, constants map[string]s
 		}
 		return ""
 	}
+	isCodeMethod := func(e ast.Expr) bool {
+		sel, ok := e.(*ast.SelectorExpr)
+		return ok && sel.Sel.Name == "Code"
+	}
 	check := func(at ast.Node, code []ast.Expr) {
 		if len(code) > 0 {
 			call, isCall := code[0].(*ast.CallExpr)
-			if constants[ours(code[0])] != "" || isCall && strings.HasPrefix(ours(call.Fun), "From") {
+			if constants[ours(code[0])] != "" || isCall && (strings.HasPrefix(ours(call.Fun), "From") || isCodeMethod(call.Fun)) {
 				return
 			}
 		}
@@ -121,6 +125,7 @@ func TestStrayCodesAreFound(t *testing.T) {
 	for source, strays := range map[string]int{
 		`func (e *E) Code() string { return errcode.NotFound }`:                        0,
 		`func (e *E) Code() string { return errcode.FromStoreText(e.why) }`:            0,
+		`func (e *E) Code() string { return e.cause.Code() }`:                          0,
 		`func (e *E) Code() string { return "not_found" }`:                             1,
 		`func (e *E) Code() string { return errcode.Header }`:                          1,
 		`func (e *E) Code() string { if e.a { return e.code }; return errcode.Usage }`: 1,

@@ -22,8 +22,8 @@ func TestARejectionDoesNotConfirmARemoval(t *testing.T) {
 		return m.peerConfirmsRemoval(1, []Info{{ID: 1}, {ID: 2, PeerURLs: []string{peer.URL}}})
 	}
 
-	require.True(t, confirms(http.StatusOK, `[{"id":2}]`))
-	require.False(t, confirms(http.StatusOK, `[{"id":1},{"id":2}]`))
+	require.True(t, confirms(http.StatusGone, ""))
+	require.False(t, confirms(http.StatusNotFound, ""))
 	require.False(t, confirms(http.StatusForbidden, `{"error":"certificate 1f is revoked"}`))
 }
 
