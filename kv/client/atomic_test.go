@@ -5,7 +5,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -36,18 +35,6 @@ func TestEveryRawWriteSetsForCAS(t *testing.T) {
 	require.NoError(t, c.BatchPut(ctx, []client.Pair{{Key: key}}, 0))
 	require.NoError(t, c.BatchDelete(ctx, [][]byte{key}))
 	require.Equal(t, []bool{true, true, true, true}, f.seen)
-}
-
-// leveled is a Locator whose stores report a feature level.
-type leveled struct {
-	*fakeCluster
-	fields []byte
-}
-
-func (l *leveled) Store(ctx context.Context, id uint64) (*metapb.Store, error) {
-	s, err := l.fakeCluster.Store(ctx, id)
-	s.XXX_unrecognized = l.fields
-	return s, err
 }
 
 func TestARefusedStreamIsFinalForSentAndQueuedWrites(t *testing.T) {
