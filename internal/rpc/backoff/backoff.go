@@ -32,9 +32,6 @@ func (b *Backoff) Next() time.Duration {
 	return b.last
 }
 
-// AtMax reports whether the next pause is the longest.
-func (b *Backoff) AtMax() bool { return Double(b.last, b.First, b.Max) == b.Max }
-
 // Reset makes First the next pause.
 func (b *Backoff) Reset() { b.last = 0 }
 

@@ -14,7 +14,6 @@ func TestPausesDoubleUpToTheLimit(t *testing.T) {
 	b := Backoff{First: 10, Max: 50}
 	for range 2 {
 		for _, want := range []time.Duration{10, 20, 40, 50, 50} {
-			require.Equal(t, want == b.Max, b.AtMax())
 			require.Equal(t, want, b.Next())
 		}
 		b.Reset()
