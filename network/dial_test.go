@@ -38,8 +38,8 @@ func TestMembersAreNotReachedThroughTheProxy(t *testing.T) {
 			if err != nil {
 				return
 			}
+			asked <- struct{}{} // before the caller can notice the end of its connection
 			c.Close()
-			asked <- struct{}{}
 		}
 	}()
 
