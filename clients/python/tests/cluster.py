@@ -4,13 +4,14 @@ import os
 import time
 import unittest
 import uuid
+from collections import Counter
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from typing import Any
 from unittest import mock
 
 import flotilla
-from flotilla._budget import jitter
+from flotilla._budget import Budget, jitter
 from server import Exchange, Server, Step
 
 DEADLINE = 15.0
@@ -18,6 +19,20 @@ DEADLINE = 15.0
 
 def first_gateway_first() -> AbstractContextManager[object]:
     return mock.patch.object(jitter, "randrange", return_value=0)
+
+
+def few_attempts() -> AbstractContextManager[object]:
+    """Make calls give up after five attempts.
+
+    A short timeout would do that too, but a busy machine could then leave the last attempt without an outcome.
+    """
+    pauses: Counter[Budget] = Counter()
+
+    def pause(budget: Budget, needed: float = 0) -> bool:
+        pauses[budget] += 1
+        return pauses[budget] < 5
+
+    return mock.patch.object(Budget, "pause", pause)
 
 
 class ClientTest(unittest.TestCase):

@@ -7,7 +7,7 @@ from typing import Any
 from unittest import mock
 
 import flotilla
-from cluster import ClientTest, first_gateway_first
+from cluster import ClientTest, few_attempts, first_gateway_first
 from server import Exchange, Server
 
 
@@ -138,12 +138,12 @@ class FolderTest(ClientTest):
 
     def test_a_client_with_a_token_waits_for_a_gateway_that_is_starting(self) -> None:
         server = self.gateway(self.folder, self.folder)
-        with flotilla.connect(server.url, token="secret", ca_file=self.folder / "ca.pem", timeout=0.5) as db:
+        with few_attempts(), flotilla.connect(server.url, token="secret", ca_file=self.folder / "ca.pem") as db:
             self.assertRaisesRegex(flotilla.Unavailable, "token enable", db.put, "k", "v")
 
     def test_a_failure_of_tls_is_not_final_while_another_gateway_is_down(self) -> None:
         down = self.gateway(self.folder, self.folder)
         self.write_settings(self.gateway(self.new_folder(), self.folder), down)
         down.close()
-        with flotilla.connect_dir(self.folder, timeout=0.5) as db:
+        with few_attempts(), flotilla.connect_dir(self.folder) as db:
             self.assertRaisesRegex(flotilla.Unavailable, "TLS handshake", db.put, "k", "v")

@@ -7,7 +7,7 @@ from typing import Any
 from unittest import mock
 
 import flotilla
-from cluster import DEADLINE, ClientTest
+from cluster import DEADLINE, ClientTest, few_attempts
 from flotilla._lock import _put_if_absent
 from server import Exchange, Server, Step, fail, stream
 from test_watch import RESET, describe, mark, put
@@ -84,17 +84,17 @@ class SitesTest(ClientTest):
 
     def test_an_old_site_is_never_used_again(self) -> None:
         self.west.promotion = 1
-        db = self.connect(self.west.url, self.east.url, timeout=1)
+        db = self.connect(self.west.url, self.east.url)
         db.get("k")
         self.west.close()
-        with self.assertRaises(flotilla.NotServing) as caught:
+        with few_attempts(), self.assertRaises(flotilla.NotServing) as caught:
             db.put("k", "v")
         self.assertEqual((caught.exception.code, self.east.served), ("not_serving", []))
 
     def test_an_outage_of_the_site_that_serves_is_not_reported_as_a_switch(self) -> None:
         self.east.steps = [fail("unavailable")] * 100
-        with self.assertRaises(flotilla.Unavailable) as caught:
-            self.connect(self.east.url, self.west.url, timeout=1).get("k")
+        with few_attempts(), self.assertRaises(flotilla.Unavailable) as caught:
+            self.db.get("k")
         self.assertEqual(caught.exception.code, "unavailable")
 
     def test_hung_gateways_do_not_hide_the_new_site(self) -> None:

@@ -4,7 +4,7 @@ from datetime import timedelta
 from unittest import mock
 
 import flotilla
-from cluster import ClusterTest
+from cluster import ClusterTest, few_attempts
 from flotilla import Transaction
 from server import Exchange, fail
 
@@ -105,7 +105,8 @@ class UpdateTest(ClusterTest):
             tx.put(self.key("b"), "")
             self.fill("a")
 
-        self.assertRaises(flotilla.Conflict, self.connect(self.url, timeout=1.5).update, lose)
+        with few_attempts():
+            self.assertRaises(flotilla.Conflict, self.db.update, lose)
         self.assertIsNone(self.db.get(self.key("b")))
 
     def test_concurrent_updates_have_no_write_skew(self) -> None:

@@ -26,6 +26,16 @@ export function openInOrder(t: TestContext, urls: string[], options?: ConnectOpt
   return db;
 }
 
+/**
+ * Runs a call that gives up after five attempts, because its next pause would outlast the timeout. A short
+ * timeout would do that too, but a busy machine could then leave the last attempt without an outcome.
+ */
+export async function withFewAttempts(t: TestContext, call: () => Promise<unknown>): Promise<void> {
+  let pauses = 0;
+  const random = t.mock.method(Math, "random", () => (++pauses < 5 ? 0 : Infinity));
+  await call().finally(() => random.mock.restore());
+}
+
 /** Returns a key or prefix that no other test uses. */
 export function unique(): string {
   return `${randomUUID()}/`;

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { inspect } from "node:util";
 import { readClientDir } from "../src/client-dir.js";
-import { connect, connectDir } from "../src/index.js";
-import { open, openInOrder } from "./cluster.js";
+import { type Client, connect, connectDir } from "../src/index.js";
+import { open, openInOrder, withFewAttempts } from "./cluster.js";
 import { fail, serve, serveTls, succeed } from "./servers.js";
 
 /** Writes a client folder whose certificate is its own CA, and also serves for a gateway. */
@@ -134,15 +134,16 @@ test("a failed handshake is reported without retries, unless another gateway wor
 
 test("a failed handshake is not final while a gateway may be starting", async (t) => {
   const [ours, theirs] = [newFolder(t).tls, newFolder(t).tls];
-  const options = { ca: ours.ca, timeoutMs: 500 };
+  const options = { ca: ours.ca };
+  const put = (db: Client) => withFewAttempts(t, () => db.put("a", "b"));
 
   const starting = await serveTls(t, { ...ours, requestCert: true }, succeed);
   const withToken = open(t, starting.url, { ...options, token: "hunter2" });
-  await assert.rejects(withToken.put("a", "b"), { code: "unavailable", message: /token enable/ });
+  await assert.rejects(put(withToken), { code: "unavailable", message: /token enable/ });
   assert.ok(starting.connections > 1);
 
   const foreign = await serveTls(t, theirs, succeed);
   const busy = await serveTls(t, ours, fail("unavailable"));
   const both = open(t, [foreign.url, busy.url], options);
-  await assert.rejects(both.put("a", "b"), { code: "unavailable", message: /cannot be verified/ });
+  await assert.rejects(put(both), { code: "unavailable", message: /cannot be verified/ });
 });

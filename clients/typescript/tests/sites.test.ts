@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { LockHeldError, NotServingError, OutcomeUnknownError, SiteChangedError } from "../src/index.js";
-import { openInOrder, until } from "./cluster.js";
+import { openInOrder, until, withFewAttempts } from "./cluster.js";
 import { fail, type Handler, json, serve, stopped, stream, succeed } from "./servers.js";
 
 /** With this timeout, a call that waits for a hung gateway fails its test. */
@@ -34,7 +34,7 @@ async function newSite(t: TestContext, promotion?: number) {
   return Object.assign(site, { url: mock.url, mock });
 }
 
-async function newPair(t: TestContext, options = { timeoutMs }) {
+async function newPair(t: TestContext) {
   const [east, west] = [await newSite(t, 0), await newSite(t)];
   const switchSites = () => {
     east.promotion = undefined;
@@ -44,7 +44,7 @@ async function newPair(t: TestContext, options = { timeoutMs }) {
     switchSites();
     response.destroy();
   };
-  return { east, west, db: openInOrder(t, [east.url, west.url], options), switchSites, switchAndDisconnect };
+  return { east, west, db: openInOrder(t, [east.url, west.url], { timeoutMs }), switchSites, switchAndDisconnect };
 }
 
 test("a write waits for the promotion", limit, async (t) => {
@@ -61,17 +61,19 @@ test("a write waits for the promotion", limit, async (t) => {
 
 test("an old site is never used again", limit, async (t) => {
   const [east, west] = [await newSite(t, 0), await newSite(t, 1)];
-  const db = openInOrder(t, [west.url, east.url], { timeoutMs: 1_000 });
+  const db = openInOrder(t, [west.url, east.url], { timeoutMs });
   await db.get("a");
   west.mock.server.close().closeAllConnections();
-  await assert.rejects(db.put("a", "b"), { name: NotServingError.name, code: "not_serving" });
+  const write = withFewAttempts(t, () => db.put("a", "b"));
+  await assert.rejects(write, { name: NotServingError.name, code: "not_serving" });
   assert.deepEqual(east.served, []);
 });
 
 test("an outage of the site that serves is not reported as a switch", limit, async (t) => {
-  const { east, db } = await newPair(t, { timeoutMs: 1_000 });
+  const { east, db } = await newPair(t);
   east.steps = Array(100).fill(fail("unavailable"));
-  await assert.rejects(db.get("a"), { code: "unavailable" });
+  const read = withFewAttempts(t, () => db.get("a"));
+  await assert.rejects(read, { code: "unavailable" });
 });
 
 test("hung gateways do not hide the new site", limit, async (t) => {

@@ -93,7 +93,7 @@ test("only an idempotent update settles a lost response", async (t) => {
 test("after an unknown outcome, no error promises that nothing was written", async (t) => {
   const conflict = json({ succeeded: false, results: [], position: "1:7" });
   const write = (tx: Transaction) => tx.put("a", "b");
-  await assert.rejects(open(t, (await serve(t, conflict)).url, { timeoutMs: 500 }).update(write), ConflictError);
+  await assert.rejects(open(t, (await serve(t, conflict)).url, { timeoutMs: 2_000 }).update(write), ConflictError);
 
   for (const next of [conflict, fail("unavailable"), fail("permission_denied")]) {
     const db = open(t, (await serve(t, disconnect, next)).url, { timeoutMs: 300 });
