@@ -64,7 +64,10 @@ func (r rehearsal) startPrinted(output string) {
 		require.NoError(r.t, c.Start())
 		r.t.Cleanup(func() {
 			require.NoError(r.t, syscall.Kill(-c.Process.Pid, syscall.SIGKILL))
-			require.ErrorContains(r.t, c.Wait(), "killed", line[1])
+			err := c.Wait()
+			_, logFile, _ := strings.Cut(line[1], "2>>")
+			log, _ := os.ReadFile(filepath.Join(r.dir, logFile)) // only for the message
+			require.ErrorContains(r.t, err, "killed", "%s\n%s", line[1], log)
 		})
 	}
 }
