@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/flotillakv/flotilla/internal/errcode"
@@ -28,6 +29,9 @@ func OwnRevocation(err error, files *security.TLS) error {
 	}
 	return &ownRevocation{serial}
 }
+
+// IsOwnRevocation reports whether err is, or wraps, a result of OwnRevocation.
+func IsOwnRevocation(err error) bool { return errors.As(err, new(*ownRevocation)) }
 
 type ownRevocation struct{ serial string }
 

@@ -25,6 +25,9 @@ type Host struct {
 	Schedulers []Scheduler `json:"schedulers"`
 	Stores     []Store     `json:"stores"`
 	Gateways   []Gateway   `json:"gateways"`
+
+	// SingleProcess is true if flotilla server runs the roles of the host. Only stores report that.
+	SingleProcess bool `json:"single_process"`
 }
 
 // Scheduler is a member on a host.

@@ -30,13 +30,18 @@ func loanDue(loan, live, limit int64) int64 {
 
 // cacheWithheld returns the part of the cache's loan that is due now.
 func (n *Node) cacheWithheld() int64 {
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(samples)
+	return loanDue(n.memory.loan, int64(samples[0].Value.Uint64()), n.processLimit())
+}
 
-	// Several stores may share the heap, so the runtime's limit counts if there is one.
-	limit := int64(samples[1].Value.Uint64())
-	if limit == math.MaxInt64 || limit == 0 {
-		limit = int64(n.config.Storage.MemoryLimit)
+// processLimit returns the memory limit of the process. Other stores or roles may share the heap, so
+// the runtime's limit counts if there is one.
+func (n *Node) processLimit() int64 {
+	samples := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(samples)
+	if limit := int64(samples[0].Value.Uint64()); limit != math.MaxInt64 && limit != 0 {
+		return limit
 	}
-	return loanDue(n.memory.loan, int64(samples[0].Value.Uint64()), limit)
+	return int64(n.config.Storage.MemoryLimit)
 }

@@ -17,8 +17,8 @@ type memoryMetrics struct {
 var (
 	memoryHeld  = prometheus.NewDesc("tikv_server_mem_trace_sum", "Bytes of memory that each component uses, by its own count.", []string{"name"}, nil)
 	memoryShare = prometheus.NewDesc("flotilla_server_memory_share_bytes", "Bytes of storage.memory-limit that each component may use.", []string{"name"}, nil)
-	memoryLimit = prometheus.NewDesc("flotilla_server_memory_limit_bytes", "The store's memory limit, storage.memory-limit.", nil, nil)
-	memoryUsed  = prometheus.NewDesc("tikv_server_memory_usage", "Bytes of memory that the process uses, which may run several stores.", nil, nil)
+	memoryLimit = prometheus.NewDesc("flotilla_server_memory_limit_bytes", "The memory limit of the process: memory-limit of flotilla server, storage.memory-limit of a separate store, or GOMEMLIMIT.", nil, nil)
+	memoryUsed  = prometheus.NewDesc("tikv_server_memory_usage", "Bytes of memory that the process uses, which may run other roles or stores too.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -55,7 +55,7 @@ func (m memoryMetrics) Collect(to chan<- prometheus.Metric) {
 		gauge(memoryHeld, owner.held, owner.name)
 		gauge(memoryShare, owner.share, owner.name)
 	}
-	gauge(memoryLimit, int64(n.config.Storage.MemoryLimit))
+	gauge(memoryLimit, n.processLimit())
 	gauge(memoryUsed, processMemory())
 }
 

@@ -69,6 +69,9 @@ type Options struct {
 	// LogLevel is the level of Logger; nil means that it cannot be changed at run time.
 	LogLevel *slog.LevelVar
 
+	// SingleProcess tells the scheduler that flotilla server runs this store.
+	SingleProcess bool
+
 	// NewRaft creates the Raft of each replica; nil means raft.New.
 	NewRaft peer.NewRaft
 
@@ -164,7 +167,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.settings.config, n.settings.level = n.config, o.LogLevel
 	n.settings.slow.SetThreshold(time.Duration(n.config.Server.SlowThreshold))
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	if err := n.start(ctx, o.GitHash, o.Release); err != nil {
+	if err := n.start(ctx, &o); err != nil {
 		_ = n.Close(ctx) // the first error is returned
 		return nil, err
 	}
@@ -172,7 +175,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 }
 
 // start opens the components in order. After an error the caller must call Close.
-func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
+func (n *Node) start(ctx context.Context, o *Options) (err error) {
 	if n.dir, err = openDataDir(n.config.Storage.DataDir, n.config.Storage.Engine); err != nil {
 		return err
 	}
@@ -197,7 +200,7 @@ func (n *Node) start(ctx context.Context, gitHash, release string) (err error) {
 		return err
 	}
 	n.log = n.base.With("store", n.ident.store)
-	self := n.describe(gitHash, release)
+	self := n.describe(o)
 	if err := n.openStore(ctx, self, answered); err != nil {
 		return err
 	}
@@ -429,7 +432,7 @@ func (n *Node) storeConnOptions() storeconn.Options {
 }
 
 // describe returns the description with which this store registers.
-func (n *Node) describe(gitHash, release string) *metapb.Store {
+func (n *Node) describe(o *Options) *metapb.Store {
 	self := &metapb.Store{
 		Id:             n.ident.store,
 		Address:        n.Addr(),
@@ -437,10 +440,11 @@ func (n *Node) describe(gitHash, release string) *metapb.Store {
 		Labels:         n.config.Server.labels(),
 		Version:        TiKVVersion,
 		StartTimestamp: n.started.Unix(),
-		GitHash:        gitHash,
+		GitHash:        o.GitHash,
 		DeployPath:     n.dir.Path(),
 	}
-	extpb.Store(self).AddRelease(release)
+	extpb.Store(self).AddRelease(o.Release)
+	extpb.Store(self).AddSingleProcess(o.SingleProcess)
 	extpb.Store(self).AddServesPlaceholders(true)
 	return self
 }

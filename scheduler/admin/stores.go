@@ -50,8 +50,9 @@ type StoreMeta struct {
 	Address       string            `json:"address"` // empty until the store has registered
 	PeerAddress   string            `json:"peer_address,omitempty"`
 	StatusAddress string            `json:"status_address,omitempty"`
-	Version       string            `json:"version"`           // of TiKV, whose protocol the store speaks
-	Release       string            `json:"release,omitempty"` // of Flotilla; earlier releases report none
+	Version       string            `json:"version"`                  // of TiKV, whose protocol the store speaks
+	Release       string            `json:"release,omitempty"`        // of Flotilla; earlier releases report none
+	SingleProcess bool              `json:"single_process,omitempty"` // flotilla server runs the store
 	GitHash       string            `json:"git_hash,omitempty"`
 	Labels        map[string]string `json:"labels,omitempty"` // PD's clients get a list of keys and values
 	NodeState     int32             `json:"node_state"`

@@ -70,6 +70,7 @@ func addStores(list *hosts.Cluster, v *cluster.View, report *health.Report) {
 
 		host := list.Add(hosts.NameOf(judged.Addr))
 		host.Zone, host.Stores = cmp.Or(host.Zone, known.Label("zone")), append(host.Stores, s)
+		host.SingleProcess = host.SingleProcess || known.SingleProcess()
 	}
 }
 

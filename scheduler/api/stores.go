@@ -132,6 +132,7 @@ func (h *handler) showStore(v *cluster.View, s *cluster.Store) *admin.Store {
 	x.Store.State, x.Store.NodeState, x.Store.PeerAddress = int32(m.State), int32(m.NodeState), m.PeerAddress
 	x.Store.ID, x.Store.Address, x.Store.StatusAddress = m.Id, m.Address, m.StatusAddress
 	x.Store.Version, x.Store.StartedAt, x.Store.LastHeartbeat = m.Version, m.StartTimestamp, m.LastHeartbeat
+	x.Store.SingleProcess = s.SingleProcess()
 	x.Store.Release, x.Store.GitHash, x.Store.Staged = s.Release(), m.GitHash, s.Staged() && !s.Removed()
 	x.Store.StateName, x.Store.NodeStateName = display.StoreState(v, s), m.NodeState.String()
 	for _, l := range m.Labels {

@@ -51,6 +51,9 @@ type Options struct {
 	// "environment variable NAME". It may be nil.
 	Places map[string]string
 
+	// NoProcessMetrics leaves the metrics of the process to another role that runs in it.
+	NoProcessMetrics bool
+
 	// Recovery, if set, makes this member continue its cluster without the others.
 	Recovery *survivor.Request
 
@@ -91,6 +94,8 @@ type Server struct {
 	reg     *prometheus.Registry
 	metrics *metrics
 	started time.Time
+
+	noProcessMetrics bool // as in Options
 
 	dir    *member.Dir
 	member *member.Member // etcd
@@ -165,7 +170,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 func newServer(o Options) *Server {
 	s := &Server{
 		config: o.Config, places: o.Places, release: o.Release, log: o.Logger, level: o.LogLevel, reg: o.Registry, env: o.Env, host: o.Host,
-		demo:   o.Demo,
+		demo: o.Demo, noProcessMetrics: o.NoProcessMetrics,
 		health: newHealthState(), calls: newActiveCalls(), streams: newStreams(), led: make(chan struct{}), done: make(chan error, 1),
 	}
 	if s.log == nil {

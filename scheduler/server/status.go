@@ -71,7 +71,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 
 func (s *Server) statusHandler() http.Handler {
 	return s.auditor.Handler(s.forwarding(s.access.GuardChanges(api.New(api.Options{
-		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(gatherProcess)},
+		Gatherer: prometheus.Gatherers{s.reg, prometheus.GathererFunc(s.gatherProcess)},
 		Members:  s.membersForHTTP,
 		Roster:   s.roster,
 
@@ -128,11 +128,16 @@ func (s *Server) checks() []probe.Check {
 
 // gatherProcess takes the families of etcd and of the process out of the default
 // registry, which is where they are.
-func gatherProcess() ([]*dto.MetricFamily, error) {
+func (s *Server) gatherProcess() ([]*dto.MetricFamily, error) {
+	prefixes := []string{"etcd_", "go_", "process_"}
+	if s.noProcessMetrics {
+		prefixes = prefixes[:1]
+	}
+
 	all, err := prometheus.DefaultGatherer.Gather()
 	var own []*dto.MetricFamily
 	for _, f := range all {
-		for _, prefix := range []string{"etcd_", "go_", "process_"} {
+		for _, prefix := range prefixes {
 			if strings.HasPrefix(f.GetName(), prefix) {
 				own = append(own, f)
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/kv/node"
@@ -208,6 +209,9 @@ func TestConfiguration(t *testing.T) {
 
 	p := newPage("Configuration keys")
 	p.prose(configurationIntroduction)
+	p.printf("## Server")
+	p.prose(serverKeysIntroduction)
+	p.keys(t, "server", slices.DeleteFunc(keysIn(serverconfig.Default()), func(k key) bool { return k.section != "" }), nil)
 	p.printf("## Store")
 	p.prose(storeKeysIntroduction)
 	p.keys(t, "store", own["store"], parse(t, "kv/node").stringsOf(t, "changeable"))
@@ -228,9 +232,10 @@ func TestConfiguration(t *testing.T) {
 }
 
 const configurationIntroduction = `
-This page lists every configuration key with its default: the keys of a [store](#store), a [scheduler](#scheduler) and a
-[gateway](#gateway), the keys for [logging and security](#logging-and-security) that all three share, and the
-[cluster settings](#cluster-settings) that ´flotilla config´ changes. For advice, see [Sizing and settings](../run/settings.md).
+This page lists every configuration key with its default: the keys of [a host's server](#server), of a [store](#store), a
+[scheduler](#scheduler) and a [gateway](#gateway), the keys for [logging and security](#logging-and-security) that all share,
+and the [cluster settings](#cluster-settings) that ´flotilla config´ changes.
+For advice, see [Sizing and settings](../run/settings.md).
 
 You can set each key in a TOML file (´--config´), with its environment variable, or with ´--set KEY=VALUE´. Some keys also have a
 flag of their own. Flags override variables, and variables override the file. In the file, the key ´server.addr´ is ´addr´ in the
@@ -238,6 +243,13 @@ section ´[server]´. An unknown key is an error, but a variable that only resem
 
 Defaults are written as in the file. A size looks like ´"512MiB"´, and a duration like ´"500ms"´, ´"1h30m"´ or ´"7d"´. In a flag or
 a variable, write a list as ´a,b´ and labels as ´zone=a,rack=b´.
+`
+
+const serverKeysIntroduction = `
+´flotilla server´ runs the three roles in one process. Besides the two keys below, it has the section ´[log]´, and all other keys of
+each role in a section with the role's name. So the store's key ´storage.data-dir´ is ´store.storage.data-dir´ here: ´data-dir´ in the
+section ´[store.storage]´, or the variable ´FLOTILLA_STORE_STORAGE_DATA_DIR´. The roles' own flags and ´FLOTILLA_SCHEDULER´ do not apply.
+Messages, ´flotilla config´ and the status ports name a key without its role.
 `
 
 const storeKeysIntroduction = `

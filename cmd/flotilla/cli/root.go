@@ -61,7 +61,8 @@ source, run flotilla manual, or flotilla manual --serve for a browser.`,
 
 	addGroup(root, "try", "Try it out:", serve.Demo(con, binary), serve.Dev(con, binary), manual.Command(con, b.Version))
 	addGroup(root, "setup", "Set up a production cluster:", setup.Init(con), setup.App(con))
-	addGroup(root, "run", "Run one role per process:", store, serve.Scheduler(con, binary), serve.Gateway(con))
+	addGroup(root, "run", "Run the servers of a host, together or one role per process:",
+		serve.Server(con, binary), store, serve.Scheduler(con, binary), serve.Gateway(con))
 	addGroup(root, "use", "Use and manage a cluster:",
 		data.KV(con), data.Txn(con), locked.Command(con), keyspaces.Command(con), backups.Backup(con), backups.Restore(con), backups.Undo(con),
 		backups.Standby(con),

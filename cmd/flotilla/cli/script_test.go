@@ -111,6 +111,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits":    exits,
 			"ready":    awaitReady,
+			"get":      get,
 			"post":     post,
 			"etcd":     callEtcd,
 			"golden":   compareGolden,
@@ -161,6 +162,19 @@ func awaitReady(ts *testscript.TestScript, neg bool, args []string) {
 			}
 			return nil
 		})
+	}
+}
+
+// get URL... prints the responses to requests that must succeed.
+func get(ts *testscript.TestScript, _ bool, urls []string) {
+	for _, url := range urls {
+		response, err := http.Get(url)
+		ts.Check(err)
+		_, err = io.Copy(ts.Stdout(), response.Body)
+		ts.Check(errors.Join(err, response.Body.Close()))
+		if response.StatusCode != http.StatusOK {
+			ts.Fatalf("%s: %s", url, response.Status)
+		}
 	}
 }
 

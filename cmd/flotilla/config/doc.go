@@ -3,7 +3,7 @@
 //
 // A configuration is a struct with toml tags that holds its defaults. Start with Layers.Apply. A
 // key is a dotted path of tags, such as "log.file.filename"; its variable is
-// FLOTILLA_LOG_FILE_FILENAME.
+// FLOTILLA_LOG_FILE_FILENAME. A section with the tag without:"log" lacks the section log of its type.
 //
 // An unknown key or an unparsable value is an error that names its origin and, if possible, the
 // intended key. Apply reports all errors at once. Ranges and conflicts are left to the

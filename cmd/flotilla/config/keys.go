@@ -3,12 +3,16 @@ package config
 import (
 	"encoding"
 	"fmt"
+	"maps"
 	"reflect"
 	"strings"
 )
 
 // keys are the leaves of a configuration by dotted path.
 type keys map[string]reflect.Value
+
+// withoutTag names a section that a section at the top of a configuration lacks, although its type has it.
+const withoutTag = "without"
 
 var textType = reflect.TypeFor[encoding.TextUnmarshaler]()
 
@@ -28,6 +32,9 @@ func (k keys) add(prefix string, v reflect.Value) {
 		path, field := prefix+tag, v.Field(i)
 		if field.Kind() == reflect.Struct && !field.Addr().Type().Implements(textType) {
 			k.add(path+".", field)
+			if omitted := v.Type().Field(i).Tag.Get(withoutTag); omitted != "" {
+				maps.DeleteFunc(k, func(key string, _ reflect.Value) bool { return strings.HasPrefix(key, path+"."+omitted+".") })
+			}
 			continue
 		}
 		k[path] = field

@@ -3,6 +3,7 @@ package config
 import (
 	"bytes"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -53,6 +54,17 @@ type Flag struct{ Name, Key, Value string }
 // Places maps each key and section to the place that last set it: "file:line", or the name of a
 // variable or flag. Keys that keep their default are absent.
 type Places map[string]string
+
+// Within returns the places of a section's keys, without the name of the section.
+func (p Places) Within(section string) Places {
+	within := make(Places)
+	for key, place := range p {
+		if rest, found := strings.CutPrefix(key, section+"."); found {
+			within[rest] = place
+		}
+	}
+	return within
+}
 
 // Apply fills target, a pointer to a configuration that holds its defaults. Any error is of type
 // Errors. Valid settings are applied despite errors. The places are nil if the file could not be
@@ -109,10 +121,32 @@ func Print(target any) ([]byte, error) {
 	var b bytes.Buffer
 	e := toml.NewEncoder(&b)
 	e.SetIndentTables(false)
-	if err := e.Encode(target); err != nil {
+	if err := e.Encode(printable(reflect.Indirect(reflect.ValueOf(target)), "").Interface()); err != nil {
 		return nil, err
 	}
 	return b.Bytes(), nil
+}
+
+// printable returns a copy of a struct without one section, and without those that its tags omit.
+func printable(v reflect.Value, omitted string) reflect.Value {
+	var fields []reflect.StructField
+	var values []reflect.Value
+	for field, value := range v.Fields() {
+		if !field.IsExported() || omitted != "" && field.Tag.Get("toml") == omitted {
+			continue
+		}
+		if inner := field.Tag.Get(withoutTag); inner != "" {
+			value = printable(value, inner)
+		}
+		fields = append(fields, reflect.StructField{Name: field.Name, Type: value.Type(), Tag: field.Tag})
+		values = append(values, value)
+	}
+
+	result := reflect.New(reflect.StructOf(fields)).Elem()
+	for i, value := range values {
+		result.Field(i).Set(value)
+	}
+	return result
 }
 
 // sortedKeys returns a map's keys sorted, for a stable order of errors.

@@ -136,6 +136,7 @@ export interface Host {
   schedulers: { name: string; state: "up" | "down" | "joining"; leader: boolean; release?: string }[];
   stores: { id: Id; state: "up" | "down"; replicas: number; release?: string }[];
   gateways: { address: string; state: GatewayState }[];
+  single_process: boolean;
 }
 
 export interface Member {

@@ -72,8 +72,15 @@ const columns: Column<Host>[] = [
   },
   { name: "Store", cell: (h) => <StoresOf host={h} /> },
   { name: "Gateway", cell: (h) => <Servers list={h.gateways.map((g) => serverStates[g.state])} /> },
+  { name: "Layout", cell: layoutOf },
   { name: "Version", cell: (h) => <Releases of={h} /> },
 ];
+
+/** Only stores report whether flotilla server runs them. */
+function layoutOf(host: Host): string {
+  if (host.single_process) return "one process";
+  return host.stores.length > 0 ? "separate roles" : unknown;
+}
 
 function Servers({ list }: { list: (State & { note?: string | false })[] }) {
   if (list.length === 0) return <span class="muted">none</span>;

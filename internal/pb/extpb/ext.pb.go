@@ -133,6 +133,17 @@ func (f *StoreFields) HasServesPlaceholders() bool { return has(f, fieldStoreSer
 // AddServesPlaceholders appends a value of the field.
 func (f *StoreFields) AddServesPlaceholders(v bool) { addBool(f, fieldStoreServesPlaceholders, v) }
 
+const fieldStoreSingleProcess = 52250
+
+// SingleProcess returns the field "optional bool Store.single_process = 52250".
+func (f *StoreFields) SingleProcess() bool { return getBool(f, fieldStoreSingleProcess) }
+
+// HasSingleProcess reports whether the field is present.
+func (f *StoreFields) HasSingleProcess() bool { return has(f, fieldStoreSingleProcess) }
+
+// AddSingleProcess appends a value of the field.
+func (f *StoreFields) AddSingleProcess(v bool) { addBool(f, fieldStoreSingleProcess, v) }
+
 // ClusterFields are the encoded fields of the schema's message Cluster.
 type ClusterFields []byte
 

@@ -16,6 +16,7 @@ type Config struct {
 	Server string // its name or address
 	Values clusterconfig.Values
 
+	SingleProcess     bool     // flotilla server runs this store
 	MovedMembers      bool     // a scheduler has that key
 	OutdatedEndpoints []string // the former schedulers in its list, if too few others are left
 }
@@ -81,7 +82,12 @@ func (o *observer) remedy(role, key string) (command, advice string) {
 	case clusterconfig.Find(key) != nil, strings.HasPrefix(key, "replication."), strings.HasPrefix(key, "schedule."):
 		return "flotilla config show", "store one value for all with flotilla config set"
 	}
-	return fmt.Sprintf("flotilla %s --config /etc/flotilla/%[1]s.toml --print-config", role),
+
+	program := role
+	if slices.ContainsFunc(o.Configs, func(c Config) bool { return c.SingleProcess }) {
+		program = "server"
+	}
+	return fmt.Sprintf("flotilla %s --config /etc/flotilla/%[1]s.toml --print-config", program),
 		"give their files the same value, and restart those that change"
 }
 

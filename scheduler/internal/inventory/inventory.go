@@ -93,7 +93,9 @@ func (in *Inventory) Configs() (all []finding.Config) {
 		if decoded[string(report)] == nil {
 			decoded[string(report)] = clusterconfig.Decode(report)
 		}
-		all = append(all, finding.Config{Role: clusterconfig.Store, Server: s.Meta.Address, Values: decoded[string(report)]})
+		all = append(all, finding.Config{
+			Role: clusterconfig.Store, Server: s.Meta.Address, Values: decoded[string(report)], SingleProcess: s.SingleProcess(),
+		})
 	}
 
 	gateways := in.currentGateways()

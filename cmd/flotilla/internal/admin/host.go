@@ -50,6 +50,7 @@ func hostList(con *command.Console, f *clusterFlags) *cobra.Command {
 		Use:   "list",
 		Short: "List the hosts and the state of their servers",
 		Long: `List each host with its scheduler, its stores and its gateway, and the releases of the first two.
+The layout is one process if flotilla server runs the host's store, and otherwise separate roles.
 A gateway is unreachable if it has reported recently, but does not respond to this machine.`,
 		Example: "  flotilla host list\n  flotilla host list -o json | jq -r '.[].name'",
 		Args:    cobra.NoArgs,
@@ -71,7 +72,7 @@ A gateway is unreachable if it has reported recently, but does not respond to th
 }
 
 func printHosts(w io.Writer, list hosts.Cluster) {
-	columns := []any{"host", "scheduler", "stores", "gateway", "release"}
+	columns := []any{"host", "scheduler", "stores", "gateway", "layout", "release"}
 	if slices.ContainsFunc(list, func(h *hosts.Host) bool { return h.Zone != "" }) {
 		columns = append(columns, "zone")
 	}
@@ -106,7 +107,18 @@ func hostRow(h *hosts.Host) table.Row {
 	slices.Sort(releases)
 	releases = slices.DeleteFunc(slices.Compact(releases), func(r string) bool { return r == "" })
 	cell := func(parts []string) string { return cmp.Or(strings.Join(parts, "; "), "-") }
-	return table.Row{h.Name, cell(schedulers), cell(stores), cell(gateways), cell(releases), h.Zone}
+	return table.Row{h.Name, cell(schedulers), cell(stores), cell(gateways), layoutOf(h), cell(releases), h.Zone}
+}
+
+// layoutOf says whether a host has one service or one for each role. Only its stores report that.
+func layoutOf(h *hosts.Host) string {
+	switch {
+	case h.SingleProcess:
+		return "one process"
+	case len(h.Stores) > 0:
+		return "separate roles"
+	}
+	return "-"
 }
 
 // describeServers returns "" for a host without servers.

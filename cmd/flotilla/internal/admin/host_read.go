@@ -51,6 +51,7 @@ func (f *clusterFlags) readHosts(ctx context.Context, api *admin.Client) (hosts.
 			h := list.Add(hosts.NameOf(s.Store.Address))
 			h.Zone = cmp.Or(h.Zone, s.Store.Labels["zone"])
 			h.Stores = append(h.Stores, storeOnHost(s, report))
+			h.SingleProcess = h.SingleProcess || s.Store.SingleProcess && s.Store.StateName != "Tombstone"
 		}
 	}
 	for _, g := range gateways.Gateways {

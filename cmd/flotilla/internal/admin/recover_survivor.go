@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,15 +16,15 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/internal/errcode"
 	"github.com/flotillakv/flotilla/internal/hosts"
 	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/rpc/socketerr"
-	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/raftstore"
 	"github.com/flotillakv/flotilla/scheduler/admin"
-	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
 const (
@@ -39,6 +40,8 @@ type survivingHost struct {
 	name      string // of its scheduler
 	storeAddr string
 
+	singleProcess bool // flotilla server runs its roles
+
 	clusterName string // from the scheduler's file, because the cluster has no leader to ask
 
 	cluster                   *command.Cluster // names only its own scheduler
@@ -52,15 +55,32 @@ type survivingHost struct {
 	rejecting  []string // the lost hosts that reject connections
 }
 
+// readHostFolder returns the configuration of a host's scheduler and store in either layout, and
+// whether one process runs them.
+func readHostFolder(folder string) (c serverconfig.Config, single bool, err error) {
+	c = serverconfig.Default()
+	apply := func(file string, target any) error {
+		_, err := config.Layers{File: filepath.Join(folder, file)}.Apply(target)
+		return err
+	}
+
+	if _, err := os.Stat(filepath.Join(folder, serverconfig.File)); err == nil {
+		err = apply(serverconfig.File, &c)
+		return c, true, err
+	}
+	err = cmp.Or(apply("scheduler.toml", &c.Scheduler), apply("store.toml", &c.Store))
+	return c, false, err
+}
+
 func openSurvivingHost(folder string) (*survivingHost, error) {
-	scheduler, store := server.DefaultConfig(), node.DefaultConfig()
-	_, schedulerErr := config.Layers{File: filepath.Join(folder, "scheduler.toml")}.Apply(&scheduler)
-	_, storeErr := config.Layers{File: filepath.Join(folder, "store.toml")}.Apply(&store)
-	for _, err := range []error{schedulerErr, storeErr, scheduler.Security.Validate()} {
-		if err != nil {
-			return nil, command.Advise(command.BadConfig(err),
-				"run the command as root on a host with a scheduler; in a rehearsal, name that host's folder")
-		}
+	files, single, err := readHostFolder(folder)
+	scheduler, store := files.Scheduler, files.Store
+	if err == nil && !files.Runs(clusterconfig.Scheduler) {
+		err = fmt.Errorf("the key roles in %s has no scheduler", filepath.Join(folder, serverconfig.File))
+	}
+	if err := cmp.Or(err, scheduler.Security.Validate()); err != nil {
+		return nil, command.Advise(command.BadConfig(err),
+			"run the command as root on a host with a scheduler; in a rehearsal, name that host's folder")
 	}
 	if scheduler.PeerURLs == "" {
 		return nil, command.NotMet("this scheduler has no peer-urls, so it is the only one: " +
@@ -69,7 +89,7 @@ func openSurvivingHost(folder string) (*survivingHost, error) {
 
 	clientURL := cmp.Or(scheduler.AdvertiseClientURLs, scheduler.ClientURLs)
 	h := &survivingHost{
-		folder: folder, name: scheduler.Name, storeAddr: cmp.Or(store.Server.AdvertiseAddr, store.Server.Addr),
+		folder: folder, singleProcess: single, name: scheduler.Name, storeAddr: cmp.Or(store.Server.AdvertiseAddr, store.Server.Addr),
 		cluster: command.ClusterAt(clientURL, scheduler.Security), clusterName: cmp.Or(scheduler.ClusterName, "at "+clientURL),
 	}
 	web, scheme, err := h.cluster.HTTPClient()
@@ -110,11 +130,16 @@ func (h *survivingHost) examine(ctx context.Context) error {
 		err = stepRetries.Do(ctx, func() error { return h.readStore(ctx) })
 	}
 
+	unit := "flotilla-" + role
+	if h.singleProcess {
+		unit = "flotilla-server"
+	}
+
 	const emptyIt = "stop the scheduler, move its data directory away, start it, and run the command again"
 	switch {
 	case err != nil:
 		return command.Advise(errcode.New(errcode.Unavailable, fmt.Sprintf("this host's %s does not respond: %v", role, err)),
-			"systemctl restart flotilla-"+role+", and run the command again")
+			"systemctl restart "+unit+", and run the command again")
 	case h.state.Cluster != 0 && h.state.Cluster != h.store.ClusterID:
 		return command.NotMet(fmt.Sprintf("the store belongs to cluster %d, and the scheduler to cluster %d: %s", h.store.ClusterID, h.state.Cluster, emptyIt))
 	case h.state.Cluster != 0 && len(h.state.Others) > 0 && h.hasUnknownStores():

@@ -25,7 +25,8 @@ func explainFileKey(values map[string]any) error {
 
 		if files := filesWith(name); len(files) > 0 {
 			return command.Usage(fmt.Errorf("%s is not a setting of the whole cluster, and nothing was changed: "+
-				"set it in %s on each host, and restart that server", name, strings.Join(files, " or ")))
+				"set it in that role's section of server.toml on each host, or with separate roles in %s, and restart the server",
+				name, strings.Join(files, " or ")))
 		}
 	}
 	return nil

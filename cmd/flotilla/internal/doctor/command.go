@@ -10,6 +10,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/network"
@@ -21,7 +22,7 @@ type Settings func(c *cobra.Command, target any) (load func() (config.Places, er
 
 // Command returns the command doctor.
 func Command(con *command.Console, settings Settings) *cobra.Command {
-	c := roleCommand(con, settings, "store", node.DefaultConfig(), storeNeeds)
+	c := roleCommand(con, settings, "store", node.DefaultConfig(), alone(storeNeeds))
 	c.Use, c.Short, c.Args = "doctor", "Check a machine before a server's first start", command.Subcommand
 	c.Long = `Check the sync latency and free space of the disk, the limit for open files, the clock, the
 ports and the connections to other servers, and say what to change. Nothing is left behind.
@@ -32,17 +33,18 @@ Without a subcommand, it checks the machine for a store.
 The exit code is 4 if a check fails, and 0 if there are only warnings. See
 docs/run/hosts.md#a-host-does-not-start.`
 	c.Example = `  flotilla doctor
-  flotilla doctor store --config /etc/flotilla/store.toml --peer 10.0.0.2:20160`
+  flotilla doctor server --config /etc/flotilla/server.toml --peer 10.0.0.2:20160`
 	c.AddCommand(
-		roleCommand(con, settings, "store", node.DefaultConfig(), storeNeeds),
-		roleCommand(con, settings, "scheduler", server.DefaultConfig(), schedulerNeeds),
-		roleCommand(con, settings, "gateway", gateway.DefaultConfig(), gatewayNeeds),
+		roleCommand(con, settings, "server", serverconfig.Default(), serverNeeds),
+		roleCommand(con, settings, "store", node.DefaultConfig(), alone(storeNeeds)),
+		roleCommand(con, settings, "scheduler", server.DefaultConfig(), alone(schedulerNeeds)),
+		roleCommand(con, settings, "gateway", gateway.DefaultConfig(), alone(gatewayNeeds)),
 	)
 	return c
 }
 
 // roleCommand returns the command for one kind of server, whose defaults are in cfg.
-func roleCommand[C any](con *command.Console, settings Settings, role string, cfg C, needsOf func(*C, config.Places) needs) *cobra.Command {
+func roleCommand[C any](con *command.Console, settings Settings, role string, cfg C, needsOf func(*C, config.Places) []needs) *cobra.Command {
 	c := &cobra.Command{Use: role, Short: "Check this machine for a " + role, Args: cobra.NoArgs}
 	load := settings(c, &cfg)
 	var format command.Format
@@ -60,15 +62,15 @@ func roleCommand[C any](con *command.Console, settings Settings, role string, cf
 		} else if err != nil {
 			return err
 		}
-		n := needsOf(&cfg, places)
+		all := needsOf(&cfg, places)
 		for _, peer := range *peers {
 			if addr := hostPort(peer); !network.IsAddr(addr) || network.IsWildcard(addr) {
 				return command.Usage(fmt.Errorf("--peer %q is not the host:port of a server", peer))
 			}
 		}
-		n.addPeers("--peer", *peers...)
+		all[len(all)-1].addPeers("--peer", *peers...)
 		return command.Interruptible(func(ctx context.Context) error {
-			r := newReport(role, examine(ctx, n, *timeout))
+			r := newReport(role, examineAll(ctx, all, *timeout))
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

@@ -39,6 +39,20 @@ func examine(ctx context.Context, n needs, timeout time.Duration) []check {
 	return all
 }
 
+// examineAll examines the roles of one process in turn, and lists a result that they share once.
+func examineAll(ctx context.Context, roles []needs, timeout time.Duration) (all []check) {
+	for i, n := range roles {
+		earlier := all
+		for _, c := range examine(ctx, n, timeout) {
+			laterRoleDecides := c.Name == "peer" && c.Status == skipped && i < len(roles)-1
+			if !laterRoleDecides && !slices.Contains(earlier, c) {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
 // observeAll observes all subjects at the same time, and returns the results in their order.
 func observeAll[S, R any](ctx context.Context, timeout time.Duration, subjects []S, observe func(context.Context, S) R) []R {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -6,7 +6,9 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/clusterconfig"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/quantity"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -41,6 +43,44 @@ const (
 	raftLogSpace = 1 << 30   // what a store's Raft log can grow to
 	etcdLogSpace = 128 << 20 // the two log segments that the embedded etcd allocates at its start
 )
+
+// alone adapts the needs of a role that has a process of its own.
+func alone[C any](needsOf func(*C, config.Places) needs) func(*C, config.Places) []needs {
+	return func(c *C, places config.Places) []needs { return []needs{needsOf(c, places)} }
+}
+
+// serverNeeds returns the needs of each role that flotilla server runs. The store comes last, because
+// the last role calls the servers of --peer, and all ports accept a store's certificate.
+func serverNeeds(c *serverconfig.Config, places config.Places) (all []needs) {
+	settled := c.Settled()
+	add := func(role string, n needs) {
+		if c.Runs(role) {
+			all = append(all, n.inSection(role))
+		}
+	}
+	add(clusterconfig.Scheduler, schedulerNeeds(&settled.Scheduler, nil))
+	add(clusterconfig.Gateway, gatewayNeeds(&settled.Gateway, places.Within(clusterconfig.Gateway)))
+	add(clusterconfig.Store, storeNeeds(&settled.Store, places.Within(clusterconfig.Store)))
+	return all
+}
+
+// inSection names the keys as the file of flotilla server has them.
+func (n needs) inSection(role string) needs {
+	rename := func(s *setting) { s.key = role + "." + s.key }
+	if n.disk != nil {
+		rename(&n.disk.dir)
+	}
+	for i := range n.ports {
+		rename(&n.ports[i])
+	}
+	for i := range n.advertised {
+		rename(&n.advertised[i].setting)
+	}
+	for i := range n.peers {
+		rename(&n.peers[i])
+	}
+	return n
+}
 
 func storeNeeds(c *node.Config, places config.Places) needs {
 	least := c.Storage.ReserveSpace + c.RaftLog.TargetFileSize

@@ -45,7 +45,10 @@ func consoleURL(cluster *embedded.Cluster) string {
 }
 
 func serveEmbedded(ctx context.Context, cluster localCluster) error {
-	return serve(ctx, cluster, time.Duration(node.DefaultConfig().Server.DrainTimeout))
+	if err := await(ctx, cluster, notify); err != nil {
+		return err
+	}
+	return closeWithin(cluster, time.Duration(node.DefaultConfig().Server.DrainTimeout))
 }
 
 // abort closes the cluster after err, and returns the error to report.

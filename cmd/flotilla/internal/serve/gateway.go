@@ -3,12 +3,12 @@ package serve
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/gateway"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/internal/rpc/portmux"
 )
 
@@ -31,31 +31,27 @@ See docs/run/gateways.md for the setup, and docs/reference/configuration.md for 
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := gateway.DefaultConfig()
-			if done, err := flags.load(c, con, &cfg); done {
-				return err
-			} else if err != nil {
-				return logStartError(cfg.Log, err)
-			}
-			log, err := openLog(con.Err, cfg.Log)
-			if err != nil {
+			log, err := flags.begin(c, con, &cfg, &cfg.Log)
+			if log == nil {
 				return err
 			}
-			flags.logWarnings(log.Logger)
-			limitMemory(cfg.Gateway.MemoryLimit)
-			pacing, stopPacing := context.WithCancel(context.Background())
-			defer stopPacing()
-			go paceCollector(pacing, cfg.Gateway.MemoryLimit)
+			defer budgetMemory(cfg.Gateway.MemoryLimit)()
 
 			o := cfg.Options()
 			o.Logger = log.Logger
-			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
-				s, err := gateway.Start(ctx, o)
-				return gatewayRole{s}, adviseOnPort(err)
-			}))
+			return service{cfg.Server.DrainTimeout.Std(), func(ctx context.Context, _ *survivor.Request) (role, error) {
+				r, err := startGateway(ctx, o)
+				return r, adviseOnPort(err)
+			}}.runAlone(log)
 		},
 	}
 	flags.add(c, gatewayKeys)
 	return c
+}
+
+func startGateway(ctx context.Context, o gateway.Options) (role, error) {
+	s, err := gateway.Start(ctx, o)
+	return gatewayRole{s}, err
 }
 
 // adviseOnPort names the flag that sets a port which is in use.

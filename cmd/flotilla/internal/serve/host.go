@@ -3,11 +3,13 @@ package serve
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -24,14 +26,29 @@ func (e *otherHost) Unwrap() error { return e.error }
 // checkHost rejects a configuration that is for another machine. A server that listens on all
 // interfaces would otherwise start, and advertise that machine's name.
 func checkHost(target roleConfig, places config.Places) config.Errors {
-	key, host := "server.only-on-host", ""
+	c, combined := target.(*serverconfig.Config)
+	if !combined {
+		return checkSectionHost(target, "", places)
+	}
+
+	sections := c.Sections()
+	for _, name := range slices.Sorted(maps.Keys(sections)) {
+		if wrong := checkSectionHost(sections[name], name+".", places); wrong != nil {
+			return wrong // the other sections would say the same
+		}
+	}
+	return nil
+}
+
+func checkSectionHost(target roleConfig, prefix string, places config.Places) config.Errors {
+	key, host := prefix+"server.only-on-host", ""
 	switch c := target.(type) {
 	case *node.Config:
 		host = c.Server.OnlyOnHost
 	case *gateway.Config:
 		host = c.Server.OnlyOnHost
 	case *server.Config:
-		key, host = "only-on-host", c.OnlyOnHost
+		key, host = prefix+"only-on-host", c.OnlyOnHost
 	}
 	if host == "" || !isOtherMachine(host) {
 		return nil

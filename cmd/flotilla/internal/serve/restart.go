@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -42,15 +43,19 @@ func (r *roleFlags) restartAfterTemporaryErrors(c *cobra.Command) {
 			return err
 		}
 
-		temporary := lacksAddress
-		if os.Getenv("NOTIFY_SOCKET") != "" {
-			temporary = canPass
-		}
-		if allCauses(err, temporary) {
+		if allCauses(err, isTemporary) {
 			return command.Temporary(err)
 		}
 		return err
 	}
+}
+
+// isTemporary reports whether a server should be started again after an error.
+func isTemporary(err error) bool {
+	if os.Getenv("NOTIFY_SOCKET") != "" {
+		return canPass(err)
+	}
+	return lacksAddress(err)
 }
 
 // allCauses applies a test to each error of a configuration, or else to err itself.
@@ -78,7 +83,7 @@ func canPass(err error) bool {
 		return true
 	}
 	if bad, ok := errors.AsType[*config.Error](err); ok {
-		return slices.Contains(fileKeys, bad.Key)
+		return slices.ContainsFunc(fileKeys, func(key string) bool { return strings.HasSuffix(bad.Key, key) }) // also in a role's section
 	}
 	if taken, ok := errors.AsType[*node.AddressTaken](err); ok {
 		return taken.Ours != 0 // an outdated DNS record can lead to another store

@@ -1,23 +1,22 @@
 package serve
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/internal/caller"
 	"github.com/flotillakv/flotilla/kv/node"
+	"github.com/flotillakv/flotilla/logging"
 	"github.com/flotillakv/flotilla/scheduler/server"
 )
 
@@ -69,11 +68,8 @@ func (j *joined) Set(text string) error { *j = append(*j, text); return nil }
 func (j *joined) String() string        { return strings.Join(*j, ",") }
 func (*joined) Type() string            { return "string" }
 
-// roleConfig is the configuration of a role.
-type roleConfig interface {
-	Validate() error
-	CheckFiles() error
-}
+// roleConfig is the configuration of a role, or of flotilla server.
+type roleConfig = serverconfig.Section
 
 // load fills target, which holds the defaults, and validates it. done reports whether the flags
 // asked only to print or validate the configuration.
@@ -98,11 +94,23 @@ func (r *roleFlags) load(c *cobra.Command, con *command.Console, target roleConf
 	return false, nil
 }
 
-// logWarnings belongs to a server's start, whose standard error may have to be a log in JSON.
-func (r *roleFlags) logWarnings(log *slog.Logger) {
-	for _, warning := range r.warnings {
+// begin loads the configuration of a server, and opens its log. logConfig points into target. Without
+// a log, the command ends with the error, which is nil after a successful --print-config or --check-config.
+func (r *roleFlags) begin(c *cobra.Command, con *command.Console, target roleConfig, logConfig *logging.Config) (*processLog, error) {
+	if done, err := r.load(c, con, target); done {
+		return nil, err
+	} else if err != nil {
+		return nil, logStartError(*logConfig, err)
+	}
+
+	log, err := openLog(con.Err, *logConfig)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range r.warnings { // standard error may have to be a log in JSON
 		log.Warn("a variable may be misspelled", "detail", warning)
 	}
+	return log, nil
 }
 
 // read fills target from the file, the environment and the flags, and returns its invalid settings.
@@ -122,16 +130,7 @@ func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, er
 	}
 	places, err := layers.Apply(target)
 	r.places, r.warnings = places, layers.VariableWarnings(target)
-	if store, is := target.(*node.Config); is {
-		if _, set := places["storage.reserve-space"]; !set {
-			raiseReserve(&store.Storage, vfs.Default.GetDiskUsage)
-		}
-	}
-	if scheduler, is := target.(*server.Config); is {
-		if _, set := places["new-cluster.permissions"]; !set {
-			scheduler.NewCluster.Permissions = caller.Secured(&scheduler.Security)
-		}
-	}
+	fitDefaults(target, places)
 	var wrong config.Errors
 	errors.As(err, &wrong)
 	if places != nil {
@@ -144,48 +143,33 @@ func (r *roleFlags) read(c *cobra.Command, target roleConfig) (config.Errors, er
 	return wrong, nil
 }
 
+// fitDefaults sets the defaults that depend on the machine or on other keys.
+func fitDefaults(target roleConfig, places config.Places) {
+	switch c := target.(type) {
+	case *serverconfig.Config:
+		for name, section := range c.Sections() {
+			fitDefaults(section, places.Within(name))
+		}
+	case *node.Config:
+		if _, set := places["storage.reserve-space"]; !set {
+			raiseReserve(&c.Storage, vfs.Default.GetDiskUsage)
+		}
+	case *server.Config:
+		if _, set := places["new-cluster.permissions"]; !set {
+			c.NewCluster.Permissions = caller.Secured(&c.Security)
+		}
+	}
+}
+
 // inForce fills in the values that a store would choose at its start.
 func inForce(target any) any {
-	if store, ok := target.(*node.Config); ok {
-		return store.InForce()
+	switch c := target.(type) {
+	case *serverconfig.Config:
+		settled := c.Settled()
+		settled.Store = settled.Store.InForce()
+		return settled
+	case *node.Config:
+		return c.InForce()
 	}
 	return target
-}
-
-// role is a running store, scheduler, gateway or embedded cluster.
-type role interface {
-	Done() <-chan error
-	Close(context.Context) error
-}
-
-// runRole starts a role and serves until a signal or a failure.
-func runRole(drain time.Duration, reopen func(), start func(context.Context) (role, error)) error {
-	ctx, stop := command.UntilSignal(context.Background(), reopen)
-	defer stop()
-	notify(stateStarting)
-	r, err := start(ctx)
-	if err != nil {
-		return command.Interrupted(ctx, &startFailure{err})
-	}
-	return serve(ctx, r, drain)
-}
-
-// serve waits until ctx ends or a store is removed, then drains the role. After a failure it
-// returns at once, because a failed disk may block an orderly shutdown.
-func serve(ctx context.Context, r role, drain time.Duration) error {
-	var removed <-chan struct{}
-	if store, ok := r.(*node.Node); ok {
-		removed = store.Drained()
-	}
-	notify(stateReady)
-	select {
-	case err := <-r.Done():
-		return err
-	case <-removed:
-	case <-ctx.Done():
-	}
-	notify(stateStopping)
-	limited, cancel := context.WithTimeout(context.Background(), drain)
-	defer cancel()
-	return r.Close(limited)
 }

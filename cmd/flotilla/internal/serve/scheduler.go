@@ -2,7 +2,7 @@ package serve
 
 import (
 	"context"
-	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,44 +31,28 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := server.DefaultConfig()
-			if done, err := flags.load(c, con, &cfg); done {
-				return err
-			} else if err != nil {
-				return logStartError(cfg.Log, err)
-			}
-			log, err := openLog(con.Err, cfg.Log)
-			if err != nil {
+			log, err := flags.begin(c, con, &cfg, &cfg.Log)
+			if log == nil {
 				return err
 			}
-			flags.logWarnings(log.Logger)
-			o := server.Options{Config: cfg, Logger: log.Logger, LogLevel: log.level, Release: b.Release, Places: flags.places}
-			return log.logExit(runScheduler(o, log.reopen))
+			o := b.schedulerOptions(cfg, log.Logger, log.level)
+			o.Places = flags.places
+			return schedulerService(o).runAlone(log)
 		},
 	}
 	flags.add(c, schedulerKeys)
 	return c
 }
 
-// runScheduler is like runRole, and starts the scheduler again when a recovery asks for that.
-func runScheduler(o server.Options, reopen func()) error {
-	var recovery *survivor.Request
-	for {
-		var running *server.Server
-		err := runRole(schedulerDrain, reopen, func(ctx context.Context) (_ role, err error) {
-			o.Recovery = recovery
-			running, err = server.Start(ctx, o)
-			return running, err
-		})
-		restart, asked := errors.AsType[*survivor.Restart](err)
-		if !asked {
-			return err
-		}
+func (b Build) schedulerOptions(cfg server.Config, log *slog.Logger, level *slog.LevelVar) server.Options {
+	return server.Options{Config: cfg, Logger: log, LogLevel: level, Release: b.Release}
+}
 
-		limited, cancel := context.WithTimeout(context.Background(), schedulerDrain)
-		_ = running.Close(limited) // it releases the ports and the directory even if calls were cut off
-		cancel()
-		recovery = &restart.Request
-	}
+func schedulerService(o server.Options) service {
+	return service{schedulerDrain, func(ctx context.Context, recovery *survivor.Request) (role, error) {
+		o.Recovery = recovery
+		return server.Start(ctx, o)
+	}}
 }
 
 // schedulerKeys gives the key and the usage of each flag.

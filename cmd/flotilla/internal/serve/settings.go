@@ -7,6 +7,7 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/gateway"
 	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/scheduler/server"
@@ -17,6 +18,8 @@ import (
 func Settings(c *cobra.Command, target any) (load func() (config.Places, error)) {
 	var flags roleFlags
 	switch target.(type) {
+	case *serverconfig.Config:
+		flags.addSettings(c, serverKeys)
 	case *node.Config:
 		flags.aliases = endpointAliases
 		flags.addSettings(c, storeKeys)

@@ -3,12 +3,13 @@ package serve
 import (
 	"cmp"
 	"context"
-	"time"
+	"log/slog"
 
 	"github.com/spf13/cobra"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 	"github.com/flotillakv/flotilla/internal/caller"
+	"github.com/flotillakv/flotilla/internal/hosts/survivor"
 	"github.com/flotillakv/flotilla/kv/node"
 )
 
@@ -28,31 +29,27 @@ See docs/run/production.md for the setup, and docs/reference/configuration.md fo
 		Args: command.Subcommand,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg := node.DefaultConfig()
-			if done, err := flags.load(c, con, &cfg); done {
-				return err
-			} else if err != nil {
-				return logStartError(cfg.Log, err)
-			}
-			log, err := openLog(con.Err, cfg.Log)
-			if err != nil {
+			log, err := flags.begin(c, con, &cfg, &cfg.Log)
+			if log == nil {
 				return err
 			}
-			flags.logWarnings(log.Logger)
-			limitMemory(cfg.InForce().Storage.MemoryLimit)
-			pacing, stop := context.WithCancel(context.Background())
-			defer stop()
-			go paceCollector(pacing, cfg.InForce().Storage.MemoryLimit)
-
-			return log.logExit(runRole(time.Duration(cfg.Server.DrainTimeout), log.reopen, func(ctx context.Context) (role, error) {
-				n, err := node.Start(ctx, node.Options{
-					Config: cfg, Logger: log.Logger, LogLevel: log.level, GitHash: b.Commit, Release: b.Release, NewRaft: b.NewRaft,
-				})
-				return n, cmp.Or(caller.OwnRevocation(err, &cfg.Security), err)
-			}))
+			defer budgetMemory(cfg.InForce().Storage.MemoryLimit)()
+			return storeService(b.storeOptions(cfg, log.Logger, log.level)).runAlone(log)
 		},
 	}
 	flags.add(c, storeKeys)
 	return c
+}
+
+func (b Build) storeOptions(cfg node.Config, log *slog.Logger, level *slog.LevelVar) node.Options {
+	return node.Options{Config: cfg, Logger: log, LogLevel: level, GitHash: b.Commit, Release: b.Release, NewRaft: b.NewRaft}
+}
+
+func storeService(o node.Options) service {
+	return service{o.Config.Server.DrainTimeout.Std(), func(ctx context.Context, _ *survivor.Request) (role, error) {
+		n, err := node.Start(ctx, o)
+		return n, cmp.Or(caller.OwnRevocation(err, &o.Config.Security), err)
+	}}
 }
 
 // storeKeys gives the key and the usage of each flag.
