@@ -23,7 +23,7 @@ type state func(ctx context.Context, e experiment, c *client.Client, aged bool) 
 
 // againstFresh gives the same load to two keyspaces of our cluster, of which the first is aged.
 // Scenarios with the same name share these keyspaces.
-func againstFresh(name string, fill state, run func(context.Context, target) (result, error)) runner {
+func againstFresh(name string, fill state, run oneRun) runner {
 	return func(ctx context.Context, e experiment) (row, error) {
 		var both [2]target
 		for i, keyspace := range []string{"aged-" + name, "fresh-" + name} {

@@ -4,20 +4,39 @@
 // The default is an overview in two parts, among which -parts selects: production and engines. The
 // subcommands etcd and etcd-large also use the production cluster.
 //
+// # Turns
+//
+// In the overview and in the subcommand etcd, only the measured side runs. A turn starts a new cluster,
+// fills it, runs each load once, and then ends the cluster and deletes its files. The sides take such
+// turns, A B A B, and a figure is the median of the ratios of three pairs. A side is not frozen instead,
+// because it would come back with expired leases and elections, and remember failures for a minute.
+//
+// A run begins when the side's servers have used less than 0.4 cores for 200 ms, and after a fill for
+// 1.6 s. A warm-up with the same load directly precedes most runs, so that a run includes as many folds
+// as it leaves behind. Compactions that come later do not count for either side; the subcommand
+// sustained includes them. The machine's speed drifts between turns, so a single pair can be a third
+// above or below the median. To tell a small difference from noise, select few loads and raise -pairs.
+// The report warns if other programs have taken CPU during a run.
+//
 // # The production cluster
 //
 // Our side is what `flotilla init` writes for three loopback addresses (Linux only): TLS,
 // permissions, pebble, and three each of schedulers, stores and gateways. Only balancing and splits
-// by load are off. The load has the certificate of an application. etcd has TLS with client
-// certificates, no users, and no compaction. For etcd's API, each side gets one client with all
-// three endpoints. Runs alternate as described below, and each directly follows a warm-up.
+// by load are off. The load has the certificate of an application. Before each load of the subcommand
+// etcd, and after each fill, the first host leads the journal, the second host leads the schedulers,
+// and the sequencer is where the load would move it.
+//
+// etcd has its defaults, with the settings that its manual advises: TLS with client certificates, a
+// separate port for HTTP, so that gRPC bypasses net/http, and a quota of 8 GiB. It has no users and no
+// compaction, each of which would cost it time. For etcd's API, each side gets one client with a
+// connection to each of the three endpoints. More clients make neither side faster, which -clients shows.
 //
 // The part production measures 1, 16 and 256 concurrent clients. The keyspace of our own
 // API has the highest number of -regions, and that of etcd's API has one, as it is created.
 //
-// The backup job runs only in its own row, because it would otherwise write its layers in etcd's
-// turn. That row compares puts with and without the job. Its runs take twice -duration, and each
-// includes a layer. So the job has its usual interval only with -duration 5s or more.
+// The backup job runs only in its own row, which compares puts with and without the job. Its runs take
+// twice -duration, and each includes a layer. So the job has its usual interval only with -duration 5s
+// or more.
 //
 // # Charts
 //
@@ -32,17 +51,17 @@
 // Both sides run as separate processes with their default settings: a scheduler and three
 // stores, and three members of embedded etcd (this command, as `bench etcdnode`). They
 // share the machine, the file system, GOMAXPROCS, the keys and the load, which this
-// process sends to the leader. Runs alternate, A B A B, because absolute rates drift
-// while the ratio of adjacent runs is stable. For each kind of load, etcd gets the best
-// of 1, 4 and 16 connections. After each run of puts, the acknowledged writes are read
-// back. We run one cluster for each number of regions, with the leaders spread evenly and balancing
-// off. A figure is the median of three pairs of three seconds. A single pair can be a third above
-// or below it. A cluster that waits for its turn is idle, so its engine may have compacted the rows
-// of the first fill by then.
+// process sends to the leader. For each kind of load, etcd gets the best of 1, 4 and 16
+// connections. After each run of puts, the acknowledged writes are read back. We run one cluster
+// for each number of regions, with the leaders spread evenly and balancing off. A figure is the
+// median of three pairs of runs.
 //
 // The part engines has 256 regions and 256 operations in flight: transactions, and then
 // raw keys. Each transactional get takes its own timestamp. workloads.go has the requests of both
 // sides, -rows selects among them, and -chart draws the result. The tables are in Markdown.
+//
+// With -ops, all clusters stay up, and single runs alternate. A cluster that waits is idle, but takes
+// some CPU from the other. That favours the side that needs more of it, which is ours.
 //
 // With -ops put,get it measures raw keys with several numbers of regions and of requests in flight.
 // Gets are measured right after a run of puts, and after a rest.
@@ -58,12 +77,11 @@
 // raw puts. etcd puts the three keys in one Txn. Neither side reads them.
 //
 // With -against, the other side is a cluster of another binary, such as that of the last release,
-// and both get the same loads. This shows smaller changes than two runs against etcd do. What a
-// cluster does in the background during the other's turn does not count as its CPU. Both clusters
-// are filled at once, and wait for -rest before the first run. To tell a difference from noise,
-// raise -pairs, and repeat the run with the binaries swapped. Both sides use the client that is
-// compiled into this command, so only the servers differ. The overview does not rest, and keeps
-// etcd unless -etcd=false: it then runs after each of the two binaries.
+// and both get the same loads. This shows smaller changes than two runs against etcd do. To tell a
+// difference from noise, raise -pairs, and repeat the run with the binaries swapped. Both sides use
+// the client that is compiled into this command, so only the servers differ. With -ops, both clusters
+// are filled at once, and wait for -rest before the first run. The overview keeps etcd as a third
+// side, unless -etcd=false.
 //
 // CPU is the user and system time of all processes, including the load, per answered
 // operation. The result is a table of medians and, with -o, JSON. With -profiles, each figure
@@ -123,18 +141,28 @@
 // # The API of etcd
 //
 // The subcommand etcd sends the same requests to the production cluster and to etcd. It prints each
-// figure with its goal, and the CPU by role. A missed goal is no error. -run selects among the loads:
+// figure with its goal, and the CPU by role. A missed goal is no error. The gets, puts and updates also
+// go to an empty server, for a third of the time: one process of grpc-go with its defaults and etcd's
+// TLS, which stores nothing. Its figures are the ceiling for any server on that library. Loads without
+// a figure of etcd have their own cluster.
 //
+// -main selects the loads that the manual's figures come from, which take six minutes. -run selects
+// by name:
+//
+//   - idle is the servers' CPU without requests, after -rest.
 //   - one-get, gets-16 and gets have 1, 16 and 256 callers, and so have one-put, puts-16 and puts.
 //     In txns, 256 callers check that three keys exist, and put them.
+//   - one-update and updates have 1 and 256 callers, which send conditional updates as Kubernetes does.
+//     The 1,024 objects have 5 KiB, and resemble JSON.
 //   - page reads 1,000 keys from a random one, and counts all that follow. Its figures are per key.
 //   - kubernetes sends 350 requests a second, at random times: 100 conditional updates of 2 to 8 KiB,
 //     100 of 500 bytes, 50 puts with a lease, and 100 gets. Each endpoint has 67 watches, two of which
 //     get the updates. Times count from the sending of a request. A missing event is an error.
 //   - locks has 64 sessions, each of which locks and unlocks its own mutex.
+//   - open-watches opens 1,000 watches at each endpoint, one after the other, without any writes.
 //   - resume-watches opens 1,000 watches of one client from a past revision, beside 200 puts a
 //     second, and waits for the event that each has missed.
-//   - The loads that begin with single use one endpoint: the first gateway, or etcd's leader. So do
+//   - The loads that begin with single use one endpoint, on the host that leads. So do
 //     event-here and event-elsewhere, which time a put until its event, there or at another endpoint.
 //   - backup compares the puts of 256 callers with and without the backup job.
 //   - renewals keeps 10,000 leases of ten seconds alive from 30 clients, for seven times -duration.
@@ -166,7 +194,8 @@
 //   - The loads that begin with distant have their own clusters. Proxies add a round trip of 4 ms
 //     between the servers of different hosts, including the gateways. Clients reach every endpoint
 //     directly. The proxies' CPU counts as the client's. Our traffic within a host passes them too,
-//     without a delay. The result depends on which hosts lead, so the command prints them.
+//     without a delay. These clusters have 10,000 keys. distant-single-puts-16 uses the endpoint of
+//     the host that leads, and distant-follower-puts-16 that of a host that leads nothing.
 //
 // The subcommand etcd-steady updates keys, renews leases and lets others expire, at fixed rates and
 // under a watch. Only the gateway compacts. The command fails if the peak of disk space or anonymous

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
@@ -81,11 +82,14 @@ func etcdNode(args []string) error {
 	}
 }
 
+// etcdTLS returns the settings of a server whose callers need a certificate.
+func etcdTLS(certificate string) transport.TLSInfo {
+	files := authority.Files(certificate)
+	return transport.TLSInfo{TrustedCAFile: files.CAPath, CertFile: files.CertPath, KeyFile: files.KeyPath, ClientCertAuth: true}
+}
+
 func secureEtcd(config *embed.Config, certificate, httpAddress string) {
-	files, info := authority.Files(certificate), &config.ClientTLSInfo
-	info.TrustedCAFile, info.CertFile, info.KeyFile = files.CAPath, files.CertPath, files.KeyPath
-	info.ClientCertAuth = true
-	config.PeerTLSInfo = *info
+	config.ClientTLSInfo, config.PeerTLSInfo = etcdTLS(certificate), etcdTLS(certificate)
 
 	// On a TLS port that also serves HTTP, etcd passes gRPC through net/http, which is slower.
 	config.ListenClientHttpUrls = []url.URL{{Scheme: "https", Host: httpAddress}}
@@ -98,6 +102,7 @@ type etcd struct {
 	leader    string
 	clients   []*clientv3.Client
 	tls       *tls.Config // nil for plaintext
+	empty     bool        // see [startEmpty]
 
 	// compares makes commit check that its keys exist. That is fair only if the other side gets the
 	// same request, because a transaction of our own client writes without reading.
@@ -227,7 +232,12 @@ func (e *etcd) connectTo(n int, endpoints ...string) (err error) {
 	return err
 }
 
-func (e *etcd) name() string { return "etcd" }
+func (e *etcd) name() string {
+	if e.empty {
+		return emptyServerName
+	}
+	return "etcd"
+}
 
 func (e *etcd) at(worker int) *clientv3.Client { return e.clients[worker%len(e.clients)] }
 

@@ -10,7 +10,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/tests/measure"
 )
 
@@ -22,29 +21,15 @@ type experiment struct {
 	profileDir string // or empty
 }
 
-// A target is one side of an experiment, in one run.
+// A target is the side of an experiment, or one of two keyspaces of our side, in one run.
 type target struct {
 	experiment
 	side     side
-	api      *etcd // has the side's endpoints and its client
 	profiled bool
 }
 
-// onBoth gives both sides the same load, in turns.
-func onBoth(run func(context.Context, target) (result, error)) runner {
-	return func(ctx context.Context, e experiment) (row, error) {
-		both := [2]target{
-			{experiment: e, side: e.ours, api: &e.ours.etcd},
-			{experiment: e, side: e.theirs, api: e.theirs},
-		}
-		return e.alternate(ctx, both, "etcd", run)
-	}
-}
-
 // alternate lets two targets take turns. Profiles come from one more run of the first.
-func (e experiment) alternate(
-	ctx context.Context, both [2]target, against string, run func(context.Context, target) (result, error),
-) (row, error) {
+func (e experiment) alternate(ctx context.Context, both [2]target, against string, run oneRun) (row, error) {
 	runOn := func(i int) (result, error) {
 		r, err := run(ctx, both[i])
 		if err != nil {
@@ -62,7 +47,7 @@ func (e experiment) alternate(
 }
 
 // fillOnce writes the data that several scenarios share, unless that was done under the same name.
-// It then rests, so that the folds and compactions of these writes do not count in a run.
+// It then waits, so that the folds and compactions of these writes do not count in a run.
 func (e experiment) fillOnce(ctx context.Context, name string, fill func() error) error {
 	if e.filled[name] {
 		return nil
@@ -71,21 +56,26 @@ func (e experiment) fillOnce(ctx context.Context, name string, fill func() error
 		return fmt.Errorf("fill: %w", err)
 	}
 	e.filled[name] = true
-	return env.Real().Sleep(ctx, e.rest/2)
+	return awaitQuiet(ctx, e.side, quietAfterFill)
 }
 
 // repeat measures callers that repeat a read, after a warm-up.
 func (t target) repeat(ctx context.Context, callers int, read func() error) (result, error) {
+	return t.repeatAfter(ctx, t.warmUp()/2, callers, func(int) error { return read() })
+}
+
+// repeatAfter measures callers that repeat a request, which they have sent for a warm-up too.
+func (t target) repeatAfter(ctx context.Context, warmUp time.Duration, callers int, request func(caller int) error) (result, error) {
 	var times timings
 	run := func(d time.Duration) (int64, error) {
-		sent, err := measure.Load{Workers: callers, Duration: d}.Run(func(_ int, begin time.Time) error {
+		sent, err := measure.Load{Workers: callers, Duration: d}.Run(func(caller int, begin time.Time) error {
 			defer times.addSince(begin)
-			return read()
+			return request(caller)
 		})
 		return int64(sent.Requests), err
 	}
 
-	if _, err := run(t.warmUp() / 2); err != nil {
+	if _, err := run(warmUp); err != nil {
 		return result{}, err
 	}
 	times.take()

@@ -20,6 +20,9 @@ const (
 	failedWrites = "writes that failed"
 )
 
+// sequencerMoves is how long writes must last until the sequencer is where it then stays.
+const sequencerMoves = 5 * time.Second
+
 func stopInOrder(g *process.Gateway) error { return g.Stop(time.Minute) }
 
 func kill(g *process.Gateway) error { return g.Kill() }
@@ -61,7 +64,7 @@ func (p *production) measurePause(ctx context.Context, fault func(*process.Gatew
 		running.Go(func() { caller.run(writing, c, fmt.Sprint("alive/", i)) })
 	}
 
-	if err := env.Real().Sleep(ctx, p.settling()); err != nil {
+	if err := env.Real().Sleep(ctx, min(sequencerMoves, 5*p.duration)); err != nil {
 		return r, err
 	}
 	victim, err := p.sequencer(ctx)

@@ -19,34 +19,42 @@ const (
 	coreShare      = "CPU of the servers, % of a core"
 )
 
-// firstWrite times one put on each side, after both have been idle.
-func firstWrite(ctx context.Context, e experiment) (row, error) {
-	r := row{Against: "etcd"}
-	for range e.turns {
-		if err := env.Real().Sleep(ctx, e.rest); err != nil {
-			return r, err
-		}
-		asleep, err := e.awaitHibernation(ctx, e.rest/2)
+// firstWrite times one put, after the side has been idle.
+func firstWrite(ctx context.Context, t target) (r result, _ error) {
+	if err := env.Real().Sleep(ctx, t.rest); err != nil {
+		return r, err
+	}
+	r.special = map[string]float64{}
+	if t.ours != nil {
+		asleep, err := t.awaitHibernation(ctx, t.rest/2)
 		if err != nil {
 			return r, err
 		}
-
-		var both [2]result
-		for i, s := range []side{e.ours, e.theirs} {
-			begin := time.Now()
-			if err := s.put(ctx, 0, []byte("awake"), nil); err != nil {
-				return r, fmt.Errorf("%s: %w", s.name(), err)
-			}
-			both[i].special = map[string]float64{firstWriteTime: inMillis(time.Since(begin))}
-		}
-
 		if asleep {
-			both[0].special[hibernated] = 1
+			r.special[hibernated] = 1
 		}
-		r.Ours, r.Theirs = append(r.Ours, both[0]), append(r.Theirs, both[1])
 	}
-	return r, nil
+
+	begin := time.Now()
+	err := t.side.put(ctx, 0, []byte("awake"), nil)
+	r.special[firstWriteTime] = inMillis(time.Since(begin))
+	return r, err
 }
+
+// idle measures a side whose clients are connected, and send nothing.
+func idle(ctx context.Context, t target) (result, error) {
+	if err := env.Real().Sleep(ctx, t.rest); err != nil {
+		return result{}, err
+	}
+	r, err := t.measure(ctx, func() (int64, error) { return 1, env.Real().Sleep(ctx, t.idleTime()) })
+	return result{special: map[string]float64{coreShare: percentOfCore(r)}}, err
+}
+
+// idleTime is the length of a run without requests. An idle gateway checks its journals every five
+// seconds, which the default covers twice.
+func (p *production) idleTime() time.Duration { return 20 * p.duration / 3 }
+
+func percentOfCore(r result) float64 { return 100 * (r.CPU - r.LoadCPU).Seconds() * r.Rate }
 
 // awaitHibernation reports whether the journal's region hibernates in time. Gateways that poll it
 // keep it awake.
@@ -90,8 +98,7 @@ func idleKeyspaces(ctx context.Context, e experiment) (r row, _ error) {
 	}
 
 	for range e.turns {
-		// An idle gateway checks its journals every five seconds, which the default covers twice.
-		idle, err := e.measureIdle(ctx, 20*e.duration/3)
+		idle, err := e.measureIdle(ctx, e.idleTime())
 		if err != nil {
 			return r, err
 		}
@@ -150,7 +157,7 @@ func (p *production) measureIdle(ctx context.Context, d time.Duration) (r result
 	after, err := p.countStoreRequests(ctx)
 	r.special = map[string]float64{
 		storeRequests: (after - before) / elapsed.Seconds(),
-		coreShare:     100 * (used.CPU - used.LoadCPU).Seconds() * used.Rate,
+		coreShare:     percentOfCore(used),
 	}
 	return r, err
 }

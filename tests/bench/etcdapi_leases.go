@@ -159,24 +159,11 @@ func takeLocks(ctx context.Context, t target) (r result, err error) {
 	}
 	defer func() { err = errors.Join(err, measure.Each(sessions, (*concurrency.Session).Close)) }()
 
-	var times timings
-	run := func(d time.Duration) (int64, error) {
-		done, err := measure.Load{Workers: lockHolders, Duration: d}.Run(func(i int, due time.Time) error {
-			defer times.addSince(due)
-			mutex := concurrency.NewMutex(sessions[i], fmt.Sprint("/mutex/", i))
-			if err := mutex.Lock(ctx); err != nil {
-				return err
-			}
-			return mutex.Unlock(ctx)
-		})
-		return int64(done.Requests), err
-	}
-	if _, err := run(t.warmUp()); err != nil {
-		return r, err
-	}
-	times.take()
-
-	r, err = t.measure(ctx, func() (int64, error) { return run(t.duration) })
-	r.P50, r.P99 = times.take()
-	return r, err
+	return t.repeatAfter(ctx, t.warmUp(), lockHolders, func(i int) error {
+		mutex := concurrency.NewMutex(sessions[i], fmt.Sprint("/mutex/", i))
+		if err := mutex.Lock(ctx); err != nil {
+			return err
+		}
+		return mutex.Unlock(ctx)
+	})
 }

@@ -43,7 +43,7 @@ func besideNeighbour(habit string) runner {
 		if err := e.cluster.RestartGateways(ctx); err != nil { // for their peak memory
 			return r, err
 		}
-		if err := e.settle(ctx); err != nil {
+		if err := e.settle(ctx, quietSample); err != nil {
 			return r, err
 		}
 		alone, err := e.measureOrdinary(ctx)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strconv"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -67,8 +69,8 @@ func (t target) createObjects(ctx context.Context, prefix string, n int) error {
 // A lister reads the listed objects up to an end, and returns how many it has found.
 type lister func(ctx context.Context, c *clientv3.Client, end clientv3.OpOption) (int, error)
 
-func listObjects(list lister) runner {
-	return onBoth(func(ctx context.Context, t target) (result, error) {
+func listObjects(list lister) oneRun {
+	return func(ctx context.Context, t target) (result, error) {
 		if err := t.createObjects(ctx, listedPrefix, t.objects); err != nil {
 			return result{}, err
 		}
@@ -81,7 +83,7 @@ func listObjects(list lister) runner {
 			}
 			return err
 		})
-	})
+	}
 }
 
 func inPages(ctx context.Context, c *clientv3.Client, end clientv3.OpOption) (found int, _ error) {
@@ -144,6 +146,39 @@ func (t target) prepareUpdates(ctx context.Context, prefix string) (update func(
 	}, nil
 }
 
+// updatesOf5KiB lets each caller update its own objects in turn, as Kubernetes does.
+func updatesOf5KiB(callers int) oneRun {
+	const prefix, size, batch = "/registry/uniform/", 5 << 10, 64
+	return func(ctx context.Context, t target) (result, error) {
+		// The texts are made in advance, because that takes about as much CPU as the client's request.
+		texts, revisions := make([][]byte, updatedObjects), make([]int64, updatedObjects)
+		put := func(i int) clientv3.Op {
+			copy(texts[i], strconv.FormatInt(time.Now().UnixNano(), 10))
+			return clientv3.OpPut(objectKey(prefix, i), string(texts[i]))
+		}
+
+		for first := 0; first < updatedObjects; first += batch {
+			var puts []clientv3.Op
+			for i := first; i < first+batch; i++ {
+				texts[i] = objectText(i, size, 0)
+				puts = append(puts, put(i))
+			}
+			created, err := t.client().Txn(ctx).Then(puts...).Commit()
+			if err != nil {
+				return result{}, err
+			}
+			copy(revisions[first:], slices.Repeat([]int64{created.Header.Revision}, batch))
+		}
+
+		sent := make([]int, callers)
+		return t.repeatAfter(ctx, t.warmUp(), callers, func(caller int) error {
+			i := (sent[caller]*callers + caller) % updatedObjects
+			sent[caller]++
+			return updateObject(ctx, t.api.at(caller), put(i), &revisions[i])
+		})
+	}
+}
+
 // largeUpdates also counts the bytes of a rest after the run, in which folds and compactions end.
 func largeUpdates(ctx context.Context, t target) (r result, _ error) {
 	update, err := t.prepareUpdates(ctx, updatedPrefix)
@@ -185,8 +220,8 @@ func (t target) bytesWritten() (map[string]float64, error) {
 }
 
 // oldGets reads keys at random revisions among those of many updates.
-func oldGets(someKey func() string) runner {
-	return onBoth(func(ctx context.Context, t target) (r result, _ error) {
+func oldGets(someKey func() string) oneRun {
+	return func(ctx context.Context, t target) (r result, _ error) {
 		update, err := t.prepareUpdates(ctx, versionedPrefix)
 		if err != nil {
 			return r, err
@@ -207,7 +242,7 @@ func oldGets(someKey func() string) runner {
 			}
 			return err
 		})
-	})
+	}
 }
 
 func unchangedKey() string { return string(key(0)) }

@@ -15,6 +15,9 @@ type etcdComparison struct {
 	etcdPlan
 	sizes
 	keyRegions int
+	clients    int
+	onlyMain   bool
+	ceiling    bool
 	roundTrip  time.Duration
 	longPairs  int
 
@@ -42,11 +45,14 @@ func etcdRates(ctx context.Context, args []string) error {
 
 	flags := c.flags("etcd", 128)
 	c.addPairFlags(flags, choices)
-	flags.Lookup("pairs").Usage += "; without this flag, the loads of leases, failures and idle keyspaces run once"
+	flags.Lookup("pairs").Usage += "; without this flag, the loads of leases, failures and idleness run once"
+	flags.BoolVar(&c.onlyMain, "main", false, "only the main loads: gets, puts, updates, watches and distant hosts")
+	flags.BoolVar(&c.ceiling, "ceiling", true, "also measure an empty gRPC server")
+	flags.IntVar(&c.clients, "clients", bestClients, "among which the callers are divided; each has its own connections")
 	flags.IntVar(&c.keys, "keys", 100_000, "distinct keys")
 	flags.IntVar(&c.keyRegions, "regions", 1, "that hold the keys")
 	flags.IntVar(&c.leases, "leases", 10_000, "that are renewed or revoked")
-	flags.IntVar(&c.watches, "watches", 1000, "that are resumed")
+	flags.IntVar(&c.watches, "watches", 1000, "that a client opens or resumes")
 	flags.IntVar(&c.keyspaces, "keyspaces", 200, "that are idle")
 	flags.IntVar(&c.queueItems, "queue-items", 50_000, "that have passed through the queue")
 	flags.IntVar(&c.agedKeys, "aged-keys", 10_000, "live keys of the aged loads")
@@ -57,15 +63,15 @@ func etcdRates(ctx context.Context, args []string) error {
 	flags.IntVar(&c.pageMiB, "page", 512, "MiB of the page that is listed beside a neighbour")
 	flags.DurationVar(&c.roundTrip, "round-trip", 4*time.Millisecond, "between hosts, in the distant loads")
 	flags.DurationVar(&c.rest, "rest", 8*time.Second,
-		"without requests, before first-write and idle-keyspaces, and half as long after large writes")
+		"without requests, before idle, first-write and idle-keyspaces, and half as long after large-updates")
 
 	return c.execute(flags, args, func() error {
-		chosen := filter(scenarios, func(s scenario) bool { return c.selected.MatchString(s.name) })
+		chosen := filter(scenarios, func(s scenario) bool { return c.selected.MatchString(s.name) && (s.main || !c.onlyMain) })
 		if c.pairs < 1 || c.keys < max(txnKeys, c.keyRegions) || len(chosen) == 0 {
 			return fmt.Errorf("want a pair, a key for each region, and a -run among %s", choices)
 		}
-		if min(c.leases, c.watches, c.keyspaces) < 1 || min(c.roundTrip, c.rest) <= 0 {
-			return errors.New("-leases, -watches, -keyspaces, -round-trip and -rest must be above 0")
+		if min(c.clients, c.leases, c.watches, c.keyspaces) < 1 || min(c.roundTrip, c.rest) <= 0 {
+			return errors.New("-clients, -leases, -watches, -keyspaces, -round-trip and -rest must be above 0")
 		}
 		if min(c.queueItems, c.versions, c.objects, c.updates) < 1 || c.agedKeys < shortScanRows {
 			return fmt.Errorf("-queue-items, -versions, -objects and -updates must be above 0, and -aged-keys at least %d",
@@ -75,35 +81,47 @@ func etcdRates(ctx context.Context, args []string) error {
 			c.longPairs = c.pairs
 		}
 
-		near := c.measureAll(ctx, 0, filter(chosen, func(s scenario) bool { return !s.distant && !s.crowded }))
-		crowded := c.measureAll(ctx, 0, filter(chosen, func(s scenario) bool { return s.crowded }))
-		far := c.measureAll(ctx, c.roundTrip, filter(chosen, func(s scenario) bool { return s.distant }))
+		var failures error
+		for _, together := range groupBy(chosen, func(s scenario) string { return fmt.Sprint(s.distant, s.crowded, s.run == nil) }) {
+			if together[0].run != nil {
+				failures = errors.Join(failures, c.compare(ctx, together))
+			} else {
+				failures = errors.Join(failures, c.measureOurs(ctx, together))
+			}
+		}
 		printOutcomes(os.Stdout, c.plan, c.outcomes)
-		return errors.Join(near, crowded, far)
+		return failures
 	})
 }
 
-// measureAll starts both sides for some scenarios. One that fails does not stop the others.
-func (c *etcdComparison) measureAll(ctx context.Context, roundTrip time.Duration, chosen []scenario) error {
+// distantKeys limits the keys of the distant loads, whose time does not depend on that number.
+const distantKeys = 10_000
+
+// turn starts a side for some scenarios that can share it. One that fails does not stop the others.
+func (c *etcdComparison) turn(
+	ctx context.Context, who contender, chosen []scenario, run func(context.Context, scenario, experiment) error,
+) error {
 	if len(chosen) == 0 || ctx.Err() != nil {
-		return nil
+		return ctx.Err()
+	}
+	settings := production{plan: c.plan, engine: c.engine, keyRegions: c.keyRegions, clients: c.clients}
+	if chosen[0].distant {
+		settings.roundTrip, settings.keys = c.roundTrip, min(c.keys, max(distantKeys, c.keyRegions))
 	}
 
-	p := &production{plan: c.plan, engine: c.engine, roundTrip: roundTrip}
-	return p.with(ctx, c.keyRegions, func() (failures error) {
-		p.ours.compares, p.theirs.compares = true, true
-		for i, s := range chosen {
-			if i == 0 || s.oneEndpoint != chosen[i-1].oneEndpoint {
-				if err := p.prepareFor(ctx, s); err != nil {
-					return errors.Join(failures, err)
-				}
-			}
+	if who == emptyServer {
+		settings.duration /= 3 // nothing in it varies over seconds, as folds and syncs do
+	}
 
-			if err := c.measureOne(ctx, p, s); err != nil {
-				fmt.Fprintf(os.Stderr, "%s has failed: %v\n", s.name, err)
-				failures = errors.Join(failures, fmt.Errorf("%s: %w", s.name, err))
+	return settings.turn(ctx, who, func(p *production) (failures error) {
+		p.api.compares = true
+		for _, s := range chosen {
+			if err := c.runOne(ctx, p, s, run); err != nil {
+				err = fmt.Errorf("%s: %s: %w", p.side.name(), s.name, err)
+				fmt.Fprintln(os.Stderr, err)
+				failures = errors.Join(failures, err)
 			}
-			if ctx.Err() != nil || p.cluster.Exited() != nil {
+			if ctx.Err() != nil || p.cluster != nil && p.cluster.Exited() != nil {
 				break
 			}
 		}
@@ -111,28 +129,11 @@ func (c *etcdComparison) measureAll(ctx context.Context, roundTrip time.Duration
 	})
 }
 
-// prepareFor connects to the endpoints of a scenario, and lets the sequencer move.
-func (p *production) prepareFor(ctx context.Context, s scenario) (err error) {
-	if s.oneEndpoint {
-		err = p.useOneEndpoint(ctx)
-	} else {
-		err = p.useAllEndpoints()
-	}
-	if err != nil {
-		return err
-	}
-
-	if err := p.settle(ctx); err != nil {
-		return err
-	}
-	return p.printLeaders(ctx, os.Stderr)
-}
-
-func (c *etcdComparison) measureOne(ctx context.Context, p *production, s scenario) error {
-	e := experiment{production: p, sizes: c.sizes, turns: c.pairs}
-	if s.long {
-		e.turns = c.longPairs
-	}
+// runOne runs a scenario as soon as the side has settled.
+func (c *etcdComparison) runOne(
+	ctx context.Context, p *production, s scenario, run func(context.Context, scenario, experiment) error,
+) error {
+	e := experiment{production: p, sizes: c.sizes, turns: c.pairsOf(s)}
 	if c.profiles != "" {
 		e.profileDir = filepath.Join(c.profiles, s.name)
 	}
@@ -141,28 +142,88 @@ func (c *etcdComparison) measureOne(ctx context.Context, p *production, s scenar
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(e.turns+1)*(3*time.Minute+20*c.duration+2*c.rest))
 	defer cancel()
 
-	begin := time.Now()
-	r, err := s.run(ctx, e)
-	if err != nil {
+	if err := p.connect(ctx, s.through); err != nil {
 		return err
 	}
-	if s.distant {
-		if err := checkDelayed(r, p.roundTrip); err != nil {
-			return err
+	if err := p.settle(ctx, quietSample); err != nil {
+		return err
+	}
+	return run(ctx, s, e)
+}
+
+func (c *etcdComparison) pairsOf(s scenario) int {
+	if s.long {
+		return c.longPairs
+	}
+	return c.pairs
+}
+
+// measureOurs runs scenarios that have no other side.
+func (c *etcdComparison) measureOurs(ctx context.Context, chosen []scenario) error {
+	return c.turn(ctx, ourCluster, chosen, func(ctx context.Context, s scenario, e experiment) error {
+		r, err := s.ours(ctx, e)
+		if err == nil {
+			c.add(s, r)
+		}
+		return err
+	})
+}
+
+// compare lets the sides take turns. It reports the scenarios of which no run has failed.
+func (c *etcdComparison) compare(ctx context.Context, chosen []scenario) (failures error) {
+	var runs [emptyServer + 1]map[string][]result // by scenario
+	for who := range runs {
+		runs[who] = map[string][]result{}
+	}
+
+	for round := range c.pairs {
+		for who := range emptyServer + 1 {
+			due := filter(chosen, func(s scenario) bool {
+				return round < c.pairsOf(s) && (who != emptyServer || s.ceiling && c.ceiling)
+			})
+			failures = errors.Join(failures, c.turn(ctx, who, due, func(ctx context.Context, s scenario, e experiment) error {
+				r, err := runInTurn(ctx, s, e, e.profileDir != "" && who == ourCluster && round == e.turns-1)
+				if err == nil {
+					runs[who][s.name] = append(runs[who][s.name], r)
+				}
+				return err
+			}))
 		}
 	}
 
+	for _, s := range chosen {
+		r := row{Ours: runs[ourCluster][s.name], Against: "etcd", Theirs: runs[etcdCluster][s.name]}
+		if len(runs[emptyServer][s.name]) == c.pairsOf(s) {
+			r.Ceiling = runs[emptyServer][s.name]
+		}
+		if min(len(r.Ours), len(r.Theirs)) == c.pairsOf(s) {
+			c.add(s, r)
+		}
+	}
+	return failures
+}
+
+// runInTurn returns the result of one run. The profiles come from one more.
+func runInTurn(ctx context.Context, s scenario, e experiment, profiled bool) (result, error) {
+	t := target{experiment: e, side: e.side}
+	r, err := s.run(ctx, t)
+	if err != nil {
+		return r, err
+	}
+	if s.distant && r.P50 < e.roundTrip { // the side's replication bypasses the proxies
+		return r, fmt.Errorf("writes took only %v, so they are not delayed by %v", r.P50, e.roundTrip)
+	}
+	fmt.Fprintf(os.Stderr, "%s %s, %v\n", time.Now().Format(time.TimeOnly), e.side.name(), outcome{row{Op: s.name, Ours: []result{r}}, s.readings})
+
+	if t.profiled = profiled; profiled {
+		_, err = s.run(ctx, t)
+	}
+	return r, err
+}
+
+func (c *etcdComparison) add(s scenario, r row) {
 	r.Op, r.Engine = s.name, c.engine
 	o := outcome{r, s.readings}
 	c.outcomes = append(c.outcomes, o)
-	fmt.Fprintf(os.Stderr, "%v (%v)\n", o, time.Since(begin).Round(time.Second))
-	return nil
-}
-
-// checkDelayed detects a side whose replication bypasses the proxies.
-func checkDelayed(r row, roundTrip time.Duration) error {
-	if fastest := min(median(r.Ours, p50), median(r.Theirs, p50)); fastest < roundTrip {
-		return fmt.Errorf("writes took only %v, so they are not delayed by %v", fastest, roundTrip)
-	}
-	return nil
+	fmt.Fprintln(os.Stderr, o)
 }

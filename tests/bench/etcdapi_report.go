@@ -61,8 +61,8 @@ func (f reading) within(limit float64) reading {
 	return f
 }
 
-// cells returns our figure, the other side's, their ratio and the goal. Some may be empty.
-func (f reading) cells(r row) (ours, theirs, ratio, goal string) {
+// cells returns our figure, the other side's and their ratio. The last two may be empty.
+func (f reading) cells(r row) (ours, theirs, ratio string) {
 	spread := measure.SpreadOf(measure.Column(r.Ours, f.of))
 	ours = rounded(spread.Median)
 	if len(r.Theirs) > 0 {
@@ -79,10 +79,16 @@ func (f reading) cells(r row) (ours, theirs, ratio, goal string) {
 		ours += fmt.Sprintf(" [%s, %s]", rounded(spread.Low), rounded(spread.High))
 	}
 
-	if f.goal != nil {
-		goal = f.goal(r)
+	return ours, theirs, ratio
+}
+
+// ceiling returns the empty server's multiple of etcd's figure, or "" if that server has not run.
+func (f reading) ceiling(r row) string {
+	if len(r.Ceiling) == 0 {
+		return ""
 	}
-	return ours, theirs, ratio, goal
+	_, _, ratio := f.cells(row{Ours: r.Ceiling, Theirs: r.Theirs})
+	return ratio
 }
 
 func rounded(v float64) string {
@@ -101,7 +107,7 @@ type outcome struct {
 func (o outcome) String() string {
 	var parts []string
 	for _, f := range o.readings {
-		text, theirs, ratio, _ := f.cells(o.row)
+		text, theirs, ratio := f.cells(o.row)
 		if ratio != "" {
 			text += fmt.Sprintf(" against %s, x %s", theirs, ratio)
 		}
@@ -117,16 +123,20 @@ func printOutcomes(w io.Writer, p plan, outcomes []outcome) {
 	}
 
 	var rows []row
-	t := newTable(w, "load", "runs", "figure", "Flotilla", "etcd", "multiple", "goal")
+	t := newTable(w, "load", "runs", "figure", "Flotilla", "etcd", "multiple", "goal", "the empty server's multiple")
 	for _, o := range outcomes {
 		rows = append(rows, o.row)
 		load, runs := o.row.Op, fmt.Sprint(len(o.row.Ours))
 		for _, f := range o.readings {
-			ours, theirs, ratio, goal := f.cells(o.row)
+			ours, theirs, ratio := f.cells(o.row)
+			goal := ""
+			if f.goal != nil {
+				goal = f.goal(o.row)
+			}
 			if slices.Contains([]string{withoutBackup, withoutHistory, besideComputing}, o.row.Against) {
 				theirs = fmt.Sprintf("(Flotilla %s: %s)", o.row.Against, theirs)
 			}
-			t.AppendRow(table.Row{load, runs, f.name, ours, theirs, ratio, goal})
+			t.AppendRow(table.Row{load, runs, f.name, ours, theirs, ratio, goal, f.ceiling(o.row)})
 			load, runs = "", ""
 		}
 	}

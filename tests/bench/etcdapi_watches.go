@@ -11,7 +11,27 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/flotillakv/flotilla/tests/measure"
 )
+
+// openWatches lets one client of each endpoint open watches of different keys, one after the other.
+func openWatches(ctx context.Context, t target) (r result, err error) {
+	clients, err := t.api.dialEach(ctx, len(t.api.endpoints))
+	if err != nil {
+		return r, err
+	}
+	defer clients.close()
+
+	return t.measure(ctx, func() (int64, error) {
+		return int64(len(clients) * t.watches), measure.Each(clients, func(c *clientv3.Client) (err error) {
+			for i := 0; i < t.watches && err == nil; i++ {
+				_, err = openWatch(ctx, c, string(key(i)))
+			}
+			return err
+		})
+	})
+}
 
 // resumeWatches opens watches from a past revision, as a client does after it has lost its endpoint.
 // Each has missed one event. The run ends when all of these have arrived.
@@ -72,8 +92,8 @@ func putBeside(ctx context.Context, c *clientv3.Client, rate int) (stop func() e
 }
 
 // putsUntilEvents times puts until their events. Elsewhere is another gateway, or a follower of etcd.
-func putsUntilEvents(elsewhere bool) runner {
-	return onBoth(func(ctx context.Context, t target) (r result, _ error) {
+func putsUntilEvents(elsewhere bool) oneRun {
+	return func(ctx context.Context, t target) (r result, _ error) {
 		at := slices.IndexFunc(t.api.endpoints, func(e string) bool { return (e != t.api.leader) == elsewhere })
 		c, err := t.api.dial(t.api.endpoints[at])
 		if err != nil {
@@ -91,7 +111,7 @@ func putsUntilEvents(elsewhere bool) runner {
 			return t.measureLoad(ctx, watchedAPI{s, ours}, l)
 		}
 		return t.measureLoad(ctx, s, l)
-	})
+	}
 }
 
 // watchedAPI keeps the CPU of the roles apart.

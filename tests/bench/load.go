@@ -32,7 +32,7 @@ type load struct {
 	afterWrites bool          // puts for the same duration precede each run
 	warmUp      time.Duration // the same load precedes each run for this long
 	rate        float64       // if not 0, requests are due at this rate, and latencies count from then
-	checks      int           // keys to read back; 0 means 2,000
+	checks      int           // keys to read back; 0 means 2,000, and a negative number none
 }
 
 // result of one run.
@@ -51,6 +51,8 @@ type result struct {
 	StoreCPU     time.Duration `json:"store_cpu_ns_per_op,omitempty"`
 	GatewayCPU   time.Duration `json:"gateway_cpu_ns_per_op,omitempty"`
 	BackupCPU    time.Duration `json:"backup_cpu_ns_per_op,omitempty"`
+
+	OtherCores float64 `json:"other_cores"` // that the rest of the machine has kept busy
 
 	latency *hdrhistogram.Histogram // in microseconds
 	special map[string]float64      // the figures that only this load has, by name
@@ -226,7 +228,7 @@ func (l load) prepare(ctx context.Context, s side) (err error) {
 		l.op, l.afterWrites = "put", false
 		_, err = l.measure(ctx, s)
 	} else if l.warmUp > 0 {
-		l.duration, l.warmUp, l.checks = l.warmUp, 0, 1
+		l.duration, l.warmUp, l.checks = l.warmUp, 0, -1
 		_, err = l.measure(ctx, s)
 	}
 	return err
@@ -269,8 +271,8 @@ func (l load) measure(ctx context.Context, s side) (r result, err error) {
 
 // readBack compares some of what was acknowledged with what is there.
 func (l load) readBack(ctx context.Context, s side, workers []*worker) (checked int, err error) {
-	if l.keys < l.inFlight*txnKeys {
-		return 0, nil // workers share keys: the last one to write is not known
+	if l.checks < 0 || l.keys < l.inFlight*txnKeys { // if workers share keys, the last one to write is not known
+		return 0, nil
 	}
 	checks := cmp.Or(l.checks, max(2000, len(workers)))
 	most := max(1, checks/len(workers))

@@ -67,6 +67,9 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == "etcdnode" {
 		exit(etcdNode(os.Args[2:]))
 	}
+	if len(os.Args) > 1 && os.Args[1] == "emptynode" {
+		exit(emptyNode(os.Args[2:]))
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if len(os.Args) > 1 && subcommands[os.Args[1]] != nil {
@@ -105,11 +108,11 @@ func readPlan() (p plan, err error) {
 	inFlight := flag.String("inflight", "",
 		"requests under way at once (default 1,16,256 in the part production, 256 in the part engines, else 1,64,256)")
 	flag.IntVar(&p.pairs, "pairs", 3, "runs of each side for each load")
-	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run; the part production has a default of 1s")
+	flag.DurationVar(&p.duration, "duration", 3*time.Second, "of each run; the overview has a default of 1s")
 	flag.DurationVar(&p.rest, "rest", 30*time.Second,
 		"between the last write and the gets after a rest; with -against and -ops, before the first run")
 	flag.IntVar(&p.keys, "keys", 100_000, "distinct keys of puts and transactions")
-	flag.IntVar(&p.readKeys, "read-keys", 2_000_000, "distinct keys of raw gets")
+	flag.IntVar(&p.readKeys, "read-keys", 2_000_000, "distinct keys of raw gets; in the overview, which fills each turn anew, -keys is the default")
 	regions := flag.String("regions", "", "of our clusters (default 256 in the overview, else 1,16,256)")
 	flag.IntVar(&p.valueSize, "value-size", 128, "bytes of a value")
 	flag.StringVar(&p.output, "o", "", "file for the result as JSON")
@@ -119,6 +122,12 @@ func readPlan() (p plan, err error) {
 	usualInFlight, usualRegions := "1,64,256", "1,16,256"
 	if *ops == "overview" {
 		usualInFlight, usualRegions = "256", "256"
+		if !isSet(flag.CommandLine, "duration") {
+			p.duration = time.Second
+		}
+		if !isSet(flag.CommandLine, "read-keys") {
+			p.readKeys = p.keys
+		}
 	}
 	p.engines, p.ops = strings.Split(*engines, ","), strings.Split(*ops, ",")
 	if p.inFlight, err = numbers("inflight", cmp.Or(*inFlight, usualInFlight)); err != nil {

@@ -38,6 +38,7 @@ func metered(ctx context.Context, s side, work func() (ops int64, _ error)) (r r
 	r.LoadCPU = (after.loadCPU - before.loadCPU) / ops
 	r.StoreCPU = (after.storeCPU - before.storeCPU) / ops
 	r.GatewayCPU = (after.gatewayCPU - before.gatewayCPU) / ops
+	r.OtherCores = max(0, (after.machineCPU-before.machineCPU-r.CPU*ops).Seconds()/after.at.Sub(before.at).Seconds())
 	r.Counters = after.since(before, r.Ops)
 	return r, nil
 }
@@ -46,6 +47,7 @@ func metered(ctx context.Context, s side, work func() (ops int64, _ error)) (r r
 type meter struct {
 	at           time.Time
 	cpu          time.Duration // of all processes
+	machineCPU   time.Duration
 	loadCPU      time.Duration
 	storeCPU     time.Duration
 	schedulerCPU time.Duration
@@ -77,6 +79,7 @@ func (m *meter) readClocks(s side) (err error) {
 		return err
 	}
 
+	m.machineCPU = machineCPU()
 	m.cpu, err = allCPU(s)
 	m.at = time.Now()
 	return err

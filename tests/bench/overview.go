@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -81,7 +82,7 @@ func checkEngines(engines []string) error {
 	return nil
 }
 
-// overview measures the main workloads beside etcd, another binary, or both.
+// overview measures the main workloads in turns with etcd, another binary, or both.
 type overview struct {
 	rows        []row        // one for each side that ours is compared with
 	connections map[load]int // etcd's best
@@ -120,7 +121,7 @@ func runEngines(ctx context.Context, p plan, r *report) (err error) {
 	}
 
 	r.Rows = o.rows
-	fmt.Print("\nThe engines, with one scheduler and without TLS, beside etcd's leader or another binary.\n")
+	fmt.Print("\nThe engines, with one scheduler and without TLS, in turns with etcd's leader or another binary.\n")
 	r.printOverview(os.Stdout)
 	printRequests(os.Stdout, p.workloads)
 	if p.chart != "" && err == nil {
@@ -129,107 +130,109 @@ func runEngines(ctx context.Context, p plan, r *report) (err error) {
 	return err
 }
 
-// measureData measures the workloads of one kind of data on all engines.
-//
-// etcd slows down as its history grows, so each engine gets a new one. Only that of the raw gets
-// is kept, because it takes long to fill, and their runs add little to it.
-func (o *overview) measureData(ctx context.Context, p plan, data string) (err error) {
-	theirs := clusters{plan: p}
-	defer func() { err = errors.Join(err, theirs.close()) }()
-
-	for _, engine := range p.engines {
-		if p.withEtcd && (theirs.started == nil || data != rawGetData) {
-			if err := theirs.close(); err != nil {
-				return err
-			}
-			theirs.engine = engine
-			if _, err := theirs.etcd(ctx); err != nil {
-				return err
-			}
-		}
-
-		for _, regions := range p.regions {
-			if err := o.measureClusters(ctx, p, data, row{Engine: engine, Regions: regions}, theirs.started); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+// A lineup says what to start for a turn of the part engines. Without an engine it is etcd.
+type lineup struct {
+	binary, engine string
+	regions        int
+	other          bool // the binary is that of -against
 }
 
-// measureClusters starts a cluster of each binary, with the engine and the regions of r, and
-// measures them beside the other sides.
-func (o *overview) measureClusters(ctx context.Context, p plan, data string, r row, others []side) (err error) {
-	binaries := []*clusters{{plan: p, engine: r.Engine}}
-	if p.against != "" {
-		binaries = append(binaries, &clusters{plan: p.ofOtherBinary(), engine: r.Engine})
-	}
-	defer func() { err = errors.Join(err, measure.Each(binaries, (*clusters).close)) }()
-
-	// A store's speed depends on the time since it was filled, so all are filled at once.
-	err = measure.Each(binaries, func(c *clusters) (err error) {
-		if data == txnData {
-			_, err = c.txn(ctx, r.Regions)
-		} else {
-			_, err = c.raw(ctx, r.Regions)
+// measureData measures the workloads of one kind of data on all engines.
+func (o *overview) measureData(ctx context.Context, p plan, data string) error {
+	var sides []lineup
+	for _, engine := range p.engines {
+		for _, regions := range p.regions {
+			sides = append(sides, lineup{p.binary, engine, regions, false})
+			if p.against != "" {
+				sides = append(sides, lineup{p.against, engine, regions, true})
+			}
 		}
-		return err
+	}
+	if p.withEtcd {
+		sides = slices.Insert(sides, (len(sides)+1)/2, lineup{}) // as near to all others as it can be
+	}
+
+	turnsLeft := p.pairs * len(sides)
+	turns, err := measure.Rotate(p.pairs, len(sides), func(i int) (results []result, err error) {
+		own := p
+		if turnsLeft--; turnsLeft >= len(sides) || sides[i].other {
+			own.profiles = ""
+		}
+		err = inNewDir(p.dir, func(dir string) (err error) {
+			own.binary, own.dir = sides[i].binary, dir
+			results, err = o.turn(ctx, own, data, sides[i])
+			return err
+		})
+		return results, err
 	})
 	if err != nil {
 		return err
 	}
 
-	// The order is ours, etcd, the other binary, etcd. Both binaries then follow etcd, and neither
-	// shares its turn with the compactions of the other.
-	var sides []side
-	for _, c := range binaries {
-		sides = append(sides, c.started...)
-		sides = append(sides, others...)
-	}
-
-	for _, w := range p.workloads {
-		for _, inFlight := range p.inFlight {
-			r.Op, r.InFlight = w.name, inFlight
-			if err := o.measureRow(ctx, p, w, r, sides); err != nil {
-				return fmt.Errorf("%s: %w", r.title(), err)
+	for i, s := range sides {
+		if s.engine == "" || s.other {
+			continue
+		}
+		for load, r := range s.rows(p) {
+			r.Ours = runsOfLoad(turns[i], load)
+			if at := slices.Index(sides, lineup{}); at >= 0 {
+				r.Against, r.Theirs = "etcd", runsOfLoad(turns[at], load)
+				r.Connections = o.connections[p.workloads[load/len(p.inFlight)].on(nil, p, r.InFlight).load]
+				o.rows = append(o.rows, r)
+			}
+			if at := slices.Index(sides, lineup{p.against, s.engine, s.regions, true}); at >= 0 {
+				r.Against, r.Theirs, r.Connections = filepath.Base(p.against), runsOfLoad(turns[at], load), 1
+				o.rows = append(o.rows, r)
 			}
 		}
 	}
 	return nil
 }
 
-// measureRow lets the sides take turns, and compares the first with the others.
-func (o *overview) measureRow(ctx context.Context, p plan, w workload, r row, sides []side) error {
-	entrants := make([]entrant, len(sides))
-	for i, s := range sides {
-		entrants[i] = w.on(s, p, r.InFlight)
-		if err := o.tune(ctx, entrants[i]); err != nil {
-			return fmt.Errorf("%s: tune: %w", s.name(), err)
+// rows returns a row without runs for each load, in the order of a turn.
+func (l lineup) rows(p plan) (rows []row) {
+	for _, w := range p.workloads {
+		for _, inFlight := range p.inFlight {
+			rows = append(rows, row{Engine: l.engine, Regions: l.regions, Op: w.name, InFlight: inFlight})
 		}
 	}
+	return rows
+}
 
-	runs, err := measure.Rotate(p.pairs, len(sides), func(i int) (result, error) { return entrants[i].run(ctx) })
+// turn starts and fills a side, runs each load once, and ends the side.
+func (o *overview) turn(ctx context.Context, p plan, data string, l lineup) (results []result, err error) {
+	started := clusters{plan: p, engine: l.engine}
+	defer func() { err = errors.Join(err, started.close()) }()
+
+	var s side
+	switch {
+	case l.engine == "":
+		s, err = started.etcd(ctx)
+	case data == txnData:
+		s, err = started.txn(ctx, l.regions)
+	default:
+		s, err = started.raw(ctx, l.regions)
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	r.Ours = runs[0]
-	add := func(name string, i int) {
-		r.Against, r.Connections, r.Theirs = name, sides[i].connections(), runs[i]
-		o.rows = append(o.rows, r)
-		fmt.Fprintln(os.Stderr, r)
+	for load, r := range l.rows(p) {
+		e := p.workloads[load/len(p.inFlight)].on(s, p, r.InFlight)
+		if err := o.tune(ctx, e); err != nil {
+			return nil, fmt.Errorf("%s: tune: %w", s.name(), err)
+		}
+		result, err := e.runWhenQuiet(ctx)
+		if err == nil && p.profiles != "" {
+			err = profile(ctx, e, profileDir(p.profiles, r))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", r.Op, err)
+		}
+		results = append(results, result)
+		fmt.Fprintf(os.Stderr, "engines, %s: %s, %d in flight: %.0f/s\n", cmp.Or(l.engine, "etcd"), r.Op, r.InFlight, result.Rate)
 	}
-	if p.withEtcd {
-		add("etcd", 1)
-	}
-	if p.against != "" {
-		add(filepath.Base(p.against), len(sides)/2)
-	}
-
-	if p.profiles == "" {
-		return nil
-	}
-	return profile(ctx, entrants[0], profileDir(p.profiles, r))
+	return results, nil
 }
 
 // tune searches for etcd's best number of connections only once for each load.

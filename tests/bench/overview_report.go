@@ -32,6 +32,7 @@ func byOp(rows []row) [][]row { return groupBy(rows, func(r row) string { return
 // printOverview writes tables in Markdown.
 func (r report) printOverview(w io.Writer) {
 	r.printConditions(w)
+	warnOfDisturbance(w, r.Rows)
 	for _, rows := range groupBy(r.Rows, row.conditions) {
 		for _, against := range groupBy(rows, func(r row) string { return r.Against }) {
 			printRatios(w, against)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -13,63 +12,91 @@ import (
 	"github.com/flotillakv/flotilla/tests/process"
 )
 
-// production is the cluster that `flotilla init` writes, beside three members of etcd with TLS.
+// A contender is what runs in a turn.
+type contender int
+
+const (
+	ourCluster contender = iota
+	etcdCluster
+	emptyServer
+)
+
+// bestClients is the number of etcd's clients that gives both sides their highest rates. Each has a
+// connection to each endpoint. RESULTS.md has the comparison.
+const bestClients = 1
+
+// production is one side for one turn: the cluster that `flotilla init` writes, three members of etcd
+// with TLS, or the empty server.
 type production struct {
 	plan
-	engine    string
-	roundTrip time.Duration // between hosts; with 0 there are no proxies
+	engine     string
+	keyRegions int           // of etcd's API
+	clients    int           // of etcd's API, among which the callers are divided
+	roundTrip  time.Duration // between hosts; with 0 there are no proxies
 
+	side    side
+	api     *etcd // has the side's endpoints and its clients
+	through endpoints
+	peers   peerLinks
+	filled  map[string]bool // see [experiment.fillOnce]
+
+	// Only our side has these.
 	cluster *process.Production
 	app     *process.App // of etcd's API
 	ours    *etcdAPI
-	theirs  *etcd
-	peers   peerLinks
-
 	natives map[string]*client.Client // by keyspace
 	apps    map[string]*process.App   // further ones of etcd's API
-	filled  map[string]bool           // see [experiment.fillOnce]
 }
 
-// with starts and fills both sides, and ends them after use. The regions are those of etcd's API.
-func (p *production) with(ctx context.Context, regions int, use func() error) (err error) {
-	defer func() { err = errors.Join(err, p.close()) }()
-	p.natives, p.filled = map[string]*client.Client{}, map[string]bool{}
-	p.apps = map[string]*process.App{}
+// turn starts and fills a side with the settings of p. After use, nothing of that side is left.
+func (p production) turn(ctx context.Context, who contender, use func(*production) error) error {
+	p.natives, p.apps, p.filled = map[string]*client.Client{}, map[string]*process.App{}, map[string]bool{}
 
+	return inNewDir(p.dir, func(dir string) (err error) {
+		p.dir = dir
+		defer func() { err = errors.Join(err, p.close()) }()
+		if err := p.start(ctx, who); err != nil {
+			return err
+		}
+		return use(&p)
+	})
+}
+
+func (p *production) start(ctx context.Context, who contender) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()
 
-	// `flotilla init` needs a new directory, also if -dir was used before.
-	if p.dir, err = os.MkdirTemp(p.dir, "production-"); err != nil {
+	if who == ourCluster {
+		err = p.startOurs(ctx)
+	} else {
+		err = p.startOther(ctx, who)
+	}
+	if err != nil {
 		return err
 	}
-	if err := p.startOurs(ctx, regions); err != nil {
-		return err
-	}
-	if err := p.startTheirs(ctx); err != nil {
+	if err := p.connect(ctx, allHosts); err != nil || who == emptyServer {
 		return err
 	}
 
-	for _, s := range []bulkWriter{p.ours, p.theirs} {
-		if err := p.load("put", 0).fillInBulk(ctx, s); err != nil {
-			return fmt.Errorf("%s: fill: %w", s.name(), err)
+	if err := p.load("put", 0).fillInBulk(ctx, p.api); err != nil {
+		return fmt.Errorf("%s: fill: %w", p.side.name(), err)
+	}
+	if who == ourCluster {
+		if err := p.ours.awaitRow(ctx, key(0)); err != nil {
+			return err
 		}
+		p.cluster.DelayZones(p.roundTrip, p.cluster.Hosts[0])
 	}
-	if err := p.ours.awaitRow(ctx, key(0)); err != nil {
-		return err
-	}
-
-	p.cluster.DelayZones(p.roundTrip, p.cluster.Hosts[0])
 	for _, link := range p.peers {
 		link.Delay(p.roundTrip)
 	}
-	if err := p.useAllEndpoints(); err != nil {
-		return err
+	if p.roundTrip > 0 {
+		return nil // the warm-up of the first distant load outlasts the folds of its small fill
 	}
-	return use()
+	return p.settle(ctx, quietAfterFill)
 }
 
-func (p *production) startOurs(ctx context.Context, regions int) (err error) {
+func (p *production) startOurs(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 
@@ -80,6 +107,7 @@ func (p *production) startOurs(ctx context.Context, regions int) (err error) {
 		return err
 	}
 	p.ours = &etcdAPI{label: "Flotilla", cluster: p.cluster.Cluster}
+	p.side, p.api = p.ours, &p.ours.etcd
 
 	if p.app, err = p.cluster.AddEtcdApp(ctx, etcdKeyspace); err != nil {
 		return err
@@ -93,23 +121,33 @@ func (p *production) startOurs(ctx context.Context, regions int) (err error) {
 	if err := p.cluster.StopBalancing(ctx); err != nil {
 		return err
 	}
-	if err := p.ours.split(ctx, p.keys, regions); err != nil {
+	if err := p.ours.split(ctx, p.keys, p.keyRegions); err != nil {
 		return err
 	}
-	return p.ours.connect(1)
+	return p.placeLeaders(ctx)
 }
 
-func (p *production) startTheirs(ctx context.Context) (err error) {
-	var o etcdOptions
-	o.certificates, err = process.NewCertificates(authority.Dir(filepath.Join(p.dir, "etcd-certificates")))
+// advisedQuota is the largest size of a database that etcd's manual advises.
+const advisedQuota = 8 << 30
+
+func (p *production) startOther(ctx context.Context, who contender) error {
+	certificates, err := process.NewCertificates(authority.Dir(filepath.Join(p.dir, "certificates")))
 	if err != nil {
 		return err
 	}
-	if p.roundTrip > 0 {
-		o.proxy = p.peers.add
-	}
 
-	p.theirs, err = startEtcdWith(ctx, filepath.Join(p.dir, "etcd"), o)
+	if who == emptyServer {
+		p.api, err = startEmpty(ctx, p.dir, certificates, p.valueSize)
+	} else {
+		o := etcdOptions{certificates: certificates, quota: advisedQuota}
+		if p.roundTrip > 0 {
+			o.proxy = p.peers.add
+		}
+		p.api, err = startEtcdWith(ctx, p.dir, o)
+	}
+	if err == nil {
+		p.side = p.api
+	}
 	return err
 }
 
@@ -129,36 +167,58 @@ func (p *production) nativeApp(ctx context.Context, keyspace string) (transactio
 	return transactions{flotilla: &flotilla{cluster: p.cluster.Cluster, client: c}, writeOnly: true}, nil
 }
 
-// useAllEndpoints gives each side one client with three endpoints, as the manual advises.
-func (p *production) useAllEndpoints() error {
-	return errors.Join(p.ours.connectTo(1, p.ours.endpoints...), p.theirs.connectTo(1, p.theirs.endpoints...))
-}
+// endpoints says through which hosts the clients send their requests.
+type endpoints int
 
-// useOneEndpoint gives each side one client: ours at the first gateway, and etcd's at its leader.
-func (p *production) useOneEndpoint(ctx context.Context) error {
-	if err := p.theirs.findLeader(ctx); err != nil {
-		return err
+const (
+	allHosts      endpoints = iota // as the manuals of both sides advise
+	leadingHost                    // of etcd's leader, or of the journal's
+	followingHost                  // one that leads nothing
+)
+
+// connect replaces the side's clients.
+func (p *production) connect(ctx context.Context, through endpoints) error {
+	p.through = through
+	if through == allHosts {
+		return p.api.connectTo(p.clients, p.api.endpoints...)
 	}
-	return errors.Join(p.ours.connect(1), p.theirs.connect(1))
+
+	if p.ours == nil {
+		if err := p.api.findLeader(ctx); err != nil {
+			return err
+		}
+	}
+	if through == leadingHost {
+		return p.api.connect(p.clients)
+	}
+	followers := filter(p.api.endpoints, func(e string) bool { return e != p.api.leader })
+	return p.api.connectTo(p.clients, followers[len(followers)-1]) // our second host leads the schedulers
 }
 
-// sequencerMoves is how long writes must last until the sequencer is where it then stays.
-const sequencerMoves = 5 * time.Second
-
-// settling returns sequencerMoves, or less if the runs are too short to be quoted anyway.
-func (p *production) settling() time.Duration { return min(sequencerMoves, 5*p.duration) }
-
-// settle writes through the present endpoints, so that the sequencer does not move in a run.
-func (p *production) settle(ctx context.Context) error {
-	l := p.warmLoad("put", 4)
-	l.duration, l.warmUp = p.settling(), 0
-	_, err := l.measure(ctx, p.ours)
-	return err
+// settle returns when the leaders are in their places, and the servers have been quiet for some time.
+func (p *production) settle(ctx context.Context, quiet time.Duration) error {
+	if p.api.empty {
+		return nil
+	}
+	if p.ours != nil {
+		if err := p.placeLeaders(ctx); err != nil {
+			return err
+		}
+		if err := p.attractSequencer(ctx); err != nil {
+			return err
+		}
+	}
+	return awaitQuiet(ctx, p.side, quiet)
 }
 
 // warmUp is how long a load of writes precedes its run. A gateway folds its journal a second after
 // the writes. Without a warm-up, a run would begin without that work.
-func (p *production) warmUp() time.Duration { return min(p.duration, time.Second) }
+func (p *production) warmUp() time.Duration {
+	if p.api.empty {
+		return min(p.duration, time.Second) / 5
+	}
+	return min(p.duration, time.Second)
+}
 
 // warmLoad returns a load with a warm-up, which is short for reads.
 func (p *production) warmLoad(op string, callers int) load {
@@ -167,6 +227,9 @@ func (p *production) warmLoad(op string, callers int) load {
 	if op == "get" || op == "lone-get" || op == "scan" {
 		l.warmUp /= 5
 	}
+	if p.api.empty {
+		l.checks = -1
+	}
 	return l
 }
 
@@ -174,11 +237,8 @@ func (p *production) close() (err error) {
 	for _, c := range p.natives {
 		c.Close()
 	}
-	if p.ours != nil {
-		err = p.ours.close()
-	}
-	if p.theirs != nil {
-		err = errors.Join(err, p.theirs.close())
+	if p.side != nil {
+		err = p.side.close()
 	}
 	for _, link := range p.peers {
 		link.Close()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/flotillakv/flotilla/tests/measure"
 )
@@ -22,9 +21,6 @@ func (p plan) ofProduction(flags *flag.FlagSet) plan {
 	if !isSet(flags, "inflight") {
 		p.inFlight = []int{1, 16, 256}
 	}
-	if !isSet(flags, "duration") {
-		p.duration = time.Second
-	}
 	if slices.Contains(p.engines, "pebble") {
 		p.engines = []string{"pebble"}
 	}
@@ -36,94 +32,129 @@ func (p plan) ofProduction(flags *flag.FlagSet) plan {
 	return p
 }
 
-// runProduction measures both APIs of the production cluster, and prints the complete rows.
+// runProduction measures both APIs of the production cluster, and prints the rows.
 func runProduction(ctx context.Context, of plan) (*report, error) {
-	o := productionOverview{production: production{plan: of, engine: of.engines[0]}}
-	err := o.with(ctx, 1, func() error { return o.measureAll(ctx) })
-	if len(o.rows) == 0 {
+	o := productionOverview{settings: production{plan: of, engine: of.engines[0], keyRegions: 1, clients: bestClients}}
+	turns, err := measure.Alternate(of.pairs, func(i int) (results []result, err error) {
+		err = o.settings.turn(ctx, contender(i), func(p *production) (err error) {
+			if p.ours != nil {
+				results, err = o.measureOurs(ctx, p)
+			} else {
+				results, err = p.measureWorkloads(ctx, p.side, p.workloads, "")
+			}
+			return err
+		})
+		return results, err
+	})
+	if err != nil {
 		return nil, err
 	}
 
-	r := productionReport(of, o.rows)
+	r := productionReport(of, o.rows(turns[ourCluster], turns[etcdCluster]))
 	r.printProduction(os.Stdout)
-	return &r, err
+	return &r, nil
 }
 
 type productionOverview struct {
-	production
-	native transactions
-	rows   []row
+	settings production
+	turns    int   // that our side has had
+	backup   []row // empty without the workload put
 }
 
-func (o *productionOverview) measureAll(ctx context.Context) (err error) {
-	if o.native, err = o.nativeApp(ctx, "native"); err != nil {
-		return err
+func hasEtcdAPI(w workload) bool { return w.etcdAPI }
+
+// measureOurs returns the results of the native API, and then those of etcd's API.
+func (o *productionOverview) measureOurs(ctx context.Context, p *production) ([]result, error) {
+	o.turns++
+	last, profiles := o.turns == p.pairs, ""
+	if last {
+		profiles = p.profiles
 	}
 
-	if err := splitKeyspace(ctx, o.cluster.Cluster, o.native.client, "", o.keys, slices.Max(o.regions)); err != nil {
-		return err
+	native, err := p.fillNative(ctx)
+	if err != nil {
+		return nil, err
 	}
-	if err := o.load("put", 0).fillInBulk(ctx, o.native); err != nil {
-		return fmt.Errorf("fill: %w", err)
+	results, err := p.measureWorkloads(ctx, native, p.workloads, profiles)
+	if err != nil {
+		return nil, err
 	}
-	if err := o.settle(ctx); err != nil {
-		return err
+	more, err := p.measureWorkloads(ctx, p.ours, filter(p.workloads, hasEtcdAPI), "")
+	if err != nil {
+		return nil, err
 	}
 
-	for _, w := range o.workloads {
-		for _, callers := range o.inFlight {
-			if err := o.measureWorkload(ctx, w, callers); err != nil {
-				return fmt.Errorf("%s, %s: %w", w.name, countCallers(callers), err)
+	if put := slices.IndexFunc(p.workloads, func(w workload) bool { return w.id == "put" }); last && put >= 0 {
+		r, err := p.compareBackup(ctx, native, slices.Max(p.inFlight))
+		if err != nil {
+			return nil, fmt.Errorf("backup: %w", err)
+		}
+		o.backup = append(o.backup, p.named(nativeAPIName, p.workloads[put].name+", with the backup", r))
+	}
+	return append(results, more...), nil
+}
+
+func (p *production) fillNative(ctx context.Context) (transactions, error) {
+	native, err := p.nativeApp(ctx, "native")
+	if err != nil {
+		return native, err
+	}
+	if err := splitKeyspace(ctx, p.cluster.Cluster, native.client, "", p.keys, slices.Max(p.regions)); err != nil {
+		return native, err
+	}
+	if err := p.load("put", 0).fillInBulk(ctx, native); err != nil {
+		return native, fmt.Errorf("fill: %w", err)
+	}
+	return native, p.settle(ctx, quietAfterFill)
+}
+
+// measureWorkloads runs each workload once with each number of callers. profiles may be empty.
+func (p *production) measureWorkloads(ctx context.Context, s side, all []workload, profiles string) (results []result, _ error) {
+	for _, w := range all {
+		for _, callers := range p.inFlight {
+			e := entrant{w.on(s, p.plan, callers).side, p.warmLoad(w.op, callers)}
+			if !w.etcdAPI {
+				e.warmUp = p.warmUp() / 5 // no journal is folded
+			}
+
+			r, err := e.runWhenQuiet(ctx)
+			if err == nil && profiles != "" {
+				err = profile(ctx, e, profileDir(profiles, p.named(nativeAPIName, w.name, row{InFlight: callers}))+"-production")
+			}
+			if err != nil {
+				return nil, fmt.Errorf("%s, %s: %w", w.name, countCallers(callers), err)
+			}
+			results = append(results, r)
+			fmt.Fprintf(os.Stderr, "production, %s: %s, %s: %.0f/s\n", s.name(), w.name, countCallers(callers), r.Rate)
+		}
+	}
+	return results, nil
+}
+
+// rows compares both of our APIs with the same runs of etcd.
+func (o *productionOverview) rows(ours, theirs [][]result) (rows []row) {
+	p := &o.settings
+	load, etcdAPILoad := 0, len(p.workloads)*len(p.inFlight)
+	for _, w := range p.workloads {
+		for _, callers := range p.inFlight {
+			r := row{InFlight: callers, Ours: runsOfLoad(ours, load), Against: "etcd", Theirs: runsOfLoad(theirs, load)}
+			rows = append(rows, p.named(nativeAPIName, w.name, r))
+			load++
+
+			if w.etcdAPI {
+				r.Ours = runsOfLoad(ours, etcdAPILoad)
+				rows = append(rows, p.named(etcdAPIName, w.name, r))
+				etcdAPILoad++
 			}
 		}
 	}
-
-	put := slices.IndexFunc(o.workloads, func(w workload) bool { return w.id == "put" })
-	if put < 0 {
-		return nil
-	}
-	r, err := o.compareBackup(ctx, o.native, slices.Max(o.inFlight))
-	if err != nil {
-		return fmt.Errorf("backup: %w", err)
-	}
-	o.add(nativeAPIName, o.workloads[put].name+", with the backup", r)
-	return nil
+	return append(rows, o.backup...)
 }
 
-// measureWorkload runs etcd between our two APIs, so that both are its neighbours.
-func (o *productionOverview) measureWorkload(ctx context.Context, w workload, callers int) error {
-	sides, apis := []side{o.native, o.theirs}, []string{nativeAPIName}
-	l := o.warmLoad(w.op, callers)
-	if w.etcdAPI {
-		sides, apis = append(sides, o.ours), append(apis, etcdAPIName)
-	} else {
-		l.warmUp = o.warmUp() / 5 // no journal is folded
-	}
-	entrantOf := func(i int) entrant { return entrant{w.on(sides[i], o.plan, callers).side, l} }
-
-	runs, err := measure.Rotate(o.pairs, len(sides), func(i int) (result, error) { return entrantOf(i).run(ctx) })
-	if err != nil {
-		return err
-	}
-
-	for i, api := range apis {
-		r := o.add(api, w.name, row{InFlight: callers, Ours: runs[2*i], Against: "etcd", Theirs: runs[1]})
-		if o.profiles != "" && api == nativeAPIName {
-			if err := profile(ctx, entrantOf(0), profileDir(o.profiles, r)+"-production"); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (o *productionOverview) add(api, name string, r row) row {
-	r.API, r.Op, r.Engine, r.Regions = api, name, o.engine, 1
+func (p *production) named(api, name string, r row) row {
+	r.API, r.Op, r.Engine, r.Regions = api, name, p.engine, p.keyRegions
 	if api == nativeAPIName {
-		r.Regions = slices.Max(o.regions)
+		r.Regions = slices.Max(p.regions)
 	}
-
-	o.rows = append(o.rows, r)
-	fmt.Fprintf(os.Stderr, "production, %s API: %v\n", api, r)
 	return r
 }

@@ -18,9 +18,10 @@ func productionReport(p plan, rows []row) report {
 }
 
 func (r report) printProductionConditions(w io.Writer) {
-	fmt.Fprintf(w, "\nThe cluster that `flotilla init` writes, on %s, beside etcd with TLS and three endpoints.\n",
+	fmt.Fprintf(w, "\nThe cluster that `flotilla init` writes, on %s, in turns with etcd with TLS and three endpoints.\n",
 		engineNames[r.Rows[0].Engine])
 	r.printConditions(w)
+	warnOfDisturbance(w, r.Rows)
 }
 
 // printProduction writes tables in Markdown.
@@ -102,6 +103,7 @@ func printRoles(w io.Writer, rows []row, title func(row) string) {
 	for _, r := range rows {
 		add(title(r), "Flotilla", r.Ours)
 		add("", r.Against, r.Theirs)
+		add("", emptyServerName, r.Ceiling)
 	}
 	t.RenderMarkdown()
 }

@@ -41,6 +41,7 @@ type row struct {
 	Against     string   `json:"against"`
 	Connections int      `json:"against_connections"`
 	Theirs      []result `json:"against_runs"`
+	Ceiling     []result `json:"ceiling_runs,omitempty"` // of the empty server
 
 	measured entrant // our side and its load, unless another program has sent that
 }
