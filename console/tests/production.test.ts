@@ -70,6 +70,7 @@ step("the hosts are those of flotilla host list", async () => {
     await row("Hosts", name).filter({ hasText: servers }).waitFor();
   }
   assert.equal(await row("Hosts", "leader").count(), 1);
+  assert.equal(await row("Hosts", "separate roles").count(), listed.length);
   await tab.audit("hosts");
 });
 

@@ -25,7 +25,7 @@ export class Production extends Cluster {
   }
 
   async init(): Promise<void> {
-    await this.run("init", "prod", "--hosts", this.hosts.join(), "--zones", "a,b,c");
+    await this.run("init", "prod", "--hosts", this.hosts.join(), "--zones", "a,b,c", "--separate-roles");
     for (const host of this.hosts) {
       for (const role of roles)
         this.servers.set(`${host} ${role}`, this.spawn([role, "--config", `prod/${host}/${role}.toml`]));

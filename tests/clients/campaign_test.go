@@ -82,7 +82,7 @@ func (c *campaign) startCluster() {
 	defer cancel()
 
 	var err error
-	c.cluster, err = process.StartProduction(ctx, process.ProductionOptions{Binary: binary(t), Dir: t.TempDir()})
+	c.cluster, err = process.StartProduction(ctx, process.ProductionOptions{Binary: binary(t), Dir: t.TempDir(), SeparateRoles: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.cluster.Kill()) })
 

@@ -37,7 +37,7 @@ func startThreeHosts(t *testing.T) *threeHosts {
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 
-	p, err := process.StartProduction(ctx, process.ProductionOptions{Binary: binary, Dir: t.TempDir()})
+	p, err := process.StartProduction(ctx, process.ProductionOptions{Binary: binary, Dir: t.TempDir(), SeparateRoles: true})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {

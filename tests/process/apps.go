@@ -53,11 +53,16 @@ func (p *Production) AddEtcdApp(ctx context.Context, name string) (*App, error) 
 	return app, p.WaitEtcd(ctx, app)
 }
 
-// RestartGateways stops each gateway in order and starts it again. It waits until all are ready.
+// RestartGateways stops the process of each gateway in order and starts it again. It waits until all are ready.
 func (p *Production) RestartGateways(ctx context.Context) error {
 	for _, g := range p.Gateways {
 		if err := errors.Join(g.Stop(time.Minute), g.Restart()); err != nil {
 			return err
+		}
+		for _, r := range g.together { // the next host must not stop before this one is back
+			if err := r.WaitReady(ctx); err != nil {
+				return err
+			}
 		}
 	}
 	return p.waitGateways(ctx)

@@ -36,8 +36,8 @@ type Cluster struct {
 	junctions []*junction
 }
 
-// Role is one process of a cluster. The process changes when the role is started
-// again; what the role is stays.
+// Role is a scheduler, a store or a gateway of a cluster. Its process changes when the role is
+// started again; what the role is stays.
 type Role struct {
 	*Process
 	Address string // of its gRPC service
@@ -47,6 +47,9 @@ type Role struct {
 	secure    *http.Client // nil without TLS
 	junctions []*junction  // in front of its ports
 	pid       atomic.Int64 // for the junctions; 0 while a member is down
+
+	settings []string // as key=value, which override the role's file in a Production
+	together []*Role  // the roles of its process, if that is flotilla server
 }
 
 // ClusterOptions say what to start.
@@ -284,9 +287,19 @@ func run(ctx context.Context, binary string, args []string, flags ...string) ([]
 	return out, nil
 }
 
-// Roles are all processes, the scheduler first.
+// Roles are all roles that have been started, the scheduler first.
 func (c *Cluster) Roles() []*Role {
-	return slices.Concat(c.schedulers(), c.Stores, c.gatewayRoles())
+	return slices.DeleteFunc(slices.Concat(c.schedulers(), c.Stores, c.gatewayRoles()), func(r *Role) bool { return r.Process == nil })
+}
+
+// Processes returns each process once, although it may run several roles.
+func (c *Cluster) Processes() (all []*Process) {
+	for _, r := range c.Roles() {
+		if !slices.Contains(all, r.Process) {
+			all = append(all, r.Process)
+		}
+	}
+	return all
 }
 
 func (c *Cluster) schedulers() []*Role {
@@ -321,8 +334,8 @@ func (c *Cluster) Stop(limit time.Duration) (err error) {
 
 // CPU is what all processes have used so far.
 func (c *Cluster) CPU() (total time.Duration, err error) {
-	for _, r := range c.Roles() {
-		used, err := r.CPU()
+	for _, p := range c.Processes() {
+		used, err := p.CPU()
 		if err != nil {
 			return 0, err
 		}
@@ -331,14 +344,20 @@ func (c *Cluster) CPU() (total time.Duration, err error) {
 	return total, nil
 }
 
-// Restart starts the role again, after its process has ended.
+// Restart starts the role again, after its process has ended, and with it the other roles of that process.
 func (r *Role) Restart() error {
 	p, err := r.Again()
 	if err == nil {
-		r.Process = p
-		r.pid.Store(int64(p.PID()))
+		r.runsIn(p)
 	}
 	return err
+}
+
+func (r *Role) runsIn(p *Process) {
+	for _, each := range append([]*Role{r}, r.together...) {
+		each.Process = p
+		each.pid.Store(int64(p.PID()))
+	}
 }
 
 // WaitReady waits until the role's /readyz says so.

@@ -3,6 +3,7 @@ package process
 import (
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 )
 
@@ -32,20 +33,23 @@ type callers struct {
 	roles []*Role
 }
 
-// start starts a role's first process. The lock makes the junctions wait until its id is known.
-func (c *callers) start(r *Role, command Command) (err error) {
+// start starts a role's process. The lock makes the junctions wait until its id is known.
+func (c *callers) start(r *Role, command Command) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if r.Process, err = Start(command); err != nil {
+	p, err := Start(command)
+	if err != nil {
 		return err
 	}
-	r.pid.Store(int64(r.PID()))
-	c.roles = append(c.roles, r)
+	r.runsIn(p)
+	if !slices.Contains(c.roles, r) {
+		c.roles = append(c.roles, r)
+	}
 	return nil
 }
 
-// owner returns the role that has a socket open, or nil.
+// owner returns the role that has a socket open, or nil. The scheduler stands for all roles of flotilla server.
 func (c *callers) owner(socket string) *Role {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -10,12 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/flotillakv/flotilla/security"
 )
 
 // Production is the cluster that `flotilla init` writes, with TLS and permissions. Each of its
-// three hosts is a loopback address with a scheduler, a store and a gateway. Linux only.
+// three hosts is a loopback address with a scheduler, a store and a gateway. These roles share
+// one Process, unless the host has separate roles. Linux only.
 type Production struct {
 	*Cluster
 	Hosts []string // in the order of Members, Stores and Gateways; also the zones for DelayZones
@@ -29,6 +31,10 @@ type ProductionOptions struct {
 	Dir    string // for the logs, and for the directories "cluster" and "backups"
 	Engine string // empty is the default of `flotilla init`
 	Env    []string
+
+	// SeparateRoles gives each role a process of its own, so that a test can kill it alone. A release
+	// without `flotilla server` always has that layout.
+	SeparateRoles bool
 
 	// Links puts junctions on the ports at which the processes call each other. See Role.LinksFrom
 	// and Cluster.DelayZones. The ports of etcd's API have none.
@@ -73,6 +79,15 @@ func InitProduction(ctx context.Context, o ProductionOptions) (*Production, erro
 	if o.Engine != "" {
 		args = append(args, "--engine", o.Engine)
 	}
+	if o.SeparateRoles {
+		help, err := run(ctx, o.Binary, []string{"init", "--help"})
+		if err != nil {
+			return nil, err
+		}
+		if flag := "--separate-roles"; strings.Contains(string(help), flag) {
+			args = append(args, flag)
+		}
+	}
 	if _, err := run(ctx, o.Binary, args); err != nil {
 		return nil, err
 	}
@@ -107,31 +122,44 @@ func (p *Production) Run(ctx context.Context, args ...string) ([]byte, error) {
 func (p *Production) BackupDir() string { return filepath.Join(p.options.Dir, "backups") }
 
 func (p *Production) startHosts(ctx context.Context) error {
-	for _, host := range p.Hosts {
-		if err := errors.Join(p.startHostScheduler(host), p.startHostStore(host)); err != nil {
+	for i, host := range p.Hosts {
+		if err := p.addRoles(host); err != nil {
+			return err
+		}
+		if err := p.StartHost(i); err != nil {
 			return err
 		}
 	}
-	p.Scheduler = p.Members[0].Role
 	if err := p.waitReady(ctx); err != nil {
 		return err
-	}
-
-	for _, host := range p.Hosts {
-		if err := p.startHostGateway(host); err != nil {
-			return err
-		}
 	}
 	return cmp.Or(p.waitGateways(ctx), p.waitReplicated(ctx))
 }
 
-func (p *Production) startHostScheduler(host string) (err error) {
+// addRoles adds the roles of a host, which have no process yet.
+func (p *Production) addRoles(host string) (err error) {
 	m := &Member{Role: &Role{Address: hostPort(host, SchedulerPort), Status: hostPort(host, SchedulerPort+2), zone: host}}
-	p.Members = append(p.Members, m)
-	if !p.options.Links {
-		return p.startServer(m.Role, "scheduler")
+	store := &Role{Address: hostPort(host, StorePort), Status: hostPort(host, StatusPort), zone: host}
+	gateway := &Role{Address: hostPort(host, GatewayPort), zone: host}
+	for _, r := range []*Role{m.Role, store, gateway} {
+		if r.secure, err = p.TLS.HTTPClient(slog.New(slog.DiscardHandler)); err != nil {
+			return err
+		}
 	}
 
+	if p.options.Links {
+		if err := cmp.Or(p.linkScheduler(m), p.linkServer(store, StorePort), p.linkServer(gateway, GatewayPort)); err != nil {
+			return err
+		}
+	}
+	gateway.Status = gateway.Address
+
+	p.Members, p.Stores, p.Gateways = append(p.Members, m), append(p.Stores, store), append(p.Gateways, &Gateway{Role: gateway})
+	p.Scheduler = p.Members[0].Role
+	return nil
+}
+
+func (p *Production) linkScheduler(m *Member) (err error) {
 	if m.clients, err = p.takePort(m.Role, SchedulerPort); err != nil {
 		return err
 	}
@@ -139,47 +167,20 @@ func (p *Production) startHostScheduler(host string) (err error) {
 		return err
 	}
 	m.Address = m.clients.to
-	return p.startServer(m.Role, "scheduler",
-		"--client-urls", "https://"+m.clients.to, "--advertise-client-urls", "https://"+m.clients.address(),
-		"--peer-urls", "https://"+m.peers.to, "--advertise-peer-urls", "https://"+m.peers.address())
-}
-
-func (p *Production) startHostStore(host string) error {
-	store := &Role{Address: hostPort(host, StorePort), Status: hostPort(host, StatusPort), zone: host}
-	var flags []string
-	if p.options.Links {
-		j, err := p.takePort(store, StorePort)
-		if err != nil {
-			return err
-		}
-		store.Address = j.to
-		flags = []string{"--addr", j.to, "--advertise-addr", j.address()}
+	m.settings = []string{
+		"client-urls=https://" + m.clients.to, "advertise-client-urls=https://" + m.clients.address(),
+		"peer-urls=https://" + m.peers.to, "advertise-peer-urls=https://" + m.peers.address(),
 	}
-
-	if err := p.startServer(store, "store", flags...); err != nil {
-		return err
-	}
-	p.Stores = append(p.Stores, store)
 	return nil
 }
 
-func (p *Production) startHostGateway(host string) error {
-	gateway := &Role{Address: hostPort(host, GatewayPort), zone: host}
-	var flags []string
-	if p.options.Links {
-		j, err := p.takePort(gateway, GatewayPort)
-		if err != nil {
-			return err
-		}
-		gateway.Address = j.to
-		flags = []string{"--addr", j.to, "--set", "server.advertise-addr=" + j.address()}
-	}
-	gateway.Status = gateway.Address
-
-	if err := p.startServer(gateway, "gateway", flags...); err != nil {
+// linkServer puts a junction in front of a store or a gateway.
+func (p *Production) linkServer(r *Role, port int) error {
+	j, err := p.takePort(r, port)
+	if err != nil {
 		return err
 	}
-	p.Gateways = append(p.Gateways, &Gateway{Role: gateway})
+	r.Address, r.settings = j.to, []string{"server.addr=" + j.to, "server.advertise-addr=" + j.address()}
 	return nil
 }
 
@@ -188,16 +189,54 @@ func (p *Production) takePort(r *Role, port int) (*junction, error) {
 	return p.addJunctionAt(hostPort(r.zone, port), r, hostPort(r.zone, port+behindJunction))
 }
 
-func (p *Production) startServer(r *Role, kind string, flags ...string) (err error) {
-	if r.secure, err = p.TLS.HTTPClient(slog.New(slog.DiscardHandler)); err != nil {
-		return err
+// StartHost starts the servers of a host that is down, in the layout that its folder has now. It
+// does not wait for them. The host is given by its place in Hosts.
+func (p *Production) StartHost(i int) error {
+	kinds, roles := []string{"scheduler", "store", "gateway"}, p.rolesOf(i)
+	_, err := os.Stat(p.Path(p.Hosts[i], "server.toml"))
+	single := err == nil
+
+	var settings []string
+	for n, r := range roles {
+		r.together = nil
+		if single {
+			for _, s := range r.settings {
+				settings = append(settings, kinds[n]+"."+s)
+			}
+		} else if err := p.callers.start(r, p.serverCommand(i, kinds[n], r.settings)); err != nil {
+			return err
+		}
+	}
+	if !single {
+		return nil
 	}
 
-	host := slices.Index(p.Hosts, r.zone)
-	args := append([]string{kind, "--config", p.Path(r.zone, kind+".toml")}, flags...)
-	command := p.command(fmt.Sprint(kind, "-", host+1), args...)
-	command.Cgroup = p.options.Cgroups[host]
-	return p.callers.start(r, command)
+	for _, r := range roles {
+		r.together = roles
+	}
+	return p.callers.start(roles[0], p.serverCommand(i, "server", settings))
+}
+
+// StopHost stops the gateway, the store and the scheduler of a host in this order, each within the limit.
+func (p *Production) StopHost(i int, limit time.Duration) (err error) {
+	for _, r := range slices.Backward(p.rolesOf(i)) {
+		err = errors.Join(err, r.Stop(limit))
+	}
+	return err
+}
+
+func (p *Production) rolesOf(i int) []*Role {
+	return []*Role{p.Members[i].Role, p.Stores[i], p.Gateways[i].Role}
+}
+
+func (p *Production) serverCommand(i int, kind string, settings []string) Command {
+	args := []string{kind, "--config", p.Path(p.Hosts[i], kind+".toml")}
+	for _, s := range settings {
+		args = append(args, "--set", s)
+	}
+	command := p.command(fmt.Sprint(kind, "-", i+1), args...)
+	command.Cgroup = p.options.Cgroups[i]
+	return command
 }
 
 func (p *Production) command(name string, args ...string) Command {

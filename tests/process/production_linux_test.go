@@ -26,8 +26,9 @@ func TestProductionUsesItsLinks(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, app.Endpoints, 3)
 
-	for _, g := range p.Gateways {
-		called := func(r *Role) bool { return r.LinksFrom(g.Role)[0].Carried() > 0 }
+	require.Len(t, p.Processes(), 3)
+	for i, g := range p.Gateways {
+		called := func(r *Role) bool { return r.LinksFrom(p.Members[i].Role)[0].Carried() > 0 }
 		assert.True(t, slices.ContainsFunc(p.Stores, called), "%s bypasses its links to the stores", g.Name)
 		assert.True(t, slices.ContainsFunc(p.schedulers(), called), "%s bypasses its links to the schedulers", g.Name)
 	}

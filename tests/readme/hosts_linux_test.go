@@ -32,11 +32,14 @@ func TestProductionHostsLeaveNothingBehind(t *testing.T) {
 	w.await("flotilla status", healthy)
 	w.await("flotilla backup list /mnt/backups | grep -w complete")
 
-	// The check covers the gateways. The unit starts what is enabled, and nothing else.
-	w.run(`ssh root@host2.test systemctl stop flotilla-gateway
-		ssh root@host3.test systemctl stop flotilla-gateway`)
+	// The check covers the gateways. The unit restarts what is enabled, and nothing else.
+	w.run(`for host in host2.test host3.test; do
+			flotilla host can-stop $host --wait
+			ssh root@$host "echo FLOTILLA_ROLES=scheduler,store >/etc/flotilla/server.env && systemctl restart flotilla-server &&
+				rm /etc/flotilla/server.env"
+		done`)
 	w.await("! flotilla host can-stop host1.test", "...no gateway on another host is ready...")
-	w.run(`pids="systemctl show -p MainPID flotilla-scheduler flotilla-store flotilla-gateway flotilla-backup"
+	w.run(`pids="systemctl show -p MainPID flotilla-server flotilla-backup"
 		ssh root@host1.test $pids | grep . >before
 		for host in host3.test host2.test host1.test; do
 			flotilla host can-stop $host --wait

@@ -68,12 +68,10 @@ func (w *workstation) awaitServices(host string) {
 		done`, host))
 }
 
-// awaitRejection waits until the servers of a host say that they have the folder of another.
+// awaitRejection waits until the server of a host says that it has the folder of another.
 func (w *workstation) awaitRejection(folder, host string) {
 	w.Helper()
-	for _, role := range []string{"scheduler", "store", "gateway"} {
-		w.await("ssh root@"+host+" journalctl -u flotilla-"+role, "...this file is for the host "+folder+",...")
-	}
+	w.await("ssh root@"+host+" journalctl -u flotilla-server", "...this file is for the host "+folder+",...")
 }
 
 func TestProductionPage(t *testing.T) {

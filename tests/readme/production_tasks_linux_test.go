@@ -43,6 +43,15 @@ func TestProductionTasksAfterAnUpgrade(t *testing.T) {
 	}
 	w.await("flotilla status", healthy)
 
+	t.Log("change a host to one process, back, and again")
+	for _, flag := range []string{"", "--separate-roles", ""} {
+		w.run("flotilla init prod --convert 10.0.0.2 " + flag + " | grep '^  ' >steps && sh -e steps")
+		w.awaitServices("10.0.0.2")
+		w.await("flotilla status", healthy)
+	}
+	w.await("flotilla host list | grep -c 'one process'", "1")
+	w.run("! ssh root@10.0.0.2 systemctl start flotilla-store")
+
 	t.Log("add and remove an application of etcd's API")
 	w.run("flotilla app add patroni --etcd && cp -r prod/patroni handed-out")
 	for _, host := range hosts {

@@ -8,6 +8,7 @@ import (
 	"net/rpc"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 )
 
 const (
+	serverUnit    = "flotilla-server.service"
 	schedulerUnit = "flotilla-scheduler.service"
 	restartUnit   = "flotilla-restart.service"
 	storeUnit     = "flotilla-store.service"
@@ -160,6 +162,10 @@ func (d *systemd) start(id serviceID, unit settings) *service {
 		earlier = append(earlier, d.lastStore)
 		d.lastStore = s
 	}
+	if id.unit == serverUnit {
+		d.delayStore(ctx, id.machine, d.lastStore)
+		d.lastStore = s
+	}
 
 	go func() {
 		defer close(s.done)
@@ -173,6 +179,26 @@ func (d *systemd) start(id serviceID, unit settings) *service {
 		}
 	}()
 	return s
+}
+
+var storeAddr = regexp.MustCompile(`(?m)^addr = "(.*:20160)"`)
+
+// delayStore keeps a new store from starting before an earlier server is ready. That server may need
+// this machine's scheduler, so only the store's port is held, which flotilla server then tries again.
+func (d *systemd) delayStore(ctx context.Context, machine string, earlier *service) {
+	file, _ := os.ReadFile(d.site.disk(machine) + "/etc/flotilla/server.toml") // the server reports a missing file
+	data, _ := os.ReadDir(d.site.disk(machine) + "/var/lib/flotilla/store")
+	addr := storeAddr.FindSubmatch(file)
+	if addr == nil || len(data) > 0 || !earlier.running() || closed(earlier.ready) {
+		return
+	}
+
+	if port, err := net.Listen("tcp", string(addr[1])); err == nil {
+		go func() {
+			_ = earlier.await(ctx) // only the order matters
+			_ = port.Close()
+		}()
+	}
 }
 
 // run runs the commands of a unit until they or the context end.
@@ -254,7 +280,7 @@ func (d *systemd) find(machine, role string) map[string]*service {
 		if id.unit == restartUnit {
 			continue
 		}
-		if id.machine == number(machine) && (role == "host" || id.unit == fullName("flotilla-"+role)) {
+		if id.machine == number(machine) && (role == "host" || id.unit == serverUnit || id.unit == fullName("flotilla-"+role)) {
 			found[id.unit] = s
 		}
 	}
@@ -269,7 +295,7 @@ func (d *systemd) byHand(verb, role, machine string) error {
 	}
 
 	args := []string{machine, verb}
-	if services[schedulerUnit] != nil {
+	if services[schedulerUnit] != nil || services[serverUnit] != nil {
 		args = append(args, "--no-block") // it may need members that start later
 	}
 	for unit := range services {

@@ -46,7 +46,7 @@ func initSite(t *testing.T, dir, name, binary string, env []string) *site {
 	s.env = append(slices.Clone(env), "XDG_STATE_HOME="+filepath.Join(s.dir, "state"))
 
 	var err error
-	s.Production, err = process.InitProduction(t.Context(), process.ProductionOptions{Binary: s.binary, Dir: s.dir})
+	s.Production, err = process.InitProduction(t.Context(), process.ProductionOptions{Binary: s.binary, Dir: s.dir, SeparateRoles: true})
 	require.NoError(t, err)
 	return s
 }

@@ -22,7 +22,7 @@ func TestTokensAndRevocationsDuringAnUpgrade(t *testing.T) {
 	}
 	t.Parallel()
 	old, ctx := released(t), within(t, 10*time.Minute)
-	p, err := process.StartProduction(ctx, process.ProductionOptions{Binary: old, Dir: t.TempDir()})
+	p, err := process.StartProduction(ctx, process.ProductionOptions{Binary: old, Dir: t.TempDir(), SeparateRoles: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.Kill() }) // those that still run
 

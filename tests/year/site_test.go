@@ -142,7 +142,8 @@ func (s *site) startCluster(dir, deb, flags string) {
 	s.run("flotilla init %s --hosts %s %s", dir, strings.Join(s.hosts, ","), flags)
 	for _, host := range s.hosts {
 		// The Raft log grows by whole files. One of the usual size would hide whether the disks level off.
-		s.run(`printf '[raft-engine]\ntarget-file-size = "8MiB"\n' >>%s/%s/store.toml`, dir, host)
+		s.run(`folder=%s/%s; if [ -e $folder/server.toml ]; then file=server.toml table=store.raft-engine; else file=store.toml table=raft-engine; fi &&
+			printf '[%%s]\ntarget-file-size = "8MiB"\n' $table >>$folder/$file`, dir, host)
 		s.deploy(host)
 	}
 

@@ -95,7 +95,9 @@ func TestClusterWithASilentNameServer(t *testing.T) {
 func TestAddressComesLate(t *testing.T) {
 	inOwnNetwork(t, func(r rehearsal) {
 		r.run("ip addr del 127.0.0.1/8 dev lo; ip addr add 127.0.0.1/32 dev lo", 0, "")
-		r.run("flotilla init prod --hosts 127.0.0.1,127.0.0.2,127.0.0.3", 0, "")
+		r.run("flotilla init prod --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --separate-roles", 0, "")
+		r.run("flotilla init single --hosts 127.0.0.1,127.0.0.2,127.0.0.3 && cp single/127.0.0.2/server.toml .", 0, "")
+		r.run("flotilla server --config server.toml", 5, "is for the host 127.0.0.2")
 
 		for _, role := range []string{"scheduler", "store", "gateway"} {
 			start := fmt.Sprintf("flotilla %s --config prod/127.0.0.2/%[1]s.toml", role)

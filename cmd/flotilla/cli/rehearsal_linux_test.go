@@ -211,6 +211,9 @@ func (r rehearsal) addOneNameTwice() {
 func TestFolderOnTheWrongHost(t *testing.T) {
 	r := rehearsal{t, t.TempDir()}
 	r.run("flotilla init prod --hosts 198.51.100.1,198.51.100.2,198.51.100.3", 0, "new cluster")
+	r.run("flotilla server --config prod/198.51.100.2/server.toml", 2, "is for the host 198.51.100.2")
+
+	r.run("flotilla init prod --convert 198.51.100.2 --separate-roles", 0, "systemctl disable --now flotilla-server")
 	for _, role := range []string{"scheduler", "store", "gateway"} {
 		r.run(fmt.Sprintf("flotilla %s --config prod/198.51.100.2/%[1]s.toml", role), 2, "is for the host 198.51.100.2")
 	}

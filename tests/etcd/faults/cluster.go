@@ -52,7 +52,7 @@ func Start(t *testing.T, seed uint64) *Cluster {
 	defer cancel()
 
 	c := &Cluster{Dir: dir, Random: rand.New(rand.NewPCG(seed, 0)), t: t}
-	c.Production, err = process.StartProduction(ctx, process.ProductionOptions{Binary: binary, Dir: dir, Links: true})
+	c.Production, err = process.StartProduction(ctx, process.ProductionOptions{Binary: binary, Dir: dir, Links: true, SeparateRoles: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, errors.Join(c.Exited(), c.Kill())) })
 

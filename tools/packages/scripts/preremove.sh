@@ -5,7 +5,7 @@ set -e
 [ "$1" = remove ] || [ "$1" = 0 ] || exit 0
 
 for unit in flotilla-restart flotilla-backup-check.timer flotilla-backup-check flotilla-backup flotilla-standby \
-	flotilla-gateway flotilla-store flotilla-scheduler; do
+	flotilla-server flotilla-gateway flotilla-store flotilla-scheduler; do
 	if [ -d /run/systemd/system ]; then
 		systemctl stop $unit || true
 	fi

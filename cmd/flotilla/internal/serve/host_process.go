@@ -136,7 +136,7 @@ func (p *hostProcess) stopInOrder(cause error, failed <-chan error) (first error
 // keepRunning runs a role until ctx ends, or until it cannot go on. open reports that the role has
 // failed and was not closed, so that the process must end at once.
 func (p *hostProcess) keepRunning(ctx context.Context, r *hostRole) (open bool, err error) {
-	log := p.log.With("role", r.name)
+	log := p.log.With("component", r.name)
 	for {
 		failed, err := r.run(ctx, func(state string) {
 			if state == stateReady {

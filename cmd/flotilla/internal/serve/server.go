@@ -67,7 +67,7 @@ var serverKeys = map[string][2]string{
 // and its memory three times. That is the store, or else the scheduler, or else the gateway.
 func newHostProcess(cfg serverconfig.Config, places config.Places, log *processLog, b Build) *hostProcess {
 	p := &hostProcess{log: log.Logger, notify: notify, pause: restartPause}
-	logOf := func(name string) *slog.Logger { return log.With("role", name) }
+	logOf := func(name string) *slog.Logger { return log.With("component", name) } // a store uses "role" for Raft
 	hasStore, hasScheduler := cfg.Runs(clusterconfig.Store), cfg.Runs(clusterconfig.Scheduler)
 
 	if cfg.Runs(clusterconfig.Gateway) {

@@ -20,24 +20,21 @@ type addressList struct {
 	scheme string
 }
 
-const (
-	clientFile    = "client.toml"
-	schedulerFile = "scheduler.toml"
-)
+const clientFile = "client.toml"
 
 var (
 	endpoints   = addressList{key{"pd", "endpoints"}, authority.Scheduler, ""}
 	joinList    = addressList{key{"", "join"}, authority.Scheduler, "https://"}
 	foundersKey = key{"", "initial-cluster"}
 
-	addressLists = map[string][]addressList{
-		schedulerFile: {joinList},
-		"store.toml":  {endpoints},
-		gatewayFile:   {endpoints},
-		clientFile: {
-			{key{"", "schedulers"}, authority.Scheduler, ""},
-			{key{"", "gateways"}, authority.Gateway, "https://"},
-		},
+	serverLists = map[authority.Role][]addressList{
+		authority.Scheduler: {joinList},
+		authority.Store:     {endpoints},
+		authority.Gateway:   {endpoints},
+	}
+	clientLists = []addressList{
+		{key{"", "schedulers"}, authority.Scheduler, ""},
+		{key{"", "gateways"}, authority.Gateway, "https://"},
 	}
 )
 
@@ -45,7 +42,7 @@ var (
 func (c cluster) readPort(role authority.Role, listen, advertise key) {
 	var ports []string
 	for _, h := range c.hosts {
-		values, _ := readValues(c.path(h.Name, string(role)+".toml")) // updateAddresses reports a damaged file
+		values, _ := c.readSection(h.Name, h.section(role)) // updateAddresses reports a damaged file
 		if addrs := append(entriesOf(values[advertise]), entriesOf(values[listen])...); len(addrs) > 0 {
 			ports = append(ports, portOf(addrs[0]))
 		}
@@ -69,26 +66,32 @@ func (c cluster) updateAddresses() (changed []string, err error) {
 	}
 
 	u := addressUpdate{cluster: c}
-	type file struct{ folder, name string }
+	type file struct {
+		folder string
+		section
+		lists []addressList
+	}
 	var files []file
 	for _, h := range c.hosts {
 		for _, role := range h.roles() {
-			files = append(files, file{h.Name, string(role) + ".toml"})
+			files = append(files, file{h.Name, h.section(role), serverLists[role]})
 		}
 	}
 	for _, name := range names {
 		if top, _, _ := strings.Cut(name, "/"); c.has(top, replacedFile) {
 			continue
 		}
-		files = append(files, file{name, clientFile})
+		files = append(files, file{name, section{file: clientFile}, clientLists})
 		if certificate, err := c.authority().Certificate(name); err == nil { // a damaged one serves nobody
 			u.certificates = append(u.certificates, certificate)
 		}
 	}
 
+	failed := make(map[string]error) // a file with several sections is reported once
 	for _, f := range files {
-		if c.has(f.folder, f.name) {
-			err = errors.Join(err, u.updateFile(f.folder, f.name))
+		if path := c.path(f.folder, f.file); c.has(f.folder, f.file) && failed[path] == nil {
+			failed[path] = u.updateFile(f.folder, f.section, f.lists)
+			err = errors.Join(err, failed[path])
 		}
 	}
 	if err != nil {
@@ -98,9 +101,9 @@ func (c cluster) updateAddresses() (changed []string, err error) {
 	return u.changed, err
 }
 
-func (u *addressUpdate) updateFile(folder, name string) error {
-	path := u.path(folder, name)
-	present, err := readValues(path)
+func (u *addressUpdate) updateFile(folder string, s section, lists []addressList) error {
+	path := u.path(folder, s.file)
+	present, err := u.readSection(folder, s)
 	if err != nil {
 		return err
 	}
@@ -108,10 +111,10 @@ func (u *addressUpdate) updateFile(folder, name string) error {
 	top, _, _ := strings.Cut(folder, "/")
 	if founders := entriesOf(present[foundersKey]); present[joinList.key] == nil && u.outdated(founders) {
 		u.changed = appendNew(u.changed, top)
-		return editFile(path, u.joinInstead)
+		return editFile(path, func(text []byte) ([]byte, error) { return u.joinInstead(s, text) })
 	}
 
-	for _, list := range addressLists[name] {
+	for _, list := range lists {
 		before := entriesOf(present[list.key])
 		after := u.current(list, before)
 		if len(before) == 0 || slices.Equal(before, after) {
@@ -122,7 +125,7 @@ func (u *addressUpdate) updateFile(folder, name string) error {
 		if _, isText := present[list.key].(string); isText {
 			value = strings.Join(after, ",")
 		}
-		if err := setInFile(path, list.key, value); err != nil {
+		if err := setInFile(path, s.key(list.key), value); err != nil {
 			return err
 		}
 		u.changed = appendNew(u.changed, top)
@@ -140,9 +143,9 @@ func (u *addressUpdate) outdated(founders []string) bool {
 
 // joinInstead replaces initial-cluster. With a shorter list there, the remaining schedulers would
 // create a second cluster if they lost their disks.
-func (u *addressUpdate) joinInstead(text []byte) ([]byte, error) {
+func (u *addressUpdate) joinInstead(s section, text []byte) ([]byte, error) {
 	value, err := tomlValue(strings.Join(u.current(joinList, nil), ","))
-	return document(text).rename(foundersKey, joinList.key.name).set(joinList.key, value), err
+	return document(text).rename(s.key(foundersKey), joinList.key.name).set(s.key(joinList.key), value), err
 }
 
 // current returns a list without the servers that have left, and with those that it lacks.

@@ -114,9 +114,11 @@ func (ch *change) extend(o options) error {
 		return usage("%s has a cluster already, and --name is for a new one: to rename it, run flotilla config set cluster-name=NAME", ch.dir)
 	}
 
+	// A cluster keeps the services that its operator knows, until the first host is converted.
+	allSeparate := !slices.ContainsFunc(ch.hosts, func(h host) bool { return !h.SeparateRoles })
 	for i := range ch.added {
 		h := &ch.added[i]
-		h.Cluster = ch.hosts[0].Cluster
+		h.Cluster, h.SeparateRoles = ch.hosts[0].Cluster, h.SeparateRoles || allSeparate
 		if ch.has(h.Name, replacedFile) {
 			return notMet("%s belongs to a host that has left the cluster: to use its address again, "+
 				"run flotilla init %s if it had the backup job or the follower, and move that folder away", ch.path(h.Name), ch.argument())

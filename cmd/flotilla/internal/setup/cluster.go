@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/internal/certinfo"
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/textfile"
@@ -24,7 +25,6 @@ const (
 	backupFile   = "backup.env"
 	standbyUser  = "standby"
 	standbyFile  = "standby.env"
-	gatewayFile  = "gateway.toml"
 	hostFile     = "host.toml"
 	replacedFile = "replaced" // marks the folder of a host that has left the cluster
 	servicesFile = "services"
@@ -44,6 +44,8 @@ type host struct {
 	Scheduler bool   `toml:"scheduler" json:"scheduler"`
 	Backup    bool   `toml:"-" json:"backup"`            // its folder has backup.env
 	Standby   bool   `toml:"-" json:"standby,omitempty"` // its folder has standby.env
+
+	SeparateRoles bool `toml:"-" json:"separate_roles,omitempty"` // its folder has no server.toml
 }
 
 // roles returns the servers that run on the host.
@@ -123,7 +125,7 @@ func readCluster(dir string) (cluster, error) {
 }
 
 func (c cluster) readHost(folder string) (host, error) {
-	h := host{Backup: c.has(folder, backupFile), Standby: c.has(folder, standbyFile)}
+	h := host{Backup: c.has(folder, backupFile), Standby: c.has(folder, standbyFile), SeparateRoles: !c.has(folder, serverconfig.File)}
 	if err := textfile.ReadTOML(c.path(folder, hostFile), &h); err != nil {
 		return h, command.Usage(err)
 	}
@@ -136,6 +138,14 @@ func (c cluster) readHost(folder string) (host, error) {
 			c.path(folder))
 	}
 	return h, nil
+}
+
+// hostNamed returns a host without settings for a name that the cluster does not have.
+func (c cluster) hostNamed(name string) host {
+	if i := slices.IndexFunc(c.hosts, named(name)); i >= 0 {
+		return c.hosts[i]
+	}
+	return host{Name: name}
 }
 
 func (c cluster) authority() authority.Dir { return authority.Dir(c.dir) }

@@ -4,33 +4,30 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
-
-	"github.com/pelletier/go-toml/v2"
+	"strings"
 
 	"github.com/flotillakv/flotilla/internal/clientdir"
 	"github.com/flotillakv/flotilla/internal/hosts"
-	"github.com/flotillakv/flotilla/internal/textfile"
 	"github.com/flotillakv/flotilla/scheduler/admin"
+	"github.com/flotillakv/flotilla/security/authority"
 )
 
 // The cluster hands out the ports of etcd's API. Users and earlier releases have also written ports
-// into the files gateway.toml, which stay as they are.
+// into the gateways' configuration, where they stay.
 
-// etcdAddrsOf returns the address of each keyspace in a host's gateway.toml. It returns none for a
-// malformed file, which the gateway explains better.
+// etcdAddrsOf returns the address of each keyspace in the configuration of a host's gateway. It returns
+// none for a new host, and for a malformed file, which the gateway explains better.
 func (c cluster) etcdAddrsOf(h host) map[string]string {
-	var config struct {
-		Etcd struct{ Listen map[string]string }
+	values, _ := c.readSection(h.Name, h.section(authority.Gateway))
+	addrs := make(map[string]string)
+	for k, value := range values {
+		if addr, isText := value.(string); isText && k.table == "etcd.listen" {
+			addrs[strings.Trim(k.name, `"`)] = addr
+		}
 	}
-	file, _ := os.ReadFile(c.path(h.Name, gatewayFile)) // a new host has none yet
-	text, _, err := textfile.Decode(file)
-	if err != nil || toml.Unmarshal(text, &config) != nil {
-		return nil
-	}
-	return config.Etcd.Listen
+	return addrs
 }
 
 func (c cluster) etcdPortsOf(h host) map[string]int {
@@ -81,7 +78,7 @@ func (c cluster) etcdSettings(keyspace string, port int) clientdir.Settings {
 	s := c.clientSettings(keyspace)
 	for i, url := range s.Gateways {
 		name := hosts.NameOf(url)
-		s.Gateways[i] = fmt.Sprintf("https://%s:%d", name, cmp.Or(c.etcdPortsOf(host{Name: name})[keyspace], port))
+		s.Gateways[i] = fmt.Sprintf("https://%s:%d", name, cmp.Or(c.etcdPortsOf(c.hostNamed(name))[keyspace], port))
 	}
 	return s
 }

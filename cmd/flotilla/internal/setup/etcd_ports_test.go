@@ -11,7 +11,7 @@ import (
 
 func TestEtcdPortsInFilesStayAndReachNewHosts(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustInit(t, "prod", "--hosts", "a,b,c")
+	mustInit(t, "prod", "--hosts", "a,b,c", "--separate-roles")
 	c, err := readCluster("prod")
 	require.NoError(t, err)
 
@@ -33,7 +33,7 @@ patroni = "10.0.0.4:8381"
 
 func TestAPortOnLoopbackDoesNotBecomeTheClusters(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustInit(t, "prod", "--hosts", "a,b,c")
+	mustInit(t, "prod", "--hosts", "a,b,c", "--separate-roles")
 	c, err := readCluster("prod")
 	require.NoError(t, err)
 
@@ -44,7 +44,7 @@ func TestAPortOnLoopbackDoesNotBecomeTheClusters(t *testing.T) {
 
 func TestAFolderGetsItsEtcdPortWhenGatewaysHaveAnotherOwnPort(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustInit(t, "prod", "--hosts", "a,b,c")
+	mustInit(t, "prod", "--hosts", "a,b,c", "--separate-roles")
 	for _, h := range []string{"a", "b", "c"} {
 		require.NoError(t, os.WriteFile("prod/"+h+"/gateway.toml", []byte("server.addr = '0.0.0.0:443'\n"), 0o644))
 	}

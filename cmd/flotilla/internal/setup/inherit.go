@@ -3,12 +3,10 @@ package setup
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"path"
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 
@@ -33,55 +31,66 @@ var (
 	hostWord  = regexp.MustCompile(`[A-Za-z0-9._-]+`)
 )
 
-// configuration returns the file of one server of a new host.
-func (ch *change) configuration(h host, role authority.Role) (document, error) {
-	file := string(role) + ".toml"
-	text, err := render(file, ch.valuesFor(h))
+// configuration returns the files of a new host.
+func (ch *change) configuration(h host) (configuration, error) {
+	files, err := newConfiguration(ch.valuesFor(h))
 	if err != nil {
 		return nil, err
 	}
+	for _, role := range h.roles() {
+		if err := ch.inherit(files, h, role); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
 
-	files, edited := 0, make(map[key][]string)
+// inherit adds the settings of one role to the files of a new host.
+func (ch *change) inherit(files configuration, h host, role authority.Role) error {
+	voters, edited := 0, make(map[key][]string)
 	for _, model := range ch.models {
 		if model.Name != ch.retired.Name && slices.Contains(ch.removed, model) {
 			continue // nobody has edited its files since it left
 		}
 
-		edits, err := ch.editsOf(model, file, h.Name)
+		if !slices.Contains(model.roles(), role) {
+			continue
+		}
+
+		edits, err := ch.editsOf(model, role, h.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
-			return nil, command.Usage(err)
+			return command.Usage(err)
 		}
 
-		files++
+		voters++
 		for k, value := range edits {
 			edited[k] = append(edited[k], value)
 		}
 	}
 
-	d := document(text)
-	byName := func(a, b key) int { return strings.Compare(a.String(), b.String()) }
-	for _, k := range slices.SortedFunc(maps.Keys(edited), byName) {
-		setting := k.String() + " in " + file
-		if value, found := majority(edited[k], files); found {
-			d = d.set(k, value)
-			ch.inherited = appendNew(ch.inherited, setting)
-		} else {
-			ch.differing = appendNew(ch.differing, setting)
+	s := h.section(role)
+	for _, k := range sortedKeys(edited) {
+		if value, found := majority(edited[k], voters); found && s.holds(k) {
+			files.set(s, k, value)
+			ch.inherited = appendNew(ch.inherited, s.describe(k))
+		} else if s.holds(k) || !s.shared { // one process has the log of the store
+			ch.differing = appendNew(ch.differing, s.describe(k))
 		}
 	}
-	return d, nil
+	return nil
 }
 
 // editsOf returns the encoded values in which a host's file differs from the one that init writes.
 // Where they name the host, they name its heir instead.
-func (ch *change) editsOf(model host, file, heir string) (map[key]string, error) {
-	present, err := readValues(ch.path(model.Name, file))
+func (ch *change) editsOf(model host, role authority.Role, heir string) (map[key]string, error) {
+	s := model.section(role)
+	present, err := ch.readSection(model.Name, s)
 	if err != nil {
 		return nil, err
 	}
-	written, err := ch.writtenValues(model, file)
+	written, err := writtenValues(ch.valuesFor(model), role)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +102,7 @@ func (ch *change) editsOf(model host, file, heir string) (map[key]string, error)
 		}
 		encoded, err := tomlValue(value)
 		if err != nil {
-			return nil, usage("%s in %s: %v", k, ch.path(model.Name, file), err)
+			return nil, usage("%s in %s: %v", s.key(k), ch.path(model.Name, s.file), err)
 		}
 		edits[k] = hostWord.ReplaceAllStringFunc(encoded, func(word string) string {
 			if word == model.Name {
@@ -105,8 +114,8 @@ func (ch *change) editsOf(model host, file, heir string) (map[key]string, error)
 	return edits, nil
 }
 
-func (ch *change) writtenValues(h host, file string) (map[key]any, error) {
-	text, err := render(file, ch.valuesFor(h))
+func writtenValues(v values, role authority.Role) (map[key]any, error) {
+	text, err := render(string(role)+".toml", v)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
 )
@@ -22,10 +23,14 @@ func Init(con *command.Console) *cobra.Command {
 		Long: `Write a folder for each host into DIR, with its certificates and configuration files, and the
 administrator's folder, which alone has the CA's key. The cluster is transactional, and has
 TLS and permissions on. Every host runs a store and a gateway, and three also run a scheduler.
+One process, flotilla server, runs the roles of a host, unless you give --separate-roles.
 
 The command contacts no machine, and prints the next commands. Run it again with the same DIR to
 add or replace a host, or to add a backup. A new host inherits the settings of the others. Every
 run updates the addresses in all folders, and keeps your other edits.
+
+New hosts get separate roles if all others have them. --convert rewrites the folder of one host for
+the single process, or with --separate-roles the other way, and prints the commands that change it.
 
 --standby gives one host a service that follows the backups of another cluster. A cluster without
 keys and keyspaces then becomes its standby. In any other, the service waits for flotilla standby
@@ -39,11 +44,17 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 		Example: `  flotilla init prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup s3://backups/prod
   flotilla init prod --hosts 10.0.0.4
   flotilla init prod --hosts 10.0.0.5 --replace 10.0.0.3
+  flotilla init prod --convert 10.0.0.1
   flotilla init west --hosts 10.1.0.1,10.1.0.2,10.1.0.3 --standby s3://backups/prod --backup s3://backups/west
   flotilla init west --pair prod
   flotilla init rehearsal --hosts 127.0.0.1,127.0.0.2,127.0.0.3`,
 		Args: checkInitArguments,
-		RunE: func(_ *cobra.Command, args []string) error { return initialize(con, &format, args[0], o) },
+		RunE: func(_ *cobra.Command, args []string) error {
+			if o.convert != "" {
+				return convert(con, &format, args[0], o)
+			}
+			return initialize(con, &format, args[0], o)
+		},
 	}
 
 	flags := c.Flags()
@@ -60,6 +71,8 @@ To rehearse on one machine, give loopback addresses as hosts. See docs/run/produ
 	flags.StringVar(&o.dnsName, "dns-name", "", "a `name` that you keep pointing to the hosts with a scheduler")
 	flags.StringVar(&o.engine, "engine", "", "storage engine: pebble or badger (default pebble, or that of the other hosts)")
 	flags.StringVar(&o.replace, "replace", "", "the `host` whose zone, scheduler, backup and follower the new one takes over")
+	flags.BoolVar(&o.separateRoles, "separate-roles", false, "give the scheduler, the store and the gateway of each host a process and a service of their own")
+	flags.StringVar(&o.convert, "convert", "", "the existing `host` that changes to one process, or to separate roles")
 	format.Add(c)
 	return c
 }
@@ -117,10 +130,17 @@ func checkInitArguments(c *cobra.Command, args []string) error {
 	}
 
 	// A script's unset variable would otherwise create a cluster without zones or without a backup.
-	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "standby", "pair", "dns-name", "engine", "replace"} {
+	for _, name := range []string{"hosts", "zones", "name", "backup", "backup-key", "standby", "pair", "dns-name", "engine", "replace", "convert"} {
 		if flag := c.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}
 	}
-	return nil
+
+	var err error
+	c.Flags().Visit(func(flag *pflag.Flag) {
+		if c.Flag("convert").Changed && !slices.Contains([]string{"convert", "separate-roles", "output"}, flag.Name) {
+			err = usage("--convert changes only the layout of a host: give --%s in another run", flag.Name)
+		}
+	})
+	return err
 }

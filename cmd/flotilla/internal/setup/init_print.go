@@ -114,9 +114,7 @@ func (ch *change) printRehearsal(con *command.Console) {
 		con.Printf("\nStart the processes in this shell. To stop them later, run kill $(jobs -p).\n")
 	}
 	for _, h := range ch.added {
-		for _, role := range h.roles() {
-			con.Printf("  flotilla %s --config %[2]s.toml 2>>%[2]s.log &\n", role, ch.argument(h.Name, string(role)))
-		}
+		ch.printProcesses(con, h)
 	}
 
 	// The user's own shell may not split the flags into words, and no shell accepts CRLF.
@@ -135,6 +133,14 @@ func (ch *change) printRehearsal(con *command.Console) {
 	if ch.standby.host != "" {
 		con.Printf("\nWhen the cluster is healthy, start the follower:\n")
 		printJob(ch.standby, `cd "$0" && exec flotilla standby follow "$STANDBY_URL" --wait --client-dir . $STANDBY_FOLLOW_FLAGS`)
+	}
+}
+
+// printProcesses prints the commands that run the servers of a host in a rehearsal.
+func (c cluster) printProcesses(con *command.Console, h host) {
+	for _, file := range h.files() {
+		name := strings.TrimSuffix(file, ".toml")
+		con.Printf("  flotilla %s --config %[2]s.toml 2>>%[2]s.log &\n", name, c.argument(h.Name, name))
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/flotillakv/flotilla/cmd/flotilla/config"
 	"github.com/flotillakv/flotilla/cmd/flotilla/internal/command"
+	"github.com/flotillakv/flotilla/cmd/flotilla/serverconfig"
 	"github.com/flotillakv/flotilla/internal/clientdir"
-	"github.com/flotillakv/flotilla/kv/node"
 	"github.com/flotillakv/flotilla/security/authority"
 )
 
@@ -55,7 +55,7 @@ func TestManualShowsTheFiles(t *testing.T) {
 
 	t.Chdir(t.TempDir())
 	output := mustInit(t, "prod", "--hosts", "10.0.0.1,10.0.0.2,10.0.0.3")
-	require.Contains(t, string(reference), "```toml\n"+allFiles(t)["prod/10.0.0.1/store.toml"]+"```")
+	require.Contains(t, string(reference), "```toml\n"+allFiles(t)["prod/10.0.0.1/server.toml"]+"```")
 
 	loop := output[strings.Index(output, "for host"):strings.Index(output, "done\n")]
 	require.Contains(t, string(page), strings.ReplaceAll(loop, "\n  ", "\n"))
@@ -68,8 +68,8 @@ func TestAllSchedulersGetTheClustersName(t *testing.T) {
 	require.NotContains(t, mustInit(t, "prod", "--hosts", "d", "--replace", "a"), "Inherited")
 
 	files := allFiles(t)
-	require.Contains(t, files["my shop (eu)/c/scheduler.toml"], `cluster-name = "my-shop-eu"`)
-	require.Contains(t, files["prod/d/scheduler.toml"], `cluster-name = "eu/prod"`)
+	require.Contains(t, files["my shop (eu)/c/server.toml"], `cluster-name = "my-shop-eu"`)
+	require.Contains(t, files["prod/d/server.toml"], `cluster-name = "eu/prod"`)
 }
 
 func TestWrongInputWritesNothing(t *testing.T) {
@@ -80,7 +80,7 @@ func TestWrongInputWritesNothing(t *testing.T) {
 	require.NoError(t, os.Remove("torn/c/services"))
 	mustInit(t, "edited", "--hosts", "a,b,c")
 	edit(t, "edited/a/host.toml", "pebble", "rocksdb")
-	edit(t, "edited/b/store.toml", "[pd]", "[pd")
+	edit(t, "edited/b/server.toml", "[store.pd]", "[store.pd")
 	before := allFiles(t)
 
 	for args, cause := range map[string]string{
@@ -122,7 +122,7 @@ func TestWrongInputWritesNothing(t *testing.T) {
 		"prod --hosts d --zones x":                      "without zones",
 		"zoned --hosts d":                               "give the zone of d",
 		"edited --hosts d":                              "edited/a/host.toml is not pebble",
-		"edited --hosts d --engine pebble":              "edited/b/store.toml",
+		"edited --hosts d --engine pebble":              "edited/b/server.toml",
 		"prod --backup-key AGE-SECRET-KEY-hush":         "takes the public key",
 		"new --hosts a,b,c --standby=":                  "--standby is empty",
 		"new --hosts a,b,c --standby east":              "--standby east is a relative path",
@@ -131,6 +131,11 @@ func TestWrongInputWritesNothing(t *testing.T) {
 		"prod --standby-key prod/a/services":            "has no secret key",
 		"prod --standby-key AGE-SECRET-KEY-hush":        "the name of a file",
 		"prod --standby /mnt/b --standby-key missing":   "no such file",
+		"prod --separate-roles":                         "applies only to new hosts",
+		"prod --convert d":                              "is not one of the hosts",
+		"prod --convert a":                              "is for one process already",
+		"prod --convert a --separate-roles --hosts d":   "give --hosts in another run",
+		"edited --convert b --separate-roles":           "edited/b/server.toml",
 		"torn --hosts d":                                "is incomplete",
 	} {
 		output, exitCode := runInit(strings.Fields(args)...)
@@ -150,12 +155,14 @@ func TestLaterRunsKeepCertificatesAndDuties(t *testing.T) {
 	mustInit(t, "prod", "--hosts", "e", "--replace", "a")
 	mustInit(t, "prod", "--hosts", "f", "--zones", "y")
 	after := allFiles(t)
-	maps.DeleteFunc(before, func(path, _ string) bool { return addressLists[filepath.Base(path)] != nil })
+	maps.DeleteFunc(before, func(path, _ string) bool {
+		return strings.HasSuffix(path, "/server.toml") || strings.HasSuffix(path, clientFile)
+	})
 	require.Subset(t, after, before)
 	require.Equal(t, "edited", after["prod/e/backup.env"])
 	require.Equal(t, after["prod/a/services"], after["prod/e/services"])
-	require.NotContains(t, after["prod/e/scheduler.toml"], "initial-cluster")
-	require.Contains(t, after["prod/f/store.toml"], `["c:2379","d:2379","e:2379"]`)
+	require.NotContains(t, after["prod/e/server.toml"], "initial-cluster")
+	require.Contains(t, after["prod/f/server.toml"], `["c:2379","d:2379","e:2379"]`)
 
 	// The name of a replaced host is free once its folder is gone.
 	require.NoError(t, os.RemoveAll("prod/a"))
@@ -233,12 +240,12 @@ func TestUnusualPathsStayText(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "it's \"$HOME\" & `ü` \\n")
 	mustInit(t, dir, "--hosts", "127.0.0.1,127.0.0.2,127.0.0.3", "--backup", dir+"/backups")
 
-	store := node.DefaultConfig()
-	_, err := config.Layers{File: dir + "/127.0.0.2/store.toml"}.Apply(&store)
+	server := serverconfig.Default()
+	_, err := config.Layers{File: dir + "/127.0.0.2/server.toml"}.Apply(&server)
 	require.NoError(t, err)
-	require.NoError(t, store.Validate())
-	require.NoError(t, store.CheckFiles())
-	require.Equal(t, dir+"/127.0.0.2/data/store", store.Storage.DataDir)
+	require.NoError(t, server.Validate())
+	require.NoError(t, server.CheckFiles())
+	require.Equal(t, dir+"/127.0.0.2/data/store", server.Store.Storage.DataDir)
 
 	script := ". " + cluster{dir: dir}.argument("127.0.0.1", backupFile) + `; printf %s "$BACKUP_URL"`
 	url, err := exec.Command("sh", "-c", script).Output()

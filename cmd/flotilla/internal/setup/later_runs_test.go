@@ -47,7 +47,7 @@ func valuesIn(t *testing.T, path string) map[string]string {
 
 func TestNewHostInheritsSettings(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustInit(t, "prod", "--hosts", "a,b,c", "--zones", "x,y,z")
+	mustInit(t, "prod", "--separate-roles", "--hosts", "a,b,c", "--zones", "x,y,z")
 	for _, h := range []string{"a", "b", "c"} {
 		edit(t, "prod/"+h+"/scheduler.toml", "\nname =", "\nlease = 9\ngc.life-time = '7d'\nname =")
 		edit(t, "prod/"+h+"/store.toml", "/var/lib/flotilla/store", "/disk/store")
@@ -79,7 +79,7 @@ func TestNewHostInheritsSettings(t *testing.T) {
 
 func TestFoldersFollowTheHosts(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustInit(t, "prod", "--hosts", "a,b,c,kept", "--backup", "/mnt/backups")
+	mustInit(t, "prod", "--separate-roles", "--hosts", "a,b,c,kept", "--backup", "/mnt/backups")
 	for name, gateways := range map[string][]string{"kube": {"https://a:8381"}, "proxied": {"https://proxy:443"}} {
 		require.NoError(t, authority.Dir("prod").Add(name, authority.Client, nil, certificateLife))
 		require.NoError(t, clientdir.Write("prod/"+name, clientdir.Settings{Schedulers: []string{"A:2379"}, Gateways: gateways}))
@@ -160,7 +160,7 @@ func TestHostsThatLeftEarlierPassNothingOn(t *testing.T) {
 		_, err := Retire("prod", hosts...)
 		require.NoError(t, err)
 	}
-	mustInit(t, "prod", "--hosts", "a,b,c,x,y", "--backup", "/mnt/backups")
+	mustInit(t, "prod", "--separate-roles", "--hosts", "a,b,c,x,y", "--backup", "/mnt/backups")
 	retire("a", "x", "y")
 	output, _ := runInit("prod", "--hosts", "a")
 	require.Contains(t, output, "has left the cluster")
@@ -179,7 +179,7 @@ func TestHostsThatLeftEarlierPassNothingOn(t *testing.T) {
 
 func TestChangedPortsReachTheListsOfAddresses(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustInit(t, "prod", "--hosts", "a,b,c")
+	mustInit(t, "prod", "--separate-roles", "--hosts", "a,b,c")
 	for path, text := range allFiles(t) {
 		if strings.HasSuffix(path, ".toml") {
 			require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(text, ":2379", ":12379")), 0o644))

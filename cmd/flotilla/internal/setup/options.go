@@ -37,6 +37,8 @@ type options struct {
 	replace         string
 	pair            string
 	unpair          bool
+	separateRoles   bool
+	convert         string
 }
 
 // list is a flag that can be repeated. Commas or white space separate its elements, so that they
@@ -65,10 +67,12 @@ func (o options) parseHosts() (hosts []host, err error) {
 		return nil, usage("--engine %q is not pebble or badger", o.engine)
 	case engine != "" && len(o.hosts) == 0:
 		return nil, usage("--engine applies only to new hosts: name them in --hosts")
+	case o.separateRoles && len(o.hosts) == 0:
+		return nil, usage("--separate-roles applies only to new hosts: name them in --hosts, or an existing one in --convert")
 	}
 
 	for i, name := range o.hosts {
-		h := host{Name: strings.ToLower(name), Engine: engine}
+		h := host{Name: strings.ToLower(name), Engine: engine, SeparateRoles: o.separateRoles}
 		if err := checkHostName(h.Name); err != nil {
 			return nil, err
 		}

@@ -158,17 +158,18 @@ func (ch *change) pairHost(h host) (err error) {
 
 	restart := false
 	for _, role := range h.roles() {
-		config := ch.path(h.Name, string(role)+".toml")
-		present, err := readValues(config)
+		s := h.section(role)
+		config := ch.path(h.Name, s.file)
+		present, err := ch.readSection(h.Name, s)
 		switch {
 		case err != nil:
 			return command.Usage(err)
 		case ch.pair.ends == (present[pairKey] == nil):
 			continue
 		case ch.pair.ends:
-			err = editFile(config, func(text []byte) ([]byte, error) { return document(text).remove(pairKey), nil })
+			err = editFile(config, func(text []byte) ([]byte, error) { return document(text).remove(s.key(pairKey)), nil })
 		default:
-			err = setInFile(config, pairKey, ch.valuesFor(h).Config(pairCAFile))
+			err = setInFile(config, s.key(pairKey), ch.valuesFor(h).Config(pairCAFile))
 		}
 		if err != nil {
 			return err

@@ -79,8 +79,8 @@ func TestOnlyApplicationsLearnOfTheOtherSite(t *testing.T) {
 
 	require.NotContains(t, mustInit(t, "east", "--hosts", "d"), "restart")
 	files := allFiles(t)
-	for _, file := range []string{"a/scheduler.toml", "b/store.toml", "c/gateway.toml", "d/store.toml", "d/gateway.toml"} {
-		require.Contains(t, files["east/"+file], "[security]\npair-ca-path = \"/etc/flotilla/pair-ca.pem\"\n", file)
+	for _, file := range []string{"a/scheduler", "b/store", "c/gateway", "d/store", "d/gateway"} {
+		require.Contains(t, files["east/"+file[:1]+"/server.toml"], "["+file[2:]+".security]\npair-ca-path = \"/etc/flotilla/pair-ca.pem\"\n", file)
 		require.Equal(t, files["west/admin/ca.pem"], files["east/"+file[:1]+"/pair-ca.pem"], file)
 	}
 }

@@ -90,27 +90,24 @@ func (w *writer) writeHost(h host) error {
 		return err
 	}
 	for _, role := range h.roles() {
-		if err := w.writeServer(h, role); err != nil {
+		if err := w.writeCertificate(h, role); err != nil {
 			return err
 		}
 	}
-	return nil
+
+	files, err := w.configuration(h)
+	if err != nil {
+		return err
+	}
+	return w.writeConfiguration(h, files)
 }
 
-func (w *writer) writeServer(h host, role authority.Role) error {
+func (w *writer) writeCertificate(h host, role authority.Role) error {
 	names, err := w.certificateNames(h, role)
 	if err != nil {
 		return err
 	}
-	if err := w.authority().Add(path.Join(h.Name, string(role)), role, names, certificateLife); err != nil {
-		return err
-	}
-
-	text, err := w.configuration(h, role)
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(w.path(h.Name, string(role)+".toml"), text, 0o644)
+	return w.authority().Add(path.Join(h.Name, string(role)), role, names, certificateLife)
 }
 
 func (w *writer) writeTemplate(h host, name string) error {
