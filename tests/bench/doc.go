@@ -26,6 +26,9 @@
 // etcd, and after each fill, the first host leads the journal, the second host leads the schedulers,
 // and the sequencer is where the load would move it.
 //
+// Each host is one process, whose whole CPU the reports show as the stores'. -separate-roles gives
+// each role its own process and column. The benchmark of sizes always has that layout.
+//
 // etcd has its defaults, with the settings that its manual advises: TLS with client certificates, a
 // separate port for HTTP, so that gRPC bypasses net/http, and a quota of 8 GiB. It has no users and no
 // compaction, each of which would cost it time. For etcd's API, each side gets one client with a

@@ -133,7 +133,11 @@ func (e experiment) addKeyspaces(ctx context.Context) (_ *etcd, err error) {
 				admin.endpoints = append(admin.endpoints, "https://"+address)
 			}
 		}
-		g.Args = slices.Concat(g.Args, []string{"--etcd", strings.Join(listen, ",")})
+		key := "etcd.listen"
+		if runsStore(e.cluster.Cluster, g.Role) {
+			key = "gateway." + key
+		}
+		g.Args = slices.Concat(g.Args, []string{"--set", key + "=" + strings.Join(listen, ",")})
 	}
 
 	if admin.tls, err = e.cluster.TLS.HTTPClientConfig(); err != nil {

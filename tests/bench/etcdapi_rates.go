@@ -47,6 +47,7 @@ func etcdRates(ctx context.Context, args []string) error {
 	c.addPairFlags(flags, choices)
 	flags.Lookup("pairs").Usage += "; without this flag, the loads of leases, failures and idleness run once"
 	flags.BoolVar(&c.onlyMain, "main", false, "only the main loads: gets, puts, updates, watches and distant hosts")
+	flags.BoolVar(&c.separateRoles, "separate-roles", false, separateRolesUsage)
 	flags.BoolVar(&c.ceiling, "ceiling", true, "also measure an empty gRPC server")
 	flags.IntVar(&c.clients, "clients", bestClients, "among which the callers are divided; each has its own connections")
 	flags.IntVar(&c.keys, "keys", 100_000, "distinct keys")

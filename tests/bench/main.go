@@ -25,29 +25,30 @@ const noLoadSplits = "FLOTILLA_SPLIT_QPS_THRESHOLD=0"
 
 // plan is what to measure.
 type plan struct {
-	binary    string
-	against   string // another binary, or empty for etcd
-	dir       string
-	engines   []string
-	ops       []string
-	only      string
-	workloads []workload // of the overview
-	withEtcd  bool       // in the overview
-	chart     string
-	csv       string
-	parts     []string // of the overview
-	inFlight  []int
-	pairs     int
-	duration  time.Duration
-	rest      time.Duration
-	keys      int
-	readKeys  int
-	regions   []int
-	valueSize int
-	output    string
-	profiles  string
-	env       []string         // of our processes
-	key       func(int) []byte // by number; nil means the function key
+	binary        string
+	against       string // another binary, or empty for etcd
+	dir           string
+	engines       []string
+	ops           []string
+	only          string
+	workloads     []workload // of the overview
+	separateRoles bool       // the production cluster has a process for each role
+	withEtcd      bool       // in the overview
+	chart         string
+	csv           string
+	parts         []string // of the overview
+	inFlight      []int
+	pairs         int
+	duration      time.Duration
+	rest          time.Duration
+	keys          int
+	readKeys      int
+	regions       []int
+	valueSize     int
+	output        string
+	profiles      string
+	env           []string         // of our processes
+	key           func(int) []byte // by number; nil means the function key
 }
 
 var subcommands = map[string]func(ctx context.Context, args []string) error{
@@ -117,6 +118,7 @@ func readPlan() (p plan, err error) {
 	flag.IntVar(&p.valueSize, "value-size", 128, "bytes of a value")
 	flag.StringVar(&p.output, "o", "", "file for the result as JSON")
 	flag.StringVar(&p.profiles, "profiles", "", "directory for the profiles of each figure, which are taken in one more run")
+	flag.BoolVar(&p.separateRoles, "separate-roles", false, separateRolesUsage)
 	flag.Parse()
 
 	usualInFlight, usualRegions := "1,64,256", "1,16,256"

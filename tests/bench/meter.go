@@ -91,13 +91,19 @@ func (m *meter) readRoles(c *process.Cluster) error {
 		switch {
 		case err != nil:
 			return err
+		case runsStore(c, r): // flotilla server counts as a store
 		case isGateway(c, r):
 			m.gatewayCPU += used
-		case !slices.Contains(c.Stores, r):
+		default:
 			m.schedulerCPU += used
 		}
 	}
 	return nil
+}
+
+// runsStore reports whether the process of a role is also that of a store.
+func runsStore(c *process.Cluster, r *process.Role) bool {
+	return slices.ContainsFunc(c.Stores, func(store *process.Role) bool { return store.Process == r.Process })
 }
 
 func isGateway(c *process.Cluster, r *process.Role) bool {

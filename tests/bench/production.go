@@ -25,6 +25,8 @@ const (
 // connection to each endpoint. RESULTS.md has the comparison.
 const bestClients = 1
 
+const separateRolesUsage = "give each role of the production cluster a process of its own, and show the CPU of each"
+
 // production is one side for one turn: the cluster that `flotilla init` writes, three members of etcd
 // with TLS, or the empty server.
 type production struct {
@@ -101,7 +103,7 @@ func (p *production) startOurs(ctx context.Context) (err error) {
 	defer cancel()
 
 	p.cluster, err = process.StartProduction(ctx, process.ProductionOptions{
-		Binary: p.binary, Dir: p.dir, Engine: p.engine, Env: p.env, Links: p.roundTrip > 0,
+		Binary: p.binary, Dir: p.dir, Engine: p.engine, Env: p.env, Links: p.roundTrip > 0, SeparateRoles: p.separateRoles,
 	})
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,6 +62,9 @@ func profileDuring(ctx context.Context, s ourSide, dir string, d time.Duration, 
 	var all errgroup.Group
 	cluster := s.servers()
 	for _, r := range cluster.Roles() {
+		if runsStore(cluster, r) && !slices.Contains(cluster.Stores, r) {
+			continue // a process records one profile at a time
+		}
 		all.Go(func() error {
 			err := saveProfiles(ctx, r, seconds, dir)
 			if err != nil && isGateway(cluster, r) {

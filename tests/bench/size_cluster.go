@@ -43,11 +43,12 @@ type sizeCluster struct {
 	peakDisk atomic.Int64 // bytes of the fullest store
 }
 
-// startProductionAtSize starts an empty production cluster, with all its defaults.
+// startProductionAtSize starts an empty production cluster, with the default settings.
 func startProductionAtSize(ctx context.Context, name string, o process.ProductionOptions) (*sizeCluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 
+	o.SeparateRoles = true // the report has the memory of each role
 	p, err := process.StartProduction(ctx, o)
 	if err != nil {
 		return nil, err
