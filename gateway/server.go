@@ -180,7 +180,7 @@ func (s *Server) connect(o *Options) error {
 		Connections: o.connections, Reached: s.reached.note,
 	})
 
-	s.links = links{scheduler: s.scheduler, web: web, conns: storeconn.New(storeconn.Options{Dial: o.Client.DialOptions})}
+	s.links = links{scheduler: s.scheduler, web: web, conns: storeconn.New(storeconn.Options{Dial: append(slices.Clip(o.Client.DialOptions), storeconn.ForChecks)})}
 	s.links.tls, s.links.host = o.TLS, o.Host
 	return nil
 }

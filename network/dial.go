@@ -25,8 +25,14 @@ func dialGRPC(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
+// idleConnections covers the questions that a gateway asks the scheduler at once. With net/http's
+// default of two, the others would cost a TLS handshake every time.
+const idleConnections = 8
+
 // HTTPClient returns a client for the HTTP ports of members; secure is nil for plaintext.
 func HTTPClient(secure *tls.Config) *http.Client {
 	d := &net.Dialer{Resolver: Resolver()}
-	return &http.Client{Transport: &http.Transport{DialContext: d.DialContext, TLSClientConfig: secure}} // without Proxy there is none
+	return &http.Client{Transport: &http.Transport{ // without Proxy there is none
+		DialContext: d.DialContext, TLSClientConfig: secure, MaxIdleConnsPerHost: idleConnections,
+	}}
 }

@@ -107,7 +107,8 @@ func (w *Watch) waitForNextStep(ctx context.Context) {
 
 	if !idle {
 		w.idleSteps = 0
-		_ = clock.Sleep(ctx, untilNextTick(clock.Now(), busyInterval)) // Run checks ctx
+		// All watches step at the same moments, so that their responses share packets.
+		_ = env.AwaitTick(ctx, clock, busyInterval) // Run checks ctx
 		return
 	}
 
@@ -116,15 +117,9 @@ func (w *Watch) waitForNextStep(ctx context.Context) {
 	if w.idleSteps > slowDownAfter {
 		interval *= 2
 	}
-	ctx, cancel := env.WithTimeout(ctx, clock, untilNextTick(clock.Now(), interval))
+	ctx, cancel := env.WithTimeout(ctx, clock, env.UntilTick(clock, interval))
 	defer cancel()
 	_ = wakeUp.Wait(ctx) // the timeout is the normal end
-}
-
-// untilNextTick returns the time until the next multiple of an interval. All watches thus step at
-// the same moments, and their responses share packets.
-func untilNextTick(now time.Time, interval time.Duration) time.Duration {
-	return interval - time.Duration(now.UnixNano())%interval
 }
 
 // wake ends or prevents an idle pause.

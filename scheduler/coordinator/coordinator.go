@@ -144,7 +144,7 @@ func Open(ctx context.Context, o Options) (*Coordinator, error) {
 
 // Run calls Step at schedule.patrol-region-interval until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) {
-	for c.o.Env.Sleep(ctx, c.Settings().Schedule.PatrolRegionInterval.Std()) == nil {
+	for env.AwaitTick(ctx, c.o.Env, c.Settings().Schedule.PatrolRegionInterval.Std()) == nil {
 		c.Step(ctx)
 	}
 }

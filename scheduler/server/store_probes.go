@@ -59,7 +59,7 @@ type prober struct {
 // probeStores probes the stores of c, and records in c which of them answer, until ctx ends.
 func probeStores(ctx context.Context, c *cluster.Cluster, streams *streams, options []grpc.DialOption, e env.Env, log *slog.Logger) {
 	// The probes have their own connections, so that they never wait behind a large response.
-	conns := storeconn.New(storeconn.Options{Dial: options})
+	conns := storeconn.New(storeconn.Options{Dial: append(options, storeconn.ForChecks)})
 	defer conns.Close()
 
 	p := &prober{cluster: c, conns: conns, streams: streams, waits: probeWaits, env: e, log: log}
@@ -72,7 +72,7 @@ func (p *prober) run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	began, followed := p.env.Now(), make(map[uint64]bool)
-	for p.env.Sleep(ctx, probeEvery/5) == nil {
+	for env.AwaitTick(ctx, p.env, probeEvery/5) == nil {
 		late := p.reaches.Load() && p.env.Now().Sub(began) > foundWithin
 		for _, s := range p.cluster.Stores() {
 			missing := late && s.Stats == nil && s.Registered() && !s.Seen.After(began)
@@ -110,7 +110,7 @@ func (p *prober) follow(ctx context.Context, id uint64, expected bool) {
 		case err == nil:
 			p.cluster.SetAnswering(id, true)
 			p.reaches.Store(true)
-			pause = probeEvery
+			pause = env.UntilTick(p.env, probeEvery)
 		case expected:
 			p.cluster.SetAnswering(id, false)
 			pause = silentPause

@@ -50,7 +50,7 @@ type Schedule struct {
 	// stores.
 	MaxStoreDownTime quantity.Duration `toml:"max-store-down-time"`
 
-	// PatrolRegionInterval is the pause that the replica checker makes after every 128 regions.
+	// PatrolRegionInterval is how often the replica checker takes the next 128 regions.
 	PatrolRegionInterval quantity.Duration `toml:"patrol-region-interval"`
 
 	// ReplicaScheduleLimit is the number of operators that may repair regions at the same time. 0

@@ -209,3 +209,7 @@ func (c *Conn) unref() {
 		_ = c.Close() // fails only if it is closed
 	}
 }
+
+// ForChecks is the dial option of connections that carry only small checks. With an adaptive window,
+// gRPC would send a ping for each response.
+var ForChecks = grpc.WithStaticStreamWindowSize(64 << 10)

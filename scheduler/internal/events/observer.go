@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/cluster"
 	"github.com/flotillakv/flotilla/scheduler/recovery"
@@ -27,7 +28,7 @@ type Observer struct {
 func (o *Observer) Run(ctx context.Context) {
 	for {
 		o.step(ctx)
-		if o.Log.o.Env.Sleep(ctx, observeEvery) != nil {
+		if env.AwaitTick(ctx, o.Log.o.Env, observeEvery) != nil {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/keyspace"
 	"github.com/flotillakv/flotilla/internal/pb/schedulerpb"
 	"github.com/flotillakv/flotilla/internal/rpc/linkcheck"
@@ -17,7 +18,7 @@ import (
 
 // recordEtcdPorts keeps the ports of the gateways' configurations in the catalog, until ctx ends.
 func (in *Inspector) recordEtcdPorts(ctx context.Context) {
-	for in.o.Catalog != nil && in.o.Env.Sleep(ctx, tick) == nil {
+	for in.o.Catalog != nil && env.AwaitTick(ctx, in.o.Env, tick) == nil {
 		gateways := in.Gateways().Gateways
 		x, err := in.o.Catalog.Index()
 		if err != nil || maps.Equal(x.EtcdPorts(), apps.WithReported(x.Catalog, gateways)) {

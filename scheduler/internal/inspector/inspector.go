@@ -107,7 +107,7 @@ func (in *Inspector) Run(ctx context.Context) {
 	var due time.Time
 	var seen []storeMark
 	var seenLinks []finding.Link
-	for in.o.Env.Sleep(ctx, tick) == nil {
+	for env.AwaitTick(ctx, in.o.Env, tick) == nil {
 		began := in.o.Env.Now()
 		if links := in.reported.links(began); !slices.Equal(links, seenLinks) {
 			seenLinks, due = links, began

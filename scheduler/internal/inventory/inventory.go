@@ -60,7 +60,7 @@ func Open(ctx context.Context, o Options) (*Inventory, error) {
 // Run keeps the records up to date until ctx ends.
 func (in *Inventory) Run(ctx context.Context) {
 	failing := false
-	for in.o.Env.Sleep(ctx, refreshEvery) == nil {
+	for env.AwaitTick(ctx, in.o.Env, refreshEvery) == nil {
 		err := in.refresh(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
 			in.o.Logger.Warn("the list of servers is not up to date, trying again", "err", err)

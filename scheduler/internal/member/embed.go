@@ -169,6 +169,7 @@ func etcdConfig(c *Config, dir, clientURL string, log *slog.Logger) (*embed.Conf
 	// The writes are few and small: keep little of the past, in memory and on disk.
 	cfg.SnapshotCount, cfg.SnapshotCatchUpEntries = 2000, 500
 	cfg.AutoCompactionMode, cfg.AutoCompactionRetention = embed.CompactorModeRevision, "1000"
+	cfg.BackendBatchInterval = time.Second // the log makes writes durable, and reads see them at once
 	cfg.QuotaBackendBytes = c.QuotaBackendBytes
 	cfg.MaxRequestBytes = 8 << 20
 	cfg.EnableGRPCGateway = false

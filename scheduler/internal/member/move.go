@@ -13,6 +13,7 @@ import (
 	"github.com/pkg/errors"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/internal/complaint"
 	"github.com/flotillakv/flotilla/network"
 	"github.com/flotillakv/flotilla/scheduler/admin"
@@ -81,7 +82,7 @@ func (m mover) keepPeerURL() error {
 	moved, _ := m.config.movedMembers() // Validate has passed
 	settled, told := m.env.Now(), m.env.Now()
 	for pause := time.Duration(0); m.env.Sleep(m.ctx, pause) == nil; {
-		pause = retryPause
+		pause = env.UntilTick(m.env, retryPause)
 		self, others := m.local.Server.Cluster().Member(m.local.Server.MemberID()), m.local.otherVoters()
 		if self == nil || len(others) == 0 || self.PeerURLs[0] == m.config.peerURL() { // for a sole voter see TakeSeat
 			settled = m.env.Now()

@@ -108,13 +108,30 @@ func (p *peerPort) secure(s *etcdserver.EtcdServer) error {
 		if theirs == nil {
 			return errors.Errorf("this version of etcd has no HTTP transport %s", path)
 		}
-		ours := theirs.Clone()
-		ours.Proxy = nil
-		p.tls.Secure(ours)
+		ours := probesApart{probes: p.secureCopy(theirs), others: p.secureCopy(theirs)}
+		ours.probes.MaxIdleConnsPerHost = 1
 		theirs.RegisterProtocol("https", ours) // safe while theirs is in use
-		p.transports = append(p.transports, ours)
 	}
 	return nil
+}
+
+func (p *peerPort) secureCopy(theirs *http.Transport) *http.Transport {
+	ours := theirs.Clone()
+	ours.Proxy = nil
+	p.tls.Secure(ours)
+	p.transports = append(p.transports, ours)
+	return ours
+}
+
+// probesApart lets etcd's probes keep a connection. The transport of Raft's streams keeps none, so
+// each probe would cost a TLS handshake.
+type probesApart struct{ probes, others *http.Transport }
+
+func (t probesApart) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == rafthttp.ProbingPrefix {
+		return t.probes.RoundTrip(r)
+	}
+	return t.others.RoundTrip(r)
 }
 
 // etcdField returns the pointer in a private field of etcd, nil if there is none. etcd has no

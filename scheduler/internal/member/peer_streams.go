@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"net/http"
 	"path"
 	"strings"
@@ -9,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
+
+	"github.com/flotillakv/flotilla/env"
 )
 
 // removalCheckInterval is how often a stream checks that its member still exists. etcd has no notification for that.
@@ -28,19 +31,12 @@ func failWritesToRemoved(isRemoved func(member uint64) bool, next http.Handler) 
 		}
 
 		// The request's context does not tell when the stream ends: etcd's read timeout cancels it early.
-		ended := make(chan struct{})
+		open, end := context.WithCancel(context.Background())
 		var watcher sync.WaitGroup
 		defer watcher.Wait()
-		defer close(ended)
+		defer end()
 		watcher.Go(func() {
-			ticker := time.NewTicker(removalCheckInterval)
-			defer ticker.Stop()
-			for {
-				select {
-				case <-ended:
-					return
-				case <-ticker.C:
-				}
+			for env.AwaitTick(open, env.Real(), removalCheckInterval) == nil {
 				// Once is not enough, because etcd sets a new deadline before each write.
 				if isRemoved(uint64(member)) {
 					_ = http.NewResponseController(w).SetWriteDeadline(time.Now()) // fails only if the connection is closed

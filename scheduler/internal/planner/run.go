@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/scheduler/admin"
 	"github.com/flotillakv/flotilla/scheduler/internal/plan"
 	"github.com/flotillakv/flotilla/scheduler/operator"
@@ -41,7 +42,7 @@ type run struct {
 
 // Run calls Step until ctx ends.
 func (p *Planner) Run(ctx context.Context) {
-	for p.o.Env.Sleep(ctx, stepEvery) == nil {
+	for env.AwaitTick(ctx, p.o.Env, stepEvery) == nil {
 		p.Step(ctx)
 	}
 }

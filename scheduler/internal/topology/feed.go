@@ -96,7 +96,7 @@ func (f *Feed) Run(ctx context.Context) {
 	var waking sync.WaitGroup
 	defer waking.Wait()
 	waking.Go(func() { f.alarms.run(ctx) })
-	for env.Real().Sleep(ctx, tickEvery) == nil {
+	for env.AwaitTick(ctx, env.Real(), tickEvery) == nil {
 		f.Tick(ctx)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/flotillakv/flotilla/env"
 	"github.com/flotillakv/flotilla/kv/client/internal/cache"
 	"github.com/flotillakv/flotilla/kv/client/internal/stream"
 )
@@ -21,7 +22,7 @@ func (p *Pool) watch(ctx context.Context, calls stream.Watched) {
 	e := p.Env
 	e.Go(func() {
 		lost := map[uint64]bool{} // regions with another leader at the last poll
-		for e.Sleep(ctx, silencePoll) == nil {
+		for env.AwaitTick(ctx, e, silencePoll) == nil {
 			now := map[uint64]bool{}
 			for _, r := range calls.Silent(e.Now().Add(-p.Silence)) {
 				switch {
